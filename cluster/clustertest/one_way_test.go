@@ -107,6 +107,26 @@ func TestUndialableLeader_PicksFollowerThatMajorityCanDial(t *testing.T) {
 	})
 }
 
+// A reverse connection passes through the leader's peer port, so it must not outlast the fault that made it necessary.
+func TestUndialableLeader_ReturnsToDialedConnectionsAfterHealing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{Profile: cluster.ProfileAuto, Streams: true, Logger: testLogger()})
+		old := waitUntilIdle(c)
+		blockDials(c, old, dialFaults()["refused"].fault, otherMembers(c, old)...)
+		time.Sleep(10 * time.Second)
+		leader := c.WaitLeader()
+		term := termOf(leader)
+		c.Network.Heal()
+		time.Sleep(10 * time.Second)
+		require.Equal(t, term, termOf(c.Leader()))
+
+		blockDials(c, leader, dialFaults()["dropped"].fault, old)
+		_, err := leader.Node().Propose(contextWithTimeout(t, time.Second), putFlagProposal(t, "a"))
+		require.NoError(t, err)
+		c.Wait("the former leader serves the write", 200*time.Millisecond, func() bool { return hasFlag(old.State(), "a") })
+	})
+}
+
 func TestUndialableLeader_SurvivesCrashOfSuccessor(t *testing.T) {
 	withAutoProfile(t, 3, func(t *testing.T, c *clustertest.Cluster, old *clustertest.Member) {
 		blockDials(c, old, dialFaults()["refused"].fault, otherMembers(c, old)...)

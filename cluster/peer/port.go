@@ -47,6 +47,7 @@ type Port struct {
 	sessions      map[string]*dialAttempt  // by server id and address
 	open          map[net.Conn]string      // connections in use, except dialed sessions; the value is the server's ID if Raft dialed it
 	offers        map[string]chan net.Conn // reverse connections, by server ID
+	reversed      map[net.Conn]string      // the reverse connections in open that Raft has taken; the value is the server's ID
 	disconnected  bool                     // set by HangUp; new connections are closed immediately
 	rejectedAt    map[string]time.Time     // when a rejection was last logged, by peer
 	done          chan struct{}            // closed by Close
@@ -61,7 +62,8 @@ const maxHandshakes = 256
 // NewPort creates a port, which accepts connections once Serve is called. Canceling ctx cancels its request handlers.
 func NewPort(ctx context.Context, cfg Config) *Port {
 	p := &Port{cfg: cfg, ctx: ctx, address: cfg.Advertise, raftConns: make(chan net.Conn), sessions: map[string]*dialAttempt{},
-		open: map[net.Conn]string{}, offers: map[string]chan net.Conn{}, links: linkTable{byID: map[string]link{}},
+		open: map[net.Conn]string{}, offers: map[string]chan net.Conn{}, reversed: map[net.Conn]string{},
+		links:      linkTable{byID: map[string]link{}},
 		rejectedAt: map[string]time.Time{}, done: make(chan struct{})}
 	p.stopListening = sync.OnceValue(cfg.Listener.Close)
 	if p.address == "" {
@@ -189,6 +191,7 @@ func (p *Port) Reconnect() {
 func (p *Port) drop(conn net.Conn) {
 	p.mu.Lock()
 	delete(p.open, conn)
+	delete(p.reversed, conn)
 	p.mu.Unlock()
 	_ = conn.Close() // closing twice is harmless
 }

@@ -104,6 +104,7 @@ func (p *Port) dialSession(d *dialAttempt, id, address string) {
 		d.err = err
 		return
 	}
+	time.AfterFunc(offersEndWithin, func() { p.closeReversed(id) })
 	d.session = newSession(conn)
 	d.session.receive()
 }

@@ -18,6 +18,9 @@ import (
 // offerLifetime is how long an unused reverse connection is kept. It is short, so that Raft does not get one that has died.
 const offerLifetime = time.Second
 
+// offersEndWithin is how long a server may still offer connections after it could be dialed again: until its next poll, and one lifetime.
+const offersEndWithin = 3 * time.Second
+
 // OfferConnection opens a reverse connection to a server. It returns when that server has begun to use the connection, or has closed it
 // unused. Call it only for a server that reports that it cannot dial this one.
 func (p *Port) OfferConnection(id string) error {
@@ -82,7 +85,7 @@ func (p *Port) dialRaft(id, address string, timeout time.Duration) (net.Conn, er
 	offers := p.offersFrom(id)
 	select {
 	case conn := <-offers:
-		return p.takeOffer(conn)
+		return p.takeOffer(conn, id)
 	default:
 	}
 	type result struct {
@@ -103,7 +106,7 @@ func (p *Port) dialRaft(id, address string, timeout time.Duration) (net.Conn, er
 	}()
 	select {
 	case conn := <-offers:
-		return p.takeOffer(conn)
+		return p.takeOffer(conn, id)
 	case r := <-dialed:
 		if r.err == nil && !p.track(r.conn, id) {
 			return nil, ErrClosing
@@ -113,10 +116,28 @@ func (p *Port) dialRaft(id, address string, timeout time.Duration) (net.Conn, er
 }
 
 // takeOffer signals to the other side of a reverse connection that RPCs follow.
-func (p *Port) takeOffer(conn net.Conn) (net.Conn, error) {
+func (p *Port) takeOffer(conn net.Conn, id string) (net.Conn, error) {
 	if _, err := conn.Write([]byte{protocolRaft}); err != nil {
 		p.drop(conn)
 		return nil, err
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.reversed[conn] = id
 	return conn, nil
+}
+
+// closeReversed closes the reverse connections of a server that can be dialed again. They pass through this server's peer port, so a later
+// fault of that port would also cut off the heartbeats.
+func (p *Port) closeReversed(id string) {
+	if _, failing := p.DialFailure(id); failing {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for conn, from := range p.reversed {
+		if from == id {
+			_ = conn.Close() // Raft gets an error and redials
+		}
+	}
 }

@@ -132,6 +132,9 @@ func recoverCluster(a *command.App, cmd *cobra.Command, r recoverOptions) error 
 		result.ServerID, result.ClusterID, result.Revision, result.Epoch)
 	a.Notef("start it as before, and the others with empty data directories and --join")
 	a.Notef("never let an old server start with its data: wipe its directory, or fence it off from servers, edges and applications")
+	if result.Rewind != nil && len(result.Rewind.NotKept) > 0 {
+		a.Notef("repeat the kills, disables and revocations among the writes that cannot be kept, which are listed above")
+	}
 	a.Notef("then repeat the kills and token revocations since %s; edges and SDKs log each kill that they drop",
 		inspections[0].Current.UTC().Format(time.RFC3339))
 	if r.Freeze {

@@ -45,7 +45,7 @@ export function kill(env: string, key: string): void {
   openDialog({
     title: `Kill ${key}?`,
     effect: () => <WriteEffect dryRun={() => dryRun("FlagService/Kill", { environment: env, key })} />,
-    text: `This takes effect in ${env} immediately, and needs no approval. It aborts the flag's rollouts and suspends its schedules.`,
+    text: `This takes effect in ${env} immediately, and needs no approval. It aborts the flag's rollouts and stops its schedules.`,
     field: { label: "Reason" },
     action: "Kill now",
     icon: "stop",

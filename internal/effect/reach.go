@@ -35,12 +35,14 @@ func ReachedRequests(state *fsm.State, write *fsm.WriteEffect) map[string]bool {
 
 // reachedRequests returns the requests that the write schedules or unschedules, those that write or depend on a written node, and in turn
 // those that such a request reaches. A request for which dependentsMatter reports true is also reached if a written node depends on it.
+// Any request is reached if a reached request depends on it: by running first, that request can reset its approvals.
 func (f *future) reachedRequests(written []string, dependentsMatter func(*fsm.Change) bool) (reached []fsm.ScheduledChange) {
 	if len(f.requests) == 0 {
 		return nil
 	}
 	isReached, isWritten, isUsed := make([]bool, len(f.requests)), map[string]bool{}, map[string]bool{}
-	written, used := slices.Clone(written), slices.Clone(written)
+	written, dependencies := slices.Clone(written), reachable(written, f.referencesOf)
+	var used []string // by the reached requests
 	add := func(i int) {
 		if r := f.requests[i]; !isReached[i] {
 			isReached[i], reached = true, append(reached, r)
@@ -48,7 +50,8 @@ func (f *future) reachedRequests(written []string, dependentsMatter func(*fsm.Ch
 		}
 	}
 	for i, r := range f.requests {
-		if r.Before == nil || r.After == nil {
+		if r.Before == nil || r.After == nil ||
+			dependentsMatter(r.After) && slices.ContainsFunc(r.Writes, func(node string) bool { return dependencies[node] }) {
 			add(i)
 		}
 	}
@@ -65,9 +68,7 @@ func (f *future) reachedRequests(written []string, dependentsMatter func(*fsm.Ch
 			if node := used[0]; !isUsed[node] {
 				isUsed[node], used = true, append(used, f.referencesOf(node)...)
 				for _, i := range f.writers[node] {
-					if !isReached[i] && dependentsMatter(f.requests[i].After) {
-						add(i)
-					}
+					add(i)
 				}
 			}
 		}

@@ -153,6 +153,13 @@ func TestDescribe_RequestsThatInterfere(t *testing.T) {
 		require.Equal(t, "off", forecast.Flags[0].Snapshot.Evaluate("g", user).Variant)
 		require.Contains(t, forecast.Assumptions, "Change request `"+launch+"` is not applied, because it is blocked.")
 	})
+	t.Run("an edit blocks a request that would reset one for its prerequisite", func(t *testing.T) {
+		n, _ := setUp(t)
+		_, err := n.scheduleRequest(march.Add(time.Hour), putBooleanCommand("f", enabledServingOff))
+		require.NoError(t, err)
+		e := n.applyAndDescribe(putBooleanCommand("g", `"description":"text",`+prerequisiteOnF+disabledServingOn))
+		require.Contains(t, e.Summary, "Flag `f`: From 1 March, 06:00 UTC: everyone gets `off` instead of `on`.")
+	})
 	t.Run("a request will fail", func(t *testing.T) {
 		n, _ := setUp(t)
 		require.Equal(t, "From 1 March, 06:00 UTC: everyone gets `off` instead of `on`. "+failsUnlessResolved,

@@ -24,6 +24,7 @@ const twinHours = (scheduleDays + 8) * 24
 func TestTimeline_MatchesTwin(t *testing.T) {
 	contexts, deferred := sampleContexts(), 0
 	regressions := []uint64{
+		44,     // the write blocks a request that would reset the approvals of a request for its new prerequisite
 		900089, // a request starts a rollout right after a schedule has run in one twin
 		900129, // a one-time schedule replaces the run of a recurring one at the same instant
 	}

@@ -66,6 +66,7 @@ func selectedUsers(first evaluator.Clause) string {
 func isDerivedID(id string, first evaluator.Clause) bool {
 	stem := strings.TrimPrefix(id, "not-")
 	return first.Attribute != "" && (stem == first.Attribute || strings.HasPrefix(stem, first.Attribute+"-")) ||
+		first.Operator == evaluator.OpSegment && strings.HasPrefix(stem, "segment-") ||
 		len(first.Values) > 0 && stem == first.Values[0].AsString()
 }
 

@@ -63,6 +63,10 @@ func TestFlagEncoder_SumsUpDefinition(t *testing.T) {
 		{boolean + enabled + serving(rule("r", staff, off), off), "Nobody"},
 		{boolean + enabled + serving(rule("r", staff, off), on), "Everyone except staff"},
 		{boolean + enabled + serving(rule("r", staff, tenth), on), "Everyone except some of staff"},
+		{
+			boolean + enabled + serving(rule("not-segment-staff", `{"operator":"segment","negate":true,"values":["staff"]},`+pro, off), on),
+			"Everyone except some users",
+		},
 		{boolean + enabled + serving(rule("plan-pro", pro, tenth), off), "10 % of plan pro"},
 		{boolean + enabled + serving(rule("employees", email, on), off), "Employees"},
 		{boolean + enabled + serving(rule("rule-1", email, on), off), "Users whose email ends with @a.io"},

@@ -34,7 +34,7 @@ func TestTenants_AreIsolated(t *testing.T) {
 	mustFail(t, failure.ExitNotFound, "default", "flag", "list", "--tenant", "default")
 	mustRun(t, "flag", "create", "buy-button", "--default", "on", "--enabled")
 	mustRun(t, "env", "create", "qa")
-	mustFail(t, failure.ExitTimeout, "written at revision", "flag", "kill", "buy-button", "--reason", "errors", "--wait")
+	require.Contains(t, mustRun(t, "flag", "kill", "buy-button", "--reason", "errors", "--wait"), "killed at revision")
 	mustRun(t, "flag", "unkill", "buy-button")
 
 	hoisttest.Setenv(t, "HOIST_TOKEN", srv)

@@ -116,8 +116,8 @@ func TestTerminal_ShowsSuspendedSchedules(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "sale", "--enabled")
 	mustRun(t, "flag", "schedule", "create", "sale", "--disable", "--at", "2099-01-01T00:00:00Z")
-	assert.Regexp(t, `(?m)^ +hoist flag schedule resume s\d+$`, runOnTerminal(t, nil, "flag", "kill", "sale"))
-	assert.Regexp(t, `Schedules +s\d+ \(suspended\)\nResume +hoist flag schedule resume s\d+\n`,
+	assert.Regexp(t, `(?m)^ +hoist flag schedule resume s\d+ -e dev$`, runOnTerminal(t, nil, "flag", "kill", "sale"))
+	assert.Regexp(t, `Schedules +s\d+ \(suspended\)\nResume +hoist flag schedule resume s\d+ -e dev\n`,
 		runOnTerminal(t, []string{"NO_COLOR=1"}, "flag", "get", "sale"))
 }
 

@@ -380,8 +380,10 @@ func TestReplay_RebuildsInterruptedLargeWrite(t *testing.T) {
 
 func TestKillAll_ReturnsEndedRollouts(t *testing.T) {
 	w := newPopulatedNodePair(t)
+	w.mustSend(restCall("POST", flagsPath, apitest.BoolFlagServing("fresh", "off")))
+	release := strings.NewReplacer("checkout", "fresh", `"off"`, `"on"`).Replace(rolloutPlanJSON)
 	start := func() string {
-		return apitest.JSONField(t, w.mustSend(restCall("POST", "/rollouts", rolloutPlanJSON)).Body, "rollout", "id").(string)
+		return apitest.JSONField(t, w.mustSend(restCall("POST", "/rollouts", release)).Body, "rollout", "id").(string)
 	}
 	w.mustSend(restCall("POST", "/rollouts/"+start()+"/abort", ""))
 	live := start()

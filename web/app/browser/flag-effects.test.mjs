@@ -54,9 +54,9 @@ for (const viewport of [
 
 test("warning: stands beside its rule before and after the save, and not in the toast", async (t) => {
   const page = await open(t, "?env=dev&flag=warned");
-  const warning = page.locator(".rule .field-warning", { hasText: /^Serves off, which is also/ });
+  const warning = page.locator(".rule .field-warning", { hasText: /is not a wildcard here/ });
   await button(page, "Add a rule").click();
-  await typeInto(page.getByLabel("Add to Values"), "acme");
+  await typeInto(page.getByLabel("Add to Values"), "*acme");
   await warning.waitFor();
   await button(page, "Save").click();
   await page.locator(".toast:not(.harm)").waitFor();

@@ -210,7 +210,7 @@ test("save: keeps edits that are made while the request is in flight", async (t)
   const saveWhile = async (edit) => {
     let release;
     const edited = new Promise((resolve) => (release = resolve));
-    await page.route(/Service\/Put$/, (route) => edited.then(() => route.continue()), { times: 1 });
+    await page.route(/Service\/Put$/, (route) => edited.then(() => route.continue())); // a dry run may come before the save
     await button(page, "Save").click();
     await edit();
     release();

@@ -51,8 +51,8 @@ for (const mode of [...modes, teamApproval]) {
     await typeInto(page.getByLabel("Attribute", { exact: true }), "plan");
     await page.keyboard.press("Tab");
     await typeInto(page.getByLabel("Add to Values of plan"), "pro");
-    await page.locator("[aria-busy=false] .effect", { hasText: "Users whose plan is pro get on" }).waitFor();
-    await page.locator(".draft-bar .effect", { hasText: "Users whose plan is pro" }).waitFor();
+    await page.locator("[aria-busy=false] .effect tr", { hasText: /plan is pro.*on$/ }).waitFor();
+    await page.locator(".draft-bar .effect", { hasText: "plan is pro" }).waitFor();
     await assertAccessible(page);
     await submit(page, mode.label("Save"));
     assert.deepEqual(
@@ -63,7 +63,7 @@ for (const mode of [...modes, teamApproval]) {
     // A restore.
     await page.getByRole("button", { name: /bob added/ }).waitFor();
     await button(page, "Restore").click();
-    await dialog.locator(".effect", { hasText: "Users whose plan is pro get off" }).waitFor();
+    await dialog.locator(".effect tr", { hasText: /plan is pro.*off$/ }).waitFor();
     await submit(dialog, mode.label("Restore"));
     assert.deepEqual([await evaluateVariant("ann"), await evaluateVariant("bob")], ["on", "off"]);
 

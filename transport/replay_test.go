@@ -199,8 +199,10 @@ func normalizeResponse(t *testing.T, e writeRequest, got apitest.Response) (whol
 		delete(receipt, "replayed")
 		delete(receipt, "effect") // only in the first response, like the warnings that compare with the state before the write
 		warnings, _ := receipt["warnings"].([]any)
-		receipt["warnings"] = append([]any{},
-			slices.DeleteFunc(warnings, func(w any) bool { return strings.HasPrefix(w.(string), "removed:") })...)
+		receipt["warnings"] = append([]any{}, slices.DeleteFunc(warnings, func(w any) bool {
+			return strings.HasPrefix(w.(string), "removed:") || strings.Contains(w.(string), "is paused instead of aborted")
+		})...)
+		delete(receipt, "warningDetails") // the strings are rendered from them
 		bare = map[string]any{"receipt": receipt}
 	} else {
 		bare = map[string]any{"epoch": whole["epoch"], "revision": whole["revision"]}

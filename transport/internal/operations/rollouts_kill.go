@@ -103,8 +103,11 @@ func schedulesStoppedAt(env *fsm.Environment, revision uint64, state model.Sched
 
 // rolloutsEndedAt returns the sorted IDs of the rollouts that the entry at revision ended.
 func rolloutsEndedAt(env *fsm.Environment, revision uint64) (ids []string) {
+	isEnd := func(e model.Event) bool {
+		return e.Revision == revision && (e.Move == model.RolloutActionAbort || e.Move == model.RolloutActionDismiss)
+	}
 	for _, one := range env.Rollouts() {
-		if !one.Phase.Live() && slices.ContainsFunc(one.History(), func(e model.Event) bool { return e.Revision == revision }) {
+		if slices.ContainsFunc(one.History(), isEnd) {
 			ids = append(ids, one.ID)
 		}
 	}

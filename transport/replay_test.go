@@ -202,7 +202,11 @@ func normalizeResponse(t *testing.T, e writeRequest, got apitest.Response) (whol
 		receipt["warnings"] = append([]any{}, slices.DeleteFunc(warnings, func(w any) bool {
 			return strings.HasPrefix(w.(string), "removed:") || strings.Contains(w.(string), "is paused instead of aborted")
 		})...)
-		delete(receipt, "warningDetails") // the strings are rendered from them
+		details, _ := receipt["warningDetails"].([]any)
+		receipt["warningDetails"] = append([]any{}, slices.DeleteFunc(details, func(w any) bool {
+			code := w.(map[string]any)["code"]
+			return code == "removed" || code == "kept-off"
+		})...)
 		bare = map[string]any{"receipt": receipt}
 	} else {
 		bare = map[string]any{"epoch": whole["epoch"], "revision": whole["revision"]}

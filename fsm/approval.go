@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
@@ -16,6 +17,9 @@ import (
 // checkAuthorPermission checks that the author still has the permissions for the change, with the token that opened it or one used on it
 // since.
 func (ct *changeTransition) checkAuthorPermission() error {
+	if ct.isApprovedEnd() {
+		return nil
+	}
 	err := ct.authorizeContent(ct.change.Author)
 	again := func(a model.Actor) bool {
 		isAuthor := a.ID == ct.change.Author.ID
@@ -28,6 +32,13 @@ func (ct *changeTransition) checkAuthorPermission() error {
 		return ct.newError(model.KindDenied, "its author no longer has the permission: %s", errorTextWithoutKind(err))
 	}
 	return nil
+}
+
+// isApprovedEnd reports whether the request is scheduled, has a valid approval and only reduces exposure. If the revocation of its author's
+// token blocked such a request, a feature would stay on beyond the end that was approved.
+func (ct *changeTransition) isApprovedEnd() bool {
+	return ct.draft.state.version >= stateversion.ProtectedEnds && ct.change.Status == ChangeScheduled && ct.countValidApprovals() > 0 &&
+		ct.draft.before.OnlyReducesExposure(ct.change.Commands())
 }
 
 // countValidApprovals returns the number of distinct approvers who approved the current diff and still have the permission to.

@@ -154,6 +154,8 @@ func (ct *changeTransition) checkEarlierChanges(at int64) error {
 		own, _ := e.Change(c.ID)
 		var reason messageText
 		switch found := e.conflicts(work.version, own); {
+		case work.version >= stateversion.Rescues && own.Status != ChangeScheduled && e.hasFailed(other.ID):
+			reason = textf("will fail; cancel or repair that request first")
 		case own.Status != ChangeScheduled || work.Stale(e, own):
 			reason = textf("changes its effect, so its approvals would be lost; put both writes into one request")
 		case own.Footprint.FailedBefore != "" && len(found) > 0:
@@ -175,6 +177,11 @@ func (ct *changeTransition) checkEarlierChanges(at int64) error {
 		}
 	}
 	return nil
+}
+
+func (l *changeList) hasFailed(id string) bool {
+	c, ok := l.Change(id)
+	return ok && c.Status == ChangeFailed
 }
 
 // checkPermanentSchedules returns an error if a permanent schedule writes a flag of the request before a time.

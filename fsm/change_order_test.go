@@ -85,7 +85,8 @@ func TestScheduledChanges_InterruptionBlocksAllButReductions(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := nodeRequiringOneApproval(t)
+			n := nodeOfVersion(t, 6) // see TestRescue_StopsAllRequestsButReductions for later versions
+			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
 			n.mustApply(putPercentageCommand(t, true, 10))
 			first := n.openAndApprove(friday, putPercentageCommand(t, true, 25))
 			raise, lower := n.openAndApprove(
@@ -209,7 +210,7 @@ func TestScheduledChanges_PromotionDoesNotFollowARequest(t *testing.T) {
 }
 
 func TestScheduledChanges_FailureBlocksOnlyLaterEditsOfItsFlags(t *testing.T) {
-	n := nodeOfVersion(t, fsm.StateVersion)
+	n := nodeOfVersion(t, 6)
 	n.mustApply(putSegmentCommand(t, segmentJSON("s")))
 	describe := editDescriptionCommand(t, "a", "new")
 	failing := n.openAndApprove(friday, describe, fsm.EditMembers{Key: "s", Add: []string{"x"}}, editDescriptionCommand(t, "b", "new"))

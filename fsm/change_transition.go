@@ -427,6 +427,9 @@ func (ct *changeTransition) apply() error {
 			err = ct.draft.runContent(ct.change)
 		}
 	}
+	if err == nil && ct.action == ChangeActionDue {
+		ct.draft.stopOvertakenByChange(ct.previous.NotBefore)
+	}
 	ct.change.Executed, ct.change.ExecutedAt = ct.draft.state.index, ct.draft.state.now
 	return err
 }
@@ -477,7 +480,7 @@ func applyDue(d *draft, c TransitionChange) error {
 	}
 	m.commit()
 	m.updateRevertedPromotion()
-	d.blockLaterChanges(m.previous)
+	d.stopChangesAfterFailure(m.previous)
 	return d.finish(c)
 }
 

@@ -179,9 +179,11 @@ func (d *draft) finish(c Command) error {
 		d.experiments().recordAudienceEdits()
 		d.guards().trackMarks()
 		d.guards().start(guard)
+		d.stopChangesAfterRescues()
 		d.updateOpenChanges()
 		d.state.replaceEnvironment(d.env)
 	} else if d.otherDataChanged {
+		d.stopChangesAfterRescues() // a rollback can leave the override of its preview unchanged
 		d.changed = true
 		d.state.replaceEnvironment(d.env)
 	}
@@ -278,6 +280,7 @@ type itemEdit struct {
 	precomputeCache *precomputeCache   // see State.Precompute; nil for a flag
 	restoration     *restoration       // set by an undo; see isRestored
 	keptWrites      []string           // see PutFlag.Kept
+	rescue          string             // why a rollback or KillRollouts stops the flag's requests; see rescueReason
 	killLifted      bool               // the command has ended the kill on purpose; see protectKills
 	completed       *evaluator.Flag    // the definition after the last completion of a rollout or an experiment, if there was one
 	earlierEdits    []definitionChange // the other edits before that completion

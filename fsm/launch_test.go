@@ -140,8 +140,12 @@ func TestLaunchApproval_ChangeAfterApprovalConflicts(t *testing.T) {
 		},
 		"rollback before promote-full": func(t *testing.T) (*node, string, func()) {
 			n, id := nodeWithApprovedRolloutAtHold(t)
-			return n, n.openApprovedRequest(rolloutTransition(id, model.RolloutActionPromoteFull)), func() {
+			request := n.openApprovedRequest(rolloutTransition(id, model.RolloutActionPromoteFull))
+			return n, request, func() {
 				n.transitionAsController(id, model.RolloutActionRollback)
+				n.requireStopped(request, 0, "was rolled back")
+				n.mustApplyAsUser("bob", changeTransition(dev, request, fsm.ChangeActionApprove))
+				n.mustApplyAsUser("cy", changeTransition(dev, request, fsm.ChangeActionApprove))
 			}
 		},
 		"failed metric before promote-full": func(t *testing.T) (*node, string, func()) {

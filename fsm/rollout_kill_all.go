@@ -14,6 +14,7 @@ import (
 // paused. Such an experiment continues, because a paused experiment serves the flag's definition.
 func (d rolloutDraft) killAll(c KillRollouts) error {
 	reason := cmp.Or(c.Reason, recordf("all rollouts of the environment were taken away"))
+	rescue := recordf("all rollouts of the environment were killed")
 	for _, id := range slices.Clone(d.env.rollouts.openIDs) {
 		if r, ok := d.env.Rollout(id); ok {
 			if err := d.halt(r, reason); err != nil {
@@ -40,7 +41,11 @@ func (d rolloutDraft) killAll(c KillRollouts) error {
 		if !slices.Equal(before, t.overrides) {
 			t.setOverrides(c, reason, t.overrides)
 		}
+		if t.overridesChanged() {
+			t.rescue = rescue
+		}
 	}
+	d.stopLaunches(rescue)
 	d.guards().recordHalt()
 	return nil
 }

@@ -284,6 +284,9 @@ func (d rolloutDraft) commit(m *model.Transition) {
 	d.recordEvents(m)
 	t := d.editOf(model.ObjectFlag, r.Flag)
 	t.overrides = d.updatedOverrides(r, t.overrides)
+	if m.Event.Move == model.RolloutActionRollback {
+		t.rescue = recordf("rollout %s was rolled back", r.ID)
+	}
 	// Write the candidate to the definition, so that it remains after the override is removed.
 	if m.Completes {
 		t.complete(TransitionRollout{Move: model.RolloutActionComplete}, r.Completed(t.flagDefinition()))

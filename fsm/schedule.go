@@ -358,6 +358,9 @@ func (d scheduleDraft) executeRun(t *itemEdit, at int, p model.Progress, due str
 	if s.Declared() {
 		return p.Note(d.newOccurrence(due, 0, ""))
 	}
+	if wasOvertaken(p, due) {
+		return p.Note(d.newOccurrence(due, 1, recordf("it would have undone a later change")))
+	}
 	if owner, taken := d.blockingOwner(t, s); taken {
 		if s.RolloutTarget() == model.TargetEnabled {
 			return p.Note(d.newOccurrence(due, 1, recordf("%s controlled the on/off switch", owner.Owner)))
@@ -372,9 +375,11 @@ func (d scheduleDraft) executeRun(t *itemEdit, at int, p model.Progress, due str
 		if d.state.version >= stateversion.ExplicitSwitch {
 			d.takeOver(t, s)
 		}
+		d.stopOvertakenByRun(t, s, due)
 		return p.Note(d.newOccurrence(due, 0, recordf("made permanent")))
 	}
 	d.takeOver(t, s)
+	d.stopOvertakenByRun(t, s, due)
 	p.On = true
 	return p.Note(d.newOccurrence(due, 0, ""))
 }

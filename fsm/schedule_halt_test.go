@@ -88,6 +88,8 @@ func TestChange_ConflictsWithLaterSuspension(t *testing.T) {
 	n.mustApply(launchCommand(1))
 	earlier := n.openAndApprove(friday, launchCommand(2))
 	n.mustApply(fsm.KillRollouts{Scope: dev})
+	n.requireStopped(earlier, friday, "all rollouts")
+	n.mustApplyAsUser("bob", changeTransition(dev, earlier, fsm.ChangeActionApprove))
 	n.runDueChangeAt(friday, earlier, fsm.ChangeFailed)
 	require.Equal(t, "off", n.variantOfA())
 	n.runDueChangeAt(monday, n.openAndApprove(monday, launchCommand(100_000)), fsm.ChangeApplied)

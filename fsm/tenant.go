@@ -400,16 +400,21 @@ func (l *tenantList) replaceEnvironment(e *Environment) {
 }
 
 // Governance returns an environment's effective policy. The defaults depend on the preceding environment.
-func (l tenantList) Governance(tenant, env string) (model.Governance, bool) {
-	t, i, ok := l.find(tenant, env)
+func (s *State) Governance(tenant, env string) (model.Governance, bool) {
+	t, i, ok := s.tenantList.find(tenant, env)
 	if !ok {
 		return model.Governance{}, false
 	}
-	order, before := l[t].environments, ""
+	order, before := s.tenantList[t].environments, ""
 	if i > 0 {
 		before = order[i-1].key
 	}
-	return order[i].Policy().InForce(env, before), true
+	policy := order[i].Policy()
+	g := policy.InForce(env, before)
+	if i == 0 && policy.RequiredApprovals == nil && s.version < stateversion.ProtectedApproval {
+		g.RequiredApprovals = 0
+	}
+	return g, true
 }
 
 // Moving returns the environments that may have work for the controller: a rollout, a schedule, a change request, an error budget, a

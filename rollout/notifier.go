@@ -162,7 +162,7 @@ func hasOwnNotification(r *model.Audit) bool {
 
 // isSideEffect reports whether an audit event records what a write did to another open request.
 func isSideEffect(r *model.Audit) bool {
-	return r.Verb == "change.reset-approvals" || r.Verb == "change.block" || r.Verb == "promotion.block"
+	return strings.HasSuffix(r.Verb, ".reset-approvals") || r.Verb == "change.block" || r.Verb == "promotion.block"
 }
 
 func isRolloutEvent(r *model.Audit) bool {

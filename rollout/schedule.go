@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -13,38 +12,25 @@ import (
 	"github.com/hoistflags/hoist/internal/calendar"
 )
 
-// runSchedules executes the environment's next schedule if it is due, and returns when to check again. The result is cached by the
-// environment's revision, so an unchanged environment costs one map lookup.
-func (s *session) runSchedules(now time.Time, env *fsm.Environment) time.Time {
-	at := objectKey{tenant: env.Tenant(), environment: env.Key()}
-	if was, ok := s.scheduled[at]; ok && was.revision == env.Revision() &&
-		slices.Equal(was.freezes, env.Freezes()) && now.Before(was.wakeAt) {
-		return was.wakeAt
+// dueScheduleOf returns the next run of a running schedule.
+func dueScheduleOf(x *model.Override) fsm.DueSchedule {
+	at, _ := time.Parse(model.InstantLayout, x.Next()) // zero before the first time of a recurring schedule is computed
+	return fsm.DueSchedule{Flag: x.Flag, At: at, Schedule: x.Schedule, Progress: x.Progress}
+}
+
+// advanceCommand returns the command that advances a due schedule to the time now.
+func advanceCommand(now time.Time, env *fsm.Environment, due fsm.DueSchedule) fsm.AdvanceSchedule {
+	c := due.Command(model.Scope{Tenant: env.Tenant(), Environment: env.Key()})
+	if due.Schedule.Cron != "" {
+		return withOccurrences(c, now, due)
 	}
-	wake := now.Add(idle)
-	due, ok := env.NextSchedule()
-	switch {
-	case !ok:
-	case now.Before(due.At):
-		wake = earliest(wake, due.At)
-	default:
-		wake = now // the transition changes the state, so the next pass handles other due schedules
-		if again := s.advanceSchedule(now, env, due); again > 0 {
-			wake = now.Add(again)
-		}
-	}
-	s.scheduled[at] = cachedDecision{revision: env.Revision(), freezes: env.Freezes(), wakeAt: wake}
-	return wake
+	return c
 }
 
 // advanceSchedule proposes a schedule's transition, and returns the delay before a retry, or 0 on success. The request ID is derived from
 // the schedule and its due time, so a new leader's proposal is deduplicated.
 func (s *session) advanceSchedule(now time.Time, env *fsm.Environment, due fsm.DueSchedule) (again time.Duration) {
-	c := due.Command(model.Scope{Tenant: env.Tenant(), Environment: env.Key()})
-	if due.Schedule.Cron != "" {
-		c = withOccurrences(c, now, due)
-	}
-	id := ""
+	c, id := advanceCommand(now, env, due), ""
 	if c.ID != "" && !due.At.IsZero() {
 		id = fmt.Sprintf("schedule/%s/%d", c.ID, due.At.Unix())
 	}
@@ -110,29 +96,24 @@ func (ctl *Controller) proposeWithID(ctx context.Context, id string, term uint64
 	})
 }
 
-// runScheduledChanges applies the environment's earliest scheduled change request if it is due, and returns when to check again. The
-// request ID is derived from the change, so a new leader's proposal is deduplicated. The state machine applies the change once, and only
-// when it is due.
-func (s *session) runScheduledChanges(now time.Time, env *fsm.Environment) time.Time {
-	due, ok := env.NextChange()
-	switch {
-	case !ok:
-		return now.Add(idle)
-	case now.Before(due.At):
-		return due.At
+func dueChangeCommand(env *fsm.Environment, c *fsm.Change) fsm.TransitionChange {
+	return fsm.TransitionChange{Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: c.ID, Move: fsm.ChangeActionDue}
+}
+
+// applyScheduledChange proposes a due change request or promotion, and returns the delay before a retry, or 0 on success. The request ID is
+// derived from the change, so a new leader's proposal is deduplicated. The state machine applies the change once, and only when it is due.
+func (s *session) applyScheduledChange(env *fsm.Environment, c *fsm.Change) (again time.Duration) {
+	id := "change/" + c.ID + "/apply"
+	if c.Kind == fsm.ChangePromotion {
+		id = "promotion/" + c.ID + "/execute"
 	}
-	id := "change/" + due.ID + "/apply"
-	if due.Promotion {
-		id = "promotion/" + due.ID + "/execute"
-	}
-	_, err := s.controller.proposeWithID(s.ctx, id, s.term, nil, fsm.TransitionChange{
-		Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: due.ID, Move: fsm.ChangeActionDue})
+	_, err := s.controller.proposeWithID(s.ctx, id, s.term, nil, dueChangeCommand(env, c))
 	if err == nil {
-		return now // the state changed, so the next pass handles other due changes
+		return 0
 	}
 	if !isExpectedRejection(err) {
-		s.controller.Logger.Warn("a scheduled change could not be applied", slog.String("change", due.ID),
+		s.controller.Logger.Warn("a scheduled change could not be applied", slog.String("change", c.ID),
 			slog.String("environment", env.Key()), slog.Any("error", err))
 	}
-	return now.Add(retryAfter)
+	return retryAfter
 }

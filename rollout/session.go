@@ -28,7 +28,7 @@ type session struct {
 	epoch      string
 	version    int                          // state version during the current pass
 	decided    map[objectKey]cachedDecision // by rollout
-	scheduled  map[objectKey]cachedDecision // by environment: when its next schedule is due
+	dueCaches  map[objectKey]*dueCache      // by environment
 	watching   map[objectKey]*gateWatch     // by rollout that is at a gates step
 	// watching of the previous pass; entries that this pass does not carry over are dropped
 	watched                        map[objectKey]*gateWatch
@@ -55,8 +55,7 @@ type objectKey struct{ tenant, environment, id string }
 // cachedDecision is a decision to wait. It is valid until wake, as long as the inputs in the other fields are unchanged.
 type cachedDecision struct {
 	revision uint64
-	gates    Gates           // for a rollout
-	freezes  []*model.Frozen // for an environment's schedules
+	gates    Gates
 	wakeAt   time.Time
 }
 
@@ -86,7 +85,7 @@ func newSession(ctx context.Context, p *Controller, term uint64) *session {
 		term:        term,
 		epoch:       p.Store.State().Epoch(),
 		decided:     map[objectKey]cachedDecision{},
-		scheduled:   map[objectKey]cachedDecision{},
+		dueCaches:   map[objectKey]*dueCache{},
 		rejectedIDs: map[string]bool{},
 		inFlight:    map[metricKey]bool{},
 		results:     make(chan pendingMeasurement, 1024),
@@ -133,7 +132,7 @@ func (s *session) runPass() time.Duration {
 	for _, env := range state.Moving() {
 		seen += len(env.LiveRollouts())
 		for _, task := range s.tasks() {
-			next = earliest(next, task(now, env))
+			next = earliest(next, task(now, s.currentEnvironment(env)))
 		}
 	}
 	// Ended rollouts leave cached decisions behind. Clearing the cache costs only one more decision per live rollout.
@@ -143,11 +142,11 @@ func (s *session) runPass() time.Duration {
 	return max(next.Sub(now), time.Millisecond)
 }
 
-// tasks returns the functions that a pass runs, in order, for each active environment. Each returns when it is next due. Add new
-// leader-driven behavior here.
+// tasks returns the functions that a pass runs, in order, for each active environment. Each sees the writes of the earlier ones, and
+// returns when it is next due. Add new leader-driven behavior here.
 func (s *session) tasks() []func(now time.Time, env *fsm.Environment) time.Time {
 	return []func(time.Time, *fsm.Environment) time.Time{
-		s.reconcileGuards, s.sampleBaselines, s.expireFreezes, s.checkBudget, s.runSchedules, s.runScheduledChanges, s.reconcileRollouts,
+		s.reconcileGuards, s.sampleBaselines, s.expireFreezes, s.checkBudget, s.runDueSteps, s.reconcileRollouts,
 	}
 }
 

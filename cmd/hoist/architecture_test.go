@@ -28,6 +28,7 @@ var layers = [][]string{
 	{"fsm/model", "internal/calendar"},
 	{"internal/cleanup", "internal/renames"}, // the rules that fsm shares with higher layers
 	{"fsm"},
+	{"internal/due"}, // the order that the controller and the timeline share
 	{"internal/format", "internal/effect", "internal/sentence"}, // file formats and their schemas; sentences about writes and rollouts
 	{"fsm/manifest", "internal/admission", "internal/serving"},  // what builds or prepares a write; the phrases of flag lists
 	{"cluster", "rollout", "transport"},

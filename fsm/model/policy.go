@@ -15,7 +15,7 @@ import (
 // its tenant's order; State.Governance fills in the defaults. The fields are pointers to distinguish an explicit zero, such as no
 // approvals, from an omitted field.
 type Policy struct {
-	// Distinct approvers other than the author. Default: 0 in the first environment, otherwise 1.
+	// Distinct approvers other than the author. Default: 1, or 0 in a first environment that is not protected.
 	RequiredApprovals *int      `json:"requiredApprovals,omitzero"`
 	Approvers         *[]string `json:"approvers,omitzero"` // Approver groups. Default and empty: anyone with the permission.
 	// Environments that may be promoted to this one. Default: the previous one.
@@ -110,11 +110,14 @@ func (p Policy) Protects(key string) bool {
 }
 
 // InForce returns the policy with the defaults for the environment with the given key. before is the preceding environment in the tenant's
-// order, or "" for the first, which by default needs no approvals.
+// order, or "" for the first, which by default needs no approvals unless it is protected.
 func (p Policy) InForce(key, before string) Governance {
 	g := Governance{Protected: p.Protects(key), MaxStep: int(All), Rollouts: RolloutsDirect}
 	if before != "" {
-		g.RequiredApprovals, g.AllowFrom = 1, []string{before}
+		g.AllowFrom = []string{before}
+	}
+	if before != "" || g.Protected {
+		g.RequiredApprovals = 1
 	}
 	setIfPresent(&g.RequiredApprovals, p.RequiredApprovals)
 	setIfPresent(&g.Approvers, p.Approvers)

@@ -19,4 +19,5 @@ const (
 	VersionExposureLabels = stateversion.ExposureLabels // the label of a rollout names its attempt and its weight step
 	VersionExplicitSwitch = stateversion.ExplicitSwitch // an enable or a disable ends the occurrence of a schedule that would hide it
 	VersionWeightTests    = stateversion.WeightTests    // a rollout also tests each weight alone
+	VersionRescues        = stateversion.Rescues        // a due step stops the overdue steps that would undo it
 )

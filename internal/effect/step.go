@@ -9,11 +9,12 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/calendar"
+	"github.com/hoistflags/hoist/internal/due"
 )
 
 // This file stands in for the controller: it finds what is due in a fork, and proposes the commands. The state machine executes them.
 
-// stepKind orders the steps of one instant, as the controller does.
+// stepKind is what a step belongs to.
 type stepKind uint8
 
 const (
@@ -47,10 +48,6 @@ func (s step) editsDefinition() bool {
 	return s.request != nil || s.completes || s.schedule != nil && s.schedule.Land
 }
 
-func compareSteps(a, b step) int {
-	return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.due, b.due), cmp.Compare(a.flag, b.flag), cmp.Compare(a.owner, b.owner))
-}
-
 // branch is one side of a timeline.
 type branch struct {
 	*fsm.Fork
@@ -63,7 +60,7 @@ type branch struct {
 
 func (b *branch) state() sideState { return sideState{b.View(), b.Environment()} }
 
-// steps returns the next step of everything that is pending, in the order of execution. A freeze replaces the steps that it holds.
+// steps returns the next step of everything that is pending. A freeze replaces the steps that it holds.
 func (b *branch) steps() (steps []step) {
 	env := b.Environment()
 	add := func(s step, holder *model.Frozen) {
@@ -84,13 +81,38 @@ func (b *branch) steps() (steps []step) {
 	for _, c := range b.requests {
 		add(step{kind: requestRun, owner: requestOwner(c), due: c.NotBefore, zone: c.Zone, request: c}, env.HoldingFreeze(c))
 	}
-	slices.SortStableFunc(steps, func(a, b step) int {
-		if a.kind == requestRun && b.kind == requestRun { // the order of fsm.Environment.NextChange
-			return cmp.Or(cmp.Compare(a.due, b.due), cmp.Compare(a.request.Created, b.request.Created))
-		}
-		return compareSteps(a, b)
-	})
 	return steps
+}
+
+// firstStep returns the step that runs first among some that are due at the time now. Package due orders schedules and requests. Rollouts
+// advance after them, as in the controller.
+func (b *branch) firstStep(steps []step, now int64) step {
+	if len(steps) == 1 {
+		return steps[0]
+	}
+	first, order := -1, due.Step{}
+	for i, s := range steps {
+		if s.kind != scheduleRun && s.kind != requestRun {
+			continue
+		}
+		if own := b.orderOf(s, now); first < 0 || due.Compare(own, order) < 0 {
+			first, order = i, own
+		}
+	}
+	if first >= 0 {
+		return steps[first]
+	}
+	return slices.MinFunc(steps, func(a, b step) int { return cmp.Or(cmp.Compare(a.due, b.due), cmp.Compare(a.id(), b.id())) })
+}
+
+// orderOf returns the position of a schedule's or a request's step at the time now.
+func (b *branch) orderOf(s step, now int64) due.Step {
+	env := b.Environment()
+	if s.kind == requestRun {
+		return due.OfChange(env, s.request)
+	}
+	overrides := env.Overrides(s.flag)
+	return due.OfSchedule(overrides[slices.IndexFunc(overrides, func(x model.Override) bool { return x.Owner == s.owner })], now)
 }
 
 func requestOwner(c *fsm.Change) string {
@@ -150,7 +172,9 @@ func (b *branch) run(s step, now int64) (ran bool, err error) {
 			at := b.future.latestRun(s, now)
 			c.Due, c.At, c.Next = model.Instant(s.due), model.Instant(at), b.future.nextRun(s.schedule, at)
 		}
-		return true, b.Run(c)
+		err := b.Run(c)
+		b.dropUnscheduled()
+		return true, err
 	case requestRun:
 		if s.request.Oversized() || !b.future.spend(len(s.request.Commands())) {
 			return false, errTooLarge
@@ -176,7 +200,7 @@ func (b *branch) run(s step, now int64) (ran bool, err error) {
 	return false, nil
 }
 
-// dropUnscheduled removes the requests that have lost their approvals through another request, and therefore do not run.
+// dropUnscheduled removes the requests that have lost their approvals through another step, and therefore do not run.
 func (b *branch) dropUnscheduled() {
 	b.requests = slices.DeleteFunc(b.requests, func(c *fsm.Change) bool {
 		current, ok := b.Environment().Change(c.ID)

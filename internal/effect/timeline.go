@@ -1,12 +1,12 @@
 package effect
 
 import (
-	"cmp"
 	"errors"
 	"math"
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/due"
 )
 
 // forever is the end of a timeline that runs until nothing new can happen.
@@ -142,12 +142,11 @@ func (t *timeline) runDueSteps() (causes []cause, err error) {
 		b.Wait(t.now)
 		done := map[string]bool{}
 		for {
-			steps := b.steps() // a step can end another
-			at := slices.IndexFunc(steps, func(s step) bool { return s.due <= t.now && !done[s.id()] })
-			if at < 0 {
+			steps := slices.DeleteFunc(b.steps(), func(s step) bool { return s.due > t.now || done[s.id()] }) // a step can end another
+			if len(steps) == 0 {
 				break
 			}
-			s := steps[at]
+			s := b.firstStep(steps, t.now)
 			ran, err := b.run(s, t.now)
 			if err != nil {
 				return nil, err
@@ -214,24 +213,26 @@ func (t *timeline) dependsOnOrder() bool {
 func (t *timeline) skipRuns(until int64, isRecorded bool) error {
 	type run struct {
 		step
-		at int64
+		order due.Step // has the time of the run
 	}
 	for _, b := range t.eachBranch {
 		var runs []run
 		for _, s := range b.steps() {
 			if s.recurs() && s.due <= until && s.due >= t.now {
-				runs = append(runs, run{s, t.future.latestRun(s, until)})
+				order := b.orderOf(s, s.due)
+				order.At = t.future.latestRun(s, until)
+				runs = append(runs, run{s, order})
 			}
 		}
-		slices.SortFunc(runs, func(a, b run) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.id(), b.id())) })
+		slices.SortFunc(runs, func(a, b run) int { return due.Compare(a.order, b.order) })
 		for _, r := range runs {
 			prior := b.state()
-			b.Wait(r.at)
-			if _, err := b.run(r.step, r.at); err != nil {
+			b.Wait(r.order.At)
+			if _, err := b.run(r.step, r.order.At); err != nil {
 				return err
 			}
 			if isRecorded {
-				t.now = r.at
+				t.now = r.order.At
 				t.record([]cause{{step: r.step}}, prior)
 			}
 		}

@@ -100,4 +100,9 @@ const (
 const (
 	UniformHalts     = 7 // kills pause every schedule that keeps users off, and KillRollouts also keeps such rollouts and experiments
 	ScheduledReviews = 7 // an approver can reject or return a scheduled change request
+
+	ExposureToOff     = 7 // for guards, a write only reduces exposure if it only moves users to the off variant
+	Rescues           = 7 // a rescue clears the approvals and the scheduling of requests, and an overtaken step does not run
+	ProtectedEnds     = 7 // an approved request that only reduces exposure runs at its time even if its author has lost the permission
+	ProtectedApproval = 7 // a protected environment needs one approval by default, even if it is the first
 )

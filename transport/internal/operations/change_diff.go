@@ -45,7 +45,7 @@ func linesAfterEarlierChange(env *fsm.Environment, c *fsm.Change, command fsm.Co
 	var last *fsm.Change
 	var earlier *evaluator.Flag
 	for _, other := range env.ScheduledChanges() {
-		if !runsBefore(other, c) || last != nil && runsBefore(other, last) {
+		if !runsBefore(env, other, c) || last != nil && runsBefore(env, other, last) {
 			continue
 		}
 		for _, inner := range other.Commands() {

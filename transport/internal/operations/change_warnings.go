@@ -1,7 +1,6 @@
 package operations
 
 import (
-	"cmp"
 	"context"
 	"reflect"
 	"slices"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/due"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -72,12 +72,12 @@ func reorderWarnings(env *fsm.Environment, old, moved *fsm.Change) (warnings pro
 		return nil
 	}
 	for _, other := range env.ScheduledChanges() {
-		if other.ID == moved.ID || other.Footprint == nil || runsBefore(other, old) == runsBefore(other, moved) ||
+		if other.ID == moved.ID || other.Footprint == nil || runsBefore(env, other, old) == runsBefore(env, other, moved) ||
 			!slices.ContainsFunc(other.Footprint.Writes, func(node string) bool { return slices.Contains(moved.Footprint.Writes, node) }) {
 			continue
 		}
 		order := "after"
-		if runsBefore(other, moved) {
+		if runsBefore(env, other, moved) {
 			order = "before"
 		}
 		warning := problem.New(problem.OrderChanged, "request %s (%q) writes the same flag or segment at %s, which is now %s this request",
@@ -88,6 +88,6 @@ func reorderWarnings(env *fsm.Environment, old, moved *fsm.Change) (warnings pro
 }
 
 // runsBefore reports whether a request with a start time runs before another.
-func runsBefore(a, b *fsm.Change) bool {
-	return cmp.Or(cmp.Compare(a.StartTime(), b.StartTime()), cmp.Compare(a.Created, b.Created)) < 0
+func runsBefore(env *fsm.Environment, a, b *fsm.Change) bool {
+	return due.Compare(due.OfChange(env, a), due.OfChange(env, b)) < 0
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -23,9 +24,9 @@ const objectSchedule model.ObjectKind = "schedule"
 
 // scheduleNotes is what scheduleWarnings needs to know about a command. It does not keep the command, which may be large.
 type scheduleNotes struct {
-	keys     []string                // the flags with overrides that it writes or proposes to write, whether or not that changes them
-	opposite map[string]model.Action // for each of them that it enables or disables, the action that would switch the flag back
-	resumed  problem.List            // warnings about the suspended schedules that it resumes
+	keys     []string        // the flags with overrides or scheduled requests that it writes or proposes to write, even without a change
+	switched map[string]bool // the flags that it enables or disables
+	resumed  problem.List    // warnings about the suspended schedules that it resumes
 }
 
 // scheduleNotesOf returns the notes of a command. Their keys omit flag files, whose response has warnings of its own.
@@ -53,22 +54,33 @@ func scheduleNotesOf(state *fsm.State, cmd fsm.Command) (notes scheduleNotes) {
 			}
 		}
 	}
-	notes = scheduleNotes{opposite: map[string]model.Action{}, resumed: resumeWarnings(env, commands)}
+	notes = scheduleNotes{switched: map[string]bool{}, resumed: resumeWarnings(env, commands)}
+	scheduled := sync.OnceValue(env.ScheduledChanges)
 	for _, c := range commands {
 		switch c.(type) {
 		case fsm.PutFlag, fsm.SetEnabled, fsm.Restore:
-			if t := fsm.TargetOf(c); t.Object == model.ObjectFlag && len(env.Overrides(t.Key)) > 0 {
+			if t := fsm.TargetOf(c); t.Object == model.ObjectFlag && (len(env.Overrides(t.Key)) > 0 || mayWriteFlag(scheduled(), t.Key)) {
 				notes.keys = append(notes.keys, t.Key)
 			}
 		}
 		if set, ok := c.(fsm.SetEnabled); ok {
-			if notes.opposite[set.Key] = model.ActionEnable; set.Enabled {
-				notes.opposite[set.Key] = model.ActionDisable
-			}
+			notes.switched[set.Key] = true
 		}
 	}
 	notes.keys = slices.Compact(slices.Sorted(slices.Values(notes.keys)))
 	return notes
+}
+
+// mayWriteFlag reports whether one of the requests and promotions writes a flag, or does not record what it writes.
+func mayWriteFlag(changes []*fsm.Change, key string) bool {
+	node := string(model.ObjectFlag) + "/" + key
+	return slices.ContainsFunc(changes, func(c *fsm.Change) bool {
+		if c.Footprint == nil {
+			return true
+		}
+		_, found := slices.BinarySearch(c.Footprint.Writes, node)
+		return found
+	})
 }
 
 // resumeWarnings names the stopped schedules that commands resume by replacing them.
@@ -92,7 +104,8 @@ func describeResume(x *model.Override) string {
 		wire.ScheduleID(x.Schedule), x.Progress.State, x.Revision)
 }
 
-// scheduleWarnings reports the occurrences that a write ends, and the schedules that hide it, undo it later, or are resumed by it.
+// scheduleWarnings reports the occurrences that a write ends, the schedules that hide it or that it resumes, and the
+// planned changes that override it later.
 func (*writer) scheduleWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
 	notes, state, receipt := w.schedules, w.after, w.receipt
 	if warnings = notes.resumed; len(notes.keys) == 0 {
@@ -103,7 +116,11 @@ func (*writer) scheduleWarnings(_ context.Context, w *checkedWrite) (warnings pr
 	if !existed || !exists {
 		return nil
 	}
+	checksLeft := maxOverridingChecks
 	if c, ok := w.changeRequest(env, receipt); ok && isPending(c) {
+		if c.StartTime() != 0 { // its effect has the planned changes that follow it
+			checksLeft = 0
+		}
 		if env = w.preview.of(state, env, c).after; env == nil {
 			return nil
 		}
@@ -111,27 +128,14 @@ func (*writer) scheduleWarnings(_ context.Context, w *checkedWrite) (warnings pr
 	for _, key := range notes.keys {
 		ended := endedOccurrenceWarnings(old.Overrides(key), env.Overrides(key))
 		warnings = append(warnings, ended...)
-		if action, ok := notes.opposite[key]; ok && len(ended) == 0 {
-			if next := nextSwitch(env.Overrides(key), action); next != nil {
-				warnings = append(warnings, nextSwitchWarning(next))
-			}
+		if checksLeft--; checksLeft >= 0 && len(ended) == 0 {
+			warnings = append(warnings, overridingWarning(state, old, env, key, notes.switched[key])...)
 		}
 		if record, ok := env.Flag(key); ok {
 			warnings = append(warnings, hidingScheduleWarnings(record.Flag(), env.Overrides(key), true)...)
 		}
 	}
 	return warnings.Limit(maxScheduleWarnings, "%d more warnings about schedules")
-}
-
-// nextSwitchWarning names the next run of a schedule that switches a flag back.
-func nextSwitchWarning(x *model.Override) problem.Problem {
-	id, at := x.Schedule.ID, instantMillis(x.Next())
-	warning := scheduleWarning(x.Schedule, "schedule %s %ss flag %s at %s", id, switchVerb(x.Schedule), x.Flag, problem.TimeText(at))
-	purpose := "to prevent that"
-	if x.Schedule.Action == model.ActionEnable { // a kill needs no approval
-		purpose += ", kill the flag or pause the schedule"
-	}
-	return warning.WithTime(at).WithCommand(purpose, "hoist flag schedule pause "+id)
 }
 
 // manifestScheduleWarnings reports the schedules outside the files that hide what the files declare, and the schedules in

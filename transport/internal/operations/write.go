@@ -106,6 +106,9 @@ func (wr *writer) executeOnce(ctx context.Context, w *checkedWrite) (fsm.Receipt
 	if err == nil {
 		cmd, err = withStartTime(cmd, req.Options.GetStartAt())
 	}
+	if err == nil {
+		err = checkEndProtected(state, w, cmd)
+	}
 	if err != nil && !dryRun {
 		return wr.recordRejection(ctx, req, p, err)
 	}

@@ -18,16 +18,17 @@ type checkedWrite struct {
 	text     textNormalizer
 
 	// Set by buildCommand, which a replay usually skips.
-	builtFrom        *fsm.State
-	before           *fsm.State // builtFrom, or nil if the write is not checked against clients
-	target           model.Target
-	launch           fsm.Command // the command, if mayLaunch reports true for it
-	setsPolicy       bool
-	isUrgent         bool         // an emergency write, whose caller must not wait for any check
-	changesOnlyItems bool         // see the function of that name
-	commandWarnings  problem.List // follow from the command alone
-	urgentWarnings   problem.List // replace the checks against clients
-	schedules        scheduleNotes
+	builtFrom         *fsm.State
+	before            *fsm.State // builtFrom, or nil if the write is not checked against clients
+	target            model.Target
+	launch            fsm.Command // the command, if mayLaunch reports true for it
+	setsPolicy        bool
+	movesEnvironments bool         // it reorders or deletes environments
+	isUrgent          bool         // an emergency write, whose caller must not wait for any check
+	changesOnlyItems  bool         // see the function of that name
+	commandWarnings   problem.List // follow from the command alone
+	urgentWarnings    problem.List // replace the checks against clients
+	schedules         scheduleNotes
 
 	// Set while the command is submitted.
 	guard          guardNotes
@@ -49,6 +50,7 @@ func (w *checkedWrite) buildCommand(state *fsm.State) (fsm.Command, error) {
 	cmd = w.text.normalizeCommand(cmd)
 	w.builtFrom, w.target, w.isUrgent = state, fsm.TargetOf(cmd), priority.Of(state, cmd) == priority.Emergency
 	_, w.setsPolicy = cmd.(fsm.SetPolicy)
+	w.movesEnvironments = cmd.Verb() == fsm.OrderEnvironments{}.Verb() || cmd.Verb() == fsm.DeleteEnvironment{}.Verb()
 	w.changesOnlyItems = changesOnlyItems(cmd)
 	if mayLaunch(cmd) {
 		w.launch = cmd

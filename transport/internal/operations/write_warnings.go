@@ -18,6 +18,8 @@ var warningChecks = []warningCheck{
 	(*writer).scheduleWarnings,
 	(*writer).changeWarnings,
 	(*writer).outdatedWarnings,
+	(*writer).stoppedWarnings,
+	(*writer).defaultPolicyWarnings,
 	(*writer).clientWarnings,
 	(*writer).approverWarnings,
 }

@@ -39,6 +39,7 @@ const (
 	TooFewApprovers  Code = "too-few-approvers"
 	TextChanged      Code = "text-changed"
 	NotMeasured      Code = "not-measured"
+	PolicyChanged    Code = "policy-changed"
 )
 
 // The codes of warnings without a label.
@@ -66,7 +67,7 @@ func (c Code) label() string {
 	case UsageUnknown:
 		return PartialData.label()
 	case InUse, PossiblyInUse, PartialData, UnknownAttribute, AttributeType, Unreadable, Trigger, Removed, OtherTeams, Killed, Scheduled,
-		Replaced, OrderChanged, ApprovalsCleared, Duplicate, OpenRequest, TooFewApprovers, TextChanged, NotMeasured:
+		Replaced, OrderChanged, ApprovalsCleared, Duplicate, OpenRequest, TooFewApprovers, TextChanged, NotMeasured, PolicyChanged:
 		return strings.ReplaceAll(string(c), "-", " ") + ": "
 	}
 	return ""

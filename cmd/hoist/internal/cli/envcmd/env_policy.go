@@ -32,9 +32,9 @@ func envPolicyCommand(a *command.App) *cobra.Command {
 		Use:         "policy",
 		Annotations: command.Subject("ENV", "env"),
 		Short:       "Show or change the policy of an environment: approvals, protection, maximum step",
-		Long: `Show the policy of an environment, or change the fields given as options. By default the first environment requires no approval and the others
-require one, and each accepts promotions from the preceding environment. production is protected: its flags change only through change requests
-and promotions.
+		Long: `Show the policy of an environment, or change the fields given as options. By default an environment requires one approval, or none if
+it is the first and is not protected, and accepts promotions from the preceding environment. production is protected: its flags change only
+through change requests and promotions.
 
 Protection does not cover rollouts and experiments. With --rollouts approval, starting one also requires a change request.
 With --rollouts templates, so does every start except that of a rollout from an unchanged template, and so does every edit of a template.

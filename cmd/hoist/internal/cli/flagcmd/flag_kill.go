@@ -44,8 +44,9 @@ Edits of a killed flag are stored, but do not change what it serves, and neither
 variant of the current definition, and shows both values; preview it with --dry-run.
 
 --all-rollouts takes no KEY and kills no flag. It atomically aborts the rollouts, pauses the experiments and stops the schedules of the
-environment. A rollout, experiment or schedule that keeps users off keeps its effect. Scheduled change requests are only listed; to hold
-them, run "hoist env freeze".`,
+environment. A rollout, experiment or schedule that keeps users off keeps its effect. Change requests that would start a rollout or an
+experiment, or that write one of the affected flags, lose their approvals and their scheduling. Other scheduled requests are only listed; to
+hold them, run "hoist env freeze".`,
 		Example: "  hoist flag kill new-checkout --reason \"payment errors since 14:02\" --wait\n  hoist flag kill --tag checkout\n  hoist flag kill --all-rollouts -e production --reason \"incident 7\"",
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason, shown with the flag while it is killed")

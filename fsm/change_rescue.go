@@ -1,0 +1,116 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm/internal/stateversion"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// A rescue is a revert, a rollback, an undo or an emergency change of a flag, KillRollouts, or the failure of a scheduled request. After a
+// rescue the flag can look just as a later request expects, so no conflict would stop that request. This file stops it.
+
+// stopChangesAfterRescues stops the open requests for the flags that the draft's command has rescued.
+func (d *draft) stopChangesAfterRescues() {
+	if d.state.version < stateversion.Rescues || len(d.env.changes.openIDs) == 0 {
+		return
+	}
+	reasons := map[string]string{}
+	for _, t := range d.edits {
+		if reason := d.rescueReason(t); reason != "" {
+			reasons[t.node] = reason
+		}
+	}
+	d.stopChangesOf(reasons, nil)
+}
+
+// rescueReason returns how the command has rescued the flag of an item edit, or "" if it has not.
+func (d *draft) rescueReason(t *itemEdit) string {
+	switch {
+	case t.kind != model.ObjectFlag:
+		return ""
+	case t.rescue != "":
+		return t.rescue
+	case t.isRestored() && (t.isWritten() || t.overridesChanged()):
+		return recordf("flag %s was reverted", t.key)
+	case d.emergency && t.isWritten():
+		return recordf("flag %s was changed in an emergency", t.key)
+	}
+	return ""
+}
+
+// stopChangesAfterFailure stops the open requests for the flags of a scheduled request that has failed.
+func (d *draft) stopChangesAfterFailure(failed *Change) {
+	if d.state.version < stateversion.Rescues {
+		d.blockLaterChanges(failed)
+		return
+	}
+	reasons := map[string]string{}
+	for _, node := range d.nodesWrittenBy(failed) {
+		if key, isFlag := flagKey(node); isFlag {
+			reasons[node] = recordf("the scheduled request %s for flag %s failed", failed.ID, key)
+		}
+	}
+	d.stopChangesOf(reasons, nil)
+}
+
+// stopLaunches stops the open requests that start or advance a rollout or an experiment.
+func (d *draft) stopLaunches(reason string) {
+	if d.state.version < stateversion.Rescues {
+		return
+	}
+	for _, c := range d.env.changes.getAll(slices.Clone(d.env.changes.openIDs)) {
+		if c.isPlanned() && slices.ContainsFunc(c.Commands(), isLaunch) {
+			d.stopChange(c, reason)
+		}
+	}
+}
+
+// stopChangesOf stops the requests that write one of the nodes in reasons, unless they only reduce exposure. If selects is not nil, it
+// limits the requests further.
+func (d *draft) stopChangesOf(reasons map[string]string, selects func(*Change) bool) {
+	if len(reasons) == 0 {
+		return
+	}
+	for _, c := range d.env.changes.getAll(slices.Clone(d.env.changes.openIDs)) {
+		if !c.isPlanned() || d.appliedChange != nil && d.appliedChange.ID == c.ID || selects != nil && !selects(c) {
+			continue
+		}
+		nodes := d.nodesWrittenBy(c)
+		at := slices.IndexFunc(nodes, func(node string) bool { return reasons[node] != "" })
+		if at >= 0 && !d.env.OnlyReducesExposure(c.Commands()) {
+			d.stopChange(c, reasons[nodes[at]])
+		}
+	}
+}
+
+// isPlanned reports whether an open request or promotion has an approval or is scheduled.
+func (c *Change) isPlanned() bool {
+	return c.Open() && c.Kind != ChangeReview && (len(c.Approvals) > 0 || c.Status == ChangeScheduled)
+}
+
+// nodesWrittenBy returns the flags and segments that an open request or promotion writes.
+func (d *draft) nodesWrittenBy(c *Change) []string {
+	if c.Footprint != nil {
+		return c.Footprint.Writes
+	}
+	writes, _ := d.state.nodesOfChange(d.before, c)
+	return writes
+}
+
+// stopChange clears the approvals and the scheduling of a request, even if the policy requires no approval. The request keeps its time as
+// its start time.
+func (d *draft) stopChange(old *Change, reason string) {
+	c := *d.state.WithRequiredApprovals(d.env, old)
+	ct := d.sideTransition(old, &c)
+	c.Approvals, c.StartAt, c.NotBefore = nil, max(c.StartAt, c.NotBefore), 0
+	if c.Kind != ChangePromotion {
+		c.Status = ChangePending
+		ct.renewHash()
+	} else if c.Status != ChangeInvalid {
+		c.Status, c.Footprint = ChangeValidated, nil
+	}
+	ct.action, ct.reason = changeActionReset, reason
+	ct.commitSideEffect()
+	d.otherDataChanged = true
+}

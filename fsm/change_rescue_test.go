@@ -1,0 +1,166 @@
+package fsm_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+const holdAtTenPercent = `[{"setWeight":10},{"hold":{}}]`
+
+// requireStopped asserts that a rescue has cleared the approvals and the scheduling of a request, with one event.
+func (n *node) requireStopped(id string, startAt int64, reason string) {
+	n.t.Helper()
+	c := n.changeRequest(dev, id)
+	require.Contains(n.t, []fsm.ChangeStatus{fsm.ChangePending, fsm.ChangeValidated}, c.Status)
+	require.Empty(n.t, c.Approvals)
+	require.Zero(n.t, c.NotBefore)
+	require.Equal(n.t, startAt, c.StartAt)
+	last := c.Events[len(c.Events)-1]
+	require.EqualValues(n.t, "reset-approvals", last.Move)
+	require.Contains(n.t, last.Comment, reason)
+	n.reloadFromSnapshot()
+}
+
+// The flag is at 25 %, and was at 10 %. Monday's requests raise it, lower it and disable it.
+func TestRescue_StopsAllRequestsButReductions(t *testing.T) {
+	for reason, rescue := range map[string]func(n *node, guard string){
+		"flag sale was reverted": func(n *node, guard string) { require.Equal(n.t, model.GuardReverted, n.failGuard(guard).Status) },
+		"was reverted": func(n *node, _ string) {
+			versions := n.devEnv().History(model.ObjectFlag, "sale")
+			n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "sale",
+				Revision: min(versions[0].Revision, versions[1].Revision)})
+		},
+		"in an emergency": func(n *node, _ string) {
+			p := n.proposalFrom(n.createToken("brk", model.Grant{Kind: model.TokenBreakGlass, Owner: "bea"}), putPercentageCommand(t, true, 10))
+			p.Comment = "errors"
+			require.NoError(n.t, n.apply(p).Err)
+		},
+		"failed": func(n *node, _ string) {
+			failing := n.openAndApprove(friday, putPercentageCommand(t, true, 50))
+			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(2)}})
+			n.runDueChangeAt(friday, failing, fsm.ChangeFailed)
+			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
+		},
+	} {
+		t.Run(reason, func(t *testing.T) {
+			n := nodeWithGuardTemplateAndFlagsAB(t)
+			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
+			n.mustApply(putPercentageCommand(t, true, 10))
+			guard := n.applyWithOneMinuteGuard(putPercentageCommand(t, true, 25))
+			raise, unscheduled := n.openAndApprove(
+				monday,
+				putPercentageCommand(t, true, 100),
+			), n.openAndApprove(
+				0,
+				putPercentageCommand(t, true, 90),
+			)
+			lower, disable := n.openAndApprove(
+				monday+1000,
+				putPercentageCommand(t, true, 5),
+			), n.openAndApprove(
+				monday+2000,
+				fsm.SetEnabled{Key: "sale"},
+			)
+			other := n.openAndApprove(monday, editDescriptionCommand(t, "a", "new"))
+			reviewed := changeTransition(dev, raise, fsm.ChangeActionApprove)
+			reviewed.Hash = n.changeRequest(dev, raise).Hash
+
+			rescue(n, guard)
+			n.requireStopped(raise, monday, reason)
+			n.requireStopped(unscheduled, 0, reason)
+			n.requireProposalRejected(model.KindConflict, n.proposalFrom(userActor("bob"), reviewed))
+			n.runDueChangeAt(monday, other, fsm.ChangeApplied)
+			require.Error(t, n.runDueChange(dev, raise).Err)
+			n.runDueChangeAt(monday+1000, lower, fsm.ChangeApplied)
+			n.runDueChangeAt(monday+2000, disable, fsm.ChangeApplied)
+			require.Equal(t, "off", n.evaluateForUser1("sale").Variant)
+		})
+	}
+}
+
+func TestRescue_RollbackStopsRequestsAndPromotionsUntilTheyAreApprovedAgain(t *testing.T) {
+	n := nodeRequiringOneApproval(t)
+	n.putFlags(flagServingOff("f"))
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
+	n.putFlagsIn(staging, `{"name":"Promoted",`+flagServingOff("f")[1:])
+	open := promotionCommand(staging, dev, fsm.PromotionSelective, "f")
+	open.StartAt = monday
+	promotion := n.openChangeAsUser("ann", dev, open)
+	n.mustApply(changeTransition(dev, promotion, fsm.ChangeActionValidate))
+	n.mustApplyAsUser("bob", changeTransition(dev, promotion, fsm.ChangeActionApprove))
+	request := n.openAndApprove(friday, putFlagCommand(t, flagServingOn("f", "")))
+	id := n.startRollout(planForFlagF(t, holdAtTenPercent))
+
+	n.transitionAsController(id, model.RolloutActionRollback)
+	n.requireStopped(request, friday, "was rolled back")
+	n.requireStopped(promotion, monday, "was rolled back")
+	n.mustApplyAsUser("bob", changeTransition(dev, promotion, fsm.ChangeActionApprove))
+	n.runDueChangeAt(monday, promotion, fsm.ChangeCompleted)
+}
+
+func TestRescue_UnschedulesRequestThatNeedsNoApproval(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOff("f"))
+	id := n.openAndApprove(friday, putFlagCommand(t, flagServingOn("f", "")))
+	n.transitionAsController(n.startRollout(planForFlagF(t, holdAtTenPercent)), model.RolloutActionRollback)
+	n.requireStopped(id, friday, "was rolled back")
+	n.mustApply(scheduleChangeInMillisCommand(n, dev, id, friday-n.now))
+	n.runDueChangeAt(friday, id, fsm.ChangeApplied)
+	require.Equal(t, "on", n.evaluateForUser1("f").Variant)
+}
+
+func TestRescue_KillRolloutsStopsLaunchesButAKillDoesNot(t *testing.T) {
+	n := nodeRequiringOneApproval(t)
+	n.putFlags(flagServingOff("f"), flagServingOff("g"))
+	launch := n.openAndApprove(friday, fsm.StartRollout{Plan: planForFlagF(t, holdAtTenPercent)})
+	edit := n.openAndApprove(friday, putFlagCommand(t, flagServingOn("g", "")))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "g"})
+	n.mustApply(fsm.KillRollouts{Scope: dev})
+	n.requireStopped(launch, friday, "all rollouts")
+	require.Len(t, n.changeRequest(dev, edit).Approvals, 1)
+	require.Equal(t, fsm.ChangeScheduled, n.changeRequest(dev, edit).Status)
+}
+
+func TestScheduledEnd_OutlastsTheTokenOfItsAuthor(t *testing.T) {
+	for enabled, want := range map[bool]fsm.ChangeStatus{false: fsm.ChangeApplied, true: fsm.ChangeFailed} {
+		n := nodeRequiringOneApproval(t)
+		n.mustApply(putPercentageCommand(t, !enabled, 100))
+		author := n.createToken("ann", model.Grant{Role: model.RoleEditor, Owner: "ann"})
+		open := fsm.OpenChange{
+			Scope:    dev,
+			Title:    "t",
+			StartAt:  friday,
+			Commands: []fsm.Command{fsm.SetEnabled{Key: "sale", Enabled: enabled}},
+		}
+		require.NoError(t, n.apply(n.proposalFrom(author, open)).Err)
+		id := n.devEnv().Changes()[0].ID
+		n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
+		n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: author.Token})
+		n.runDueChangeAt(friday, id, want)
+		require.Equal(t, "off", n.evaluateForUser1("sale").Variant)
+	}
+}
+
+func TestGovernance_ProtectedEnvironmentNeedsAnApprovalInAnyPosition(t *testing.T) {
+	for version, want := range map[int]int{6: 0, fsm.StateVersion: 1} {
+		n := nodeOfVersion(t, version)
+		n.mustApply(fsm.OrderEnvironments{Tenant: dev.Tenant, Environments: []string{"production", "staging", "dev"}})
+		g, _ := n.store.State().Governance(dev.Tenant, "production")
+		require.Equal(t, want, g.RequiredApprovals)
+		n.mustApply(fsm.SetPolicy{Scope: production, Policy: model.Policy{RequiredApprovals: new(0)}})
+		g, _ = n.store.State().Governance(dev.Tenant, "production")
+		require.Zero(t, g.RequiredApprovals)
+	}
+}
+
+func TestRescue_CertainFailureOfAnEarlierRequestIsReportedInAdvance(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	describe := editDescriptionCommand(t, "a", "new")
+	n.openAndApprove(friday, describe, fsm.DeleteFlag{Key: "b"})
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "b"})
+	require.Contains(t, n.blockerTexts(dev, n.openAndApprove(monday, describe), userActor("ann")), "will fail; cancel or repair")
+}

@@ -1,0 +1,135 @@
+package fsm
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/internal/stateversion"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// This file decides whether a write only reduces exposure. It evaluates no contexts, and reports false whenever it is unsure.
+
+// OnlyReducesExposure reports whether the commands, applied to e, only move users to the off variants of their flags. The result depends
+// on e: lowering 50 % to 25 % does not reduce exposure once the flag is at 0 %. It is false if there are no commands.
+func (e *Environment) OnlyReducesExposure(commands []Command) bool {
+	return len(commands) > 0 && !slices.ContainsFunc(commands, func(c Command) bool {
+		it, exists := e.item(model.ObjectFlag, c.target().Key)
+		switch c := c.(type) {
+		case Kill:
+			return !exists || c.Update
+		case SetEnabled:
+			return !exists || c.Enabled
+		case PutFlag:
+			return !exists || !onlyMovesUsersOff(it.Flag(), c.Flag.WithRanges(it.Flag()), e.Overrides(it.Key))
+		}
+		return true
+	})
+}
+
+// editReducesExposure is OnlyReducesExposure for the definition that an item edit writes.
+func (d *draft) editReducesExposure(t *itemEdit) bool {
+	if d.state.version < stateversion.ExposureToOff {
+		return t.onlyReducesExposure()
+	}
+	return t.kind == model.ObjectFlag && t.before != nil && t.after != nil &&
+		onlyMovesUsersOff(t.before.Flag(), t.flagDefinition(), t.overrides)
+}
+
+// onlyMovesUsersOff reports whether each user gets the same result from after as from before, or the off variant. That must also hold
+// once a disabled flag is enabled.
+func onlyMovesUsersOff(before, after *evaluator.Flag, overrides []model.Override) bool {
+	rest := *before
+	rest.Enabled, rest.Rules, rest.Default = before.Enabled && after.Enabled, after.Rules, after.Default
+	if !bytes.Equal(rest.Canonical(), after.Canonical()) || (before.Default == nil) != (after.Default == nil) {
+		return false
+	}
+	c := exposureComparison{after: after, isOverridden: slices.ContainsFunc(overrides, func(x model.Override) bool {
+		return x.Owner != model.OwnerKill && x.Seat != model.TargetEnabled
+	})}
+	return c.rulesMoveOff(before.Rules) && (after.Default == nil || c.serveMovesOff(*before.Default, *after.Default, true))
+}
+
+// exposureComparison compares the parts of an earlier definition with those of after.
+type exposureComparison struct {
+	after        *evaluator.Flag
+	isOverridden bool // an override can replace what a rule or the default serves, so no user may get to another rule
+}
+
+// rulesMoveOff accepts a rule that serves off and gains users, and a rule that loses users if everything after it serves off.
+func (c exposureComparison) rulesMoveOff(earlier []evaluator.Rule) bool {
+	for i, rule := range c.after.Rules {
+		at := slices.IndexFunc(earlier, func(r evaluator.Rule) bool { return r.ID == rule.ID })
+		if at < 0 {
+			if !c.servesOff(rule.Then) {
+				return false
+			}
+			continue
+		}
+		old := earlier[at]
+		gainsUsers, losesUsers := !selectsSubset(rule.If, old.If), !selectsSubset(old.If, rule.If)
+		if at > 0 && !c.servesOffFrom(i) || losesUsers && !c.servesOffFrom(i+1) ||
+			gainsUsers && (c.isOverridden || !c.servesOff(rule.Then)) ||
+			old.Description != rule.Description || !c.serveMovesOff(old.Then, rule.Then, false) {
+			return false
+		}
+		earlier = earlier[at+1:]
+	}
+	return len(earlier) == 0 || c.servesOffFrom(len(c.after.Rules))
+}
+
+// servesOffFrom reports whether all users who reach the rule with an index get the off variant.
+func (c exposureComparison) servesOffFrom(index int) bool {
+	return !c.isOverridden && c.after.Default != nil && c.servesOff(*c.after.Default) &&
+		!slices.ContainsFunc(c.after.Rules[index:], func(r evaluator.Rule) bool { return !c.servesOff(r.Then) })
+}
+
+func (c exposureComparison) servesOff(s evaluator.Serve) bool {
+	return s.Split == nil && c.isOff(s.Variant)
+}
+
+func (c exposureComparison) isOff(variant string) bool {
+	return variant != "" && variant == c.after.Off
+}
+
+// serveMovesOff reports whether each user keeps the variant or gets the off variant. It compares bucket ranges and not weights, because a
+// split with another salt serves its variants to other users.
+func (c exposureComparison) serveMovesOff(before, after evaluator.Serve, isDefault bool) bool {
+	was, is := before.Split, after.Split
+	switch {
+	case c.servesOff(after):
+		return true
+	case is == nil:
+		return was == nil && before.Variant == after.Variant
+	case was == nil:
+		keepsVariant := func(variant string) bool { return variant == before.Variant || c.isOff(variant) }
+		return (keepsVariant(is.Missing) || is.Missing == "" && isDefault) &&
+			!slices.ContainsFunc(is.Weights, func(w evaluator.Weight) bool { return w.Weight > 0 && !keepsVariant(w.Variant) })
+	case was.By != is.By || was.Salt != is.Salt || was.Hash != is.Hash || was.Missing != is.Missing && !c.isOff(is.Missing):
+		return false
+	}
+	return !slices.ContainsFunc(is.Ranges, func(r evaluator.Range) bool {
+		return !c.isOff(r.Variant) && slices.ContainsFunc(was.Ranges, func(old evaluator.Range) bool {
+			return old.Variant != r.Variant && max(old.From, r.From) < min(old.To, r.To)
+		})
+	})
+}
+
+// selectsSubset reports whether the clauses are those of other, except that "in" clauses may list fewer values.
+func selectsSubset(clauses, other []evaluator.Clause) bool {
+	return slices.EqualFunc(clauses, other, func(a, b evaluator.Clause) bool {
+		if a.Equal(b) {
+			return true
+		}
+		values := a.Values
+		if a.Values = b.Values; a.Operator != evaluator.OpIn || a.Negate || !a.Equal(b) {
+			return false
+		}
+		listed := make(map[string]bool, len(b.Values))
+		for _, v := range b.Values {
+			listed[string(v.AppendJSON(nil))] = true
+		}
+		return !slices.ContainsFunc(values, func(v evaluator.Value) bool { return !listed[string(v.AppendJSON(nil))] })
+	})
+}

@@ -1,0 +1,38 @@
+package effect
+
+import (
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm"
+)
+
+// TakesFeatureAway reports whether some user gets the off variant because a scheduled request or promotion runs, and would otherwise get
+// another result. A request that disables or kills a flag always counts, because the feature may yet be launched before it. So does a
+// request whose effect is partial.
+func TakesFeatureAway(state *fsm.State, env *fsm.Environment, c *fsm.Change) bool {
+	reduces := func(command fsm.Command) bool { return env.OnlyReducesExposure([]fsm.Command{command}) }
+	if c.Oversized() || slices.ContainsFunc(c.Commands(), reduces) {
+		return true
+	}
+	cancellation := Describe(state, fsm.EffectBetween(env, env), Options{Cancelled: c.ID})
+	return !cancellation.Complete || slices.ContainsFunc(cancellation.Rows(), func(r Row) bool {
+		off := ""
+		if record, ok := env.Flag(r.Flag); ok {
+			off = record.Flag().Off
+		}
+		return r.claim != nil && r.claim.endsOff(off)
+	})
+}
+
+// endsOff reports whether some users of the claim may have had the off variant, or no result, and get another result.
+func (c *claim) endsOff(off string) bool {
+	isOff := func(r result) bool { return r == result{} || off != "" && r.variant == off }
+	gains := func(before, after result) bool { return isOff(before) && !isOff(after) }
+	switch {
+	case c.before == nil:
+		return slices.ContainsFunc(c.after.ranges, func(r bucketRange) bool { return !isOff(r.result) })
+	case assignsAnew(*c.before, c.after):
+		return overlap(*c.before, *c.before, func(r, _ result) bool { return isOff(r) }) > 0
+	}
+	return gains(c.before.keyless, c.after.keyless) || overlap(*c.before, c.after, gains) > 0
+}

@@ -1,0 +1,120 @@
+package rollout_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/effect"
+)
+
+// switchPlans has the ways to enable or disable a flag at a time.
+var switchPlans = map[string]func(w *world, key string, enabled bool, at time.Time){
+	"request": func(w *world, key string, enabled bool, at time.Time) {
+		w.mustApply(fsm.OpenChange{Scope: dev, Title: "switch", StartAt: at.UnixMilli(),
+			Commands: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: key, Enabled: enabled}}})
+	},
+	"schedule": func(w *world, key string, enabled bool, at time.Time) {
+		w.mustApply(switchSchedule(key, enabled, model.Schedule{Start: model.Instant(at.UnixMilli())}))
+	},
+	"permanent schedule": func(w *world, key string, enabled bool, at time.Time) {
+		w.mustApply(switchSchedule(key, enabled, model.Schedule{Start: model.Instant(at.UnixMilli()), Land: true}))
+	},
+	"daily schedule": func(w *world, key string, enabled bool, at time.Time) {
+		w.mustApply(switchSchedule(key, enabled, model.Schedule{Cron: fmt.Sprintf("%d %d * * *", at.Minute(), at.Hour()), Zone: "UTC"}))
+	},
+}
+
+func switchSchedule(key string, enabled bool, s model.Schedule) fsm.PutSchedule {
+	if s.Flag, s.Action = key, model.ActionDisable; enabled {
+		s.Action = model.ActionEnable
+	}
+	return fsm.PutSchedule{Scope: dev, Schedule: &s}
+}
+
+// fullHour returns a full hour in the future.
+func (w *world) fullHour(hours int) time.Time {
+	return w.Now().UTC().Truncate(time.Hour).Add(time.Duration(hours) * time.Hour)
+}
+
+// lastForecast returns what a flag is to serve after the planned changes until a time.
+func (w *world) lastForecast(key string, until time.Time) string {
+	outlook := effect.OutlookOf(w.store.State(), w.devEnvironment(), key, w.Now())
+	for _, u := range outlook.Upcoming {
+		if !u.At.IsZero() && !u.At.After(until) {
+			outlook.Serves = u.Serves
+		}
+	}
+	return outlook.Serves
+}
+
+func TestDueSteps_EndRunsBeforeStartOfTheSameTime(t *testing.T) {
+	for start, planStart := range switchPlans {
+		for end, planEnd := range switchPlans {
+			t.Run(start+" after "+end, func(t *testing.T) {
+				withController(t, func(w *world) {
+					w.mustApply(putBooleanCommand(t, "f", ""))
+					at := w.fullHour(2)
+					planStart(w, "f", true, at)
+					planEnd(w, "f", false, at)
+					w.advanceTime(time.Second)
+					forecast := w.lastForecast("f", at)
+					w.advanceTime(3 * time.Hour)
+					require.True(t, w.isEnabled("f"))
+					require.Equal(t, forecast, w.lastForecast("f", at))
+				})
+			})
+		}
+	}
+}
+
+func TestDueSteps_WindowEndsBeforeRolloutStarts(t *testing.T) {
+	withController(t, func(w *world) {
+		w.createFlagServingOff("f")
+		w.setMetricProvider(constantProvider(0.001))
+		plan := w.rollout(w.startRollout(canaryPlan)).Plan()
+		w.mustApply(fsm.KillRollouts{Scope: dev})
+		at := w.fullHour(2)
+		w.mustApply(fsm.OpenChange{Scope: dev, Title: "roll out", StartAt: at.UnixMilli(),
+			Commands: []fsm.Command{fsm.StartRollout{Scope: dev, Plan: plan}}})
+		w.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "off",
+			Start: model.Instant(w.fullHour(1).UnixMilli()), End: model.Instant(at.UnixMilli())}})
+		w.advanceTime(3 * time.Hour)
+		c := w.devEnvironment().Changes()[0]
+		require.Equal(t, fsm.ChangeApplied, c.Status, c.Cause)
+	})
+}
+
+func TestDueSteps_OverdueStepsRunInTheOrderOfTheirTimes(t *testing.T) {
+	for first, planFirst := range switchPlans {
+		for second, planSecond := range switchPlans {
+			t.Run(first+" before "+second, func(t *testing.T) {
+				withController(t, func(w *world) {
+					w.mustApply(putBooleanCommand(t, "f", ""))
+					planSecond(w, "f", false, w.fullHour(3))
+					planFirst(w, "f", true, w.fullHour(2))
+					w.advanceTime(time.Second)
+					w.whileStopped(func() { w.advanceTime(4 * time.Hour) })
+					w.advanceTime(time.Second)
+					require.False(t, w.isEnabled("f"))
+				})
+			})
+		}
+	}
+}
+
+func TestDueSteps_RecurringScheduleHasTheTimeOfItsLatestMissedRun(t *testing.T) {
+	withController(t, func(w *world) {
+		w.mustApply(putBooleanCommand(t, "f", ""))
+		switchPlans["daily schedule"](w, "f", true, w.fullHour(2))
+		switchPlans["daily schedule"](w, "f", false, w.fullHour(10))
+		w.advanceTime(time.Second)
+		w.whileStopped(func() { w.advanceTime(27 * time.Hour) })
+		w.advanceTime(time.Second)
+		require.True(t, w.isEnabled("f"))
+	})
+}

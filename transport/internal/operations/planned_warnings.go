@@ -1,0 +1,83 @@
+package operations
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/effect"
+	"github.com/hoistflags/hoist/transport/internal/problem"
+)
+
+// This file reports how a write and the planned changes of its flags affect each other.
+
+// maxOverridingChecks limits the flags of one write whose timelines are searched for a change that overrides it.
+const maxOverridingChecks = 20
+
+// overridingWarning names the first schedule, request or promotion that will override what a write has set in a flag.
+func overridingWarning(state *fsm.State, before, after *fsm.Environment, key string, switches bool) problem.List {
+	record, existed := before.Flag(key)
+	if !existed {
+		return nil
+	}
+	o, ok := effect.FindOverriding(state, after, record.Flag(), switches)
+	if !ok {
+		return nil
+	}
+	written, _ := after.Flag(key)
+	action, purpose, at := "changes the "+strings.Replace(o.Part, model.TargetRule, "rule ", 1)+" of", "to prevent that", o.At.UnixMilli()
+	enables := o.Part == model.TargetEnabled && !written.Flag().Enabled
+	if enables {
+		action = "enables"
+	} else if o.Part == model.TargetEnabled {
+		action = "disables"
+	}
+	if o.Request != nil {
+		if enables { // a kill needs no approval
+			purpose += ", kill the flag or cancel the request"
+		}
+		noun := "change"
+		if o.Request.Kind == fsm.ChangePromotion {
+			noun = "promotion"
+		}
+		warning := problem.New(problem.Scheduled, "%s %s flag %s at %s", changeName(o.Request), action, key, problem.TimeText(at))
+		return problem.List{warning.About(model.ObjectChange, o.Request.ID).WithTime(at).
+			WithCommand(purpose, "hoist "+noun+" cancel "+o.Request.ID)}
+	}
+	if o.Schedule.Declared() { // it controls its part from the start, which hidingScheduleWarnings reports
+		return nil
+	}
+	if enables {
+		purpose += ", kill the flag or pause the schedule"
+	}
+	warning := scheduleWarning(o.Schedule, "schedule %s %s flag %s at %s", o.Schedule.ID, action, key, problem.TimeText(at))
+	return problem.List{warning.WithTime(at).WithCommand(purpose, "hoist flag schedule pause "+o.Schedule.ID)}
+}
+
+// stoppedWarnings names the requests and promotions whose approvals and scheduling a rescue has cleared.
+func (*writer) stoppedWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
+	const maxNamed = 10
+	env, ok := w.readableEnvironment()
+	revision := w.receipt.GetRevision()
+	if !ok || !w.receipt.GetChanged() {
+		return nil
+	}
+	stopped := slices.DeleteFunc(env.Changes(), func(c *fsm.Change) bool {
+		return !c.Open() || c.Revision != revision || c.Events[len(c.Events)-1].Move != "reset-approvals" ||
+			c.Footprint != nil && c.Footprint.OutdatedAt == revision // outdatedWarnings names it
+	})
+	slices.SortFunc(stopped, func(a, b *fsm.Change) int { return cmp.Compare(a.Created, b.Created) })
+	for _, c := range stopped {
+		remedy := "approved"
+		if c.Required == 0 {
+			remedy = "scheduled or applied"
+		}
+		warning := problem.New(problem.ApprovalsCleared, "%s does not run until it is %s again, because %s",
+			changeName(c), remedy, c.Events[len(c.Events)-1].Comment)
+		warnings = append(warnings, warning.About(model.ObjectChange, c.ID))
+	}
+	return warnings.Limit(maxNamed, "%d more change requests and promotions were stopped")
+}

@@ -1,0 +1,99 @@
+package operations_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+func withName(f *evaluator.Flag) *evaluator.Flag {
+	f.Name = "New name"
+	return f
+}
+
+func TestOverridingWarning_NamesThePlannedChange(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		enabled bool
+		plan    func(f *fixture) string
+		want    string
+	}{
+		"request that enables": {false, func(f *fixture) string {
+			return f.scheduleApproved(1, fsm.SetEnabled{Key: "sale", Enabled: true})
+		}, "kill the flag or cancel the request: hoist change cancel "},
+		"request that enables and rolls out": {false, func(f *fixture) string {
+			return f.scheduleApproved(1, fsm.SetEnabled{Key: "sale", Enabled: true}, canaryStart(t, dev, "sale"))
+		}, "kill the flag or cancel the request: hoist change cancel "},
+		"request that disables": {true, func(f *fixture) string {
+			return f.scheduleApproved(1, fsm.SetEnabled{Key: "sale"})
+		}, "to prevent that: hoist change cancel "},
+		"promotion": {false, func(f *fixture) string {
+			f.putFlags(staging, flagServing(t, "sale", "on"))
+			f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
+			f.apply(fsm.OpenPromotion{Scope: dev, Source: "staging", Type: fsm.PromotionFull, StartAt: hoursAhead(1).UnixMilli()})
+			id := f.env(dev).Changes()[0].ID
+			f.moveChange(f.admin, id, fsm.ChangeActionValidate)
+			return id
+		}, "hoist promotion cancel "},
+		"request for another part": {false, func(f *fixture) string {
+			renamed := withName(f.storedFlag(dev, "sale"))
+			return f.scheduleApproved(1, fsm.PutFlag{Flag: renamed})
+		}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			f.putFlags(dev, flagServing(t, "sale", "off"))
+			f.apply(fsm.SetEnabled{Scope: dev, Key: "sale", Enabled: c.enabled})
+			id := c.plan(f)
+			warnings := f.mustSetEnabled(dev, "sale", c.enabled).GetWarnings()
+			if c.want == "" {
+				require.Empty(t, warnings)
+			} else {
+				requireLines(t, 1, warnings, c.want+id)
+			}
+		})
+	}
+}
+
+func TestOverridingWarning_NamesThePartThatIsReplaced(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, flagServing(t, "sale", "off"))
+	f.apply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "sale", Action: model.ActionValue, Variant: "off",
+		Start: model.Instant(hoursAhead(1).UnixMilli())}})
+	requireLines(t, 1, f.mustPut(dev, flagServing(t, "sale", "on")).GetWarnings(), "changes the default of flag sale at ")
+	require.Empty(t, f.mustPut(dev, withName(flagServing(t, "sale", "on"))).GetWarnings())
+}
+
+func TestKillAll_NamesTheLaunchesThatItStops(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, flagServing(t, "sale", "off"))
+	id := f.scheduleApproved(1, canaryStart(t, dev, "sale"))
+	for _, dryRun := range []bool{true, false} {
+		out, err := f.Rollouts.KillAll(t.Context(), f.request(f.admin, &hoistv1.WriteOptions{DryRun: dryRun}),
+			&hoistv1.KillRolloutsRequest{Environment: "dev"})
+		require.NoError(t, err)
+		require.Equal(t, []string{"approvals cleared: change request " + id + ` ("setup") does not run until it is scheduled or applied ` +
+			"again, because all rollouts of the environment were killed"}, out.GetReceipt().GetWarnings())
+		require.Equal(t, dryRun, f.storedChange(id).Status == fsm.ChangeScheduled)
+	}
+}
+
+func TestEnvironments_OrderListsThePoliciesThatItChanges(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	for _, dryRun := range []bool{true, false} {
+		warnings := f.accepted(f.Environments.Order(t.Context(), f.request(f.admin, &hoistv1.WriteOptions{DryRun: dryRun}),
+			[]string{"production", "staging", "dev"})).GetWarnings()
+		require.Len(t, warnings, 4)
+		requireLines(t, 1, warnings, "policy changed: the promotion source of production: staging → none")
+		requireLines(t, 1, warnings, "the required approvals of dev: 0 → 1")
+	}
+}

@@ -1,0 +1,37 @@
+package operations
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/problem"
+)
+
+// defaultPolicyWarnings lists the policies that a new order or the deletion of an environment changes, because their defaults follow from
+// the position of their environment.
+func (*writer) defaultPolicyWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
+	if !w.movesEnvironments {
+		return nil
+	}
+	for _, env := range w.after.Environments(w.target.Tenant) {
+		key := env.Key()
+		was, existed := w.builtFrom.Governance(env.Tenant(), key)
+		is, _ := w.after.Governance(env.Tenant(), key)
+		add := func(setting string, before, after any, option string) {
+			warning := problem.New(problem.PolicyChanged, "the %s of %s: %v → %v", setting, key, before, after)
+			warnings = append(warnings, warning.About(model.ObjectEnvironment, key).
+				WithCommand("to choose it yourself", "hoist env policy "+key+" "+option))
+		}
+		if existed && was.RequiredApprovals != is.RequiredApprovals {
+			add("required approvals", was.RequiredApprovals, is.RequiredApprovals, "--approvals N")
+		}
+		if existed && !slices.Equal(was.AllowFrom, is.AllowFrom) {
+			add("promotion source", cmp.Or(strings.Join(was.AllowFrom, ", "), "none"), cmp.Or(strings.Join(is.AllowFrom, ", "), "none"),
+				"--allow-from ENV")
+		}
+	}
+	return warnings
+}

@@ -24,7 +24,7 @@ import (
 func FuzzFastEvaluation(f *testing.F) {
 	n := apitest.NewGoldenNode(f)
 	n.PutFlagJSON(f, `{"key":"large","type":"string","enabled":true,"variants":[{"key":"a","value":"`+
-		strings.Repeat("a", 3000)+`"}],"default":{"variant":"a"}}`)
+		strings.Repeat("a", 5000)+`"}],"default":{"variant":"a"}}`)
 	token := n.CreateToken(f, "srv", apitest.ServerGrant())
 	newServer := func(noFastPath bool) *transport.Server {
 		server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoFastPath: noFastPath})

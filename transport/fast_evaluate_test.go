@@ -47,7 +47,7 @@ func evaluateCases(t *testing.T, n *apitest.Node) []evaluateCase {
 	n.PutFlagJSON(t, strings.Replace(apitest.BoolFlagServing("open", "on"), `"key":"open"`,
 		`"key":"open","clientVisible":true,"metadata":{"team":"web","n":1}`, 1))
 	n.PutFlagJSON(t, `{"key":"large","type":"string","enabled":true,"variants":[{"key":"a","value":"`+
-		strings.Repeat("a", 3000)+`"}],"default":{"variant":"a"}}`)
+		strings.Repeat("a", 5000)+`"}],"default":{"variant":"a"}}`)
 	ended := n.CreateToken(t, "ended", apitest.ServerGrant())
 	n.RevokeToken(t, "ended")
 	return []evaluateCase{

@@ -147,8 +147,9 @@ func (s *Server) mountSharedRoutes(d *routeTable, names []string) {
 	d.mountPublic("GET /metrics", promhttp.HandlerFor(s.cfg.Registry, promhttp.HandlerOpts{Registry: nil}))
 }
 
-// compressFrom is the minimum size, in bytes, of a response that is compressed.
-const compressFrom = 1 << 10
+// compressFrom is the minimum size, in bytes, of a response that is compressed. The receipt of an ordinary write is smaller, because
+// compressing it takes CPU time from the delivery of that write to subscribers.
+const compressFrom = 4 << 10
 
 // handlerOptions returns the options of every Connect handler.
 func (s *Server) handlerOptions() []connect.HandlerOption {

@@ -46,9 +46,13 @@ func Of(state *fsm.State, command fsm.Command) Level {
 		return emergencyIf(!c.Cancel, Ordinary)
 	case fsm.Measured:
 		return emergencyIf(precedesRollback(c), Supporting)
+	case fsm.RecordOutcomes: // a rollout fails by the sum of all servers' outcomes, so no single report shows the failure
+		return emergencyIf(c.Rollout != "", Supporting)
+	case fsm.AdvanceSchedule:
+		return emergencyIf(takesFeatureAway(state, c), Supporting)
 
-	case fsm.SignIn, fsm.SignInWorkload, fsm.OpenSession, fsm.RecordOutcomes, fsm.EvaluateGates, fsm.BudgetMeasured, fsm.ReportRoutes,
-		fsm.AdvanceSchedule, fsm.EnqueueNotifications, fsm.RecordDeliveries:
+	case fsm.SignIn, fsm.SignInWorkload, fsm.OpenSession, fsm.EvaluateGates, fsm.BudgetMeasured, fsm.ReportRoutes,
+		fsm.EnqueueNotifications, fsm.RecordDeliveries:
 		return Supporting
 
 	case fsm.Batch:

@@ -1,0 +1,56 @@
+package priority
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// takesFeatureAway reports whether the due run of a schedule serves off to more users, or ends a window that has not kept users off.
+func takesFeatureAway(state *fsm.State, c fsm.AdvanceSchedule) bool {
+	env, ok := state.Environment(c.Tenant, c.Environment)
+	if !ok {
+		return false
+	}
+	record, exists := env.Flag(c.Flag)
+	overrides := env.Overrides(c.Flag)
+	at := slices.IndexFunc(overrides, func(x model.Override) bool {
+		return x.Schedule != nil && x.Schedule.ID == c.ID && x.Schedule.Rule == c.Rule
+	})
+	if !exists || at < 0 {
+		return false
+	}
+	run, next := overrides[at], model.Progress{On: true}
+	if s := run.Schedule; s.Cron == "" {
+		next.Reached = max(run.Progress.Reached+1, s.Reached(time.Now().UnixMilli()))
+		next.Reached = min(next.Reached, len(s.Instants()))
+		next.On = s.End == "" || next.Reached < 2
+	}
+	endsWindow := run.Progress.On && !next.On
+	run.Effect = run.Schedule.EffectAt(&next)
+	before := offWeight(record.Flag(), overrides, run.Seat)
+	after := offWeight(record.Flag(), append(slices.Delete(slices.Clone(overrides), at, at+1), run), run.Seat)
+	return after > before || endsWindow && after == before
+}
+
+// offWeight returns the weight of the users who get the off variant from a part of a flag, as if the flag were not killed.
+func offWeight(declared *evaluator.Flag, overrides []model.Override, part string) (weight int) {
+	isKill := func(x model.Override) bool { return x.Owner == model.OwnerKill }
+	f := model.Effective(declared, slices.DeleteFunc(slices.Clone(overrides), isKill))
+	serve := model.ServeAt(f, part)
+	switch {
+	case f.Kind == evaluator.KindConfig:
+	case !f.Enabled, serve != nil && serve.Split == nil && serve.Variant == f.Off:
+		return int(model.All)
+	case serve != nil && serve.Split != nil:
+		for _, w := range serve.Split.Weights {
+			if w.Variant == f.Off {
+				weight += w.Weight
+			}
+		}
+	}
+	return weight
+}

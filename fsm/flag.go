@@ -249,7 +249,7 @@ func (kill Kill) minStateVersion() int {
 	return OldestStateVersion
 }
 
-// apply adds the kill override. It also aborts the flag's rollouts, stops its schedules and pauses its experiments, so that no variant
+// apply adds the kill override. It also halts the flag's rollouts and schedules and pauses its experiments, so that no variant
 // returns automatically after the unkill.
 func (kill Kill) apply(d *draft) error {
 	t := d.editOf(model.ObjectFlag, kill.Key)
@@ -276,7 +276,7 @@ func (kill Kill) apply(d *draft) error {
 
 // killFlag kills an existing flag that is neither killed nor a config.
 func (d *draft) killFlag(t *itemEdit, c Kill) {
-	d.rollouts().endAllOf(c.Key, recordf("the flag was killed"))
+	d.rollouts().haltAllOf(c.Key, recordf("the flag was killed"))
 	d.experiments().pauseAllOf(c.Key, recordf("the flag was killed"), nil)
 	d.schedules().haltForKill(t)
 	kill := model.Override{

@@ -203,7 +203,7 @@ func (d guardDraft) revertObject(c Command, g *storedGuard, m *undoImage) error 
 		return conflict(textf("it was killed and unkilled again"))
 	case (reschedules || m.before == nil) && !sameSchedules(t.overrides, undo.After):
 		return conflict(textf("its schedules were changed again"))
-	case reschedules && hasRolloutOrExperiment(t.overrides), undo.Kill != nil && d.before.hasLiveRollout(m.key):
+	case reschedules && hasRolloutOrExperiment(t.overrides), undo.Kill != nil && d.releasesByRollout(m.key):
 		return conflict(textf("a rollout or an experiment controls it"))
 	case t.before == nil && m.before != nil:
 		if err := d.checkPutFlag(c, t, m.flag(), nil); err != nil {
@@ -250,8 +250,11 @@ func (l *overrideList) killedSince(flag string, revision uint64) bool {
 	return slices.ContainsFunc(past, func(s *overrideSet) bool { return s.from > revision && model.Killed(s.overrides) })
 }
 
-func (l *rolloutList) hasLiveRollout(flag string) bool {
-	return slices.ContainsFunc(l.LiveRollouts(), func(r *model.Rollout) bool { return r.Flag == flag && r.Phase.Live() })
+// releasesByRollout reports whether a flag has a live rollout that a kill would abort.
+func (d guardDraft) releasesByRollout(flag string) bool {
+	return slices.ContainsFunc(d.before.LiveRollouts(), func(r *model.Rollout) bool {
+		return r.Flag == flag && r.Phase.Live() && !d.rollouts().retiresFeature(r)
+	})
 }
 
 // restoreSchedules replaces a flag's schedules. Those that the write left unchanged keep their progress. As after any kill, the schedules

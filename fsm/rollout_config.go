@@ -42,7 +42,7 @@ func (d rolloutDraft) killConfig(c Kill) bool {
 	if !d.env.RollsOutConfig(c.Key) {
 		return false
 	}
-	d.endAllOf(c.Key, withReason(recordf("the config was killed"), c.Reason))
+	d.haltAllOf(c.Key, withReason(recordf("the config was killed"), c.Reason))
 	return true
 }
 

@@ -17,9 +17,7 @@ func (d rolloutDraft) killAll(c KillRollouts) error {
 	rescue := recordf("all rollouts of the environment were killed")
 	for _, id := range slices.Clone(d.env.rollouts.openIDs) {
 		if r, ok := d.env.Rollout(id); ok {
-			if err := d.halt(r, reason); err != nil {
-				return err
-			}
+			d.halt(r, reason)
 		}
 	}
 	var flags []string
@@ -51,20 +49,21 @@ func (d rolloutDraft) killAll(c KillRollouts) error {
 }
 
 // halt aborts a rollout, or pauses it if it takes a feature away.
-func (d rolloutDraft) halt(r *model.Rollout, reason string) error {
+func (d rolloutDraft) halt(r *model.Rollout, reason string) {
 	if !d.retiresFeature(r) {
 		d.abort(r, reason)
-		return nil
+		return
 	}
 	if !r.Phase.Live() || r.WaitsFor(model.ReasonManual) {
-		return nil
+		return
 	}
 	pause := model.ActionRequest{Move: model.RolloutActionPause, Reason: reason}
 	m, err := d.transition(TransitionRollout{ID: r.ID, Move: pause.Move}, pause, r)
-	if err == nil {
-		d.commit(m)
+	if err != nil { // nothing may stop a kill, and an abort cannot fail
+		d.abort(r, reason)
+		return
 	}
-	return err
+	d.commit(m)
 }
 
 // retiresFeature reports whether a rollout moves users from a feature to off.

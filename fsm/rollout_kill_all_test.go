@@ -36,3 +36,36 @@ func TestKillRollouts_KeepsUsersOffWhomRolloutOrExperimentTurnedOff(t *testing.T
 		})
 	}
 }
+
+func TestKill_KeepsUsersOffWhomRolloutTurnedOff(t *testing.T) {
+	const retirement = `{"name":"p","flag":"a","target":{"variant":"off"},"analysis":"none","steps":[{"setWeight":50},{"hold":"1m"}]}`
+	for version, percentOn := range map[int]float64{6: 100, fsm.StateVersion: 50} {
+		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
+			n := nodeOfVersion(t, version)
+			id := n.startRollout(decodePlan(t, retirement))
+			n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+			require.Zero(t, n.percentServedOn("a"))
+			requireSameStateAfterReload(t, n)
+
+			n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
+			require.InDelta(t, percentOn, n.percentServedOn("a"), 1.5)
+			require.Equal(t, version != 6, n.rollout(id).WaitsFor(model.ReasonManual), "the rollout must not advance")
+		})
+	}
+	t.Run("a failed guard of the unkill kills again", func(t *testing.T) {
+		n := nodeWithGuardTemplateAndFlagsAB(t)
+		n.startRollout(decodePlan(t, retirement))
+		n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+		require.Equal(t, model.GuardReverted, n.failGuard(n.applyWithOneMinuteGuard(fsm.Unkill{Scope: dev, Key: "a"})).Status)
+		require.Zero(t, n.percentServedOn("a"))
+	})
+	t.Run("an abort ends the rollout but not the kill", func(t *testing.T) {
+		n := nodeOfVersion(t, fsm.StateVersion)
+		id := n.startRollout(decodePlan(t, retirement))
+		n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+		n.transitionRollout(id, model.RolloutActionAbort)
+		require.Zero(t, n.percentServedOn("a"))
+		n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
+		require.InDelta(t, 100, n.percentServedOn("a"), 0)
+	})
+}

@@ -345,13 +345,13 @@ func (d rolloutDraft) updatedOverrides(r *model.Rollout, list []model.Override) 
 		Revision: d.state.index, At: d.state.now, By: d.proposal.Actor})
 }
 
-// endAllOf aborts a flag's live rollouts and dismisses the previews of its ended ones.
-func (d rolloutDraft) endAllOf(flag, reason string) {
+// haltAllOf halts a flag's live rollouts and dismisses the previews of its ended ones.
+func (d rolloutDraft) haltAllOf(flag, reason string) {
 	t := d.editOf(model.ObjectFlag, flag)
 	for _, x := range slices.Clone(t.overrides) {
 		id, ok := rolloutOf(x)
 		if r, found := d.env.Rollout(id); ok && found {
-			d.abort(r, reason)
+			d.halt(r, reason)
 		}
 	}
 }

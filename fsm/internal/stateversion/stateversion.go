@@ -98,7 +98,7 @@ const (
 
 // State version 7.
 const (
-	UniformHalts     = 7 // kills pause every schedule that keeps users off, and KillRollouts also keeps such rollouts and experiments
+	UniformHalts     = 7 // kills pause every schedule and rollout that keeps users off, and KillRollouts also keeps such experiments
 	ScheduledReviews = 7 // an approver can reject or return a scheduled change request
 
 	ExposureToOff     = 7 // for guards, a write only reduces exposure if it only moves users to the off variant

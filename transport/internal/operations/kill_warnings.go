@@ -3,6 +3,7 @@ package operations
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -58,6 +59,26 @@ func killWarnings(before, after *fsm.Environment, key string) (warnings problem.
 		).WithCommand("to serve it now", "hoist flag kill "+key+" --update"))
 	}
 	return warnings
+}
+
+// pausedByKillWarnings names the rollouts that the kills of a write have paused.
+func (*writer) pausedByKillWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
+	env, ok := w.environmentIn(w.after)
+	if !ok {
+		return nil
+	}
+	isNewKill := func(x model.Override) bool { return x.Owner == model.OwnerKill && x.Revision == w.receipt.GetRevision() }
+	for _, r := range env.LiveRollouts() {
+		if r.Phase.Live() && slices.ContainsFunc(env.Overrides(r.Flag), isNewKill) {
+			warnings = append(warnings, pausedRetirementWarning(r))
+		}
+	}
+	return warnings.Limit(maxKillWarnings, "%d more rollouts are paused")
+}
+
+func pausedRetirementWarning(r *model.Rollout) problem.Problem {
+	return problem.New(problem.KeptOff, "rollout %s is paused instead of aborted, because it turns %s off", r.ID, r.Flag).
+		About(model.ObjectRollout, r.ID).WithCommand("to abort it", "hoist rollout abort "+r.ID)
 }
 
 // describeKillResult describes r, such as "off (false)". It mentions the visibility only if that of other differs.

@@ -50,8 +50,7 @@ func (rollouts Rollouts) KillAll(ctx context.Context, req Request, r *hoistv1.Ki
 func keptOffWarnings(env *fsm.Environment, revision uint64) (warnings problem.List) {
 	for _, r := range env.LiveRollouts() {
 		if r.Phase.Live() && r.Created < revision && r.WaitsFor(model.ReasonManual) {
-			warning := problem.New(problem.KeptOff, "rollout %s is paused instead of aborted, because it turns %s off", r.ID, r.Flag)
-			warnings = append(warnings, warning.About(model.ObjectRollout, r.ID).WithCommand("to abort it", "hoist rollout abort "+r.ID))
+			warnings = append(warnings, pausedRetirementWarning(r))
 		}
 	}
 	for _, x := range env.Experiments() {

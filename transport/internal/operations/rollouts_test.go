@@ -14,6 +14,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/operations"
 )
 
 // checkoutFlagWith returns the boolean flag checkout with the variants on and off, and further JSON fields.
@@ -97,8 +98,12 @@ func TestRollouts_ListAndKillAll(t *testing.T) {
 			" is paused instead of aborted, because it turns search off; to abort it: hoist rollout abort "+retiring)
 	}
 	require.Equal(t, []string{retiring}, list("", true))
+	killed, err := f.Items.Kill(t.Context(), f.request(f.admin, nil), dev, operations.Selection{Key: "search"}, "incident")
+	require.NoError(t, err)
+	require.Contains(t, killed.GetReceipt().GetWarnings(), "rollout "+retiring+
+		" is paused instead of aborted, because it turns search off; to abort it: hoist rollout abort "+retiring)
 
-	_, err := f.Rollouts.Get(dev, "launch-1")
+	_, err = f.Rollouts.Get(dev, "launch-1")
 	requireRejected(t, err, model.KindNotFound, "has no such rollout")
 	_, err = f.Rollouts.Get(f.admin.Scope("missing"), live)
 	requireRejected(t, err, model.KindNotFound, "missing")

@@ -15,6 +15,7 @@ type warningCheck func(wr *writer, ctx context.Context, w *checkedWrite) problem
 var warningChecks = []warningCheck{
 	(*writer).blockedWarnings,
 	(*writer).commandWarnings,
+	(*writer).pausedByKillWarnings,
 	(*writer).scheduleWarnings,
 	(*writer).changeWarnings,
 	(*writer).outdatedWarnings,

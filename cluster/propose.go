@@ -13,8 +13,8 @@ import (
 	"github.com/hoistflags/hoist/cluster/peer"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/internal/admission/priority"
-	"github.com/hoistflags/hoist/internal/format/valueschema"
 	"github.com/hoistflags/hoist/internal/phrase"
 )
 
@@ -243,7 +243,7 @@ func (pr *proposer) applyLocally(ctx context.Context, l *leadership, p *fsm.Prop
 		return a
 	}
 	var last attempt
-	err := pr.node.cfg.Store.State().SubmitValidated(&stamped, valueschema.Compiler(ctx), func(validated *fsm.Proposal) error {
+	err := changecheck.Submit(ctx, pr.node.cfg.Store.State, &stamped, func(validated *fsm.Proposal) error {
 		last = pr.appendAndWait(ctx, validated.Encode(), level)
 		return last.err
 	})

@@ -66,7 +66,7 @@ func (s *State) applyEntry(e Entry) Outcome {
 		return out
 	}
 	out := s.executeCommand(p, c)
-	if _, repeat := unvalidatedValues(out.Err); !repeat { // the leader validates the values and proposes the same request again
+	if !needsNewVerdict(out.Err) { // otherwise the leader proposes the same request again
 		s.storeOutcome(p, key, body, out)
 	}
 	return out

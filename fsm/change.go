@@ -39,6 +39,9 @@ type Change struct {
 	Reverts    string `json:"reverts,omitempty"`    // ID of the promotion that an edit rolls back; since state version 6
 	RevertedBy string `json:"revertedBy,omitempty"` // ID of the open request that rolls back a promotion; since state version 6
 
+	// Named lists the values that belong to the edit even if they are unchanged, such as "flag/search/default". Since state version 7.
+	Named []string `json:"named,omitempty"`
+
 	Guard *model.GuardOptions `json:"guard,omitzero"` // for the entry that applies the request; nil selects the policy's default
 
 	Correlation string `json:"correlationId"` // set on all audit events of the change; defaults to its ID
@@ -55,8 +58,9 @@ type Change struct {
 	Events []ChangeEvent    `json:"events,omitempty"` // the newest 100, oldest first
 
 	detail            *changeDetail
-	digest            digest // of the serialized fields above
-	errorTextUnhashed bool   // digest leaves out the text of errors and findings; see withoutErrorText
+	merge             *mergeResult // set only in a private copy; see withMerge and acceptVerdict
+	digest            digest       // of the serialized fields above
+	errorTextUnhashed bool         // digest leaves out the text of errors and findings; see withoutErrorText
 }
 
 // ChangeKind is the kind of content that a change request holds.
@@ -247,6 +251,9 @@ func (i *undoImage) appendLeaf(b []byte) []byte {
 
 // Commands returns the commands of an edit. It returns nil for a promotion, and for an old ended request whose commands were dropped.
 func (c *Change) Commands() []Command {
+	if c.merge != nil {
+		return c.merge.commands
+	}
 	if c.detail == nil {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
@@ -21,6 +22,7 @@ type OpenChange struct {
 	Since    uint64    `json:"since,omitzero"`   // revision on which the commands are based; 0 means the current one
 	Files    bool      `json:"files,omitzero"`   // the commands come from flag files; see flag_files.go
 	StartAt  int64     `json:"startAt,omitzero"` // unix ms; the last approval schedules the request for this time
+	Named    []string  `json:"named,omitempty"`  // see Change.Named
 	Commands []Command `json:"-"`
 }
 
@@ -37,12 +39,13 @@ func (OpenChange) descriptor() *commandDescriptor    { return &openChangeDescrip
 func (c OpenChange) target() model.Target            { return c.Target(model.ObjectEnvironment, c.Environment) }
 func (c OpenChange) nestedCommands(*State) []Command { return c.Commands }
 func (c OpenChange) minStateVersion() int {
-	return max(minVersionForFilesInChange(c.Files), minVersionForNested(c.Commands), minVersionForStartTime(c.StartAt != 0))
+	return max(minVersionForFilesInChange(c.Files), minVersionForNested(c.Commands), minVersionForStartTime(c.StartAt != 0),
+		minVersionForNamed(c.Named))
 }
 
 func (c OpenChange) apply(d *draft) error {
 	m, err := newChange(d, c, &Change{Kind: ChangeEdit, Title: c.Title, Notes: cmp.Or(c.Notes, d.notesWithComment("")),
-		Author: d.proposal.Actor, Base: d.state.index, Files: c.Files})
+		Author: d.proposal.Actor, Base: d.state.index, Files: c.Files, Named: c.Named})
 	if err != nil {
 		return err
 	}
@@ -65,7 +68,7 @@ func (c OpenChange) check() evaluator.Problems {
 	if c.Title == "" {
 		problems = append(problems, problem("/title", "command.required", "a title is required: describe the change in a few words")...)
 	}
-	return slices.Concat(problems, checkStartTime(c.StartAt), checkChangeCommands(c.Scope, c.Commands))
+	return slices.Concat(problems, checkStartTime(c.StartAt), checkNamed(c.Named), checkChangeCommands(c.Scope, c.Commands))
 }
 
 // EditChange replaces the commands of a change request. It discards the approvals, which were given for a different diff.
@@ -77,6 +80,7 @@ type EditChange struct {
 	Since    uint64    `json:"since,omitzero"`
 	Files    bool      `json:"files,omitzero"`
 	StartAt  *int64    `json:"startAt,omitzero"` // unix ms; nil keeps the start time, and 0 removes it
+	Named    []string  `json:"named,omitempty"`  // see Change.Named
 	Commands []Command `json:"-"`
 }
 
@@ -93,7 +97,8 @@ func (EditChange) descriptor() *commandDescriptor    { return &editChangeDescrip
 func (c EditChange) target() model.Target            { return c.Target(model.ObjectChange, c.ID) }
 func (c EditChange) nestedCommands(*State) []Command { return c.Commands }
 func (c EditChange) minStateVersion() int {
-	return max(minVersionForFilesInChange(c.Files), minVersionForNested(c.Commands), minVersionForStartTime(c.StartAt != nil))
+	return max(minVersionForFilesInChange(c.Files), minVersionForNested(c.Commands), minVersionForStartTime(c.StartAt != nil),
+		minVersionForNamed(c.Named))
 }
 
 func (c EditChange) apply(d *draft) error {
@@ -105,7 +110,7 @@ func (c EditChange) apply(d *draft) error {
 		return err
 	}
 	m.change.Title, m.change.Notes = cmp.Or(c.Title, m.previous.Title), cmp.Or(c.Notes, d.notesWithComment(m.previous.Notes))
-	m.change.Files = c.Files
+	m.change.Files, m.change.Named = c.Files, c.Named
 	if m.change.StartAt, m.change.NotBefore = m.change.StartTime(), 0; c.StartAt != nil {
 		if err := m.setStartTime(*c.StartAt); err != nil {
 			return err
@@ -127,7 +132,7 @@ func (c EditChange) check() evaluator.Problems {
 	if c.StartAt != nil {
 		problems = append(problems, checkStartTime(*c.StartAt)...)
 	}
-	return append(append(problems, checkKey("/id", c.ID)...), checkChangeCommands(c.Scope, c.Commands)...)
+	return slices.Concat(problems, checkKey("/id", c.ID), checkNamed(c.Named), checkChangeCommands(c.Scope, c.Commands))
 }
 
 // TransitionChange performs an action on a change request, such as approving it. Hash, if set, identifies the diff that the caller
@@ -242,10 +247,25 @@ const (
 	maxPatterns       = 100
 	maxChangeBytes    = 8 << 20 // of the commands of one edit
 	maxTimeZoneLength = 64
+	maxNamedBytes     = 64 << 10
 
 	// maxSegmentChangeBytes replaces maxChangeBytes for a request that only writes segments, which can have a million keys.
 	maxSegmentChangeBytes = 64 << 20
 )
+
+func minVersionForNamed(named []string) int {
+	if len(named) > 0 {
+		return stateversion.MergedEdits
+	}
+	return OldestStateVersion
+}
+
+func checkNamed(named []string) evaluator.Problems {
+	if keyBytes(named) > maxNamedBytes {
+		return problem("/named", "command.size", textf("a change request names at most %d KiB of unchanged values", maxNamedBytes>>10))
+	}
+	return nil
+}
 
 func checkChangeCommands(scope model.Scope, commands []Command) evaluator.Problems {
 	if len(commands) == 0 {
@@ -268,43 +288,6 @@ func AsChangeRequest(c Command, title, id string) (Command, error) {
 		return EditChange{Scope: scope, ID: id, Title: title, Since: baseRevision, Files: files, Commands: commands}, nil
 	}
 	return OpenChange{Scope: scope, Title: title, Since: baseRevision, Files: files, Commands: commands}, nil
-}
-
-// With returns the commands of the change request plus one more write. That write replaces an earlier command with the same verb and
-// target, except for segment membership edits, which are incremental. With fails if the request has conflicts.
-func (c *Change) With(e *Environment, more Command) (Batch, error) {
-	out := Batch{Scope: scopeOf(more), Since: e.revision}
-	if err := e.checkConflicts(StateVersion, EditChange{Scope: out.Scope, ID: c.ID}, c); err != nil {
-		return out, err
-	}
-	added := []Command{more}
-	if b, ok := more.(Batch); ok {
-		added = b.Commands
-	}
-	replaced := map[string]bool{}
-	for _, a := range added {
-		replaced[a.Verb()+" "+a.target().String()] = true
-	}
-	for _, held := range c.Commands() {
-		if _, differs := held.(EditMembers); differs || !replaced[held.Verb()+" "+held.target().String()] {
-			out.Commands = append(out.Commands, held)
-		}
-	}
-	// A flag's new definition goes before the end of an experiment, whose winner it would otherwise overwrite.
-	at := slices.IndexFunc(out.Commands, shipsWinner)
-	if at < 0 || !slices.ContainsFunc(added, func(c Command) bool { return c.Verb() == PutFlag{}.Verb() }) {
-		at = len(out.Commands)
-	}
-	all := slices.Insert(out.Commands, at, added...)
-	// Launches run last, on the flags as the other commands leave them.
-	launches := slices.DeleteFunc(slices.Clone(all), func(c Command) bool { return !isLaunch(c) })
-	out.Commands = append(slices.DeleteFunc(all, isLaunch), launches...)
-	return out, nil
-}
-
-func shipsWinner(c Command) bool {
-	move, ok := c.(TransitionExperiment)
-	return ok && move.Move == model.ExperimentShip
 }
 
 // encodeAsBatch encodes commands as one Batch. Change requests store their commands in the log encoding.

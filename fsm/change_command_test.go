@@ -69,17 +69,21 @@ func TestAsChangeRequest_WrapsAWrite(t *testing.T) {
 }
 
 func TestChangeWith_AddsTheCommandsOfABatch(t *testing.T) {
-	n := nodeOfVersion(t, fsm.StateVersion)
-	disable, described := fsm.SetEnabled{Scope: dev, Key: "a"}, editDescriptionCommand(t, "b", "new")
-	id := n.openChangeAsUser("ann", dev, changeRequestCommand(editDescriptionCommand(t, "b", "old"), disable))
-	kill := fsm.Kill{Scope: dev, Key: "b"}
-	got, err := n.changeRequest(dev, id).With(n.devEnv(), devBatch(described, kill))
-	require.NoError(t, err)
-	require.Equal(t, []fsm.Command{disable, described, kill}, got.Commands)
+	for version, conflicting := range map[int]fsm.Command{
+		6: editDescriptionCommand(t, "a", "later"), fsm.StateVersion: fsm.DeleteFlag{Scope: dev, Key: "a"},
+	} {
+		n := nodeOfVersion(t, version)
+		disable, described := fsm.SetEnabled{Scope: dev, Key: "a"}, editDescriptionCommand(t, "b", "new")
+		id := n.openChangeAsUser("ann", dev, changeRequestCommand(editDescriptionCommand(t, "b", "old"), disable))
+		kill := fsm.Kill{Scope: dev, Key: "b"}
+		got, err := n.changeRequest(dev, id).With(n.devEnv(), devBatch(described, kill))
+		require.NoError(t, err)
+		require.Equal(t, []fsm.Command{disable, described, kill}, got.Commands)
 
-	n.mustApply(editDescriptionCommand(t, "a", "later"))
-	_, err = n.changeRequest(dev, id).With(n.devEnv(), kill)
-	require.ErrorContains(t, err, "conflict with a later write")
+		n.mustApply(conflicting)
+		_, err = n.changeRequest(dev, id).With(n.devEnv(), kill)
+		require.ErrorContains(t, err, "conflict with a later write")
+	}
 }
 
 func TestEditChange_RejectsInvalidContent(t *testing.T) {

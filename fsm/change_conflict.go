@@ -30,13 +30,25 @@ func killReason(reason string) messageText {
 // conflicts lists the conflicts of a change request. An unkill conflicts if the flag was killed again, because that kill has a reason of
 // its own. So does the deletion of a flag that was killed since. A request with a time that only reduces exposure has no conflicts.
 func (e *Environment) conflicts(stateVersion int, change *Change) []conflict {
-	found := e.laterWrites(stateVersion, change)
-	if f := change.Footprint; f != nil && f.FailedBefore != "" {
-		found = append(found, conflict{summary: textf("the earlier request %s for the same flag failed", f.FailedBefore)})
+	if change.merge != nil {
+		return change.merge.conflicts
 	}
+	if stateVersion >= stateversion.MergedEdits && allKillFlags(change.Commands()) && e.OnlyReducesExposure(change.Commands()) {
+		return nil
+	}
+	found := e.conflictsWithoutMerge(stateVersion, change)
 	if len(found) > 0 && change.Footprint != nil && change.StartTime() != 0 && change.Reverts == "" &&
 		e.onlyReducesExposure(change.Commands()) {
 		return nil
+	}
+	return found
+}
+
+// conflictsWithoutMerge is conflicts for a request that is not merged, regardless of whether it only reduces exposure.
+func (e *Environment) conflictsWithoutMerge(stateVersion int, change *Change) []conflict {
+	found := e.laterWrites(stateVersion, change)
+	if f := change.Footprint; f != nil && f.FailedBefore != "" {
+		found = append(found, conflict{summary: textf("the earlier request %s for the same flag failed", f.FailedBefore)})
 	}
 	return found
 }
@@ -79,16 +91,23 @@ func (e *Environment) laterWrites(stateVersion int, change *Change) (found []con
 			}
 			continue
 		}
-		last := versions[len(versions)-1]
-		found = append(found, conflict{command: i, revision: last.Revision,
-			summary: textf("%s %q was %s at revision %d", t.Object, t.Key, ifElse(last.Record == nil, "deleted", "changed"), last.Revision),
-			values: func() messageText {
-				return textf("%s %q was %s at revision %d and is %s since revision %d", t.Object, t.Key,
-					e.definitionTextAt(stateVersion, t, versions, change.Base), change.Base,
-					recordText(last.fullVersion().Record), last.Revision)
-			}})
+		found = append(found, e.versionConflict(stateVersion, change, i))
 	}
 	return found
+}
+
+// versionConflict returns the conflict of a command with the newest version of its item.
+func (e *Environment) versionConflict(stateVersion int, change *Change, index int) conflict {
+	t := change.Commands()[index].target()
+	versions := e.versions(t.Object, t.Key)
+	last := versions[len(versions)-1]
+	return conflict{command: index, revision: last.Revision,
+		summary: textf("%s %q was %s at revision %d", t.Object, t.Key, ifElse(last.Record == nil, "deleted", "changed"), last.Revision),
+		values: func() messageText {
+			return textf("%s %q was %s at revision %d and is %s since revision %d", t.Object, t.Key,
+				e.definitionTextAt(stateVersion, t, versions, change.Base), change.Base,
+				recordText(last.fullVersion().Record), last.Revision)
+		}}
 }
 
 // checkConflicts rejects a change request that has conflicts. The error shows both definitions of each object, so that the author can
@@ -129,6 +148,7 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 	if !c.Open() || c.Kind == ChangeReview || c.Status == ChangeDraft || c.Status == ChangeInvalid {
 		return nil
 	}
+	c = s.withMerge(e, c)
 	next := *s
 	next.index++
 	if c.Status == ChangeScheduled {
@@ -168,7 +188,7 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 		add(m.frozenError(f))
 	} else if len(found) == 0 && !c.Oversized() {
 		if err = m.tryContent(); err == nil && c.StartTime() > s.now {
-			err = m.checkEarlierChanges(c.StartTime())
+			err = m.checkEarlierChanges(c.StartTime(), (*State).withMerge)
 		}
 		add(err)
 	}

@@ -17,6 +17,8 @@ type changeFootprint struct {
 	References []string `json:"references,omitempty"` // the nodes that the written nodes refer to afterwards
 	Uses       []string `json:"uses,omitempty"`       // References and their dependencies at any depth, without Writes
 
+	Merges bool `json:"merges,omitzero"` // the request is merged with later writes; since state version 7
+
 	Accepted     map[string]uint64 `json:"accepted,omitempty"`     // by written node, the revision of a later write that is no conflict
 	FailedBefore string            `json:"failedBefore,omitempty"` // ID of an earlier scheduled request for one of its flags that failed
 	Blocked      bool              `json:"blocked,omitzero"`       // an event has announced that it cannot run at its time

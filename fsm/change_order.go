@@ -127,14 +127,19 @@ func (l *changeList) earlierChanges(c *Change, at int64) []*Change {
 	return earlier
 }
 
+// merger is State.withMerge, or withoutMerge within Apply.
+type merger func(*State, *Environment, *Change) *Change
+
+func withoutMerge(_ *State, _ *Environment, c *Change) *Change { return c }
+
 // checkEarlierChanges returns an error if the request is certain to fail at a time, because of what is scheduled before it. It applies the
 // earlier requests to a copy of the state. The request must have no conflict yet.
-func (ct *changeTransition) checkEarlierChanges(at int64) error {
+func (ct *changeTransition) checkEarlierChanges(at int64, merged merger) error {
 	s, e, c := ct.draft.state, ct.draft.before, *ct.change
 	if s.version < stateversion.OrderedChanges || c.Footprint == nil || c.Oversized() {
 		return nil
 	}
-	if err := ct.checkPermanentSchedules(at); err != nil {
+	if err := ct.checkPermanentSchedules(at, merged(s, e, &c)); err != nil {
 		return err
 	}
 	earlier := e.earlierChanges(&c, at)
@@ -142,16 +147,21 @@ func (ct *changeTransition) checkEarlierChanges(at int64) error {
 		return nil
 	}
 	work := *s
-	work.indexOwner = nil
+	work.indexOwner, c.merge = nil, nil
 	work.detachForTrial(ct.command.target())
 	e, _ = work.Environment(e.tenant, e.key) // a private copy
 	stored, _ := e.Change(c.ID)
 	c.Status, c.NotBefore = ChangeScheduled, at
 	storeChange(&work, e, stored, &c)
 	for i, other := range earlier {
-		work.runDueChange(e, other)
+		if current, ok := e.Change(other.ID); ok && current.Status == ChangeScheduled { // the requests before it may have changed it
+			work.runDueChange(e, merged(&work, e, current))
+		} else {
+			work.runDueChange(e, other)
+		}
 		e, _ = work.Environment(e.tenant, e.key)
 		own, _ := e.Change(c.ID)
+		own = merged(&work, e, own)
 		var reason messageText
 		switch found := e.conflicts(work.version, own); {
 		case work.version >= stateversion.Rescues && own.Status != ChangeScheduled && e.hasFailed(other.ID):
@@ -185,8 +195,8 @@ func (l *changeList) hasFailed(id string) bool {
 }
 
 // checkPermanentSchedules returns an error if a permanent schedule writes a flag of the request before a time.
-func (ct *changeTransition) checkPermanentSchedules(at int64) error {
-	e, c := ct.draft.before, ct.change
+func (ct *changeTransition) checkPermanentSchedules(at int64, c *Change) error {
+	e := ct.draft.before
 	for _, node := range c.Footprint.Writes {
 		key, isFlag := flagKey(node)
 		for _, x := range e.Overrides(key) {
@@ -194,7 +204,8 @@ func (ct *changeTransition) checkPermanentSchedules(at int64) error {
 				x.Schedule.Start > model.Instant(at) {
 				continue
 			}
-			if c.Kind == ChangePromotion || !e.onlyReducesExposure(c.Commands()) {
+			if c.Kind == ChangePromotion ||
+				!e.onlyReducesExposure(c.Commands()) && (c.merge == nil || c.merge.conflictsWithSchedule(x.Schedule)) {
 				return ct.newError(model.KindConflict, "the permanent schedule %s writes flag %q first, at %s; delete that schedule, "+
 					"or make this request after it has run", x.Schedule.ID, key, x.Schedule.Start)
 			}
@@ -210,6 +221,9 @@ func (s *State) runDueChange(e *Environment, c *Change) {
 	s.freezeTable().endExpired()
 	due := TransitionChange{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, ID: c.ID, Move: ChangeActionDue}
 	p := &Proposal{Actor: model.Actor{Kind: model.ActorSystem}, At: s.now}
+	if s.version >= stateversion.MergedEdits {
+		p.Verdict = s.verdictOn(c)
+	}
 	if values, repeat := unvalidatedValues(s.executeCommand(p, due).Err); repeat {
 		p.valueVerdict = &valueVerdict{digest: digestOfValues(values)}
 		s.executeCommand(p, due)

@@ -248,7 +248,7 @@ func TestScheduleChange_ReportsRequestThatLeavesItInvalid(t *testing.T) {
 func TestScheduleChange_TriesEarlierRequestWithValidatedValues(t *testing.T) {
 	n := newNode(t)
 	n.mustValidateAndApply(putConfigCWithValueAndMax(t, 10, 50),
-		fsm.OpenChange{Scope: dev, Title: "t", StartAt: friday, Commands: []fsm.Command{putConfigCWithValueAndMax(t, 20, 50)}},
+		fsm.OpenChange{Scope: dev, Title: "t", StartAt: friday, Commands: []fsm.Command{putConfigCWithValueAndMax(t, 20, 70)}},
 		fsm.OpenChange{Scope: dev, Title: "t", StartAt: monday, Commands: []fsm.Command{putConfigCWithValueAndMax(t, 10, 60)}})
 	require.Contains(t, n.blockerTexts(dev, n.devEnv().Changes()[0].ID, userActor("ann")), "would overwrite")
 }

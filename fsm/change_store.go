@@ -95,6 +95,8 @@ func (ct *changeTransition) setCommands(commands []Command, images []undoImage, 
 	}
 	if ct.change.Footprint = nil; ct.draft.state.version >= stateversion.OrderedChanges && !allKillFlags(commands) {
 		ct.change.Footprint = trial.footprint()
+		ct.change.Footprint.Merges = ct.draft.state.version >= stateversion.MergedEdits && ct.change.Reverts == "" &&
+			!slices.ContainsFunc(commands, func(c Command) bool { _, isRevert := c.(Revert); return isRevert })
 	}
 	if ct.hasEnoughApprovals() {
 		ct.markApproved()
@@ -206,7 +208,7 @@ func storeChange(s *State, e *Environment, old, c *Change) {
 		s.restSum.remove(changeLeaf(e, old))
 		indexed = old.Footprint
 	}
-	if !c.Open() {
+	if c.merge = nil; !c.Open() {
 		c.Footprint = nil
 	}
 	e.reindex(c.ID, indexed, c.Footprint)

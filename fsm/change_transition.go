@@ -145,6 +145,9 @@ func beginChange(d *draft, cmd Command, id string, move ChangeAction, reason str
 	if !slices.Contains(c.allowedUnder(d.state.version), move) {
 		return nil, m.illegalActionError()
 	}
+	if err := m.acceptVerdict(); err != nil {
+		return nil, err
+	}
 	if err := m.checkActorScope(); err != nil {
 		return nil, err
 	}
@@ -338,7 +341,7 @@ func (ct *changeTransition) scheduleApproved(c TransitionChange) error {
 	ct.noop = ct.previous.Status == ChangeScheduled && ct.previous.NotBefore == c.At && ct.previous.Zone == c.Zone
 	ct.change.Zone = c.Zone
 	ct.setScheduled(c.At)
-	return ct.checkEarlierChanges(c.At)
+	return ct.checkLaterConflict(c.At)
 }
 
 // checkReady repeats the checks before a request is applied: the author and the approvers still have their permissions and, for a
@@ -463,7 +466,7 @@ func applyDue(d *draft, c TransitionChange) error {
 		*d = *attempt
 		return nil
 	}
-	if _, repeat := unvalidatedValues(err); repeat { // not a failure: the leader validates the values and proposes again
+	if needsNewVerdict(err) { // not a failure: the leader checks the request and proposes again
 		return err
 	}
 	if err := d.openEnvironment(c); err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/merge"
 )
 
 // This file computes the commands that make an environment match flag files. `hoist diff` and `hoist apply` both use it, so the preview
@@ -84,8 +85,12 @@ type contentDiffer struct {
 }
 
 func (cd *contentDiffer) diffSegment(s *evaluator.Segment) {
-	if old, ok := cd.storedItem(model.ObjectSegment, s.Key); ok && old.digest() == digestOf(s.Canonical()) {
-		return
+	if old, ok := cd.storedItem(model.ObjectSegment, s.Key); ok {
+		record, stored := s.Canonical(), old.segmentRecord()
+		if bytes.Equal(record, stored.Record) || len(record) == len(stored.Record) && // the same keys in another order are as long
+			bytes.Equal(merge.SegmentInStoredOrder(s, stored.Segment()).Canonical(), stored.Record) {
+			return
+		}
 	}
 	cd.addPut(nodeName(model.ObjectSegment, s.Key), PutSegment{Scope: cd.scope, Segment: s}, s.References())
 }

@@ -5,14 +5,15 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/merge"
 )
 
-// normalizeForComparison returns f as it would be stored over the stored flag, but with variants and weights in the stored order wherever
-// they differ in nothing else. Files can write both as maps, which have no order, and evaluation depends only on the ranges.
+// normalizeForComparison returns f as it would be stored over the stored flag, but with variants, weights and sets of values in the
+// stored order wherever they differ in nothing else. Files can write the first two as maps, and evaluation depends on none of these orders.
 //
 // Only Diff, Merge and Adopt use it, which run before a write is proposed. The log contains the flag as it was written.
 func normalizeForComparison(f, stored *evaluator.Flag) *evaluator.Flag {
-	f = f.WithRanges(stored)
+	f = merge.FlagInStoredOrder(f.WithRanges(stored), stored)
 	if isReordering(f.Variants, stored.Variants, func(a, b evaluator.Variant) bool { return a.Key == b.Key }) {
 		reordered := *f
 		reordered.Variants = make([]evaluator.Variant, len(f.Variants))

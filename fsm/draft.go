@@ -113,8 +113,13 @@ func (d *draft) checkExpectedRevision(c Command) error {
 	if inner := nestedCommands(d.state, c); len(inner) == 1 {
 		c = withDefaultScope(inner[0], model.Scope{Tenant: d.before.tenant, Environment: d.before.key})
 	}
+	return d.before.CheckRevision(c, *expected)
+}
+
+// CheckRevision returns the error of a command that expects its target at another revision than the current one, or nil.
+func (e *Environment) CheckRevision(c Command, expected uint64) error {
 	t := c.target()
-	return compareRevision(c, *expected, kindNamed(t.Object).currentRevision(d.before, t.Key))
+	return compareRevision(c, expected, kindNamed(t.Object).currentRevision(e, t.Key))
 }
 
 // compareRevision rejects a write whose expected revision differs from the current one. Revision 0 means that the object does not exist, so

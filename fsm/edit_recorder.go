@@ -232,7 +232,7 @@ func (r editRecorder) extendHistory(t *itemEdit) []*itemVersion {
 			At:       r.state.now,
 			Actor:    r.proposal.Actor,
 			Verb:     t.verb,
-			Files:    r.fromFiles,
+			Files:    r.fromFiles && !r.appliedChange.hasMerged(t.node),
 			Origin:   r.changeOrigin,
 		},
 		origin: r.newOrigin(t),

@@ -150,6 +150,7 @@ func (f *Fork) Run(c Command) error {
 	return f.write(func(d *draft) error {
 		move := changeActionOf(c)
 		if move == ChangeActionDue {
+			d.proposal.Verdict = d.state.dueVerdict(c.(TransitionChange)) // only that type has an action
 			return d.run(c)
 		}
 		if err := d.openEnvironment(c); err != nil {
@@ -158,6 +159,9 @@ func (f *Fork) Run(c Command) error {
 		apply := c.apply
 		if change, ok := d.env.Change(c.target().Key); ok && move == ChangeActionApply {
 			apply = func(d *draft) error { return d.applyUnchecked(change) }
+			if change.Status == ChangeScheduled { // the requests that follow it must see an earlier stage
+				d.dueChange = change
+			}
 		}
 		if err := apply(d); err != nil {
 			return err

@@ -71,6 +71,11 @@ func (n *node) proposalFromAnn(c fsm.Command) *fsm.Proposal {
 func (n *node) apply(p *fsm.Proposal) fsm.Outcome {
 	n.now++
 	p.At = n.now
+	if action, ok := fsm.DecodeChangeAction(p.Command); ok && p.Verdict == nil { // the leader's step
+		if e, c, ok := n.store.State().Change(action.Tenant, action.ID); ok {
+			p.Verdict = n.store.State().MergeVerdict(e, c, action)
+		}
+	}
 	e := fsm.Entry{Index: n.store.State().Index() + 1, Term: n.term, Data: p.Encode()}
 	n.log = append(n.log, e)
 	return n.store.Apply([]fsm.Entry{e})[0]

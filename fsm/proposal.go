@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/go-json-experiment/json"
+
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/verdict"
 )
 
 // Proposal is a command with its envelope, as it is sent to the leader and stored in the log.
@@ -23,6 +26,8 @@ type Proposal struct {
 	Comment     string // at most 512 bytes; the audit event's Reason if the command has none
 
 	Guard *model.GuardOptions // since state version 4; nil selects the guard of the change request or the policy; see guard_start.go
+
+	Verdict *verdict.Change // since state version 7; the leader sets it for an action on a change request; see change_verdict.go
 
 	valueVerdict *valueVerdict // since state version 4; set by State.SubmitValidated
 }
@@ -63,6 +68,7 @@ const (
 	proposalHasFingerprint
 	proposalHasGuard
 	proposalHasVerdict
+	proposalHasChangeVerdict
 )
 
 // Encode returns the data of a log entry: a version byte, presence bits, then length-prefixed fields.
@@ -84,6 +90,9 @@ func (p *Proposal) Encode() []byte {
 	if p.valueVerdict != nil {
 		bits |= proposalHasVerdict
 	}
+	if p.Verdict != nil {
+		bits |= proposalHasChangeVerdict
+	}
 	b = append(b, proposalVersion, bits)
 	fields := []string{p.RequestID, p.Actor.Kind, p.Actor.ID, p.Actor.Email, p.Actor.Token, p.Actor.Owner, p.Correlation, p.Comment}
 	for _, s := range fields {
@@ -103,6 +112,9 @@ func (p *Proposal) Encode() []byte {
 	if p.valueVerdict != nil {
 		b = appendString(appendBytes(b, p.valueVerdict.digest), p.valueVerdict.violation)
 	}
+	if p.Verdict != nil {
+		b = appendBytes(b, mustEncode(p.Verdict))
+	}
 	return append(b, p.Command...)
 }
 
@@ -116,7 +128,7 @@ func appendGuardOptions(b []byte, o *model.GuardOptions) []byte {
 // DecodeProposal decodes the output of Encode. The result's Command aliases data.
 func DecodeProposal(data []byte) (*Proposal, error) {
 	if len(data) < 2 || data[0] != proposalVersion ||
-		data[1]&^(proposalHasTerm|proposalHasExpected|proposalHasFingerprint|proposalHasGuard|proposalHasVerdict) != 0 {
+		data[1]&^(proposalHasTerm|proposalHasExpected|proposalHasFingerprint|proposalHasGuard|proposalHasVerdict|proposalHasChangeVerdict) != 0 {
 		return nil, errors.New("proposal: unknown version or flag bits")
 	}
 	bits, r := data[1], recordReader{Rest: data[2:]}
@@ -136,6 +148,11 @@ func DecodeProposal(data []byte) (*Proposal, error) {
 	}
 	if bits&proposalHasVerdict != 0 {
 		p.valueVerdict = &valueVerdict{digest: r.Bytes(), violation: r.Text()}
+	}
+	if bits&proposalHasChangeVerdict != 0 {
+		if err := json.Unmarshal(r.Bytes(), &p.Verdict, json.RejectUnknownMembers(true)); err != nil && !r.Failed {
+			return nil, fmt.Errorf("proposal: invalid verdict: %w", err)
+		}
 	}
 	if r.Failed {
 		return nil, fmt.Errorf("proposal: truncated at %d bytes", len(data))

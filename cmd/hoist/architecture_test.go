@@ -26,7 +26,7 @@ var layers = [][]string{
 	{"evaluator"},
 	{"fsm/internal/stateversion", "fsm/zone"},
 	{"fsm/model", "internal/calendar"},
-	{"internal/cleanup", "internal/renames"}, // the rules that fsm shares with higher layers
+	{"internal/cleanup", "internal/merge", "internal/renames"}, // the rules that fsm shares with higher layers
 	{"fsm"},
 	{"internal/due"}, // the order that the controller and the timeline share
 	{"internal/format", "internal/effect", "internal/sentence"}, // file formats and their schemas; sentences about writes and rollouts
@@ -73,6 +73,8 @@ var restrictions = []restriction{
 	{folder: "evaluator", imports: []string{"evaluator", "internal/message", "internal/pattern", "internal/unicode15"},
 		modules: []string{semverModule, strictJSONModule, "github.com/twmb/murmur3"}, pure: true},
 	{folder: "internal/cleanup", imports: []string{"evaluator", "fsm/model", "internal/message"}, modules: noImports, pure: true},
+	{folder: "internal/merge", imports: []string{"evaluator"}, modules: []string{strictJSONModule}, pure: true},
+	{folder: "internal/verdict", imports: noImports, modules: noImports, pure: true},
 	{folder: "internal/renames", imports: []string{"evaluator"}, modules: noImports, pure: true},
 	{folder: "fsm", imports: []string{
 		"evaluator",
@@ -81,9 +83,11 @@ var restrictions = []restriction{
 		"internal/canonical",
 		"internal/cleanup",
 		"internal/duration",
+		"internal/merge",
 		"internal/message",
 		"internal/pattern",
 		"internal/renames",
+		"internal/verdict",
 	}, modules: []string{semverModule, strictJSONModule, "github.com/klauspost/compress"}, pure: true},
 	{folder: "fsm/zone", imports: noImports, modules: noImports},
 	{folder: "fsm/manifest"},

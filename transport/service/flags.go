@@ -72,6 +72,14 @@ func (s FlagService) Put(ctx context.Context, r *hoistv1.PutFlagRequest) (*hoist
 	})
 }
 
+// Merge applies an edit to a version that was stored meanwhile. It writes nothing.
+func (s FlagService) Merge(ctx context.Context, r *hoistv1.MergeFlagRequest) (*hoistv1.MergeFlagResponse, error) {
+	if _, _, err := s.readEnvironment(ctx, r.GetEnvironment(), nil); err != nil {
+		return nil, err
+	}
+	return operations.MergeFlag(r)
+}
+
 // SetEnabled enables or disables a flag by editing its definition. In an emergency use Kill, which leaves the definition unchanged.
 func (s FlagService) SetEnabled(ctx context.Context, r *hoistv1.SetEnabledRequest) (*hoistv1.FlagReceipt, error) {
 	return s.writeFlag(ctx, r, r.GetKey(), func(req operations.Request, flag operations.ItemRef) (*hoistv1.Receipt, error) {

@@ -116,3 +116,11 @@ func (s segmentService) Restore(ctx context.Context, r *hoistv1.RestoreRequest) 
 func (s segmentService) History(ctx context.Context, r *hoistv1.HistoryRequest) (*hoistv1.HistoryResponse, error) {
 	return itemHistory(ctx, s.handler, s.ops, model.ObjectSegment, r)
 }
+
+// Merge applies an edit to a version that was stored meanwhile. It writes nothing.
+func (s segmentService) Merge(ctx context.Context, r *hoistv1.MergeSegmentRequest) (*hoistv1.MergeSegmentResponse, error) {
+	if _, _, err := s.readEnvironment(ctx, r.GetEnvironment(), nil); err != nil {
+		return nil, err
+	}
+	return operations.MergeSegment(r)
+}

@@ -99,6 +99,7 @@ const (
 // State version 7.
 const (
 	UniformHalts     = 7 // kills pause every schedule and rollout that keeps users off, and KillRollouts also keeps such experiments
+	MergedEdits      = 7 // a change request is merged with later writes, by the verdict in the entry that applies it
 	ScheduledReviews = 7 // an approver can reject or return a scheduled change request
 
 	ExposureToOff     = 7 // for guards, a write only reduces exposure if it only moves users to the off variant

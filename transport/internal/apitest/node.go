@@ -13,7 +13,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/valueschema"
+	"github.com/hoistflags/hoist/internal/admission/changecheck"
 )
 
 // WriteDefinitions writes the definitions in one atomic batch, staged in parts if it is large.
@@ -102,7 +102,7 @@ func (n *Node) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error
 	stamped := *p
 	stamped.At = time.Now().UnixMilli()
 	var out fsm.Outcome
-	err := n.Store.State().SubmitValidated(&stamped, valueschema.Compiler(ctx), func(validated *fsm.Proposal) error {
+	err := changecheck.Submit(ctx, n.Store.State, &stamped, func(validated *fsm.Proposal) error {
 		n.Index++
 		out = n.Store.Apply([]fsm.Entry{{Index: n.Index, Term: 1, Data: validated.Encode()}})[0]
 		return out.Err

@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/merge"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -23,7 +24,10 @@ func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hois
 	if c.Open() {
 		skipped, _ = skippedRollouts(state, env, c.Author, commands) // the request's blockers report the error
 	}
-	for i, command := range commands {
+	for i, command := range netCommands(env, c) {
+		if command == nil {
+			continue
+		}
 		item := DescribeProposal(env, c, command)
 		if slices.Contains(skipped, i) {
 			item.Lines, item.Details, item.Steps = nil, nil, nil
@@ -57,7 +61,16 @@ func linesAfterEarlierChange(env *fsm.Environment, c *fsm.Change, command fsm.Co
 	if last == nil {
 		return nil
 	}
-	for _, line := range describeRecordDiff(model.ObjectFlag, own.Flag.Key, earlier.Canonical(), own.Flag.Canonical()) {
+	result := own.Flag
+	if base := ContentOf(model.ObjectFlag, fsm.DiffCommand(env, own, c.Base).Before).Flags; len(base) > 0 && c.Footprint != nil &&
+		c.Footprint.Merges {
+		edit := merge.Edit[evaluator.Flag]{Base: base[0], Edited: own.Flag, Named: merge.PathsOf(c.Named, "flag/"+own.Flag.Key)}
+		result, _ = merge.Flag(
+			edit,
+			[]merge.Write[evaluator.Flag]{{Definition: earlier, IsEarlierStage: true}},
+		) // blockers report conflicts
+	}
+	for _, line := range describeRecordDiff(model.ObjectFlag, own.Flag.Key, earlier.Canonical(), result.Canonical()) {
 		lines = append(lines, "after change request "+last.ID+": "+line)
 	}
 	return lines

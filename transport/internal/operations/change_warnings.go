@@ -24,7 +24,7 @@ func (*writer) changeWarnings(_ context.Context, w *checkedWrite) (warnings prob
 	}
 	if _, old, existed := w.builtFrom.Change(w.target.Tenant, c.ID); existed {
 		if options := w.request.Options; options.GetChangeId() != "" && !options.GetReplaceChange() {
-			warnings = replacedWriteWarnings(env, old, c)
+			warnings = replacedWriteWarnings(env, old, c, w.target)
 		}
 		if len(old.Approvals) > 0 && len(c.Approvals) == 0 && c.Status == fsm.ChangePending {
 			text := "the request must be approved again"
@@ -47,13 +47,14 @@ func (*writer) changeWarnings(_ context.Context, w *checkedWrite) (warnings prob
 
 // replacedWriteWarnings names the writes that an edit has removed from a request. It omits whole flag definitions, because clients build
 // the new definition from the request's version.
-func replacedWriteWarnings(env *fsm.Environment, old, edited *fsm.Change) (warnings problem.List) {
+func replacedWriteWarnings(env *fsm.Environment, old, edited *fsm.Change, written model.Target) (warnings problem.List) {
 	if old.Oversized() || edited.Oversized() {
 		return nil
 	}
 	for _, command := range old.Commands() {
-		if command.Verb() == (fsm.PutFlag{}).Verb() ||
-			slices.ContainsFunc(edited.Commands(), func(kept fsm.Command) bool { return reflect.DeepEqual(kept, command) }) {
+		isMerged := command.Verb() == (fsm.PutSegment{}).Verb() && fsm.TargetOf(command) != written
+		if command.Verb() == (fsm.PutFlag{}).Verb() || isMerged ||
+			slices.ContainsFunc(edited.Commands(), func(kept fsm.Command) bool { return includesWrite(kept, command) }) {
 			continue
 		}
 		item := DescribeProposal(env, old, command)
@@ -64,6 +65,15 @@ func replacedWriteWarnings(env *fsm.Environment, old, edited *fsm.Change) (warni
 		warnings = append(warnings, warning.About(model.ObjectChange, edited.ID).WithRemedy("to keep both, use two requests"))
 	}
 	return warnings
+}
+
+// includesWrite reports whether a command equals an earlier one, or writes a segment in which an earlier edit of keys has been made.
+func includesWrite(command, earlier fsm.Command) bool {
+	put, isPut := command.(fsm.PutSegment)
+	if keys, ok := earlier.(fsm.EditMembers); ok && isPut && put.Segment.Key == keys.Key {
+		return slices.Equal(keys.On(put.Segment).Include, put.Segment.Include)
+	}
+	return reflect.DeepEqual(command, earlier)
 }
 
 // reorderWarnings names the scheduled requests for the same items that a request has passed by moving to another time.

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/effect"
+	"github.com/hoistflags/hoist/internal/merge"
 	"github.com/hoistflags/hoist/internal/serving"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/source"
@@ -61,13 +62,24 @@ func ifKind(item ItemRef, c fsm.Command) commandBuilder {
 	})
 }
 
-// PutFlag creates or replaces the definition of a flag or config.
+// PutFlag creates or replaces the definition of a flag or config. The same targets and values in another order are no change.
 func (items Items) PutFlag(ctx context.Context, req Request, scope model.Scope, flag *evaluator.Flag) (*hoistv1.Receipt, error) {
+	if env, ok := items.store.State().Environment(scope.Tenant, scope.Environment); ok && len(flag.Rules) > 0 {
+		if stored, exists := env.Flag(flag.Key); exists {
+			flag = merge.FlagInStoredOrder(flag, stored.Flag())
+		}
+	}
 	return items.put(ctx, req, ItemRef{scope, model.ObjectFlag, flag.Key, KindOf(flag)}, fsm.PutFlag{Scope: scope, Flag: flag})
 }
 
-// PutSegment creates or replaces a segment.
+// PutSegment creates or replaces a segment. The same keys and values in another order are no change.
 func (items Items) PutSegment(ctx context.Context, req Request, scope model.Scope, segment *evaluator.Segment) (*hoistv1.Receipt, error) {
+	if env, ok := items.store.State().Environment(scope.Tenant, scope.Environment); ok {
+		// Decoding a million keys is expensive, and the same keys in another order make a record of the same length.
+		if stored, exists := env.Segment(segment.Key); exists && len(stored.Record) == len(segment.Canonical()) {
+			segment = merge.SegmentInStoredOrder(segment, stored.Segment())
+		}
+	}
 	return items.put(ctx, req, ItemRef{scope, model.ObjectSegment, segment.Key, ""}, fsm.PutSegment{Scope: scope, Segment: segment})
 }
 

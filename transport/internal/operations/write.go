@@ -14,6 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/internal/admission/patternlimit"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -99,6 +100,9 @@ func (wr *writer) executeOnce(ctx context.Context, w *checkedWrite) (fsm.Receipt
 	if batch, ok := cmd.(fsm.Batch); ok && len(batch.Commands) == 1 && batch.Since > 0 &&
 		p.ExpectedRevision != nil && *p.ExpectedRevision == batch.Since {
 		p.ExpectedRevision = nil
+	}
+	if err == nil {
+		err = checkAddedRevision(state, &p, cmd, req)
 	}
 	if err == nil {
 		cmd, err = asChange(state, cmd, req)
@@ -264,7 +268,7 @@ func (wr *writer) simulate(ctx context.Context, p fsm.Proposal, cmd fsm.Command,
 	ctx, cancel := context.WithTimeout(ctx, validationTimeout)
 	defer cancel()
 	state := wr.store.State()
-	err = state.SubmitValidated(&p, valueschema.Compiler(ctx), func(validated *fsm.Proposal) (err error) {
+	err = changecheck.Submit(ctx, func() *fsm.State { return state }, &p, func(validated *fsm.Proposal) (err error) {
 		checked.simulated, receipt, err = state.Simulate(validated)
 		return err
 	})

@@ -2,9 +2,11 @@ package operations
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/auth"
 )
 
@@ -21,10 +23,14 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 	if b, ok := cmd.(fsm.Batch); ok && len(b.Commands) == 0 && id == "" {
 		return cmd, nil // the manifest changes nothing, so there is nothing to review
 	}
+	named := namedValues(state, cmd, req.Options.GetNamedPaths())
 	env, held, ok := state.Change(req.Caller.Tenant, id)
 	if ok && !req.Options.GetReplaceChange() && held.Kind == fsm.ChangeEdit && held.Open() &&
 		req.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) == nil {
-		merged, err := held.With(env, cmd)
+		extended := *held
+		named = slices.Compact(slices.Sorted(slices.Values(slices.Concat(held.Named, named))))
+		extended.Named = named
+		merged, err := extended.With(env, cmd)
 		if err != nil {
 			return nil, err
 		}
@@ -34,17 +40,48 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 		cmd = merged
 	}
 	cmd, err := fsm.AsChangeRequest(cmd, title, id)
+	notes := ""
 	if req.changeNotes != nil {
-		switch c := cmd.(type) {
-		case fsm.OpenChange:
-			c.Notes = *req.changeNotes
-			return c, nil
-		case fsm.EditChange:
-			c.Notes = *req.changeNotes
-			return c, nil
-		}
+		notes = *req.changeNotes
+	}
+	switch c := cmd.(type) {
+	case fsm.OpenChange:
+		c.Notes, c.Named = notes, named
+		return c, nil
+	case fsm.EditChange:
+		c.Notes, c.Named = notes, named
+		return c, nil
 	}
 	return cmd, err
+}
+
+// namedValues returns the paths that a write names, each with the node of its item. A cluster that is still being upgraded gets none,
+// because it merges no requests.
+func namedValues(state *fsm.State, cmd fsm.Command, paths []string) (named []string) {
+	t := fsm.TargetOf(cmd)
+	for _, path := range paths {
+		named = append(named, string(t.Object)+"/"+t.Key+"/"+path)
+	}
+	if state.CheckSupported(fsm.OpenChange{Named: named}) != nil {
+		return nil
+	}
+	return named
+}
+
+// checkAddedRevision compares the expected revision of a write that is added to a change request with that of the write's own object. It
+// then removes the expectation, which fsm would compare with the revision of the request. Since guards the object until the edit is
+// applied.
+func checkAddedRevision(state *fsm.State, p *fsm.Proposal, cmd fsm.Command, req Request) error {
+	env, held, ok := state.Change(req.Caller.Tenant, req.Options.GetChangeId())
+	t := fsm.TargetOf(cmd)
+	if !ok || p.ExpectedRevision == nil || *p.ExpectedRevision == held.Revision || req.Options.GetReplaceChange() ||
+		t.Object == model.ObjectEnvironment || t.Environment != env.Key() ||
+		req.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {
+		return nil
+	}
+	expected := *p.ExpectedRevision
+	p.ExpectedRevision = nil
+	return env.CheckRevision(cmd, expected)
 }
 
 // noStartTime is the value of the option start_at that removes the start time of a change request.

@@ -67,7 +67,7 @@ func findEqualChange(state *fsm.State, open fsm.OpenChange, req Request) string 
 		return "" // the write reports the error
 	}
 	for _, c := range env.Changes() {
-		if c.StartAt != open.StartAt {
+		if c.StartAt != open.StartAt || !slices.Equal(c.Named, open.Named) {
 			continue
 		}
 		if c.Kind != fsm.ChangeEdit || !c.Open() || c.Status == fsm.ChangeRequested || c.Title != open.Title || c.Files != open.Files ||

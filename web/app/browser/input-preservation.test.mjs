@@ -263,6 +263,19 @@ testInEachMode("merge: two edits of one list are both kept", async (t, { hoist, 
   });
 });
 
+testInEachMode("merge: two first targets become one list", async (_, { open, storedFlag, save, writeAsColleague }) => {
+  const targets = (...values) => [{ id: "targets-on", if: [{ attribute: "targetingKey", operator: "in", values }], then: { variant: "on" } }];
+  await writeAsColleague("FlagService/Put", { flag: { ...boolean, key: "pilot" } });
+  const page = await open("flag=pilot");
+  await button(page, "Add targets").click();
+  await typeInto(page.getByLabel("Add to Targets of on"), "acme");
+  await writeAsColleague("FlagService/Put", { flag: { ...boolean, key: "pilot", rules: targets("globex") } });
+  await waitForPolls(page);
+  await button(page, "Merge").click();
+  await save(page, "pilot");
+  assert.deepEqual((await storedFlag("pilot")).rules, targets("globex", "acme"));
+});
+
 testInEachMode("merge: contradicting edits show both values and need a choice", async (_, { open, storedFlag, save, writeAsColleague }) => {
   const page = await open("flag=contested");
   await button(page, "Edit rule 1").click();

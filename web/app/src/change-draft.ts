@@ -56,7 +56,7 @@ export async function editItem(change: ChangeJson, { kind, key = "", ...item }: 
   } else if (kind === "segment") {
     const { state = {} } = await api.read("SegmentService/Get", { environment: env, key });
     const [before = {}, after = {}] = [item.before, item.after].map((record) => decodeRecord<SegmentJson>(record));
-    const { merged, conflicts } = mergeSegment(before, after, state.segment ?? {});
+    const { merged, conflicts } = await mergeSegment(env, before, after, state.segment ?? {});
     keepSegment(
       env,
       key,
@@ -67,7 +67,7 @@ export async function editItem(change: ChangeJson, { kind, key = "", ...item }: 
   } else {
     const { state = {} } = await api.read("FlagService/Get", { environment: env, key });
     const [before = {}, after = {}] = [item.before, item.after].map((record) => decodeRecord<FlagJson>(record));
-    const { merged, conflicts } = mergeFlag(before, after, state.flag ?? {});
+    const { merged, conflicts } = await mergeFlag(env, before, after, state.flag ?? {});
     cacheFlag(env, state);
     keepDraft(env, key, {
       ...(conflicts.length === 0 ? { flag: merged, base: state } : { flag: after, base: { flag: before, revision: baseRevision } }),

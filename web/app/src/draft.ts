@@ -6,7 +6,6 @@ import type { SegmentJson, SegmentStateJson } from "./api/hoist/v1/segment_pb";
 import { isNumberText, numericOperators } from "./clause-types";
 import { targetKeys, targetRules, uniqueName } from "./flag-edits";
 import { shares, valueText } from "./served";
-import { mergeFlag } from "./merge";
 
 /** The change request that a draft updates. It carries over to the next version of the draft. */
 export interface EditedRequest {
@@ -157,14 +156,15 @@ export function finalizeDraft({ flag, base }: Draft): FlagJson {
   return { ...flag, rules };
 }
 
-/** rebaseOnSaved returns the saved flag with the edits that were made while the request for sent was in flight. */
-export function rebaseOnSaved(sent: Draft, current: FlagJson, saved: FlagJson): FlagJson {
+/** withSavedRuleIds returns a flag in which the rules of the draft sent have the IDs under which they were saved. */
+export function withSavedRuleIds(sent: Draft, flag: FlagJson): FlagJson {
   const finalRules = finalizeDraft(sent).rules;
   const finalIds = new Map(sent.flag.rules?.map((r, i) => [r.id, finalRules?.[i]?.id]));
-  const rename = (flag: FlagJson): FlagJson => ({ ...flag, rules: flag.rules?.map((r) => ({ ...r, id: finalIds.get(r.id) ?? r.id })) });
-  const [base, mine] = [rename(sent.flag), rename(current)];
-  // The saved flag differs from the sent one only by what the server derives, so the newer edit wins a conflict.
-  return mergeFlag(base, mine, saved, new Map(mergeFlag(base, mine, saved).conflicts.map((c) => [c.label, "mine"]))).merged;
+  const rules = flag.rules?.map(({ newId, ...rule }: DraftRule): DraftRule => {
+    const id = finalIds.get(rule.id) ?? rule.id;
+    return newId === undefined || newId.trim() === id ? { ...rule, id } : { ...rule, id, newId };
+  });
+  return { ...flag, rules };
 }
 
 export function moveRule(flag: FlagJson, from: number, to: number): FlagJson {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"connectrpc.com/connect"
@@ -35,6 +36,7 @@ type Writing struct {
 	Change     string // title of the change request to open instead of writing
 	EditChange string // ID of the open change request to add the write to
 	startAt    startTime
+	Named      []string // the values that the command sets, even if they are unchanged; see WriteOptions.named_paths
 
 	WaitForClients bool // --wait-for clients
 	guard          guardOptions
@@ -121,8 +123,15 @@ func (w *Writing) options() *hoistv1.WriteOptions {
 	if w.Conditional {
 		o.ExpectedRevision = &w.IfRevision
 	}
+	if w.Change != "" || w.EditChange != "" {
+		o.NamedPaths = w.Named
+	}
 	return o
 }
+
+// unknownNamedPaths is part of the error of a released server that does not know WriteOptions.named_paths. That error has no code of its
+// own.
+const unknownNamedPaths = "/write/17: unknown field"
 
 // writeResponse is the response to any write: a message with a receipt.
 type writeResponse interface {
@@ -153,6 +162,10 @@ func Send[T writeResponse](
 	var unknown error // error of an attempt that may have been committed
 	for announced := false; ; pause = min(2*pause, time.Second) {
 		done, err := call(ctx, options)
+		if len(options.GetNamedPaths()) > 0 && err != nil && strings.Contains(err.Error(), unknownNamedPaths) {
+			options.NamedPaths = nil // an older server merges no requests, so it has no use for them
+			done, err = call(ctx, options)
+		}
 		if client.Info(err).GetCode() == "UNKNOWN_OUTCOME" || failure.IsConnectionLost(err) {
 			unknown = err
 		}

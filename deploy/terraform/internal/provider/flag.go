@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/shortform"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
+	"github.com/hoistflags/hoist/internal/merge"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -102,7 +103,7 @@ func canonicalFlag(d, reference document) (document, error) {
 		if err != nil {
 			return nil, err
 		}
-		flag = inheritBuckets(flag, old)
+		flag = merge.FlagInStoredOrder(inheritBuckets(flag, old), old)
 	}
 	return flagDocument(flag), nil
 }

@@ -46,6 +46,31 @@ resource "hoist_flag" "limit" {
 }
 `
 
+func TestPlan_IgnoresOrderOfKeysAndValues(t *testing.T) {
+	w := newWorkspace(t)
+	w.writeConfig(`
+locals { values = ["a", "b"] }
+resource "hoist_flag" "beta" {
+  environment = "dev"
+  key         = "beta"
+  type        = "boolean"
+  rules       = jsonencode([{ id = "plans", if = [{ attribute = "plan", operator = "in", values = local.values }], then = "on" }])
+  default     = jsonencode("off")
+}
+resource "hoist_segment" "vip" {
+  environment = "dev"
+  key         = "vip"
+  include     = local.values
+  rules       = jsonencode([{ if = [{ attribute = "plan", operator = "in", values = local.values }] }])
+}
+`)
+	w.apply()
+	w.replaceInConfig(`["a", "b"]`, `["b", "a"]`)
+	require.Empty(t, w.plan().changes)
+	w.replaceInConfig(`["b", "a"]`, `["b", "c"]`)
+	require.Len(t, w.plan().changes, 2)
+}
+
 func TestFlag_KeepsKill(t *testing.T) {
 	w := newWorkspace(t)
 	w.writeConfig(rolloutFlagsConfig)

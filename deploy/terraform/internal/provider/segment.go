@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/merge"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -23,10 +24,17 @@ var segmentType = &objectType{
 	remove:      removeSegment,
 }
 
-func canonicalSegment(d, _ document) (document, error) {
+func canonicalSegment(d, reference document) (document, error) {
 	segment, err := evaluator.DecodeSegment(segmentFields.encode(d))
 	if err != nil {
 		return nil, err
+	}
+	if reference != nil {
+		old, err := evaluator.DecodeSegment(segmentFields.encode(reference))
+		if err != nil {
+			return nil, err
+		}
+		segment = merge.SegmentInStoredOrder(segment, old)
 	}
 	return segmentFields.decode(segment.Canonical()), nil
 }

@@ -174,6 +174,10 @@ type WriteOptions struct {
 	// With change_title or change_id, or for a new promotion: the start time, in RFC 3339. It is reviewed with the content, and the last
 	// approval schedules the request for it. With change_id, empty keeps the start time, and "none" removes it.
 	StartAt string `protobuf:"bytes,16,opt,name=start_at,json=startAt,proto3" json:"start_at,omitempty"`
+	// With change_title or change_id, for the write of a whole flag or segment: the values that belong to the edit even if they are
+	// unchanged, so that the request sets them whatever runs before it. Each is a top-level field such as default, targets/USER, rules/ID or
+	// keys/KEY. In USER and KEY, ~ is written ~0 and / is written ~1.
+	NamedPaths []string `protobuf:"bytes,17,rep,name=named_paths,json=namedPaths,proto3" json:"named_paths,omitempty"`
 	// Guards the write for this duration, such as 15m (see GuardService). "off" overrides the default of the policy. A change request or
 	// promotion stores the option, and its guard starts when it is applied.
 	Guard string `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`
@@ -267,6 +271,13 @@ func (x *WriteOptions) GetStartAt() string {
 		return x.StartAt
 	}
 	return ""
+}
+
+func (x *WriteOptions) GetNamedPaths() []string {
+	if x != nil {
+		return x.NamedPaths
+	}
+	return nil
 }
 
 func (x *WriteOptions) GetGuard() string {
@@ -1210,7 +1221,7 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\vReadOptions\x12!\n" +
 	"\fmin_revision\x18\x01 \x01(\x04R\vminRevision\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x127\n" +
-	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\xe7\x02\n" +
+	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\x88\x03\n" +
 	"\fWriteOptions\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x120\n" +
@@ -1220,7 +1231,9 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\fchange_title\x18\f \x01(\tR\vchangeTitle\x12\x1b\n" +
 	"\tchange_id\x18\r \x01(\tR\bchangeId\x12%\n" +
 	"\x0ereplace_change\x18\x0e \x01(\bR\rreplaceChange\x12\x19\n" +
-	"\bstart_at\x18\x10 \x01(\tR\astartAt\x12\x14\n" +
+	"\bstart_at\x18\x10 \x01(\tR\astartAt\x12\x1f\n" +
+	"\vnamed_paths\x18\x11 \x03(\tR\n" +
+	"namedPaths\x12\x14\n" +
 	"\x05guard\x18\x1e \x01(\tR\x05guard\x12%\n" +
 	"\x0eguard_template\x18\x1f \x01(\tR\rguardTemplateB\x14\n" +
 	"\x12_expected_revision\"S\n" +

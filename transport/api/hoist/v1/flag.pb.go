@@ -1342,6 +1342,210 @@ func (x *Version) GetEffect() *Effect {
 	return nil
 }
 
+type MergeFlagRequest struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
+	// The version that the author saw.
+	Base *Flag `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`
+	// The version that the author wrote.
+	Edited *Flag `protobuf:"bytes,3,opt,name=edited,proto3" json:"edited,omitempty"`
+	// The version that was stored meanwhile.
+	Stored *Flag `protobuf:"bytes,4,opt,name=stored,proto3" json:"stored,omitempty"`
+	// The paths of the conflicts in which the stored version wins. The edited version wins the others.
+	KeepStored    []string `protobuf:"bytes,5,rep,name=keep_stored,json=keepStored,proto3" json:"keep_stored,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MergeFlagRequest) Reset() {
+	*x = MergeFlagRequest{}
+	mi := &file_hoist_v1_flag_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MergeFlagRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MergeFlagRequest) ProtoMessage() {}
+
+func (x *MergeFlagRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_flag_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MergeFlagRequest.ProtoReflect.Descriptor instead.
+func (*MergeFlagRequest) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *MergeFlagRequest) GetEnvironment() string {
+	if x != nil {
+		return x.Environment
+	}
+	return ""
+}
+
+func (x *MergeFlagRequest) GetBase() *Flag {
+	if x != nil {
+		return x.Base
+	}
+	return nil
+}
+
+func (x *MergeFlagRequest) GetEdited() *Flag {
+	if x != nil {
+		return x.Edited
+	}
+	return nil
+}
+
+func (x *MergeFlagRequest) GetStored() *Flag {
+	if x != nil {
+		return x.Stored
+	}
+	return nil
+}
+
+func (x *MergeFlagRequest) GetKeepStored() []string {
+	if x != nil {
+		return x.KeepStored
+	}
+	return nil
+}
+
+type MergeFlagResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Flag          *Flag                  `protobuf:"bytes,1,opt,name=flag,proto3" json:"flag,omitempty"`
+	Conflicts     []*MergeConflict       `protobuf:"bytes,2,rep,name=conflicts,proto3" json:"conflicts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MergeFlagResponse) Reset() {
+	*x = MergeFlagResponse{}
+	mi := &file_hoist_v1_flag_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MergeFlagResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MergeFlagResponse) ProtoMessage() {}
+
+func (x *MergeFlagResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_flag_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MergeFlagResponse.ProtoReflect.Descriptor instead.
+func (*MergeFlagResponse) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *MergeFlagResponse) GetFlag() *Flag {
+	if x != nil {
+		return x.Flag
+	}
+	return nil
+}
+
+func (x *MergeFlagResponse) GetConflicts() []*MergeConflict {
+	if x != nil {
+		return x.Conflicts
+	}
+	return nil
+}
+
+// MergeConflict is a value that the edited and the stored version have changed differently.
+type MergeConflict struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// For example default, rules/staff/then or targets/acme.
+	Path string `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"`
+	// Names the value in a sentence, such as "the default".
+	Label string `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
+	// JSON of the value in each version; empty: absent.
+	Edited        string `protobuf:"bytes,3,opt,name=edited,proto3" json:"edited,omitempty"`
+	Stored        string `protobuf:"bytes,4,opt,name=stored,proto3" json:"stored,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MergeConflict) Reset() {
+	*x = MergeConflict{}
+	mi := &file_hoist_v1_flag_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MergeConflict) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MergeConflict) ProtoMessage() {}
+
+func (x *MergeConflict) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_flag_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MergeConflict.ProtoReflect.Descriptor instead.
+func (*MergeConflict) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *MergeConflict) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *MergeConflict) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *MergeConflict) GetEdited() string {
+	if x != nil {
+		return x.Edited
+	}
+	return ""
+}
+
+func (x *MergeConflict) GetStored() string {
+	if x != nil {
+		return x.Stored
+	}
+	return ""
+}
+
 type ListFlagsRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
@@ -1372,7 +1576,7 @@ type ListFlagsRequest struct {
 
 func (x *ListFlagsRequest) Reset() {
 	*x = ListFlagsRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[14]
+	mi := &file_hoist_v1_flag_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1384,7 +1588,7 @@ func (x *ListFlagsRequest) String() string {
 func (*ListFlagsRequest) ProtoMessage() {}
 
 func (x *ListFlagsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[14]
+	mi := &file_hoist_v1_flag_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1397,7 +1601,7 @@ func (x *ListFlagsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFlagsRequest.ProtoReflect.Descriptor instead.
 func (*ListFlagsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{14}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListFlagsRequest) GetEnvironment() string {
@@ -1497,7 +1701,7 @@ type ListFlagsResponse struct {
 
 func (x *ListFlagsResponse) Reset() {
 	*x = ListFlagsResponse{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[15]
+	mi := &file_hoist_v1_flag_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1509,7 +1713,7 @@ func (x *ListFlagsResponse) String() string {
 func (*ListFlagsResponse) ProtoMessage() {}
 
 func (x *ListFlagsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[15]
+	mi := &file_hoist_v1_flag_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1522,7 +1726,7 @@ func (x *ListFlagsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFlagsResponse.ProtoReflect.Descriptor instead.
 func (*ListFlagsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{15}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListFlagsResponse) GetFlags() []*FlagState {
@@ -1557,7 +1761,7 @@ type GetFlagRequest struct {
 
 func (x *GetFlagRequest) Reset() {
 	*x = GetFlagRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[16]
+	mi := &file_hoist_v1_flag_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1569,7 +1773,7 @@ func (x *GetFlagRequest) String() string {
 func (*GetFlagRequest) ProtoMessage() {}
 
 func (x *GetFlagRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[16]
+	mi := &file_hoist_v1_flag_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1582,7 +1786,7 @@ func (x *GetFlagRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFlagRequest.ProtoReflect.Descriptor instead.
 func (*GetFlagRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{16}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *GetFlagRequest) GetEnvironment() string {
@@ -1617,7 +1821,7 @@ type GetFlagResponse struct {
 
 func (x *GetFlagResponse) Reset() {
 	*x = GetFlagResponse{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[17]
+	mi := &file_hoist_v1_flag_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1629,7 +1833,7 @@ func (x *GetFlagResponse) String() string {
 func (*GetFlagResponse) ProtoMessage() {}
 
 func (x *GetFlagResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[17]
+	mi := &file_hoist_v1_flag_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1642,7 +1846,7 @@ func (x *GetFlagResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFlagResponse.ProtoReflect.Descriptor instead.
 func (*GetFlagResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{17}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *GetFlagResponse) GetState() *FlagState {
@@ -1677,7 +1881,7 @@ type PutFlagRequest struct {
 
 func (x *PutFlagRequest) Reset() {
 	*x = PutFlagRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[18]
+	mi := &file_hoist_v1_flag_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1689,7 +1893,7 @@ func (x *PutFlagRequest) String() string {
 func (*PutFlagRequest) ProtoMessage() {}
 
 func (x *PutFlagRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[18]
+	mi := &file_hoist_v1_flag_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1702,7 +1906,7 @@ func (x *PutFlagRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutFlagRequest.ProtoReflect.Descriptor instead.
 func (*PutFlagRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{18}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PutFlagRequest) GetEnvironment() string {
@@ -1738,7 +1942,7 @@ type SetEnabledRequest struct {
 
 func (x *SetEnabledRequest) Reset() {
 	*x = SetEnabledRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[19]
+	mi := &file_hoist_v1_flag_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1750,7 +1954,7 @@ func (x *SetEnabledRequest) String() string {
 func (*SetEnabledRequest) ProtoMessage() {}
 
 func (x *SetEnabledRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[19]
+	mi := &file_hoist_v1_flag_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1763,7 +1967,7 @@ func (x *SetEnabledRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnabledRequest.ProtoReflect.Descriptor instead.
 func (*SetEnabledRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{19}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SetEnabledRequest) GetEnvironment() string {
@@ -1806,7 +2010,7 @@ type SetArchivedRequest struct {
 
 func (x *SetArchivedRequest) Reset() {
 	*x = SetArchivedRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[20]
+	mi := &file_hoist_v1_flag_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1818,7 +2022,7 @@ func (x *SetArchivedRequest) String() string {
 func (*SetArchivedRequest) ProtoMessage() {}
 
 func (x *SetArchivedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[20]
+	mi := &file_hoist_v1_flag_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1831,7 +2035,7 @@ func (x *SetArchivedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchivedRequest.ProtoReflect.Descriptor instead.
 func (*SetArchivedRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{20}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SetArchivedRequest) GetEnvironment() string {
@@ -1875,7 +2079,7 @@ type EditTagsRequest struct {
 
 func (x *EditTagsRequest) Reset() {
 	*x = EditTagsRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[21]
+	mi := &file_hoist_v1_flag_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1887,7 +2091,7 @@ func (x *EditTagsRequest) String() string {
 func (*EditTagsRequest) ProtoMessage() {}
 
 func (x *EditTagsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[21]
+	mi := &file_hoist_v1_flag_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1900,7 +2104,7 @@ func (x *EditTagsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditTagsRequest.ProtoReflect.Descriptor instead.
 func (*EditTagsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{21}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *EditTagsRequest) GetEnvironment() string {
@@ -1958,7 +2162,7 @@ type KillRequest struct {
 
 func (x *KillRequest) Reset() {
 	*x = KillRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[22]
+	mi := &file_hoist_v1_flag_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1970,7 +2174,7 @@ func (x *KillRequest) String() string {
 func (*KillRequest) ProtoMessage() {}
 
 func (x *KillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[22]
+	mi := &file_hoist_v1_flag_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1983,7 +2187,7 @@ func (x *KillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRequest.ProtoReflect.Descriptor instead.
 func (*KillRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{22}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *KillRequest) GetEnvironment() string {
@@ -2057,7 +2261,7 @@ type UnkillRequest struct {
 
 func (x *UnkillRequest) Reset() {
 	*x = UnkillRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[23]
+	mi := &file_hoist_v1_flag_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2069,7 +2273,7 @@ func (x *UnkillRequest) String() string {
 func (*UnkillRequest) ProtoMessage() {}
 
 func (x *UnkillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[23]
+	mi := &file_hoist_v1_flag_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2082,7 +2286,7 @@ func (x *UnkillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnkillRequest.ProtoReflect.Descriptor instead.
 func (*UnkillRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{23}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *UnkillRequest) GetEnvironment() string {
@@ -2138,7 +2342,7 @@ type DeleteFlagRequest struct {
 
 func (x *DeleteFlagRequest) Reset() {
 	*x = DeleteFlagRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[24]
+	mi := &file_hoist_v1_flag_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2150,7 +2354,7 @@ func (x *DeleteFlagRequest) String() string {
 func (*DeleteFlagRequest) ProtoMessage() {}
 
 func (x *DeleteFlagRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[24]
+	mi := &file_hoist_v1_flag_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2163,7 +2367,7 @@ func (x *DeleteFlagRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFlagRequest.ProtoReflect.Descriptor instead.
 func (*DeleteFlagRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{24}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DeleteFlagRequest) GetEnvironment() string {
@@ -2201,7 +2405,7 @@ type FlagReceipt struct {
 
 func (x *FlagReceipt) Reset() {
 	*x = FlagReceipt{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[25]
+	mi := &file_hoist_v1_flag_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2213,7 +2417,7 @@ func (x *FlagReceipt) String() string {
 func (*FlagReceipt) ProtoMessage() {}
 
 func (x *FlagReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[25]
+	mi := &file_hoist_v1_flag_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2226,7 +2430,7 @@ func (x *FlagReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlagReceipt.ProtoReflect.Descriptor instead.
 func (*FlagReceipt) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{25}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *FlagReceipt) GetState() *FlagState {
@@ -2266,7 +2470,7 @@ type StaleRequest struct {
 
 func (x *StaleRequest) Reset() {
 	*x = StaleRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[26]
+	mi := &file_hoist_v1_flag_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2278,7 +2482,7 @@ func (x *StaleRequest) String() string {
 func (*StaleRequest) ProtoMessage() {}
 
 func (x *StaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[26]
+	mi := &file_hoist_v1_flag_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2291,7 +2495,7 @@ func (x *StaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaleRequest.ProtoReflect.Descriptor instead.
 func (*StaleRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{26}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *StaleRequest) GetEnvironment() string {
@@ -2346,7 +2550,7 @@ type StaleResponse struct {
 
 func (x *StaleResponse) Reset() {
 	*x = StaleResponse{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[27]
+	mi := &file_hoist_v1_flag_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2358,7 +2562,7 @@ func (x *StaleResponse) String() string {
 func (*StaleResponse) ProtoMessage() {}
 
 func (x *StaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[27]
+	mi := &file_hoist_v1_flag_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2371,7 +2575,7 @@ func (x *StaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaleResponse.ProtoReflect.Descriptor instead.
 func (*StaleResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{27}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StaleResponse) GetFlags() []*StaleFlag {
@@ -2435,7 +2639,7 @@ type StaleFlag struct {
 
 func (x *StaleFlag) Reset() {
 	*x = StaleFlag{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[28]
+	mi := &file_hoist_v1_flag_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2447,7 +2651,7 @@ func (x *StaleFlag) String() string {
 func (*StaleFlag) ProtoMessage() {}
 
 func (x *StaleFlag) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[28]
+	mi := &file_hoist_v1_flag_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2460,7 +2664,7 @@ func (x *StaleFlag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaleFlag.ProtoReflect.Descriptor instead.
 func (*StaleFlag) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{28}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *StaleFlag) GetKey() string {
@@ -2546,7 +2750,7 @@ type ConstantResult struct {
 
 func (x *ConstantResult) Reset() {
 	*x = ConstantResult{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[29]
+	mi := &file_hoist_v1_flag_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2558,7 +2762,7 @@ func (x *ConstantResult) String() string {
 func (*ConstantResult) ProtoMessage() {}
 
 func (x *ConstantResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[29]
+	mi := &file_hoist_v1_flag_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2571,7 +2775,7 @@ func (x *ConstantResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConstantResult.ProtoReflect.Descriptor instead.
 func (*ConstantResult) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{29}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ConstantResult) GetVariant() string {
@@ -2604,7 +2808,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[30]
+	mi := &file_hoist_v1_flag_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2616,7 +2820,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[30]
+	mi := &file_hoist_v1_flag_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2629,7 +2833,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{30}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *HistoryRequest) GetEnvironment() string {
@@ -2677,7 +2881,7 @@ type HistoryResponse struct {
 
 func (x *HistoryResponse) Reset() {
 	*x = HistoryResponse{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[31]
+	mi := &file_hoist_v1_flag_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2689,7 +2893,7 @@ func (x *HistoryResponse) String() string {
 func (*HistoryResponse) ProtoMessage() {}
 
 func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[31]
+	mi := &file_hoist_v1_flag_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2702,7 +2906,7 @@ func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryResponse.ProtoReflect.Descriptor instead.
 func (*HistoryResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{31}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *HistoryResponse) GetVersions() []*Version {
@@ -2732,7 +2936,7 @@ type RestoreRequest struct {
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[32]
+	mi := &file_hoist_v1_flag_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2744,7 +2948,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[32]
+	mi := &file_hoist_v1_flag_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2757,7 +2961,7 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{32}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RestoreRequest) GetEnvironment() string {
@@ -2915,7 +3119,22 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x04verb\x18\x04 \x01(\tR\x04verb\x12\x16\n" +
 	"\x06record\x18\x05 \x01(\fR\x06record\x12.\n" +
 	"\x06origin\x18\x0f \x01(\v2\x16.hoist.v1.ChangeOriginR\x06origin\x12(\n" +
-	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\"\x8e\x03\n" +
+	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\"\xc9\x01\n" +
+	"\x10MergeFlagRequest\x12 \n" +
+	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\"\n" +
+	"\x04base\x18\x02 \x01(\v2\x0e.hoist.v1.FlagR\x04base\x12&\n" +
+	"\x06edited\x18\x03 \x01(\v2\x0e.hoist.v1.FlagR\x06edited\x12&\n" +
+	"\x06stored\x18\x04 \x01(\v2\x0e.hoist.v1.FlagR\x06stored\x12\x1f\n" +
+	"\vkeep_stored\x18\x05 \x03(\tR\n" +
+	"keepStored\"n\n" +
+	"\x11MergeFlagResponse\x12\"\n" +
+	"\x04flag\x18\x01 \x01(\v2\x0e.hoist.v1.FlagR\x04flag\x125\n" +
+	"\tconflicts\x18\x02 \x03(\v2\x17.hoist.v1.MergeConflictR\tconflicts\"i\n" +
+	"\rMergeConflict\x12\x12\n" +
+	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
+	"\x05label\x18\x02 \x01(\tR\x05label\x12\x16\n" +
+	"\x06edited\x18\x03 \x01(\tR\x06edited\x12\x16\n" +
+	"\x06stored\x18\x04 \x01(\tR\x06stored\"\x8e\x03\n" +
 	"\x10ListFlagsRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x14\n" +
 	"\x05query\x18\x02 \x01(\tR\x05query\x12\x12\n" +
@@ -3032,7 +3251,7 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write2\xea\x05\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write2\xac\x06\n" +
 	"\vFlagService\x128\n" +
 	"\x05Stale\x12\x16.hoist.v1.StaleRequest\x1a\x17.hoist.v1.StaleResponse\x12?\n" +
 	"\x04List\x12\x1a.hoist.v1.ListFlagsRequest\x1a\x1b.hoist.v1.ListFlagsResponse\x12:\n" +
@@ -3046,7 +3265,8 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x06Unkill\x12\x17.hoist.v1.UnkillRequest\x1a\x15.hoist.v1.FlagReceipt\x12<\n" +
 	"\x06Delete\x12\x1b.hoist.v1.DeleteFlagRequest\x1a\x15.hoist.v1.FlagReceipt\x12>\n" +
 	"\aHistory\x12\x18.hoist.v1.HistoryRequest\x1a\x19.hoist.v1.HistoryResponse\x12:\n" +
-	"\aRestore\x12\x18.hoist.v1.RestoreRequest\x1a\x15.hoist.v1.FlagReceiptB<Z:github.com/hoistflags/hoist/transport/api/hoist/v1;hoistv1b\x06proto3"
+	"\aRestore\x12\x18.hoist.v1.RestoreRequest\x1a\x15.hoist.v1.FlagReceipt\x12@\n" +
+	"\x05Merge\x12\x1a.hoist.v1.MergeFlagRequest\x1a\x1b.hoist.v1.MergeFlagResponseB<Z:github.com/hoistflags/hoist/transport/api/hoist/v1;hoistv1b\x06proto3"
 
 var (
 	file_hoist_v1_flag_proto_rawDescOnce sync.Once
@@ -3060,7 +3280,7 @@ func file_hoist_v1_flag_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_flag_proto_rawDescData
 }
 
-var file_hoist_v1_flag_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_hoist_v1_flag_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_hoist_v1_flag_proto_goTypes = []any{
 	(*Flag)(nil),                  // 0: hoist.v1.Flag
 	(*Variant)(nil),               // 1: hoist.v1.Variant
@@ -3076,127 +3296,137 @@ var file_hoist_v1_flag_proto_goTypes = []any{
 	(*UpcomingChange)(nil),        // 11: hoist.v1.UpcomingChange
 	(*Exposure)(nil),              // 12: hoist.v1.Exposure
 	(*Version)(nil),               // 13: hoist.v1.Version
-	(*ListFlagsRequest)(nil),      // 14: hoist.v1.ListFlagsRequest
-	(*ListFlagsResponse)(nil),     // 15: hoist.v1.ListFlagsResponse
-	(*GetFlagRequest)(nil),        // 16: hoist.v1.GetFlagRequest
-	(*GetFlagResponse)(nil),       // 17: hoist.v1.GetFlagResponse
-	(*PutFlagRequest)(nil),        // 18: hoist.v1.PutFlagRequest
-	(*SetEnabledRequest)(nil),     // 19: hoist.v1.SetEnabledRequest
-	(*SetArchivedRequest)(nil),    // 20: hoist.v1.SetArchivedRequest
-	(*EditTagsRequest)(nil),       // 21: hoist.v1.EditTagsRequest
-	(*KillRequest)(nil),           // 22: hoist.v1.KillRequest
-	(*UnkillRequest)(nil),         // 23: hoist.v1.UnkillRequest
-	(*DeleteFlagRequest)(nil),     // 24: hoist.v1.DeleteFlagRequest
-	(*FlagReceipt)(nil),           // 25: hoist.v1.FlagReceipt
-	(*StaleRequest)(nil),          // 26: hoist.v1.StaleRequest
-	(*StaleResponse)(nil),         // 27: hoist.v1.StaleResponse
-	(*StaleFlag)(nil),             // 28: hoist.v1.StaleFlag
-	(*ConstantResult)(nil),        // 29: hoist.v1.ConstantResult
-	(*HistoryRequest)(nil),        // 30: hoist.v1.HistoryRequest
-	(*HistoryResponse)(nil),       // 31: hoist.v1.HistoryResponse
-	(*RestoreRequest)(nil),        // 32: hoist.v1.RestoreRequest
-	nil,                           // 33: hoist.v1.Flag.AnnotationsEntry
-	nil,                           // 34: hoist.v1.Flag.MetadataEntry
-	(*structpb.Value)(nil),        // 35: google.protobuf.Value
-	(*timestamppb.Timestamp)(nil), // 36: google.protobuf.Timestamp
-	(*Problem)(nil),               // 37: hoist.v1.Problem
-	(*Actor)(nil),                 // 38: hoist.v1.Actor
-	(*ChangeOrigin)(nil),          // 39: hoist.v1.ChangeOrigin
-	(*Effect)(nil),                // 40: hoist.v1.Effect
-	(*ReadOptions)(nil),           // 41: hoist.v1.ReadOptions
-	(*Position)(nil),              // 42: hoist.v1.Position
-	(*WriteOptions)(nil),          // 43: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 44: hoist.v1.Receipt
+	(*MergeFlagRequest)(nil),      // 14: hoist.v1.MergeFlagRequest
+	(*MergeFlagResponse)(nil),     // 15: hoist.v1.MergeFlagResponse
+	(*MergeConflict)(nil),         // 16: hoist.v1.MergeConflict
+	(*ListFlagsRequest)(nil),      // 17: hoist.v1.ListFlagsRequest
+	(*ListFlagsResponse)(nil),     // 18: hoist.v1.ListFlagsResponse
+	(*GetFlagRequest)(nil),        // 19: hoist.v1.GetFlagRequest
+	(*GetFlagResponse)(nil),       // 20: hoist.v1.GetFlagResponse
+	(*PutFlagRequest)(nil),        // 21: hoist.v1.PutFlagRequest
+	(*SetEnabledRequest)(nil),     // 22: hoist.v1.SetEnabledRequest
+	(*SetArchivedRequest)(nil),    // 23: hoist.v1.SetArchivedRequest
+	(*EditTagsRequest)(nil),       // 24: hoist.v1.EditTagsRequest
+	(*KillRequest)(nil),           // 25: hoist.v1.KillRequest
+	(*UnkillRequest)(nil),         // 26: hoist.v1.UnkillRequest
+	(*DeleteFlagRequest)(nil),     // 27: hoist.v1.DeleteFlagRequest
+	(*FlagReceipt)(nil),           // 28: hoist.v1.FlagReceipt
+	(*StaleRequest)(nil),          // 29: hoist.v1.StaleRequest
+	(*StaleResponse)(nil),         // 30: hoist.v1.StaleResponse
+	(*StaleFlag)(nil),             // 31: hoist.v1.StaleFlag
+	(*ConstantResult)(nil),        // 32: hoist.v1.ConstantResult
+	(*HistoryRequest)(nil),        // 33: hoist.v1.HistoryRequest
+	(*HistoryResponse)(nil),       // 34: hoist.v1.HistoryResponse
+	(*RestoreRequest)(nil),        // 35: hoist.v1.RestoreRequest
+	nil,                           // 36: hoist.v1.Flag.AnnotationsEntry
+	nil,                           // 37: hoist.v1.Flag.MetadataEntry
+	(*structpb.Value)(nil),        // 38: google.protobuf.Value
+	(*timestamppb.Timestamp)(nil), // 39: google.protobuf.Timestamp
+	(*Problem)(nil),               // 40: hoist.v1.Problem
+	(*Actor)(nil),                 // 41: hoist.v1.Actor
+	(*ChangeOrigin)(nil),          // 42: hoist.v1.ChangeOrigin
+	(*Effect)(nil),                // 43: hoist.v1.Effect
+	(*ReadOptions)(nil),           // 44: hoist.v1.ReadOptions
+	(*Position)(nil),              // 45: hoist.v1.Position
+	(*WriteOptions)(nil),          // 46: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 47: hoist.v1.Receipt
 }
 var file_hoist_v1_flag_proto_depIdxs = []int32{
-	33, // 0: hoist.v1.Flag.annotations:type_name -> hoist.v1.Flag.AnnotationsEntry
-	34, // 1: hoist.v1.Flag.metadata:type_name -> hoist.v1.Flag.MetadataEntry
-	35, // 2: hoist.v1.Flag.value:type_name -> google.protobuf.Value
+	36, // 0: hoist.v1.Flag.annotations:type_name -> hoist.v1.Flag.AnnotationsEntry
+	37, // 1: hoist.v1.Flag.metadata:type_name -> hoist.v1.Flag.MetadataEntry
+	38, // 2: hoist.v1.Flag.value:type_name -> google.protobuf.Value
 	1,  // 3: hoist.v1.Flag.variants:type_name -> hoist.v1.Variant
 	2,  // 4: hoist.v1.Flag.prerequisites:type_name -> hoist.v1.Prerequisite
 	3,  // 5: hoist.v1.Flag.rules:type_name -> hoist.v1.Rule
 	4,  // 6: hoist.v1.Flag.default:type_name -> hoist.v1.Serve
-	35, // 7: hoist.v1.Flag.schema:type_name -> google.protobuf.Value
-	35, // 8: hoist.v1.Variant.value:type_name -> google.protobuf.Value
+	38, // 7: hoist.v1.Flag.schema:type_name -> google.protobuf.Value
+	38, // 8: hoist.v1.Variant.value:type_name -> google.protobuf.Value
 	8,  // 9: hoist.v1.Rule.if:type_name -> hoist.v1.Clause
 	4,  // 10: hoist.v1.Rule.then:type_name -> hoist.v1.Serve
 	5,  // 11: hoist.v1.Serve.split:type_name -> hoist.v1.Split
 	6,  // 12: hoist.v1.Split.weights:type_name -> hoist.v1.Weight
 	7,  // 13: hoist.v1.Split.ranges:type_name -> hoist.v1.Range
-	35, // 14: hoist.v1.Clause.values:type_name -> google.protobuf.Value
+	38, // 14: hoist.v1.Clause.values:type_name -> google.protobuf.Value
 	8,  // 15: hoist.v1.Clause.clauses:type_name -> hoist.v1.Clause
 	0,  // 16: hoist.v1.FlagState.flag:type_name -> hoist.v1.Flag
-	36, // 17: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
+	39, // 17: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
 	12, // 18: hoist.v1.FlagState.exposures:type_name -> hoist.v1.Exposure
-	37, // 19: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
-	38, // 20: hoist.v1.FlagState.updated_by:type_name -> hoist.v1.Actor
-	39, // 21: hoist.v1.FlagState.origin:type_name -> hoist.v1.ChangeOrigin
-	36, // 22: hoist.v1.FlagState.serves_from:type_name -> google.protobuf.Timestamp
+	40, // 19: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
+	41, // 20: hoist.v1.FlagState.updated_by:type_name -> hoist.v1.Actor
+	42, // 21: hoist.v1.FlagState.origin:type_name -> hoist.v1.ChangeOrigin
+	39, // 22: hoist.v1.FlagState.serves_from:type_name -> google.protobuf.Timestamp
 	11, // 23: hoist.v1.FlagTimeline.upcoming:type_name -> hoist.v1.UpcomingChange
-	36, // 24: hoist.v1.UpcomingChange.at:type_name -> google.protobuf.Timestamp
-	36, // 25: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
-	38, // 26: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
-	36, // 27: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
-	38, // 28: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
-	39, // 29: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
-	40, // 30: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
-	41, // 31: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 32: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
-	42, // 33: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
-	41, // 34: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 35: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
-	10, // 36: hoist.v1.GetFlagResponse.timeline:type_name -> hoist.v1.FlagTimeline
-	42, // 37: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
-	0,  // 38: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
-	43, // 39: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 40: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 41: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 42: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 43: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 44: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 45: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	9,  // 46: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
-	44, // 47: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
-	41, // 48: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
-	28, // 49: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
-	42, // 50: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
-	36, // 51: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
-	29, // 52: hoist.v1.StaleFlag.constant:type_name -> hoist.v1.ConstantResult
-	35, // 53: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
-	41, // 54: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	13, // 55: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
-	42, // 56: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
-	43, // 57: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
-	35, // 58: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
-	26, // 59: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
-	14, // 60: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
-	16, // 61: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
-	18, // 62: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
-	19, // 63: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
-	20, // 64: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
-	21, // 65: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
-	22, // 66: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
-	23, // 67: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
-	24, // 68: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
-	30, // 69: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
-	32, // 70: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
-	27, // 71: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
-	15, // 72: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
-	17, // 73: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
-	25, // 74: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
-	25, // 75: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
-	25, // 76: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
-	25, // 77: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
-	25, // 78: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
-	25, // 79: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
-	25, // 80: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
-	31, // 81: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
-	25, // 82: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
-	71, // [71:83] is the sub-list for method output_type
-	59, // [59:71] is the sub-list for method input_type
-	59, // [59:59] is the sub-list for extension type_name
-	59, // [59:59] is the sub-list for extension extendee
-	0,  // [0:59] is the sub-list for field type_name
+	39, // 24: hoist.v1.UpcomingChange.at:type_name -> google.protobuf.Timestamp
+	39, // 25: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
+	41, // 26: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
+	39, // 27: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
+	41, // 28: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
+	42, // 29: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
+	43, // 30: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
+	0,  // 31: hoist.v1.MergeFlagRequest.base:type_name -> hoist.v1.Flag
+	0,  // 32: hoist.v1.MergeFlagRequest.edited:type_name -> hoist.v1.Flag
+	0,  // 33: hoist.v1.MergeFlagRequest.stored:type_name -> hoist.v1.Flag
+	0,  // 34: hoist.v1.MergeFlagResponse.flag:type_name -> hoist.v1.Flag
+	16, // 35: hoist.v1.MergeFlagResponse.conflicts:type_name -> hoist.v1.MergeConflict
+	44, // 36: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 37: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
+	45, // 38: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
+	44, // 39: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 40: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
+	10, // 41: hoist.v1.GetFlagResponse.timeline:type_name -> hoist.v1.FlagTimeline
+	45, // 42: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
+	0,  // 43: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
+	46, // 44: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	46, // 45: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
+	46, // 46: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
+	46, // 47: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
+	46, // 48: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
+	46, // 49: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
+	46, // 50: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	9,  // 51: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
+	47, // 52: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
+	44, // 53: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
+	31, // 54: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
+	45, // 55: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
+	39, // 56: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
+	32, // 57: hoist.v1.StaleFlag.constant:type_name -> hoist.v1.ConstantResult
+	38, // 58: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
+	44, // 59: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	13, // 60: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
+	45, // 61: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
+	46, // 62: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
+	38, // 63: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
+	29, // 64: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
+	17, // 65: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
+	19, // 66: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
+	21, // 67: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
+	22, // 68: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
+	23, // 69: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
+	24, // 70: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
+	25, // 71: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
+	26, // 72: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
+	27, // 73: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
+	33, // 74: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
+	35, // 75: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
+	14, // 76: hoist.v1.FlagService.Merge:input_type -> hoist.v1.MergeFlagRequest
+	30, // 77: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
+	18, // 78: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
+	20, // 79: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
+	28, // 80: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
+	28, // 81: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
+	28, // 82: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
+	28, // 83: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
+	28, // 84: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
+	28, // 85: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
+	28, // 86: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
+	34, // 87: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
+	28, // 88: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
+	15, // 89: hoist.v1.FlagService.Merge:output_type -> hoist.v1.MergeFlagResponse
+	77, // [77:90] is the sub-list for method output_type
+	64, // [64:77] is the sub-list for method input_type
+	64, // [64:64] is the sub-list for extension type_name
+	64, // [64:64] is the sub-list for extension extendee
+	0,  // [0:64] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_flag_proto_init() }
@@ -3206,14 +3436,14 @@ func file_hoist_v1_flag_proto_init() {
 	}
 	file_hoist_v1_common_proto_init()
 	file_hoist_v1_flag_proto_msgTypes[12].OneofWrappers = []any{}
-	file_hoist_v1_flag_proto_msgTypes[14].OneofWrappers = []any{}
+	file_hoist_v1_flag_proto_msgTypes[17].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_flag_proto_rawDesc), len(file_hoist_v1_flag_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   35,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

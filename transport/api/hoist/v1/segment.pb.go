@@ -259,6 +259,135 @@ func (x *SegmentState) GetReferrers() []string {
 	return nil
 }
 
+// MergeSegmentRequest has the fields of MergeFlagRequest.
+type MergeSegmentRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Environment   string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
+	Base          *Segment               `protobuf:"bytes,2,opt,name=base,proto3" json:"base,omitempty"`
+	Edited        *Segment               `protobuf:"bytes,3,opt,name=edited,proto3" json:"edited,omitempty"`
+	Stored        *Segment               `protobuf:"bytes,4,opt,name=stored,proto3" json:"stored,omitempty"`
+	KeepStored    []string               `protobuf:"bytes,5,rep,name=keep_stored,json=keepStored,proto3" json:"keep_stored,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MergeSegmentRequest) Reset() {
+	*x = MergeSegmentRequest{}
+	mi := &file_hoist_v1_segment_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MergeSegmentRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MergeSegmentRequest) ProtoMessage() {}
+
+func (x *MergeSegmentRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_segment_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MergeSegmentRequest.ProtoReflect.Descriptor instead.
+func (*MergeSegmentRequest) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *MergeSegmentRequest) GetEnvironment() string {
+	if x != nil {
+		return x.Environment
+	}
+	return ""
+}
+
+func (x *MergeSegmentRequest) GetBase() *Segment {
+	if x != nil {
+		return x.Base
+	}
+	return nil
+}
+
+func (x *MergeSegmentRequest) GetEdited() *Segment {
+	if x != nil {
+		return x.Edited
+	}
+	return nil
+}
+
+func (x *MergeSegmentRequest) GetStored() *Segment {
+	if x != nil {
+		return x.Stored
+	}
+	return nil
+}
+
+func (x *MergeSegmentRequest) GetKeepStored() []string {
+	if x != nil {
+		return x.KeepStored
+	}
+	return nil
+}
+
+type MergeSegmentResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Segment       *Segment               `protobuf:"bytes,1,opt,name=segment,proto3" json:"segment,omitempty"`
+	Conflicts     []*MergeConflict       `protobuf:"bytes,2,rep,name=conflicts,proto3" json:"conflicts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MergeSegmentResponse) Reset() {
+	*x = MergeSegmentResponse{}
+	mi := &file_hoist_v1_segment_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MergeSegmentResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MergeSegmentResponse) ProtoMessage() {}
+
+func (x *MergeSegmentResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_segment_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MergeSegmentResponse.ProtoReflect.Descriptor instead.
+func (*MergeSegmentResponse) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *MergeSegmentResponse) GetSegment() *Segment {
+	if x != nil {
+		return x.Segment
+	}
+	return nil
+}
+
+func (x *MergeSegmentResponse) GetConflicts() []*MergeConflict {
+	if x != nil {
+		return x.Conflicts
+	}
+	return nil
+}
+
 type EditMembersRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
@@ -273,7 +402,7 @@ type EditMembersRequest struct {
 
 func (x *EditMembersRequest) Reset() {
 	*x = EditMembersRequest{}
-	mi := &file_hoist_v1_segment_proto_msgTypes[3]
+	mi := &file_hoist_v1_segment_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -285,7 +414,7 @@ func (x *EditMembersRequest) String() string {
 func (*EditMembersRequest) ProtoMessage() {}
 
 func (x *EditMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_segment_proto_msgTypes[3]
+	mi := &file_hoist_v1_segment_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -298,7 +427,7 @@ func (x *EditMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditMembersRequest.ProtoReflect.Descriptor instead.
 func (*EditMembersRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{3}
+	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *EditMembersRequest) GetEnvironment() string {
@@ -351,7 +480,7 @@ type ListSegmentsRequest struct {
 
 func (x *ListSegmentsRequest) Reset() {
 	*x = ListSegmentsRequest{}
-	mi := &file_hoist_v1_segment_proto_msgTypes[4]
+	mi := &file_hoist_v1_segment_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -363,7 +492,7 @@ func (x *ListSegmentsRequest) String() string {
 func (*ListSegmentsRequest) ProtoMessage() {}
 
 func (x *ListSegmentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_segment_proto_msgTypes[4]
+	mi := &file_hoist_v1_segment_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -376,7 +505,7 @@ func (x *ListSegmentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSegmentsRequest.ProtoReflect.Descriptor instead.
 func (*ListSegmentsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{4}
+	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListSegmentsRequest) GetEnvironment() string {
@@ -426,7 +555,7 @@ type ListSegmentsResponse struct {
 
 func (x *ListSegmentsResponse) Reset() {
 	*x = ListSegmentsResponse{}
-	mi := &file_hoist_v1_segment_proto_msgTypes[5]
+	mi := &file_hoist_v1_segment_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -438,7 +567,7 @@ func (x *ListSegmentsResponse) String() string {
 func (*ListSegmentsResponse) ProtoMessage() {}
 
 func (x *ListSegmentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_segment_proto_msgTypes[5]
+	mi := &file_hoist_v1_segment_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -451,7 +580,7 @@ func (x *ListSegmentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSegmentsResponse.ProtoReflect.Descriptor instead.
 func (*ListSegmentsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListSegmentsResponse) GetSegments() []*SegmentSummary {
@@ -488,7 +617,7 @@ type SegmentSummary struct {
 
 func (x *SegmentSummary) Reset() {
 	*x = SegmentSummary{}
-	mi := &file_hoist_v1_segment_proto_msgTypes[6]
+	mi := &file_hoist_v1_segment_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -500,7 +629,7 @@ func (x *SegmentSummary) String() string {
 func (*SegmentSummary) ProtoMessage() {}
 
 func (x *SegmentSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_segment_proto_msgTypes[6]
+	mi := &file_hoist_v1_segment_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -513,7 +642,7 @@ func (x *SegmentSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SegmentSummary.ProtoReflect.Descriptor instead.
 func (*SegmentSummary) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SegmentSummary) GetState() *SegmentState {
@@ -548,7 +677,7 @@ type GetSegmentRequest struct {
 
 func (x *GetSegmentRequest) Reset() {
 	*x = GetSegmentRequest{}
-	mi := &file_hoist_v1_segment_proto_msgTypes[7]
+	mi := &file_hoist_v1_segment_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -560,7 +689,7 @@ func (x *GetSegmentRequest) String() string {
 func (*GetSegmentRequest) ProtoMessage() {}
 
 func (x *GetSegmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_segment_proto_msgTypes[7]
+	mi := &file_hoist_v1_segment_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -573,7 +702,7 @@ func (x *GetSegmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSegmentRequest.ProtoReflect.Descriptor instead.
 func (*GetSegmentRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetSegmentRequest) GetEnvironment() string {
@@ -607,7 +736,7 @@ type GetSegmentResponse struct {
 
 func (x *GetSegmentResponse) Reset() {
 	*x = GetSegmentResponse{}
-	mi := &file_hoist_v1_segment_proto_msgTypes[8]
+	mi := &file_hoist_v1_segment_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -619,7 +748,7 @@ func (x *GetSegmentResponse) String() string {
 func (*GetSegmentResponse) ProtoMessage() {}
 
 func (x *GetSegmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_segment_proto_msgTypes[8]
+	mi := &file_hoist_v1_segment_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -632,7 +761,7 @@ func (x *GetSegmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSegmentResponse.ProtoReflect.Descriptor instead.
 func (*GetSegmentResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetSegmentResponse) GetState() *SegmentState {
@@ -660,7 +789,7 @@ type PutSegmentRequest struct {
 
 func (x *PutSegmentRequest) Reset() {
 	*x = PutSegmentRequest{}
-	mi := &file_hoist_v1_segment_proto_msgTypes[9]
+	mi := &file_hoist_v1_segment_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -672,7 +801,7 @@ func (x *PutSegmentRequest) String() string {
 func (*PutSegmentRequest) ProtoMessage() {}
 
 func (x *PutSegmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_segment_proto_msgTypes[9]
+	mi := &file_hoist_v1_segment_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -685,7 +814,7 @@ func (x *PutSegmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSegmentRequest.ProtoReflect.Descriptor instead.
 func (*PutSegmentRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PutSegmentRequest) GetEnvironment() string {
@@ -720,7 +849,7 @@ type DeleteSegmentRequest struct {
 
 func (x *DeleteSegmentRequest) Reset() {
 	*x = DeleteSegmentRequest{}
-	mi := &file_hoist_v1_segment_proto_msgTypes[10]
+	mi := &file_hoist_v1_segment_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -732,7 +861,7 @@ func (x *DeleteSegmentRequest) String() string {
 func (*DeleteSegmentRequest) ProtoMessage() {}
 
 func (x *DeleteSegmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_segment_proto_msgTypes[10]
+	mi := &file_hoist_v1_segment_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -745,7 +874,7 @@ func (x *DeleteSegmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSegmentRequest.ProtoReflect.Descriptor instead.
 func (*DeleteSegmentRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *DeleteSegmentRequest) GetEnvironment() string {
@@ -779,7 +908,7 @@ type SegmentReceipt struct {
 
 func (x *SegmentReceipt) Reset() {
 	*x = SegmentReceipt{}
-	mi := &file_hoist_v1_segment_proto_msgTypes[11]
+	mi := &file_hoist_v1_segment_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -791,7 +920,7 @@ func (x *SegmentReceipt) String() string {
 func (*SegmentReceipt) ProtoMessage() {}
 
 func (x *SegmentReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_segment_proto_msgTypes[11]
+	mi := &file_hoist_v1_segment_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -804,7 +933,7 @@ func (x *SegmentReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SegmentReceipt.ProtoReflect.Descriptor instead.
 func (*SegmentReceipt) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_segment_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SegmentReceipt) GetReceipt() *Receipt {
@@ -840,7 +969,17 @@ const file_hoist_v1_segment_proto_rawDesc = "" +
 	"\x10created_revision\x18\x03 \x01(\x04R\x0fcreatedRevision\x129\n" +
 	"\n" +
 	"updated_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\tupdatedAt\x12\x1c\n" +
-	"\treferrers\x18\x05 \x03(\tR\treferrers\"\xa0\x01\n" +
+	"\treferrers\x18\x05 \x03(\tR\treferrers\"\xd5\x01\n" +
+	"\x13MergeSegmentRequest\x12 \n" +
+	"\venvironment\x18\x01 \x01(\tR\venvironment\x12%\n" +
+	"\x04base\x18\x02 \x01(\v2\x11.hoist.v1.SegmentR\x04base\x12)\n" +
+	"\x06edited\x18\x03 \x01(\v2\x11.hoist.v1.SegmentR\x06edited\x12)\n" +
+	"\x06stored\x18\x04 \x01(\v2\x11.hoist.v1.SegmentR\x06stored\x12\x1f\n" +
+	"\vkeep_stored\x18\x05 \x03(\tR\n" +
+	"keepStored\"z\n" +
+	"\x14MergeSegmentResponse\x12+\n" +
+	"\asegment\x18\x01 \x01(\v2\x11.hoist.v1.SegmentR\asegment\x125\n" +
+	"\tconflicts\x18\x02 \x03(\v2\x17.hoist.v1.MergeConflictR\tconflicts\"\xa0\x01\n" +
 	"\x12EditMembersRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x10\n" +
@@ -878,7 +1017,7 @@ const file_hoist_v1_segment_proto_rawDesc = "" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"=\n" +
 	"\x0eSegmentReceipt\x12+\n" +
-	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt2\xe1\x03\n" +
+	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt2\xa9\x04\n" +
 	"\x0eSegmentService\x12E\n" +
 	"\x04List\x12\x1d.hoist.v1.ListSegmentsRequest\x1a\x1e.hoist.v1.ListSegmentsResponse\x12@\n" +
 	"\x03Get\x12\x1b.hoist.v1.GetSegmentRequest\x1a\x1c.hoist.v1.GetSegmentResponse\x12<\n" +
@@ -886,7 +1025,8 @@ const file_hoist_v1_segment_proto_rawDesc = "" +
 	"\x06Delete\x12\x1e.hoist.v1.DeleteSegmentRequest\x1a\x18.hoist.v1.SegmentReceipt\x12>\n" +
 	"\aHistory\x12\x18.hoist.v1.HistoryRequest\x1a\x19.hoist.v1.HistoryResponse\x12=\n" +
 	"\aRestore\x12\x18.hoist.v1.RestoreRequest\x1a\x18.hoist.v1.SegmentReceipt\x12E\n" +
-	"\vEditMembers\x12\x1c.hoist.v1.EditMembersRequest\x1a\x18.hoist.v1.SegmentReceiptB<Z:github.com/hoistflags/hoist/transport/api/hoist/v1;hoistv1b\x06proto3"
+	"\vEditMembers\x12\x1c.hoist.v1.EditMembersRequest\x1a\x18.hoist.v1.SegmentReceipt\x12F\n" +
+	"\x05Merge\x12\x1d.hoist.v1.MergeSegmentRequest\x1a\x1e.hoist.v1.MergeSegmentResponseB<Z:github.com/hoistflags/hoist/transport/api/hoist/v1;hoistv1b\x06proto3"
 
 var (
 	file_hoist_v1_segment_proto_rawDescOnce sync.Once
@@ -900,68 +1040,78 @@ func file_hoist_v1_segment_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_segment_proto_rawDescData
 }
 
-var file_hoist_v1_segment_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_hoist_v1_segment_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_hoist_v1_segment_proto_goTypes = []any{
 	(*Segment)(nil),               // 0: hoist.v1.Segment
 	(*SegmentRule)(nil),           // 1: hoist.v1.SegmentRule
 	(*SegmentState)(nil),          // 2: hoist.v1.SegmentState
-	(*EditMembersRequest)(nil),    // 3: hoist.v1.EditMembersRequest
-	(*ListSegmentsRequest)(nil),   // 4: hoist.v1.ListSegmentsRequest
-	(*ListSegmentsResponse)(nil),  // 5: hoist.v1.ListSegmentsResponse
-	(*SegmentSummary)(nil),        // 6: hoist.v1.SegmentSummary
-	(*GetSegmentRequest)(nil),     // 7: hoist.v1.GetSegmentRequest
-	(*GetSegmentResponse)(nil),    // 8: hoist.v1.GetSegmentResponse
-	(*PutSegmentRequest)(nil),     // 9: hoist.v1.PutSegmentRequest
-	(*DeleteSegmentRequest)(nil),  // 10: hoist.v1.DeleteSegmentRequest
-	(*SegmentReceipt)(nil),        // 11: hoist.v1.SegmentReceipt
-	nil,                           // 12: hoist.v1.Segment.AnnotationsEntry
-	(*Clause)(nil),                // 13: hoist.v1.Clause
-	(*timestamppb.Timestamp)(nil), // 14: google.protobuf.Timestamp
-	(*WriteOptions)(nil),          // 15: hoist.v1.WriteOptions
-	(*ReadOptions)(nil),           // 16: hoist.v1.ReadOptions
-	(*Position)(nil),              // 17: hoist.v1.Position
-	(*Receipt)(nil),               // 18: hoist.v1.Receipt
-	(*HistoryRequest)(nil),        // 19: hoist.v1.HistoryRequest
-	(*RestoreRequest)(nil),        // 20: hoist.v1.RestoreRequest
-	(*HistoryResponse)(nil),       // 21: hoist.v1.HistoryResponse
+	(*MergeSegmentRequest)(nil),   // 3: hoist.v1.MergeSegmentRequest
+	(*MergeSegmentResponse)(nil),  // 4: hoist.v1.MergeSegmentResponse
+	(*EditMembersRequest)(nil),    // 5: hoist.v1.EditMembersRequest
+	(*ListSegmentsRequest)(nil),   // 6: hoist.v1.ListSegmentsRequest
+	(*ListSegmentsResponse)(nil),  // 7: hoist.v1.ListSegmentsResponse
+	(*SegmentSummary)(nil),        // 8: hoist.v1.SegmentSummary
+	(*GetSegmentRequest)(nil),     // 9: hoist.v1.GetSegmentRequest
+	(*GetSegmentResponse)(nil),    // 10: hoist.v1.GetSegmentResponse
+	(*PutSegmentRequest)(nil),     // 11: hoist.v1.PutSegmentRequest
+	(*DeleteSegmentRequest)(nil),  // 12: hoist.v1.DeleteSegmentRequest
+	(*SegmentReceipt)(nil),        // 13: hoist.v1.SegmentReceipt
+	nil,                           // 14: hoist.v1.Segment.AnnotationsEntry
+	(*Clause)(nil),                // 15: hoist.v1.Clause
+	(*timestamppb.Timestamp)(nil), // 16: google.protobuf.Timestamp
+	(*MergeConflict)(nil),         // 17: hoist.v1.MergeConflict
+	(*WriteOptions)(nil),          // 18: hoist.v1.WriteOptions
+	(*ReadOptions)(nil),           // 19: hoist.v1.ReadOptions
+	(*Position)(nil),              // 20: hoist.v1.Position
+	(*Receipt)(nil),               // 21: hoist.v1.Receipt
+	(*HistoryRequest)(nil),        // 22: hoist.v1.HistoryRequest
+	(*RestoreRequest)(nil),        // 23: hoist.v1.RestoreRequest
+	(*HistoryResponse)(nil),       // 24: hoist.v1.HistoryResponse
 }
 var file_hoist_v1_segment_proto_depIdxs = []int32{
 	1,  // 0: hoist.v1.Segment.rules:type_name -> hoist.v1.SegmentRule
-	12, // 1: hoist.v1.Segment.annotations:type_name -> hoist.v1.Segment.AnnotationsEntry
-	13, // 2: hoist.v1.SegmentRule.if:type_name -> hoist.v1.Clause
+	14, // 1: hoist.v1.Segment.annotations:type_name -> hoist.v1.Segment.AnnotationsEntry
+	15, // 2: hoist.v1.SegmentRule.if:type_name -> hoist.v1.Clause
 	0,  // 3: hoist.v1.SegmentState.segment:type_name -> hoist.v1.Segment
-	14, // 4: hoist.v1.SegmentState.updated_at:type_name -> google.protobuf.Timestamp
-	15, // 5: hoist.v1.EditMembersRequest.write:type_name -> hoist.v1.WriteOptions
-	16, // 6: hoist.v1.ListSegmentsRequest.read:type_name -> hoist.v1.ReadOptions
-	6,  // 7: hoist.v1.ListSegmentsResponse.segments:type_name -> hoist.v1.SegmentSummary
-	17, // 8: hoist.v1.ListSegmentsResponse.position:type_name -> hoist.v1.Position
-	2,  // 9: hoist.v1.SegmentSummary.state:type_name -> hoist.v1.SegmentState
-	16, // 10: hoist.v1.GetSegmentRequest.read:type_name -> hoist.v1.ReadOptions
-	2,  // 11: hoist.v1.GetSegmentResponse.state:type_name -> hoist.v1.SegmentState
-	17, // 12: hoist.v1.GetSegmentResponse.position:type_name -> hoist.v1.Position
-	0,  // 13: hoist.v1.PutSegmentRequest.segment:type_name -> hoist.v1.Segment
-	15, // 14: hoist.v1.PutSegmentRequest.write:type_name -> hoist.v1.WriteOptions
-	15, // 15: hoist.v1.DeleteSegmentRequest.write:type_name -> hoist.v1.WriteOptions
-	18, // 16: hoist.v1.SegmentReceipt.receipt:type_name -> hoist.v1.Receipt
-	4,  // 17: hoist.v1.SegmentService.List:input_type -> hoist.v1.ListSegmentsRequest
-	7,  // 18: hoist.v1.SegmentService.Get:input_type -> hoist.v1.GetSegmentRequest
-	9,  // 19: hoist.v1.SegmentService.Put:input_type -> hoist.v1.PutSegmentRequest
-	10, // 20: hoist.v1.SegmentService.Delete:input_type -> hoist.v1.DeleteSegmentRequest
-	19, // 21: hoist.v1.SegmentService.History:input_type -> hoist.v1.HistoryRequest
-	20, // 22: hoist.v1.SegmentService.Restore:input_type -> hoist.v1.RestoreRequest
-	3,  // 23: hoist.v1.SegmentService.EditMembers:input_type -> hoist.v1.EditMembersRequest
-	5,  // 24: hoist.v1.SegmentService.List:output_type -> hoist.v1.ListSegmentsResponse
-	8,  // 25: hoist.v1.SegmentService.Get:output_type -> hoist.v1.GetSegmentResponse
-	11, // 26: hoist.v1.SegmentService.Put:output_type -> hoist.v1.SegmentReceipt
-	11, // 27: hoist.v1.SegmentService.Delete:output_type -> hoist.v1.SegmentReceipt
-	21, // 28: hoist.v1.SegmentService.History:output_type -> hoist.v1.HistoryResponse
-	11, // 29: hoist.v1.SegmentService.Restore:output_type -> hoist.v1.SegmentReceipt
-	11, // 30: hoist.v1.SegmentService.EditMembers:output_type -> hoist.v1.SegmentReceipt
-	24, // [24:31] is the sub-list for method output_type
-	17, // [17:24] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	16, // 4: hoist.v1.SegmentState.updated_at:type_name -> google.protobuf.Timestamp
+	0,  // 5: hoist.v1.MergeSegmentRequest.base:type_name -> hoist.v1.Segment
+	0,  // 6: hoist.v1.MergeSegmentRequest.edited:type_name -> hoist.v1.Segment
+	0,  // 7: hoist.v1.MergeSegmentRequest.stored:type_name -> hoist.v1.Segment
+	0,  // 8: hoist.v1.MergeSegmentResponse.segment:type_name -> hoist.v1.Segment
+	17, // 9: hoist.v1.MergeSegmentResponse.conflicts:type_name -> hoist.v1.MergeConflict
+	18, // 10: hoist.v1.EditMembersRequest.write:type_name -> hoist.v1.WriteOptions
+	19, // 11: hoist.v1.ListSegmentsRequest.read:type_name -> hoist.v1.ReadOptions
+	8,  // 12: hoist.v1.ListSegmentsResponse.segments:type_name -> hoist.v1.SegmentSummary
+	20, // 13: hoist.v1.ListSegmentsResponse.position:type_name -> hoist.v1.Position
+	2,  // 14: hoist.v1.SegmentSummary.state:type_name -> hoist.v1.SegmentState
+	19, // 15: hoist.v1.GetSegmentRequest.read:type_name -> hoist.v1.ReadOptions
+	2,  // 16: hoist.v1.GetSegmentResponse.state:type_name -> hoist.v1.SegmentState
+	20, // 17: hoist.v1.GetSegmentResponse.position:type_name -> hoist.v1.Position
+	0,  // 18: hoist.v1.PutSegmentRequest.segment:type_name -> hoist.v1.Segment
+	18, // 19: hoist.v1.PutSegmentRequest.write:type_name -> hoist.v1.WriteOptions
+	18, // 20: hoist.v1.DeleteSegmentRequest.write:type_name -> hoist.v1.WriteOptions
+	21, // 21: hoist.v1.SegmentReceipt.receipt:type_name -> hoist.v1.Receipt
+	6,  // 22: hoist.v1.SegmentService.List:input_type -> hoist.v1.ListSegmentsRequest
+	9,  // 23: hoist.v1.SegmentService.Get:input_type -> hoist.v1.GetSegmentRequest
+	11, // 24: hoist.v1.SegmentService.Put:input_type -> hoist.v1.PutSegmentRequest
+	12, // 25: hoist.v1.SegmentService.Delete:input_type -> hoist.v1.DeleteSegmentRequest
+	22, // 26: hoist.v1.SegmentService.History:input_type -> hoist.v1.HistoryRequest
+	23, // 27: hoist.v1.SegmentService.Restore:input_type -> hoist.v1.RestoreRequest
+	5,  // 28: hoist.v1.SegmentService.EditMembers:input_type -> hoist.v1.EditMembersRequest
+	3,  // 29: hoist.v1.SegmentService.Merge:input_type -> hoist.v1.MergeSegmentRequest
+	7,  // 30: hoist.v1.SegmentService.List:output_type -> hoist.v1.ListSegmentsResponse
+	10, // 31: hoist.v1.SegmentService.Get:output_type -> hoist.v1.GetSegmentResponse
+	13, // 32: hoist.v1.SegmentService.Put:output_type -> hoist.v1.SegmentReceipt
+	13, // 33: hoist.v1.SegmentService.Delete:output_type -> hoist.v1.SegmentReceipt
+	24, // 34: hoist.v1.SegmentService.History:output_type -> hoist.v1.HistoryResponse
+	13, // 35: hoist.v1.SegmentService.Restore:output_type -> hoist.v1.SegmentReceipt
+	13, // 36: hoist.v1.SegmentService.EditMembers:output_type -> hoist.v1.SegmentReceipt
+	4,  // 37: hoist.v1.SegmentService.Merge:output_type -> hoist.v1.MergeSegmentResponse
+	30, // [30:38] is the sub-list for method output_type
+	22, // [22:30] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_segment_proto_init() }
@@ -977,7 +1127,7 @@ func file_hoist_v1_segment_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_segment_proto_rawDesc), len(file_hoist_v1_segment_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

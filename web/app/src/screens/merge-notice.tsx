@@ -1,10 +1,12 @@
 // Tells the user that the object they are editing was saved by someone else, and merges the two versions.
-import { useState } from "preact/hooks";
-import type { ClauseJson, RuleJson, ServeJson } from "../api/hoist/v1/flag_pb";
+import { useRef, useState } from "preact/hooks";
+import type { ClauseJson, MergeConflictJson, RuleJson, ServeJson } from "../api/hoist/v1/flag_pb";
 import { percent, shareName, shares, valueText } from "../served";
-import type { Conflict, MergeResult, Side } from "../merge";
+import { conflictName, type MergeResult } from "../merge";
 import { Icon } from "../parts/basics";
-import { describeClause, describeClauses } from "../sentence";
+import { errorText } from "../parts/dialog";
+import { describeClauses } from "../sentence";
+import { usePreview } from "./effect";
 import { Sentence } from "./rules";
 
 const serveText = (serve: ServeJson): string =>
@@ -13,56 +15,84 @@ const serveText = (serve: ServeJson): string =>
     .map((s) => `${percent(s.percent)} ${shareName(s.variant)}`)
     .join(", ");
 
-function ConflictValue({ kind, value }: { kind: Conflict["kind"]; value: unknown }) {
-  if (value === undefined) {
+type Side = "edited" | "stored";
+
+function ConflictValue({ conflict, side }: { conflict: MergeConflictJson; side: Side }) {
+  const { path = "", [side]: json } = conflict;
+  if (!json) {
     return <i>removed</i>;
   }
-  switch (kind) {
-    case "clause":
-      return <Sentence pieces={describeClause(value as ClauseJson, Infinity)} />;
-    case "rule": {
-      const rule = value as RuleJson;
-      return <Sentence pieces={["If ", ...describeClauses(rule, Infinity), rule.then ? `, serve ${serveText(rule.then)}` : ""]} />;
-    }
-    case "serve":
-      return <>{serveText(value as ServeJson)}</>;
-    default:
-      return <code>{valueText(value)}</code>;
+  const value: unknown = JSON.parse(json);
+  if (/^rules\/[^/]+\/if$/.test(path)) {
+    return <Sentence pieces={describeClauses({ if: value as ClauseJson[] }, Infinity)} />;
   }
+  if (/^rules(\/[^/]+)?$/.test(path)) {
+    const pieces = ([value].flat() as RuleJson[]).flatMap((rule, i) => [
+      i === 0 ? "If " : "; or if ",
+      ...describeClauses(rule, Infinity),
+      rule.then ? `, serve ${serveText(rule.then)}` : "",
+    ]);
+    return <Sentence pieces={pieces} />;
+  }
+  return /^(default|rules\/[^/]+\/then)$/.test(path) ? <>{serveText(value as ServeJson)}</> : <code>{valueText(value)}</code>;
 }
 
 interface MergeNoticeProps<T> {
   /** Who saved what, such as "ann changed this flag". */
   headline: string;
   changes: string[];
-  merge: (choices: ReadonlyMap<string, Side>) => MergeResult<T>;
+  /** The conflicts are looked up again whenever the draft is another object. */
+  draft: T;
+  merge: (keepStored: string[]) => Promise<MergeResult<T>>;
   apply: (merged: T) => void;
 }
 
 /** MergeNotice applies the merge only when every conflict has a choice. Key it by the saved revision, so that choices do not outlive it. */
-export function MergeNotice<T>({ headline, changes, merge, apply }: MergeNoticeProps<T>) {
-  const [choices, setChoices] = useState<ReadonlyMap<string, Side>>(new Map());
-  const { merged, conflicts } = merge(choices);
-  const unresolved = conflicts.filter((c) => !choices.has(c.label)).length;
+export function MergeNotice<T>({ headline, changes, draft, merge, apply }: MergeNoticeProps<T>) {
+  const [choices, setChoices] = useState<ReadonlyMap<string | undefined, Side>>(new Map());
+  const [failure, setFailure] = useState<string>();
+  const [attempts, setAttempts] = useState(0);
+  const preview = usePreview(() => merge([]), [draft, attempts]);
+  const currentDraft = useRef(draft);
+  currentDraft.current = draft;
+  const conflicts = preview.data?.conflicts ?? [];
+  const isResolved = (found: MergeConflictJson[]) => found.every((c) => choices.has(c.path));
+  const unresolved = !isResolved(conflicts);
+  const error = failure ?? preview.error;
+  const submit = async () => {
+    setFailure(undefined);
+    try {
+      const result = await merge([...choices].flatMap(([path = "", side]) => (side === "stored" ? [path] : [])));
+      // The draft may have been edited since the preview, or while the server merged it.
+      if (isResolved(result.conflicts) && currentDraft.current === draft) {
+        apply(result.merged);
+      } else {
+        setAttempts(attempts + 1);
+      }
+    } catch (e) {
+      setFailure(errorText(e));
+    }
+  };
   return (
     <div class="note merge" id="merge">
       <p role="alert">
         <Icon name="warn" /> <b>{headline} while you were editing:</b> {changes.join("; ")}.{" "}
-        {conflicts.length > 0 ? "Some of your edits conflict with that version." : "Merging keeps their edits and yours."}
+        {conflicts.length > 0 ? "Some of your edits conflict with that version." : preview.data && "Merging keeps their edits and yours."}
+        {error && ` The versions could not be merged: ${error}`}
       </p>
       {conflicts.map((c) => (
-        <fieldset key={c.label}>
-          <legend>{c.label}</legend>
-          {(["theirs", "mine"] as const).map((side) => (
+        <fieldset key={c.path}>
+          <legend>{conflictName(c)}</legend>
+          {(["stored", "edited"] as const).map((side) => (
             <label key={side}>
               <input
                 type="radio"
-                name={c.label}
-                checked={choices.get(c.label) === side}
-                onChange={() => setChoices(new Map(choices).set(c.label, side))}
+                name={c.path}
+                checked={choices.get(c.path) === side}
+                onChange={() => setChoices(new Map(choices).set(c.path, side))}
               />
               <span>
-                {side === "mine" ? "Yours" : "Saved"}: <ConflictValue kind={c.kind} value={c[side]} />
+                {side === "edited" ? "Yours" : "Saved"}: <ConflictValue conflict={c} side={side} />
               </span>
             </label>
           ))}
@@ -72,13 +102,13 @@ export function MergeNotice<T>({ headline, changes, merge, apply }: MergeNoticeP
         <button
           class="btn"
           type="button"
-          aria-disabled={unresolved > 0}
-          aria-describedby={unresolved > 0 ? "unresolved" : undefined}
-          onClick={() => unresolved === 0 && apply(merged)}
+          aria-disabled={unresolved}
+          aria-describedby={unresolved ? "unresolved" : undefined}
+          onClick={() => !unresolved && void submit()}
         >
           Merge
         </button>
-        {unresolved > 0 && <span id="unresolved">Choose a version for each conflict.</span>}
+        {unresolved && <span id="unresolved">Choose a version for each conflict.</span>}
       </div>
     </div>
   );

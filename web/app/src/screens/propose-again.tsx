@@ -5,7 +5,7 @@ import type { ChangedItemJson, ChangeJson } from "../api/hoist/v1/change_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { decodeRecord } from "../diff";
 import { counted } from "../format";
-import { type MergeResult, mergeFlag, mergeSegment, type Side } from "../merge";
+import { conflictName, type Merge, mergeFlag, mergeSegment } from "../merge";
 import { errorText, openDialog } from "../parts/dialog";
 import { definitionKind } from "./differences";
 import { proposalFor, requestOf } from "../change-draft";
@@ -18,10 +18,13 @@ interface RebuiltWrite {
   overwrites?: string[];
 }
 
-type Merge<T> = (base: T, mine: T, theirs: T, choices?: ReadonlyMap<string, Side>) => MergeResult<T>;
-
 /** mergeItem applies an item's edits to the current version. The item wins a conflict. */
-async function mergeItem<T extends object>(item: ChangedItemJson, merge: Merge<T>, load: Promise<T | undefined>): Promise<[T, string[]]> {
+async function mergeItem<T extends object>(
+  environment: string,
+  item: ChangedItemJson,
+  merge: Merge<T>,
+  load: Promise<T | undefined>,
+): Promise<[T, string[]]> {
   const [before, after] = [item.before, item.after].map((record) => decodeRecord<T>(record) ?? ({} as T)) as [T, T];
   const current = await load.catch((e: unknown) => {
     if (!isNotFound(e)) {
@@ -31,8 +34,8 @@ async function mergeItem<T extends object>(item: ChangedItemJson, merge: Merge<T
   if (!current) {
     return [after, item.before ? ["its deletion"] : []];
   }
-  const labels = merge(before, after, current).conflicts.map((c) => c.label);
-  return [merge(before, after, current, new Map(labels.map((label) => [label, "mine"]))).merged, labels];
+  const { merged, conflicts } = await merge(environment, before, after, current);
+  return [merged, conflicts.map(conflictName)];
 }
 
 /** rolloutOf returns the plan of an item that starts a rollout, and the request's edit of the rollout's flag. */
@@ -75,6 +78,7 @@ function rebuilder(
   if (kind === "flag" && item.after) {
     return async () => {
       const [flag, overwrites] = await mergeItem<FlagJson>(
+        environment,
         item,
         mergeFlag,
         api.read("FlagService/Get", target).then((r) => r.state?.flag),
@@ -85,6 +89,7 @@ function rebuilder(
   if (kind === "segment" && item.after) {
     return async () => {
       const [segment, overwrites] = await mergeItem(
+        environment,
         item,
         mergeSegment,
         api.read("SegmentService/Get", target).then((r) => r.state?.segment),

@@ -295,7 +295,8 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
                   key={state.revision}
                   headline={`${authors || "Another user"} changed ${key}`}
                   changes={summarizeDiff("segment", saved, state.segment ?? {})}
-                  merge={(choices) => mergeSegment(saved, draft, state.segment ?? {}, choices)}
+                  draft={draft}
+                  merge={(keepStored) => mergeSegment(env, saved, draft, state.segment ?? {}, keepStored)}
                   apply={(segment) => setDraft(segment, state)}
                 />
               )}

@@ -6,7 +6,7 @@ import { warningsOf } from "../problems";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { proposalFor } from "../change-draft";
 import { summarizeDiff } from "../diff";
-import { type Draft, draftOf, finalizeDraft, keepDraft, rebaseOnSaved, draftProblems, same } from "../draft";
+import { type Draft, draftOf, finalizeDraft, keepDraft, draftProblems, same, withSavedRuleIds } from "../draft";
 import { mergeFlag } from "../merge";
 import { authorNames } from "../parts/attribution";
 import { Fact } from "../parts/basics";
@@ -41,7 +41,8 @@ export async function save(env: string, key: string): Promise<void> {
     if (!current || current.flag === draft.flag) {
       keepDraft(env, key, undefined);
     } else if (state?.flag && !receipt?.changeId) {
-      keepDraft(env, key, { flag: rebaseOnSaved(draft, current.flag, state.flag), base: state, problems: [] });
+      // The edits that were made while the request was in flight stay in the draft.
+      keepDraft(env, key, { flag: withSavedRuleIds(draft, current.flag), base: state, problems: [] });
     }
     cacheFlag(env, state);
     if (!(draft.request && showProposal(receipt, true))) {
@@ -87,7 +88,8 @@ function ConcurrentEdit({ env, draft, state }: { env: string; draft: Draft; stat
       key={state.revision}
       headline={`${who} changed this flag`}
       changes={summarizeDiff("flag", draft.base.flag, state.flag)}
-      merge={(choices) => mergeFlag(draft.base.flag ?? {}, draft.flag, state.flag ?? {}, choices)}
+      draft={draft.flag}
+      merge={(keepStored) => mergeFlag(env, draft.base.flag ?? {}, draft.flag, state.flag ?? {}, keepStored)}
       apply={(flag) => keepDraft(env, key, { flag, base: state, problems: [] })}
     />
   );

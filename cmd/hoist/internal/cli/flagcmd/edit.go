@@ -125,22 +125,24 @@ func (s *editSession) load(ctx context.Context) (fsm.Content, error) {
 		flag, err := loadFlag(ctx, s.node, s.write, s.key)
 		return fsm.Content{Flags: []*evaluator.Flag{flag}}, err
 	}
-	response, err := getSegment(ctx, s.app, s.node, s.key)
-	if err != nil {
-		return fsm.Content{}, err
+	if s.write.EditChange != "" {
+		record, err := recordInChangeRequest(ctx, s.node, s.write.EditChange, s.key, fsm.ItemSegment)
+		if err != nil {
+			return fsm.Content{}, err
+		}
+		if record != nil {
+			segment, err := evaluator.DecodeSegment(record)
+			return fsm.Content{Segments: []*evaluator.Segment{segment}}, err
+		}
 	}
-	segment, err := wire.DecodeSegment(response.GetState().GetSegment())
+	response, err := getSegment(ctx, s.app, s.node, s.key)
 	if err != nil {
 		return fsm.Content{}, err
 	}
 	if s.write.EditChange == "" {
 		s.write.RequireRevision(response.GetState().GetRevision())
-		return fsm.Content{Segments: []*evaluator.Segment{segment}}, nil
 	}
-	record, err := recordInChangeRequest(ctx, s.node, s.write.EditChange, s.key, fsm.ItemSegment)
-	if record != nil {
-		segment, err = evaluator.DecodeSegment(record)
-	}
+	segment, err := wire.DecodeSegment(response.GetState().GetSegment())
 	return fsm.Content{Segments: []*evaluator.Segment{segment}}, err
 }
 

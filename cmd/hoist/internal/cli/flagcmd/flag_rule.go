@@ -19,6 +19,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/merge"
 	"github.com/hoistflags/hoist/internal/message"
 	"github.com/hoistflags/hoist/internal/spelling"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -48,9 +49,19 @@ func editTargeting(
 	if flag.Kind == evaluator.KindConfig {
 		return failure.New("hoist flag set "+key+" --value VALUE", "%s is a config, which has one value for all users and no rules", key)
 	}
+	before, err := evaluator.FlagOf(flag.Canonical())
+	if err != nil {
+		return err
+	}
 	result, err := edit(flag)
 	if err != nil {
 		return err
+	}
+	// A request that names nothing could count as the whole flag, and set back what an earlier scheduled request changes.
+	if changed := merge.ChangedFlagPaths(before, flag); len(changed) > 0 {
+		w.Named = append(w.Named, slices.Min(changed))
+	} else if len(w.Named) == 0 {
+		w.Named = []string{"key"} // the one field that no write changes
 	}
 	write := putFlag(wire.EncodeFlag(flag), result)
 	write.needsEnabling = !flag.Enabled

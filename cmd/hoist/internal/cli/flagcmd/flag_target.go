@@ -4,7 +4,6 @@
 package flagcmd
 
 import (
-	"reflect"
 	"slices"
 	"strings"
 
@@ -14,11 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-)
-
-const (
-	targetRulePrefix = "targets-"
-	targetAttribute  = "targetingKey"
+	"github.com/hoistflags/hoist/internal/merge"
 )
 
 func flagTargetCommand(a *command.App) *cobra.Command {
@@ -49,11 +44,16 @@ To select users by another attribute, use "hoist flag rule add". For long lists,
 			if err := requireVariant(flag, variant); err != nil {
 				return "", err
 			}
+			listed := targetsOf(flag, variant)
+			for _, user := range users {
+				if slices.Contains(listed, user) != remove { // the definition does not show that this user is meant
+					w.Named = append(w.Named, merge.TargetPath(user))
+				}
+			}
 			if !remove {
 				addTargets(flag, variant, users)
 				return "changed", nil
 			}
-			listed := targetsOf(flag, variant)
 			for _, user := range users {
 				if !slices.Contains(listed, user) {
 					a.Notef("warning: %.80q is not an individual target of %s; hoist flag get %s shows the rules", user, variant, flag.Key)
@@ -87,21 +87,10 @@ func readTargets(cmd *cobra.Command, a *command.App, args []string, remove bool)
 	return file.read(cmd, a, users, file.path)
 }
 
-// isTargetRule reports whether a rule only lists the targeting keys of one variant.
-func isTargetRule(r evaluator.Rule) bool {
-	if !strings.HasPrefix(r.ID, targetRulePrefix) || r.Description != "" || len(r.If) != 1 || r.Then.Variant == "" {
-		return false
-	}
-	clause := r.If[0]
-	plain := evaluator.Clause{Attribute: targetAttribute, Operator: evaluator.OpIn, Values: clause.Values, Coerce: clause.Coerce}
-	return reflect.DeepEqual(clause, plain) &&
-		!slices.ContainsFunc(clause.Values, func(v evaluator.Value) bool { return v.Kind() != evaluator.KindString })
-}
-
 // targetRules returns the leading rules that hold individual targets. Any other rule, or a second one for a variant, ends them.
 func targetRules(flag *evaluator.Flag) []evaluator.Rule {
 	for i, rule := range flag.Rules {
-		if !isTargetRule(rule) || indexOfVariant(flag.Rules[:i], rule.Then.Variant) >= 0 {
+		if !merge.IsTargetRule(rule) || indexOfVariant(flag.Rules[:i], rule.Then.Variant) >= 0 {
 			return flag.Rules[:i]
 		}
 	}
@@ -151,10 +140,10 @@ func setTargets(flag *evaluator.Flag, variant string, users []string) {
 	i := indexOfVariant(targets, variant)
 	if i < 0 {
 		i = len(targets)
-		stem := targetRulePrefix + variant
+		stem := merge.TargetRulePrefix + variant
 		flag.Rules = slices.Insert(flag.Rules, i, evaluator.Rule{
 			ID:   unusedRuleID(flag, stem[:min(len(stem), 100)]),
-			If:   []evaluator.Clause{{Attribute: targetAttribute, Operator: evaluator.OpIn}},
+			If:   []evaluator.Clause{{Attribute: merge.TargetAttribute, Operator: evaluator.OpIn}},
 			Then: evaluator.Serve{Variant: variant},
 		})
 	}

@@ -203,10 +203,26 @@ definition, and only --if-revision guards against concurrent edits.`,
 		if err := d.apply(cmd, flag); err != nil {
 			return err
 		}
+		w.Named = namedFields(cmd)
 		return writeFlag(cmd.Context(), a, n, w, args[0], putFlag(flag, "changed"))
 	}
 	c, w = a.Changing(c, fsm.PutFlag{})
 	return c
+}
+
+// namedFields returns the fields of a flag that the options of "hoist flag set" replace.
+func namedFields(cmd *cobra.Command) (fields []string) {
+	for option, field := range map[string]string{
+		"name": "name", "description": "description", "owner": "owner", "off": "off", "tag": "tags", "enabled": "enabled",
+		"client-visible": "clientVisible", "value": "value", "schema": "schema", "variant": "variants",
+		"default": "default", "split": "default",
+	} {
+		if cmd.Flags().Changed(option) {
+			fields = append(fields, field)
+		}
+	}
+	slices.Sort(fields)
+	return fields
 }
 
 // loadFlagForEdit returns the definition to edit: the file, or the result of readFlagForEdit.
@@ -229,12 +245,14 @@ func loadFlagForEdit(cmd *cobra.Command, n *remote.Node, d *definitionOptions, w
 
 // readFlagForEdit returns the stored flag, and makes the write conditional on its revision, so that a concurrent edit is not lost.
 func readFlagForEdit(ctx context.Context, n *remote.Node, w *command.Writing, key string) (*hoistv1.Flag, error) {
-	response, err := n.Flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: n.Environment, Key: key})
-	if err != nil {
-		return nil, err
-	}
 	if w.EditChange != "" { // start from the request's version; its base revision already guards the write
-		return flagInChangeRequest(ctx, n, w.EditChange, response.GetState().GetFlag())
+		if flag, err := flagInChangeRequest(ctx, n, w.EditChange, key); flag != nil || err != nil {
+			return flag, err
+		}
+	}
+	response, err := n.Flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: n.Environment, Key: key})
+	if err != nil || w.EditChange != "" {
+		return response.GetState().GetFlag(), err
 	}
 	w.RequireRevision(response.GetState().GetRevision())
 	return response.GetState().GetFlag(), nil
@@ -284,11 +302,11 @@ func flagDeleteCommand(a *command.App) *cobra.Command {
 	return flagWriteCommand(a, c, &flagWrite{pastTense: "deleted", hidesFlag: true, removesFlag: true, call: call})
 }
 
-// flagInChangeRequest returns the flag's definition in an open change request, or stored if the request does not contain the flag.
-func flagInChangeRequest(ctx context.Context, n *remote.Node, id string, stored *hoistv1.Flag) (*hoistv1.Flag, error) {
-	record, err := recordInChangeRequest(ctx, n, id, stored.GetKey(), fsm.ItemFlag, fsm.ItemConfig)
+// flagInChangeRequest returns the flag's definition in an open change request, or nil if the request does not contain the flag.
+func flagInChangeRequest(ctx context.Context, n *remote.Node, id, key string) (*hoistv1.Flag, error) {
+	record, err := recordInChangeRequest(ctx, n, id, key, fsm.ItemFlag, fsm.ItemConfig)
 	if record == nil {
-		return stored, err
+		return nil, err
 	}
 	flag, err := evaluator.DecodeFlag(record)
 	if err != nil {
@@ -300,7 +318,7 @@ func flagInChangeRequest(ctx context.Context, n *remote.Node, id string, stored 
 // recordInChangeRequest returns the definition that a change request would write for a key, or nil.
 func recordInChangeRequest(ctx context.Context, n *remote.Node, id, key string, kinds ...fsm.ItemKind) ([]byte, error) {
 	response, err := n.Changes.Get(ctx, &hoistv1.GetChangeRequest{Id: id})
-	for _, item := range response.GetChange().GetItems() {
+	for _, item := range slices.Backward(response.GetChange().GetItems()) {
 		if item.GetKey() == key && slices.Contains(kinds, fsm.ItemKind(item.GetKind())) && len(item.GetAfter()) > 0 {
 			return item.GetAfter(), nil
 		}

@@ -57,6 +57,8 @@ const (
 	FlagServiceHistoryProcedure = "/hoist.v1.FlagService/History"
 	// FlagServiceRestoreProcedure is the fully-qualified name of the FlagService's Restore RPC.
 	FlagServiceRestoreProcedure = "/hoist.v1.FlagService/Restore"
+	// FlagServiceMergeProcedure is the fully-qualified name of the FlagService's Merge RPC.
+	FlagServiceMergeProcedure = "/hoist.v1.FlagService/Merge"
 )
 
 // FlagServiceClient is a client for the hoist.v1.FlagService service.
@@ -81,6 +83,8 @@ type FlagServiceClient interface {
 	History(context.Context, *v1.HistoryRequest) (*v1.HistoryResponse, error)
 	// Restore writes an older version again, as a new version.
 	Restore(context.Context, *v1.RestoreRequest) (*v1.FlagReceipt, error)
+	// Merge applies an edit to a version that was stored meanwhile, by the rules of change requests. It writes and validates nothing.
+	Merge(context.Context, *v1.MergeFlagRequest) (*v1.MergeFlagResponse, error)
 }
 
 // NewFlagServiceClient constructs a client for the hoist.v1.FlagService service. By default, it
@@ -166,6 +170,12 @@ func NewFlagServiceClient(httpClient connect.HTTPClient, baseURL string, opts ..
 			connect.WithSchema(flagServiceMethods.ByName("Restore")),
 			connect.WithClientOptions(opts...),
 		),
+		merge: connect.NewClient[v1.MergeFlagRequest, v1.MergeFlagResponse](
+			httpClient,
+			baseURL+FlagServiceMergeProcedure,
+			connect.WithSchema(flagServiceMethods.ByName("Merge")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -183,6 +193,7 @@ type flagServiceClient struct {
 	delete      *connect.Client[v1.DeleteFlagRequest, v1.FlagReceipt]
 	history     *connect.Client[v1.HistoryRequest, v1.HistoryResponse]
 	restore     *connect.Client[v1.RestoreRequest, v1.FlagReceipt]
+	merge       *connect.Client[v1.MergeFlagRequest, v1.MergeFlagResponse]
 }
 
 // Stale calls hoist.v1.FlagService.Stale.
@@ -293,6 +304,15 @@ func (c *flagServiceClient) Restore(ctx context.Context, req *v1.RestoreRequest)
 	return nil, err
 }
 
+// Merge calls hoist.v1.FlagService.Merge.
+func (c *flagServiceClient) Merge(ctx context.Context, req *v1.MergeFlagRequest) (*v1.MergeFlagResponse, error) {
+	response, err := c.merge.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // FlagServiceHandler is an implementation of the hoist.v1.FlagService service.
 type FlagServiceHandler interface {
 	// Stale lists flags that are candidates for removal: expired, serving one variant to all users,
@@ -315,6 +335,8 @@ type FlagServiceHandler interface {
 	History(context.Context, *v1.HistoryRequest) (*v1.HistoryResponse, error)
 	// Restore writes an older version again, as a new version.
 	Restore(context.Context, *v1.RestoreRequest) (*v1.FlagReceipt, error)
+	// Merge applies an edit to a version that was stored meanwhile, by the rules of change requests. It writes and validates nothing.
+	Merge(context.Context, *v1.MergeFlagRequest) (*v1.MergeFlagResponse, error)
 }
 
 // NewFlagServiceHandler builds an HTTP handler from the service implementation. It returns the path
@@ -396,6 +418,12 @@ func NewFlagServiceHandler(svc FlagServiceHandler, opts ...connect.HandlerOption
 		connect.WithSchema(flagServiceMethods.ByName("Restore")),
 		connect.WithHandlerOptions(opts...),
 	)
+	flagServiceMergeHandler := connect.NewUnaryHandlerSimple(
+		FlagServiceMergeProcedure,
+		svc.Merge,
+		connect.WithSchema(flagServiceMethods.ByName("Merge")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/hoist.v1.FlagService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case FlagServiceStaleProcedure:
@@ -422,6 +450,8 @@ func NewFlagServiceHandler(svc FlagServiceHandler, opts ...connect.HandlerOption
 			flagServiceHistoryHandler.ServeHTTP(w, r)
 		case FlagServiceRestoreProcedure:
 			flagServiceRestoreHandler.ServeHTTP(w, r)
+		case FlagServiceMergeProcedure:
+			flagServiceMergeHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -477,4 +507,8 @@ func (UnimplementedFlagServiceHandler) History(context.Context, *v1.HistoryReque
 
 func (UnimplementedFlagServiceHandler) Restore(context.Context, *v1.RestoreRequest) (*v1.FlagReceipt, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.FlagService.Restore is not implemented"))
+}
+
+func (UnimplementedFlagServiceHandler) Merge(context.Context, *v1.MergeFlagRequest) (*v1.MergeFlagResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.FlagService.Merge is not implemented"))
 }

@@ -48,6 +48,8 @@ const (
 	// SegmentServiceEditMembersProcedure is the fully-qualified name of the SegmentService's
 	// EditMembers RPC.
 	SegmentServiceEditMembersProcedure = "/hoist.v1.SegmentService/EditMembers"
+	// SegmentServiceMergeProcedure is the fully-qualified name of the SegmentService's Merge RPC.
+	SegmentServiceMergeProcedure = "/hoist.v1.SegmentService/Merge"
 )
 
 // SegmentServiceClient is a client for the hoist.v1.SegmentService service.
@@ -62,6 +64,8 @@ type SegmentServiceClient interface {
 	// EditMembers adds keys to and removes keys from the include list. Its cost depends on the number
 	// of edited keys, not on the list's length, and concurrent edits do not conflict.
 	EditMembers(context.Context, *v1.EditMembersRequest) (*v1.SegmentReceipt, error)
+	// Merge is FlagService.Merge for a segment.
+	Merge(context.Context, *v1.MergeSegmentRequest) (*v1.MergeSegmentResponse, error)
 }
 
 // NewSegmentServiceClient constructs a client for the hoist.v1.SegmentService service. By default,
@@ -117,6 +121,12 @@ func NewSegmentServiceClient(httpClient connect.HTTPClient, baseURL string, opts
 			connect.WithSchema(segmentServiceMethods.ByName("EditMembers")),
 			connect.WithClientOptions(opts...),
 		),
+		merge: connect.NewClient[v1.MergeSegmentRequest, v1.MergeSegmentResponse](
+			httpClient,
+			baseURL+SegmentServiceMergeProcedure,
+			connect.WithSchema(segmentServiceMethods.ByName("Merge")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -129,6 +139,7 @@ type segmentServiceClient struct {
 	history     *connect.Client[v1.HistoryRequest, v1.HistoryResponse]
 	restore     *connect.Client[v1.RestoreRequest, v1.SegmentReceipt]
 	editMembers *connect.Client[v1.EditMembersRequest, v1.SegmentReceipt]
+	merge       *connect.Client[v1.MergeSegmentRequest, v1.MergeSegmentResponse]
 }
 
 // List calls hoist.v1.SegmentService.List.
@@ -194,6 +205,15 @@ func (c *segmentServiceClient) EditMembers(ctx context.Context, req *v1.EditMemb
 	return nil, err
 }
 
+// Merge calls hoist.v1.SegmentService.Merge.
+func (c *segmentServiceClient) Merge(ctx context.Context, req *v1.MergeSegmentRequest) (*v1.MergeSegmentResponse, error) {
+	response, err := c.merge.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // SegmentServiceHandler is an implementation of the hoist.v1.SegmentService service.
 type SegmentServiceHandler interface {
 	List(context.Context, *v1.ListSegmentsRequest) (*v1.ListSegmentsResponse, error)
@@ -206,6 +226,8 @@ type SegmentServiceHandler interface {
 	// EditMembers adds keys to and removes keys from the include list. Its cost depends on the number
 	// of edited keys, not on the list's length, and concurrent edits do not conflict.
 	EditMembers(context.Context, *v1.EditMembersRequest) (*v1.SegmentReceipt, error)
+	// Merge is FlagService.Merge for a segment.
+	Merge(context.Context, *v1.MergeSegmentRequest) (*v1.MergeSegmentResponse, error)
 }
 
 // NewSegmentServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -257,6 +279,12 @@ func NewSegmentServiceHandler(svc SegmentServiceHandler, opts ...connect.Handler
 		connect.WithSchema(segmentServiceMethods.ByName("EditMembers")),
 		connect.WithHandlerOptions(opts...),
 	)
+	segmentServiceMergeHandler := connect.NewUnaryHandlerSimple(
+		SegmentServiceMergeProcedure,
+		svc.Merge,
+		connect.WithSchema(segmentServiceMethods.ByName("Merge")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/hoist.v1.SegmentService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case SegmentServiceListProcedure:
@@ -273,6 +301,8 @@ func NewSegmentServiceHandler(svc SegmentServiceHandler, opts ...connect.Handler
 			segmentServiceRestoreHandler.ServeHTTP(w, r)
 		case SegmentServiceEditMembersProcedure:
 			segmentServiceEditMembersHandler.ServeHTTP(w, r)
+		case SegmentServiceMergeProcedure:
+			segmentServiceMergeHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -308,4 +338,8 @@ func (UnimplementedSegmentServiceHandler) Restore(context.Context, *v1.RestoreRe
 
 func (UnimplementedSegmentServiceHandler) EditMembers(context.Context, *v1.EditMembersRequest) (*v1.SegmentReceipt, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.SegmentService.EditMembers is not implemented"))
+}
+
+func (UnimplementedSegmentServiceHandler) Merge(context.Context, *v1.MergeSegmentRequest) (*v1.MergeSegmentResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.SegmentService.Merge is not implemented"))
 }

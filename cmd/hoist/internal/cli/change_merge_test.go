@@ -1,0 +1,96 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+)
+
+// openRequest sends a write as a change request, and returns the ID of the request.
+func openRequest(t *testing.T, args ...string) string {
+	t.Helper()
+	return strings.Fields(mustRun(t, append(args, "--change", strings.Join(args, " "))...))[2]
+}
+
+// betaVariantOn returns the variant of the flag beta that the forecast has for a user on a day of November 2090.
+func betaVariantOn(t *testing.T, day, user string) string {
+	t.Helper()
+	out := mustRun(t, "eval", "beta", "-c", "targetingKey="+user, "--at", "2090-11-"+day)
+	return strings.Fields(strings.Split(out, "\n")[1])[2]
+}
+
+func TestScheduledRequests_KeepEachOthersEdits(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	target := func(day string, args ...string) string {
+		return openRequest(t, append([]string{"flag", "target", "beta", "--start-at", "2090-11-" + day + "T00:00:00Z", "on"}, args...)...)
+	}
+	target("10", "acme", "globex")
+	initech := target("12", "initech")
+	target("14", "acme", "--remove")
+	target("16", "globex")
+	require.NotContains(t, mustRun(t, "change", "get", initech), "removes")
+	for day, want := range map[string]string{"11": "on on off", "13": "on on on", "15": "off on on", "17": "off on on"} {
+		got := betaVariantOn(t, day, "acme") + " " + betaVariantOn(t, day, "globex") + " " + betaVariantOn(t, day, "initech")
+		require.Equal(t, want, got, day)
+	}
+}
+
+func TestScheduledRequests_EffectKeepsLaterStage(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--split", "on=10%,off=90%", "--enabled")
+	quarter := openRequest(t, "flag", "set", "beta", "--split", "on=25%,off=75%", "--start-at", "2090-11-10T00:00:00Z")
+	openRequest(t, "flag", "set", "beta", "--default", "on", "--start-at", "2090-11-12T00:00:00Z")
+	require.NotContains(t, mustRun(t, "change", "get", quarter), "no longer applied")
+	require.Equal(t, "on", betaVariantOn(t, "13", "user-7"))
+}
+
+func TestEditChange_AddsUpWritesAndCreatesItems(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "on")
+	id := openRequest(t, "flag", "enable", "beta")
+	add := func(args ...string) { mustRun(t, append(args, "--edit-change", id)...) }
+	add("flag", "set", "beta", "--split", "on=0%,off=100%")
+	add("flag", "target", "beta", "on", "acme")
+	mustRun(t, "flag", "target", "beta", "on", "globex")
+	add("flag", "disable", "beta")
+	add("flag", "enable", "beta")
+	add("flag", "target", "beta", "on", "initech")
+	add("flag", "create", "banner", "--default", "off")
+	add("flag", "enable", "banner")
+	add("flag", "set", "banner", "--default", "on")
+	mustFail(t, failure.ExitConflict, "already exists", "flag", "create", "beta", "--edit-change", id)
+	mustFail(t, failure.ExitConflict, "expected at revision 1", "flag", "enable", "beta", "--edit-change", id, "--if-revision", "1")
+	require.Equal(t, 2, strings.Count(mustRun(t, "change", "get", id, "-o", "json"), `"verb"`), "one item per flag")
+
+	mustRun(t, "change", "apply", id)
+	for user, want := range map[string]string{"acme": "on", "globex": "on", "initech": "on", "other": "off"} {
+		require.Equal(t, want, betaVariant(t, "targetingKey="+user), user)
+	}
+	require.Contains(t, mustRun(t, "eval", "banner"), "true")
+}
+
+func TestWrite_OtherOrderOfKeysIsNoChange(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "segment", "set", "vip", "--include", "a", "--include", "b")
+	require.Contains(t, mustRun(t, "segment", "set", "vip", "--include", "b", "--include", "a"), "no change")
+	require.NotContains(t, mustRun(t, "segment", "set", "vip", "--include", "b", "--include", "c"), "no change")
+
+	mustRun(t, "flag", "create", "beta")
+	mustRun(t, "flag", "target", "beta", "on", "acme", "globex")
+	swap := strings.NewReplacer(`"acme"`, `"globex"`, `"globex"`, `"acme"`, `"b"`, `"c"`, `"c"`, `"b"`)
+	exported := mustRun(t, "export", "-o", "json")
+	require.NotEqual(t, exported, swap.Replace(exported))
+	path := filepath.Join(t.TempDir(), "flags.json")
+	require.NoError(t, os.WriteFile(path, []byte(swap.Replace(exported)), 0o600))
+	mustRun(t, "diff", path)
+}

@@ -1,0 +1,290 @@
+package fsm
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/merge"
+	"github.com/hoistflags/hoist/internal/verdict"
+)
+
+// This file merges a change request with the writes since it was made. It serves the leader, reads and forks. Apply must never reach it,
+// because the result of a merge may change between releases. Apply takes that result from the entry instead; see change_verdict.go.
+
+// mergeResult is what applying a request comes to in one state. Only private copies of a request have one.
+type mergeResult struct {
+	commands  []Command       // those of the request, with the merged ones replaced
+	nodes     map[string]bool // the items whose commands were replaced
+	conflicts []conflict
+	encoded   []verdict.Merged // the replaced commands for the log; nil if the result came from there
+
+	conflictsWithSchedule func(*model.Schedule) bool // see setsScheduledPart; nil if the result came from the log
+}
+
+// merges reports whether the request is an edit that is merged with later writes. Promotions, reverts and the requests from before state
+// version 7 are not.
+func (c *Change) merges() bool { return c.Footprint != nil && c.Footprint.Merges }
+
+// hasMerged reports whether the request writes an item with changes that are not its own. c may be nil.
+func (c *Change) hasMerged(node string) bool {
+	return c != nil && c.merge != nil && c.merge.nodes[node]
+}
+
+// keepsStrictConflicts reports whether the request conflicts with every write that it has not accepted. A merge can change the effect of a
+// request, and approvals must not carry over to that.
+func (c *Change) keepsStrictConflicts() bool { return c.Required > 0 || len(c.Approvals) > 0 }
+
+// withMerge returns a private copy of a request that has its merged commands and its conflicts, or c itself if it is not merged.
+func (s *State) withMerge(e *Environment, c *Change) *Change {
+	if !c.merges() || c.merge != nil {
+		return c
+	}
+	own := *c
+	own.merge = e.mergeCommands(s.version, c)
+	m, size := own.merge, 0
+	m.conflictsWithSchedule = func(x *model.Schedule) bool { return own.setsScheduledPart(e, x) }
+	for i, command := range m.commands {
+		if !m.nodes[nodeOf(command)] || !isPut(command) {
+			continue
+		}
+		encoded, err := EncodeCommand(e.shortened(command))
+		if size += len(encoded); err != nil || size > maxMergedBytes {
+			m.conflicts = append(m.conflicts, e.itemConflict(s.version, c, i, textf("too much has to be merged")))
+			break
+		}
+		m.encoded = append(m.encoded, verdict.Merged{Index: i, Command: encoded})
+	}
+	if s.WithRequiredApprovals(e, c).keepsStrictConflicts() && len(m.conflicts) == 0 {
+		m.conflicts = e.conflicts(s.version, c)
+	}
+	return &own
+}
+
+func isPut(c Command) bool { return c.Verb() == verbPutFlag || c.Verb() == verbPutSegment }
+
+// shortened returns an EditMembers instead of the write of a long segment in which only the included keys change.
+func (e *Environment) shortened(c Command) Command {
+	put, ok := c.(PutSegment)
+	if !ok || keyBytes(put.Segment.Include) < maxMergedBytes/16 {
+		return c
+	}
+	record, _ := e.Segment(put.Segment.Key) // it was merged, so it exists
+	stored, rest := record.Segment(), *put.Segment
+	if rest.Include = stored.Include; !bytes.Equal(rest.Canonical(), record.Record) {
+		return c
+	}
+	common := commonKeys(stored.Include, put.Segment.Include)
+	isCommon := func(key string) bool { return common[key] }
+	edit := EditMembers{Scope: put.Scope, Key: stored.Key,
+		Add: slices.DeleteFunc(slices.Clone(put.Segment.Include), isCommon), Remove: slices.DeleteFunc(stored.Include, isCommon)}
+	if len(edit.Add)+len(edit.Remove) == 0 { // an edit needs a key
+		edit.Add = put.Segment.Include[:1]
+	}
+	return edit
+}
+
+// mergeCommands merges each command of a request with the later writes to its item. A request that only reduces exposure has no conflicts.
+func (e *Environment) mergeCommands(stateVersion int, c *Change) *mergeResult {
+	m := &mergeResult{commands: slices.Clone(c.Commands()), nodes: map[string]bool{}}
+	m.conflicts = slices.DeleteFunc(e.conflictsWithoutMerge(stateVersion, c), func(x conflict) bool {
+		return x.values != nil && isMergeable(m.commands[x.command]) // the merge decides instead
+	})
+	for i, command := range m.commands {
+		t := command.target()
+		if !isMergeable(command) || command.Verb() == verbKill {
+			continue
+		}
+		if versions := e.versions(t.Object, t.Key); len(versions) == 0 || versions[len(versions)-1].Revision <= c.Base {
+			continue
+		}
+		merged, reason := e.mergeCommand(c, command)
+		if revision := e.switchedAfter(t.Key, c.baseOf(nodeOf(command))); revision > 0 && t.Object == model.ObjectFlag {
+			reason = textf("it was switched against its schedule")
+		}
+		if merged != nil {
+			m.commands[i], m.nodes[nodeOf(command)] = merged, true
+		}
+		if reason != (messageText{}) {
+			m.conflicts = append(m.conflicts, e.itemConflict(stateVersion, c, i, reason))
+		}
+	}
+	if len(m.conflicts) > 0 && e.OnlyReducesExposure(m.commands) {
+		m.conflicts = nil
+	}
+	return m
+}
+
+// isMergeable reports whether mergeCommand decides if a command conflicts with a later version of its item.
+func isMergeable(c Command) bool {
+	switch c.(type) {
+	case PutFlag, SetEnabled, SetArchived, DeleteFlag, Kill, PutSegment, EditMembers, DeleteSegment:
+		return true
+	}
+	return false
+}
+
+// itemConflict returns the conflict of a command whose item has a version from after the request.
+func (e *Environment) itemConflict(stateVersion int, c *Change, index int, reason messageText) conflict {
+	x := e.versionConflict(stateVersion, c, index)
+	definitions := x.values
+	x.summary = textf("%s (%s)", x.summary, reason)
+	x.values = func() messageText { return textf("%s: %s", reason, definitions()) }
+	return x
+}
+
+// maxMergedHistoryBytes limits the versions of one item that a merge decodes.
+const maxMergedHistoryBytes = 8 << 20
+
+// mergeCommand merges a command whose item has a version from after the request. merged is nil if the command can stay as it is, and reason
+// is empty unless it conflicts.
+func (e *Environment) mergeCommand(c *Change, command Command) (merged Command, reason messageText) {
+	t, node := command.target(), nodeOf(command)
+	versions := e.versions(t.Object, t.Key)
+	if _, isKeyEdit := command.(EditMembers); isKeyEdit && versions[len(versions)-1].Revision <= c.baseOf(node) {
+		return nil, reason // the writes were accepted one by one, which needs no history and no decoding
+	}
+	first := slices.IndexFunc(versions, func(v *itemVersion) bool { return v.Revision > c.Base })
+	it, exists := e.item(t.Object, t.Key)
+	switch {
+	case command.Verb() == verbDeleteFlag || command.Verb() == verbDeleteSegment:
+		return nil, textf("the request deletes it")
+	case !exists || slices.ContainsFunc(versions[first:], func(v *itemVersion) bool { return v.Record == nil }):
+		return nil, textf("the request edits the deleted item")
+	case it.Created > c.Base && versions[first].Revision == it.Created:
+		if len(versions) == first+1 && writesRecord(command, it) {
+			return nil, reason
+		}
+		return nil, textf("the request creates it too")
+	case first == 0:
+		return nil, textf("its history no longer has the version that the request edits")
+	}
+	versions, size := versions[first-1:], 0
+	for _, v := range versions {
+		if size += v.maxSize(); size > maxMergedHistoryBytes {
+			return nil, textf("it is too large to be merged")
+		}
+	}
+	var conflicts []merge.Conflict
+	if t.Object == model.ObjectFlag {
+		merged, conflicts = mergeFlagCommand(c, command, writesOf(e, c, versions, evaluator.FlagOf))
+	} else {
+		merged, conflicts = mergeSegmentCommand(c, command, writesOf(e, c, versions, evaluator.SegmentOf))
+	}
+	switch {
+	case merged != nil && len(merged.check()) > 0:
+		p := merged.check()[0]
+		return nil, textf("together, both edits are invalid at %s: %s", p.Field, p.Message)
+	case len(conflicts) > 0:
+		return merged, textf("the request sets %s to something else", conflicts[0].Label)
+	}
+	return merged, reason
+}
+
+// writesRecord reports whether a command puts the definition that an item has.
+func writesRecord(c Command, it *item) bool {
+	switch put := c.(type) {
+	case PutFlag:
+		return bytes.Equal(put.Flag.WithRanges(it.Flag()).Canonical(), it.Record)
+	case PutSegment:
+		return bytes.Equal(put.Segment.Canonical(), it.fullVersion().Record)
+	}
+	return false
+}
+
+// writesOf decodes versions for a merge with a request.
+func writesOf[T any](e *Environment, c *Change, versions []*itemVersion, decode func([]byte) (*T, error)) (writes []merge.Write[T]) {
+	for _, v := range versions {
+		w := merge.Write[T]{Definition: mustDecode(decode(v.fullVersion().Record))}
+		if v.Origin != nil && v.Actor.Kind == model.ActorSystem { // only a request that was due is applied by the cluster
+			earlier, ok := e.Change(v.Origin.ChangeID)
+			w.IsEarlierStage = ok && earlier.NotBefore != 0 && earlier.NotBefore <= c.StartTime()
+		}
+		writes = append(writes, w)
+	}
+	return writes
+}
+
+// namedPaths returns the parts of an item that the author of the request has named, directly or with a command.
+func (c *Change) namedPaths(node string) (paths []string) {
+	paths = merge.PathsOf(c.Named, node)
+	for _, command := range c.Commands() {
+		switch command := command.(type) {
+		case SetEnabled:
+			if nodeOf(command) == node {
+				paths = append(paths, merge.PathEnabled)
+			}
+		case SetArchived:
+			if nodeOf(command) == node {
+				paths = append(paths, merge.PathArchived)
+			}
+		}
+	}
+	return paths
+}
+
+// setsScheduledPart reports whether the request will conflict with the write of a permanent schedule. It assumes so for the commands that
+// are not merged, and if the schedule sets a part of the flag that the request changes or names.
+func (c *Change) setsScheduledPart(e *Environment, s *model.Schedule) bool {
+	node, path := nodeName(model.ObjectFlag, s.Flag), merge.PathDefault
+	record, _ := e.Flag(s.Flag) // it has a schedule, so it exists
+	stored := record.Flag()
+	switch {
+	case s.RolloutTarget() == model.TargetEnabled:
+		path = merge.PathEnabled
+	case stored.Kind == evaluator.KindConfig:
+		path = merge.PathValue
+	case s.Rule != "":
+		path = merge.RulePath(s.Rule)
+	}
+	isPart := func(other string) bool { return other == path || other == path+"/then" }
+	return c.keepsStrictConflicts() || slices.ContainsFunc(c.namedPaths(node), isPart) ||
+		slices.ContainsFunc(c.Commands(), func(command Command) bool {
+			put, ok := command.(PutFlag)
+			return nodeOf(command) == node && (!isMergeable(command) || command.Verb() == verbDeleteFlag ||
+				ok && slices.ContainsFunc(merge.ChangedFlagPaths(stored, put.Flag), isPart))
+		})
+}
+
+// mergeFlagCommand merges a command with the history of its flag, which begins with the version that the author saw.
+func mergeFlagCommand(c *Change, command Command, history []merge.Write[evaluator.Flag]) (Command, []merge.Conflict) {
+	edited := *history[0].Definition
+	edit := merge.Edit[evaluator.Flag]{Base: history[0].Definition, Edited: &edited}
+	switch command := command.(type) {
+	case SetEnabled:
+		edited.Enabled, edit.Named = command.Enabled, []string{merge.PathEnabled}
+	case SetArchived:
+		edited.Archived, edit.Named = command.Archived, []string{merge.PathArchived}
+	case PutFlag:
+		edit.Edited, edit.Named = command.Flag, c.namedPaths(nodeOf(command))
+	}
+	flag, conflicts := merge.Flag(edit, history[1:])
+	put, isPut := command.(PutFlag)
+	if !isPut || bytes.Equal(flag.Canonical(), put.Flag.Canonical()) {
+		return nil, conflicts
+	}
+	put.Flag = flag
+	return put, conflicts
+}
+
+// mergeSegmentCommand is mergeFlagCommand for a segment.
+func mergeSegmentCommand(c *Change, command Command, history []merge.Write[evaluator.Segment]) (Command, []merge.Conflict) {
+	edit := merge.Edit[evaluator.Segment]{Base: history[0].Definition}
+	switch command := command.(type) {
+	case EditMembers:
+		edit.Edited = command.On(edit.Base)
+		for _, key := range slices.Concat(command.Add, command.Remove) {
+			edit.Named = append(edit.Named, merge.KeyPath(key))
+		}
+	case PutSegment:
+		edit.Edited, edit.Named = command.Segment, c.namedPaths(nodeOf(command))
+	}
+	segment, conflicts := merge.Segment(edit, history[1:])
+	put, isPut := command.(PutSegment)
+	if !isPut || bytes.Equal(segment.Canonical(), put.Segment.Canonical()) {
+		return nil, conflicts
+	}
+	put.Segment = segment
+	return put, conflicts
+}

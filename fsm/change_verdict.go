@@ -1,0 +1,167 @@
+package fsm
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm/internal/stateversion"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/verdict"
+)
+
+// This file carries the leader's verdict on a change request into the log, and out of it. See "Verdicts" in DESIGN.md.
+
+// DecodeChangeAction returns the TransitionChange that an encoded command holds. It does not decode any other command.
+func DecodeChangeAction(command []byte) (action TransitionChange, ok bool) {
+	if len(command) < 2 || uint64(command[1]) != transitionChangeDescriptor.number {
+		return action, false
+	}
+	action, ok = decodeUnlessStage(command).(TransitionChange)
+	return action, ok
+}
+
+// The limits that keep a verdict within one log entry.
+const (
+	maxMergedBytes       = 64 << 10
+	maxVerdictConflicts  = 16
+	maxVerdictErrorBytes = 4 << 10
+)
+
+// MergeVerdict merges a request with the writes since it was made, and returns the result for Proposal.Verdict. It returns nil if the
+// action needs no verdict. It changes nothing and may run concurrently with Apply.
+func (s *State) MergeVerdict(e *Environment, c *Change, action TransitionChange) *verdict.Change {
+	checked := []ChangeAction{ChangeActionApprove, ChangeActionApply, ChangeActionSchedule, ChangeActionDue}
+	if s.version < stateversion.MergedEdits || !c.Open() || !slices.Contains(checked, action.Move) || allKillFlags(c.Commands()) {
+		return nil
+	}
+	c = s.withMerge(e, c)
+	v := s.verdictOn(c)
+	if action.Move == ChangeActionSchedule && c.merges() && len(v.Conflicts) == 0 {
+		err := s.trialTransition(e, c, c.Author, 0).checkEarlierChanges(action.At, (*State).withMerge)
+		if later, ok := errors.AsType[*model.Error](err); ok {
+			v.LaterConflict = truncateText(later.Detail, maxVerdictErrorBytes)
+		}
+	}
+	return v
+}
+
+// verdictOn returns the verdict that carries the result of withMerge. It returns nil for a request that merges and has no such result.
+func (s *State) verdictOn(c *Change) *verdict.Change {
+	v := &verdict.Change{Revision: s.index, Hash: c.Hash, StartTime: c.StartTime()}
+	if c.merge == nil && c.merges() {
+		return nil
+	}
+	if c.merge == nil {
+		return v
+	}
+	conflicts := c.merge.conflicts
+	for _, x := range conflicts[:min(len(conflicts), maxVerdictConflicts)] {
+		logged := verdict.Conflict{Index: x.command, Revision: x.revision, Summary: truncateText(x.summary.Current, maxReason)}
+		if x.values != nil {
+			logged.Detail = truncateText(x.values().Current, maxVerdictErrorBytes)
+		}
+		v.Conflicts = append(v.Conflicts, logged)
+	}
+	if len(conflicts) == 0 {
+		v.Merged = c.merge.encoded
+	}
+	return v
+}
+
+// dueVerdict is MergeVerdict for a private state, which stands in for the leader.
+func (s *State) dueVerdict(due TransitionChange) *verdict.Change {
+	if e, ok := s.Environment(due.Tenant, due.Environment); ok {
+		if c, ok := e.Change(due.ID); ok {
+			return s.MergeVerdict(e, c, due)
+		}
+	}
+	return nil
+}
+
+// acceptVerdict checks the preconditions of the proposal's verdict, and gives the transition the merged commands and the conflicts.
+func (ct *changeTransition) acceptVerdict() error {
+	v, c := ct.draft.proposal.Verdict, ct.change
+	if v == nil || ct.draft.state.version < stateversion.MergedEdits {
+		return nil
+	}
+	if !ct.draft.before.verdictHolds(v, c) {
+		e := ct.newError(model.KindConflict, "another write changed its items while it was checked; repeat the action")
+		e.Err = verdict.ErrOutdated
+		return e
+	}
+	if !c.merges() {
+		return nil
+	}
+	m := &mergeResult{commands: slices.Clone(c.Commands()), nodes: map[string]bool{}}
+	isKnown := func(index int) bool { return index >= 0 && index < len(m.commands) }
+	for _, merged := range v.Merged {
+		command, err := DecodeCommand(merged.Command)
+		if err != nil || !isKnown(merged.Index) || command.target() != m.commands[merged.Index].target() || Check(command) != nil {
+			return ct.newError(model.KindInvalid, "the merged command %d is invalid; replace the content of the request", merged.Index)
+		}
+		m.commands[merged.Index], m.nodes[nodeOf(command)] = command, true
+	}
+	for _, logged := range v.Conflicts {
+		x := conflict{revision: logged.Revision, summary: verbatim(logged.Summary)}
+		if isKnown(logged.Index) {
+			x.command = logged.Index
+		}
+		if logged.Detail != "" {
+			x.values = func() messageText { return verbatim(logged.Detail) }
+		}
+		m.conflicts = append(m.conflicts, x)
+	}
+	c.merge = m
+	return nil
+}
+
+func verbatim(text string) messageText { return messageText{Current: text, Stored: text} }
+
+func nodeOf(c Command) string { return nodeName(c.target().Object, c.target().Key) }
+
+// verdictHolds reports whether everything that the leader read for a verdict is unchanged.
+func (e *Environment) verdictHolds(v *verdict.Change, c *Change) bool {
+	if v.Hash != c.Hash || v.StartTime != c.StartTime() {
+		return false
+	}
+	if e.revision <= v.Revision {
+		return true
+	}
+	isWritten := func(node string) bool { return e.lastWriteOf(node) > v.Revision }
+	return !v.ReadsAll && !slices.ContainsFunc(e.writtenNodes(c.Commands()), isWritten) &&
+		!slices.ContainsFunc(v.Reads, func(node string) bool {
+			return isWritten(node) || slices.ContainsFunc(e.Referrers(splitNode(node)), isWritten)
+		})
+}
+
+// lastWriteOf returns the revision at which the definition or the overrides of a flag or segment last changed, or 0.
+func (e *Environment) lastWriteOf(node string) (revision uint64) {
+	kind, key := splitNode(node)
+	if !kindNamed(kind).isItem {
+		return 0
+	}
+	if versions := e.versions(kind, key); len(versions) > 0 {
+		revision = versions[len(versions)-1].Revision
+	}
+	if past, _ := e.overrideHistory.Get(key); kind == model.ObjectFlag && len(past) > 0 {
+		revision = max(revision, past[len(past)-1].from)
+	}
+	return revision
+}
+
+// checkLaterConflict is checkEarlierChanges for the action "schedule". For a request that merges, the leader has run that check.
+func (ct *changeTransition) checkLaterConflict(at int64) error {
+	if !ct.change.merges() {
+		return ct.checkEarlierChanges(at, withoutMerge)
+	}
+	if v := ct.draft.proposal.Verdict; v != nil && v.LaterConflict != "" {
+		return ct.newError(model.KindConflict, "%s", v.LaterConflict)
+	}
+	return nil
+}
+
+// needsNewVerdict reports whether an entry was rejected only because the leader must check it again. Such an outcome is not stored.
+func needsNewVerdict(err error) bool {
+	_, unvalidated := unvalidatedValues(err)
+	return unvalidated || errors.Is(err, verdict.ErrOutdated)
+}

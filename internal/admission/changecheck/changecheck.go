@@ -1,0 +1,52 @@
+// Package changecheck is the leader's step before an action on a change request or promotion. It puts its result into the proposal.
+package changecheck
+
+import (
+	"context"
+	"errors"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/format/valueschema"
+	"github.com/hoistflags/hoist/internal/verdict"
+)
+
+// Verdict returns the verdict on an action, or nil if the action needs none.
+func Verdict(state *fsm.State, env *fsm.Environment, c *fsm.Change, action fsm.TransitionChange) *verdict.Change {
+	return state.MergeVerdict(env, c, action)
+}
+
+// VerdictOf is Verdict for an encoded command of any kind.
+func VerdictOf(state *fsm.State, command []byte) *verdict.Change {
+	action, ok := fsm.DecodeChangeAction(command)
+	if !ok {
+		return nil
+	}
+	env, ok := state.Environment(action.Tenant, action.Environment)
+	if !ok {
+		return nil
+	}
+	c, ok := env.Change(action.ID)
+	if !ok {
+		return nil
+	}
+	return Verdict(state, env, c, action)
+}
+
+// maxAttempts limits how often an action is checked again. Of several concurrent actions on one item, each attempt lets one through.
+const maxAttempts = 32
+
+// Submit calls submit with a copy of p that carries the verdicts on its action and on its values. submit applies or simulates the proposal,
+// and returns the error of its outcome. If another write has outdated a verdict, Submit checks the current state and calls submit again;
+// the
+// earlier call has then changed nothing.
+func Submit(ctx context.Context, current func() *fsm.State, p *fsm.Proposal, submit func(*fsm.Proposal) error) error {
+	own := *p
+	for attempt := 1; ; attempt++ {
+		state := current()
+		own.Verdict = VerdictOf(state, p.Command)
+		err := state.SubmitValidated(&own, valueschema.Compiler(ctx), submit)
+		if !errors.Is(err, verdict.ErrOutdated) || attempt == maxAttempts || ctx.Err() != nil {
+			return err
+		}
+	}
+}

@@ -1,1 +1,0 @@
-import{a}from"./chunk-Z2KZ6VW4.js";import"./chunk-7IHP5G2Q.js";import"./chunk-FZBHOFIO.js";import"./chunk-EORLJ6YF.js";import"./chunk-TFMWCIYH.js";import"./chunk-W7NFXJ2C.js";import"./chunk-W63GWHW7.js";import"./chunk-ZH7U4XJI.js";import"./chunk-GW7OEP6Z.js";import"./chunk-CA7E64N3.js";export{a as removeFlags};

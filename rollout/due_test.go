@@ -7,8 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/priority"
 	"github.com/hoistflags/hoist/internal/effect"
 )
 
@@ -116,5 +118,70 @@ func TestDueSteps_RecurringScheduleHasTheTimeOfItsLatestMissedRun(t *testing.T) 
 		w.whileStopped(func() { w.advanceTime(27 * time.Hour) })
 		w.advanceTime(time.Second)
 		require.True(t, w.isEnabled("f"))
+	})
+}
+
+// The full disk rejects the start of f, which then stays disabled, and that of the unrelated flag h, which starts late.
+func TestFullDisk_EndOvertakesRejectedStartWhichDoesNotUndoIt(t *testing.T) {
+	for start, planStart := range switchPlans {
+		for end, planEnd := range switchPlans {
+			t.Run(end+" overtakes "+start, func(t *testing.T) {
+				withObservedController(t, fsm.StateVersion, nil, func(w *observedWorld) {
+					w.mustApply(putBooleanCommand(t, "f", `,"enabled":true`))
+					w.mustApply(putBooleanCommand(t, "h", ""))
+					at := w.fullHour(2)
+					planStart(w.world, "h", true, at)
+					planStart(w.world, "f", true, at)
+					planEnd(w.world, "f", false, at.Add(time.Minute))
+					w.advanceTime(at.Sub(w.Now()) - time.Second)
+					w.rejectBelow(priority.Emergency)
+					w.advanceTime(62 * time.Second)
+					require.False(t, w.isEnabled("f"))
+					require.False(t, w.isEnabled("h"))
+
+					w.rejectBelow(priority.Ordinary)
+					w.advanceTime(time.Minute)
+					require.False(t, w.isEnabled("f"))
+					require.True(t, w.isEnabled("h"))
+					require.Empty(t, w.devEnvironment().ScheduledChanges())
+					w.advanceTime(at.Add(24*time.Hour + time.Second).Sub(w.Now()))
+					require.Equal(t, start == "daily schedule", w.isEnabled("f"), "only the overtaken run is skipped")
+				})
+			})
+		}
+	}
+}
+
+func TestFullDisk_WindowEndsBehindRejectedStart(t *testing.T) {
+	withObservedController(t, fsm.StateVersion, nil, func(w *observedWorld) {
+		w.mustApply(putBooleanCommand(t, "f", ""))
+		w.mustApply(putBooleanCommand(t, "h", ""))
+		w.mustApply(switchSchedule("f", true, model.Schedule{Start: instantIn(time.Second), End: instantIn(time.Minute)}))
+		switchPlans["schedule"](w.world, "h", true, w.Now().Add(30*time.Second))
+		w.advanceTime(10 * time.Second)
+		require.True(t, w.isEnabled("f"))
+		w.rejectBelow(priority.Emergency)
+		w.advanceTime(time.Minute)
+		require.False(t, w.isEnabled("f"))
+	})
+}
+
+func TestFullDisk_RequestThatLowersAPercentageOvertakesRejectedRaise(t *testing.T) {
+	withObservedController(t, fsm.StateVersion, nil, func(w *observedWorld) {
+		serving := func(percent int) []fsm.Command {
+			put := putBooleanCommand(t, "f", `,"enabled":true`)
+			put.Flag.Default = &evaluator.Serve{Split: &evaluator.Split{Missing: "off", Weights: []evaluator.Weight{
+				{Variant: "on", Weight: percent * 1000}, {Variant: "off", Weight: (100 - percent) * 1000},
+			}}}
+			return []fsm.Command{put}
+		}
+		w.mustApply(serving(50)[0])
+		w.mustApply(fsm.OpenChange{Scope: dev, Title: "raise", StartAt: w.Now().Add(time.Second).UnixMilli(), Commands: serving(100)})
+		w.mustApply(fsm.OpenChange{Scope: dev, Title: "lower", StartAt: w.Now().Add(time.Minute).UnixMilli(), Commands: serving(0)})
+		for _, lowest := range []priority.Level{priority.Emergency, priority.Ordinary} {
+			w.rejectBelow(lowest)
+			w.advanceTime(61 * time.Second)
+			require.Equal(t, "Everyone gets `off`.", w.lastForecast("f", w.Now()))
+		}
 	})
 }

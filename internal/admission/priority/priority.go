@@ -136,14 +136,15 @@ func precedesRollback(c fsm.Measured) bool {
 // ofChangeAction gives the actions that lead to a change request's application the priority of its content.
 func ofChangeAction(state *fsm.State, c fsm.TransitionChange) Level {
 	content := Ordinary
-	if _, change, ok := state.Change(c.Tenant, c.ID); ok && change.Kind == fsm.ChangeEdit && len(change.Commands()) > 0 {
+	env, change, ok := state.Change(c.Tenant, c.ID)
+	if ok && change.Kind == fsm.ChangeEdit && len(change.Commands()) > 0 {
 		content = lowest(state, change.Commands())
 	}
 	switch c.Move {
 	case fsm.ChangeActionApprove, fsm.ChangeActionApply:
 		return content
 	case fsm.ChangeActionDue:
-		return max(content, Supporting)
+		return emergencyIf(ok && env.OnlyReducesExposure(change.Commands()), max(content, Supporting))
 	}
 	return Ordinary
 }

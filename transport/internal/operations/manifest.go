@@ -50,6 +50,8 @@ func (m Manifests) Apply(ctx context.Context, req Request, r *hoistv1.ApplyReque
 		commands, unpruned := limitPruning(state, env, req.Caller.Actor, commands)
 		out.Changes, out.Warnings = describeCommands(env, commands), append(manifestWarnings(env, overtaken), unpruned...)
 		out.Warnings = append(out.Warnings, manifestScheduleWarnings(env, merged)...)
+		comparison := filesComparison{state: state, env: env, actor: req.Caller.Actor, files: merged, prune: r.GetPrune()}
+		out.Warnings = append(out.Warnings, comparison.divergingRequestWarnings(req.Options.GetChangeId())...)
 		commands = state.MarkKept(commands, merged, overtaken)
 		batch := fsm.Batch{Scope: scope, Since: env.Revision(), Commands: commands}
 		// Older state versions do not support Files. A change request adopts nothing, because it is not applied yet.
@@ -92,7 +94,9 @@ func (m Manifests) Diff(ctx context.Context, state *fsm.State, caller auth.Calle
 		Changes: describeCommands(env, commands), Warnings: append(manifestWarnings(env, overtaken), unpruned...),
 		EnvironmentRevision: env.Revision(), Position: m.Position(state),
 	}
-	out.Warnings = slices.Concat(out.Warnings, manifestScheduleWarnings(env, merged), diffResumeWarnings(env, commands))
+	comparison := filesComparison{state: state, env: env, actor: caller.Actor, files: merged, prune: r.GetPrune()}
+	out.Warnings = slices.Concat(out.Warnings, manifestScheduleWarnings(env, merged), diffResumeWarnings(env, commands),
+		comparison.divergingRequestWarnings(""))
 	return out, m.reviewDiff(ctx, caller, state, env, fsm.Batch{Scope: scope, Commands: commands}, r.GetImpact(), out)
 }
 

@@ -196,6 +196,7 @@ type ManifestWarning struct {
 	// killed: the flag is killed, so it, or an item that it depends on, is not pruned.
 	// scheduled: a schedule that is not in the files overrides what they declare for the flag.
 	// scope: without a flag; items that are outside the caller's scope.
+	// request: without a flag; an open change request or promotion would make items differ from the files.
 	Kind          string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
 	unknownFields protoimpl.UnknownFields

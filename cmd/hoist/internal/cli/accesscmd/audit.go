@@ -198,17 +198,11 @@ func printAuditEvent(a *command.App, r *hoistv1.AuditRow) error {
 func writeAuditEvent(w io.Writer, r *hoistv1.AuditRow) error {
 	actor := r.GetActor()
 	data, err := json.Marshal(model.Audit{
-		Seq:       r.GetSeq(),
-		Index:     r.GetRevision(),
-		At:        r.GetAt().AsTime().UnixMilli(),
-		RequestID: r.GetRequestId(),
-		Actor: model.Actor{
-			Kind:  actor.GetKind(),
-			ID:    actor.GetId(),
-			Email: actor.GetEmail(),
-			Token: actor.GetTokenId(),
-			Owner: actor.GetOwner(),
-		},
+		Seq:         r.GetSeq(),
+		Index:       r.GetRevision(),
+		At:          r.GetAt().AsTime().UnixMilli(),
+		RequestID:   r.GetRequestId(),
+		Actor:       remote.DecodeActor(actor),
 		Correlation: r.GetCorrelationId(),
 		Tenant:      r.GetTenant(),
 		Environment: r.GetEnvironment(),

@@ -1,6 +1,7 @@
 package changecmd
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -23,7 +24,7 @@ import (
 func Apply(a *command.App) *cobra.Command {
 	var w *command.Writing
 	var src flagfiles.Source
-	var prune, force bool
+	var prune, force, supersede bool
 	c := &cobra.Command{
 		Use:         "apply",
 		Annotations: command.Subject("DIR|FILE", "file"),
@@ -33,8 +34,12 @@ func Apply(a *command.App) *cobra.Command {
 If any file has errors, nothing is written, unless --skip-invalid is set.
 
 Changes by a rollout, an experiment or a schedule since the last apply are kept, with a warning, unless the file changed the same part.
-"hoist export" copies them to the files, and --force overwrites them. Manual edits are overwritten, with a warning.`,
+"hoist export" copies them to the files, and --force overwrites them. Manual edits are overwritten, with a warning.
+
+A warning also names each open change request that would move the environment away from the files. With --change TITLE --supersede, a
+pipeline keeps at most one open request: other content replaces it, the same content keeps it, and files without differences cancel it.`,
 		Example: "  hoist apply -f examples/shop\n  hoist apply -f examples/shop -e staging --prune --dry-run\n" +
+			"  hoist apply -f examples/shop -e production --prune --change \"Shop flags\" --supersede\n" +
 			"  hoist apply -f examples/cloudbees --format cloudbees",
 		Args: command.Takes(),
 	}
@@ -44,7 +49,11 @@ Changes by a rollout, an experiment or a schedule since the last apply are kept,
 	history := c.Flags().Bool("history", false,
 		"apply each new git commit of the folder in order, and record its author and message in the audit log")
 	since := c.Flags().String("since", "", "with --history: start after this commit instead of the last applied one")
+	c.Flags().BoolVar(&supersede, "supersede", false, "with --change: cancel your other open change requests that have this title")
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
+		if supersede && (w.Change == "" || w.EditChange != "") {
+			return failure.Usage(cmd, "--supersede needs --change TITLE, and cannot be combined with --edit-change")
+		}
 		if *history {
 			return (&historyApply{app: a, write: w, files: src, prune: prune, force: force}).run(cmd, *since)
 		} else if *since != "" {
@@ -72,8 +81,12 @@ Changes by a rollout, an experiment or a schedule since the last apply are kept,
 			return err
 		}
 		flagfiles.ShowChanges(a, response.GetChanges())
+		var notSuperseded error
+		if supersede {
+			notSuperseded = supersedeRequests(cmd.Context(), a, n, w, response)
+		}
 		showApplyWarnings(a, response.GetWarnings())
-		return a.Report(cmd.Context(), n, w, response, flagfiles.Applied(response)+" in "+n.Environment)
+		return cmp.Or(a.Report(cmd.Context(), n, w, response, flagfiles.Applied(response)+" in "+n.Environment), notSuperseded)
 	}
 	c, w = a.Changing(c, fsm.Batch{})
 	return command.Required(a.Confirming(c, w, func() bool { return prune && !*history }), "file")
@@ -87,7 +100,7 @@ func addForceFlag(c *cobra.Command, force *bool) {
 	c.Flags().BoolVar(force, "force", false, "also overwrite changes made by a rollout or schedule since the last apply")
 }
 
-// showApplyWarnings prints the warnings about flags that changed since their files were last applied.
+// showApplyWarnings prints the warnings of an apply or a diff.
 func showApplyWarnings(a *command.App, list []*hoistv1.ManifestWarning) {
 	for _, w := range list {
 		a.Notef("warning: %s", w.GetMessage())

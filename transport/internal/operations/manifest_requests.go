@@ -1,0 +1,127 @@
+package operations
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/problem"
+)
+
+// Limits of the warnings about open requests.
+const (
+	maxDivergingRequests = 20
+	maxDivergingItems    = 5 // of one request
+)
+
+// filesComparison compares the open requests of an environment with flag files.
+type filesComparison struct {
+	state *fsm.State
+	env   *fsm.Environment
+	actor model.Actor // the caller, whose scope limits pruning
+	files fsm.Content
+	prune bool
+}
+
+// divergingRequestWarnings names the open change requests and promotions that would move the environment away from the files. It skips the
+// request with the ID replacedID, whose content the caller is replacing.
+func (fc filesComparison) divergingRequestWarnings(replacedID string) (warnings []*hoistv1.ManifestWarning) {
+	for _, c := range fc.env.Changes() {
+		if !c.Open() || c.Kind == fsm.ChangeReview || c.ID == replacedID {
+			continue
+		}
+		items := fc.divergingItems(c)
+		if len(items) == 0 {
+			continue
+		}
+		if len(warnings) == maxDivergingRequests {
+			return append(warnings, &hoistv1.ManifestWarning{Kind: "request",
+				Message: "further open requests differ from the files; to list all open requests: hoist change list --open"})
+		}
+		warnings = append(warnings, &hoistv1.ManifestWarning{Kind: "request", Message: describeDivergingRequest(c, items)})
+	}
+	return warnings
+}
+
+// divergingItems returns the differences from the files that applying a request would add or alter, as names such as "flag checkout".
+func (fc filesComparison) divergingItems(c *fsm.Change) (names []string) {
+	mayWrite := fc.writtenKeys(c)
+	files := filterContent(fc.files, mayWrite)
+	if !fc.prune && len(files.Flags)+len(files.Segments)+len(files.Templates) == 0 {
+		return nil
+	}
+	after, err := fc.state.AfterChange(fc.env, c.ID)
+	if err != nil {
+		return nil // a request that cannot be applied changes nothing, and its blockers report the error
+	}
+	present := map[string]*hoistv1.ManifestChange{}
+	for _, d := range fc.differences(fc.env, files, mayWrite) {
+		present[d.GetObject()+" "+d.GetKey()] = d
+	}
+	for _, d := range fc.differences(after, files, mayWrite) {
+		if name := d.GetObject() + " " + d.GetKey(); !proto.Equal(d, present[name]) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// writtenKeys returns a function that reports whether a request may write an object with a key. Comparing only these objects keeps the
+// cost of a small request independent of the size of the files.
+func (fc filesComparison) writtenKeys(c *fsm.Change) keyFilter {
+	keys, anyKey := map[string]bool{}, c.Reverts != ""
+	for _, item := range fc.state.Items(fc.env, c) {
+		keys[item.Key] = true
+	}
+	for _, command := range c.Commands() {
+		target := fsm.TargetOf(command)
+		keys[target.Key], anyKey = true, anyKey || target.Object == model.ObjectEnvironment
+	}
+	return func(key string) bool { return anyKey || keys[key] }
+}
+
+type keyFilter func(key string) bool
+
+// differences returns what applying the files to env would change in the objects with the selected keys.
+func (fc filesComparison) differences(env *fsm.Environment, files fsm.Content, selects keyFilter) []*hoistv1.ManifestChange {
+	scope := model.Scope{Tenant: env.Tenant(), Environment: env.Key()}
+	commands := slices.DeleteFunc(fsm.Diff(scope, env, files, fc.prune), func(c fsm.Command) bool { return !selects(fsm.TargetOf(c).Key) })
+	commands, _ = limitPruning(fc.state, env, fc.actor, commands)
+	return describeCommands(env, commands)
+}
+
+// filterContent returns the objects with the selected keys, and the schedules of such flags.
+func filterContent(all fsm.Content, selects keyFilter) fsm.Content {
+	all.Flags = slices.DeleteFunc(slices.Clone(all.Flags), func(f *evaluator.Flag) bool { return !selects(f.Key) })
+	all.Segments = slices.DeleteFunc(slices.Clone(all.Segments), func(s *evaluator.Segment) bool { return !selects(s.Key) })
+	all.Schedules = slices.DeleteFunc(slices.Clone(all.Schedules), func(s *model.Schedule) bool { return !selects(s.Flag) })
+	all.Templates = slices.DeleteFunc(slices.Clone(all.Templates), func(t *model.PlanTemplate) bool { return !selects(t.Key) })
+	return all
+}
+
+func describeDivergingRequest(c *fsm.Change, items []string) string {
+	noun, command := "change request", "change"
+	if c.Kind == fsm.ChangePromotion {
+		noun, command = "promotion", "promotion"
+	}
+	subject := noun + " " + c.ID
+	if c.Title != "" {
+		subject += fmt.Sprintf(" (%q)", c.Title)
+	}
+	names := strings.Join(items[:min(len(items), maxDivergingItems)], ", ")
+	if more := len(items) - maxDivergingItems; more > 0 {
+		names += fmt.Sprintf(" and %d more", more)
+	}
+	when := ""
+	if c.Status == fsm.ChangeScheduled {
+		when = " at " + problem.TimeText(c.NotBefore)
+	}
+	return fmt.Sprintf("open %s would make %s differ from the files%s; make the same edit in the files, or run: hoist %s cancel %s",
+		subject, names, when, command, c.ID)
+}

@@ -31,17 +31,8 @@ func (d *difference) claims() (claims []*claim) {
 		if len(claims) > maxRows {
 			break
 		}
-		if s.isResolved {
-			c := &claim{users: s.audience, after: s.to[0]}
-			if s.from != nil && !s.from.equal(c.after) {
-				c.before = s.from
-			}
-			claims = appendClaim(claims, c)
-			continue
-		}
 		for _, users := range s.audience.byKey() {
-			t := tracer{difference: d, claim: claim{users: users}, assumesScalars: true, earlier: claims}
-			for _, c := range t.trace() {
+			for _, c := range d.trace(users, claims) {
 				claims = appendClaim(claims, c)
 			}
 		}
@@ -49,9 +40,14 @@ func (d *difference) claims() (claims []*claim) {
 	return claims
 }
 
+// trace returns the claims about an audience, except for what the earlier claims already state.
+func (d *difference) trace(users audience, earlier []*claim) []*claim {
+	return tracer{difference: d, claim: claim{users: users}, assumesScalars: true, earlier: earlier}.trace()
+}
+
 // byKey returns an audience for each of a few listed users, or else the audience itself.
 func (a *audience) byKey() (list []audience) {
-	if a.attribute != targetingKey || len(a.values) > maxNamed {
+	if !a.listsFewKeys() {
 		return []audience{*a}
 	}
 	for _, key := range a.values {

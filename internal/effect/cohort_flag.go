@@ -25,7 +25,7 @@ func (c *comparison) enteringFlag(before, after evaluator.Clause) map[direction]
 	if c.before.lacksValue(before) || c.after.lacksValue(after) {
 		return c.newlyMet[name]
 	}
-	diff := &difference{after: c.after.reducedDecisions(after, nil)}
+	diff := &difference{comparison: c, after: c.after.reducedDecisions(after, nil)}
 	diff.before = c.before.reducedDecisions(before, diff.after)
 	c.addStatements(diff)
 	found := map[direction][]cohort{}

@@ -63,13 +63,10 @@ func (f *future) contingenciesOf(p *pending) (list []contingency) {
 		}
 	}
 	scope := f.scope()
-	if env, ok := f.state.Environment(
-		scope.Tenant,
-		scope.Environment,
-	); ok &&
-		slices.ContainsFunc(env.Freezes(), func(x *model.Frozen) bool {
-			return x.Until == 0 && (len(p.requests) > 0 || slices.ContainsFunc(p.flags, x.Covers))
-		}) {
+	holdsChanges := func(x *model.Frozen) bool {
+		return x.Until == 0 && (len(p.requests) > 0 || slices.ContainsFunc(p.flags, x.Covers))
+	}
+	if env, ok := f.state.Environment(scope.Tenant, scope.Environment); ok && slices.ContainsFunc(env.Freezes(), holdsChanges) {
 		list = append(list, contingency{owner: ownerFreeze})
 	}
 	return list
@@ -109,30 +106,20 @@ func (c contingency) apply(b *branch) error {
 	return nil
 }
 
-// startText names the end of an override as the beginning of a sentence about a flag.
-func (c contingency) startText(key string) string {
-	if c.owner == model.OwnerKill {
-		return "When the kill" + ofFlag(c.flag, key) + " ends"
-	}
-	return "Without the " + c.kind() + ofFlag(c.flag, key)
-}
-
-// conditionText names the contingency as a condition in a sentence about a flag.
-func (c contingency) conditionText(key string) string {
-	of := ofFlag(c.flag, key)
+// conditionText names a contingency as a condition in a sentence about a flag.
+func (p *pending) conditionText(c contingency, key string) string {
 	switch {
 	case c.owner == ownerOperator:
 		return "if the rollout is promoted"
 	case c.owner == ownerFreeze:
 		return "if the freeze has ended"
 	case c.flag == "":
-		return "if " + ownerText(c.owner) + " does not run"
+		at := slices.IndexFunc(p.requests, func(r fsm.ScheduledChange) bool { return r.After != nil && requestOwner(r.After) == c.owner })
+		return "if " + requestText(p.requests[at].After) + " does not run"
 	case c.kind() == model.OwnerSchedule:
-		return "without " + ownerText(c.owner) + of
-	case strings.HasPrefix(c.owner, model.OwnerRollout):
-		return "if the rollout" + of + " is aborted"
+		return "if the schedule that overrides " + choose(c.flag == key, "the flag", quote(c.flag)) + " is deleted"
 	}
-	return "if the " + c.kind() + of + " has ended"
+	return "if the " + c.kind() + ofFlag(c.flag, key) + choose(strings.HasPrefix(c.owner, model.OwnerRollout), " is aborted", " has ended")
 }
 
 // ownerText returns an owner in words, such as "schedule `s4`".

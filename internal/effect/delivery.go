@@ -72,7 +72,7 @@ func (f *future) deliveryRows(d *describer, p *pending, key string, hasDependenc
 	was, is := effectiveFlag(d.write.Before, key), effectiveFlag(d.write.After, key)
 	isServed := was != nil && is != nil && !was.Archived && !is.Archived
 	if isServed && was.ClientVisible != is.ClientVisible {
-		rows = append(rows, deliveryRow("client tokens", choose(is.ClientVisible, "now", "no longer")+" get the flag"))
+		rows = append(rows, deliveryRow("client tokens", is.ClientVisible, "get the flag"))
 	}
 	isMoved := isServed && was.Owner != is.Owner
 	if !isMoved && !hasDependencies || len(f.scopedTokens()) == 0 {
@@ -81,7 +81,7 @@ func (f *future) deliveryRows(d *describer, p *pending, key string, hasDependenc
 	c := d.comparison()
 	usedBefore, usedAfter := c.before.servedWith(key), c.after.servedWith(key)
 	var candidates []string
-	for node := range reachable(slices.Concat(usedBefore, usedAfter), func(string) []string { return nil }) {
+	for _, node := range without(slices.Concat(usedBefore, usedAfter), nil) {
 		flag, isFlag := splitNode(node)
 		if isFlag && (isMoved || flag != key && slices.Contains(usedBefore, node) != slices.Contains(usedAfter, node)) {
 			candidates = append(candidates, flag)
@@ -92,8 +92,9 @@ func (f *future) deliveryRows(d *describer, p *pending, key string, hasDependenc
 	return append(rows, changes...), complete
 }
 
-func deliveryRow(tokens, predicate string) Row {
-	return Row{Who: tokens, After: predicate, Sentence: upperFirst(tokens) + " " + predicate + "."}
+func deliveryRow(tokens string, isGain bool, predicate string) Row {
+	predicate = choose(isGain, "now ", "no longer ") + predicate
+	return Row{Who: tokens, Before: choose(isGain, "no access", "access"), After: predicate, Sentence: upperFirst(tokens) + " " + predicate + "."}
 }
 
 // scopeChanges returns a row for each group of tokens that gains or loses some of the candidates through the flag key.
@@ -132,10 +133,10 @@ func (f *future) scopeChanges(c *comparison, p *pending, key string, candidates 
 			}
 		}
 		if len(lost) > 0 {
-			rows = append(rows, g.changeRow("no longer", key, lost))
+			rows = append(rows, g.changeRow(false, key, lost))
 		}
 		if len(gained) > 0 {
-			rows = append(rows, g.changeRow("now", key, gained))
+			rows = append(rows, g.changeRow(true, key, gained))
 		}
 	}
 	return rows, true
@@ -198,7 +199,7 @@ func (g tokenGroup) selects(holders []holder) bool {
 }
 
 // changeRow returns a row such as "Token `shop` (scope `owner:payments`) no longer gets the flag."
-func (g tokenGroup) changeRow(adverb, key string, flags []string) Row {
+func (g tokenGroup) changeRow(isGain bool, key string, flags []string) Row {
 	var objects []string
 	if slices.Contains(flags, key) {
 		objects = []string{"the flag"}
@@ -211,5 +212,5 @@ func (g tokenGroup) changeRow(adverb, key string, flags []string) Row {
 		subject, verb = plural(len(g.names), "trigger", "triggers"), plural(len(g.names), "acts on", "act on")
 	}
 	return deliveryRow(fmt.Sprintf("%s %s (scope %s)", subject, quoteList(g.names, "and"), quoteList(g.scope, "or")),
-		adverb+" "+verb+" "+strings.Join(objects, " and "))
+		isGain, verb+" "+strings.Join(objects, " and "))
 }

@@ -47,30 +47,18 @@ func (d *describer) describeUnknown(key string) flagEffect {
 // dependencies returns a flag and the flags that it depends on, before or after the write. known is false if the history lacks a part.
 func (d *describer) dependencies(key string) (flags []string, known bool) {
 	flags, known = []string{key}, true
-	addSegment := func(key string) {
-		reach := d.segmentReach(key)
-		known = known && reach.known
-		for _, flag := range reach.flags {
-			flags = appendOnce(flags, flag)
-		}
-	}
 	for next := 0; next < len(flags); next++ {
 		for _, view := range []*fsm.EnvironmentView{d.write.Before, d.write.After} {
-			state := view.Flag(flags[next])
-			if known = known && !state.Unknown; state.Definition != nil {
-				refs := state.Definition.References()
-				for _, r := range refs.Flags {
-					flags = appendOnce(flags, r.Flag)
+			known = known && !view.Flag(flags[next]).Unknown
+			for _, node := range view.References(flags[next]) {
+				key, isFlag := splitNode(node)
+				reach := segmentReach{[]string{key}, true}
+				if !isFlag {
+					reach = d.segmentReach(key)
 				}
-				for _, r := range refs.Segments {
-					addSegment(r.Segment)
-				}
-			}
-			for _, x := range state.Overrides {
-				for _, ring := range allRings(view, x) {
-					for _, segment := range ring.Segments {
-						addSegment(segment)
-					}
+				known = known && reach.known
+				for _, flag := range reach.flags {
+					flags = appendOnce(flags, flag)
 				}
 			}
 		}
@@ -83,25 +71,6 @@ func appendOnce(list []string, item string) []string {
 		return list
 	}
 	return append(list, item)
-}
-
-// allRings returns the rings of an override, including those that later steps of its rollout add.
-func allRings(view *fsm.EnvironmentView, x model.Override) []model.Ring {
-	if x.Effect == nil {
-		return nil
-	}
-	live, ok := view.Rollout(x)
-	if !ok {
-		return x.Effect.Rings
-	}
-	r := *live
-	r.Rings = nil
-	for _, step := range r.Steps() {
-		if step.SetRing != "" {
-			r.Rings = appendOnce(r.Rings, step.SetRing)
-		}
-	}
-	return r.Effect(x.Effect).Rings
 }
 
 func flagNode(key string) string { return string(model.ObjectFlag) + "/" + key }

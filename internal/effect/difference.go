@@ -29,8 +29,6 @@ type statement struct {
 	audience audience
 	from     *serve  // what all of them got; nil if that varies or is not stated
 	to       []serve // each of them gets one of these
-
-	isResolved bool // the audience is listed users, whose results are exactly from and to
 }
 
 // audience is a set of users who reach one decision: no earlier decision of its side applies to them.
@@ -130,7 +128,7 @@ func (c *comparison) addStatements(d *difference) {
 		d.addLoss(before, after, i)
 	}
 	if !d.created {
-		c.resolveListedUsers(d)
+		d.resolveListedUsers()
 	}
 	// The audience of the default is described as the rest, so it comes last.
 	slices.SortStableFunc(d.statements, func(a, b statement) int {

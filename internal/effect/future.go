@@ -37,6 +37,9 @@ type future struct {
 	proposed *fsm.Change      // the request whose own effect is described, if that begins later
 	willFail bool             // the proposed request has a conflict at its start time; the timelines apply it nevertheless
 
+	written   []string            // the nodes of the write; set by addDeferred
+	referrers map[string][]string // the cache of writtenReferrers
+
 	pending   map[string]*pending // by the flags and requests
 	ofRequest map[int]*pending    // of the flags that a request writes, by its index
 	calendars map[*model.Schedule]*calendar.Calendar
@@ -125,7 +128,7 @@ func (f *future) findPending(flags []string) *pending {
 	for _, i := range requests {
 		r := f.requests[i]
 		p.requests, names = append(p.requests, r), append(names, requestOwner(cmp.Or(r.After, r.Before)))
-		roots = slices.Concat(roots, r.Writes, r.Uses)
+		roots = slices.Concat(roots, r.Uses, slices.Collect(maps.Keys(reachable(r.Writes, f.writtenReferrers))))
 	}
 	name := strings.Join(names, " ")
 	if known, ok := f.pending[name]; ok {
@@ -223,7 +226,7 @@ func (f *future) timelineOf(p *pending, scenario []contingency) *timeline {
 // those of the scheduled requests whose outcome it can change. complete is false if there are more than limit.
 func (f *future) addDeferred(write *fsm.WriteEffect, affected []fsm.AffectedFlag, limit int) (_ []fsm.AffectedFlag, complete bool) {
 	written := write.WrittenNodes()
-	if len(f.requests) == 0 && len(written) == 1 && len(affected) == 1 && affected[0].Written {
+	if f.written = written; len(f.requests) == 0 && len(written) == 1 && len(affected) == 1 && affected[0].Written {
 		return affected, true
 	}
 	listed, added := make(map[string]bool, len(affected)), 0
@@ -241,7 +244,10 @@ func (f *future) addDeferred(write *fsm.WriteEffect, affected []fsm.AffectedFlag
 			add(key, true)
 		}
 	}
-	disturbed := f.disturbedNodes(written)
+	var disturbed []string
+	for _, r := range f.reachedRequests(written) {
+		disturbed = append(disturbed, r.Writes...)
+	}
 	keys := slices.Collect(write.Dependents(disturbed...))
 	for _, node := range disturbed {
 		if key, isFlag := splitNode(node); isFlag {
@@ -257,15 +263,6 @@ func (f *future) addDeferred(write *fsm.WriteEffect, affected []fsm.AffectedFlag
 		slices.SortFunc(affected, func(a, b fsm.AffectedFlag) int { return strings.Compare(a.Key, b.Key) })
 	}
 	return affected, added <= limit
-}
-
-// disturbedNodes returns the nodes that are written by the requests whose outcome can depend on the written nodes.
-func (f *future) disturbedNodes(written []string) (nodes []string) {
-	// A promotion goes stale if the flags that depend on its items change, so it also matters what the written nodes depend on.
-	for _, r := range f.reachedRequests(written, func(c *fsm.Change) bool { return c.Dependencies != nil }) {
-		nodes = append(nodes, r.Writes...)
-	}
-	return nodes
 }
 
 // ownersOf returns the owners of a flag before and after a write, sorted.

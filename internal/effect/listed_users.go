@@ -32,137 +32,38 @@ func matchOf(holds bool) match {
 
 func (m match) negated() match { return alwaysMatches - m }
 
-// resolveListedUsers replaces the statements about a few targeting keys with what is known about each key.
-func (c *comparison) resolveListedUsers(d *difference) {
+// resolveListedUsers traces each of a few listed users apart from their statement. A user with one possible result gets a statement without
+// conditions, and a user whose result stays the same gets none.
+func (d *difference) resolveListedUsers() {
 	var statements []statement
-	resolved := map[string]bool{}
 	for _, s := range d.statements {
-		keys, ok := c.listedKeys(s.audience)
-		if !ok {
+		if !s.audience.listsFewKeys() {
 			statements = append(statements, s)
 			continue
 		}
 		var open []string
-		for _, key := range keys {
-			was, is := c.before.resultsForKey(d.before, key), c.after.resultsForKey(d.after, key)
-			if len(is.results) > 1 {
+		for _, key := range without(s.audience.values, nil) {
+			user := audience{decision: &decision{kind: s.audience.decision.kind}, exact: true}
+			user.attribute, user.values = targetingKey, []string{key}
+			switch claims := d.trace(user, nil); {
+			case len(claims) == 1 && claims[0].isUnconditional():
+				statements = append(statements, statement{user, claims[0].before, []serve{claims[0].after}})
+			case len(claims) > 0:
 				open = append(open, key)
-				continue
 			}
-			isUnchanged := slices.Equal(was.results, is.results) && !was.isUncertain && !is.isUncertain
-			if !resolved[key] && !isUnchanged {
-				statements = append(statements, resolvedStatement(s.audience, key, was.results, is.results[0]))
-			}
-			resolved[key] = true
 		}
-		if s = c.limitedToKeys(s, open); len(s.audience.values) > 0 {
+		if s.audience.values = open; len(open) > 0 {
 			statements = append(statements, s)
 		}
 	}
 	d.statements = statements
 }
 
-// listedKeys returns the targeting keys of an audience. ok is false unless they are few, and no other attribute selects its users.
-func (c *comparison) listedKeys(a audience) (keys []string, ok bool) {
-	f, own := a.filter, &c.after
-	if a.isUnnamed() && a.coversRule() {
-		f.clauses, own = a.decision.clauses, c.sideOf(a)
-	}
-	if f.values != nil && f.attribute != targetingKey {
-		return nil, false
-	}
-	candidates := f.values
-	for _, clause := range f.clauses {
-		if candidates == nil && clause.Attribute == targetingKey {
-			candidates, _ = listedValues(clause)
-		}
-	}
-	if len(candidates) == 0 || len(candidates) > maxNamed || slices.Contains(candidates, "") {
-		return nil, false
-	}
-	for _, key := range without(candidates, nil) {
-		m := own.matchClauses(f.clauses, key)
-		if f.except != nil {
-			m = min(m, own.matchClause(*f.except, key).negated())
-		}
-		if b := f.buckets; b != nil {
-			was, is := c.before.matchClause(b.before, key), c.after.matchClause(b.after, key)
-			was, is = ordered(direction(b.isAdded), was, is)
-			m = min(m, was.negated(), is)
-		}
-		if m == mayMatch {
-			return nil, false
-		}
-		if m == alwaysMatches {
-			keys = append(keys, key)
-		}
-	}
-	return keys, true
-}
+func (a *audience) listsFewKeys() bool { return a.attribute == targetingKey && len(a.values) <= maxNamed }
 
-// sideOf returns the side that has the decision of an audience.
-func (c *comparison) sideOf(a audience) *side {
-	if a.isPast() {
-		return &c.before
-	}
-	return &c.after
-}
-
-// resolvedStatement returns the statement about a listed user with one possible result.
-func resolvedStatement(origin audience, key string, was []result, is result) statement {
-	a := audience{relation: origin.relation, decision: origin.decision, exact: true}
-	a.attribute, a.values = targetingKey, []string{key}
-	s := statement{audience: a, to: []serve{constant(is)}, isResolved: true}
-	if len(was) == 1 {
-		s.from = new(constant(was[0]))
-	}
-	return s
-}
-
-// limitedToKeys returns the statement for those of the keys that can reach its decision.
-func (c *comparison) limitedToKeys(s statement, keys []string) statement {
-	a, own := &s.audience, c.sideOf(s.audience)
-	keys = slices.DeleteFunc(keys, func(key string) bool {
-		return slices.ContainsFunc(a.earlier, func(e *decision) bool { return e.serve.servesAll() && own.applies(e, key) == alwaysMatches })
-	})
-	a.exact, a.filter = a.exact || a.isUnnamed(), filter{attribute: targetingKey, values: keys}
-	return s
-}
-
-// keyResults is the results that the user with a targeting key can get. It has at least one.
-type keyResults struct {
-	results []result
-
-	isUncertain bool // an override's split assigns the key; the salt of a rollout that has not started is not known
-}
-
-func (s *side) resultsForKey(decisions []decision, key string) (k keyResults) {
-	for i := range decisions {
-		d := &decisions[i]
-		m := s.applies(d, key)
-		if m == neverMatches {
-			continue
-		}
-		own := []result{d.serve.keyless}
-		if d.serve.bucketing.by == targetingKey {
-			own, k.isUncertain = []result{d.serve.resultOf(key)}, k.isUncertain || d.isOverride
-		} else {
-			for _, r := range d.serve.ranges {
-				own = append(own, r.result)
-			}
-		}
-		for _, r := range own {
-			if r.next {
-				m = mayMatch
-			} else if !slices.Contains(k.results, r) {
-				k.results = append(k.results, r)
-			}
-		}
-		if m == alwaysMatches {
-			break
-		}
-	}
-	return k
+// isUnconditional reports whether all users of the claim's audience get one result.
+func (c *claim) isUnconditional() bool {
+	return c.after.isConstant() && len(c.unless) == 0 && c.also == nil && c.lacking == ""
 }
 
 // applies returns whether a decision applies to the user with a targeting key, if the user reaches it.
@@ -250,10 +151,22 @@ func (s *side) matchPrerequisite(required evaluator.Clause, key string) match {
 		if s.lacksValue(required) {
 			return mayMatch
 		}
-		k := s.resultsForKey(s.reducedDecisions(required, nil), key)
-		if len(k.results) > 1 || k.isUncertain {
-			return mayMatch
+		var results []result
+		for _, d := range s.reducedDecisions(required, nil) {
+			m := s.applies(&d, key)
+			if d.serve.bucketing.by == targetingKey && !d.isOverride { // the salt of a rollout that has not started is not known
+				d.serve = constant(d.serve.resultOf(key))
+			}
+			if m == neverMatches || d.serve.equal(constant(result{next: true})) {
+				continue
+			}
+			if results = append(results, d.serve.keyless); !d.serve.equal(constant(results[0])) {
+				return mayMatch
+			}
+			if m == alwaysMatches {
+				break
+			}
 		}
-		return matchOf(k.results[0] == met)
+		return matchOf(results[0] == met)
 	})
 }

@@ -213,7 +213,10 @@ func (n *narrative) addScenario(scenario []contingency) {
 			if at < 0 {
 				continue
 			}
-			p.event, conditions = lowerFirst(scenario[at].startText(n.key)), slices.Delete(slices.Clone(scenario), at, at+1)
+			first := scenario[at]
+			p.event = choose(first.owner == model.OwnerKill, "when the kill"+ofFlag(first.flag, n.key)+" ends",
+				n.pending.conditionText(first, n.key))
+			conditions = slices.Delete(slices.Clone(scenario), at, at+1)
 		} else if c = n.mainCause(m); onlyEdits && !slices.ContainsFunc(m.causes, cause.editsDefinition) {
 			continue
 		} else {
@@ -221,7 +224,7 @@ func (n *narrative) addScenario(scenario []contingency) {
 		}
 		for _, condition := range conditions {
 			if condition.owner != ownerOperator || c.kind != rolloutStep {
-				p.event += ifTrue(p.event != "", ", ") + n.conditionText(condition)
+				p.event += ifTrue(p.event != "", ", ") + n.pending.conditionText(condition, n.key)
 			}
 		}
 		n.addStage(m, rows)
@@ -240,19 +243,6 @@ func (n *narrative) addScenario(scenario []contingency) {
 			n.rows = append(n.rows, step)
 		}
 	}
-}
-
-// conditionText names a contingency without the ID of its schedule or request.
-func (n *narrative) conditionText(c contingency) string {
-	for _, r := range n.pending.requests {
-		if r.After != nil && requestOwner(r.After) == c.owner {
-			return "if " + requestText(r.After) + " does not run"
-		}
-	}
-	if c.kind() == model.OwnerSchedule {
-		return lowerFirst(c.startText(n.key))
-	}
-	return c.conditionText(n.key)
 }
 
 // requestText names a change request or a promotion by its title, or else by its ID.

@@ -207,7 +207,7 @@ func TestDescribe_LaterStagesOfRollouts(t *testing.T) {
 		newCase(
 			"a rollout of a prerequisite hides the edit from users with a key",
 			"Everyone gets `blue` instead of `on`, unless prerequisite `api` fails. "+
-				"Without the rollout of `api`: everyone gets `blue` instead of `on`.",
+				"If the rollout of `api` is aborted: everyone gets `blue` instead of `on`.",
 			putAPI(
 				"off",
 			),
@@ -292,7 +292,7 @@ func TestDescribe_EventsThatRevealWrite(t *testing.T) {
 		write := n.applyAll(putF("on"))
 		assert.Equal(
 			t,
-			"Without the schedule: everyone gets `on` instead of `off`.",
+			"If the schedule that overrides the flag is deleted: everyone gets `on` instead of `off`.",
 			Describe(n.store.State(), write.WriteEffect, Options{Now: march}).Summary,
 		)
 	})
@@ -318,7 +318,7 @@ func TestDescribe_EventsThatRevealWrite(t *testing.T) {
 		t,
 		newCase(
 			"a schedule that has not begun is deleted",
-			"From 1 March, 05:00 UTC, without the schedule of `api`: everyone gets `on` instead of `off`.",
+			"From 1 March, 05:00 UTC, if the schedule that overrides `api` is deleted: everyone gets `on` instead of `off`.",
 			putAPI("on"),
 			follower("off"),
 			disableAPI,

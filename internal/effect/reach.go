@@ -25,7 +25,7 @@ func ReachedRequests(state *fsm.State, write *fsm.WriteEffect) map[string]bool {
 			written = append(written, node)
 		}
 	}
-	for _, r := range f.reachedRequests(written, func(*fsm.Change) bool { return true }) {
+	for _, r := range f.reachedRequests(written) {
 		if r.After != nil {
 			ids[r.After.ID] = true
 		}
@@ -33,16 +33,15 @@ func ReachedRequests(state *fsm.State, write *fsm.WriteEffect) map[string]bool {
 	return ids
 }
 
-// reachedRequests returns the requests that the write schedules or unschedules, those that write or depend on a written node, and in turn
-// those that such a request reaches. A request for which dependentsMatter reports true is also reached if a written node depends on it.
-// Any request is reached if a reached request depends on it: by running first, that request can reset its approvals.
-func (f *future) reachedRequests(written []string, dependentsMatter func(*fsm.Change) bool) (reached []fsm.ScheduledChange) {
+// reachedRequests returns the requests that the write schedules or unschedules, and those that a reference connects with a written node in
+// either direction: a request fails if it removes what a written node now requires, and a promotion goes stale if its dependents change.
+// A reached request in turn reaches those that depend on it, and those that it depends on, whose approvals it resets by running first.
+func (f *future) reachedRequests(written []string) (reached []fsm.ScheduledChange) {
 	if len(f.requests) == 0 {
 		return nil
 	}
 	isReached, isWritten, isUsed := make([]bool, len(f.requests)), map[string]bool{}, map[string]bool{}
-	written, dependencies := slices.Clone(written), reachable(written, f.referencesOf)
-	var used []string // by the reached requests
+	written, used := slices.Clone(written), slices.Clone(written) // by the write and the reached requests
 	add := func(i int) {
 		if r := f.requests[i]; !isReached[i] {
 			isReached[i], reached = true, append(reached, r)
@@ -50,8 +49,7 @@ func (f *future) reachedRequests(written []string, dependentsMatter func(*fsm.Ch
 		}
 	}
 	for i, r := range f.requests {
-		if r.Before == nil || r.After == nil ||
-			dependentsMatter(r.After) && slices.ContainsFunc(r.Writes, func(node string) bool { return dependencies[node] }) {
+		if r.Before == nil || r.After == nil {
 			add(i)
 		}
 	}
@@ -74,4 +72,17 @@ func (f *future) reachedRequests(written []string, dependentsMatter func(*fsm.Ch
 		}
 	}
 	return reached
+}
+
+// writtenReferrers returns the nodes of the write that refer to a node on either side. They decide whether a request may remove it.
+func (f *future) writtenReferrers(node string) []string {
+	if f.referrers == nil {
+		f.referrers = map[string][]string{}
+		for _, from := range f.written {
+			for _, to := range f.referencesOf(from) {
+				f.referrers[to] = append(f.referrers[to], from)
+			}
+		}
+	}
+	return f.referrers[node]
 }

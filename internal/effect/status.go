@@ -68,10 +68,10 @@ func OutlookOf(state *fsm.State, env *fsm.Environment, key string, now time.Time
 	if p == nil {
 		return o
 	}
-	o.addTimeline(f.timelineOf(p, nil), key, nil)
+	o.addTimeline(f.timelineOf(p, nil), key, nil, "")
 	for _, c := range p.contingencies {
 		if c.owner == model.OwnerKill || c.owner == ownerOperator || c.owner == ownerFreeze {
-			o.addTimeline(f.timelineOf(p, []contingency{c}), key, &c)
+			o.addTimeline(f.timelineOf(p, []contingency{c}), key, &c, p.conditionText(c, key))
 		}
 	}
 	if len(o.Upcoming) > maxUpcoming {
@@ -81,7 +81,7 @@ func OutlookOf(state *fsm.State, env *fsm.Environment, key string, now time.Time
 }
 
 // addTimeline adds the moments that change the flag. Under a contingency it adds only causes that are not listed yet, without times.
-func (o *Outlook) addTimeline(t *timeline, key string, c *contingency) {
+func (o *Outlook) addTimeline(t *timeline, key string, c *contingency, condition string) {
 	o.Complete = o.Complete && !t.isCut
 	for _, m := range t.moments {
 		prior, is := cmp.Or(m.prior.view, t.future.present.write.After), m.sides[afterSide]
@@ -90,7 +90,7 @@ func (o *Outlook) addTimeline(t *timeline, key string, c *contingency) {
 		}
 		u := upcomingAt(m, key)
 		if c != nil {
-			if u.At, u.Condition = (time.Time{}), c.conditionText(key); len(m.causes) == 0 {
+			if u.At, u.Condition = (time.Time{}), condition; len(m.causes) == 0 {
 				u.Cause, u.CauseFlag = c.owner, ifTrue(c.flag != key, c.flag)
 			}
 		}

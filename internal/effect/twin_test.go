@@ -61,6 +61,72 @@ func TestTimeline_MatchesTwin(t *testing.T) {
 	}
 }
 
+// TestTimeline_MatchesTwinWithRemovals has requests that remove what a write may begin or cease to refer to, so that it blocks or unblocks
+// them.
+func TestTimeline_MatchesTwinWithRemovals(t *testing.T) {
+	contexts, blocked := sampleContexts(), 0
+	for _, seed := range proptest.Seeds(t, *seeds) {
+		n, g := newNode(t), generator{rand.New(rand.NewPCG(seed, 2))}
+		for i := range flagCount {
+			f := g.twinFlag(i)
+			f.Prerequisites, f.Rules = nil, nil
+			n.mustApply(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: segmentKey(i), Include: userKeys[:2]}},
+				fsm.PutFlag{Scope: dev, Flag: f})
+		}
+		for round := range 4 {
+			if round == 0 || g.oneIn(2) {
+				_, _ = n.scheduleRequest(today.Add(time.Duration(6*(1+g.IntN(3)))*time.Hour), g.removal(n.devEnv())...)
+			}
+			without := n.clone()
+			if n.apply(g.referenceEdit(n.devEnv())) != nil {
+				continue
+			}
+			e := n.describeLastWrite()
+			twins{t, fmt.Sprintf("seed %d, round %d: %s", seed, round, e.Summary), e, contexts}.run(without, n.clone(), true)
+			blocked += strings.Count(e.Summary, "is no longer applied")
+		}
+	}
+	if proptest.UsesDefaultSeed() {
+		require.Greater(t, blocked, *seeds/5)
+	}
+}
+
+// removal deletes or archives a flag, removes one of its variants, or deletes a segment together with an edit of a flag.
+func (g generator) removal(env *fsm.Environment) []fsm.Command {
+	i := g.IntN(flagCount - 1)
+	record, _ := env.Flag(flagKey(i))
+	f := record.Flag()
+	f.Enabled, f.Rules, f.Default = true, nil, &evaluator.Serve{Variant: g.pick(variants[:2]...)}
+	switch g.IntN(4) {
+	case 0:
+		return []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: f.Key}}
+	case 1:
+		return []fsm.Command{fsm.SetArchived{Scope: dev, Key: f.Key, Archived: true}}
+	case 2:
+		f.Variants = f.Variants[:2]
+		return []fsm.Command{fsm.PutFlag{Scope: dev, Flag: f}}
+	}
+	return []fsm.Command{fsm.PutFlag{Scope: dev, Flag: f}, fsm.DeleteSegment{Scope: dev, Key: segmentKey(i)}}
+}
+
+// referenceEdit replaces the references of a flag or a segment.
+func (g generator) referenceEdit(env *fsm.Environment) fsm.Command {
+	i := 1 + g.IntN(flagCount-1)
+	record, _ := env.Flag(flagKey(i))
+	f := record.Flag()
+	f.Prerequisites, f.Rules = nil, nil
+	inSegment := evaluator.Clause{Operator: evaluator.OpSegment, Values: stringValues([]string{segmentKey(g.IntN(i))})}
+	switch g.IntN(6) {
+	case 0:
+		return fsm.PutSegment{Scope: dev, Segment: g.segment(i)}
+	case 1:
+		f.Rules = []evaluator.Rule{{ID: "r", If: []evaluator.Clause{inSegment}, Then: *f.Default}}
+	case 2, 3:
+		f.Prerequisites = []evaluator.Prerequisite{{Flag: flagKey(g.IntN(i)), Variants: variants}}
+	}
+	return fsm.PutFlag{Scope: dev, Flag: f}
+}
+
 // twins checks the effect of one write.
 type twins struct {
 	t        *testing.T

@@ -12,8 +12,8 @@ import (
 const (
 	everyone = "everyone"
 
-	// A row names the rules of its exceptions up to these limits, and otherwise counts them.
-	maxNamedExceptions = 2
+	// A row names the rules of its exceptions up to these limits.
+	maxNamedExceptions = 4
 	maxExceptionsBytes = 100
 )
 
@@ -201,8 +201,7 @@ func exceptionsText(unless []*decision) string {
 	}
 	text := strings.Join(parts, " or ")
 	if len(unless) > maxNamedExceptions || len(text) > maxExceptionsBytes {
-		text = plural(len(unless), "another rule", fmt.Sprintf("one of %d other rules", len(unless))) +
-			ifTrue(unless[0].kind == prerequisiteDecision, plural(len(unless), " or prerequisite", " or prerequisites")) + " applies"
+		text = ifTrue(unless[0].kind == prerequisiteDecision, "a prerequisite or ") + "an earlier rule gives them another result"
 	}
 	return ", unless " + text
 }

@@ -32,7 +32,7 @@ export function rowTable(rows: EffectRowJson[], withFlag: boolean, withDetails: 
     ["When", "now", when],
     ["Flag", "", (row) => (withFlag ? `\`${row.flag}\`` : "")],
     ["Who", "", (row) => row.who],
-    ["Before", "–", (row) => row.before],
+    ["Before", "varies", (row) => row.before],
     ["After", "", (row) => row.after],
     ["Details", "–", (row) => (withDetails ? row.details?.join(" ") : "")],
   ];

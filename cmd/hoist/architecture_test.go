@@ -119,7 +119,11 @@ var restrictions = []restriction{
 	{folder: "transport/internal/report", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/internal/upstream", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/sealed", imports: []string{"internal/atomicfile"}, modules: sdkModules},
-	{folder: "transport/wire", imports: append([]string{"fsm", "internal/sentence"}, sdkPackages...), modules: sdkModules},
+	{
+		folder:  "transport/wire",
+		imports: append([]string{"fsm", "internal/sentence", "transport/internal/measurement"}, sdkPackages...),
+		modules: sdkModules,
+	},
 }
 
 // listedPackage is a package as "go list" reports it.

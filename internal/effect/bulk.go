@@ -7,7 +7,6 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/phrase"
 )
 
 // bulk is the flags that a write creates and deletes, including those that serve only the caller's default and so change no result.
@@ -65,8 +64,8 @@ func (b bulk) notes() (notes []string) {
 		notes = append(notes, deletionText(b.deleted, atLeast, !slices.ContainsFunc(b.deleted, isServed)))
 	}
 	if len(b.created) > maxSummarized {
-		notes = append(notes, phrase.BulkCreation+
-			fmt.Sprintf("%s%d flags: %s%s.", atLeast, len(b.created), quoteList(b.created, "and"), b.enabledText()))
+		notes = append(notes,
+			fmt.Sprintf("Creates %s%d flags: %s%s.", atLeast, len(b.created), quoteList(b.created, "and"), b.enabledText()))
 	}
 	return notes
 }

@@ -47,7 +47,7 @@ func (d *difference) trace(users audience, earlier []*claim) []*claim {
 
 // byKey returns an audience for each of a few listed users, or else the audience itself.
 func (a *audience) byKey() (list []audience) {
-	if !a.listsFewKeys() {
+	if a.attribute != targetingKey || len(a.values) > maxNamed {
 		return []audience{*a}
 	}
 	for _, key := range a.values {
@@ -144,10 +144,7 @@ func (t *tracer) collectFacts() {
 	if a.values != nil {
 		t.facts = []evaluator.Clause{{Attribute: a.attribute, Operator: evaluator.OpIn, Values: stringValues(a.values)}}
 	}
-	if t.facts = append(t.facts, a.clauses...); a.isUnnamed() && a.coversRule() {
-		t.facts = append(t.facts, a.decision.clauses...)
-	}
-	if t.also != nil {
+	if t.facts = append(t.facts, a.knownClauses()...); t.also != nil {
 		t.facts = append(t.facts, t.also.clauses...)
 	}
 	for _, fact := range t.facts {

@@ -10,21 +10,21 @@ import (
 // The results of a flag, as a prerequisite sees them.
 var met, unmet = result{variant: "met"}, result{variant: "unmet"}
 
+var unnamedOnBothSides = map[direction][]cohort{toAfter: unnamedCohort, toBefore: unnamedCohort}
+
 // enteringFlag returns the cohorts that meet a prerequisite on only one side, by that side. It compares the required flag like any other,
 // after reducing its results to met and unmet. The result must not be modified.
 func (c *comparison) enteringFlag(before, after evaluator.Clause) map[direction][]cohort {
-	key := after.Attribute
-	name := strings.Join(slices.Concat([]string{key}, clauseKeys(before), []string{""}, clauseKeys(after)), "\n")
-	if cohorts, known := c.newlyMet[name]; known {
-		return cohorts
-	}
-	if c.newlyMet == nil {
-		c.newlyMet = map[string]map[direction][]cohort{}
-	}
-	c.newlyMet[name] = map[direction][]cohort{toAfter: unnamedCohort, toBefore: unnamedCohort} // a ring can form a cycle
-	if c.before.lacksValue(before) || c.after.lacksValue(after) {
-		return c.newlyMet[name]
-	}
+	name := strings.Join(slices.Concat([]string{after.Attribute}, clauseKeys(before), []string{""}, clauseKeys(after)), "\n")
+	return memoize(&c.newlyMet, name, unnamedOnBothSides, func() map[direction][]cohort {
+		if c.before.lacksValue(before) || c.after.lacksValue(after) {
+			return unnamedOnBothSides
+		}
+		return c.findNewlyMet(before, after)
+	})
+}
+
+func (c *comparison) findNewlyMet(before, after evaluator.Clause) map[direction][]cohort {
 	diff := &difference{comparison: c, after: c.after.reducedDecisions(after, nil)}
 	diff.before = c.before.reducedDecisions(before, diff.after)
 	c.addStatements(diff)
@@ -41,7 +41,6 @@ func (c *comparison) enteringFlag(before, after evaluator.Clause) map[direction]
 			found[d] = unnamedCohort
 		}
 	}
-	c.newlyMet[name] = found
 	return found
 }
 

@@ -38,16 +38,7 @@ func (c *comparison) enteringSegment(key string, d direction) []cohort {
 	if !c.segmentChanged(key) {
 		return nil
 	}
-	cohorts, known := c.newMembers[segmentDirection{key, d}]
-	if !known {
-		if c.newMembers == nil {
-			c.newMembers = map[segmentDirection][]cohort{}
-		}
-		c.newMembers[segmentDirection{key, d}] = unnamedCohort // the references of both sides together can form a cycle
-		cohorts = c.findNewMembers(key, d)
-		c.newMembers[segmentDirection{key, d}] = cohorts
-	}
-	return cohorts
+	return memoize(&c.newMembers, segmentDirection{key, d}, unnamedCohort, func() []cohort { return c.findNewMembers(key, d) })
 }
 
 func (c *comparison) findNewMembers(key string, d direction) (cohorts []cohort) {

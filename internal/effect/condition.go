@@ -59,30 +59,30 @@ func (c *comparison) referencesChanged(refs evaluator.References) bool {
 }
 
 func (c *comparison) segmentChanged(key string) bool {
-	changed, known := c.segmentsDiffer[key]
-	if !known {
+	return memoize(&c.segmentsDiffer, key, true, func() bool {
 		pair := c.describer.segment(key)
-		changed = pair.changed || c.referencesChanged(pair.after.references())
-		if c.segmentsDiffer == nil {
-			c.segmentsDiffer = map[string]bool{}
-		}
-		c.segmentsDiffer[key] = changed
-	}
-	return changed
+		return pair.changed || c.referencesChanged(pair.after.references())
+	})
 }
 
 func (c *comparison) flagChanged(key string) bool {
-	changed, known := c.changed[key]
-	if !known {
-		if c.changed == nil {
-			c.changed = map[string]bool{}
-		}
-		c.changed[key] = true // a ring, or the references of both sides together, can form a cycle
+	return memoize(&c.changed, key, true, func() bool {
 		was, is := c.before.meetsPrerequisites(key), c.after.meetsPrerequisites(key)
-		changed = was != is || is && c.compareFlag(key, true).differs()
-		c.changed[key] = changed
+		return was != is || is && c.compareFlag(key, true).differs()
+	})
+}
+
+// memoize computes the value of a key once. A computation that depends on itself gets inCycle: the ring of a rollout, or the references of
+// both sides together, can form a cycle.
+func memoize[K comparable, V any](cache *map[K]V, key K, inCycle V, compute func() V) V {
+	if *cache == nil {
+		*cache = map[K]V{}
 	}
-	return changed
+	if _, known := (*cache)[key]; !known {
+		(*cache)[key] = inCycle
+		(*cache)[key] = compute()
+	}
+	return (*cache)[key]
 }
 
 // meetsPrerequisites reports whether a flag can satisfy a prerequisite: it is served, enabled and not killed.

@@ -183,7 +183,7 @@ type side struct {
 	snapshot *evaluator.Snapshot  // has the items that coverage has needed so far
 	visited  map[string]bool      // the flags that compile has begun
 	served   map[string][]string  // the cache of servedWith
-	matches  map[matchQuery]match // the cache of cachedMatch
+	matches  map[matchQuery]match // the cache of matchSegment and matchPrerequisite
 }
 
 // decisions returns the decisions of a flag in the order of evaluation. withoutValues treats all values of a variant as equal. The list

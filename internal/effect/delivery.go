@@ -94,7 +94,12 @@ func (f *future) deliveryRows(d *describer, p *pending, key string, hasDependenc
 
 func deliveryRow(tokens string, isGain bool, predicate string) Row {
 	predicate = choose(isGain, "now ", "no longer ") + predicate
-	return Row{Who: tokens, Before: choose(isGain, "no access", "access"), After: predicate, Sentence: upperFirst(tokens) + " " + predicate + "."}
+	return Row{
+		Who:      tokens,
+		Before:   choose(isGain, "no access", "access"),
+		After:    predicate,
+		Sentence: upperFirst(tokens) + " " + predicate + ".",
+	}
 }
 
 // scopeChanges returns a row for each group of tokens that gains or loses some of the candidates through the flag key.
@@ -177,7 +182,7 @@ func (s *side) servedWith(key string) []string {
 	if nodes, ok := s.served[key]; ok || s.view.Flag(key).Definition == nil {
 		return nodes
 	}
-	nodes := slices.Collect(maps.Keys(reachable([]string{flagNode(key)}, func(node string) []string {
+	next := func(node string) []string {
 		key, isFlag := splitNode(node)
 		if !isFlag {
 			return appendNodes(nil, s.segment(key).references())
@@ -186,12 +191,8 @@ func (s *side) servedWith(key string) []string {
 			return appendNodes(nil, f.References())
 		}
 		return nil
-	})))
-	if s.served == nil {
-		s.served = map[string][]string{}
 	}
-	s.served[key] = nodes
-	return nodes
+	return memoize(&s.served, key, nil, func() []string { return slices.Collect(maps.Keys(reachable([]string{flagNode(key)}, next))) })
 }
 
 func (g tokenGroup) selects(holders []holder) bool {

@@ -50,6 +50,14 @@ func (a *audience) coversRule() bool {
 	return a.decision.kind == ruleDecision && (a.relation == matches || a.relation == matched)
 }
 
+// knownClauses returns the clauses that all users of the audience match.
+func (a *audience) knownClauses() []evaluator.Clause {
+	if a.isUnnamed() && a.coversRule() {
+		return a.decision.clauses
+	}
+	return a.clauses
+}
+
 // relationHolds reports whether all users that a row names have the relation. A row names the relation unless the filter is exact.
 func (a *audience) relationHolds() bool { return !a.exact || a.exactBefore }
 

@@ -174,10 +174,7 @@ func (t *timeline) assumptions(p *pending, until int64) (list []string) {
 	if t.isCut {
 		return nil
 	}
-	add := func(format string, args ...any) {
-		text := fmt.Sprintf(format, args...)
-		list = appendOnce(list, strings.ToUpper(text[:1])+text[1:])
-	}
+	add := func(format string, args ...any) { list = appendOnce(list, upperFirst(fmt.Sprintf(format, args...))) }
 	origins := t.branches[afterSide].origins
 	name := func(flag, owner string) string {
 		if kind, _, _ := strings.Cut(owner, "/"); origins[step{flag: flag, owner: owner}.id()] != "" {

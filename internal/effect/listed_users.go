@@ -37,29 +37,46 @@ func (m match) negated() match { return alwaysMatches - m }
 func (d *difference) resolveListedUsers() {
 	var statements []statement
 	for _, s := range d.statements {
-		if !s.audience.listsFewKeys() {
-			statements = append(statements, s)
-			continue
-		}
+		keys := s.audience.fewKeys()
+		var resolved []statement
 		var open []string
-		for _, key := range without(s.audience.values, nil) {
+		for _, key := range keys {
 			user := audience{decision: &decision{kind: s.audience.decision.kind}, exact: true}
 			user.attribute, user.values = targetingKey, []string{key}
 			switch claims := d.trace(user, nil); {
 			case len(claims) == 1 && claims[0].isUnconditional():
-				statements = append(statements, statement{user, claims[0].before, []serve{claims[0].after}})
+				resolved = append(resolved, statement{user, claims[0].before, []serve{claims[0].after}})
 			case len(claims) > 0:
 				open = append(open, key)
 			}
 		}
-		if s.audience.values = open; len(open) > 0 {
+		switch {
+		case len(keys) > 0 && len(open) == 0:
+			statements = append(statements, resolved...)
+		case len(keys) > 0 && s.audience.attribute == targetingKey:
+			s.audience.values = open
+			statements = append(append(statements, resolved...), s)
+		default:
 			statements = append(statements, s)
 		}
 	}
 	d.statements = statements
 }
 
-func (a *audience) listsFewKeys() bool { return a.attribute == targetingKey && len(a.values) <= maxNamed }
+// fewKeys returns the targeting keys that an audience is limited to, or nil unless there are a few.
+func (a *audience) fewKeys() []string {
+	keys := a.values
+	if a.attribute != targetingKey {
+		keys = nil
+		if at := slices.IndexFunc(a.knownClauses(), listsKeys); at >= 0 {
+			keys, _ = listedValues(a.knownClauses()[at])
+		}
+	}
+	if len(keys) > maxNamed {
+		return nil
+	}
+	return without(keys, nil)
+}
 
 // isUnconditional reports whether all users of the claim's audience get one result.
 func (c *claim) isUnconditional() bool {
@@ -111,20 +128,8 @@ func (s *side) matchClause(c evaluator.Clause, key string) match {
 // matchQuery is the key of the cache of matches.
 type matchQuery struct{ condition, key string }
 
-// cachedMatch computes a match once. A query that depends on itself, as the ring of a rollout can, gets mayMatch.
-func (s *side) cachedMatch(query matchQuery, compute func() match) match {
-	if s.matches == nil {
-		s.matches = map[matchQuery]match{}
-	}
-	if _, known := s.matches[query]; !known {
-		s.matches[query] = mayMatch
-		s.matches[query] = compute()
-	}
-	return s.matches[query]
-}
-
 func (s *side) matchSegment(segment, key string) match {
-	return s.cachedMatch(matchQuery{segment, key}, func() match {
+	return memoize(&s.matches, matchQuery{segment, key}, mayMatch, func() match {
 		outline := s.segment(segment)
 		if outline == nil || outline.record == nil || len(outline.record) > maxSearchedBytes {
 			return mayMatch
@@ -147,7 +152,8 @@ func (s *side) matchSegment(segment, key string) match {
 }
 
 func (s *side) matchPrerequisite(required evaluator.Clause, key string) match {
-	return s.cachedMatch(matchQuery{required.Attribute + "\n" + strings.Join(clauseKeys(required), "\n"), key}, func() match {
+	query := matchQuery{required.Attribute + "\n" + strings.Join(clauseKeys(required), "\n"), key}
+	return memoize(&s.matches, query, mayMatch, func() match {
 		if s.lacksValue(required) {
 			return mayMatch
 		}

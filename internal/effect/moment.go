@@ -1,6 +1,7 @@
 package effect
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -35,6 +36,16 @@ type sideState struct {
 type cause struct {
 	step
 	ran [2]bool // on which sides
+}
+
+// causeOf returns the last cause that changed a flag itself, or else the last cause. The moment must have one.
+func (m *moment) causeOf(key string) cause {
+	for _, c := range slices.Backward(m.causes) {
+		if c.flag == key && c.kind != rolloutStep {
+			return c
+		}
+	}
+	return m.causes[len(m.causes)-1]
 }
 
 // Stage is a later moment at which a flag serves something else than it would without the write. The snapshots are exact for that flag if

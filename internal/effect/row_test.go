@@ -253,12 +253,14 @@ func TestDescribe_GroupsRules(t *testing.T) {
 		newCase("four outcomes", "Users whose `a` is `1` get `on` instead of `off`. "+
 			"Users whose `b` is `1` get `blue` instead of `off`, unless `a` is `1`. "+
 			"Users whose `c` is `1` get `red` instead of `off`, unless `a` is `1` or `b` is `1`. "+
-			"Users whose `d` is `1` get `navy` instead of `off`, unless one of 3 other rules applies.", putF("off"), putF("off", rules("on blue red navy")...)),
+			"Users whose `d` is `1` get `navy` instead of `off`, unless `a` is `1` or `b` is `1` or `c` is `1`.",
+			putF("off"), putF("off", rules("on blue red navy")...)),
 		newCase("five outcomes", "Users whose `a` is `1` get `on` instead of `off`. "+
 			"Users whose `b` is `1` get `blue` instead of `off`, unless `a` is `1`. "+
 			"Users whose `c` is `1` get `red` instead of `off`, unless `a` is `1` or `b` is `1`. "+
-			"Users whose `d` is `1` get `navy` instead of `off`, unless one of 3 other rules applies. "+
-			"Users whose `e` is `1` get `bare` instead of `off`, unless one of 4 other rules applies.", putF("off"), putF("off", rules("on blue red navy bare")...)),
+			"Users whose `d` is `1` get `navy` instead of `off`, unless `a` is `1` or `b` is `1` or `c` is `1`. "+
+			"Users whose `e` is `1` get `bare` instead of `off`, unless `a` is `1` or `b` is `1` or `c` is `1` or `d` is `1`.",
+			putF("off"), putF("off", rules("on blue red navy bare")...)),
 		newCase("five rules", "Users whose `a` is `1` get `on` instead of `off`. Users whose `b` is `1` get `on` instead of `off`. "+
 			"Users whose `c` is `1` get `on` instead of `off`. Users whose `d` is `1` get `on` instead of `off`. "+
 			"Users whose `e` is `1` get `on` instead of `off`.", putF("off"), putF("off", rules("on on on on on")...)),
@@ -344,13 +346,14 @@ func TestDescribe_UsersWhoLeaveRule(t *testing.T) {
 			[]string{clauseJSON("plan", "starts-with", `"p","t"`)}, []string{clauseJSON("plan", "starts-with", `"p"`)}),
 		remaining(
 			"four remaining rules",
-			"25 % of users whose `plan` is `pro` get `on` (before: `red`), unless one of 4 other rules applies.",
+			"25 % of users whose `plan` is `pro` get `on` (before: `red`), "+
+				"unless `age` is `10` or `age` is `20` or `age` is `30` or `age` is `40`.",
 			split,
 			"blue blue navy on",
 		),
 		remaining(
 			"five remaining rules",
-			"25 % of users whose `plan` is `pro` get `on` (before: `red`), unless one of 5 other rules applies.",
+			"25 % of users whose `plan` is `pro` get `on` (before: `red`), unless an earlier rule gives them another result.",
 			split,
 			"blue blue navy on blue",
 		),

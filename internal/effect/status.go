@@ -103,19 +103,14 @@ func (o *Outlook) addTimeline(t *timeline, key string, c *contingency, condition
 	}
 }
 
-// upcomingAt describes a moment of a flag. Of several causes, it names the last one that changed the flag itself, or else the last one.
+// upcomingAt describes a moment of a flag.
 func upcomingAt(m *moment, key string) Upcoming {
 	is := m.sides[afterSide]
 	u := Upcoming{Key: key, At: time.UnixMilli(m.at), Serves: describeServed(is.env, is.view, key).servedText()}
 	if len(m.causes) == 0 {
 		return u
 	}
-	c := m.causes[len(m.causes)-1]
-	for _, other := range m.causes {
-		if other.flag == key && other.kind != rolloutStep {
-			c = other
-		}
-	}
+	c := m.causeOf(key)
 	if u.Cause, u.CauseFlag, u.Zone = cmp.Or(c.origin, c.owner), ifTrue(c.flag != key, c.flag), c.zone; c.recurs() {
 		u.Cron = c.schedule.Cron
 	}

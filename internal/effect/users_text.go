@@ -76,10 +76,7 @@ func joinConditions(parts []string) string {
 func (d *difference) usersOf(c *claim) (g userGroup) {
 	a := &c.users
 	f, hasSplit := a.filter, !c.after.isConstant() || c.before != nil && !c.before.isConstant()
-	if a.isUnnamed() && a.coversRule() {
-		f.clauses = a.decision.clauses
-	}
-	if c.also != nil {
+	if f.clauses = a.knownClauses(); c.also != nil {
 		f.clauses = slices.Concat(f.clauses, c.also.clauses)
 	}
 	if f.attribute == targetingKey {

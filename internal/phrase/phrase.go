@@ -5,7 +5,7 @@
 // wordings.
 package phrase
 
-// The prefixes of the warnings about a write. They are part of the API, and the CLI reads them because released servers send no codes.
+// The prefixes of the warnings about a write. They are part of the API, and the CLI reads them if a server sends no codes.
 const (
 	InUse         = "in use: "
 	PossiblyInUse = "possibly in use: "
@@ -35,8 +35,6 @@ const (
 	WaitingUntil = "waiting until "
 	// FlagSubject precedes the quoted key at the start of a flag's sentence, in the summary of an effect. Released CLIs read it.
 	FlagSubject = "Flag "
-	// BulkCreation begins the line of a summary that counts the created flags instead of quoting their sentences.
-	BulkCreation = "Creates "
 )
 
 // Phrases of the state machine's errors. Package fsm must spell its messages as literals (see "Message text" in fsm/DESIGN.md), so tests

@@ -14,7 +14,6 @@ func TestPhrases_MatchReleasedServers(t *testing.T) {
 		"partial data: usage is unknown": UsageUnknown,
 		"no such environment":            UnknownEnvironment,
 		"Flag ":                          FlagSubject,
-		"Creates ":                       BulkCreation,
 		"there is no flag":               UnknownFlag,
 		"template.get":                   TemplateLookup,
 		"send the same write":            ChangeRequestAdvice,

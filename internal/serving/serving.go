@@ -1,5 +1,5 @@
 // Package serving sums up in one phrase what a flag serves now, such as "Staff and 10 %". Lists show the phrase for thousands of flags, so
-// it is read from the definition and its overrides, and no evaluation or forecast is run. Package effect gives the exact account.
+// it is read from the definition and its overrides, and no evaluation is run. Only a launch date comes from the flag's timeline.
 package serving
 
 import (
@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/effect"
 )
 
 // Summary is what a flag serves now.
@@ -20,19 +21,19 @@ type Summary struct {
 
 // Summarizer sums up the flags of one environment, and caches what they share. It is not safe for concurrent use.
 type Summarizer struct {
-	env *fsm.Environment
-	now time.Time
+	state *fsm.State
+	env   *fsm.Environment
+	now   time.Time
 
-	prerequisites map[string]*audience // by flag key; nil for a flag that is not enabled
-	locations     map[string]*time.Location
-	launches      map[string][]step // the steps of scheduled change requests, by flag key; nil until needed
-	rollbacks     map[string]uint64 // the revision at which the last rollout of a flag was rolled back; nil until needed
-	reverts       map[uint64]bool   // the revisions at which guards reverted a write; set with rollbacks
+	prerequisites map[string]*audience       // by flag key; nil for a flag that is not enabled
+	launchTime    func(key string) time.Time // nil until needed
+	rollbacks     map[string]uint64          // the revision at which the last rollout of a flag was rolled back; nil until needed
+	reverts       map[uint64]bool            // the revisions at which guards reverted a write; set with rollbacks
 }
 
-// NewSummarizer returns a Summarizer for env. now decides whether a date needs its year.
-func NewSummarizer(env *fsm.Environment, now time.Time) *Summarizer {
-	return &Summarizer{env: env, now: now, prerequisites: map[string]*audience{}, locations: map[string]*time.Location{}}
+// NewSummarizer returns a Summarizer for an environment of state. Timelines begin at now.
+func NewSummarizer(state *fsm.State, env *fsm.Environment, now time.Time) *Summarizer {
+	return &Summarizer{state: state, env: env, now: now, prerequisites: map[string]*audience{}}
 }
 
 // Summarize returns the summary of a flag whose definition was last written at a revision.
@@ -51,7 +52,10 @@ func (s *Summarizer) Summarize(definition *evaluator.Flag, revision uint64, over
 		return Summary{Phrase: a.configPhrase(f)}
 	}
 	if a.isEmpty() {
-		if at := s.launchTime(definition, overrides); !at.IsZero() {
+		if s.launchTime == nil {
+			s.launchTime = effect.SearchTimelines(s.state, s.env, s.now, isLaunched)
+		}
+		if at := s.launchTime(f.Key); !at.IsZero() {
 			return Summary{Phrase: LaunchPhrase(at, s.now), From: at}
 		}
 	}
@@ -62,6 +66,16 @@ func (s *Summarizer) Summarize(definition *evaluator.Flag, revision uint64, over
 		return Summary{Phrase: "Rolled back"}
 	}
 	return Summary{Phrase: a.phrase(f) + " (rolled back)"}
+}
+
+// isLaunched reports whether some user gets a feature from a flag.
+func isLaunched(env *fsm.Environment, key string) bool {
+	record, ok := env.Flag(key)
+	if !ok || model.Killed(env.Overrides(key)) {
+		return false
+	}
+	f, s := model.Effective(record.Flag(), env.Overrides(key)), Summarizer{env: env, prerequisites: map[string]*audience{}}
+	return !f.Archived && f.Kind != evaluator.KindConfig && !s.audienceOf(f).isEmpty()
 }
 
 // isRolledBack reports whether the last change of a flag was the automatic rollback of a rollout, or a guard's revert.

@@ -32,6 +32,8 @@ type Results struct {
 	Metrics []Metric // the primary metric first
 	Notes   []string // caveats about the numbers
 
+	Explanation string // what Words adds to the verdict; it can be empty
+
 	// PlannedEndAt is zero until the planned end is reached. The final test counts the users first exposed before it.
 	PlannedEndAt time.Time
 
@@ -107,10 +109,11 @@ func Of(x *model.Experiment, now int64) Results {
 		out.Blockers = append(out.Blockers, out.blockers(x, arm, now)...)
 	}
 	out.SafeToShip = out.Verdict == Better && out.ShipWarning(out.Variant) == ""
-	out.Words, out.Notes = out.summary(x, now), out.notes(x)
+	s := out.summarize(x, now)
 	if x.Intake != nil && x.Intake.UsersLostAt > 0 {
-		out.Words += "; some users may be counted twice"
+		s = s.with("some users may be counted twice")
 	}
+	out.Words, out.Explanation, out.Notes = s.String(), s.explanation, out.notes(x)
 	return out
 }
 

@@ -13,62 +13,82 @@ import (
 	"github.com/hoistflags/hoist/rollout/outcomes"
 )
 
-// summary returns the verdict as one sentence. The verdict is never derived from this text.
-func (r *Results) summary(x *model.Experiment, now int64) string {
+// summary is the verdict as one sentence. The verdict is never derived from this text.
+type summary struct {
+	verdict     string // empty if the explanation stands alone
+	separator   string
+	explanation string
+}
+
+func (s summary) String() string {
+	if s.explanation == "" {
+		return s.verdict
+	}
+	return s.verdict + s.separator + s.explanation
+}
+
+// with returns the summary with a further clause.
+func (s summary) with(clause string) summary {
+	if s.explanation == "" {
+		return summary{s.verdict, "; ", clause}
+	}
+	s.explanation += "; " + clause
+	return s
+}
+
+func (r *Results) summarize(x *model.Experiment, now int64) summary {
 	switch r.Verdict {
 	case NoUsers:
 		switch x.State {
 		case model.ExperimentDraft:
-			return "not started"
+			return summary{verdict: "not started"}
 		case model.ExperimentRunning:
+			why := "users enter the results " + Span(countingDelay(&x.Metrics[0].Metric)) + " after their first exposure"
 			if m := &x.Metrics[0]; !m.Metric.PerUser() {
-				return "no users counted yet: " +
-					cmp.Or(m.Problem, "requests enter the results after about "+Span(outcomes.Late+time.Minute))
+				why = cmp.Or(m.Problem, "requests enter the results after about "+Span(outcomes.Late+time.Minute))
 			}
-			wait := countingDelay(&x.Metrics[0].Metric)
-			return fmt.Sprintf("no users counted yet: users enter the results %s after their first exposure", Span(wait))
+			return summary{"no users counted yet", ": ", why}
 		}
-		return "no users were counted"
+		return summary{verdict: "no users were counted"}
 	case Untrusted:
-		return fmt.Sprintf("do not trust this: users are split %s", r.mismatch())
+		return summary{"do not trust this", ": ", fmt.Sprintf("users are split %s", r.mismatch())}
 	case Better:
-		text := r.treatmentSummary(0, r.Variant)
 		if !r.SafeToShip {
-			text += "; " + r.ShipWarning(r.Variant)
+			return r.treatmentSummary(0, r.Variant).with(r.ShipWarning(r.Variant))
 		}
-		return text
+		return r.treatmentSummary(0, r.Variant)
 	case Worse:
 		return r.treatmentSummary(r.harmedGuardrail(r.Variant), r.Variant)
 	}
 	if m := &x.Metrics[0]; noData(m) {
-		return "no data: " + missingEventText(m, x.SplitBy)
+		return summary{"no data", ": ", missingEventText(m, x.SplitBy)}
 	}
-	text := "not decided yet"
+	undecided := summary{verdict: "not decided yet"}
 	if !x.State.Live() {
-		text = "ended without a verdict"
+		undecided.verdict = "ended without a verdict"
 	}
 	for _, arm := range r.Metrics[0].Arms {
 		if arm.Difference != nil && arm.Difference.awaitsEvidence {
-			return text + "; " + arm.Variant + " is " + r.ShipWarning(arm.Variant)
+			return undecided.with(arm.Variant + " is " + r.ShipWarning(arm.Variant))
 		}
 	}
 	if m := r.Metrics[0]; !r.PlannedEndAt.IsZero() {
 		if d := m.Arms[1].Difference; len(m.Arms) == 2 && d != nil {
-			return fmt.Sprintf("no significant difference at the planned end: %s %s %s",
-				cmp.Or(m.Name, m.Key), d.text(m.Kind), confidenceText(d.Confidence))
+			return summary{explanation: fmt.Sprintf("no significant difference at the planned end: %s %s %s",
+				cmp.Or(m.Name, m.Key), d.text(m.Kind), confidenceText(d.Confidence))}
 		}
-		return "no treatment is significantly better at the planned end"
+		return summary{explanation: "no treatment is significantly better at the planned end"}
 	}
 	if !coversMinDuration(x, &x.Metrics[0], now) {
-		return text + "; " + minDurationText(x, now)
+		return undecided.with(minDurationText(x, now))
 	}
-	return text + r.outlook(x)
+	return undecided.with(r.outlook(x))
 }
 
 // treatmentSummary returns a summary such as "blue is better: sales +2.1 % (0.4 to 3.8) at 95 % confidence".
-func (r *Results) treatmentSummary(metric int, variant string) string {
+func (r *Results) treatmentSummary(metric int, variant string) summary {
 	m, d := r.Metrics[metric], r.arm(metric, variant).Difference
-	text := fmt.Sprintf("%s is %s: %s %s %s", variant, d.Verdict, cmp.Or(m.Name, m.Key), d.text(m.Kind), confidenceText(d.Confidence))
+	text := fmt.Sprintf("%s %s %s", cmp.Or(m.Name, m.Key), d.text(m.Kind), confidenceText(d.Confidence))
 	if d.Final {
 		text += ", at the planned end"
 	}
@@ -82,7 +102,7 @@ func (r *Results) treatmentSummary(metric int, variant string) string {
 	if !m.PerUser() {
 		text += "; requests were counted, not users, so the confidence may be overstated"
 	}
-	return text
+	return summary{variant + " is " + string(d.Verdict), ": ", text}
 }
 
 // plannedEndText returns a suffix with a treatment's result at the planned end, unless the summary of the metric with an index has it.
@@ -151,6 +171,9 @@ func (r *Results) notes(x *model.Experiment) (out []string) {
 }
 
 const tooFewEvents = "too few events"
+
+// HasTooFewEvents reports whether the difference is that of an undecided rate whose relative change has no bounds yet.
+func (d *Difference) HasTooFewEvents() bool { return d.tooFewEvents }
 
 // text formats a relative difference in percent, a difference of rates in percentage points, and any other in the unit of the metric.
 func (d *Difference) text(kind model.OutcomeKind) string {
@@ -236,15 +259,15 @@ func (r *Results) outlook(x *model.Experiment) string {
 	case x.State != model.ExperimentRunning:
 		return ""
 	case r.Left == 0:
-		return "; too few users to estimate how long it takes"
+		return "too few users to estimate how long it takes"
 	case r.leftIsPlannedEnd && r.Left >= horizon:
-		return fmt.Sprintf("; at this rate the planned end is more than %d days away", horizon/day)
+		return fmt.Sprintf("at this rate the planned end is more than %d days away", horizon/day)
 	case r.leftIsPlannedEnd:
-		return "; the planned end is in about " + Span(r.Left) + " at this rate"
+		return "the planned end is in about " + Span(r.Left) + " at this rate"
 	case r.Left >= horizon:
-		return fmt.Sprintf("; at this rate it takes more than %d days, because the variants hardly differ", horizon/day)
+		return fmt.Sprintf("at this rate it takes more than %d days, because the variants hardly differ", horizon/day)
 	}
-	return "; about " + Span(r.Left) + " at this rate"
+	return "about " + Span(r.Left) + " at this rate"
 }
 
 // Span formats a duration in one rounded unit, such as "6 days" or "5 hours".

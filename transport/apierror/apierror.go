@@ -191,7 +191,7 @@ func Connect(err error, epoch string, revision uint64) *connect.Error {
 	info := &hoistv1.ErrorInfo{
 		Code: string(known.Kind), Epoch: epoch, Revision: known.Revision,
 		Problems: wire.EncodeProblems(known.Problems), RetryAfterMs: f.retry.Milliseconds(), RequestId: written.RequestID,
-		Replayed: known.Replayed, Hint: known.Hint, Detail: problem.FromError(known).Encode(),
+		Replayed: known.Replayed, Hint: known.Hint, Detail: problem.EncodeError(known),
 	}
 	if info.Revision == 0 {
 		info.Revision = revision

@@ -107,7 +107,7 @@ func encodeChange(v *operations.ChangeView, detail bool) *hoistv1.Change {
 		return nil
 	}
 	m := wire.EncodeChange(v.Environment, v.Change, detail)
-	m.Blockers, m.CauseDetail = v.Blockers(), v.CauseDetail()
+	m.Allowed, m.Blockers, m.CauseDetail = v.AllowedActions(), v.Blockers(), v.CauseDetail()
 	for _, i := range v.LapsedApprovals() {
 		m.Approvals[i].Lapsed = true
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/measurement"
 )
 
 // EncodeRollout converts a rollout to a message. Unless detail is set, it omits the plan, runs and events, which make up most of its size.
@@ -223,8 +224,7 @@ func encodeMetric(by *model.Metric, s *model.MetricState) *hoistv1.RolloutMetric
 		FailureLimit: int32(by.FailureLimit), Unit: sentence.Unit(by),
 		Provider: by.Provider().Name, Global: by.Scope == model.ScopeGlobal}
 	for _, x := range s.Last {
-		m.Measurements = append(m.Measurements, &hoistv1.RolloutMeasurement{At: millis(x.At), Verdict: string(x.Verdict),
-			Value: x.Value, Stable: x.Stable, Detail: x.Detail, Digest: x.Digest, Summary: sentence.Failure(by, &x)})
+		m.Measurements = append(m.Measurements, measurement.Encode(by, &x))
 	}
 	return m
 }

@@ -130,3 +130,17 @@ func blockerText(e *model.Error) string {
 	}
 	return text
 }
+
+// scheduledReviewsVersion is the state version from which an approver can reject or return a scheduled request.
+const scheduledReviewsVersion = 7
+
+// AllowedActions returns the names of the actions that the request's status allows at the cluster's state version.
+func (v *ChangeView) AllowedActions() []string {
+	names := v.Change.ActionNames()
+	if v.Change.Status != fsm.ChangeScheduled || v.State.ClusterVersion() >= scheduledReviewsVersion {
+		return names
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
+		return name == string(fsm.ChangeActionReject) || name == string(fsm.ChangeActionReturn)
+	})
+}

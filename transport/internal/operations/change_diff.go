@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/merge"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // ChangedItems returns the diff of a promotion or change request. The commands of a change request are compared with its base revision.
@@ -146,6 +147,9 @@ func DescribeProposal(env *fsm.Environment, c *fsm.Change, command fsm.Command) 
 		m.Change = string(fsm.ChangeAdded)
 	}
 	addPlan(m, env, c, command)
+	if len(d.After.Flags)+len(d.After.Segments) == 0 { // a time in a definition is the user's text
+		m.Times = problem.NamedTimes(m.GetLines()...)
+	}
 	return m
 }
 

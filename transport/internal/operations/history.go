@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/structpb"
@@ -14,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/history"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/rest"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
@@ -107,12 +109,14 @@ func (h History) Changes(ctx context.Context, scope model.Scope, r *hoistv1.Resu
 	return out, h.withPast(ctx, state, scope, since, history.LoadSince, func(_ *fsm.Environment, past *history.Past) error {
 		changed, unknown, err := past.Changes(ctx, subject, r.GetKey(), limit)
 		out.SelectedRevision, out.Notes = past.Revision, past.Notes
+		texts := slices.Clone(past.Notes)
 		for _, f := range changed {
 			out.Flags = append(out.Flags, changedFlagMessage(state, f))
 		}
 		for _, f := range unknown {
-			out.Unknown = append(out.Unknown, &hoistv1.UnknownFlag{Key: f.Key, Reason: f.Reason})
+			out.Unknown, texts = append(out.Unknown, &hoistv1.UnknownFlag{Key: f.Key, Reason: f.Reason}), append(texts, f.Reason)
 		}
+		out.Times = problem.NamedTimes(texts...)
 		return err
 	})
 }

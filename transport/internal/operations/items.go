@@ -239,7 +239,7 @@ type FlagEncoder struct {
 // NewFlagEncoder returns the encoder of an environment of state.
 func NewFlagEncoder(state *fsm.State, env *fsm.Environment) FlagEncoder {
 	now := LeaderTime(state)
-	return FlagEncoder{env: env, now: now, summarizer: serving.NewSummarizer(env, now)}
+	return FlagEncoder{env: env, now: now, summarizer: serving.NewSummarizer(state, env, now)}
 }
 
 // Encode encodes a flag together with what it serves and the author of its definition.

@@ -9,6 +9,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/measurement"
 	"github.com/hoistflags/hoist/transport/rest"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
@@ -56,7 +57,12 @@ func (rollouts Rollouts) History(
 				return out, nil
 			}
 			before = row.Seq
-			out.Rows = append(out.Rows, &hoistv1.RolloutHistoryRow{Row: wire.EncodeAudit(row.Audit), Record: row.Record})
+			encoded := &hoistv1.RolloutHistoryRow{Row: wire.EncodeAudit(row.Audit), Record: row.Record}
+			if rollout, ok := env.Rollout(r.GetId()); ok && len(row.Record) > 0 {
+				// A record that this release cannot decode is still returned as it is, so that its hash can be verified.
+				encoded.Measurements, _ = measurement.EncodeRecord(rollout, row.Record)
+			}
+			out.Rows = append(out.Rows, encoded)
 		}
 		// A full chunk may have been the last one. Then the next page is empty.
 		if out.More = len(rows) == chunk; !out.More || len(out.Rows) == limit {

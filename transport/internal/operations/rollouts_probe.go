@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/internal/measurement"
 )
 
 // probeTimeout limits the queries of a dry run, so that the response arrives within a client's usual timeout.
@@ -48,6 +49,9 @@ func (rollouts Rollouts) addProbes(ctx context.Context, req Request, c rolloutSt
 			Value:   m.Value,
 			Stable:  m.Stable,
 			Detail:  m.Detail,
+
+			Result:       measurement.EncodeResult(metrics[i], m.Value),
+			StableResult: measurement.EncodeResult(metrics[i], m.Stable),
 		}
 		out.Probes = append(out.Probes, probe)
 		switch m.Verdict {

@@ -2,6 +2,7 @@ package operations_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -111,6 +112,56 @@ func TestFlagEncoder_NamesLaunch(t *testing.T) {
 	require.Equal(t, "Nobody", f.listedFlag("in-vain").GetServes(), "enabling it serves off")
 }
 
+func TestFlagEncoder_NamesOnlyLaunchThatWillHappen(t *testing.T) {
+	t.Parallel()
+	day := func(n int) time.Time { return time.Now().UTC().Truncate(time.Hour).AddDate(0, 0, n) }
+	f := newFixture(t)
+	requireLaunch := func(key string, want time.Time) {
+		t.Helper()
+		got := f.listedFlag(key)
+		if want.IsZero() {
+			require.Equal(t, "Nobody", got.GetServes(), key)
+			return
+		}
+		require.NotNil(t, got.GetServesFrom(), "%s: %s", key, got.GetServes())
+		require.WithinDuration(t, want, got.GetServesFrom().AsTime(), time.Minute, key)
+	}
+	keys := []string{"scheduled", "requested"}
+	f.putFlags(dev, flagServing(t, keys[0], "off"), flagServing(t, keys[1], "off"), flagServing(t, "promoted", "on"))
+	f.apply(fsm.PutSchedule{Scope: dev,
+		Schedule: &model.Schedule{Flag: keys[0], Action: model.ActionValue, Variant: "on", Start: model.Instant(day(2).UnixMilli())}})
+	f.scheduleChangeAt(f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: flagServing(t, keys[1], "on")}), day(2))
+	for _, c := range []struct {
+		command fsm.Command
+		want    time.Time
+	}{
+		{fsm.Freeze{Scope: dev, Reason: "until lifted"}, time.Time{}},
+		{fsm.Unfreeze{Scope: dev}, day(2)},
+		{fsm.Freeze{Scope: dev, Reason: "long", For: model.Duration((5 * 24 * time.Hour).Milliseconds())}, time.Now().AddDate(0, 0, 5)},
+		{fsm.Unfreeze{Scope: dev}, day(2)},
+	} {
+		f.apply(c.command)
+		requireLaunch(keys[0], c.want)
+		requireLaunch(keys[1], c.want)
+	}
+
+	staging := model.Scope{Tenant: dev.Tenant, Environment: "staging"}
+	f.putFlags(staging, flagServing(t, "promoted", "off"))
+	id := f.promoteAll(dev, staging)
+	approve := fsm.TransitionChange{ID: id, Move: fsm.ChangeActionApprove}
+	approver := f.callerWithGrant(model.Grant{Owner: "bob", Role: model.RoleApprover, Environments: []string{"staging"}})
+	f.accepted(f.Changes.Move(t.Context(), f.request(approver), operations.FindChange, approve))
+	f.scheduleChangeAt(id, day(3))
+	inStaging := func() *hoistv1.FlagState {
+		env := f.env(staging)
+		record, _ := env.Flag("promoted")
+		return operations.NewFlagEncoder(f.state(), env).Encode(record, record.Flag(), nil)
+	}
+	require.Equal(t, day(3), inStaging().GetServesFrom().AsTime())
+	f.apply(fsm.SetEnabled{Scope: dev, Key: "promoted"})
+	require.Equal(t, "Nobody", inStaging().GetServes(), "the promotion is stale")
+}
+
 func TestFlagEncoder_FollowsRollout(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
@@ -126,4 +177,17 @@ func TestFlagEncoder_FollowsRollout(t *testing.T) {
 	require.Equal(t, "Rolled back", f.listedFlag("shop").GetServes())
 	f.putFlags(dev, flagServing(t, "shop", "on"))
 	require.Equal(t, "Everyone", f.listedFlag("shop").GetServes())
+}
+
+func TestChangeView_ListsOnlyActionsOfStateVersion(t *testing.T) {
+	t.Parallel()
+	for _, version := range []int{6, 7} {
+		f := newFixtureAtVersion(t, version)
+		id := f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: flagServing(t, "later", "on")})
+		f.scheduleChangeAt(id, time.Now().Add(time.Hour))
+		allowed := f.viewChange(id, nil).AllowedActions()
+		require.Contains(t, allowed, "cancel")
+		require.Equal(t, version == 7, slices.Contains(allowed, "reject"), version)
+		require.Equal(t, version == 7, slices.Contains(allowed, "request-changes"), version)
+	}
 }

@@ -1,4 +1,5 @@
-// The state machine stores its errors as text, in the formats of model.Target and fsm.Change.Cause. This file is the only reader of them.
+// The state machine stores its errors as text, in the formats of model.Target and fsm.Change.Cause. This package is the only reader of
+// them.
 
 package problem
 
@@ -26,7 +27,7 @@ var (
 
 // FromError returns an error as data. An error that wraps a Problem takes its code and time.
 func FromError(e *model.Error) Problem {
-	p := Problem{Code: Code(e.Kind), Message: e.Detail}
+	p := Problem{Code: Code(cmp.Or(phrase.ErrorCode(string(e.Kind), e.Op+" "+e.Detail), string(e.Kind))), Message: e.Detail}
 	if specific, ok := errors.AsType[Problem](e.Err); ok {
 		p.Code, p.At = specific.Code, specific.At
 	}

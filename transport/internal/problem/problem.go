@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -19,10 +20,10 @@ type Code string
 
 // The codes of warnings whose string starts with a label.
 const (
-	InUse            Code = "in-use"
-	PossiblyInUse    Code = "possibly-in-use"
+	InUse            Code = phrase.CodeInUse
+	PossiblyInUse    Code = phrase.CodePossiblyInUse
 	PartialData      Code = "partial-data"
-	UsageUnknown     Code = "usage-unknown"
+	UsageUnknown     Code = phrase.CodeUsageUnknown
 	UnknownAttribute Code = "unknown-attribute"
 	AttributeType    Code = "attribute-type"
 	Unreadable       Code = "unreadable"
@@ -38,7 +39,7 @@ const (
 	OpenRequest      Code = "open-request"
 	TooFewApprovers  Code = "too-few-approvers"
 	TextChanged      Code = "text-changed"
-	NotMeasured      Code = "not-measured"
+	NotMeasured      Code = phrase.CodeNotMeasured
 	PolicyChanged    Code = "policy-changed"
 )
 
@@ -134,7 +135,7 @@ func (p Problem) Error() string {
 // Encode returns the message of the API.
 func (p Problem) Encode() *hoistv1.Problem {
 	m := &hoistv1.Problem{Code: string(p.Code), Object: p.Object, Field: p.Field, Message: p.Message, Remedy: p.Remedy, Command: p.Command}
-	if p.At != 0 {
+	if m.Times = NamedTimes(p.Message, p.Remedy); p.At != 0 {
 		m.At = timestamppb.New(time.UnixMilli(p.At))
 	}
 	return m

@@ -3,6 +3,7 @@ package problem_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -45,4 +46,13 @@ func TestFromError_SeparatesObjectAndAdvice(t *testing.T) {
 	}
 	require.Equal(t, problem.Problem{Code: "PROM_STALE", Message: "its diff has changed", Remedy: "validate again"},
 		problem.FromCause("PROM_STALE: its diff has changed; validate again"))
+}
+
+func TestEncodeError_HasTimesAndSpecificCode(t *testing.T) {
+	m := problem.EncodeError(&model.Error{Kind: model.KindNotFound,
+		Detail: `there is no flag "2030-01-01T00:00:00Z" at 2030-01-02T03:00:00Z (2030-01-02T03:00:00.250Z) or at 2030-01-02T03:00:00Z`})
+	require.Equal(t, phrase.CodeUnknownFlag, m.GetCode())
+	require.Len(t, m.GetTimes(), 2, "quoted input is not a time, and each spelling is listed once")
+	require.Equal(t, "2030-01-02T03:00:00.250Z", m.GetTimes()[1].GetText())
+	require.Equal(t, time.Date(2030, time.January, 2, 3, 0, 0, 250e6, time.UTC), m.GetTimes()[1].GetAt().AsTime())
 }

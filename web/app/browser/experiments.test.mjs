@@ -99,9 +99,9 @@ testInEachMode("experiment lifecycle: create, pause, resume and ship", async (_,
 });
 
 /** mockResults returns mock results for two arms. */
-const mockResults = (verdict, words, split) => ({
+const mockResults = (verdict, explanation, split) => ({
   verdict,
-  words,
+  explanation,
   variant: verdict === "better" ? "blue" : "",
   split: { people: split, expected: [500, 500], wrong: verdict === "untrusted", pValue: 0.4 },
   metrics: [
@@ -130,7 +130,7 @@ const mockResults = (verdict, words, split) => ({
 });
 
 test("experiment results: show the confidence level, latched and current numbers, and missing data", async (t) => {
-  const now = mockResults("better", "blue is better: orders +2.1 % (0.4 to 3.8)", [501, 499]);
+  const now = mockResults("better", "orders +2.1 % (0.4 to 3.8)", [501, 499]);
   Object.assign(now.metrics[0].arms[1].difference, {
     confidence: 0.975,
     decidedAt: "2026-01-02T03:04:00Z",
@@ -141,7 +141,7 @@ test("experiment results: show the confidence level, latched and current numbers
     guardrail: true,
     arms: [
       { variant: "red", people: 501 },
-      { variant: "blue", people: 499, difference: { verdict: "undecided", text: "too few events" } },
+      { variant: "blue", people: 499, difference: { verdict: "undecided", text: "too few events", tooFewEvents: true } },
     ],
   });
   Object.assign(now, {
@@ -180,7 +180,7 @@ test("experiment results: reachable in 2 steps, and hidden after a sample ratio 
       { variant: "blue", weight: 50 },
     ],
   };
-  let now = mockResults("better", "blue is better: Orders +2.1 % (0.4 to 3.8)", [501, 499]);
+  let now = mockResults("better", "Orders +2.1 % (0.4 to 3.8)", [501, 499]);
   const { page, click, steps } = await open(t, "?env=dev");
   await page.route("**/hoist.v1.ExperimentService/List", (r) => r.fulfill({ json: { experiments: [{ ...written, results: now }] } }));
   await page.route("**/hoist.v1.ExperimentService/Get", (r) => r.fulfill({ json: { experiment: { ...written, results: now } } }));
@@ -196,7 +196,7 @@ test("experiment results: reachable in 2 steps, and hidden after a sample ratio 
   await page.getByRole("button", { name: "Save as CSV" }).click();
   assert.equal((await download).suggestedFilename(), "sales.csv");
 
-  now = mockResults("untrusted", "do not trust this: users are split 60:40 instead of 50:50", [600, 400]);
+  now = mockResults("untrusted", "users are split 60:40 instead of 50:50", [600, 400]);
   await page.getByRole("heading", { name: "Results are not reliable" }).waitFor();
   assert.equal(await page.getByRole("table").count(), 0, "numbers of a wrong split mislead");
   await page.getByRole("button", { name: "Ship blue" }).click({ force: true });
@@ -205,7 +205,7 @@ test("experiment results: reachable in 2 steps, and hidden after a sample ratio 
 });
 
 test("experiment results: show notes and plot the interval over time", async (t) => {
-  const now = { ...mockResults("better", "blue is better: Orders", [501, 499]), notes: ["errors counts requests"] };
+  const now = { ...mockResults("better", "Orders", [501, 499]), notes: ["errors counts requests"] };
   const [metric] = now.metrics;
   const early = [
     metric.arms[0],
@@ -243,7 +243,7 @@ test("ship dialog: preselects a variant only if it is proven better", async (t) 
   };
   const openWinnerField = async (verdict) => {
     const { page } = await open(t, "?env=dev");
-    const experiment = { ...written, results: { verdict, variant: "green", words: `green is ${verdict}: Orders` } };
+    const experiment = { ...written, results: { verdict, variant: "green", explanation: "Orders" } };
     await page.route("**/hoist.v1.ExperimentService/Get", (r) => r.fulfill({ json: { experiment } }));
     await page.goto(`${hoist.url}/ui/?env=dev&experiment=sales`);
     await page.getByRole("button", { name: "Ship …" }).click();
@@ -404,7 +404,7 @@ test("experiment screen: shows intake and breakdown, and edits keep fields that 
   const { experiment } = await hoist.call("ExperimentService/Get", { environment: "dev", key: "cart" });
   assert.deepEqual(Object.fromEntries(Object.keys(analysis).map((field) => [field, experiment[field]])), analysis);
 
-  const now = { ...mockResults("better", "blue is better: Orders", [501, 499]), notes: ["only 50 % of users are counted"] };
+  const now = { ...mockResults("better", "Orders", [501, 499]), notes: ["only 50 % of users are counted"] };
   now.intake = {
     exposed: [5012, 4988],
     twoVariants: 3,

@@ -1,4 +1,5 @@
 // Converts between instants, which URLs and the API use, and the local times that users read and type.
+import type { NamedTimeJson } from "./api/hoist/v1/common_pb";
 
 export const localZone = (): string => Intl.DateTimeFormat().resolvedOptions().timeZone;
 
@@ -51,12 +52,9 @@ export function formatInstant(at: string, timeZone?: string): string {
 export const formatDay = (day: string): string =>
   new Date(day).toLocaleDateString("en-GB", { day: "numeric", month: "long", year: "numeric", timeZone: "UTC" });
 
-/** withLocalTimes rewrites the times in a message of the server with formatInstant. A quoted time is user input, and is kept. */
-export const withLocalTimes = (message: string): string =>
-  message.replace(/(?<![\w"“`/-])\d{4}-\d\d-\d\d(?:T[\d:.]{8,}(?:Z|[+-]\d\d:\d\d)| \d\d:\d\d(?::\d\d)? UTC)/g, (time) => {
-    const instant = parseInstant(time.replace(" UTC", "Z").replace(" ", "T"));
-    return instant ? formatInstant(instant) : time;
-  });
+/** withLocalTimes replaces the times that the server has listed for a message by their formatInstant. */
+export const withLocalTimes = (message: string, times: NamedTimeJson[] = []): string =>
+  times.reduce((text, { text: spelling, at }) => (spelling && at ? text.replaceAll(spelling, formatInstant(at)) : text), message);
 
 /**
  * parseInstant returns a time in UTC, or undefined unless the text is an RFC 3339 time. Without an offset, a shared link would be

@@ -1,4 +1,5 @@
-// Reads the limit of a rollout metric from its condition, and parses and formats its measured values.
+// Reads the limit of a rollout metric from its condition, and formats its measured values.
+import type { MetricResultJson } from "./api/hoist/v1/rollout_pb";
 
 export interface Conditions {
   failureCondition?: string;
@@ -33,19 +34,8 @@ export function withLimit<Metric extends Conditions>(m: Metric, to: number): Met
 export const isBeyond = (value: number, limit: Limit | undefined) =>
   limit !== undefined && (limit.harm === "above" ? value > limit.at : value < limit.at);
 
-/** parseMeasurement returns the number in a result that the metric's condition reads, or NaN if there is no single such number. */
-export function parseMeasurement(text: string | undefined, m: Conditions): number {
-  const path = /\bresult((?:\.\w+|\[\d+\])*)/.exec(m.failureCondition || m.successCondition || "")?.[1]?.match(/\w+/g) ?? [];
-  let value: unknown;
-  try {
-    value = JSON.parse(text ?? "");
-  } catch {
-    value = /^\[(.*)\]$/.exec(text ?? "")?.[1]?.split(" "); // several Prometheus series are separated by spaces
-  }
-  value = path.reduce((at, key) => (at as Record<string, unknown> | undefined)?.[key], value);
-  value = Array.isArray(value) && value.length === 1 ? value[0] : value;
-  return typeof value === "number" || (typeof value === "string" && value.trim()) ? Number(value) : Number.NaN;
-}
+/** numberOf returns the number in the result of a query, or NaN if there is no single one. */
+export const numberOf = (result: MetricResultJson | undefined): number => Number(result?.number ?? Number.NaN);
 
 /** unitScale returns the factor from a measured value to the number that is shown. */
 export const unitScale = (unit: string | undefined) => (unit === "ratio" ? 100 : 1);
@@ -65,10 +55,10 @@ export function formatMeasurement(value: number, unit: string | undefined, digit
 export const formatLimit = (limit: Limit, unit: string | undefined) => formatMeasurement(limit.at, unit, 12);
 
 /** formatResult formats the result of a query. It returns "" for an empty result, and any other that is not a number unchanged. */
-export function formatResult(text: string | undefined, m: Conditions & { unit?: string }): string {
-  const [value, limit] = [parseMeasurement(text, m), metricLimit(m)];
+export function formatResult(result: MetricResultJson | undefined, m: Conditions & { unit?: string }): string {
+  const [value, limit] = [numberOf(result), metricLimit(m)];
   if (!Number.isFinite(value)) {
-    return /^\[?(NaN ?)*\]?$/.test(text ?? "") ? "" : (text ?? "");
+    return result?.text ?? "";
   }
   const rounded = formatMeasurement(value, m.unit);
   // Rounding must not hide the side of the limit.

@@ -56,9 +56,6 @@ export function describeProblem(p: ProblemJson): string {
 export const asSentence = (message: string): string =>
   message.replace(/^[a-z](?=[a-z]*[ :,])/, (first) => first.toUpperCase()).replace(/[^.!?]$/, "$&.");
 
-/** splitAtVariants splits a message at the variants that it quotes, which get the odd indexes. Other quoted text stays as it is. */
-export const splitAtVariants = (message: string): string[] => message.split(/(?<=\b(?:[Vv]ariant|[Ss]erves|keeps) )["“]([\w.-]+)["”]/);
-
 /** The headings of the warnings whose message does not stand alone, by code. */
 const headings: Record<string, string | undefined> = {
   "approvals-cleared": "Approvals cleared",
@@ -73,11 +70,11 @@ export const warningsOf = (of: { warnings?: string[]; warningDetails?: ProblemJs
 /** describeWarning returns a warning as a sentence. It omits a remedy that is a command. */
 export function describeWarning(p: ProblemJson): string {
   const text = [headings[p.code ?? ""], describeProblem(p)].filter(Boolean).join(": ");
-  return asSentence(withLocalTimes(p.remedy && !p.command ? `${text}; ${p.remedy}` : text));
+  return asSentence(withLocalTimes(p.remedy && !p.command ? `${text}; ${p.remedy}` : text, p.times));
 }
 
 /** describeFailure returns a blocker, or the cause of a failure, as a sentence. It omits the remedy, which is a button. */
-export const describeFailure = (p: ProblemJson): string => describeWarning({ message: p.message });
+export const describeFailure = (p: ProblemJson): string => describeWarning({ message: p.message, times: p.times });
 
 /** objectOf returns the kind and the key of the object of a problem. Both are empty if it has none. */
 export function objectOf({ object = "" }: ProblemJson = {}): { kind: string; key: string } {

@@ -58,12 +58,11 @@ function describeLatest(x: ExperimentJson): string | undefined {
   return found?.latest && [`${displayName(found.metric)} ${differenceText(found.latest)}`, ...caveats].join("; ");
 }
 
-/** splitVerdict splits the server's result summary into a headline and its explanation. */
+/** splitVerdict returns the headline of the results, and its explanation. */
 export function splitVerdict(x: ExperimentJson): { says: string; why: string } {
-  const { verdict = "", variant = "", words = "" } = x.results ?? {};
-  const about = `${variant} is ${verdict}: `; // the variant may contain a colon
+  const { verdict, explanation = "" } = x.results ?? {};
   const says = verdictHeadline(x);
-  const why = describeLatest(x) ?? (words.startsWith(about) ? words.slice(about.length) : words.replace(/^[^:;]*[:;]? */, ""));
+  const why = describeLatest(x) ?? explanation;
   const unsafe = verdict === "better" && x.results?.safeToShip === false;
   return { says: unsafe ? `${says}, but not safe to ship` : says, why: why.charAt(0).toUpperCase() + why.slice(1) };
 }
@@ -152,7 +151,7 @@ export function axisRange(metrics: ExperimentMetricJson[]): number {
 }
 
 /** hasEvidence reports whether an arm has enough users and events to be compared with the control. */
-export const hasEvidence = ({ difference: d }: ExperimentMeasuredJson): boolean => d !== undefined && d.text !== "too few events";
+export const hasEvidence = ({ difference: d }: ExperimentMeasuredJson): boolean => d !== undefined && !d.tooFewEvents;
 
 /** formatPValue treats a missing value as 0, because the API omits zeros. */
 export const formatPValue = (p: unknown): string =>

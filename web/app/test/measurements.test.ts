@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatResult, metricLimit, parseMeasurement, withLimit } from "../src/measurements";
+import { formatResult, metricLimit, withLimit } from "../src/measurements";
 
 test("metricLimit: accepts only a direct comparison of result with a number", () => {
   for (const [failureCondition, at] of [
@@ -26,25 +26,12 @@ test("withLimit: replaces only the limit", () => {
   );
 });
 
-test("parseMeasurement: returns the number that the condition reads", () => {
-  for (const [text, failureCondition, value] of [
-    ["[0.2]", "result[0] > 1", 0.2],
-    ["[1e-07 3]", "result[1] > 1", 3],
-    ["[1 3]", "any(result, # > 2)", NaN],
-    ['{"count":9,"rate":"0.5"}', "asFloat(result.rate) > 1", 0.5],
-    ['"HTTP 503"', 'result != "ok"', NaN],
-    ["[NaN]", "result[0] > 1", NaN],
-    ["null", "result > 1", NaN],
-    ["", "result > 1", NaN],
-  ] as const) {
-    assert.equal(parseMeasurement(text, { failureCondition }), value, text);
-  }
-});
-
 test("formatResult: rounds, but never onto the limit", () => {
   const m = { failureCondition: "result > 0.02", unit: "ratio" };
   assert.deepEqual(
-    ["0.0061234", "0.0200004", "123.456", '"down"', "[]", "[NaN NaN]"].map((text) => formatResult(text, m)),
-    ["0.612\u00a0%", "2.00004\u00a0%", "12,346\u00a0%", '"down"', "", ""],
+    [{ number: 0.0061234 }, { number: 0.0200004 }, { number: 123.456 }, { number: 0 }, { text: '"down"' }, undefined].map((result) =>
+      formatResult(result, m),
+    ),
+    ["0.612\u00a0%", "2.00004\u00a0%", "12,346\u00a0%", "0\u00a0%", '"down"', ""],
   );
 });

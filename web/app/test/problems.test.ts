@@ -1,14 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatInstant, withLocalTimes } from "../src/local-time";
-import { describeProblem, describeWarning, revertNotes, splitAtVariants, warningsOf } from "../src/problems";
-
-test("splitAtVariants: finds quoted variants, and leaves quoted values", () => {
-  assert.deepEqual(splitAtVariants('Variant "blue" is never served.'), ["Variant ", "blue", " is never served."]);
-  assert.deepEqual(splitAtVariants('Serves "off", which'), ["Serves ", "off", ", which"]);
-  assert.deepEqual(splitAtVariants("It no longer serves “on”."), ["It no longer serves ", "on", "."]);
-  assert.deepEqual(splitAtVariants('The string "true" is not a boolean.'), ['The string "true" is not a boolean.']);
-});
+import { describeProblem, describeWarning, revertNotes, warningsOf } from "../src/problems";
 
 test("describeProblem: has the same location in a change request as in a direct write", () => {
   for (const prefix of ["", "/segment", "/commands/0", "/commands/0/segment"]) {
@@ -41,11 +34,11 @@ test("revertNotes: omits the overrides of a flag that is not reverted", () => {
   ]);
 });
 
-test("withLocalTimes: formats the server's times, and keeps quoted input", () => {
-  const local = formatInstant("2026-12-29T03:00:00Z");
-  assert.equal(withLocalTimes("2026-12-29T03:00:00.000Z is in the past"), `${local} is in the past`);
-  assert.equal(withLocalTimes("From 2026-12-29 03:00 UTC: on"), `From ${local}: on`);
-  assert.equal(withLocalTimes('invalid value "2026-12-29T03:00:00Z"'), 'invalid value "2026-12-29T03:00:00Z"');
+test("withLocalTimes: formats only the times that the server lists", () => {
+  const times = [{ text: "2026-12-29T03:00:00.000Z", at: "2026-12-29T03:00:00Z" }];
+  const message = "2026-12-29T03:00:00.000Z is before 2027-01-01T00:00:00Z";
+  assert.equal(withLocalTimes(message, times), `${formatInstant("2026-12-29T03:00:00Z")} is before 2027-01-01T00:00:00Z`);
+  assert.equal(describeWarning({ message, times }), `${withLocalTimes(message, times)}.`);
 });
 
 test("formatInstant: has the format of the server's effects", () => {

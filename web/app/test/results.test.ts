@@ -5,15 +5,15 @@ import { numberIn } from "../src/values";
 
 test("splitVerdict: separates the headline from the explanation", () => {
   const splitVerdictOf = (results: object, state = "RUNNING") => splitVerdict({ state, results });
-  assert.deepEqual(splitVerdictOf({ verdict: "better", variant: "a: b", words: "a: b is better: sales +2.1 % (0.4 to 3.8)" }), {
+  assert.deepEqual(splitVerdictOf({ verdict: "better", variant: "a: b", explanation: "sales +2.1 % (0.4 to 3.8)" }), {
     says: "a: b is better",
     why: "Sales +2.1 % (0.4 to 3.8)",
   });
-  assert.deepEqual(splitVerdictOf({ verdict: "undecided", words: "not decided yet; about 6 days at this rate" }), {
+  assert.deepEqual(splitVerdictOf({ verdict: "undecided", explanation: "about 6 days at this rate" }), {
     says: "Not decided yet",
     why: "About 6 days at this rate",
   });
-  assert.deepEqual(splitVerdictOf({ verdict: "untrusted", words: "do not trust this: users are split 52:48 instead of 50:50" }), {
+  assert.deepEqual(splitVerdictOf({ verdict: "untrusted", explanation: "users are split 52:48 instead of 50:50" }), {
     says: "Results are not reliable",
     why: "Users are split 52:48 instead of 50:50",
   });
@@ -104,11 +104,11 @@ test("csv: quotes fields and keeps full precision", () => {
 });
 
 test("describeVerdict: missing data is not reported as no difference", () => {
-  for (const difference of [undefined, { verdict: "undecided", text: "too few events" }]) {
+  for (const difference of [undefined, { verdict: "undecided", tooFewEvents: true }]) {
     assert.equal(describeVerdict({ state: "COMPLETED" }, { guardrail: true }, { difference }).text, "not enough data");
   }
   const [metrics, blockers] = [[{ metric: { key: "orders" } }], [{ code: "no_events", metric: "orders" }]];
-  const results = { verdict: "undecided", words: "no data: orders has no events", metrics, blockers };
+  const results = { verdict: "undecided", explanation: "orders has no events", metrics, blockers };
   assert.deepEqual(splitVerdict({ results }), { says: "No data", why: "Orders has no events" });
 });
 

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
@@ -255,7 +256,7 @@ func (g *growthBench) measureMemoryLimit(ctx context.Context) error {
 			}
 			if _, err := g.apply(ctx, s, environment, g.flags); err == nil {
 				accepted++
-			} else if !strings.Contains(err.Error(), phrase.MemoryNeeded) {
+			} else if failure.DetailCode(err) != phrase.CodeMemoryNeeded {
 				return err
 			}
 		}

@@ -16,7 +16,7 @@ func TestNotFoundHint_ListsTheMissingKind(t *testing.T) {
 	plan := writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n")
 	mustFail(t, failure.ExitNotFound, "try: hoist env list\n", "flag", "list", "-e", "missing")
 	mustFail(t, failure.ExitNotFound, "try: hoist flag list", "rollout", "start", "-f", plan)
-	mustFail(t, failure.ExitNotFound, "try: hoist template list\n", "template", "get", "missing")
+	mustFail(t, failure.ExitNotFound, "try: hoist template list -e dev\n", "template", "get", "missing")
 }
 
 func TestRolloutStart_DryRunDistinguishesSourceErrorFromMissingData(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,10 +16,9 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// needsConfirmation reports whether a warning means that a write removes a flag that applications use or may use.
-func needsConfirmation(warning string) bool {
-	prefixes := []string{phrase.InUse, phrase.PossiblyInUse, phrase.UsageUnknown}
-	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(warning, prefix) })
+// needsConfirmation reports whether the code of a warning means that a write removes a flag that applications use or may use.
+func needsConfirmation(code string) bool {
+	return code == phrase.CodeInUse || code == phrase.CodePossiblyInUse || code == phrase.CodeUsageUnknown
 }
 
 // Confirming adds --yes to a write command. At a terminal the command then asks before it removes a flag that may be in use. removes
@@ -76,15 +74,16 @@ func confirmRemoval[T writeResponse](
 	trying, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
 	tried, err := call(trying, dryRun.options())
-	warnings := tried.GetReceipt().GetWarnings()
+	warnings, codes := output.Warnings(tried.GetReceipt(), a.ScopedOptions()), output.WarningCodes(tried.GetReceipt())
 	if err != nil {
 		if ctx.Err() != nil || trying.Err() == nil && !worthRetrying(err) {
 			return false, nil // the write reports the same error
 		}
 		warnings = []string{phrase.UsageUnknown + ", because the check failed: " + failure.From(err).Message} // the write may still succeed
+		codes = []string{phrase.CodeUsageUnknown}
 	}
-	for _, warning := range warnings {
-		if needsConfirmation(warning) {
+	for i, warning := range warnings {
+		if needsConfirmation(codes[i]) {
 			a.Notef("warning: %s", warning)
 			prompted = true
 		}

@@ -89,7 +89,7 @@ func (a *App) ReportGuard(ctx context.Context, n *remote.Node, w *Writing, recei
 	if id == "" {
 		return a.awaitEarlierGuards(ctx, n, w, receipt)
 	}
-	if slices.ContainsFunc(receipt.GetWarnings(), func(text string) bool { return strings.HasPrefix(text, phrase.NotMeasured) }) {
+	if slices.Contains(output.WarningCodes(receipt), phrase.CodeNotMeasured) {
 		a.Notef("to measure it when users get it: hoist guard measure %s --wait%s", id, a.Target.Options)
 		return nil
 	}

@@ -180,8 +180,9 @@ func Send[T writeResponse](
 			if !w.EffectShown && a.Output != "json" && a.Output != "yaml" {
 				a.NoteEffect(done.GetReceipt())
 			}
-			for _, warning := range output.Warnings(done.GetReceipt(), a.ScopedOptions()) {
-				if (!confirmed || !needsConfirmation(warning)) && !slices.Contains(w.ShownWarnings, warning) {
+			codes := output.WarningCodes(done.GetReceipt())
+			for i, warning := range output.Warnings(done.GetReceipt(), a.ScopedOptions()) {
+				if (!confirmed || !needsConfirmation(codes[i])) && !slices.Contains(w.ShownWarnings, warning) {
 					a.Notef("warning: %s", warning)
 				}
 			}

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -50,14 +50,27 @@ func Warnings(m warned, targetOptions string) []string {
 		if p.GetField() != "" {
 			texts[i] = Problem(p.GetField(), p.GetMessage())
 		}
-		if at := p.GetAt(); at != nil {
-			texts[i] = strings.Replace(texts[i], at.AsTime().Format(time.RFC3339), Time(at), 1)
+		for _, named := range p.GetTimes() {
+			texts[i] = strings.ReplaceAll(texts[i], named.GetText(), Time(named.GetAt()))
 		}
 		if p.GetCommand() != "" && !slices.Contains(commandsWithoutTarget, p.GetCommand()) {
 			texts[i] += targetOptions
 		}
 	}
 	return texts
+}
+
+// WarningCodes returns the codes of the warnings of a message, in the order of Warnings.
+func WarningCodes(m warned) []string {
+	codes := make([]string, len(m.GetWarnings()))
+	for i, text := range m.GetWarnings() {
+		if details := m.GetWarningDetails(); i < len(details) {
+			codes[i] = details[i].GetCode()
+		} else { // a server of an earlier release sends no details
+			codes[i] = phrase.WarningCode(text)
+		}
+	}
+	return codes
 }
 
 // commandsWithoutTarget are the commands in warnings that accept no environment.

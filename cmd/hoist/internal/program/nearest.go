@@ -13,8 +13,8 @@ import (
 	"github.com/hoistflags/hoist/internal/spelling"
 )
 
-// nearestKey returns the existing key that is closest to the one that a command did not find, or "". message is the command's error.
-func nearestKey(ctx context.Context, a *command.App, c *cobra.Command, message string) string {
+// nearestKey returns the existing key that is closest to the one that a command did not find, or "". code and message are its error's.
+func nearestKey(ctx context.Context, a *command.App, c *cobra.Command, code, message string) string {
 	if c.Flags().Lookup("addr") == nil {
 		return ""
 	}
@@ -28,9 +28,9 @@ func nearestKey(ctx context.Context, a *command.App, c *cobra.Command, message s
 	}
 	lists := [][]string{listCommandFor(c)}
 	switch {
-	case strings.Contains(message, phrase.UnknownEnvironment):
+	case code == phrase.CodeUnknownEnvironment:
 		typed, lists = append(typed, a.Target.Environment), [][]string{{"env", "list"}}
-	case strings.Contains(message, phrase.UnknownFlag):
+	case code == phrase.CodeUnknownFlag:
 		lists = [][]string{{"flag", "list"}}
 	case strings.Contains(c.Use, "ID|FLAG"):
 		lists = append(lists, []string{"flag", "list"})

@@ -8,13 +8,25 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/fsm/model"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // nextCommand returns the command line that continues after the server has rejected c, or "" if the rejection has no single one.
-func nextCommand(a *command.App, c *cobra.Command, args []string, kind model.Kind) string {
+func nextCommand(a *command.App, c *cobra.Command, args []string, info *hoistv1.ErrorInfo) string {
+	kind, detail := model.Kind(info.GetCode()), info.GetDetail()
 	change := c.Flags().Lookup("change")
 	isAboutPromotion := c.HasParent() && c.Parent().Name() == "promotion" && c.Flags().NArg() == 1
 	switch {
+	case detail.GetCommand() != "":
+		line := detail.GetCommand()
+		if isAboutPromotion && detail.GetObject() == string(model.ObjectChange)+"/"+c.Flags().Arg(0) && kind != model.KindFrozen {
+			line = "hoist promotion get " + output.ShellWord(c.Flags().Arg(0))
+		}
+		if environment := detail.GetEnvironment(); environment != "" {
+			line += " -e " + output.ShellWord(environment)
+		}
+		return output.Escaped(line+a.Target.Options, "") + "\n       " + output.Escaped(detail.GetRemedy(), "")
+	case info.GetHint() != "":
 	case kind == model.KindProtected && change != nil && !change.Changed && c.Flags().ArgsLenAtDash() < 0:
 		return commandLine(args) + " --change TITLE"
 	case kind == model.KindStale && isAboutPromotion:

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -28,7 +27,6 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/operator"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/server"
-	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/phrase"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -47,18 +45,18 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 	if err == nil {
 		return failure.ExitDone
 	}
-	f := failure.From(err)
+	f, code := failure.From(err), failure.DetailCode(err)
 	if f.Code == failure.ExitNotFound {
-		f.Try = cmp.Or(f.Try, notFoundHint(a, command, f.Message))
+		f.Try = cmp.Or(f.Try, notFoundHint(a, command, code))
 		if _, local := errors.AsType[*failure.Error](err); !local {
-			f.Message += failure.DidYouMean(nearestKey(ctx, a, command, f.Message))
+			f.Message += failure.DidYouMean(nearestKey(ctx, a, command, code, f.Message))
 		}
 	}
-	if _, local := errors.AsType[*failure.Error](err); !local && client.Info(err).GetHint() == "" {
-		f.Try = cmp.Or(nextCommand(a, command, args, model.Kind(client.Info(err).GetCode())), f.Try)
+	if _, local := errors.AsType[*failure.Error](err); !local {
+		f.Try = cmp.Or(nextCommand(a, command, args, client.Info(err)), f.Try)
 	}
 	if f.Try == failure.PermissionHint {
-		f.Try = permissionHint(command, f.Message, a.Target.UsesWorkload())
+		f.Try = permissionHint(command, code, a.Target.UsesWorkload())
 	}
 	if f.Message != "" {
 		fmt.Fprintln(stderr, output.WrapMessage(stderr, "hoist: "+output.Escaped(f.Message, "\n\t")))
@@ -70,11 +68,11 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 }
 
 // permissionHint returns the remedies for a denial that apply to the command and the caller.
-func permissionHint(command *cobra.Command, message string, usesWorkload bool) string {
-	if strings.Contains(message, phrase.WorkloadLimit) {
+func permissionHint(command *cobra.Command, code string, usesWorkload bool) string {
+	if code == phrase.CodeWorkloadLimit {
 		return "have a user do it with their own token; no role allows it for a workload"
 	}
-	if strings.Contains(message, phrase.AuthorLacksPermission) { // the caller's own permissions are not the cause
+	if code == phrase.CodeAuthorLacksPermission { // the caller's own permissions are not the cause
 		return "restore the author's access, or cancel the request and open a new one"
 	}
 	hint := failure.PermissionHint
@@ -87,17 +85,16 @@ func permissionHint(command *cobra.Command, message string, usesWorkload bool) s
 	return hint
 }
 
-// notFoundHint returns the command that lists objects of the kind that was not found. The error code is the same for every kind, so only
-// the message identifies the kind.
-func notFoundHint(a *command.App, command *cobra.Command, message string) string {
-	if strings.Contains(message, phrase.UnknownEnvironment) {
-		return "hoist env list"
+// notFoundHint returns the command that lists objects of the kind that was not found.
+func notFoundHint(a *command.App, command *cobra.Command, code string) string {
+	if code == phrase.CodeUnknownEnvironment {
+		return "hoist env list" + a.Target.Options
 	}
-	if strings.Contains(message, phrase.TemplateLookup) {
-		return "hoist template list"
+	if code == phrase.CodeUnknownTemplate {
+		return "hoist template list" + a.ScopedOptions()
 	}
 	list := "hoist flag list"
-	if parent := command.Parent(); parent != nil && !strings.Contains(message, phrase.UnknownFlag) {
+	if parent := command.Parent(); parent != nil && code != phrase.CodeUnknownFlag {
 		for _, name := range []string{"members", "list"} { // a cluster lists its servers as members
 			if found, _, err := parent.Find([]string{name}); err == nil && found != parent && !found.HasSubCommands() {
 				list = found.CommandPath()

@@ -24,14 +24,15 @@ func (a experimentAnalyzer) Reaches(address string) error {
 func (experimentAnalyzer) Results(x *model.Experiment, now int64, history bool) *hoistv1.ExperimentResults {
 	r := experiment.Of(x, now)
 	out := &hoistv1.ExperimentResults{
-		Verdict:    string(r.Verdict),
-		Variant:    r.Variant,
-		Words:      r.Words,
-		HoursLeft:  r.Left.Hours(),
-		Notes:      r.Notes,
-		Intake:     encodeIntake(x),
-		Split:      encodeSplit(r.Split),
-		SafeToShip: &r.SafeToShip,
+		Verdict:     string(r.Verdict),
+		Variant:     r.Variant,
+		Words:       r.Words,
+		Explanation: r.Explanation,
+		HoursLeft:   r.Left.Hours(),
+		Notes:       r.Notes,
+		Intake:      encodeIntake(x),
+		Split:       encodeSplit(r.Split),
+		SafeToShip:  &r.SafeToShip,
 	}
 	if r.ExposedSplit.People != nil {
 		out.ExposedSplit = encodeSplit(r.ExposedSplit)
@@ -124,7 +125,8 @@ func encodeDifference(m experiment.Metric, d *experiment.Difference) *hoistv1.Ex
 	}
 	out := &hoistv1.ExperimentDifference{Estimate: d.Estimate, Low: d.Low, High: d.High, Relative: d.Relative, EValue: d.E, PValue: d.P,
 		Verdict: string(d.Verdict), Safe: d.Safe, Text: m.Text(d), Confidence: d.Confidence, Latest: encodeDifference(m, d.Latest),
-		Final: d.Final, VarianceReduction: d.VarianceReduction, Faded: d.Faded, AtPlannedEnd: encodeDifference(m, d.AtPlannedEnd)}
+		Final: d.Final, VarianceReduction: d.VarianceReduction, Faded: d.Faded, AtPlannedEnd: encodeDifference(m, d.AtPlannedEnd),
+		TooFewEvents: d.HasTooFewEvents()}
 	if !d.DecidedAt.IsZero() {
 		out.DecidedAt = timestamppb.New(d.DecidedAt)
 	}

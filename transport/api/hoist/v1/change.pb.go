@@ -495,7 +495,9 @@ type ChangedItem struct {
 	// The audit verb of a change request's write, such as flag.put or flag.unkill. Empty in a promotion.
 	Verb string `protobuf:"bytes,8,opt,name=verb,proto3" json:"verb,omitempty"`
 	// For a rollout, a template or an experiment: the lines as data.
-	Details       []*ChangedDetail `protobuf:"bytes,9,rep,name=details,proto3" json:"details,omitempty"`
+	Details []*ChangedDetail `protobuf:"bytes,9,rep,name=details,proto3" json:"details,omitempty"`
+	// The times that the lines name.
+	Times         []*NamedTime `protobuf:"bytes,41,rep,name=times,proto3" json:"times,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -589,6 +591,13 @@ func (x *ChangedItem) GetVerb() string {
 func (x *ChangedItem) GetDetails() []*ChangedDetail {
 	if x != nil {
 		return x.Details
+	}
+	return nil
+}
+
+func (x *ChangedItem) GetTimes() []*NamedTime {
+	if x != nil {
+		return x.Times
 	}
 	return nil
 }
@@ -1258,7 +1267,7 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\rChangeBlocker\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12)\n" +
-	"\x06detail\x18\x03 \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\x83\x02\n" +
+	"\x06detail\x18\x03 \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\xae\x02\n" +
 	"\vChangedItem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x16\n" +
@@ -1268,7 +1277,8 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\x05after\x18\x06 \x01(\fR\x05after\x12+\n" +
 	"\x05steps\x18\a \x03(\v2\x15.hoist.v1.RolloutStepR\x05steps\x12\x12\n" +
 	"\x04verb\x18\b \x01(\tR\x04verb\x121\n" +
-	"\adetails\x18\t \x03(\v2\x17.hoist.v1.ChangedDetailR\adetails\"U\n" +
+	"\adetails\x18\t \x03(\v2\x17.hoist.v1.ChangedDetailR\adetails\x12)\n" +
+	"\x05times\x18) \x03(\v2\x13.hoist.v1.NamedTimeR\x05times\"U\n" +
 	"\rChangedDetail\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
@@ -1349,10 +1359,11 @@ var file_hoist_v1_change_proto_goTypes = []any{
 	(*Effect)(nil),                // 15: hoist.v1.Effect
 	(*Problem)(nil),               // 16: hoist.v1.Problem
 	(*RolloutStep)(nil),           // 17: hoist.v1.RolloutStep
-	(*ReadOptions)(nil),           // 18: hoist.v1.ReadOptions
-	(*Position)(nil),              // 19: hoist.v1.Position
-	(*WriteOptions)(nil),          // 20: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 21: hoist.v1.Receipt
+	(*NamedTime)(nil),             // 18: hoist.v1.NamedTime
+	(*ReadOptions)(nil),           // 19: hoist.v1.ReadOptions
+	(*Position)(nil),              // 20: hoist.v1.Position
+	(*WriteOptions)(nil),          // 21: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 22: hoist.v1.Receipt
 }
 var file_hoist_v1_change_proto_depIdxs = []int32{
 	13, // 0: hoist.v1.Change.author:type_name -> hoist.v1.Actor
@@ -1372,31 +1383,32 @@ var file_hoist_v1_change_proto_depIdxs = []int32{
 	16, // 14: hoist.v1.ChangeBlocker.detail:type_name -> hoist.v1.Problem
 	17, // 15: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
 	4,  // 16: hoist.v1.ChangedItem.details:type_name -> hoist.v1.ChangedDetail
-	13, // 17: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
-	14, // 18: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
-	14, // 19: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
-	13, // 20: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
-	18, // 21: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 22: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
-	19, // 23: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
-	18, // 24: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 25: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
-	19, // 26: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
-	14, // 27: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	20, // 28: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 29: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
-	21, // 30: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
-	7,  // 31: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
-	9,  // 32: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
-	11, // 33: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
-	8,  // 34: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
-	10, // 35: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
-	12, // 36: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
-	34, // [34:37] is the sub-list for method output_type
-	31, // [31:34] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	18, // 17: hoist.v1.ChangedItem.times:type_name -> hoist.v1.NamedTime
+	13, // 18: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
+	14, // 19: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
+	14, // 20: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
+	13, // 21: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
+	19, // 22: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 23: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
+	20, // 24: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
+	19, // 25: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 26: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
+	20, // 27: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
+	14, // 28: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	21, // 29: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 30: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
+	22, // 31: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
+	7,  // 32: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
+	9,  // 33: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
+	11, // 34: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
+	8,  // 35: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
+	10, // 36: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
+	12, // 37: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
+	35, // [35:38] is the sub-list for method output_type
+	32, // [32:35] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_change_proto_init() }

@@ -703,8 +703,12 @@ type Problem struct {
 	Remedy string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
 	// A hoist command that carries out the remedy, without the options that select the server and the environment.
 	Command string `protobuf:"bytes,6,opt,name=command,proto3" json:"command,omitempty"`
-	// The time that the message names, which it spells in RFC 3339 and UTC.
-	At            *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=at,proto3" json:"at,omitempty"`
+	// The time that the problem concerns, such as the start time of a blocked request.
+	At *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=at,proto3" json:"at,omitempty"`
+	// All times that the message and the remedy name. For an error, they include those of its validation problems.
+	Times []*NamedTime `protobuf:"bytes,8,rep,name=times,proto3" json:"times,omitempty"`
+	// For an error: the environment in which to run the command. Empty if the command takes none.
+	Environment   string `protobuf:"bytes,9,opt,name=environment,proto3" json:"environment,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -788,6 +792,74 @@ func (x *Problem) GetAt() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *Problem) GetTimes() []*NamedTime {
+	if x != nil {
+		return x.Times
+	}
+	return nil
+}
+
+func (x *Problem) GetEnvironment() string {
+	if x != nil {
+		return x.Environment
+	}
+	return ""
+}
+
+// NamedTime is a time that a string names. To show the string in another time zone, replace the text by the time.
+type NamedTime struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The time as the string spells it.
+	Text          string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
+	At            *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NamedTime) Reset() {
+	*x = NamedTime{}
+	mi := &file_hoist_v1_common_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NamedTime) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NamedTime) ProtoMessage() {}
+
+func (x *NamedTime) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_common_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NamedTime.ProtoReflect.Descriptor instead.
+func (*NamedTime) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_common_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *NamedTime) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *NamedTime) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
 // ErrorInfo is the machine-readable detail attached to every error.
 type ErrorInfo struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -815,7 +887,7 @@ type ErrorInfo struct {
 
 func (x *ErrorInfo) Reset() {
 	*x = ErrorInfo{}
-	mi := &file_hoist_v1_common_proto_msgTypes[7]
+	mi := &file_hoist_v1_common_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -827,7 +899,7 @@ func (x *ErrorInfo) String() string {
 func (*ErrorInfo) ProtoMessage() {}
 
 func (x *ErrorInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_common_proto_msgTypes[7]
+	mi := &file_hoist_v1_common_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -840,7 +912,7 @@ func (x *ErrorInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorInfo.ProtoReflect.Descriptor instead.
 func (*ErrorInfo) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_common_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_common_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ErrorInfo) GetCode() string {
@@ -928,7 +1000,7 @@ type Effect struct {
 
 func (x *Effect) Reset() {
 	*x = Effect{}
-	mi := &file_hoist_v1_common_proto_msgTypes[8]
+	mi := &file_hoist_v1_common_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -940,7 +1012,7 @@ func (x *Effect) String() string {
 func (*Effect) ProtoMessage() {}
 
 func (x *Effect) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_common_proto_msgTypes[8]
+	mi := &file_hoist_v1_common_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -953,7 +1025,7 @@ func (x *Effect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Effect.ProtoReflect.Descriptor instead.
 func (*Effect) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_common_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_common_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Effect) GetSummary() string {
@@ -1026,7 +1098,7 @@ type EffectRow struct {
 
 func (x *EffectRow) Reset() {
 	*x = EffectRow{}
-	mi := &file_hoist_v1_common_proto_msgTypes[9]
+	mi := &file_hoist_v1_common_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1038,7 +1110,7 @@ func (x *EffectRow) String() string {
 func (*EffectRow) ProtoMessage() {}
 
 func (x *EffectRow) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_common_proto_msgTypes[9]
+	mi := &file_hoist_v1_common_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1051,7 +1123,7 @@ func (x *EffectRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EffectRow.ProtoReflect.Descriptor instead.
 func (*EffectRow) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_common_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_common_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *EffectRow) GetFlag() string {
@@ -1143,7 +1215,7 @@ type FlagEffect struct {
 
 func (x *FlagEffect) Reset() {
 	*x = FlagEffect{}
-	mi := &file_hoist_v1_common_proto_msgTypes[10]
+	mi := &file_hoist_v1_common_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1155,7 +1227,7 @@ func (x *FlagEffect) String() string {
 func (*FlagEffect) ProtoMessage() {}
 
 func (x *FlagEffect) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_common_proto_msgTypes[10]
+	mi := &file_hoist_v1_common_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1168,7 +1240,7 @@ func (x *FlagEffect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlagEffect.ProtoReflect.Descriptor instead.
 func (*FlagEffect) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_common_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_common_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *FlagEffect) GetKey() string {
@@ -1268,7 +1340,7 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\aauthors\x18\x02 \x03(\v2\x0f.hoist.v1.ActorR\aauthors\x12-\n" +
 	"\tapprovers\x18\x03 \x03(\v2\x0f.hoist.v1.ActorR\tapprovers\x12\x14\n" +
 	"\x05title\x18\x04 \x01(\tR\x05title\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xc3\x01\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x90\x02\n" +
 	"\aProblem\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\tR\x04code\x12\x18\n" +
@@ -1276,7 +1348,12 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\x06object\x18\x04 \x01(\tR\x06object\x12\x16\n" +
 	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12\x18\n" +
 	"\acommand\x18\x06 \x01(\tR\acommand\x12*\n" +
-	"\x02at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xa0\x02\n" +
+	"\x02at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12)\n" +
+	"\x05times\x18\b \x03(\v2\x13.hoist.v1.NamedTimeR\x05times\x12 \n" +
+	"\venvironment\x18\t \x01(\tR\venvironment\"K\n" +
+	"\tNamedTime\x12\x12\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12*\n" +
+	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xa0\x02\n" +
 	"\tErrorInfo\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x12\x1a\n" +
@@ -1334,7 +1411,7 @@ func file_hoist_v1_common_proto_rawDescGZIP() []byte {
 }
 
 var file_hoist_v1_common_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_hoist_v1_common_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_hoist_v1_common_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_hoist_v1_common_proto_goTypes = []any{
 	(Consistency)(0),              // 0: hoist.v1.Consistency
 	(*ReadOptions)(nil),           // 1: hoist.v1.ReadOptions
@@ -1344,30 +1421,33 @@ var file_hoist_v1_common_proto_goTypes = []any{
 	(*Actor)(nil),                 // 5: hoist.v1.Actor
 	(*ChangeOrigin)(nil),          // 6: hoist.v1.ChangeOrigin
 	(*Problem)(nil),               // 7: hoist.v1.Problem
-	(*ErrorInfo)(nil),             // 8: hoist.v1.ErrorInfo
-	(*Effect)(nil),                // 9: hoist.v1.Effect
-	(*EffectRow)(nil),             // 10: hoist.v1.EffectRow
-	(*FlagEffect)(nil),            // 11: hoist.v1.FlagEffect
-	(*timestamppb.Timestamp)(nil), // 12: google.protobuf.Timestamp
+	(*NamedTime)(nil),             // 8: hoist.v1.NamedTime
+	(*ErrorInfo)(nil),             // 9: hoist.v1.ErrorInfo
+	(*Effect)(nil),                // 10: hoist.v1.Effect
+	(*EffectRow)(nil),             // 11: hoist.v1.EffectRow
+	(*FlagEffect)(nil),            // 12: hoist.v1.FlagEffect
+	(*timestamppb.Timestamp)(nil), // 13: google.protobuf.Timestamp
 }
 var file_hoist_v1_common_proto_depIdxs = []int32{
 	0,  // 0: hoist.v1.ReadOptions.consistency:type_name -> hoist.v1.Consistency
 	7,  // 1: hoist.v1.Receipt.warning_details:type_name -> hoist.v1.Problem
-	9,  // 2: hoist.v1.Receipt.effect:type_name -> hoist.v1.Effect
+	10, // 2: hoist.v1.Receipt.effect:type_name -> hoist.v1.Effect
 	5,  // 3: hoist.v1.ChangeOrigin.authors:type_name -> hoist.v1.Actor
 	5,  // 4: hoist.v1.ChangeOrigin.approvers:type_name -> hoist.v1.Actor
-	12, // 5: hoist.v1.Problem.at:type_name -> google.protobuf.Timestamp
-	7,  // 6: hoist.v1.ErrorInfo.problems:type_name -> hoist.v1.Problem
-	7,  // 7: hoist.v1.ErrorInfo.detail:type_name -> hoist.v1.Problem
-	11, // 8: hoist.v1.Effect.flags:type_name -> hoist.v1.FlagEffect
-	10, // 9: hoist.v1.Effect.rows:type_name -> hoist.v1.EffectRow
-	12, // 10: hoist.v1.EffectRow.start:type_name -> google.protobuf.Timestamp
-	12, // 11: hoist.v1.EffectRow.end:type_name -> google.protobuf.Timestamp
-	12, // [12:12] is the sub-list for method output_type
-	12, // [12:12] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	13, // 5: hoist.v1.Problem.at:type_name -> google.protobuf.Timestamp
+	8,  // 6: hoist.v1.Problem.times:type_name -> hoist.v1.NamedTime
+	13, // 7: hoist.v1.NamedTime.at:type_name -> google.protobuf.Timestamp
+	7,  // 8: hoist.v1.ErrorInfo.problems:type_name -> hoist.v1.Problem
+	7,  // 9: hoist.v1.ErrorInfo.detail:type_name -> hoist.v1.Problem
+	12, // 10: hoist.v1.Effect.flags:type_name -> hoist.v1.FlagEffect
+	11, // 11: hoist.v1.Effect.rows:type_name -> hoist.v1.EffectRow
+	13, // 12: hoist.v1.EffectRow.start:type_name -> google.protobuf.Timestamp
+	13, // 13: hoist.v1.EffectRow.end:type_name -> google.protobuf.Timestamp
+	14, // [14:14] is the sub-list for method output_type
+	14, // [14:14] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_common_proto_init() }
@@ -1382,7 +1462,7 @@ func file_hoist_v1_common_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_common_proto_rawDesc), len(file_hoist_v1_common_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   11,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

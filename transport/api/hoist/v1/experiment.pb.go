@@ -389,7 +389,9 @@ type ExperimentResults struct {
 	// The reasons against shipping each treatment. A treatment without any is safe to ship.
 	Blockers []*ShipBlocker `protobuf:"bytes,11,rep,name=blockers,proto3" json:"blockers,omitempty"`
 	// The sample ratio test of all exposed users, which does not wait for a metric's window. Unset before the first exposure.
-	ExposedSplit  *ExperimentSplit `protobuf:"bytes,12,opt,name=exposed_split,json=exposedSplit,proto3" json:"exposed_split,omitempty"`
+	ExposedSplit *ExperimentSplit `protobuf:"bytes,12,opt,name=exposed_split,json=exposedSplit,proto3" json:"exposed_split,omitempty"`
+	// What `words` adds to the verdict, such as "about 6 days at this rate". It can be empty.
+	Explanation   string `protobuf:"bytes,13,opt,name=explanation,proto3" json:"explanation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -506,6 +508,13 @@ func (x *ExperimentResults) GetExposedSplit() *ExperimentSplit {
 		return x.ExposedSplit
 	}
 	return nil
+}
+
+func (x *ExperimentResults) GetExplanation() string {
+	if x != nil {
+		return x.Explanation
+	}
+	return ""
 }
 
 // ShipBlocker is a reason why a treatment is not safe to ship.
@@ -1225,7 +1234,9 @@ type ExperimentDifference struct {
 	// Later users contradict the latched verdict: latest no longer supports it, and excludes the latched estimate or has the other sign.
 	Faded bool `protobuf:"varint,15,opt,name=faded,proto3" json:"faded,omitempty"`
 	// The result of the final test, if the planned end is reached and the verdict latched at another time.
-	AtPlannedEnd  *ExperimentDifference `protobuf:"bytes,16,opt,name=at_planned_end,json=atPlannedEnd,proto3" json:"at_planned_end,omitempty"`
+	AtPlannedEnd *ExperimentDifference `protobuf:"bytes,16,opt,name=at_planned_end,json=atPlannedEnd,proto3" json:"at_planned_end,omitempty"`
+	// There are too few events to bound the relative difference of a rate.
+	TooFewEvents  bool `protobuf:"varint,17,opt,name=too_few_events,json=tooFewEvents,proto3" json:"too_few_events,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1370,6 +1381,13 @@ func (x *ExperimentDifference) GetAtPlannedEnd() *ExperimentDifference {
 		return x.AtPlannedEnd
 	}
 	return nil
+}
+
+func (x *ExperimentDifference) GetTooFewEvents() bool {
+	if x != nil {
+		return x.TooFewEvents
+	}
+	return false
 }
 
 // Metric defines what is measured for each user.
@@ -2710,7 +2728,7 @@ const file_hoist_v1_experiment_proto_rawDesc = "" +
 	"\fmin_duration\x18) \x01(\tR\vminDuration\"A\n" +
 	"\rExperimentArm\x12\x18\n" +
 	"\avariant\x18\x01 \x01(\tR\avariant\x12\x16\n" +
-	"\x06weight\x18\x02 \x01(\x01R\x06weight\"\x9a\x04\n" +
+	"\x06weight\x18\x02 \x01(\x01R\x06weight\"\xbc\x04\n" +
 	"\x11ExperimentResults\x12\x18\n" +
 	"\averdict\x18\x01 \x01(\tR\averdict\x12\x18\n" +
 	"\avariant\x18\x02 \x01(\tR\avariant\x12\x14\n" +
@@ -2726,7 +2744,8 @@ const file_hoist_v1_experiment_proto_rawDesc = "" +
 	" \x01(\bH\x00R\n" +
 	"safeToShip\x88\x01\x01\x121\n" +
 	"\bblockers\x18\v \x03(\v2\x15.hoist.v1.ShipBlockerR\bblockers\x12>\n" +
-	"\rexposed_split\x18\f \x01(\v2\x19.hoist.v1.ExperimentSplitR\fexposedSplitB\x0f\n" +
+	"\rexposed_split\x18\f \x01(\v2\x19.hoist.v1.ExperimentSplitR\fexposedSplit\x12 \n" +
+	"\vexplanation\x18\r \x01(\tR\vexplanationB\x0f\n" +
 	"\r_safe_to_ship\"g\n" +
 	"\vShipBlocker\x12\x18\n" +
 	"\avariant\x18\x01 \x01(\tR\avariant\x12\x12\n" +
@@ -2779,7 +2798,7 @@ const file_hoist_v1_experiment_proto_rawDesc = "" +
 	"difference\x12\x16\n" +
 	"\x06capped\x18\x05 \x01(\rR\x06capped\x12%\n" +
 	"\x0ewith_covariate\x18\x06 \x01(\rR\rwithCovariate\x12 \n" +
-	"\vdenominator\x18\a \x01(\x01R\vdenominator\"\x9c\x04\n" +
+	"\vdenominator\x18\a \x01(\x01R\vdenominator\"\xc2\x04\n" +
 	"\x14ExperimentDifference\x12\x1a\n" +
 	"\bestimate\x18\x01 \x01(\x01R\bestimate\x12\x10\n" +
 	"\x03low\x18\x02 \x01(\x01R\x03low\x12\x12\n" +
@@ -2800,7 +2819,8 @@ const file_hoist_v1_experiment_proto_rawDesc = "" +
 	"\x05final\x18\r \x01(\bR\x05final\x12-\n" +
 	"\x12variance_reduction\x18\x0e \x01(\x01R\x11varianceReduction\x12\x14\n" +
 	"\x05faded\x18\x0f \x01(\bR\x05faded\x12D\n" +
-	"\x0eat_planned_end\x18\x10 \x01(\v2\x1e.hoist.v1.ExperimentDifferenceR\fatPlannedEnd\"\xbe\x02\n" +
+	"\x0eat_planned_end\x18\x10 \x01(\v2\x1e.hoist.v1.ExperimentDifferenceR\fatPlannedEnd\x12$\n" +
+	"\x0etoo_few_events\x18\x11 \x01(\bR\ftooFewEvents\"\xbe\x02\n" +
 	"\x06Metric\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +

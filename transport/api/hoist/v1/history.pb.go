@@ -338,10 +338,12 @@ type ResultChangesResponse struct {
 	// Parts of the period that the history does not cover, such as writes that a restore discarded.
 	Notes []string `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`
 	// The revision that `since` selected.
-	SelectedRevision uint64    `protobuf:"varint,4,opt,name=selected_revision,json=selectedRevision,proto3" json:"selected_revision,omitempty"`
-	Position         *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	SelectedRevision uint64 `protobuf:"varint,4,opt,name=selected_revision,json=selectedRevision,proto3" json:"selected_revision,omitempty"`
+	// The times that the notes and the reasons of the unknown flags name.
+	Times         []*NamedTime `protobuf:"bytes,5,rep,name=times,proto3" json:"times,omitempty"`
+	Position      *Position    `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ResultChangesResponse) Reset() {
@@ -400,6 +402,13 @@ func (x *ResultChangesResponse) GetSelectedRevision() uint64 {
 		return x.SelectedRevision
 	}
 	return 0
+}
+
+func (x *ResultChangesResponse) GetTimes() []*NamedTime {
+	if x != nil {
+		return x.Times
+	}
+	return nil
 }
 
 func (x *ResultChangesResponse) GetPosition() *Position {
@@ -938,12 +947,13 @@ const file_hoist_v1_history_proto_rawDesc = "" +
 	"\acontext\x18\x03 \x01(\v2\x17.google.protobuf.StructR\acontext\x12\x10\n" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12\x14\n" +
 	"\x05limit\x18\x05 \x01(\x05R\x05limit\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xe8\x01\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\x93\x02\n" +
 	"\x15ResultChangesResponse\x12+\n" +
 	"\x05flags\x18\x01 \x03(\v2\x15.hoist.v1.ChangedFlagR\x05flags\x12/\n" +
 	"\aunknown\x18\x02 \x03(\v2\x15.hoist.v1.UnknownFlagR\aunknown\x12\x14\n" +
 	"\x05notes\x18\x03 \x03(\tR\x05notes\x12+\n" +
-	"\x11selected_revision\x18\x04 \x01(\x04R\x10selectedRevision\x12.\n" +
+	"\x11selected_revision\x18\x04 \x01(\x04R\x10selectedRevision\x12)\n" +
+	"\x05times\x18\x05 \x03(\v2\x13.hoist.v1.NamedTimeR\x05times\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\x8a\x01\n" +
 	"\vChangedFlag\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x120\n" +
@@ -1022,12 +1032,13 @@ var file_hoist_v1_history_proto_goTypes = []any{
 	(*ExplainStep)(nil),           // 15: hoist.v1.ExplainStep
 	(*Forecast)(nil),              // 16: hoist.v1.Forecast
 	(*Position)(nil),              // 17: hoist.v1.Position
-	(*timestamppb.Timestamp)(nil), // 18: google.protobuf.Timestamp
-	(*AuditRow)(nil),              // 19: hoist.v1.AuditRow
-	(*ManifestChange)(nil),        // 20: hoist.v1.ManifestChange
-	(*Effect)(nil),                // 21: hoist.v1.Effect
-	(*WriteOptions)(nil),          // 22: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 23: hoist.v1.Receipt
+	(*NamedTime)(nil),             // 18: hoist.v1.NamedTime
+	(*timestamppb.Timestamp)(nil), // 19: google.protobuf.Timestamp
+	(*AuditRow)(nil),              // 20: hoist.v1.AuditRow
+	(*ManifestChange)(nil),        // 21: hoist.v1.ManifestChange
+	(*Effect)(nil),                // 22: hoist.v1.Effect
+	(*WriteOptions)(nil),          // 23: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 24: hoist.v1.Receipt
 }
 var file_hoist_v1_history_proto_depIdxs = []int32{
 	12, // 0: hoist.v1.EvaluateAtRequest.context:type_name -> google.protobuf.Struct
@@ -1041,34 +1052,35 @@ var file_hoist_v1_history_proto_depIdxs = []int32{
 	13, // 8: hoist.v1.ResultChangesRequest.read:type_name -> hoist.v1.ReadOptions
 	5,  // 9: hoist.v1.ResultChangesResponse.flags:type_name -> hoist.v1.ChangedFlag
 	0,  // 10: hoist.v1.ResultChangesResponse.unknown:type_name -> hoist.v1.UnknownFlag
-	17, // 11: hoist.v1.ResultChangesResponse.position:type_name -> hoist.v1.Position
-	6,  // 12: hoist.v1.ChangedFlag.changes:type_name -> hoist.v1.ResultChange
-	18, // 13: hoist.v1.ResultChange.at:type_name -> google.protobuf.Timestamp
-	14, // 14: hoist.v1.ResultChange.before:type_name -> hoist.v1.Evaluation
-	14, // 15: hoist.v1.ResultChange.after:type_name -> hoist.v1.Evaluation
-	19, // 16: hoist.v1.ResultChange.causes:type_name -> hoist.v1.AuditRow
-	13, // 17: hoist.v1.DiffRevertRequest.read:type_name -> hoist.v1.ReadOptions
-	20, // 18: hoist.v1.DiffRevertResponse.changes:type_name -> hoist.v1.ManifestChange
-	9,  // 19: hoist.v1.DiffRevertResponse.notes:type_name -> hoist.v1.RevertNote
-	17, // 20: hoist.v1.DiffRevertResponse.position:type_name -> hoist.v1.Position
-	21, // 21: hoist.v1.DiffRevertResponse.effect:type_name -> hoist.v1.Effect
-	22, // 22: hoist.v1.RevertRequest.write:type_name -> hoist.v1.WriteOptions
-	20, // 23: hoist.v1.RevertResponse.changes:type_name -> hoist.v1.ManifestChange
-	9,  // 24: hoist.v1.RevertResponse.notes:type_name -> hoist.v1.RevertNote
-	23, // 25: hoist.v1.RevertResponse.receipt:type_name -> hoist.v1.Receipt
-	1,  // 26: hoist.v1.HistoryService.EvaluateAt:input_type -> hoist.v1.EvaluateAtRequest
-	3,  // 27: hoist.v1.HistoryService.Changes:input_type -> hoist.v1.ResultChangesRequest
-	7,  // 28: hoist.v1.HistoryService.DiffRevert:input_type -> hoist.v1.DiffRevertRequest
-	10, // 29: hoist.v1.HistoryService.Revert:input_type -> hoist.v1.RevertRequest
-	2,  // 30: hoist.v1.HistoryService.EvaluateAt:output_type -> hoist.v1.EvaluateAtResponse
-	4,  // 31: hoist.v1.HistoryService.Changes:output_type -> hoist.v1.ResultChangesResponse
-	8,  // 32: hoist.v1.HistoryService.DiffRevert:output_type -> hoist.v1.DiffRevertResponse
-	11, // 33: hoist.v1.HistoryService.Revert:output_type -> hoist.v1.RevertResponse
-	30, // [30:34] is the sub-list for method output_type
-	26, // [26:30] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	18, // 11: hoist.v1.ResultChangesResponse.times:type_name -> hoist.v1.NamedTime
+	17, // 12: hoist.v1.ResultChangesResponse.position:type_name -> hoist.v1.Position
+	6,  // 13: hoist.v1.ChangedFlag.changes:type_name -> hoist.v1.ResultChange
+	19, // 14: hoist.v1.ResultChange.at:type_name -> google.protobuf.Timestamp
+	14, // 15: hoist.v1.ResultChange.before:type_name -> hoist.v1.Evaluation
+	14, // 16: hoist.v1.ResultChange.after:type_name -> hoist.v1.Evaluation
+	20, // 17: hoist.v1.ResultChange.causes:type_name -> hoist.v1.AuditRow
+	13, // 18: hoist.v1.DiffRevertRequest.read:type_name -> hoist.v1.ReadOptions
+	21, // 19: hoist.v1.DiffRevertResponse.changes:type_name -> hoist.v1.ManifestChange
+	9,  // 20: hoist.v1.DiffRevertResponse.notes:type_name -> hoist.v1.RevertNote
+	17, // 21: hoist.v1.DiffRevertResponse.position:type_name -> hoist.v1.Position
+	22, // 22: hoist.v1.DiffRevertResponse.effect:type_name -> hoist.v1.Effect
+	23, // 23: hoist.v1.RevertRequest.write:type_name -> hoist.v1.WriteOptions
+	21, // 24: hoist.v1.RevertResponse.changes:type_name -> hoist.v1.ManifestChange
+	9,  // 25: hoist.v1.RevertResponse.notes:type_name -> hoist.v1.RevertNote
+	24, // 26: hoist.v1.RevertResponse.receipt:type_name -> hoist.v1.Receipt
+	1,  // 27: hoist.v1.HistoryService.EvaluateAt:input_type -> hoist.v1.EvaluateAtRequest
+	3,  // 28: hoist.v1.HistoryService.Changes:input_type -> hoist.v1.ResultChangesRequest
+	7,  // 29: hoist.v1.HistoryService.DiffRevert:input_type -> hoist.v1.DiffRevertRequest
+	10, // 30: hoist.v1.HistoryService.Revert:input_type -> hoist.v1.RevertRequest
+	2,  // 31: hoist.v1.HistoryService.EvaluateAt:output_type -> hoist.v1.EvaluateAtResponse
+	4,  // 32: hoist.v1.HistoryService.Changes:output_type -> hoist.v1.ResultChangesResponse
+	8,  // 33: hoist.v1.HistoryService.DiffRevert:output_type -> hoist.v1.DiffRevertResponse
+	11, // 34: hoist.v1.HistoryService.Revert:output_type -> hoist.v1.RevertResponse
+	31, // [31:35] is the sub-list for method output_type
+	27, // [27:31] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_history_proto_init() }

@@ -1099,7 +1099,10 @@ type RolloutMeasurement struct {
 	// Hex SHA-256 of the provider's raw response.
 	Digest string `protobuf:"bytes,6,opt,name=digest,proto3" json:"digest,omitempty"`
 	// For the verdict Failed: a plain sentence, such as "errors was 20 %, above its limit of 2 %."
-	Summary       string `protobuf:"bytes,7,opt,name=summary,proto3" json:"summary,omitempty"`
+	Summary string `protobuf:"bytes,7,opt,name=summary,proto3" json:"summary,omitempty"`
+	// `value` and `stable` as data. Each is unset if its query returned no data.
+	Result        *MetricResult `protobuf:"bytes,8,opt,name=result,proto3" json:"result,omitempty"`
+	StableResult  *MetricResult `protobuf:"bytes,9,opt,name=stable_result,json=stableResult,proto3" json:"stable_result,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1183,6 +1186,75 @@ func (x *RolloutMeasurement) GetSummary() string {
 	return ""
 }
 
+func (x *RolloutMeasurement) GetResult() *MetricResult {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *RolloutMeasurement) GetStableResult() *MetricResult {
+	if x != nil {
+		return x.StableResult
+	}
+	return nil
+}
+
+// MetricResult is the result of a metric's query.
+type MetricResult struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number that the metric's condition reads. Unset if the result has no single such number.
+	Number *float64 `protobuf:"fixed64,1,opt,name=number,proto3,oneof" json:"number,omitempty"`
+	// The result as the provider returned it, if `number` is unset.
+	Text          string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MetricResult) Reset() {
+	*x = MetricResult{}
+	mi := &file_hoist_v1_rollout_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MetricResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MetricResult) ProtoMessage() {}
+
+func (x *MetricResult) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_rollout_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MetricResult.ProtoReflect.Descriptor instead.
+func (*MetricResult) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *MetricResult) GetNumber() float64 {
+	if x != nil && x.Number != nil {
+		return *x.Number
+	}
+	return 0
+}
+
+func (x *MetricResult) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 // RolloutEvent is one transition of a rollout and its evidence.
 type RolloutEvent struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -1213,7 +1285,7 @@ type RolloutEvent struct {
 
 func (x *RolloutEvent) Reset() {
 	*x = RolloutEvent{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[8]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1225,7 +1297,7 @@ func (x *RolloutEvent) String() string {
 func (*RolloutEvent) ProtoMessage() {}
 
 func (x *RolloutEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[8]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1238,7 +1310,7 @@ func (x *RolloutEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutEvent.ProtoReflect.Descriptor instead.
 func (*RolloutEvent) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RolloutEvent) GetSeq() uint64 {
@@ -1380,7 +1452,7 @@ type RolloutEvidence struct {
 
 func (x *RolloutEvidence) Reset() {
 	*x = RolloutEvidence{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[9]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1392,7 +1464,7 @@ func (x *RolloutEvidence) String() string {
 func (*RolloutEvidence) ProtoMessage() {}
 
 func (x *RolloutEvidence) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[9]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1405,7 +1477,7 @@ func (x *RolloutEvidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutEvidence.ProtoReflect.Descriptor instead.
 func (*RolloutEvidence) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RolloutEvidence) GetRun() int32 {
@@ -1455,7 +1527,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[10]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1467,7 +1539,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[10]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1480,7 +1552,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Freeze) GetReason() string {
@@ -1558,7 +1630,7 @@ type Budget struct {
 
 func (x *Budget) Reset() {
 	*x = Budget{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[11]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1570,7 +1642,7 @@ func (x *Budget) String() string {
 func (*Budget) ProtoMessage() {}
 
 func (x *Budget) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[11]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1583,7 +1655,7 @@ func (x *Budget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Budget.ProtoReflect.Descriptor instead.
 func (*Budget) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Budget) GetObjective() float64 {
@@ -1671,7 +1743,7 @@ type ListMetricSourcesRequest struct {
 
 func (x *ListMetricSourcesRequest) Reset() {
 	*x = ListMetricSourcesRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[12]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1683,7 +1755,7 @@ func (x *ListMetricSourcesRequest) String() string {
 func (*ListMetricSourcesRequest) ProtoMessage() {}
 
 func (x *ListMetricSourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[12]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1696,7 +1768,7 @@ func (x *ListMetricSourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMetricSourcesRequest.ProtoReflect.Descriptor instead.
 func (*ListMetricSourcesRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{12}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{13}
 }
 
 type ListMetricSourcesResponse struct {
@@ -1709,7 +1781,7 @@ type ListMetricSourcesResponse struct {
 
 func (x *ListMetricSourcesResponse) Reset() {
 	*x = ListMetricSourcesResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[13]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1721,7 +1793,7 @@ func (x *ListMetricSourcesResponse) String() string {
 func (*ListMetricSourcesResponse) ProtoMessage() {}
 
 func (x *ListMetricSourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[13]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1734,7 +1806,7 @@ func (x *ListMetricSourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMetricSourcesResponse.ProtoReflect.Descriptor instead.
 func (*ListMetricSourcesResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{13}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListMetricSourcesResponse) GetNames() []string {
@@ -1759,7 +1831,7 @@ type SetBudgetRequest struct {
 
 func (x *SetBudgetRequest) Reset() {
 	*x = SetBudgetRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[14]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1771,7 +1843,7 @@ func (x *SetBudgetRequest) String() string {
 func (*SetBudgetRequest) ProtoMessage() {}
 
 func (x *SetBudgetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[14]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1784,7 +1856,7 @@ func (x *SetBudgetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBudgetRequest.ProtoReflect.Descriptor instead.
 func (*SetBudgetRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{14}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SetBudgetRequest) GetEnvironment() string {
@@ -1825,7 +1897,7 @@ type SetBudgetResponse struct {
 
 func (x *SetBudgetResponse) Reset() {
 	*x = SetBudgetResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[15]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1837,7 +1909,7 @@ func (x *SetBudgetResponse) String() string {
 func (*SetBudgetResponse) ProtoMessage() {}
 
 func (x *SetBudgetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[15]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1850,7 +1922,7 @@ func (x *SetBudgetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBudgetResponse.ProtoReflect.Descriptor instead.
 func (*SetBudgetResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{15}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SetBudgetResponse) GetBudget() *Budget {
@@ -1877,7 +1949,7 @@ type GetBudgetRequest struct {
 
 func (x *GetBudgetRequest) Reset() {
 	*x = GetBudgetRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[16]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1889,7 +1961,7 @@ func (x *GetBudgetRequest) String() string {
 func (*GetBudgetRequest) ProtoMessage() {}
 
 func (x *GetBudgetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[16]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1902,7 +1974,7 @@ func (x *GetBudgetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBudgetRequest.ProtoReflect.Descriptor instead.
 func (*GetBudgetRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{16}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *GetBudgetRequest) GetEnvironment() string {
@@ -1931,7 +2003,7 @@ type GetBudgetResponse struct {
 
 func (x *GetBudgetResponse) Reset() {
 	*x = GetBudgetResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[17]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1943,7 +2015,7 @@ func (x *GetBudgetResponse) String() string {
 func (*GetBudgetResponse) ProtoMessage() {}
 
 func (x *GetBudgetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[17]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1956,7 +2028,7 @@ func (x *GetBudgetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBudgetResponse.ProtoReflect.Descriptor instead.
 func (*GetBudgetResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{17}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *GetBudgetResponse) GetBudget() *Budget {
@@ -1998,7 +2070,7 @@ type StartRolloutRequest struct {
 
 func (x *StartRolloutRequest) Reset() {
 	*x = StartRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[18]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2010,7 +2082,7 @@ func (x *StartRolloutRequest) String() string {
 func (*StartRolloutRequest) ProtoMessage() {}
 
 func (x *StartRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[18]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2023,7 +2095,7 @@ func (x *StartRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartRolloutRequest.ProtoReflect.Descriptor instead.
 func (*StartRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{18}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StartRolloutRequest) GetEnvironment() string {
@@ -2092,7 +2164,7 @@ type TemplateStart struct {
 
 func (x *TemplateStart) Reset() {
 	*x = TemplateStart{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[19]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2104,7 +2176,7 @@ func (x *TemplateStart) String() string {
 func (*TemplateStart) ProtoMessage() {}
 
 func (x *TemplateStart) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[19]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2117,7 +2189,7 @@ func (x *TemplateStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TemplateStart.ProtoReflect.Descriptor instead.
 func (*TemplateStart) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{19}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *TemplateStart) GetTemplate() string {
@@ -2180,15 +2252,18 @@ type RolloutProbe struct {
 	Verdict string `protobuf:"bytes,3,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	Value   string `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
 	// The value for the stable variant, if the metric measures it.
-	Stable        string `protobuf:"bytes,5,opt,name=stable,proto3" json:"stable,omitempty"`
-	Detail        string `protobuf:"bytes,6,opt,name=detail,proto3" json:"detail,omitempty"`
+	Stable string `protobuf:"bytes,5,opt,name=stable,proto3" json:"stable,omitempty"`
+	Detail string `protobuf:"bytes,6,opt,name=detail,proto3" json:"detail,omitempty"`
+	// As in RolloutMeasurement.
+	Result        *MetricResult `protobuf:"bytes,7,opt,name=result,proto3" json:"result,omitempty"`
+	StableResult  *MetricResult `protobuf:"bytes,8,opt,name=stable_result,json=stableResult,proto3" json:"stable_result,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RolloutProbe) Reset() {
 	*x = RolloutProbe{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[20]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2200,7 +2275,7 @@ func (x *RolloutProbe) String() string {
 func (*RolloutProbe) ProtoMessage() {}
 
 func (x *RolloutProbe) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[20]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2213,7 +2288,7 @@ func (x *RolloutProbe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutProbe.ProtoReflect.Descriptor instead.
 func (*RolloutProbe) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{20}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RolloutProbe) GetName() string {
@@ -2258,6 +2333,20 @@ func (x *RolloutProbe) GetDetail() string {
 	return ""
 }
 
+func (x *RolloutProbe) GetResult() *MetricResult {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *RolloutProbe) GetStableResult() *MetricResult {
+	if x != nil {
+		return x.StableResult
+	}
+	return nil
+}
+
 type StartRolloutResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Unset if the flag already serves the candidate.
@@ -2273,7 +2362,7 @@ type StartRolloutResponse struct {
 
 func (x *StartRolloutResponse) Reset() {
 	*x = StartRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[21]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2285,7 +2374,7 @@ func (x *StartRolloutResponse) String() string {
 func (*StartRolloutResponse) ProtoMessage() {}
 
 func (x *StartRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[21]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2298,7 +2387,7 @@ func (x *StartRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartRolloutResponse.ProtoReflect.Descriptor instead.
 func (*StartRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{21}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *StartRolloutResponse) GetRollout() *Rollout {
@@ -2342,7 +2431,7 @@ type GetRolloutRequest struct {
 
 func (x *GetRolloutRequest) Reset() {
 	*x = GetRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[22]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2354,7 +2443,7 @@ func (x *GetRolloutRequest) String() string {
 func (*GetRolloutRequest) ProtoMessage() {}
 
 func (x *GetRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[22]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2367,7 +2456,7 @@ func (x *GetRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRolloutRequest.ProtoReflect.Descriptor instead.
 func (*GetRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{22}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GetRolloutRequest) GetEnvironment() string {
@@ -2408,7 +2497,7 @@ type GetRolloutResponse struct {
 
 func (x *GetRolloutResponse) Reset() {
 	*x = GetRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[23]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2420,7 +2509,7 @@ func (x *GetRolloutResponse) String() string {
 func (*GetRolloutResponse) ProtoMessage() {}
 
 func (x *GetRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[23]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2433,7 +2522,7 @@ func (x *GetRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRolloutResponse.ProtoReflect.Descriptor instead.
 func (*GetRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{23}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GetRolloutResponse) GetRollout() *Rollout {
@@ -2465,7 +2554,7 @@ type RolloutHistoryRequest struct {
 
 func (x *RolloutHistoryRequest) Reset() {
 	*x = RolloutHistoryRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[24]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2477,7 +2566,7 @@ func (x *RolloutHistoryRequest) String() string {
 func (*RolloutHistoryRequest) ProtoMessage() {}
 
 func (x *RolloutHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[24]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2490,7 +2579,7 @@ func (x *RolloutHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutHistoryRequest.ProtoReflect.Descriptor instead.
 func (*RolloutHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{24}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RolloutHistoryRequest) GetEnvironment() string {
@@ -2540,7 +2629,7 @@ type RolloutHistoryResponse struct {
 
 func (x *RolloutHistoryResponse) Reset() {
 	*x = RolloutHistoryResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2552,7 +2641,7 @@ func (x *RolloutHistoryResponse) String() string {
 func (*RolloutHistoryResponse) ProtoMessage() {}
 
 func (x *RolloutHistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2565,7 +2654,7 @@ func (x *RolloutHistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutHistoryResponse.ProtoReflect.Descriptor instead.
 func (*RolloutHistoryResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{25}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RolloutHistoryResponse) GetRows() []*RolloutHistoryRow {
@@ -2597,14 +2686,16 @@ type RolloutHistoryRow struct {
 	Row *AuditRow `protobuf:"bytes,1,opt,name=row,proto3" json:"row,omitempty"`
 	// JSON of an event (the first includes the plan), or of measurements with up to 4 KiB of each
 	// provider response. Empty if this server does not have the record.
-	Record        []byte `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"`
+	Record []byte `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"`
+	// The measurements of the record. Empty if the rollout is no longer in the state.
+	Measurements  []*NamedMeasurement `protobuf:"bytes,3,rep,name=measurements,proto3" json:"measurements,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RolloutHistoryRow) Reset() {
 	*x = RolloutHistoryRow{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2616,7 +2707,7 @@ func (x *RolloutHistoryRow) String() string {
 func (*RolloutHistoryRow) ProtoMessage() {}
 
 func (x *RolloutHistoryRow) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2629,7 +2720,7 @@ func (x *RolloutHistoryRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutHistoryRow.ProtoReflect.Descriptor instead.
 func (*RolloutHistoryRow) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{26}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RolloutHistoryRow) GetRow() *AuditRow {
@@ -2642,6 +2733,66 @@ func (x *RolloutHistoryRow) GetRow() *AuditRow {
 func (x *RolloutHistoryRow) GetRecord() []byte {
 	if x != nil {
 		return x.Record
+	}
+	return nil
+}
+
+func (x *RolloutHistoryRow) GetMeasurements() []*NamedMeasurement {
+	if x != nil {
+		return x.Measurements
+	}
+	return nil
+}
+
+// NamedMeasurement is a measurement with the name of its metric.
+type NamedMeasurement struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Metric        string                 `protobuf:"bytes,1,opt,name=metric,proto3" json:"metric,omitempty"`
+	Measurement   *RolloutMeasurement    `protobuf:"bytes,2,opt,name=measurement,proto3" json:"measurement,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NamedMeasurement) Reset() {
+	*x = NamedMeasurement{}
+	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NamedMeasurement) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NamedMeasurement) ProtoMessage() {}
+
+func (x *NamedMeasurement) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NamedMeasurement.ProtoReflect.Descriptor instead.
+func (*NamedMeasurement) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *NamedMeasurement) GetMetric() string {
+	if x != nil {
+		return x.Metric
+	}
+	return ""
+}
+
+func (x *NamedMeasurement) GetMeasurement() *RolloutMeasurement {
+	if x != nil {
+		return x.Measurement
 	}
 	return nil
 }
@@ -2660,7 +2811,7 @@ type ListRolloutsRequest struct {
 
 func (x *ListRolloutsRequest) Reset() {
 	*x = ListRolloutsRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2672,7 +2823,7 @@ func (x *ListRolloutsRequest) String() string {
 func (*ListRolloutsRequest) ProtoMessage() {}
 
 func (x *ListRolloutsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2685,7 +2836,7 @@ func (x *ListRolloutsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolloutsRequest.ProtoReflect.Descriptor instead.
 func (*ListRolloutsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{27}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListRolloutsRequest) GetEnvironment() string {
@@ -2727,7 +2878,7 @@ type ListRolloutsResponse struct {
 
 func (x *ListRolloutsResponse) Reset() {
 	*x = ListRolloutsResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2739,7 +2890,7 @@ func (x *ListRolloutsResponse) String() string {
 func (*ListRolloutsResponse) ProtoMessage() {}
 
 func (x *ListRolloutsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2752,7 +2903,7 @@ func (x *ListRolloutsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolloutsResponse.ProtoReflect.Descriptor instead.
 func (*ListRolloutsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{28}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListRolloutsResponse) GetRollouts() []*Rollout {
@@ -2784,7 +2935,7 @@ type MoveRolloutRequest struct {
 
 func (x *MoveRolloutRequest) Reset() {
 	*x = MoveRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2796,7 +2947,7 @@ func (x *MoveRolloutRequest) String() string {
 func (*MoveRolloutRequest) ProtoMessage() {}
 
 func (x *MoveRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2809,7 +2960,7 @@ func (x *MoveRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveRolloutRequest.ProtoReflect.Descriptor instead.
 func (*MoveRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{29}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *MoveRolloutRequest) GetEnvironment() string {
@@ -2857,7 +3008,7 @@ type MoveRolloutResponse struct {
 
 func (x *MoveRolloutResponse) Reset() {
 	*x = MoveRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2869,7 +3020,7 @@ func (x *MoveRolloutResponse) String() string {
 func (*MoveRolloutResponse) ProtoMessage() {}
 
 func (x *MoveRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2882,7 +3033,7 @@ func (x *MoveRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveRolloutResponse.ProtoReflect.Descriptor instead.
 func (*MoveRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{30}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *MoveRolloutResponse) GetRollout() *Rollout {
@@ -2909,7 +3060,7 @@ type WatchRolloutRequest struct {
 
 func (x *WatchRolloutRequest) Reset() {
 	*x = WatchRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2921,7 +3072,7 @@ func (x *WatchRolloutRequest) String() string {
 func (*WatchRolloutRequest) ProtoMessage() {}
 
 func (x *WatchRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2934,7 +3085,7 @@ func (x *WatchRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRolloutRequest.ProtoReflect.Descriptor instead.
 func (*WatchRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{31}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *WatchRolloutRequest) GetEnvironment() string {
@@ -2961,7 +3112,7 @@ type WatchRolloutResponse struct {
 
 func (x *WatchRolloutResponse) Reset() {
 	*x = WatchRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2973,7 +3124,7 @@ func (x *WatchRolloutResponse) String() string {
 func (*WatchRolloutResponse) ProtoMessage() {}
 
 func (x *WatchRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2986,7 +3137,7 @@ func (x *WatchRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRolloutResponse.ProtoReflect.Descriptor instead.
 func (*WatchRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{32}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *WatchRolloutResponse) GetRollout() *Rollout {
@@ -3014,7 +3165,7 @@ type KillRolloutsRequest struct {
 
 func (x *KillRolloutsRequest) Reset() {
 	*x = KillRolloutsRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3026,7 +3177,7 @@ func (x *KillRolloutsRequest) String() string {
 func (*KillRolloutsRequest) ProtoMessage() {}
 
 func (x *KillRolloutsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3039,7 +3190,7 @@ func (x *KillRolloutsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRolloutsRequest.ProtoReflect.Descriptor instead.
 func (*KillRolloutsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{33}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *KillRolloutsRequest) GetEnvironment() string {
@@ -3078,7 +3229,7 @@ type KillRolloutsResponse struct {
 
 func (x *KillRolloutsResponse) Reset() {
 	*x = KillRolloutsResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3090,7 +3241,7 @@ func (x *KillRolloutsResponse) String() string {
 func (*KillRolloutsResponse) ProtoMessage() {}
 
 func (x *KillRolloutsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3103,7 +3254,7 @@ func (x *KillRolloutsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRolloutsResponse.ProtoReflect.Descriptor instead.
 func (*KillRolloutsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{34}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *KillRolloutsResponse) GetEnded() []string {
@@ -3152,7 +3303,7 @@ type FreezeRequest struct {
 
 func (x *FreezeRequest) Reset() {
 	*x = FreezeRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3164,7 +3315,7 @@ func (x *FreezeRequest) String() string {
 func (*FreezeRequest) ProtoMessage() {}
 
 func (x *FreezeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3177,7 +3328,7 @@ func (x *FreezeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeRequest.ProtoReflect.Descriptor instead.
 func (*FreezeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{35}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FreezeRequest) GetEnvironment() string {
@@ -3241,7 +3392,7 @@ type UnfreezeRequest struct {
 
 func (x *UnfreezeRequest) Reset() {
 	*x = UnfreezeRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3253,7 +3404,7 @@ func (x *UnfreezeRequest) String() string {
 func (*UnfreezeRequest) ProtoMessage() {}
 
 func (x *UnfreezeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3266,7 +3417,7 @@ func (x *UnfreezeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnfreezeRequest.ProtoReflect.Descriptor instead.
 func (*UnfreezeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{36}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *UnfreezeRequest) GetEnvironment() string {
@@ -3308,7 +3459,7 @@ type FreezeResponse struct {
 
 func (x *FreezeResponse) Reset() {
 	*x = FreezeResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3320,7 +3471,7 @@ func (x *FreezeResponse) String() string {
 func (*FreezeResponse) ProtoMessage() {}
 
 func (x *FreezeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3333,7 +3484,7 @@ func (x *FreezeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeResponse.ProtoReflect.Descriptor instead.
 func (*FreezeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{37}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FreezeResponse) GetFreeze() *Freeze {
@@ -3465,7 +3616,7 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\rfailure_limit\x18\x10 \x01(\x05R\ffailureLimit\x12\x12\n" +
 	"\x04unit\x18\x11 \x01(\tR\x04unit\x12\x1a\n" +
 	"\bprovider\x18\x12 \x01(\tR\bprovider\x12\x16\n" +
-	"\x06global\x18\x13 \x01(\bR\x06global\"\xd2\x01\n" +
+	"\x06global\x18\x13 \x01(\bR\x06global\"\xbf\x02\n" +
 	"\x12RolloutMeasurement\x12*\n" +
 	"\x02at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x18\n" +
 	"\averdict\x18\x02 \x01(\tR\averdict\x12\x14\n" +
@@ -3473,7 +3624,13 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\x06stable\x18\x04 \x01(\tR\x06stable\x12\x16\n" +
 	"\x06detail\x18\x05 \x01(\tR\x06detail\x12\x16\n" +
 	"\x06digest\x18\x06 \x01(\tR\x06digest\x12\x18\n" +
-	"\asummary\x18\a \x01(\tR\asummary\"\xff\x03\n" +
+	"\asummary\x18\a \x01(\tR\asummary\x12.\n" +
+	"\x06result\x18\b \x01(\v2\x16.hoist.v1.MetricResultR\x06result\x12;\n" +
+	"\rstable_result\x18\t \x01(\v2\x16.hoist.v1.MetricResultR\fstableResult\"J\n" +
+	"\fMetricResult\x12\x1b\n" +
+	"\x06number\x18\x01 \x01(\x01H\x00R\x06number\x88\x01\x01\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04textB\t\n" +
+	"\a_number\"\xff\x03\n" +
 	"\fRolloutEvent\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12*\n" +
@@ -3555,14 +3712,16 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\x04args\x18\a \x03(\v2!.hoist.v1.TemplateStart.ArgsEntryR\x04args\x1a7\n" +
 	"\tArgsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x98\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x85\x02\n" +
 	"\fRolloutProbe\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05query\x18\x02 \x01(\tR\x05query\x12\x18\n" +
 	"\averdict\x18\x03 \x01(\tR\averdict\x12\x14\n" +
 	"\x05value\x18\x04 \x01(\tR\x05value\x12\x16\n" +
 	"\x06stable\x18\x05 \x01(\tR\x06stable\x12\x16\n" +
-	"\x06detail\x18\x06 \x01(\tR\x06detail\"\xbc\x01\n" +
+	"\x06detail\x18\x06 \x01(\tR\x06detail\x12.\n" +
+	"\x06result\x18\a \x01(\v2\x16.hoist.v1.MetricResultR\x06result\x12;\n" +
+	"\rstable_result\x18\b \x01(\v2\x16.hoist.v1.MetricResultR\fstableResult\"\xbc\x01\n" +
 	"\x14StartRolloutResponse\x12+\n" +
 	"\arollout\x18\x01 \x01(\v2\x11.hoist.v1.RolloutR\arollout\x12\x1a\n" +
 	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x12.\n" +
@@ -3585,10 +3744,14 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\x16RolloutHistoryResponse\x12/\n" +
 	"\x04rows\x18\x01 \x03(\v2\x1b.hoist.v1.RolloutHistoryRowR\x04rows\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"Q\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\x91\x01\n" +
 	"\x11RolloutHistoryRow\x12$\n" +
 	"\x03row\x18\x01 \x01(\v2\x12.hoist.v1.AuditRowR\x03row\x12\x16\n" +
-	"\x06record\x18\x02 \x01(\fR\x06record\"\x8a\x01\n" +
+	"\x06record\x18\x02 \x01(\fR\x06record\x12>\n" +
+	"\fmeasurements\x18\x03 \x03(\v2\x1a.hoist.v1.NamedMeasurementR\fmeasurements\"j\n" +
+	"\x10NamedMeasurement\x12\x16\n" +
+	"\x06metric\x18\x01 \x01(\tR\x06metric\x12>\n" +
+	"\vmeasurement\x18\x02 \x01(\v2\x1c.hoist.v1.RolloutMeasurementR\vmeasurement\"\x8a\x01\n" +
 	"\x13ListRolloutsRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x12\n" +
 	"\x04flag\x18\x02 \x01(\tR\x04flag\x12\x12\n" +
@@ -3663,7 +3826,7 @@ func file_hoist_v1_rollout_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_rollout_proto_rawDescData
 }
 
-var file_hoist_v1_rollout_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_hoist_v1_rollout_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_hoist_v1_rollout_proto_goTypes = []any{
 	(*Rollout)(nil),                   // 0: hoist.v1.Rollout
 	(*RolloutGate)(nil),               // 1: hoist.v1.RolloutGate
@@ -3673,150 +3836,158 @@ var file_hoist_v1_rollout_proto_goTypes = []any{
 	(*RolloutRun)(nil),                // 5: hoist.v1.RolloutRun
 	(*RolloutMetric)(nil),             // 6: hoist.v1.RolloutMetric
 	(*RolloutMeasurement)(nil),        // 7: hoist.v1.RolloutMeasurement
-	(*RolloutEvent)(nil),              // 8: hoist.v1.RolloutEvent
-	(*RolloutEvidence)(nil),           // 9: hoist.v1.RolloutEvidence
-	(*Freeze)(nil),                    // 10: hoist.v1.Freeze
-	(*Budget)(nil),                    // 11: hoist.v1.Budget
-	(*ListMetricSourcesRequest)(nil),  // 12: hoist.v1.ListMetricSourcesRequest
-	(*ListMetricSourcesResponse)(nil), // 13: hoist.v1.ListMetricSourcesResponse
-	(*SetBudgetRequest)(nil),          // 14: hoist.v1.SetBudgetRequest
-	(*SetBudgetResponse)(nil),         // 15: hoist.v1.SetBudgetResponse
-	(*GetBudgetRequest)(nil),          // 16: hoist.v1.GetBudgetRequest
-	(*GetBudgetResponse)(nil),         // 17: hoist.v1.GetBudgetResponse
-	(*StartRolloutRequest)(nil),       // 18: hoist.v1.StartRolloutRequest
-	(*TemplateStart)(nil),             // 19: hoist.v1.TemplateStart
-	(*RolloutProbe)(nil),              // 20: hoist.v1.RolloutProbe
-	(*StartRolloutResponse)(nil),      // 21: hoist.v1.StartRolloutResponse
-	(*GetRolloutRequest)(nil),         // 22: hoist.v1.GetRolloutRequest
-	(*GetRolloutResponse)(nil),        // 23: hoist.v1.GetRolloutResponse
-	(*RolloutHistoryRequest)(nil),     // 24: hoist.v1.RolloutHistoryRequest
-	(*RolloutHistoryResponse)(nil),    // 25: hoist.v1.RolloutHistoryResponse
-	(*RolloutHistoryRow)(nil),         // 26: hoist.v1.RolloutHistoryRow
-	(*ListRolloutsRequest)(nil),       // 27: hoist.v1.ListRolloutsRequest
-	(*ListRolloutsResponse)(nil),      // 28: hoist.v1.ListRolloutsResponse
-	(*MoveRolloutRequest)(nil),        // 29: hoist.v1.MoveRolloutRequest
-	(*MoveRolloutResponse)(nil),       // 30: hoist.v1.MoveRolloutResponse
-	(*WatchRolloutRequest)(nil),       // 31: hoist.v1.WatchRolloutRequest
-	(*WatchRolloutResponse)(nil),      // 32: hoist.v1.WatchRolloutResponse
-	(*KillRolloutsRequest)(nil),       // 33: hoist.v1.KillRolloutsRequest
-	(*KillRolloutsResponse)(nil),      // 34: hoist.v1.KillRolloutsResponse
-	(*FreezeRequest)(nil),             // 35: hoist.v1.FreezeRequest
-	(*UnfreezeRequest)(nil),           // 36: hoist.v1.UnfreezeRequest
-	(*FreezeResponse)(nil),            // 37: hoist.v1.FreezeResponse
-	nil,                               // 38: hoist.v1.TemplateStart.ArgsEntry
-	(*timestamppb.Timestamp)(nil),     // 39: google.protobuf.Timestamp
-	(*Actor)(nil),                     // 40: hoist.v1.Actor
-	(*structpb.Struct)(nil),           // 41: google.protobuf.Struct
-	(*structpb.Value)(nil),            // 42: google.protobuf.Value
-	(*WriteOptions)(nil),              // 43: hoist.v1.WriteOptions
-	(*Receipt)(nil),                   // 44: hoist.v1.Receipt
-	(*ReadOptions)(nil),               // 45: hoist.v1.ReadOptions
-	(*Position)(nil),                  // 46: hoist.v1.Position
-	(*AuditRow)(nil),                  // 47: hoist.v1.AuditRow
+	(*MetricResult)(nil),              // 8: hoist.v1.MetricResult
+	(*RolloutEvent)(nil),              // 9: hoist.v1.RolloutEvent
+	(*RolloutEvidence)(nil),           // 10: hoist.v1.RolloutEvidence
+	(*Freeze)(nil),                    // 11: hoist.v1.Freeze
+	(*Budget)(nil),                    // 12: hoist.v1.Budget
+	(*ListMetricSourcesRequest)(nil),  // 13: hoist.v1.ListMetricSourcesRequest
+	(*ListMetricSourcesResponse)(nil), // 14: hoist.v1.ListMetricSourcesResponse
+	(*SetBudgetRequest)(nil),          // 15: hoist.v1.SetBudgetRequest
+	(*SetBudgetResponse)(nil),         // 16: hoist.v1.SetBudgetResponse
+	(*GetBudgetRequest)(nil),          // 17: hoist.v1.GetBudgetRequest
+	(*GetBudgetResponse)(nil),         // 18: hoist.v1.GetBudgetResponse
+	(*StartRolloutRequest)(nil),       // 19: hoist.v1.StartRolloutRequest
+	(*TemplateStart)(nil),             // 20: hoist.v1.TemplateStart
+	(*RolloutProbe)(nil),              // 21: hoist.v1.RolloutProbe
+	(*StartRolloutResponse)(nil),      // 22: hoist.v1.StartRolloutResponse
+	(*GetRolloutRequest)(nil),         // 23: hoist.v1.GetRolloutRequest
+	(*GetRolloutResponse)(nil),        // 24: hoist.v1.GetRolloutResponse
+	(*RolloutHistoryRequest)(nil),     // 25: hoist.v1.RolloutHistoryRequest
+	(*RolloutHistoryResponse)(nil),    // 26: hoist.v1.RolloutHistoryResponse
+	(*RolloutHistoryRow)(nil),         // 27: hoist.v1.RolloutHistoryRow
+	(*NamedMeasurement)(nil),          // 28: hoist.v1.NamedMeasurement
+	(*ListRolloutsRequest)(nil),       // 29: hoist.v1.ListRolloutsRequest
+	(*ListRolloutsResponse)(nil),      // 30: hoist.v1.ListRolloutsResponse
+	(*MoveRolloutRequest)(nil),        // 31: hoist.v1.MoveRolloutRequest
+	(*MoveRolloutResponse)(nil),       // 32: hoist.v1.MoveRolloutResponse
+	(*WatchRolloutRequest)(nil),       // 33: hoist.v1.WatchRolloutRequest
+	(*WatchRolloutResponse)(nil),      // 34: hoist.v1.WatchRolloutResponse
+	(*KillRolloutsRequest)(nil),       // 35: hoist.v1.KillRolloutsRequest
+	(*KillRolloutsResponse)(nil),      // 36: hoist.v1.KillRolloutsResponse
+	(*FreezeRequest)(nil),             // 37: hoist.v1.FreezeRequest
+	(*UnfreezeRequest)(nil),           // 38: hoist.v1.UnfreezeRequest
+	(*FreezeResponse)(nil),            // 39: hoist.v1.FreezeResponse
+	nil,                               // 40: hoist.v1.TemplateStart.ArgsEntry
+	(*timestamppb.Timestamp)(nil),     // 41: google.protobuf.Timestamp
+	(*Actor)(nil),                     // 42: hoist.v1.Actor
+	(*structpb.Struct)(nil),           // 43: google.protobuf.Struct
+	(*structpb.Value)(nil),            // 44: google.protobuf.Value
+	(*WriteOptions)(nil),              // 45: hoist.v1.WriteOptions
+	(*Receipt)(nil),                   // 46: hoist.v1.Receipt
+	(*ReadOptions)(nil),               // 47: hoist.v1.ReadOptions
+	(*Position)(nil),                  // 48: hoist.v1.Position
+	(*AuditRow)(nil),                  // 49: hoist.v1.AuditRow
 }
 var file_hoist_v1_rollout_proto_depIdxs = []int32{
 	4,  // 0: hoist.v1.Rollout.steps:type_name -> hoist.v1.RolloutStep
-	39, // 1: hoist.v1.Rollout.created_at:type_name -> google.protobuf.Timestamp
-	39, // 2: hoist.v1.Rollout.since:type_name -> google.protobuf.Timestamp
-	39, // 3: hoist.v1.Rollout.hold_end:type_name -> google.protobuf.Timestamp
-	39, // 4: hoist.v1.Rollout.ended_at:type_name -> google.protobuf.Timestamp
-	40, // 5: hoist.v1.Rollout.by:type_name -> hoist.v1.Actor
-	40, // 6: hoist.v1.Rollout.approvals:type_name -> hoist.v1.Actor
+	41, // 1: hoist.v1.Rollout.created_at:type_name -> google.protobuf.Timestamp
+	41, // 2: hoist.v1.Rollout.since:type_name -> google.protobuf.Timestamp
+	41, // 3: hoist.v1.Rollout.hold_end:type_name -> google.protobuf.Timestamp
+	41, // 4: hoist.v1.Rollout.ended_at:type_name -> google.protobuf.Timestamp
+	42, // 5: hoist.v1.Rollout.by:type_name -> hoist.v1.Actor
+	42, // 6: hoist.v1.Rollout.approvals:type_name -> hoist.v1.Actor
 	5,  // 7: hoist.v1.Rollout.runs:type_name -> hoist.v1.RolloutRun
-	41, // 8: hoist.v1.Rollout.plan:type_name -> google.protobuf.Struct
-	8,  // 9: hoist.v1.Rollout.events:type_name -> hoist.v1.RolloutEvent
-	10, // 10: hoist.v1.Rollout.freeze:type_name -> hoist.v1.Freeze
+	43, // 8: hoist.v1.Rollout.plan:type_name -> google.protobuf.Struct
+	9,  // 9: hoist.v1.Rollout.events:type_name -> hoist.v1.RolloutEvent
+	11, // 10: hoist.v1.Rollout.freeze:type_name -> hoist.v1.Freeze
 	3,  // 11: hoist.v1.Rollout.receivers:type_name -> hoist.v1.NoticeReceiver
 	2,  // 12: hoist.v1.Rollout.waits:type_name -> hoist.v1.RolloutWait
 	1,  // 13: hoist.v1.Rollout.gates:type_name -> hoist.v1.RolloutGate
-	42, // 14: hoist.v1.Rollout.value:type_name -> google.protobuf.Value
+	44, // 14: hoist.v1.Rollout.value:type_name -> google.protobuf.Value
 	6,  // 15: hoist.v1.Rollout.metrics:type_name -> hoist.v1.RolloutMetric
-	8,  // 16: hoist.v1.Rollout.end_event:type_name -> hoist.v1.RolloutEvent
-	39, // 17: hoist.v1.Rollout.unrecorded_since:type_name -> google.protobuf.Timestamp
-	40, // 18: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
-	39, // 19: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
-	39, // 20: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
-	39, // 21: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
-	39, // 22: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
-	39, // 23: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
-	40, // 24: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
+	9,  // 16: hoist.v1.Rollout.end_event:type_name -> hoist.v1.RolloutEvent
+	41, // 17: hoist.v1.Rollout.unrecorded_since:type_name -> google.protobuf.Timestamp
+	42, // 18: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
+	41, // 19: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
+	41, // 20: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
+	41, // 21: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
+	41, // 22: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
+	41, // 23: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
+	42, // 24: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
 	6,  // 25: hoist.v1.RolloutRun.metrics:type_name -> hoist.v1.RolloutMetric
 	7,  // 26: hoist.v1.RolloutMetric.measurements:type_name -> hoist.v1.RolloutMeasurement
-	39, // 27: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
-	39, // 28: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
-	40, // 29: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
-	9,  // 30: hoist.v1.RolloutEvent.evidence:type_name -> hoist.v1.RolloutEvidence
-	1,  // 31: hoist.v1.RolloutEvent.gates:type_name -> hoist.v1.RolloutGate
-	6,  // 32: hoist.v1.RolloutEvidence.metric:type_name -> hoist.v1.RolloutMetric
-	40, // 33: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
-	39, // 34: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
-	39, // 35: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
-	39, // 36: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
-	11, // 37: hoist.v1.SetBudgetRequest.expected:type_name -> hoist.v1.Budget
-	43, // 38: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
-	11, // 39: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	44, // 40: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
-	45, // 41: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
-	11, // 42: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	10, // 43: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
-	46, // 44: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
-	19, // 45: hoist.v1.StartRolloutRequest.from_template:type_name -> hoist.v1.TemplateStart
-	43, // 46: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	42, // 47: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
-	38, // 48: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
-	0,  // 49: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	20, // 50: hoist.v1.StartRolloutResponse.probes:type_name -> hoist.v1.RolloutProbe
-	44, // 51: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	45, // 52: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 53: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	46, // 54: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
-	45, // 55: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	26, // 56: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
-	46, // 57: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
-	47, // 58: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
-	45, // 59: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 60: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
-	46, // 61: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
-	43, // 62: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 63: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	44, // 64: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	0,  // 65: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	46, // 66: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
-	43, // 67: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
-	44, // 68: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
-	43, // 69: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 70: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	10, // 71: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
-	44, // 72: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
-	18, // 73: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
-	22, // 74: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
-	27, // 75: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
-	29, // 76: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
-	31, // 77: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
-	24, // 78: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
-	33, // 79: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
-	35, // 80: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
-	36, // 81: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
-	14, // 82: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
-	16, // 83: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
-	12, // 84: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
-	21, // 85: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
-	23, // 86: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
-	28, // 87: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
-	30, // 88: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
-	32, // 89: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
-	25, // 90: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
-	34, // 91: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
-	37, // 92: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
-	37, // 93: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
-	15, // 94: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
-	17, // 95: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
-	13, // 96: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
-	85, // [85:97] is the sub-list for method output_type
-	73, // [73:85] is the sub-list for method input_type
-	73, // [73:73] is the sub-list for extension type_name
-	73, // [73:73] is the sub-list for extension extendee
-	0,  // [0:73] is the sub-list for field type_name
+	41, // 27: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
+	8,  // 28: hoist.v1.RolloutMeasurement.result:type_name -> hoist.v1.MetricResult
+	8,  // 29: hoist.v1.RolloutMeasurement.stable_result:type_name -> hoist.v1.MetricResult
+	41, // 30: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
+	42, // 31: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
+	10, // 32: hoist.v1.RolloutEvent.evidence:type_name -> hoist.v1.RolloutEvidence
+	1,  // 33: hoist.v1.RolloutEvent.gates:type_name -> hoist.v1.RolloutGate
+	6,  // 34: hoist.v1.RolloutEvidence.metric:type_name -> hoist.v1.RolloutMetric
+	42, // 35: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
+	41, // 36: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
+	41, // 37: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
+	41, // 38: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
+	12, // 39: hoist.v1.SetBudgetRequest.expected:type_name -> hoist.v1.Budget
+	45, // 40: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
+	12, // 41: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
+	46, // 42: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
+	47, // 43: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
+	12, // 44: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
+	11, // 45: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
+	48, // 46: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
+	20, // 47: hoist.v1.StartRolloutRequest.from_template:type_name -> hoist.v1.TemplateStart
+	45, // 48: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	44, // 49: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
+	40, // 50: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
+	8,  // 51: hoist.v1.RolloutProbe.result:type_name -> hoist.v1.MetricResult
+	8,  // 52: hoist.v1.RolloutProbe.stable_result:type_name -> hoist.v1.MetricResult
+	0,  // 53: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	21, // 54: hoist.v1.StartRolloutResponse.probes:type_name -> hoist.v1.RolloutProbe
+	46, // 55: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	47, // 56: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 57: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	48, // 58: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
+	47, // 59: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	27, // 60: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
+	48, // 61: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
+	49, // 62: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
+	28, // 63: hoist.v1.RolloutHistoryRow.measurements:type_name -> hoist.v1.NamedMeasurement
+	7,  // 64: hoist.v1.NamedMeasurement.measurement:type_name -> hoist.v1.RolloutMeasurement
+	47, // 65: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 66: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
+	48, // 67: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
+	45, // 68: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 69: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	46, // 70: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	0,  // 71: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	48, // 72: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
+	45, // 73: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
+	46, // 74: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
+	45, // 75: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	45, // 76: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	11, // 77: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
+	46, // 78: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
+	19, // 79: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
+	23, // 80: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
+	29, // 81: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
+	31, // 82: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
+	33, // 83: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
+	25, // 84: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
+	35, // 85: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
+	37, // 86: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
+	38, // 87: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
+	15, // 88: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
+	17, // 89: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
+	13, // 90: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
+	22, // 91: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
+	24, // 92: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
+	30, // 93: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
+	32, // 94: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
+	34, // 95: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
+	26, // 96: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
+	36, // 97: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
+	39, // 98: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
+	39, // 99: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
+	16, // 100: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
+	18, // 101: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
+	14, // 102: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
+	91, // [91:103] is the sub-list for method output_type
+	79, // [79:91] is the sub-list for method input_type
+	79, // [79:79] is the sub-list for extension type_name
+	79, // [79:79] is the sub-list for extension extendee
+	0,  // [0:79] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_rollout_proto_init() }
@@ -3826,13 +3997,14 @@ func file_hoist_v1_rollout_proto_init() {
 	}
 	file_hoist_v1_audit_proto_init()
 	file_hoist_v1_common_proto_init()
+	file_hoist_v1_rollout_proto_msgTypes[8].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_rollout_proto_rawDesc), len(file_hoist_v1_rollout_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   39,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

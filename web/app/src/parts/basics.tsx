@@ -1,8 +1,7 @@
 // Small components shared by all screens.
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { formatInstant, withLocalTimes } from "../local-time";
-import { splitAtVariants } from "../problems";
+import { formatInstant } from "../local-time";
 import type { Share } from "../served";
 import { percent, shareName } from "../served";
 
@@ -157,11 +156,6 @@ export const actorName = (by: { kind?: string; id?: string; owner?: string } | u
 export const Variant = ({ name }: { name: string | undefined }) =>
   name ? <code class="literal">{name}</code> : <>the default in your code</>;
 
-/** VariantText shows a lint message or a rollout's summary, with the variants that it quotes set as code. */
-export const VariantText = ({ text = "" }: { text?: string }) => (
-  <>{splitAtVariants(text).map((part, i) => (i % 2 === 1 ? <Variant key={i} name={part} /> : part))}</>
-);
-
 /** keepPercentages prevents a line break between a number and its percent sign. */
 const keepPercentages = (text: string) =>
   text.split(/(\d+ %)/).map((part, i) =>
@@ -184,7 +178,7 @@ export function CodeText({ text }: { text: string }) {
             {part}
           </code>
         ) : (
-          keepPercentages(withLocalTimes(part))
+          keepPercentages(part)
         ),
       )}
     </>

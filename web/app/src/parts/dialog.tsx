@@ -95,7 +95,7 @@ export function errorText(e: unknown): string {
   const cause = key && e.detail?.message && `${kind.charAt(0).toUpperCase()}${kind.slice(1)} "${key}": ${e.detail.message}`;
   // The whole message is kept where possible, because it may name a target that is not an object, such as a field.
   const message = e.detail?.remedy && e.detail.message ? e.detail.message : e.message;
-  return withLocalTimes(problems || cause || message);
+  return withLocalTimes(problems || cause || message, e.detail?.times);
 }
 
 function Dialog({ question }: { question: DialogOptions }) {

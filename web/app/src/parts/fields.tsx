@@ -3,7 +3,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import { formatLines, parseLines, tableRows } from "../lines";
 import { asSentence, problemsAt } from "../problems";
-import { Icon, VariantText } from "./basics";
+import { Icon } from "./basics";
 
 /** ErrorMessage renders nothing for an empty text. With reveal, it scrolls into view: on a phone, the submit button is far from it. */
 export function ErrorMessage({ id, text, reveal }: { id?: string; text: string | undefined; reveal?: boolean }) {
@@ -28,9 +28,7 @@ export function FieldWarnings({ warnings, at }: { warnings: ProblemJson[]; at: s
       {[...new Set(problemsAt(warnings, at).map((w) => w.message ?? ""))].map((message) => (
         <p key={message} class="field-warning">
           <Icon name="warn" />
-          <span>
-            <VariantText text={asSentence(message)} />
-          </span>
+          <span>{asSentence(message)}</span>
         </p>
       ))}
     </>

@@ -8,7 +8,7 @@ import type { DiffRevertResponseJson } from "../api/hoist/v1/history_pb";
 import { effectLine } from "../effect-text";
 import { counted } from "../format";
 import { useLoaded } from "../loaded";
-import { actorName, CodeText, Icon, VariantText, When } from "../parts/basics";
+import { actorName, CodeText, Icon, When } from "../parts/basics";
 import { Disclosure } from "../parts/disclosure";
 import { LoadState } from "../parts/load-state";
 import { missingRole } from "../permissions";
@@ -113,7 +113,7 @@ function ObjectRow({ env, range, plan, planPending, target, events, index }: Row
               {reversal?.name ?? <EventLabel row={latest} />}
               {summary && reversal ? ":" : "."}
             </b>{" "}
-            <VariantText text={summary} /> {effect && <VersionEffect object={object} revision={latest.revision ?? "0"} />}
+            {summary} {effect && <VersionEffect object={object} revision={latest.revision ?? "0"} />}
           </p>
           {(!summary || latest.actor?.kind !== "system") && (
             <p class="small muted">

@@ -100,7 +100,7 @@ function Results({ env, since, plan, context }: Range & { context: Context }) {
     JSON.stringify([env, since, context]),
     environment.value?.revision,
   );
-  const { flags: changed = [], unknown = [], notes = [] } = results.data ?? {};
+  const { flags: changed = [], unknown = [], notes = [], times } = results.data ?? {};
   const [limit, setLimit] = useState(25);
   const newestFirst = [...changed].sort((a, b) => Number(b.changes?.at(-1)?.revision) - Number(a.changes?.at(-1)?.revision));
   return (
@@ -111,7 +111,7 @@ function Results({ env, since, plan, context }: Range & { context: Context }) {
         ...unknown.map((f) => `The results of ${f.key} are unknown for part of the range: ${f.reason}.`),
       ].map((note) => (
         <p key={note} class="note">
-          {withLocalTimes(note)}
+          {withLocalTimes(note, times)}
         </p>
       ))}
       {results.data && (

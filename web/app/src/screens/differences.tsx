@@ -26,7 +26,9 @@ function Description({ item }: { item: ChangedItemJson }) {
   const details =
     item.kind === "schedule" && record
       ? describeStoredSchedule(record).map((message) => ({ code: "", message }))
-      : (item.details ?? item.lines?.map((line) => ({ code: "", message: withLocalTimes(line) })) ?? []).filter((d) => d.code !== "steps");
+      : (item.details ?? item.lines?.map((line) => ({ code: "", message: withLocalTimes(line, item.times) })) ?? []).filter(
+          (d) => d.code !== "steps",
+        );
   return (
     <>
       {item.steps && <Ladder steps={item.steps} low />}

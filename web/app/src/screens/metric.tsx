@@ -4,16 +4,11 @@ import { api } from "../api";
 import type { RolloutJson, RolloutMeasurementJson, RolloutMetricJson } from "../api/hoist/v1/rollout_pb";
 import { counted } from "../format";
 import { useLoaded } from "../loaded";
-import { formatLimit, formatMeasurement, formatResult, metricLimit, parseMeasurement } from "../measurements";
+import { formatLimit, formatMeasurement, formatResult, metricLimit, numberOf } from "../measurements";
 import { ErrorMessage } from "../parts/fields";
 import { formatClock, Plot, type Point } from "../parts/plot";
 import { describeCounts, metricHealth, verdictHealth } from "../rollout-text";
 import { HealthLabel } from "./health";
-
-/** The measurements in a record of the server's rollout log. Their times are in Unix milliseconds. */
-interface LogRecord {
-  measured?: { metric: string; measurement: Omit<RolloutMeasurementJson, "at"> & { at: number } }[];
-}
 
 /** Measurements holds the measurements of each metric by name, oldest first. */
 export type Measurements = ReadonlyMap<string, RolloutMeasurementJson[]>;
@@ -37,12 +32,7 @@ const maxLogEntries = 200;
 
 async function loadLog(environment: string, id: string): Promise<[string, RolloutMeasurementJson][]> {
   const { rows = [] } = await api.read("RolloutService/History", { environment, id, limit: maxLogEntries });
-  const records = rows.flatMap((row) =>
-    row.record ? [JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(row.record), (c) => c.charCodeAt(0)))) as LogRecord] : [],
-  );
-  return records
-    .flatMap((record) => record.measured ?? [])
-    .map(({ metric, measurement }) => [metric, { ...measurement, at: new Date(measurement.at).toISOString() }]);
+  return rows.flatMap((row) => row.measurements ?? []).map(({ metric = "", measurement = {} }) => [metric, measurement]);
 }
 
 /**
@@ -128,8 +118,8 @@ function Details({ metric: m, measurements }: { metric: RolloutMetricJson; measu
             .map((x) => (
               <tr key={x.at}>
                 <th scope="row">{formatClock(timeOf(x) / 1000, true)}</th>
-                <td>{formatResult(x.value, m) || "–"}</td>
-                <td>{formatResult(x.stable, m) || "–"}</td>
+                <td>{formatResult(x.result, m) || "–"}</td>
+                <td>{formatResult(x.stableResult, m) || "–"}</td>
                 <td>{verdictHealth(x.verdict).label}</td>
               </tr>
             ))}
@@ -153,12 +143,12 @@ export function Metric({ metric: m, measurements, raises = [], cohort }: Props) 
   const [hovered, setHovered] = useState<Point | undefined>();
   const last = measurements.at(-1);
   const points = useMemo(
-    () => measurements.map((x) => ({ at: timeOf(x) / 1000, value: parseMeasurement(x.value, m), stable: parseMeasurement(x.stable, m) })),
+    () => measurements.map((x) => ({ at: timeOf(x) / 1000, value: numberOf(x.result), stable: numberOf(x.stableResult) })),
     [measurements.length, last?.at],
   );
   const shown = (hovered && measurements.find((x) => timeOf(x) / 1000 === hovered.at)) ?? last;
   const limit = metricLimit(m);
-  const [value, stable] = [shown?.value, shown?.stable].map((text) => formatResult(text, m) || "no value");
+  const [value, stable] = [shown?.result, shown?.stableResult].map((result) => formatResult(result, m) || "no value");
   const compared = measurements.some((x) => x.stable);
   const limitLabel = limit ? `, limit ${formatLimit(limit, m.unit)}` : "";
   return (

@@ -2,8 +2,7 @@
 import { api } from "../api";
 import type { RolloutGateJson, RolloutJson, RolloutMetricJson } from "../api/hoist/v1/rollout_pb";
 import { query, screen } from "../address";
-import { formatResult } from "../measurements";
-import { actorName, Fact, Icon, Variant, VariantText, When } from "../parts/basics";
+import { actorName, Fact, Icon, Variant, When } from "../parts/basics";
 import { Estimate } from "../parts/estimate";
 import { Ladder } from "../parts/ladder";
 import { usePolled } from "../polled";
@@ -51,15 +50,13 @@ function latestMetrics(r: RolloutJson, since: number): RolloutMetricJson[] {
   return [...new Map(runs.flatMap((run) => run.metrics ?? []).map((m) => [m.name, m])).values()];
 }
 
-/**
- * logEntries returns the events and the first of each series of failed measurements, newest first. Archived measurements have no summary.
- */
+/** logEntries returns the events and the first of each series of failed measurements, newest first. */
 function logEntries(r: RolloutJson, seen: Measurements): { at: string; text: string }[] {
   const events = r.events ?? [];
   const failures = latestMetrics(r, 0).flatMap((m) =>
     (seen.get(m.name ?? "") ?? [])
       .filter((x, i, all) => x.verdict === "Failed" && all[i - 1]?.verdict !== "Failed")
-      .map((x) => ({ at: x.at ?? "", text: x.summary ?? `${m.name} failed at ${formatResult(x.value, m) || "an empty result"}.` })),
+      .map((x) => ({ at: x.at ?? "", text: x.summary ?? "" })),
   );
   // A completion records two events.
   const transitions = events.filter((_, i) => events[i + 1]?.kind !== "completed").map((e) => ({ at: e.at ?? "", text: e.summary ?? "" }));
@@ -81,7 +78,7 @@ function Status({ rollout: r }: { rollout: RolloutJson }) {
             {rolloutStatus(r)}
           </h2>
           <p>
-            <VariantText text={r.summary} /> <VariantText text={r.outcome} /> {awaitsApproval(r) && cannotApprove(r)}
+            {r.summary} {r.outcome} {awaitsApproval(r) && cannotApprove(r)}
           </p>
         </div>
         {isLive(r) && (
@@ -227,9 +224,7 @@ function Details({ rollout: r, error, put }: { rollout: RolloutJson; error: stri
               {logEntries(r, seen).map(({ at, text }) => (
                 <li key={at + text}>
                   <When at={at} />
-                  <span>
-                    <VariantText text={text} />
-                  </span>
+                  <span>{text}</span>
                 </li>
               ))}
             </ol>

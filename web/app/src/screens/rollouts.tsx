@@ -5,7 +5,7 @@ import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import { screen } from "../address";
 import { counted } from "../format";
 import { ActionButton } from "../parts/act";
-import { actorName, Icon, Variant, VariantText, When } from "../parts/basics";
+import { actorName, Icon, Variant, When } from "../parts/basics";
 import { Estimate } from "../parts/estimate";
 import { ErrorMessage } from "../parts/fields";
 import { Ladder, Thumbnail } from "../parts/ladder";
@@ -47,7 +47,7 @@ function Case({ rollout: r }: { rollout: RolloutJson }) {
         <h2>{r.summary}</h2>
         <p>
           {actorName(r.by)} requested the rollout of <Variant name={candidateLabel(r)} />, which started at <When at={r.createdAt} />.{" "}
-          <VariantText text={r.outcome} /> {awaitsApproval(r) && cannotApprove(r)}
+          {r.outcome} {awaitsApproval(r) && cannotApprove(r)}
         </p>
         <Ladder steps={r.steps ?? []} rollout={r} low />
       </div>
@@ -117,9 +117,7 @@ function Finished({ rollouts }: { rollouts: RolloutJson[] }) {
                 <a href={screen({ rollout: r.id })}>{r.flag}</a>
               </th>
               <td class={r.phase === "rolled_back" || r.phase === "aborted" ? "killed" : undefined}>{rolloutStatus(r)}</td>
-              <td class="muted">
-                <VariantText text={r.summary} />
-              </td>
+              <td class="muted">{r.summary}</td>
               <td class="who">
                 <When at={r.endedAt} />
               </td>

@@ -6,7 +6,7 @@ import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
 import { proposalFor } from "../change-draft";
 import type { EditedRequest } from "../draft";
 import { useLoaded } from "../loaded";
-import { formatInstant, localZone, toLocalInput, withLocalTimes } from "../local-time";
+import { formatInstant, localZone, toLocalInput } from "../local-time";
 import type { StoredSchedule } from "../schedule-text";
 import { percent, ruleName, shares, valueText as text } from "../served";
 import { ActionButton } from "../parts/act";
@@ -213,7 +213,7 @@ export function Schedules({ env, flag }: { env: string; flag: FlagJson }) {
                 <td>{renderNextRun(s)}</td>
                 <td>
                   <CodeText text={describeSchedule(s, flag, "`")} />
-                  <ErrorMessage text={s.blocker && `The next run will be skipped: ${withLocalTimes(s.blocker)}`} />
+                  <ErrorMessage text={s.blocker && `The next run will be skipped: ${s.blocker}`} />
                 </td>
                 <td class="num">
                   {s.status === "paused" || s.status === "suspended" ? (

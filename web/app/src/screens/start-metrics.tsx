@@ -1,7 +1,7 @@
 // The guardrail metrics of a plan: a table of the existing ones, and a panel for each that is being edited.
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import type { RolloutProbeJson } from "../api/hoist/v1/rollout_pb";
-import { formatResult, isBeyond, metricLimit, parseMeasurement, unitSymbol } from "../measurements";
+import { formatResult, isBeyond, metricLimit, numberOf, unitSymbol } from "../measurements";
 import { Icon } from "../parts/basics";
 import { errorText } from "../parts/dialog";
 import { ErrorMessage } from "../parts/fields";
@@ -30,11 +30,11 @@ function Today({ form, runner }: { form: MetricForm; runner: QueryRunner }) {
   const { probe, error } = result?.query === query ? result : {};
   const busy = result?.query === query && !probe && !error;
   const metric = metricOf(form);
-  const value = [probe?.stable, probe?.value].find((text) => formatResult(text, metric));
+  const value = probe?.stableResult ?? probe?.result;
   const problem = error ?? (probe?.verdict === "Error" ? `The query failed: ${probe.detail}` : "");
   const noDataHint =
     form.provider === "web" ? "Check that the JSON path matches a value in the response." : "Check the metric's name and labels.";
-  const beyond = !Number.isNaN(parseNumber(form.limit)) && isBeyond(parseMeasurement(value, metric), metricLimit(metric));
+  const beyond = !Number.isNaN(parseNumber(form.limit)) && isBeyond(numberOf(value), metricLimit(metric));
   return (
     <div class="today">
       {(form.open || problem || (result && result.query !== query)) && (
@@ -54,7 +54,7 @@ function Today({ form, runner }: { form: MetricForm; runner: QueryRunner }) {
           !problem &&
           (value ? (
             <>
-              {form.open && `Today${value === probe.stable ? ", for the stable variant" : ""}: `}
+              {form.open && `Today${probe.stableResult ? ", for the stable variant" : ""}: `}
               <b>{formatResult(value, metric)}</b>
             </>
           ) : (

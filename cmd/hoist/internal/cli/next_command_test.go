@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+)
+
+// runSuggestion runs a command that must fail, and then the command that its error suggests. It returns the output of the latter.
+func runSuggestion(t *testing.T, code int, args ...string) string {
+	t.Helper()
+	stderr := mustFail(t, code, "try: hoist ", args...).Stderr
+	_, suggestion, _ := strings.Cut(stderr, "try: hoist ")
+	suggestion, _, _ = strings.Cut(suggestion, "\n")
+	return mustRun(t, strings.Fields(suggestion)...)
+}
+
+func TestFailure_SuggestsCommandThatWorks(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled", "-e", "staging")
+	start := []string{"rollout", "start", "-f", writeBetaPlanFile(t, tenPercentPlan), "-e", "staging"}
+
+	require.Contains(t, runSuggestion(t, failure.ExitNotFound, "flag", "get", "bet", "-e", "staging"), "beta")
+	require.Contains(t, runSuggestion(t, failure.ExitNotFound, "flag", "list", "-e", "stage"), "staging")
+
+	runSuggestion(t, failure.ExitConflict, "flag", "create", "checkout", "-e", "production")
+	id := strings.TrimSpace(mustRun(t, "change", "list", "-e", "production", "-o", "name"))
+	require.Contains(t, runSuggestion(t, failure.ExitConflict, "change", "apply", id), "+ flag checkout", "it lacks an approval")
+
+	outdated := []string{"flag", "disable", "beta", "--if-revision", "1", "-e", "staging"}
+	require.Contains(t, runSuggestion(t, failure.ExitConflict, outdated...), "beta")
+
+	for _, scope := range [][]string{nil, {"--flag", "beta"}, {"--whole", "tenant"}} {
+		mustRun(t, append([]string{"env", "freeze", "--reason", "incident", "-e", "staging"}, scope...)...)
+		runSuggestion(t, failure.ExitConflict, start...)
+		mustRun(t, append(start, "--dry-run")...)
+	}
+
+	mustRun(t, "flag", "kill", "beta", "--reason", "incident", "-e", "staging")
+	runSuggestion(t, failure.ExitFailed, start...)
+	mustRun(t, append(start, "--dry-run")...)
+
+	mustRun(t, "flag", "create", "gone", "--default", "off")
+	id = jsonField(t, mustRun(t, "flag", "set", "gone", "--default", "on", "--change", "launch", "-o", "json"), "receipt", "changeId")
+	mustRun(t, "flag", "delete", "gone")
+	require.Contains(t, runSuggestion(t, failure.ExitConflict, "change", "apply", id), "cannot be applied")
+}

@@ -1,0 +1,53 @@
+package phrase
+
+import "strings"
+
+// The codes of problems that the CLI acts on. docs/reference/warnings.md lists them.
+const (
+	CodeInUse         = "in-use"
+	CodePossiblyInUse = "possibly-in-use"
+	CodeUsageUnknown  = "usage-unknown"
+	CodeNotMeasured   = "not-measured"
+
+	CodeUnknownEnvironment    = "unknown-environment"
+	CodeUnknownFlag           = "unknown-flag"
+	CodeUnknownTemplate       = "unknown-template"
+	CodeWorkloadLimit         = "workload-limit"
+	CodeAuthorLacksPermission = "author-lacks-permission"
+	CodeMemoryNeeded          = "memory-needed"
+)
+
+// WarningCode returns the code of a warning from a server that sends only strings, or "" unless the CLI acts on it.
+func WarningCode(text string) string {
+	return findCode(text, strings.HasPrefix, [][2]string{
+		{InUse, CodeInUse}, {PossiblyInUse, CodePossiblyInUse}, {UsageUnknown, CodeUsageUnknown}, {NotMeasured, CodeNotMeasured},
+	})
+}
+
+// ErrorCode returns the code that refines the kind of an error, or "". A server calls it because the state machine stores its errors as
+// text. The CLI calls it only for a server that sends no such code.
+func ErrorCode(kind, text string) string {
+	switch kind {
+	case "NOT_FOUND":
+		return findCode(text, strings.Contains, [][2]string{
+			{UnknownEnvironment, CodeUnknownEnvironment}, {UnknownFlag, CodeUnknownFlag}, {TemplateLookup, CodeUnknownTemplate},
+		})
+	case "TOO_LARGE", "OVERLOADED":
+		return findCode(text, strings.Contains, [][2]string{{MemoryNeeded, CodeMemoryNeeded}})
+	case "PERM_DENIED":
+		return findCode(text, strings.Contains, [][2]string{
+			{WorkloadLimit, CodeWorkloadLimit}, {AuthorLacksPermission, CodeAuthorLacksPermission},
+		})
+	}
+	return ""
+}
+
+// findCode returns the code of the first pair of a phrase and a code that matches a text.
+func findCode(text string, matches func(text, phrase string) bool, pairs [][2]string) string {
+	for _, pair := range pairs {
+		if matches(text, pair[0]) {
+			return pair[1]
+		}
+	}
+	return ""
+}

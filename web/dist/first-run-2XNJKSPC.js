@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-DDZK76F6.js";import"./chunk-IOU5CX3V.js";import"./chunk-JXAC6UFL.js";import"./chunk-UVYZHRAU.js";import"./chunk-25JLXQAF.js";import"./chunk-ZH7U4XJI.js";import"./chunk-GW7OEP6Z.js";import"./chunk-CA7E64N3.js";export{b as Checklist,a as NewFlagButton};

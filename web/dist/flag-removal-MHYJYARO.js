@@ -1,1 +1,0 @@
-import{a}from"./chunk-TYV7GDZR.js";import"./chunk-7TLZKVFJ.js";import"./chunk-FZBHOFIO.js";import"./chunk-EORLJ6YF.js";import"./chunk-TFMWCIYH.js";import"./chunk-W7NFXJ2C.js";import"./chunk-W63GWHW7.js";import"./chunk-ZH7U4XJI.js";import"./chunk-GW7OEP6Z.js";import"./chunk-CA7E64N3.js";export{a as removeFlags};

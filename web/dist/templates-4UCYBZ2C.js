@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-WGB5H7KN.js";import"./chunk-JXAC6UFL.js";import"./chunk-OXIJ7IHW.js";import"./chunk-KIN534PM.js";import"./chunk-25JLXQAF.js";import"./chunk-ZH7U4XJI.js";import"./chunk-GW7OEP6Z.js";import"./chunk-CA7E64N3.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

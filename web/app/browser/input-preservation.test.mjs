@@ -289,8 +289,8 @@ testInEachMode("merge: contradicting edits show both values and need a choice", 
   await page.getByRole("group", { name: "Default" }).getByLabel("Saved: on").check();
   await button(page, "Merge").press("Enter");
   await page.getByText("Choose a version for each conflict.").waitFor();
-  await page.getByLabel("Saved: country is none of DE AT").waitFor();
-  await page.getByLabel("Yours: country is one of DE AT Grand-Duchy-of-Luxembourg").check();
+  await page.getByLabel("Saved: country is none of AT DE").waitFor();
+  await page.getByLabel("Yours: country is one of AT DE Grand-Duchy-of-Luxembourg").check();
   await button(page, "Merge").click();
   assert.equal(await page.getByLabel("Percentage of on").inputValue(), "100");
   await save(page, "contested");

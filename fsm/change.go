@@ -35,6 +35,8 @@ type Change struct {
 
 	Footprint *changeFootprint `json:"footprint,omitzero"` // of an open edit or a scheduled promotion; since state version 6
 
+	Shown *shownEffects `json:"shown,omitzero"` // of an open request or a validated promotion; since state version 7
+
 	StartAt    int64  `json:"startAt,omitzero"`     // the start time that approvers review, in unix ms; since state version 6
 	Reverts    string `json:"reverts,omitempty"`    // ID of the promotion that an edit rolls back; since state version 6
 	RevertedBy string `json:"revertedBy,omitempty"` // ID of the open request that rolls back a promotion; since state version 6

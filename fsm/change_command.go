@@ -23,6 +23,7 @@ type OpenChange struct {
 	Files    bool      `json:"files,omitzero"`   // the commands come from flag files; see flag_files.go
 	StartAt  int64     `json:"startAt,omitzero"` // unix ms; the last approval schedules the request for this time
 	Named    []string  `json:"named,omitempty"`  // see Change.Named
+	Shown    *string   `json:"shown,omitzero"`   // the rows of its effect, which the server sets; since state version 7
 	Commands []Command `json:"-"`
 }
 
@@ -40,7 +41,7 @@ func (c OpenChange) target() model.Target            { return c.Target(model.Obj
 func (c OpenChange) nestedCommands(*State) []Command { return c.Commands }
 func (c OpenChange) minStateVersion() int {
 	return max(minVersionForFilesInChange(c.Files), minVersionForNested(c.Commands), minVersionForStartTime(c.StartAt != 0),
-		minVersionForNamed(c.Named))
+		minVersionForNamed(c.Named), minVersionForShown(c.Shown))
 }
 
 func (c OpenChange) apply(d *draft) error {
@@ -55,6 +56,7 @@ func (c OpenChange) apply(d *draft) error {
 	if err := m.setCommands(c.Commands, nil, c.Since); err != nil {
 		return err
 	}
+	m.setOpenedEffect(c.Shown)
 	m.commit()
 	return nil
 }
@@ -68,7 +70,13 @@ func (c OpenChange) check() evaluator.Problems {
 	if c.Title == "" {
 		problems = append(problems, problem("/title", "command.required", "a title is required: describe the change in a few words")...)
 	}
-	return slices.Concat(problems, checkStartTime(c.StartAt), checkNamed(c.Named), checkChangeCommands(c.Scope, c.Commands))
+	return slices.Concat(
+		problems,
+		checkStartTime(c.StartAt),
+		checkNamed(c.Named),
+		checkShown(c.Shown),
+		checkChangeCommands(c.Scope, c.Commands),
+	)
 }
 
 // EditChange replaces the commands of a change request. It discards the approvals, which were given for a different diff.
@@ -81,6 +89,7 @@ type EditChange struct {
 	Files    bool      `json:"files,omitzero"`
 	StartAt  *int64    `json:"startAt,omitzero"` // unix ms; nil keeps the start time, and 0 removes it
 	Named    []string  `json:"named,omitempty"`  // see Change.Named
+	Shown    *string   `json:"shown,omitzero"`   // the rows of its effect, which the server sets; since state version 7
 	Commands []Command `json:"-"`
 }
 
@@ -98,7 +107,7 @@ func (c EditChange) target() model.Target            { return c.Target(model.Obj
 func (c EditChange) nestedCommands(*State) []Command { return c.Commands }
 func (c EditChange) minStateVersion() int {
 	return max(minVersionForFilesInChange(c.Files), minVersionForNested(c.Commands), minVersionForStartTime(c.StartAt != nil),
-		minVersionForNamed(c.Named))
+		minVersionForNamed(c.Named), minVersionForShown(c.Shown))
 }
 
 func (c EditChange) apply(d *draft) error {
@@ -119,6 +128,7 @@ func (c EditChange) apply(d *draft) error {
 	if err := m.setCommands(c.Commands, nil, c.Since); err != nil {
 		return err
 	}
+	m.setOpenedEffect(c.Shown)
 	m.commit()
 	return nil
 }
@@ -132,7 +142,13 @@ func (c EditChange) check() evaluator.Problems {
 	if c.StartAt != nil {
 		problems = append(problems, checkStartTime(*c.StartAt)...)
 	}
-	return slices.Concat(problems, checkKey("/id", c.ID), checkNamed(c.Named), checkChangeCommands(c.Scope, c.Commands))
+	return slices.Concat(
+		problems,
+		checkKey("/id", c.ID),
+		checkNamed(c.Named),
+		checkShown(c.Shown),
+		checkChangeCommands(c.Scope, c.Commands),
+	)
 }
 
 // TransitionChange performs an action on a change request, such as approving it. Hash, if set, identifies the diff that the caller
@@ -158,6 +174,7 @@ var transitionChangeDescriptor = commandDescriptor{number: 45, decode: decode[Tr
 	changeVerb(ChangeActionCancel):   {Role: model.RoleEditor, Reach: model.ReachEnvironment},
 	changeVerb(ChangeActionRollback): {Role: model.RoleEditor, Reach: model.ReachEnvironment},
 	changeVerb(ChangeActionDue):      {Reach: model.ReachSystem},
+	changeVerb(ChangeActionRecheck):  {Reach: model.ReachSystem},
 }}
 
 func (TransitionChange) descriptor() *commandDescriptor { return &transitionChangeDescriptor }
@@ -165,6 +182,10 @@ func (c TransitionChange) target() model.Target         { return c.Target(model.
 
 // Verb returns the name of the command in audit events and permissions.
 func (c TransitionChange) Verb() string { return changeVerb(c.Move) }
+
+func (c TransitionChange) minStateVersion() int {
+	return ifElse(c.Move == ChangeActionRecheck, stateversion.ShownEffects, OldestStateVersion)
+}
 
 func changeVerb(m ChangeAction) string { return "change." + string(m) }
 
@@ -179,8 +200,8 @@ func (c TransitionChange) apply(d *draft) error {
 	if err != nil {
 		return err
 	}
-	if c.Hash != "" && c.Hash != m.previous.Hash {
-		if f := m.previous.Footprint; f != nil && f.OutdatedAt != 0 {
+	if c.Hash != "" && !m.previous.hasDiff(c.Hash) {
+		if f := m.previous.Footprint; f != nil && f.OutdatedAt != 0 && m.previous.Shown == nil {
 			return m.newError(
 				model.KindConflict,
 				"its diff or its effect has changed since you reviewed it, last through %s at revision %d; "+
@@ -193,7 +214,11 @@ func (c TransitionChange) apply(d *draft) error {
 			textf("it was edited or revalidated at revision %d, so the diff differs from the one you reviewed; review it again, then retry",
 				m.previous.Revision))
 	}
-	if err := m.perform(c); err != nil {
+	isDone, err := m.enforceCoverage()
+	if !isDone {
+		err = m.perform(c)
+	}
+	if err != nil {
 		return err
 	}
 	m.commit()
@@ -204,7 +229,7 @@ func (c TransitionChange) apply(d *draft) error {
 func (c TransitionChange) check() evaluator.Problems {
 	problems := append(checkKey("/id", c.ID), checkText("/comment", c.Comment, maxNotes)...)
 	problems = append(problems, checkText("/zone", c.Zone, maxTimeZoneLength)...)
-	if !slices.Contains(ChangeActions(), c.Move) {
+	if !slices.Contains(ChangeActions(), c.Move) && c.Move != ChangeActionRecheck {
 		problems = append(problems, problem("/move", "change.move", textf("invalid change request action %q", c.Move))...)
 	}
 	if (c.Move == ChangeActionReject || c.Move == ChangeActionReturn) && c.Comment == "" {
@@ -219,7 +244,7 @@ func (c TransitionChange) check() evaluator.Problems {
 // ChangeAction is an action on a change request.
 type ChangeAction string
 
-// The actions. Open and edit have their own commands, and only the cluster sends due.
+// The actions. Open and edit have their own commands, and only the cluster sends due and recheck.
 const (
 	ChangeActionOpen     ChangeAction = "open"
 	ChangeActionEdit     ChangeAction = "edit"
@@ -231,10 +256,11 @@ const (
 	ChangeActionSchedule ChangeAction = "schedule"
 	ChangeActionCancel   ChangeAction = "cancel"
 	ChangeActionRollback ChangeAction = "rollback"
-	ChangeActionDue      ChangeAction = "due" // the scheduled time has come
+	ChangeActionDue      ChangeAction = "due"     // the scheduled time has come
+	ChangeActionRecheck  ChangeAction = "recheck" // records that the effect has grown, or that there is a conflict
 )
 
-// ChangeActions returns the actions that TransitionChange accepts.
+// ChangeActions returns the actions that TransitionChange accepts, except recheck, which every status allows.
 func ChangeActions() []ChangeAction {
 	return []ChangeAction{ChangeActionValidate, ChangeActionApprove, ChangeActionReturn, ChangeActionReject, ChangeActionApply,
 		ChangeActionSchedule, ChangeActionCancel, ChangeActionRollback, ChangeActionDue}

@@ -134,14 +134,17 @@ func (p *promotionPlan) edits() []*itemEdit {
 	return edits
 }
 
-// Stale reports whether an open promotion must be validated again: since its validation, its diff has changed, or the definition of a
-// dependency, or the set of affected flags and their owners.
+// Stale reports whether an open promotion must be validated again: since its validation, its diff has changed, or its effect has outgrown
+// its approvals. Without approvals that cover an effect, it is also stale if a dependency or the set of affected flags has changed.
 func (s *State) Stale(e *Environment, c *Change) bool { return s.staleReason(e, c) != messageText{} }
 
 // staleReason explains why a promotion is stale. The text is empty if it is not.
 func (s *State) staleReason(e *Environment, c *Change) messageText {
 	if c.Promotion == nil || c.Promotion.Validation == nil || !c.Open() {
 		return messageText{}
+	}
+	if c.Shown != nil && c.Shown.Lost != "" {
+		return textf("%s; validate again", c.Shown.Lost)
 	}
 	v, sourceRevision := c.Promotion.Validation, uint64(0)
 	source, exists := s.Environment(e.tenant, c.Promotion.Source)
@@ -161,7 +164,13 @@ func (s *State) staleReason(e *Environment, c *Change) messageText {
 	if p.hash() != v.Hash || v.Valid && p.hasErrors() {
 		return textf("its diff has changed since the validation; validate again")
 	}
-	if changed := e.dependenciesOf(p.edits()).changedSince(c.Dependencies); changed != (messageText{}) {
+	now := e.dependenciesOf(p.edits())
+	if c.hasCoveredApprovals() { // the leader compares its effect instead
+		if now.Definitions = c.Dependencies.Definitions; !e.needsTeamApproval() {
+			now.Affected, now.ThroughRings = c.Dependencies.Affected, nil
+		}
+	}
+	if changed := now.changedSince(c.Dependencies); changed != (messageText{}) {
 		return textf("%s since the validation; validate again", changed)
 	}
 	return messageText{}

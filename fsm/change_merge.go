@@ -33,8 +33,13 @@ func (c *Change) hasMerged(node string) bool {
 }
 
 // keepsStrictConflicts reports whether the request conflicts with every write that it has not accepted. A merge can change the effect of a
-// request, and approvals must not carry over to that.
-func (c *Change) keepsStrictConflicts() bool { return c.Required > 0 || len(c.Approvals) > 0 }
+// request, and approvals may carry over to that only if the leader compares the effects.
+func (c *Change) keepsStrictConflicts() bool {
+	return c.Shown == nil && (c.Required > 0 || len(c.Approvals) > 0)
+}
+
+// mergesFreely reports whether only a merge can find the conflicts of the request.
+func (c *Change) mergesFreely() bool { return c.merges() && !c.keepsStrictConflicts() }
 
 // withMerge returns a private copy of a request that has its merged commands and its conflicts, or c itself if it is not merged.
 func (s *State) withMerge(e *Environment, c *Change) *Change {

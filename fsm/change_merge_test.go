@@ -145,18 +145,20 @@ func TestVerdict_IsOutdatedByAWriteToWhatItRead(t *testing.T) {
 		"edit of the item": {putSaleWithRules(t, "b country FR on"), true},
 		"kill of the item": {fsm.Kill{Scope: dev, Key: "sale"}, true},
 		"edit of a read":   {fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{"x"}}, true},
-		"new referrer":     {putFlagCommand(t, flagServingOffToSegments("user", "beta")), true},
+		"new referrer":     {putFlagCommand(t, flagServingOffToSegments("user", "pilot")), true},
 		"unrelated write":  {putFlagCommand(t, flagServingOn("other", "")), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
 			n.mustApply(putSaleWithRules(t))
 			n.mustApply(putSegmentCommand(t, segmentJSON("beta")))
-			id := n.openEdit(0, putSaleWithRules(t, "a country DE on"))
+			n.mustApply(putSegmentCommand(t, segmentJSON("pilot")))
+			id := n.openEdit(0, putSaleWithRules(t, "a country DE on"), fsm.EditMembers{Scope: dev, Key: "pilot", Add: []string{"x"}},
+				putFlagCommand(t, flagServingOffToSegments("reader", "beta")))
 			action := changeTransition(dev, id, fsm.ChangeActionApply)
 			p := n.proposalFromAnn(action)
 			p.Verdict = n.store.State().MergeVerdict(n.devEnv(), n.changeRequest(dev, id), action)
-			p.Verdict.Reads = []string{"segment/beta"}
+			p.Verdict.Inputs = n.store.State().EffectInputs(n.devEnv(), n.changeRequest(dev, id))
 			n.mustApply(c.write)
 			if c.isOutdated {
 				require.ErrorIs(t, n.requireProposalRejected(model.KindConflict, p), verdict.ErrOutdated)

@@ -15,8 +15,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// This file carries a write over to the open change requests that it concerns. A request loses its approvals if the write changes its
-// effect, and accepts a write to its own items that it does not conflict with.
+// This file carries a write over to the open change requests that it concerns. A request without shown effects (change_shown.go)
+// loses its approvals if the write can change its effect. A request accepts a write to its own items that it does not conflict with.
 
 // The events that a write adds to another change request. TransitionChange does not accept them.
 const (
@@ -31,7 +31,7 @@ type relatedEdit struct {
 }
 
 // updateOpenChanges carries the draft's edits over to the open requests. It cannot fail. Its cost grows with the edits, the items that
-// they depend on and the requests that they concern, and it does no dry run unless the policy requires only team approvals.
+// they depend on and the requests that they concern, and it does no dry run unless scopes or teams limit the approvals.
 func (d *draft) updateOpenChanges() {
 	if d.env.changesByNode.Len() == 0 {
 		return
@@ -136,12 +136,16 @@ func (d *draft) updateOpenChange(old *Change, edits []relatedEdit) {
 	}
 	c.Footprint = c.Footprint.withUses(d.env)
 	ct := d.sideTransition(old, &c)
-	if outdatedBy != "" && c.Kind == ChangeEdit && c.Dependencies == nil { // a promotion and an environment revert become stale instead
-		ct.outdate(outdatedBy)
+	isEdit := c.Kind == ChangeEdit && c.Dependencies == nil // a promotion and an environment revert become stale instead
+	switch cause := cmp.Or(outdatedBy, edits[0].node); {
+	case isEdit && (c.Shown == nil && outdatedBy != "" || c.Shown != nil && ct.lacksTeamApproval()):
+		ct.outdate(cause)
+	case c.Shown != nil: // the leader finds out whether its effect has grown
+		c.Footprint.OutdatedAt, c.Footprint.OutdatedBy = d.state.index, cause
 	}
 	if ct.action == "" && c.Status == ChangeScheduled && !footprint.Blocked &&
 		(outdatedBy != "" && c.Kind == ChangeEdit && c.Dependencies != nil || d.state.Stale(d.env, &c) ||
-			len(d.env.conflicts(d.state.version, &c)) > 0) {
+			!c.mergesFreely() && len(d.env.conflicts(d.state.version, &c)) > 0) {
 		ct.announceBlock(recordf("it cannot be applied at its scheduled time, because %s was changed", edits[0].node))
 	}
 	ct.commitSideEffect()
@@ -170,17 +174,33 @@ func (ct *changeTransition) commitSideEffect() {
 func (ct *changeTransition) outdate(node string) {
 	c := ct.change
 	c.Footprint.OutdatedAt, c.Footprint.OutdatedBy = ct.draft.state.index, node
-	hadApprovals, wasApproved := len(c.Approvals) > 0, c.Status == ChangeApproved || c.Status == ChangeScheduled
-	c.Approvals = nil
-	if wasApproved && !ct.hasEnoughApprovals() {
-		c.Status, c.StartAt, c.NotBefore = ChangePending, max(c.StartAt, c.NotBefore), 0
-	}
-	if c.Status == ChangePending {
+	if ct.clearApprovals(recordf("%s was changed, and the effect of the request depends on it", node)); c.Status == ChangePending {
 		ct.renewHash()
 	}
-	if hadApprovals || wasApproved && c.Status == ChangePending {
-		ct.action, ct.reason = changeActionReset, recordf("%s was changed, and the effect of the request depends on it", node)
+}
+
+// clearApprovals removes the approvals of a request or promotion, with an event if it had any or no longer counts as approved. A scheduled
+// request keeps its time as its start time.
+func (ct *changeTransition) clearApprovals(reason string) {
+	c := ct.change
+	hadApprovals, wasApproved := len(c.Approvals) > 0, c.Status == ChangeApproved || c.Status == ChangeScheduled
+	c.Approvals = nil
+	isStopped := wasApproved && !ct.hasEnoughApprovals()
+	if isStopped {
+		c.Status, c.StartAt, c.NotBefore = ChangePending, max(c.StartAt, c.NotBefore), 0
 	}
+	if isStopped && c.Kind == ChangePromotion {
+		c.Status, c.Footprint = ChangeValidated, nil
+	}
+	if hadApprovals || isStopped {
+		ct.action, ct.reason = changeActionReset, reason
+	}
+}
+
+// lacksTeamApproval reports whether an approved request now affects a team that has not approved it.
+func (ct *changeTransition) lacksTeamApproval() bool {
+	c := ct.change
+	return (c.Status == ChangeApproved || c.Status == ChangeScheduled) && ct.checkScopedApprovals() != nil
 }
 
 // renewHash gives the request a new hash, although its commands are the same.
@@ -193,8 +213,8 @@ func (ct *changeTransition) announceBlock(reason string) {
 	ct.change.Footprint.Blocked, ct.action, ct.reason = true, changeActionBlock, reason
 }
 
-// OutdatedChanges returns a warning for each open change request whose effect the write at a revision has changed. e is the environment
-// after that write, or its preview.
+// OutdatedChanges returns a warning for each open change request whose effect the write at a revision may have changed. e is the
+// environment after that write, or its preview.
 func (e *Environment) OutdatedChanges(revision uint64) (warnings []string) {
 	for _, c := range e.changes.getAll(e.changes.openIDs) {
 		if c.Footprint == nil || c.Footprint.OutdatedAt != revision {

@@ -211,6 +211,7 @@ func storeChange(s *State, e *Environment, old, c *Change) {
 	if c.merge = nil; !c.Open() {
 		c.Footprint = nil
 	}
+	c.trimShown()
 	e.reindex(c.ID, indexed, c.Footprint)
 	if c.errorTextUnhashed = s.version >= stateversion.UnhashedErrors; c.errorTextUnhashed {
 		c.digest = digestOf(mustEncode(c.withoutErrorText()))

@@ -142,7 +142,7 @@ func beginChange(d *draft, cmd Command, id string, move ChangeAction, reason str
 	if move == ChangeActionRequestReview {
 		move = ChangeActionApprove // a review can be requested whenever it can be given
 	}
-	if !slices.Contains(c.allowedUnder(d.state.version), move) {
+	if !slices.Contains(c.allowedUnder(d.state.version), move) && move != ChangeActionRecheck {
 		return nil, m.illegalActionError()
 	}
 	if err := m.acceptVerdict(); err != nil {
@@ -192,6 +192,9 @@ func (ct *changeTransition) newError(kind model.Kind, format string, args ...any
 
 // illegalActionError lists the available actions and, for a premature apply, the number of approvals.
 func (ct *changeTransition) illegalActionError() error {
+	if shown := ct.change.Shown; shown != nil && shown.Lost != "" && ct.action == ChangeActionApply {
+		return ct.checkNotStale()
+	}
 	names := ct.change.actionNames(ct.draft.state.version)
 	detail := textf("it has ended")
 	if len(names) > 0 {
@@ -267,6 +270,7 @@ func (ct *changeTransition) approve(c TransitionChange) error {
 	}
 	// drop an earlier approval by the same approver that is no longer valid
 	ct.change.Approvals = slices.DeleteFunc(slices.Clone(ct.change.Approvals), same)
+	ct.addApprovedEffect()
 	ct.change.Approvals = append(slices.Clip(ct.change.Approvals), ChangeApproval{
 		By:      ct.actor(),
 		At:      ct.draft.state.now,

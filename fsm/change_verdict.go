@@ -30,7 +30,7 @@ const (
 // MergeVerdict merges a request with the writes since it was made, and returns the result for Proposal.Verdict. It returns nil if the
 // action needs no verdict. It changes nothing and may run concurrently with Apply.
 func (s *State) MergeVerdict(e *Environment, c *Change, action TransitionChange) *verdict.Change {
-	checked := []ChangeAction{ChangeActionApprove, ChangeActionApply, ChangeActionSchedule, ChangeActionDue}
+	checked := []ChangeAction{ChangeActionApprove, ChangeActionApply, ChangeActionSchedule, ChangeActionDue, ChangeActionRecheck}
 	if s.version < stateversion.MergedEdits || !c.Open() || !slices.Contains(checked, action.Move) || allKillFlags(c.Commands()) {
 		return nil
 	}
@@ -84,7 +84,7 @@ func (ct *changeTransition) acceptVerdict() error {
 	if v == nil || ct.draft.state.version < stateversion.MergedEdits {
 		return nil
 	}
-	if !ct.draft.before.verdictHolds(v, c) {
+	if !ct.draft.before.verdictHolds(v, c) || !ct.comparedEffectHolds(v) {
 		e := ct.newError(model.KindConflict, "another write changed its items while it was checked; repeat the action")
 		e.Err = verdict.ErrOutdated
 		return e
@@ -128,10 +128,7 @@ func (e *Environment) verdictHolds(v *verdict.Change, c *Change) bool {
 		return true
 	}
 	isWritten := func(node string) bool { return e.lastWriteOf(node) > v.Revision }
-	return !v.ReadsAll && !slices.ContainsFunc(e.writtenNodes(c.Commands()), isWritten) &&
-		!slices.ContainsFunc(v.Reads, func(node string) bool {
-			return isWritten(node) || slices.ContainsFunc(e.Referrers(splitNode(node)), isWritten)
-		})
+	return !slices.ContainsFunc(e.writtenNodes(c.Commands()), isWritten)
 }
 
 // lastWriteOf returns the revision at which the definition or the overrides of a flag or segment last changed, or 0.

@@ -151,7 +151,7 @@ func init() {
 }
 
 // ifElse returns yes if b is true, and otherwise no.
-func ifElse(b bool, yes, no string) string {
+func ifElse[T any](b bool, yes, no T) T {
 	if b {
 		return yes
 	}

@@ -62,6 +62,7 @@ func (ct *changeTransition) validatePromotion() error {
 	promotion.Validation = v
 	ct.change.Promotion, ct.change.Hash, ct.change.Base = &promotion, v.Hash, s.index
 	ct.change.Status = ChangeInvalid
+	ct.setValidatedEffect()
 	if v.Valid {
 		ct.change.Status = ChangeValidated
 	}

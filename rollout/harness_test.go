@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -163,7 +164,7 @@ func (w *world) Propose(_ context.Context, p *fsm.Proposal) (fsm.Receipt, error)
 }
 
 func (w *world) apply(p *fsm.Proposal) fsm.Outcome {
-	p.At = w.leaderTime().UnixMilli()
+	p.At, p.Verdict = w.leaderTime().UnixMilli(), changecheck.VerdictOf(w.store.State(), p.Command, w.leaderTime())
 	e := fsm.Entry{Index: w.store.State().Index() + 1, Term: w.term, Data: p.Encode()}
 	w.log = append(w.log, e)
 	return w.store.Apply([]fsm.Entry{e})[0]

@@ -51,7 +51,7 @@ var severities = map[string]Severity{
 	"rollout.paused": Warning, "rollout.inconclusive": Warning, "rollout.no-data": Warning,
 	"rollout.stalled": Warning, "rollout.frozen": Warning,
 	"rollout.overridden": Warning, "environment.reverted": Warning, "change.failed": Warning, "promotion.failed": Warning,
-	"change.approvals_reset": Warning, "change.blocked": Warning, "promotion.blocked": Warning,
+	"change.approvals_reset": Warning, "promotion.approvals_reset": Warning, "change.blocked": Warning, "promotion.blocked": Warning,
 	"environment.frozen": Warning, "flag.frozen": Warning, "tenant.frozen": Warning, "cluster.frozen": Warning,
 	"cluster.restored": Warning, "cluster.recovered": Warning,
 }

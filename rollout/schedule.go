@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -106,6 +108,9 @@ func (s *session) applyScheduledChange(env *fsm.Environment, c *fsm.Change) (aga
 	id := "change/" + c.ID + "/apply"
 	if c.Kind == fsm.ChangePromotion {
 		id = "promotion/" + c.ID + "/execute"
+	}
+	if slices.ContainsFunc(c.Events, func(e fsm.ChangeEvent) bool { return e.Move == "reset-approvals" }) {
+		id += "/" + strconv.FormatUint(c.Revision, 36) // an earlier proposal may have cleared its approvals instead of applying it
 	}
 	_, err := s.controller.proposeWithID(s.ctx, id, s.term, nil, dueChangeCommand(env, c))
 	if err == nil {

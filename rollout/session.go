@@ -42,6 +42,7 @@ type session struct {
 	lastSent                       time.Time            // when measurements were last committed
 	outbox                         *outbox
 	notifier                       *changeNotifier
+	changeChecker                  changeChecker
 	budgets                        struct {
 		mu     sync.Mutex // guards probes and its elements
 		probes map[objectKey]*budgetProbe
@@ -125,6 +126,7 @@ func (s *session) runPass() time.Duration {
 	s.version = state.ClusterVersion()
 	next = earliest(next, s.notifier.runPass(now, state))
 	next = earliest(next, s.outbox.runPass(now, state))
+	next = earliest(next, s.recheckChanges(now, state))
 	s.watched, s.watching = s.watching, map[objectKey]*gateWatch{}
 	s.lastGuardQueries, s.guardQueries = s.guardQueries, map[metricKey]time.Time{}
 	s.lastGuardWatches, s.guardWatches = s.guardWatches, map[objectKey]*guardWatch{}

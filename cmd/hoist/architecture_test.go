@@ -30,7 +30,8 @@ var layers = [][]string{
 	{"fsm"},
 	{"internal/due"}, // the order that the controller and the timeline share
 	{"internal/format", "internal/effect", "internal/sentence"}, // file formats and their schemas; sentences about writes and rollouts
-	{"fsm/manifest", "internal/admission", "internal/serving"},  // what builds or prepares a write; the phrases of flag lists
+	{"internal/coverage"},
+	{"fsm/manifest", "internal/admission", "internal/serving"}, // what builds or prepares a write; the phrases of flag lists
 	{"cluster", "rollout", "transport"},
 	{"internal/workload"}, // the sign-in that the CLI and the Terraform provider share
 	{"cmd/hoist/internal", "chaos", "sdk", "transport/kube/kubetest"},

@@ -6,19 +6,36 @@ import "errors"
 
 // Change is the verdict on one action. Its JSON is part of the log, so fields can only be added, together with a state version.
 type Change struct {
-	// The preconditions. The entry fails with ErrOutdated if the request has another hash or start time, or if one of these was written
-	// after Revision: an item of the request, a node in Reads, or an item that refers to such a node.
-	Revision  uint64   `json:"revision"`
-	Hash      string   `json:"hash,omitempty"`
-	StartTime int64    `json:"startTime,omitzero"`
-	Reads     []string `json:"reads,omitempty"`   // nodes, such as "segment/beta"
-	ReadsAll  bool     `json:"readsAll,omitzero"` // any write to the environment's flags and segments outdates the verdict
+	// The preconditions. The entry fails with ErrOutdated if the request has another hash or start time, or if one of its items was written
+	// after Revision. With Inputs, it also fails if the request has had a transition since, or if the inputs of its effect differ.
+	Revision  uint64 `json:"revision"`
+	Hash      string `json:"hash,omitempty"`
+	StartTime int64  `json:"startTime,omitzero"`
+	Inputs    string `json:"inputs,omitempty"` // see fsm.State.EffectInputs; empty if no effect was compared
 
 	Merged    []Merged   `json:"merged,omitempty"`
 	Conflicts []Conflict `json:"conflicts,omitempty"`
 	// LaterConflict is set for the action "schedule", if something that runs earlier will make the request fail at its time.
 	LaterConflict string `json:"laterConflict,omitempty"`
+
+	Rows      string `json:"rows,omitempty"`      // for the actions "approve" and "validate"; see Shown
+	Uncovered string `json:"uncovered,omitempty"` // why the approvals that the request has no longer cover its effect
+	IsUnseen  bool   `json:"isUnseen,omitzero"`   // the effect has grown since the approver read the request
 }
+
+// Shown is an effect as it was shown to the readers of a request. Requests store it.
+type Shown struct {
+	Rows      string `json:"rows,omitempty"` // a record of internal/coverage; empty if the effect is partial
+	Inputs    string `json:"inputs"`
+	StartTime int64  `json:"startTime,omitzero"`
+}
+
+const (
+	// MaxRowsBytes limits the rows of an effect.
+	MaxRowsBytes = 24 << 10
+	// DiffHashLength is the number of leading characters that identify the diff, in the hash that a reader of a request gets.
+	DiffHashLength = 32
+)
 
 // Merged replaces a command of the request with one that also keeps the writes since the request was made.
 type Merged struct {

@@ -175,6 +175,9 @@ func encodePromotion(v *operations.ChangeView, detail bool) *hoistv1.Promotion {
 	if m.Allowed, m.Blockers = v.AllowedActions(), v.Blockers(); detail {
 		m.MissingTeams = v.MissingTeams()
 	}
+	if detail && m.GetValidation() != nil {
+		m.Validation.DiffHash, m.Stale = v.ReviewHash(), m.GetStale() || v.HasUncoveredApprovals()
+	}
 	for _, i := range v.LapsedApprovals() {
 		m.Approvals[i].Lapsed = true
 	}

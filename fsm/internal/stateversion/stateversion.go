@@ -100,6 +100,7 @@ const (
 const (
 	UniformHalts     = 7 // kills pause every schedule and rollout that keeps users off, and KillRollouts also keeps such experiments
 	MergedEdits      = 7 // a change request is merged with later writes, by the verdict in the entry that applies it
+	ShownEffects     = 7 // an approval stores the effect that was shown, and lasts while the leader finds the effect covered
 	ScheduledReviews = 7 // an approver can reject or return a scheduled change request
 
 	ExposureToOff     = 7 // for guards, a write only reduces exposure if it only moves users to the off variant

@@ -2,21 +2,33 @@
 package changecheck
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/coverage"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
 	"github.com/hoistflags/hoist/internal/verdict"
 )
 
 // Verdict returns the verdict on an action, or nil if the action needs none.
-func Verdict(state *fsm.State, env *fsm.Environment, c *fsm.Change, action fsm.TransitionChange) *verdict.Change {
-	return state.MergeVerdict(env, c, action)
+func Verdict(state *fsm.State, env *fsm.Environment, c *fsm.Change, action fsm.TransitionChange, now time.Time) *verdict.Change {
+	effect := coverage.Of(state, env, c, now)
+	if action.Move == fsm.ChangeActionValidate && c.Kind == fsm.ChangePromotion && c.Open() &&
+		state.CheckSupported(fsm.TransitionChange{Move: fsm.ChangeActionRecheck}) == nil {
+		return &verdict.Change{Revision: state.Index(), Hash: c.Hash, StartTime: c.StartTime(), Rows: effect.Rows()}
+	}
+	v := state.MergeVerdict(env, c, action)
+	if v != nil {
+		addCoverage(v, effect, c, action)
+	}
+	return v
 }
 
 // VerdictOf is Verdict for an encoded command of any kind.
-func VerdictOf(state *fsm.State, command []byte) *verdict.Change {
+func VerdictOf(state *fsm.State, command []byte, now time.Time) *verdict.Change {
 	action, ok := fsm.DecodeChangeAction(command)
 	if !ok {
 		return nil
@@ -29,7 +41,7 @@ func VerdictOf(state *fsm.State, command []byte) *verdict.Change {
 	if !ok {
 		return nil
 	}
-	return Verdict(state, env, c, action)
+	return Verdict(state, env, c, action, now)
 }
 
 // maxAttempts limits how often an action is checked again. Of several concurrent actions on one item, each attempt lets one through.
@@ -43,7 +55,7 @@ func Submit(ctx context.Context, current func() *fsm.State, p *fsm.Proposal, sub
 	own := *p
 	for attempt := 1; ; attempt++ {
 		state := current()
-		own.Verdict = VerdictOf(state, p.Command)
+		own.Verdict = VerdictOf(state, p.Command, time.UnixMilli(cmp.Or(p.At, time.Now().UnixMilli())))
 		err := state.SubmitValidated(&own, valueschema.Compiler(ctx), submit)
 		if !errors.Is(err, verdict.ErrOutdated) || attempt == maxAttempts || ctx.Err() != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -95,11 +96,14 @@ func (*writer) outdatedWarnings(_ context.Context, w *checkedWrite) problem.List
 	if !ok || w.receipt.GetItems() == 0 {
 		return nil
 	}
-	return outdatedChanges(env, w.receipt.GetRevision())
+	before, _ := w.environmentBefore()
+	return outdatedChanges(growthCheck{stateBefore: w.before, stateAfter: w.after, before: before, after: env}, w.receipt.GetRevision())
 }
 
-// outdatedChanges is fsm.Environment.OutdatedChanges as data.
-func outdatedChanges(env *fsm.Environment, revision uint64) (warnings problem.List) {
+// outdatedChanges is fsm.Environment.OutdatedChanges as data, without the requests whose effect is known not to grow.
+func outdatedChanges(check growthCheck, revision uint64) (warnings problem.List) {
+	const needsApproval = ", which must then be approved again"
+	env := check.after
 	texts := env.OutdatedChanges(revision) // oldest request first
 	if len(texts) == 0 {
 		return nil
@@ -108,12 +112,19 @@ func outdatedChanges(env *fsm.Environment, revision uint64) (warnings problem.Li
 		return !c.Open() || c.Footprint == nil || c.Footprint.OutdatedAt != revision
 	})
 	slices.SortFunc(outdated, func(a, b *fsm.Change) int { return cmp.Compare(a.Created, b.Created) })
-	for i, text := range texts {
-		warning := problem.New(problem.OpenRequest, "%s", strings.TrimPrefix(text, phrase.OpenRequest))
-		if len(outdated) == len(texts) {
-			warning = warning.About(model.ObjectChange, outdated[i].ID)
+	check.deadline = time.Now().Add(effectWait)
+	for i, c := range outdated[:min(len(outdated), len(texts))] {
+		text := strings.TrimPrefix(texts[i], phrase.OpenRequest)
+		if c.Shown != nil && c.Revision != revision { // otherwise the write itself has cleared its approvals
+			grows, losesApprovals := check.of(c.ID)
+			if !grows {
+				continue
+			}
+			if losesApprovals {
+				text += needsApproval
+			}
 		}
-		warnings = append(warnings, warning)
+		warnings = append(warnings, problem.New(problem.OpenRequest, "%s", text).About(model.ObjectChange, c.ID))
 	}
 	return warnings
 }

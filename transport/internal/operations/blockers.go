@@ -24,7 +24,11 @@ func (v *ChangeView) Blockers() (out []*hoistv1.ChangeBlocker) {
 	if v.receipt != nil && v.Change.Kind == fsm.ChangePromotion && v.Change.Status != fsm.ChangeScheduled {
 		return nil
 	}
-	for _, e := range allBlockers(v.State, v.Environment, v.Change, v.caller) {
+	blockers := allBlockers(v.State, v.Environment, v.Change, v.caller)
+	if uncovered := v.uncoveredBlocker(); uncovered != nil {
+		blockers = append(blockers, uncovered)
+	}
+	for _, e := range blockers {
 		out = append(out, &hoistv1.ChangeBlocker{Code: string(e.Kind), Message: blockerText(e), Detail: blockerProblem(e).Encode()})
 	}
 	return out

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/zone"
+	"github.com/hoistflags/hoist/internal/coverage"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
@@ -26,8 +27,8 @@ type Changes struct {
 }
 
 // Move performs an action on a change request or promotion. move needs no scope, because the ID identifies the environment. An approval
-// without a hash is bound to the diff that this server has now, so that an edit that commits first makes it fail. The comment is
-// also the default audit comment.
+// without a hash is bound to the diff and the effect that this server has now, so that an edit that commits first makes it fail. The
+// comment is also the default audit comment.
 func (changes Changes) Move(ctx context.Context, req Request, find ChangeFinder, move fsm.TransitionChange) (*hoistv1.Receipt, error) {
 	req.setDefaultComment(move.Comment)
 	receipt, err := changes.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
@@ -36,7 +37,7 @@ func (changes Changes) Move(ctx context.Context, req Request, find ChangeFinder,
 			return nil, err
 		}
 		if move.Move == fsm.ChangeActionApprove && move.Hash == "" {
-			move.Hash = change.Hash
+			move.Hash = coverage.Of(state, env, change, time.Now()).ReviewHash()
 		}
 		move.Scope = req.Caller.Scope(env.Key())
 		return move, nil
@@ -115,6 +116,7 @@ type ChangeView struct {
 
 	caller  auth.Caller
 	receipt *hoistv1.Receipt // of the write being answered; nil for a read
+	current *coverage.Effect // the cache of effect
 }
 
 // View returns a change request or promotion as of the receipt's revision, or its current state if receipt is nil. It returns nil if that
@@ -129,20 +131,20 @@ func (changes Changes) View(caller auth.Caller, id string, find ChangeFinder, re
 		return nil, err
 	}
 	if receipt == nil {
-		return &ChangeView{state, env, state.WithRequiredApprovals(env, c), caller, nil}, nil
+		return &ChangeView{State: state, Environment: env, Change: state.WithRequiredApprovals(env, c), caller: caller}, nil
 	}
 	c, complete := c.AsOf(receipt.GetRevision())
 	if !complete {
 		return nil, nil
 	}
-	return &ChangeView{state, env, c, caller, receipt}, nil
+	return &ChangeView{State: state, Environment: env, Change: c, caller: caller, receipt: receipt}, nil
 }
 
 // ListChanges returns the change requests and promotions of all environments that the caller's token covers, newest first.
 func ListChanges(state *fsm.State, caller auth.Caller) (out []*ChangeView) {
 	for _, env := range caller.Environments(state) {
 		for _, c := range env.Changes() {
-			out = append(out, &ChangeView{state, env, state.WithRequiredApprovals(env, c), caller, nil})
+			out = append(out, &ChangeView{State: state, Environment: env, Change: state.WithRequiredApprovals(env, c), caller: caller})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b *ChangeView) int {

@@ -116,7 +116,8 @@ func (p *changePreview) warnings(ctx context.Context, check writeCheck, state *f
 	if p.after == nil {
 		return nil
 	}
-	return append(outdatedChanges(p.after, state.Index()+1), impact.WithoutFindings(check(ctx, state, impact.Write{
+	growth := growthCheck{stateBefore: state, stateAfter: state, before: p.before, after: p.after}
+	return append(outdatedChanges(growth, state.Index()+1), impact.WithoutFindings(check(ctx, state, impact.Write{
 		Before:   p.before,
 		After:    p.after,
 		Revision: state.Index() + 1,

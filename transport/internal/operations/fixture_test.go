@@ -18,7 +18,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/valueschema"
+	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/rollout"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
@@ -220,7 +220,7 @@ func (n *directNode) commit(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, 
 	stamped := *p
 	stamped.At = cmp.Or(n.now, time.Now()).UnixMilli()
 	var out fsm.Outcome
-	err := n.store.State().SubmitValidated(&stamped, valueschema.Compiler(ctx), func(validated *fsm.Proposal) error {
+	err := changecheck.Submit(ctx, n.store.State, &stamped, func(validated *fsm.Proposal) error {
 		n.index++
 		out = n.store.Apply([]fsm.Entry{{Index: n.index, Term: 1, Data: validated.Encode()}})[0]
 		return out.Err

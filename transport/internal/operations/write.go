@@ -216,6 +216,7 @@ func (wr *writer) submit(ctx context.Context, w *checkedWrite, p fsm.Proposal, c
 	if err := wr.reserve(ctx, claim, cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
+	cmd = changecheck.WithShownEffect(ctx, wr.store.State(), p, cmd, time.Now())
 	if w.request.Options.GetDryRun() {
 		return wr.simulate(ctx, p, cmd, w)
 	}

@@ -178,6 +178,7 @@ func (a changeAPI) changeReply(r *rest.Call, id string, receipt *hoistv1.Receipt
 		return replyReceipt(receipt, err)
 	}
 	b := changeBodyOf(v)
+	b.DiffHash = v.ReviewHash()
 	b.Epoch, b.Revision = v.State.Epoch(), cmp.Or(receipt.GetRevision(), v.State.Index())
 	if receipt == nil {
 		effect, warnings := a.ops.Review(r.HTTP.Context(), v)

@@ -173,6 +173,9 @@ func (p promotionAPI) promotionReply(r *rest.Call, id string, receipt *hoistv1.R
 		return replyReceipt(receipt, err)
 	}
 	b := promotionBodyOf(v)
+	if b.Validation != nil {
+		b.Validation.DiffHash, b.Stale = v.ReviewHash(), b.Stale || v.HasUncoveredApprovals()
+	}
 	b.Epoch, b.Revision = v.State.Epoch(), cmp.Or(receipt.GetRevision(), b.Revision)
 	if receipt == nil {
 		effect, warnings := p.ops.Review(r.HTTP.Context(), v)

@@ -1,0 +1,131 @@
+package coverage
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/hoistflags/hoist/evaluator"
+)
+
+// matchAll returns the condition that a user matches all clauses.
+func (t *translator) matchAll(clauses []evaluator.Clause) diagram {
+	d := yes
+	for _, c := range clauses {
+		d = t.combine(where, d, t.match(c))
+	}
+	return d
+}
+
+// match returns the condition that a user matches a clause.
+func (t *translator) match(c evaluator.Clause) diagram {
+	negate, ifMissing := c.Negate, c.IfMissing
+	c.Negate, c.IfMissing = false, false
+	hit := t.hit(c)
+	switch {
+	case negate && ifMissing:
+		return t.not(hit)
+	case negate:
+		return t.combine(unless, t.usable(c), hit)
+	case ifMissing:
+		return t.combine(orElse, hit, t.not(t.usable(c)))
+	}
+	return hit
+}
+
+// usable returns the condition that the comparison of a clause takes place, so that its ifMissing does not apply.
+func (t *translator) usable(c evaluator.Clause) diagram {
+	switch c.Operator {
+	case evaluator.OpSegment, evaluator.OpAny, evaluator.OpAll, evaluator.OpExists:
+		return yes
+	case evaluator.OpPrerequisite:
+		return t.serves(c.Attribute, func(v evaluator.Variant) bool { return v.Value != nil })
+	case evaluator.OpIn:
+		if c.As == "" {
+			c.Values = nil
+		}
+	}
+	return t.fact("usable " + t.clauseName(c))
+}
+
+// hit returns the condition that a user matches a clause without negate and ifMissing.
+func (t *translator) hit(c evaluator.Clause) diagram {
+	keys, areStrings := stringsOf(c.Values)
+	isKey := c.Attribute == targetingKey && c.As == "" && !c.Coerce && !c.IgnoreCase && areStrings
+	var parts []diagram
+	switch {
+	case c.Operator == evaluator.OpAll:
+		return t.matchAll(c.Clauses)
+	case c.Operator == evaluator.OpAny:
+		for _, inner := range c.Clauses {
+			parts = append(parts, t.match(inner))
+		}
+	case c.Operator == evaluator.OpSegment:
+		for _, key := range keys {
+			parts = append(parts, t.member(key))
+		}
+	case c.Operator == evaluator.OpPrerequisite:
+		return t.serves(c.Attribute, func(v evaluator.Variant) bool { return v.Value != nil && slices.Contains(keys, v.Key) })
+	case c.Operator == evaluator.OpIn && isKey:
+		return t.listed(targetingKey, keys)
+	case c.Operator == evaluator.OpShare && isKey:
+		usable, bucket := t.bucketing(c.Attribute, c.Salt, c.Hash)
+		for _, text := range keys {
+			from, to := t.shareRange(text)
+			parts = append(parts, t.combine(where, usable, t.between(bucket, from, to)))
+		}
+	case len(c.Values) == 0 || len(c.Values) > t.maxListed || c.Operator == evaluator.OpModulo: // the operands of modulo are a pair
+		return t.fact(t.clauseName(c))
+	default: // an attribute can be a list, so its values do not exclude each other
+		for _, v := range c.Values {
+			one := c
+			one.Values = []evaluator.Value{v}
+			parts = append(parts, t.fact(t.clauseName(one)))
+		}
+	}
+	return t.first(parts)
+}
+
+func (b *builder) fact(name string) diagram {
+	return b.test(variable{Kind: opaqueVariable, Name: shortened(name)}, "")
+}
+
+// clauseName identifies a clause. The order of the values of an in clause does not matter.
+func (t *translator) clauseName(c evaluator.Clause) string {
+	if c.Operator == evaluator.OpIn && len(c.Values) > 1 {
+		c.Values = slices.SortedFunc(slices.Values(c.Values), func(a, b evaluator.Value) int {
+			return slices.Compare(a.AppendJSON(nil), b.AppendJSON(nil))
+		})
+	}
+	text, err := json.Marshal(c)
+	t.hasFailed = t.hasFailed || err != nil
+	return string(text)
+}
+
+// stringsOf returns the values as keys, and reports whether all are strings.
+func stringsOf(values []evaluator.Value) (keys []string, areStrings bool) {
+	areStrings = true
+	for _, v := range values {
+		key, isKey := v.Key()
+		keys, areStrings = append(keys, key), areStrings && isKey && v.Kind() == evaluator.KindString
+	}
+	return keys, areStrings
+}
+
+// shareRange returns the hashes that a value of a share clause selects, such as 20% or 20-45.5%.
+func (t *translator) shareRange(text string) (from, to uint64) {
+	const units = 100_000
+	position := func(percent string) uint64 {
+		p, err := strconv.ParseFloat(percent, 64)
+		t.hasFailed = t.hasFailed || err != nil
+		return (uint64(math.Round(p*units/100))*hashSpace + units - 1) / units
+	}
+	first, last, isRange := strings.Cut(strings.TrimSuffix(text, "%"), "-")
+	if !isRange {
+		return 0, position(first)
+	}
+	return position(first), position(last)
+}

@@ -1,0 +1,108 @@
+package coverage
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+)
+
+// lists makes the conditions for lists of keys. A long list is one opaque fact, which its content names.
+type lists struct {
+	*builder
+	maxListed int // the length up to which a list is tested key by key
+
+	decoded map[*evaluator.CompiledSegment]*evaluator.Segment // with sorted lists
+	paired  map[[2]*evaluator.CompiledSegment]segmentLists
+}
+
+// segmentLists is a segment whose lists are conditions.
+type segmentLists struct {
+	included, excluded diagram
+	rules              []evaluator.SegmentRule
+}
+
+func newLists(maxListed int) *lists {
+	return &lists{builder: newBuilder(), maxListed: maxListed,
+		decoded: map[*evaluator.CompiledSegment]*evaluator.Segment{}, paired: map[[2]*evaluator.CompiledSegment]segmentLists{}}
+}
+
+// listed returns the condition that an attribute is one of the keys.
+func (l *lists) listed(attribute string, keys []string) diagram {
+	if len(keys) <= l.maxListed {
+		return l.oneOf(attribute, keys)
+	}
+	if !slices.IsSorted(keys) {
+		keys = slices.Sorted(slices.Values(keys))
+	}
+	h := sha256.New()
+	var buffer []byte
+	for _, key := range keys {
+		buffer = append(append(buffer[:0], key...), 0xff) // a byte that UTF-8 does not have
+		h.Write(buffer)
+	}
+	return l.fact(attribute + " in " + base64.RawURLEncoding.EncodeToString(h.Sum(nil)))
+}
+
+// listsOf returns the lists of a segment. other is the segment on the other side of the request, or nil.
+func (l *lists) listsOf(own, other *evaluator.CompiledSegment) segmentLists {
+	pair := [2]*evaluator.CompiledSegment{own, other}
+	if known, ok := l.paired[pair]; ok {
+		return known
+	}
+	s, counterpart := l.decode(own), l.decode(cmp.Or(other, own))
+	if s.By != counterpart.By {
+		counterpart = s
+	}
+	l.paired[pair] = segmentLists{l.edited(s.By, s.Include, counterpart.Include), l.edited(s.By, s.Exclude, counterpart.Exclude), s.Rules}
+	return l.paired[pair]
+}
+
+// edited is listed for a sorted list that the request may edit. The keys that both sides have are a list of their own, so the two sides
+// differ in exactly the edited keys, however long the list is.
+func (l *lists) edited(attribute string, own, other []string) diagram {
+	if max(len(own), len(other)) <= l.maxListed {
+		return l.oneOf(attribute, own)
+	}
+	var common, added, removed []string
+	for len(own) > 0 && len(other) > 0 {
+		switch strings.Compare(own[0], other[0]) {
+		case 0:
+			common, own, other = append(common, own[0]), own[1:], other[1:]
+		case -1:
+			added, own = append(added, own[0]), own[1:]
+		default:
+			removed, other = append(removed, other[0]), other[1:]
+		}
+	}
+	kept := l.combine(unless, l.listed(attribute, common), l.listed(attribute, append(removed, other...)))
+	return l.combine(orElse, l.listed(attribute, append(added, own...)), kept)
+}
+
+func (l *lists) decode(compiled *evaluator.CompiledSegment) *evaluator.Segment {
+	if s := l.decoded[compiled]; s != nil {
+		return s
+	}
+	s, err := evaluator.SegmentOf(compiled.Record())
+	if err != nil {
+		l.hasFailed, s = true, &evaluator.Segment{}
+	}
+	slices.Sort(s.Include)
+	slices.Sort(s.Exclude)
+	s.By, s.Include, s.Exclude = cmp.Or(s.By, targetingKey), slices.Compact(s.Include), slices.Compact(s.Exclude)
+	l.decoded[compiled] = s
+	return s
+}
+
+// shortened replaces a long name with its hash.
+func shortened(name string) string {
+	const maxBytes = 80
+	if len(name) <= maxBytes {
+		return name
+	}
+	sum := sha256.Sum256([]byte(name))
+	return "#" + base64.RawURLEncoding.EncodeToString(sum[:])
+}

@@ -1,0 +1,172 @@
+package effect
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// This file provides the effect of a request as data, for internal/coverage.
+
+// FlagPlan is what a flag will serve with and without a request, as if kills had ended and rollouts ran as planned.
+type FlagPlan struct {
+	Key         string
+	Timelines   [][]PlannedStage // the second, if there is one, assumes that operators promote the rollouts that wait for them
+	Recurrences string           // identifies the recurring schedules of the timelines
+}
+
+// PlannedStage is a moment of a timeline. The steps of rollouts and the runs of recurring schedules end no stage, so stages can overlap.
+type PlannedStage struct {
+	Stage
+	Start, End int64      // unix ms; 0 for the present, and for no end
+	Audiences  []Audience // of those rows whose users can be stated with clauses
+}
+
+// Audience is the users of a row. They match all its clauses after the write, and none of its exceptions.
+type Audience struct {
+	Clauses    []evaluator.Clause
+	Exceptions [][]evaluator.Clause
+}
+
+// Plan returns the flags that a request may affect. after is the request's preview. complete is false if its effect is partial.
+func Plan(state *fsm.State, before, after *fsm.Environment, request *fsm.Change, now time.Time) (flags []FlagPlan, complete bool) {
+	write := fsm.EffectBetween(before, after)
+	affected, complete := write.Affected(maxExamined)
+	f := newFuture(state, write, Options{Request: request, Now: now})
+	affected, hasAllDeferred := f.addDeferred(write, affected, maxExamined)
+	if !complete || !hasAllDeferred {
+		return nil, false
+	}
+	withRows := 0
+	for _, a := range affected {
+		dependencies, known := f.present.dependencies(a.Key)
+		p := planner{FlagPlan: FlagPlan{Key: a.Key}, future: f, isPartial: !known}
+		if pending := f.pendingOf(dependencies); pending != nil {
+			p.addTimelines(pending, before, after)
+		} else if f.proposed == nil {
+			p.Timelines = [][]PlannedStage{{p.stageOf(f.present, before, after)}}
+		}
+		if p.hasRows {
+			withRows++
+		}
+		if p.isPartial || withRows > maxListed {
+			return nil, false
+		}
+		flags = append(flags, p.FlagPlan)
+	}
+	return flags, true
+}
+
+// planner completes one FlagPlan.
+type planner struct {
+	FlagPlan
+	future             *future
+	hasRows, isPartial bool
+}
+
+func (p *planner) addTimelines(pending *pending, before, after *fsm.Environment) {
+	scenario := slices.DeleteFunc(slices.Clone(pending.contingencies), func(c contingency) bool {
+		return c.owner != ownerFreeze &&
+			(c.owner != model.OwnerKill || !model.Killed(before.Overrides(c.flag)) || !model.Killed(after.Overrides(c.flag)))
+	})
+	t := p.future.timelineOf(pending, scenario)
+	if p.addTimeline(t); p.isPartial {
+		return
+	}
+	for _, last := range t.moments[len(t.moments)-1].sides {
+		if slices.ContainsFunc(last.env.LiveRollouts(), func(r *model.Rollout) bool { return slices.Contains(pending.flags, r.Flag) }) {
+			p.addTimeline(p.future.timelineOf(pending, append(scenario, contingency{owner: ownerOperator})))
+			return
+		}
+	}
+}
+
+func (p *planner) addTimeline(t *timeline) {
+	if p.isPartial = p.isPartial || t.isCut || t.isSampled || !p.future.spend(len(t.moments)); p.isPartial {
+		return
+	}
+	var stages []PlannedStage
+	var recurrences []string
+	var periodStart int64
+	for _, m := range t.moments {
+		s := p.stageOf(p.future.compareAt(m), m.sides[beforeSide].env, m.sides[afterSide].env)
+		switch isTimed := slices.ContainsFunc(m.causes, func(c cause) bool { return c.kind != rolloutStep && !c.recurs() }); {
+		case isTimed && m.at <= p.future.start: // the step is overdue, so the earlier stages do not last
+			stages = nil
+		case isTimed:
+			for i := range stages {
+				if stages[i].End == 0 {
+					stages[i].End = m.at
+				}
+			}
+			periodStart = m.at
+		}
+		s.Start = periodStart // the time of a rollout's step is only an estimate
+		for _, c := range m.causes {
+			if c.recurs() {
+				recurrences = append(recurrences, c.target()+" "+cronText(c.schedule))
+				if m.at > p.future.start {
+					s.Start = m.at
+				}
+			}
+		}
+		stages = append(stages, s)
+	}
+	slices.Sort(recurrences)
+	p.Timelines, p.Recurrences = append(p.Timelines, stages), strings.Join(slices.Compact(recurrences), "\n")
+}
+
+func (p *planner) stageOf(d *describer, before, after *fsm.Environment) PlannedStage {
+	s := PlannedStage{Stage: Stage{before.Snapshot(), after.Snapshot()}}
+	diff := d.comparison().compareFlag(p.Key, false)
+	claims := diff.claims()
+	p.hasRows, p.isPartial = p.hasRows || len(claims) > 0, p.isPartial || len(claims) > maxRows
+	for _, c := range claims {
+		if a, ok := diff.audienceOf(c); ok {
+			s.Audiences = append(s.Audiences, a)
+		}
+	}
+	return s
+}
+
+// audienceOf returns the users that usersOf words. ok is false if clauses cannot state them.
+func (d *difference) audienceOf(c *claim) (_ Audience, ok bool) {
+	users := &c.users
+	a := Audience{Clauses: slices.Clone(users.clauses)}
+	switch {
+	case users.buckets != nil || c.lacking != "":
+		return a, false
+	case users.decision.kind == defaultDecision:
+		for i := range d.after {
+			if d.after[i].kind == ruleDecision && d.restConditions() != nil {
+				a.Exceptions = append(a.Exceptions, d.after[i].clauses)
+			}
+		}
+	case users.isUnnamed() && users.coversRule() && d.comparison.canName(users.decision.clauses, direction(!users.isPast())):
+		a.Clauses = slices.Clone(users.decision.clauses)
+	case !users.exact || users.isUnnamed():
+		return a, false
+	}
+	if users.values != nil {
+		listed := evaluator.Clause{Attribute: users.attribute, Operator: evaluator.OpIn, Values: stringValues(users.values)}
+		a.Clauses = append(a.Clauses, listed)
+	}
+	if users.except != nil {
+		a.Exceptions = append(a.Exceptions, []evaluator.Clause{*users.except})
+	}
+	if c.also != nil {
+		a.Clauses = append(a.Clauses, c.also.clauses...)
+	}
+	for _, e := range c.unless {
+		if e.kind == prerequisiteDecision {
+			a.Clauses = append(a.Clauses, e.clauses...)
+		} else {
+			a.Exceptions = append(a.Exceptions, e.clauses)
+		}
+	}
+	return a, true
+}

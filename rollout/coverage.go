@@ -1,0 +1,85 @@
+package rollout
+
+import (
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/changecheck"
+)
+
+// This file checks the open change requests and promotions again after commits, so that their authors learn at once that a request needs
+// new approvals, or has a conflict. The checks run beside the controller's loop, because they must not delay a rollback.
+
+// The pause after a round is nine times its duration, within these limits.
+const minRoundPause, maxRoundPause = 500 * time.Millisecond, 3 * time.Second
+
+// changeChecker is the state of those checks. While isRunning is set, the other fields belong to the goroutine of the round.
+type changeChecker struct {
+	isRunning atomic.Bool
+	nextRound time.Time
+	checked   map[objectKey]*checkedEnvironment
+}
+
+// checkedEnvironment is the result of a round for one environment.
+type checkedEnvironment struct {
+	env     *fsm.Environment // nil if the round must be repeated
+	watcher changecheck.Watcher
+}
+
+// recheckChanges starts a round of checks if an environment with open requests has changed, and returns when to call it again.
+func (s *session) recheckChanges(now time.Time, state *fsm.State) time.Time {
+	c := &s.changeChecker
+	if c.isRunning.Load() {
+		return now.Add(idle) // the end of the round wakes the loop
+	}
+	if now.Before(c.nextRound) {
+		return c.nextRound
+	}
+	var changed []*fsm.Environment
+	checked := map[objectKey]*checkedEnvironment{}
+	for _, env := range state.Moving() {
+		at := objectKey{tenant: env.Tenant(), environment: env.Key()}
+		if checked[at] = c.checked[at]; checked[at] == nil {
+			checked[at] = &checkedEnvironment{}
+		}
+		if checked[at].env != env && len(env.WatchedChanges()) > 0 {
+			changed = append(changed, env)
+		}
+	}
+	if c.checked = checked; len(changed) == 0 {
+		return now.Add(idle)
+	}
+	c.isRunning.Store(true)
+	s.working.Go(func() {
+		started, pause := time.Now(), minRoundPause
+		for _, env := range changed {
+			if !s.recheckEnvironment(now, state, env, checked[objectKey{tenant: env.Tenant(), environment: env.Key()}]) {
+				pause = retryAfter
+			}
+		}
+		took := time.Since(started)
+		c.nextRound = now.Add(took + max(pause, min(9*took, maxRoundPause)))
+		c.isRunning.Store(false)
+		s.wake()
+	})
+	return now.Add(idle)
+}
+
+// recheckEnvironment proposes the action "recheck" for each request that needs it, and reports whether all proposals succeeded.
+func (s *session) recheckEnvironment(now time.Time, state *fsm.State, env *fsm.Environment, result *checkedEnvironment) bool {
+	result.env = env
+	for c := range result.watcher.Outdated(s.ctx, state, env, now) {
+		recheck := fsm.TransitionChange{
+			Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: c.ID, Move: fsm.ChangeActionRecheck}
+		if err := s.controller.propose(s.ctx, s.term, nil, recheck); err != nil {
+			if result.env = nil; !isExpectedRejection(err) {
+				s.controller.Logger.Warn("the result of checking a change request could not be recorded; it will be retried",
+					slog.String("change", c.ID), slog.String("environment", env.Key()), slog.Any("error", err))
+			}
+		}
+	}
+	return result.env != nil
+}

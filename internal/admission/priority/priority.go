@@ -145,6 +145,8 @@ func ofChangeAction(state *fsm.State, c fsm.TransitionChange) Level {
 		return content
 	case fsm.ChangeActionDue:
 		return emergencyIf(ok && env.OnlyReducesExposure(change.Commands()), max(content, Supporting))
+	case fsm.ChangeActionCancel, fsm.ChangeActionReject: // they stop a planned release, as the pause of a schedule does
+		return emergencyIf(ok && change.Status == fsm.ChangeScheduled && !env.OnlyReducesExposure(change.Commands()), Ordinary)
 	}
 	return Ordinary
 }

@@ -78,7 +78,7 @@ func (*writer) pausedByKillWarnings(_ context.Context, w *checkedWrite) (warning
 
 func pausedRetirementWarning(r *model.Rollout) problem.Problem {
 	return problem.New(problem.KeptOff, "rollout %s is paused instead of aborted, because it turns %s off", r.ID, r.Flag).
-		About(model.ObjectRollout, r.ID).WithCommand("to abort it", "hoist rollout abort "+r.ID)
+		About(model.ObjectRollout, r.ID).WithCommand("to give the feature back to all its users", "hoist rollout abort "+r.ID)
 }
 
 // describeKillResult describes r, such as "off (false)". It mentions the visibility only if that of other differs.

@@ -2,6 +2,7 @@ package operations_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -69,6 +70,10 @@ func TestPriority_OfCommands(t *testing.T) {
 				require.Equal(t, level, priority.OfProposal(f.state(), &fsm.Proposal{Command: encoded}))
 			})
 		}
+	}
+	for id, level := range map[string]priority.Level{editing: priority.Emergency, disabling: priority.Ordinary} {
+		f.apply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: time.Now().Add(time.Hour).UnixMilli()})
+		require.Equal(t, level, priority.Of(f.state(), change(id, fsm.ChangeActionCancel)), "only the cancellation of a release is urgent")
 	}
 	f.apply(kill)
 	require.Equal(t, priority.Ordinary, priority.Of(f.state(), fsm.Kill{Scope: dev, Key: "checkout", Update: true}),

@@ -95,13 +95,13 @@ func TestRollouts_ListAndKillAll(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, []string{live}, out.GetEnded(), "dry run: %t", dryRun)
 		require.Contains(t, out.GetReceipt().GetWarnings(), "rollout "+retiring+
-			" is paused instead of aborted, because it turns search off; to abort it: hoist rollout abort "+retiring)
+			" is paused instead of aborted, because it turns search off; to give the feature back to all its users: hoist rollout abort "+retiring)
 	}
 	require.Equal(t, []string{retiring}, list("", true))
 	killed, err := f.Items.Kill(t.Context(), f.request(f.admin, nil), dev, operations.Selection{Key: "search"}, "incident")
 	require.NoError(t, err)
 	require.Contains(t, killed.GetReceipt().GetWarnings(), "rollout "+retiring+
-		" is paused instead of aborted, because it turns search off; to abort it: hoist rollout abort "+retiring)
+		" is paused instead of aborted, because it turns search off; to give the feature back to all its users: hoist rollout abort "+retiring)
 
 	_, err = f.Rollouts.Get(dev, "launch-1")
 	requireRejected(t, err, model.KindNotFound, "has no such rollout")

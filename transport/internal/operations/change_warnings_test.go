@@ -97,7 +97,7 @@ func TestChangeWarnings_ReportCertainConflictOnce(t *testing.T) {
 	for _, scope := range []model.Scope{dev, staging} { // only dev schedules a request without an approval
 		f := newFixture(t)
 		f.putFlags(scope, booleanFlag(t, "pay"))
-		first := f.mustPut(scope, flagServing(t, "pay", "off"), startingIn("first", 1)).GetChangeId()
+		first := f.mustPut(scope, booleanFlag(t, "pay", "web"), startingIn("first", 1)).GetChangeId()
 		f.moveChange(f.caller("approver", model.RoleApprover), first, fsm.ChangeActionApprove)
 		options := startingIn("second", 2)
 		options.RequestId = "second"

@@ -86,11 +86,12 @@ func TestBlockedWarning_FollowsReferencesToScheduledRequests(t *testing.T) {
 		blocked  int
 	}{
 		"an unrelated flag":                  {[]fsm.Command{put(flagServing(t, "pay", "off")), deleteBeta}, booleanFlag(t, "new"), 0},
-		"the flag of the request":            {[]fsm.Command{put(flagServing(t, "pay", "off"))}, booleanFlag(t, "pay", "shop"), 1},
+		"another field of the flag":          {[]fsm.Command{put(flagServing(t, "pay", "off"))}, booleanFlag(t, "pay", "shop"), 0},
+		"the field of the request":           {[]fsm.Command{put(booleanFlag(t, "pay", "web"))}, booleanFlag(t, "pay", "shop"), 1},
 		"a flag that uses a deleted segment": {[]fsm.Command{deleteBeta}, flagForSegment(t, "new", "beta"), 1},
 		"a key that differs only in case":    {[]fsm.Command{put(booleanFlag(t, "new"))}, booleanFlag(t, "New"), 1},
 		"the flag of an earlier request": {[]fsm.Command{
-			fsm.Batch{Commands: []fsm.Command{put(flagServing(t, "pay", "off")), put(flagServing(t, "search", "off"))}},
+			fsm.Batch{Commands: []fsm.Command{put(booleanFlag(t, "pay", "web")), put(flagServing(t, "search", "off"))}},
 			put(booleanFlag(t, "search")),
 		}, booleanFlag(t, "pay", "shop"), 2},
 	} {

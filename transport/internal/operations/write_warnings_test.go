@@ -14,10 +14,9 @@ func TestWarnings_CarryObjectAndRemedy(t *testing.T) {
 	launch := time.Date(2099, time.January, 5, 9, 0, 0, 0, time.UTC)
 	f := newFixture(t)
 	f.putFlags(dev, flagServing(t, "shop", "off"))
-	id := f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: flagServing(t, "shop", "on")})
+	id := f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "shop", "web")})
 	f.scheduleChangeAt(id, launch)
-	f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("staff", "ann")})
-	receipt := f.mustPut(dev, flagForSegment(t, "shop", "staff"))
+	receipt := f.mustPut(dev, booleanFlag(t, "shop", "mobile"))
 	require.Len(t, receipt.GetWarningDetails(), len(receipt.GetWarnings()))
 	warning := receipt.GetWarningDetails()[0]
 	require.Equal(t, []string{"blocked", "change/" + id}, []string{warning.GetCode(), warning.GetObject()})

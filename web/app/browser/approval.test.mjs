@@ -143,7 +143,7 @@ test("review: a scheduled change request shows why it can no longer be applied",
     await hoist.call("FlagService/Put", {
       ...dev,
       flag: { ...boolean, key: "blocked", default: { variant: "on" } },
-      write: { changeTitle: "Launch" },
+      write: { changeTitle: "Launch", namedPaths: ["enabled"] },
     })
   ).receipt;
   await hoist.call("ChangeService/Move", { id, move: "approve" }, approver);

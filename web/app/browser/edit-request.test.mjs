@@ -72,7 +72,8 @@ test("edit: merges a returned request with a later write, and keeps the discussi
   await hoist.call("ChangeService/Move", { id, move: "request-changes", comment: "Add team" }, bob);
   await approveAndApply(await propose("FlagService/Put", { flag: flag("returned", { description: "Later" }) }));
   const page = await openReview(t, id);
-  await page.getByText(/^Flag "returned" was changed .*after the request was made\.$/).waitFor();
+  await button(page, "Edit").waitFor();
+  assert.equal(await page.getByText("after the request was made").count(), 0, "edits of different fields do not conflict");
   await assertAccessible(page);
   await button(page, "Edit").click();
   await button(page, "Edit rule 1").click();

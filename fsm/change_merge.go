@@ -157,7 +157,7 @@ func (e *Environment) mergeCommand(c *Change, command Command) (merged Command, 
 		return nil, textf("the request deletes it")
 	case !exists || slices.ContainsFunc(versions[first:], func(v *itemVersion) bool { return v.Record == nil }):
 		return nil, textf("the request edits the deleted item")
-	case it.Created > c.Base && versions[first].Revision == it.Created:
+	case it.Created > c.Base && versions[first].Revision == it.Created, first > 0 && versions[first-1].Record == nil:
 		if len(versions) == first+1 && writesRecord(command, it) {
 			return nil, reason
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/verdict"
 )
 
 const (
@@ -138,6 +139,10 @@ func (f *matrixFixture) send(c fsm.Command, comment string) model.Kind {
 		p.Actor.ID = "bob"
 	} else if strings.HasPrefix(c.Verb(), "session.") || c.Verb() == "trigger.fire" {
 		p.Actor = f.holder
+	}
+	if action, ok := c.(fsm.TransitionChange); ok && action.Move == fsm.ChangeActionRecheck {
+		change, _ := f.env().Change(action.ID)
+		p.Verdict = &verdict.Change{Revision: index - 1, Hash: change.Hash, Uncovered: "its effect has grown"}
 	}
 	p.Command = f.encode(c)
 	f.err = f.store.Apply([]fsm.Entry{{Index: index, Term: 1, Data: p.Encode()}})[0].Err

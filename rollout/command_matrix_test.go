@@ -449,6 +449,11 @@ func commandMatrix() map[string]commandRow {
 			policy:  appliesApprovedChange, frozen: frozen, apply: applyReverts,
 			audit: "change.apply flag.put", webhook: "change.applied",
 		},
+		"change.recheck": {
+			prepare: change(fsm.OpenChange{Scope: env, Title: "title", Shown: new(""), Commands: []fsm.Command{serveNew}},
+				approve, fsm.ChangeActionRecheck),
+			audit: "change.reset-approvals", webhook: "change.approvals_reset",
+		},
 		"promotion.open":  {prepare: after(promotion), audit: "promotion.open", webhook: "promotion.opened"},
 		"change.validate": {prepare: change(promotion, validate), audit: "promotion.validate", webhook: "promotion.validated"},
 		"change.apply (promotion)": {

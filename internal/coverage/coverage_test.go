@@ -227,10 +227,11 @@ func TestWasShownAs_RejectsAnEffectThatGrewAfterThePage(t *testing.T) {
 		beforePage, afterPage commands
 		isAccepted            bool
 	}{
-		"nothing":             {isAccepted: true},
-		"an unrelated target": {afterPage: commands{flag("f", false, "off", rule("no", "off", in("targetingKey", "hooli")), pilot)}, isAccepted: true},
-		"a smaller effect":    {afterPage: commands{segment("pilot", "acme")}, isAccepted: true},
-		"a wider segment":     {afterPage: commands{segment("pilot", "acme", "globex", "hooli")}},
+		"nothing": {isAccepted: true},
+		"an unrelated target": {isAccepted: true,
+			afterPage: commands{flag("f", false, "off", rule("no", "off", in("targetingKey", "hooli")), pilot)}},
+		"a smaller effect": {afterPage: commands{segment("pilot", "acme")}, isAccepted: true},
+		"a wider segment":  {afterPage: commands{segment("pilot", "acme", "globex", "hooli")}},
 		"a schedule": {afterPage: commands{fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "f",
 			Action: model.ActionPercentage, Variant: "on", Base: "off", Weight: 50_000, Start: model.Instant(monday.UnixMilli())}}}},
 		"growth before the page": {beforePage: commands{segment("pilot", "acme", "globex", "hooli")},

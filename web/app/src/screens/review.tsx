@@ -64,7 +64,7 @@ const activities: Record<string, string> = {
   schedule: "scheduled it",
   cancel: "cancelled it",
   rollback: "requested a revert",
-  "reset-approvals": "made an edit that reset its approvals",
+  "reset-approvals": "reset its approvals",
   block: "blocked it",
 };
 

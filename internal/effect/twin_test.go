@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/due"
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
@@ -211,18 +212,23 @@ func (n *node) runUntil(at time.Time) bool {
 	index := 99_000_000 + uint64(at.Sub(today).Hours())*1000
 	n.store.Apply([]fsm.Entry{{Index: index, Term: 1}})
 	system := model.Actor{Kind: model.ActorSystem}
-	for due, ok := n.devEnv().NextSchedule(); ok && !due.At.After(at); due, ok = n.devEnv().NextSchedule() {
-		c := due.Command(dev)
-		if cron := due.Schedule.Cron; cron != "" {
-			c.At, c.Next = c.Due, model.Instant(nextTestRun(cron, at).UnixMilli())
-		}
-		require.NoError(n.t, n.applyAs(system, c))
-	}
 	requestIndex := index // entries are skipped again, because a schedule may have run in only one twin
-	for due, ok := n.devEnv().NextChange(); ok && !due.At.After(at); due, ok = n.devEnv().NextChange() {
+	for {
+		steps, _ := due.List(n.devEnv(), at.UnixMilli())
+		if len(steps) == 0 {
+			break
+		}
+		if x := steps[0].Schedule; x != nil {
+			c := fsm.DueSchedule{Flag: x.Flag, Schedule: x.Schedule, Progress: x.Progress}.Command(dev)
+			if cron := x.Schedule.Cron; cron != "" {
+				c.At, c.Next = c.Due, model.Instant(nextTestRun(cron, at).UnixMilli())
+			}
+			require.NoError(n.t, n.applyAs(system, c))
+			continue
+		}
 		requestIndex += 50
 		n.store.Apply([]fsm.Entry{{Index: requestIndex, Term: 1}})
-		require.NoError(n.t, n.applyAs(system, fsm.TransitionChange{Scope: dev, ID: due.ID, Move: fsm.ChangeActionDue}))
+		require.NoError(n.t, n.applyAs(system, fsm.TransitionChange{Scope: dev, ID: steps[0].Change.ID, Move: fsm.ChangeActionDue}))
 	}
 	for n.advanceRollout() {
 	}

@@ -7,7 +7,6 @@ import { counted } from "../format";
 import { CheckField, formState } from "../parts/choices";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
-import { policyLabels, policyValue } from "../policy";
 import { environments, poll } from "../store";
 import { write } from "../write";
 import { readEnvironment, readEnvironments } from "./policy-form";
@@ -115,17 +114,6 @@ export function cloneEnvironment(source: string): void {
   });
 }
 
-/** defaultsChanged describes the policy fields that have changed because their defaults depend on the order. */
-function defaultsChanged(before: EnvironmentJson[], after: EnvironmentJson[]): string[] {
-  return after.flatMap(({ key, policy = {} }) => {
-    const earlier = before.find((e) => e.key === key)?.policy ?? {};
-    const fields = (["requiredApprovals", "allowFrom"] as const).filter((field) => !sameValue(earlier[field], policy[field]));
-    return fields.length > 0
-      ? [`${key}: ${fields.map((field) => `${policyLabels[field].toLowerCase()} now ${policyValue(field, policy)}`).join(", ")}`]
-      : [];
-  });
-}
-
 function OrderList({ order, change }: { order: string[]; change: (order: string[]) => void }) {
   const moveButton = (key: string, to: number, direction: "up" | "down") => {
     const blocked = to < 0 || to >= order.length;
@@ -171,7 +159,7 @@ export function orderEnvironments(): void {
       return (
         <>
           <OrderList order={order} change={(next) => form.set({ order: next })} />
-          {order[0] !== opened[0] && (
+          {order[0] !== opened[0] && !environments.value.some((e) => e.key === order[0] && e.policy?.protected) && (
             <p class="note harm">As the first environment, {order[0]} requires no approvals unless its policy sets a number.</p>
           )}
         </>
@@ -179,15 +167,14 @@ export function orderEnvironments(): void {
     },
     action: "Save",
     act: async () => {
-      const before = await readEnvironments();
-      const current = before.map((e) => e.key ?? "");
+      const current = (await readEnvironments()).map((e) => e.key ?? "");
       if (!sameValue(current, form.value.opened)) {
         form.set({ opened: current, order: current });
         throw new Error("Not saved: another user changed the environments. The list now shows their current order.");
       }
-      const { environments: after = [] } = await write("EnvironmentService/Order", { environments: form.value.order });
+      await write("EnvironmentService/Order", { environments: form.value.order });
       await poll();
-      settingsChanged(["Saved the order.", ...defaultsChanged(before, after)].join("\n"));
+      settingsChanged("Saved the order.");
     },
   });
 }

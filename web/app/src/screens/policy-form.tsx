@@ -190,7 +190,7 @@ export function editPolicy({ key = "", policy: opened = {} }: EnvironmentJson): 
 export function resetPolicy({ key = "", policy: opened }: EnvironmentJson): void {
   openDialog({
     title: `Reset the policy of ${key}?`,
-    text: "By default, the first environment requires no approval. Every other environment requires one, and accepts promotions from the preceding one. Only production is protected. All other settings are removed.",
+    text: "By default, an environment requires one approval, or none if it is the first and is not protected. It accepts promotions from the preceding one. Only production is protected. All other settings are removed.",
     action: "Reset",
     danger: true,
     act: async () => {

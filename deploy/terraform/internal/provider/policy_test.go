@@ -116,3 +116,16 @@ resource "hoist_token" "x" {
 	require.Contains(t, o.errors["hoist_template.x"], `rollouts = "direct"`)
 	require.NotRegexp(t, `protected = false|--change`, o.errors["hoist_segment.x"]+o.errors["hoist_template.x"])
 }
+
+func TestPolicy_DefaultApprovalOfProtectedFirstEnvironmentIsNoDifference(t *testing.T) {
+	w := newWorkspace(t)
+	w.writeConfig(`
+resource "hoist_environment_policy" "x" {
+  environment = "dev"
+  protected   = true
+}`)
+	w.apply()
+	require.Empty(t, w.plan().changes)
+	w.runCLI("env", "policy", "dev", "--approvals", "0")
+	require.NotEmpty(t, w.plan().changes)
+}

@@ -38,7 +38,7 @@ func (e *Environment) conflicts(stateVersion int, change *Change) []conflict {
 	}
 	found := e.conflictsWithoutMerge(stateVersion, change)
 	if len(found) > 0 && change.Footprint != nil && change.StartTime() != 0 && change.Reverts == "" &&
-		e.onlyReducesExposure(change.Commands()) {
+		e.onlyFavorSafeVariants(change.Commands()) {
 		return nil
 	}
 	return found

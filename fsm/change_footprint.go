@@ -68,7 +68,7 @@ func (ie *itemEdit) changesResults(w *WriteEffect) bool {
 // decide what the command serves.
 func (ie *itemEdit) servesOnlyOff() bool {
 	return ie.after == nil || ie.kind == model.ObjectFlag && (ie.recordInfo().archived ||
-		!ie.overridesChanged() && !ie.flagDefinition().Enabled && ie.onlyReducesExposure())
+		!ie.overridesChanged() && !ie.flagDefinition().Enabled && ie.onlyFavorsSafeVariant())
 }
 
 // withUses returns a copy with sorted lists, in which Uses follows the references that the items have in e.

@@ -67,8 +67,9 @@ func flagFields(f *evaluator.Flag) map[string]string {
 	return fields
 }
 
-// onlyReducesExposure reports whether each command kills or disables a flag, or lowers its weights and keeps everything else as it is now.
-func (e *Environment) onlyReducesExposure(commands []Command) bool {
+// onlyFavorSafeVariants reports whether each command kills or disables a flag, or only favors its safe variant. It is the rule of state
+// version 6 for what OnlyReducesExposure decides.
+func (e *Environment) onlyFavorSafeVariants(commands []Command) bool {
 	return !slices.ContainsFunc(commands, func(c Command) bool {
 		it, exists := e.item(model.ObjectFlag, c.target().Key)
 		switch c := c.(type) {
@@ -78,7 +79,7 @@ func (e *Environment) onlyReducesExposure(commands []Command) bool {
 			return !exists || c.Enabled
 		case PutFlag:
 			return !exists ||
-				!(&itemEdit{kind: model.ObjectFlag, before: it, after: it, flag: c.Flag.WithRanges(it.Flag())}).onlyReducesExposure()
+				!(&itemEdit{kind: model.ObjectFlag, before: it, after: it, flag: c.Flag.WithRanges(it.Flag())}).onlyFavorsSafeVariant()
 		}
 		return true
 	})
@@ -112,18 +113,25 @@ func (d *draft) blockLaterChanges(failed *Change) {
 const maxEarlierChanges = 50
 
 // earlierChanges returns the scheduled requests and promotions that run before c if c runs at a time, and that write what c writes or
-// uses, or use what c writes. They are in the order in which they run.
-func (l *changeList) earlierChanges(c *Change, at int64) []*Change {
-	earlier := slices.DeleteFunc(l.changesConcerning(c.Footprint.nodes()...), func(other *Change) bool {
+// uses, or use what c writes. They are in the order in which they run: at one time, reductions of exposure come first.
+func (e *Environment) earlierChanges(stateVersion int, c *Change, at int64) []*Change {
+	rank := func(x *Change) int {
+		return ifElse(stateVersion >= stateversion.Rescues && e.OnlyReducesExposure(x.Commands()), 0, 1)
+	}
+	compare := func(a, b *Change, timeOfB int64) int {
+		if a.NotBefore != timeOfB {
+			return cmp.Compare(a.NotBefore, timeOfB)
+		}
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Created, b.Created))
+	}
+	earlier := slices.DeleteFunc(e.changesConcerning(c.Footprint.nodes()...), func(other *Change) bool {
 		isOwnNode := func(node string) bool { return hasNode(c.Footprint.Writes, node) || hasNode(c.Footprint.Uses, node) }
 		isOwnWrite := func(node string) bool { return hasNode(c.Footprint.Writes, node) }
 		return other.ID == c.ID || other.Status != ChangeScheduled || other.Oversized() ||
-			cmp.Or(cmp.Compare(other.NotBefore, at), cmp.Compare(other.Created, c.Created)) > 0 ||
+			compare(other, c, at) > 0 ||
 			!slices.ContainsFunc(other.Footprint.Writes, isOwnNode) && !slices.ContainsFunc(other.Footprint.Uses, isOwnWrite)
 	})
-	slices.SortFunc(earlier, func(a, b *Change) int {
-		return cmp.Or(cmp.Compare(a.NotBefore, b.NotBefore), cmp.Compare(a.Created, b.Created))
-	})
+	slices.SortFunc(earlier, func(a, b *Change) int { return compare(a, b, b.NotBefore) })
 	return earlier
 }
 
@@ -142,7 +150,7 @@ func (ct *changeTransition) checkEarlierChanges(at int64, merged merger) error {
 	if err := ct.checkPermanentSchedules(at, merged(s, e, &c)); err != nil {
 		return err
 	}
-	earlier := e.earlierChanges(&c, at)
+	earlier := e.earlierChanges(s.version, &c, at)
 	if len(earlier) == 0 || len(earlier) > maxEarlierChanges {
 		return nil
 	}
@@ -205,7 +213,7 @@ func (ct *changeTransition) checkPermanentSchedules(at int64, c *Change) error {
 				continue
 			}
 			if c.Kind == ChangePromotion ||
-				!e.onlyReducesExposure(c.Commands()) && (c.merge == nil || c.merge.conflictsWithSchedule(x.Schedule)) {
+				!e.onlyFavorSafeVariants(c.Commands()) && (c.merge == nil || c.merge.conflictsWithSchedule(x.Schedule)) {
 				return ct.newError(model.KindConflict, "the permanent schedule %s writes flag %q first, at %s; delete that schedule, "+
 					"or make this request after it has run", x.Schedule.ID, key, x.Schedule.Start)
 			}

@@ -81,7 +81,7 @@ func (d *draft) isEdit(t *itemEdit) bool {
 
 // changesExposure reports whether the edit gives the item another owner, or changes its results by more than reducing exposure.
 func (ie *itemEdit) changesExposure(w *WriteEffect) bool {
-	return w.Before.owner(ie.kind, ie.key) != w.After.owner(ie.kind, ie.key) || ie.changesResults(w) && !ie.onlyReducesExposure()
+	return w.Before.owner(ie.kind, ie.key) != w.After.owner(ie.kind, ie.key) || ie.changesResults(w) && !ie.onlyFavorsSafeVariant()
 }
 
 // maxComparedKeyBytes is the size up to which includeDifference decodes a segment that is not stored as a delta.
@@ -138,6 +138,7 @@ func (d *draft) updateOpenChange(old *Change, edits []relatedEdit) {
 	ct := d.sideTransition(old, &c)
 	isEdit := c.Kind == ChangeEdit && c.Dependencies == nil // a promotion and an environment revert become stale instead
 	switch cause := cmp.Or(outdatedBy, edits[0].node); {
+	case d.hasStopped(old):
 	case isEdit && (c.Shown == nil && outdatedBy != "" || c.Shown != nil && ct.lacksTeamApproval()):
 		ct.outdate(cause)
 	case c.Shown != nil: // the leader finds out whether its effect has grown
@@ -187,13 +188,17 @@ func (ct *changeTransition) clearApprovals(reason string) {
 	c.Approvals = nil
 	isStopped := wasApproved && !ct.hasEnoughApprovals()
 	if isStopped {
-		c.Status, c.StartAt, c.NotBefore = ChangePending, max(c.StartAt, c.NotBefore), 0
-	}
-	if isStopped && c.Kind == ChangePromotion {
-		c.Status, c.Footprint = ChangeValidated, nil
+		c.markUnapproved()
 	}
 	if hadApprovals || isStopped {
 		ct.action, ct.reason = changeActionReset, reason
+	}
+}
+
+// markUnapproved returns an approved or scheduled request to the status in which it waits for approvals. c must be a private copy.
+func (c *Change) markUnapproved() {
+	if c.Status, c.StartAt, c.NotBefore = ChangePending, max(c.StartAt, c.NotBefore), 0; c.Kind == ChangePromotion {
+		c.Status, c.Footprint = ChangeValidated, nil
 	}
 }
 

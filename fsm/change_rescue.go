@@ -103,14 +103,19 @@ func (d *draft) nodesWrittenBy(c *Change) []string {
 func (d *draft) stopChange(old *Change, reason string) {
 	c := *d.state.WithRequiredApprovals(d.env, old)
 	ct := d.sideTransition(old, &c)
-	c.Approvals, c.StartAt, c.NotBefore = nil, max(c.StartAt, c.NotBefore), 0
-	if c.Kind != ChangePromotion {
-		c.Status = ChangePending
-		ct.renewHash()
-	} else if c.Status != ChangeInvalid {
-		c.Status, c.Footprint = ChangeValidated, nil
+	if ct.clearApprovals(reason); c.Status == ChangeApproved || c.Status == ChangeScheduled {
+		c.markUnapproved()
+		ct.action, ct.reason = changeActionReset, reason
 	}
-	ct.action, ct.reason = changeActionReset, reason
+	if c.Kind != ChangePromotion {
+		ct.renewHash()
+	}
 	ct.commitSideEffect()
 	d.otherDataChanged = true
+}
+
+// hasStopped reports whether the draft's entry has already stopped a request, so that its edits need not be reported for it too.
+func (d *draft) hasStopped(c *Change) bool {
+	last := c.Events[len(c.Events)-1]
+	return d.state.version >= stateversion.Rescues && last.Revision == d.state.index && last.Move == changeActionReset
 }

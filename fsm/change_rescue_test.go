@@ -164,3 +164,13 @@ func TestRescue_CertainFailureOfAnEarlierRequestIsReportedInAdvance(t *testing.T
 	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "b"})
 	require.Contains(t, n.blockerTexts(dev, n.openAndApprove(monday, describe), userActor("ann")), "will fail; cancel or repair")
 }
+
+// The lowering runs first, although it was opened last. The raise then exceeds the maximum step, and the lowering does not fail.
+func TestBlockers_ReductionRunsFirstAmongRequestsOfOneTime(t *testing.T) {
+	n := newNode(t)
+	n.mustApply(putPercentageCommand(t, true, 50))
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: new(20_000)}})
+	raise, lower := n.openAndApprove(friday, putPercentageCommand(t, true, 70)), n.openAndApprove(friday, putPercentageCommand(t, true, 45))
+	require.Contains(t, n.blockerTexts(dev, raise, userActor("ann")), "leaves it invalid")
+	require.Empty(t, n.blockerKinds(dev, lower))
+}

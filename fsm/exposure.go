@@ -31,7 +31,7 @@ func (e *Environment) OnlyReducesExposure(commands []Command) bool {
 // editReducesExposure is OnlyReducesExposure for the definition that an item edit writes.
 func (d *draft) editReducesExposure(t *itemEdit) bool {
 	if d.state.version < stateversion.ExposureToOff {
-		return t.onlyReducesExposure()
+		return t.onlyFavorsSafeVariant()
 	}
 	return t.kind == model.ObjectFlag && t.before != nil && t.after != nil &&
 		onlyMovesUsersOff(t.before.Flag(), t.flagDefinition(), t.overrides)

@@ -118,7 +118,7 @@ func (d guardDraft) restoredMark(c Command) *model.Guard {
 		return nil
 	}
 	for _, t := range d.changedEdits {
-		if !t.isRestored() || t.before == t.after || !d.before.hasMark(t.node) || t.onlyReducesExposure() {
+		if !t.isRestored() || t.before == t.after || !d.before.hasMark(t.node) || t.onlyFavorsSafeVariant() {
 			continue
 		}
 		var record []byte
@@ -164,7 +164,7 @@ func (d guardDraft) recordDefinitions(g *model.Guard) {
 		}
 		it, _ := d.env.item(t.kind, t.key)
 		results := itemResults(t.kind, it)
-		changed := results != itemResults(t.kind, t.before) && !t.onlyReducesExposure()
+		changed := results != itemResults(t.kind, t.before) && !t.onlyFavorsSafeVariant()
 		marking := d.before.markedBy(t.node, results, d.state.now)
 		if marking != nil && changed && g.Suspect == "" && !d.isHeldByKill(g, t.node) {
 			g.Suspect = recordf("this definition of %s %s has failed guard %s", t.kind, t.key, marking.ID)

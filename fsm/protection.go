@@ -98,7 +98,7 @@ func (d policyDraft) checkEmergency(c Command) error {
 	for _, t := range d.edits {
 		declared, overridden := t.before != t.after && !t.definitionUnchanged(), t.overridesChanged()
 		switches := d.schedules().hasOpposingOccurrence(t)
-		if d.reduceOnly && (declared && !t.onlyReducesExposure() && !d.undoesConfigValue(t) ||
+		if d.reduceOnly && (declared && !t.onlyFavorsSafeVariant() && !d.undoesConfigValue(t) ||
 			overridden && !model.Killed(t.overrides) || switches && t.flagDefinition().Enabled) {
 			return d.reduceOnlyError(c)
 		}
@@ -186,11 +186,11 @@ func (ie *itemEdit) definitionUnchanged() bool {
 	return ie.before == ie.after || ie.before != nil && ie.after != nil && ie.precomputed.delta == nil && ie.before.digest() == ie.digest()
 }
 
-// onlyReducesExposure reports whether every change to the flag reduces exposure: it was disabled, or its default and rules changed only as
-// reducesExposure allows.
+// onlyFavorsSafeVariant reports whether the flag was only disabled, or its default and rules changed only as favorsSafeVariant allows.
+// Unlike OnlyReducesExposure it accepts a move to the largest variant, which an emergency needs for a split that does not serve off.
 //
 // It copies each such change into the old flag. Any remaining difference is another kind of change.
-func (ie *itemEdit) onlyReducesExposure() bool {
+func (ie *itemEdit) onlyFavorsSafeVariant() bool {
 	if ie.kind != model.ObjectFlag || ie.before == nil || ie.after == nil {
 		return false
 	}
@@ -201,19 +201,19 @@ func (ie *itemEdit) onlyReducesExposure() bool {
 	previous.Rules = slices.Clone(previous.Rules)
 	for i := range previous.Rules {
 		if now := model.ServeAt(is, model.TargetRule+previous.Rules[i].ID); now != nil &&
-			reducesExposure(is, previous.Rules[i].Then, *now) {
+			favorsSafeVariant(is, previous.Rules[i].Then, *now) {
 			previous.Rules[i].Then = *now
 		}
 	}
-	if previous.Default != nil && is.Default != nil && reducesExposure(is, *previous.Default, *is.Default) {
+	if previous.Default != nil && is.Default != nil && favorsSafeVariant(is, *previous.Default, *is.Default) {
 		previous.Default = is.Default
 	}
 	return string(previous.Canonical()) == string(is.Canonical())
 }
 
-// reducesExposure reports whether only the safe variant gains weight from was to is. The safe variant is the off variant or, if neither
+// favorsSafeVariant reports whether only the safe variant gains weight from was to is. The safe variant is the off variant or, if neither
 // side serves that, the variant with the largest weight. For example, a 50/50 split may become all off, but on may not grow.
-func reducesExposure(f *evaluator.Flag, previous, is evaluator.Serve) bool {
+func favorsSafeVariant(f *evaluator.Flag, previous, is evaluator.Serve) bool {
 	before, after := weightsOf(previous), weightsOf(is)
 	// The only variant whose weight may grow.
 	safe := f.Off

@@ -97,3 +97,15 @@ func TestEnvironments_OrderListsThePoliciesThatItChanges(t *testing.T) {
 		requireLines(t, 1, warnings, "the required approvals of dev: 0 → 1")
 	}
 }
+
+func TestStoppedWarning_NamesTheRequestOfAnEmergencyChangeOnce(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, flagServing(t, "sale", "on"))
+	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
+	id := f.mustPut(dev, withName(flagServing(t, "sale", "on")), startingIn("Rename", 1)).GetChangeId()
+	f.moveChange(f.caller("lead", model.RoleApprover), id, fsm.ChangeActionApprove)
+	warnings := f.mustSetEnabled(dev, "sale", false, &hoistv1.WriteOptions{Comment: "errors"}).GetWarnings()
+	require.Equal(t, []string{"approvals cleared: change request " + id + ` ("Rename") does not run until it is approved again, ` +
+		"because flag sale was changed in an emergency"}, warnings)
+}

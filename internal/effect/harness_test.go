@@ -42,6 +42,11 @@ func (n *node) applyAs(actor model.Actor, c fsm.Command) error {
 	require.NoError(n.t, err)
 	index := n.store.State().Index() + 1
 	p := &fsm.Proposal{Actor: actor, Command: command, At: n.now.UnixMilli()}
+	if action, ok := c.(fsm.TransitionChange); ok { // as the leader does
+		if env, request, found := n.store.State().Change(action.Tenant, action.ID); found {
+			p.Verdict = n.store.State().MergeVerdict(env, request, action)
+		}
+	}
 	if actor.Kind == model.ActorSystem {
 		p.ControllerTerm = min(index-1, 1)
 	} else {

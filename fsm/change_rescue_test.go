@@ -35,7 +35,8 @@ func TestRescue_StopsAllRequestsButReductions(t *testing.T) {
 				Revision: min(versions[0].Revision, versions[1].Revision)})
 		},
 		"in an emergency": func(n *node, _ string) {
-			p := n.proposalFrom(n.createToken("brk", model.Grant{Kind: model.TokenBreakGlass, Owner: "bea"}), putPercentageCommand(t, true, 10))
+			operator := n.createToken("brk", model.Grant{Kind: model.TokenBreakGlass, Owner: "bea"})
+			p := n.proposalFrom(operator, putPercentageCommand(t, true, 10))
 			p.Comment = "errors"
 			require.NoError(n.t, n.apply(p).Err)
 		},

@@ -123,14 +123,15 @@ func TestDescribe_RequestsThatInterfere(t *testing.T) {
 	enableF, enableG := fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}, fsm.SetEnabled{Scope: dev, Key: "g", Enabled: true}
 	editF := putBooleanCommand("f", `"description":"text",`+enabledServingOn)
 	const stopped = "Flag `g`: From 1 March, 05:00 UTC: everyone gets `off` instead of `on`.\nChange request `later` is no longer applied."
-	setUp := func(t *testing.T) (n *node, launch string) {
-		n = newNode(t)
+	setUpAt := func(t *testing.T, version int) (n *node, launch string) {
+		n = newNodeAtVersion(t, version)
 		n.requireOneApproval()
 		n.mustApply(putBooleanCommand("f", enabledServingOn), putBooleanCommand("g", prerequisiteOnF+disabledServingOn))
 		launch, err := n.scheduleRequest(march, enableG)
 		require.NoError(t, err)
 		return n, launch
 	}
+	setUp := func(t *testing.T) (*node, string) { return setUpAt(t, fsm.StateVersion) }
 	ownEffect := func(n *node, at time.Time, command fsm.Command) string {
 		id, err := n.scheduleRequest(at, command)
 		require.NoError(n.t, err)
@@ -160,8 +161,13 @@ func TestDescribe_RequestsThatInterfere(t *testing.T) {
 		e := n.applyAndDescribe(putBooleanCommand("g", `"description":"text",`+prerequisiteOnF+disabledServingOn))
 		require.Contains(t, e.Summary, "Flag `f`: From 1 March, 06:00 UTC: everyone gets `off` instead of `on`.")
 	})
-	t.Run("a request will fail", func(t *testing.T) {
+	t.Run("a request is merged with an earlier one", func(t *testing.T) {
 		n, _ := setUp(t)
+		describeG := putBooleanCommand("g", `"description":"text",`+prerequisiteOnF+disabledServingOn)
+		require.Equal(t, None, ownEffect(n, march.Add(time.Hour), describeG))
+	})
+	t.Run("a request of state version 6 will fail", func(t *testing.T) {
+		n, _ := setUpAt(t, 6)
 		require.Equal(t, "From 1 March, 06:00 UTC: everyone gets `off` instead of `on`. "+failsUnlessResolved,
 			ownEffect(n, march.Add(time.Hour), putBooleanCommand("g", `"description":"text",`+prerequisiteOnF+disabledServingOn)))
 		require.NotContains(t, ownEffect(n, march.Add(2*time.Hour), enableF), failsUnlessResolved)

@@ -53,6 +53,13 @@ func (c *Change) With(e *Environment, more Command) (Batch, error) {
 	if at < 0 || !slices.ContainsFunc(added, func(c Command) bool { return c.Verb() == verbPutFlag }) {
 		at = len(kept)
 	}
+	// It also goes before the other commands for an item that it creates.
+	if first := slices.IndexFunc(kept, func(k Command) bool {
+		_, exists := e.itemByNode(nodeOf(k))
+		return !exists && slices.ContainsFunc(addedByNode[nodeOf(k)], isPut)
+	}); first >= 0 {
+		at = min(at, first)
+	}
 	all := slices.Insert(kept, at, added...)
 	// Launches run last, on the flags as the other commands leave them.
 	launches := slices.DeleteFunc(slices.Clone(all), func(c Command) bool { return !isLaunch(c) })

@@ -5,9 +5,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/admission/patternlimit"
 	"github.com/hoistflags/hoist/internal/coverage"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
 	"github.com/hoistflags/hoist/internal/verdict"
@@ -22,9 +24,23 @@ func Verdict(state *fsm.State, env *fsm.Environment, c *fsm.Change, action fsm.T
 	}
 	v := state.MergeVerdict(env, c, action)
 	if v != nil {
+		checkMergedPatterns(state, v)
 		addCoverage(v, effect, c, action)
 	}
 	return v
+}
+
+// checkMergedPatterns turns a merge into a conflict if the patterns of both edits together exceed the limit of a direct write.
+func checkMergedPatterns(state *fsm.State, v *verdict.Change) {
+	for _, merged := range v.Merged {
+		command, err := fsm.DecodeCommand(merged.Command)
+		if err == nil && patternlimit.Check(state, command) != nil { // Apply rejects a command that does not decode
+			t := fsm.TargetOf(command)
+			summary := fmt.Sprintf("%s %q was changed, and the patterns of both edits together are too large", t.Object, t.Key)
+			v.Merged, v.Conflicts = nil, []verdict.Conflict{{Index: merged.Index, Summary: summary}}
+			return
+		}
+	}
 }
 
 // VerdictOf is Verdict for an encoded command of any kind.

@@ -94,3 +94,24 @@ func TestWrite_OtherOrderOfKeysIsNoChange(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte(swap.Replace(exported)), 0o600))
 	mustRun(t, "diff", path)
 }
+
+func TestChangeApply_LimitsThePatternsOfAMerge(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta")
+	addRule := func(attribute string) []string { // each rule takes more than half of the limit
+		return []string{
+			"flag",
+			"rule",
+			"add",
+			"beta",
+			"--if",
+			attribute + " matches " + attribute + strings.Repeat(`\pL`, 18),
+			"--then",
+			"on",
+		}
+	}
+	id := openRequest(t, addRule("name")...)
+	mustRun(t, addRule("city")...)
+	mustFail(t, failure.ExitConflict, "patterns of both edits", "change", "apply", id)
+}

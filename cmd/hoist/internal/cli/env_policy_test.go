@@ -117,27 +117,9 @@ func TestEnvPolicy_ReportsProtectionGaps(t *testing.T) {
 func TestChange_ReportsBlockers(t *testing.T) {
 	t.Parallel()
 	approver := startProtectedDevWithBetaAndSales(t)
-	launch, spare, owner := requireRejectedThenOpenChange(
-		t,
-		"flag",
-		"set",
-		"beta",
-		"--default",
-		"on",
-	), requireRejectedThenOpenChange(
-		t,
-		"flag",
-		"disable",
-		"beta",
-	),
-		requireRejectedThenOpenChange(
-			t,
-			"flag",
-			"set",
-			"beta",
-			"--owner",
-			"web",
-		)
+	launch := requireRejectedThenOpenChange(t, "flag", "set", "beta", "--default", "on", "--owner", "search")
+	spare := requireRejectedThenOpenChange(t, "flag", "set", "beta", "--owner", "mobile")
+	owner := requireRejectedThenOpenChange(t, "flag", "set", "beta", "--owner", "web")
 	for _, id := range []string{launch, spare, owner} {
 		mustRun(t, "change", "approve", id, "--token", approver)
 	}

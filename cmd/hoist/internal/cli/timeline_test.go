@@ -78,7 +78,8 @@ func TestTimeline_WarnsAuthorsOfRequestsThatWillNotRun(t *testing.T) {
 	bob := createToken(t, "bob", "approver")
 	mustRun(t, "flag", "create", "sale")
 	mustRun(t, "env", "policy", "-e", "dev", "--approvals", "1")
-	id := strings.Fields(mustRun(t, "flag", "enable", "sale", "--change", "launch", "--start-at", "2090-11-10T00:00:00Z"))[2]
+	id := strings.Fields(mustRun(t, "flag", "set", "sale", "--enabled", "--description", "launch",
+		"--change", "launch", "--start-at", "2090-11-10T00:00:00Z"))[2]
 	mustRun(t, "change", "approve", id, "--token", bob)
 
 	later := runHoist(t, "flag", "set", "sale", "--description", "text", "--change", "text", "--start-at", "2090-11-12T00:00:00Z").Stderr

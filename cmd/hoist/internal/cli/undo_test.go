@@ -41,7 +41,7 @@ func TestFlagKill_SeveralFlagsAtomically(t *testing.T) {
 	mustFail(t, failure.ExitUsage, `invalid -o "xml"`, "flag", "kill", "--all-rollouts", "-o", "xml")
 }
 
-// Member edits are deltas, so a change request must keep all of them and show them to the approver.
+// Member edits are deltas, so a change request must keep all of them and show their net change to the approver.
 func TestEditChange_AccumulatesMemberEdits(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
@@ -52,9 +52,8 @@ func TestEditChange_AccumulatesMemberEdits(t *testing.T) {
 	mustRun(t, "segment", "remove", "beta", "bob", "-e", "production", "--edit-change", id)
 	mustRun(t, "segment", "add", "beta", "ann", "-e", "production", "--edit-change", id)
 	shown := mustRun(t, "change", "get", id)
-	for _, key := range []string{"bob", "cid", "ann"} {
-		require.Contains(t, shown, key)
-	}
+	require.Contains(t, shown, "adds cid, ann")
+	require.NotContains(t, shown, "bob")
 	mustRun(t, "change", "apply", id)
 	require.Regexp(t, "cid(?s:.*)ann", mustRun(t, "segment", "get", "beta", "-e", "production", "-o", "yaml"))
 	require.NotContains(t, mustRun(t, "segment", "get", "beta", "-e", "production", "-o", "yaml"), "bob")

@@ -120,10 +120,11 @@ func TestChange_ReportsBlockers(t *testing.T) {
 	launch := requireRejectedThenOpenChange(t, "flag", "set", "beta", "--default", "on", "--owner", "search")
 	spare := requireRejectedThenOpenChange(t, "flag", "set", "beta", "--owner", "mobile")
 	owner := requireRejectedThenOpenChange(t, "flag", "set", "beta", "--owner", "web")
-	for _, id := range []string{launch, spare, owner} {
+	mustRun(t, "change", "approve", launch, "--token", approver)
+	mustRun(t, "change", "schedule", launch, "--at", "2099-01-01T00:00:00Z")
+	for _, id := range []string{spare, owner} {
 		mustRun(t, "change", "approve", id, "--token", approver)
 	}
-	mustRun(t, "change", "schedule", launch, "--at", "2099-01-01T00:00:00Z")
 	require.NotContains(t, mustRun(t, "change", "get", launch), "cannot be applied")
 
 	applied := runHoist(t, "change", "apply", owner)

@@ -82,7 +82,8 @@ func TestTimeline_WarnsAuthorsOfRequestsThatWillNotRun(t *testing.T) {
 		"--change", "launch", "--start-at", "2090-11-10T00:00:00Z"))[2]
 	mustRun(t, "change", "approve", id, "--token", bob)
 
-	later := runHoist(t, "flag", "set", "sale", "--description", "text", "--change", "text", "--start-at", "2090-11-12T00:00:00Z").Stderr
+	later := runHoist(t, "flag", "set", "sale", "--description", "text", "--default", "off",
+		"--change", "text", "--start-at", "2090-11-12T00:00:00Z").Stderr
 	require.Contains(t, later, "The request will fail unless its conflict is resolved.")
 	require.Regexp(t, `warning: the request will fail at its start time, 2090-11-1\d \S+: change `+id, later)
 	require.Contains(t, runHoist(t, "flag", "set", "sale", "--owner", "web", "--edit-change", id).Stderr,

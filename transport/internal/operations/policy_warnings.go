@@ -20,17 +20,18 @@ func (*writer) defaultPolicyWarnings(_ context.Context, w *checkedWrite) (warnin
 		key := env.Key()
 		was, existed := w.builtFrom.Governance(env.Tenant(), key)
 		is, _ := w.after.Governance(env.Tenant(), key)
-		add := func(setting string, before, after any, option string) {
+		add := func(setting string, before, after any) {
 			warning := problem.New(problem.PolicyChanged, "the %s of %s: %v → %v", setting, key, before, after)
-			warnings = append(warnings, warning.About(model.ObjectEnvironment, key).
-				WithCommand("to choose it yourself", "hoist env policy "+key+" "+option))
+			warnings = append(
+				warnings,
+				warning.About(model.ObjectEnvironment, key).WithRemedy("to override this default, set it in the policy"),
+			)
 		}
 		if existed && was.RequiredApprovals != is.RequiredApprovals {
-			add("required approvals", was.RequiredApprovals, is.RequiredApprovals, "--approvals N")
+			add("required approvals", was.RequiredApprovals, is.RequiredApprovals)
 		}
 		if existed && !slices.Equal(was.AllowFrom, is.AllowFrom) {
-			add("promotion source", cmp.Or(strings.Join(was.AllowFrom, ", "), "none"), cmp.Or(strings.Join(is.AllowFrom, ", "), "none"),
-				"--allow-from ENV")
+			add("promotion source", cmp.Or(strings.Join(was.AllowFrom, ", "), "none"), cmp.Or(strings.Join(is.AllowFrom, ", "), "none"))
 		}
 	}
 	return warnings

@@ -76,7 +76,7 @@ func findEqualChange(state *fsm.State, open fsm.OpenChange, req Request) string 
 		}
 		held, heldErr := fsm.EncodeCommand(fsm.Batch{Scope: open.Scope, Commands: c.Commands()})
 		sent, sentErr := fsm.EncodeCommand(fsm.Batch{Scope: open.Scope, Commands: open.Commands})
-		if heldErr == nil && sentErr == nil && bytes.Equal(held, sent) &&
+		if heldErr == nil && sentErr == nil && bytes.Equal(held, sent) && (!c.Files || storesItsDefinitions(state, env, c)) &&
 			!slices.ContainsFunc(
 				state.Blockers(env, c, req.Caller.Actor),
 				func(e *model.Error) bool { return e.Kind != model.KindFrozen },
@@ -85,6 +85,25 @@ func findEqualChange(state *fsm.State, open fsm.OpenChange, req Request) string 
 		}
 	}
 	return ""
+}
+
+// storesItsDefinitions reports whether applying a request would store its flags and segments as they are. It would not if it were merged
+// with a later edit, which a new request from the same files would overwrite.
+func storesItsDefinitions(state *fsm.State, env *fsm.Environment, c *fsm.Change) bool {
+	after, err := state.AfterChange(env, c.ID)
+	if err != nil {
+		return true // its blockers decide
+	}
+	var written fsm.Content
+	for _, command := range c.Commands() {
+		switch put := command.(type) {
+		case fsm.PutFlag:
+			written.Flags = append(written.Flags, put.Flag)
+		case fsm.PutSegment:
+			written.Segments = append(written.Segments, put.Segment)
+		}
+	}
+	return len(fsm.Diff(model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, after, written, false)) == 0
 }
 
 // repeatedChangeID returns the ID of the open change request that a write has repeated, or "". A replay has built no command, so the

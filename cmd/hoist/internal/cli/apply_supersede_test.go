@@ -140,3 +140,22 @@ func TestApplySupersede_ReportsRequestThatItMayNotCancel(t *testing.T) {
 	mustRun(t, "change", "cancel", end)
 	mustRun(t, revert...)
 }
+
+func TestApplySupersede_ReplacesRequestThatWouldKeepLaterEdit(t *testing.T) {
+	startDevServer(t)
+	write := func(keys string) string {
+		return hoisttest.WriteTempFile(t, "flags.yaml", `flags: [{key: a, type: boolean, enabled: true, default: "off",
+  rules: [{id: countries, if: [{attribute: country, operator: in, values: [`+keys+`]}], then: "on"}]}]`)
+	}
+	mustRun(t, "apply", write("DE"))
+	files := write("DE, IT")
+	first := requestChange(t, "apply", files, "--supersede")
+	mustRun(t, "apply", write("DE, ES"))
+
+	second := requestChange(t, "apply", files, "--supersede")
+	require.NotEqual(t, first, second)
+	require.Equal(t, second, requestChange(t, "apply", files, "--supersede"))
+	require.Equal(t, []string{second}, listOpenRequests(t))
+	mustRun(t, "change", "apply", second)
+	mustRun(t, "diff", files)
+}

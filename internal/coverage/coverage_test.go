@@ -207,6 +207,32 @@ func TestUncovered_KeepsARampWhoseEarlierStepIsCancelled(t *testing.T) {
 	}
 }
 
+func TestUncovered_RequestsOfOneTime(t *testing.T) {
+	t.Run("do not hide each other", func(t *testing.T) {
+		n := newNode(t)
+		n.write(flag("f", false, "off"))
+		first, second := n.approved(monday, flag("f", false, "on")), n.approved(monday, flag("f", false, "on"))
+		n.write(setEnabled("f", true))
+		require.NotEmpty(t, n.effect(first).Uncovered())
+		for _, id := range []string{first, second} {
+			require.NoError(t, n.run(id))
+			require.Equal(t, fsm.ChangePending, n.request(id).Status)
+		}
+	})
+	t.Run("can limit each other", func(t *testing.T) {
+		n := newNode(t)
+		n.write(flag("f", false, "on"))
+		first := n.open(monday, setEnabled("f", true))
+		second := n.approved(monday, flag("f", false, "on", germany))
+		require.NoError(t, n.approveAs(approver, first, n.effect(first).ReviewHash()))
+		require.NoError(t, n.approveAs(approver, second, n.effect(second).ReviewHash()))
+		for _, id := range []string{first, second} {
+			require.NoError(t, n.run(id))
+			require.Equal(t, fsm.ChangeApplied, n.request(id).Status)
+		}
+	})
+}
+
 func TestUncovered_ComparesWithEveryApproval(t *testing.T) {
 	n := newNode(t)
 	n.write(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(2)}},

@@ -41,6 +41,9 @@ func rowsOf(l *lists, plan []effect.FlagPlan) (changed, shown []flagRows) {
 				}
 				after := sides[1].translateFlag(f.Key).results
 				difference := l.combine(differing, after, sides[0].translateFlag(f.Key).results)
+				if stage.Final != nil {
+					difference = l.combine(agreeing, difference, newTranslator(l, stage.Final, stage.Before).translateFlag(f.Key).results)
+				}
 				parts := []diagram{difference, l.combine(agreeing, after, rows)}
 				for _, a := range stage.Audiences {
 					parts = append(parts, l.combine(where, after, sides[1].audience(a)))

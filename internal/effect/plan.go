@@ -15,7 +15,7 @@ import (
 // FlagPlan is what a flag will serve with and without a request, as if kills had ended and rollouts ran as planned.
 type FlagPlan struct {
 	Key         string
-	Timelines   [][]PlannedStage // the second, if there is one, assumes that operators promote the rollouts that wait for them
+	Timelines   [][]PlannedStage // the planned one, and those of addTimelines
 	Recurrences string           // identifies the recurring schedules of the timelines
 }
 
@@ -24,6 +24,9 @@ type PlannedStage struct {
 	Stage
 	Start, End int64      // unix ms; 0 for the present, and for no end
 	Audiences  []Audience // of those rows whose users can be stated with clauses
+
+	// Final is set if the stage omits requests that run at the same time. It has them, and only the results that it also has count.
+	Final *evaluator.Snapshot
 }
 
 // Audience is the users of a row. They match all its clauses after the write, and none of its exceptions.
@@ -46,7 +49,7 @@ func Plan(state *fsm.State, before, after *fsm.Environment, request *fsm.Change,
 		dependencies, known := f.present.dependencies(a.Key)
 		p := planner{FlagPlan: FlagPlan{Key: a.Key}, future: f, isPartial: !known}
 		if pending := f.pendingOf(dependencies); pending != nil {
-			p.addTimelines(pending, before, after)
+			p.addTimelines(pending, before, after, request)
 		} else if f.proposed == nil {
 			p.Timelines = [][]PlannedStage{{p.stageOf(f.present, before, after)}}
 		}
@@ -68,7 +71,8 @@ type planner struct {
 	hasRows, isPartial bool
 }
 
-func (p *planner) addTimelines(pending *pending, before, after *fsm.Environment) {
+// addTimelines adds the planned timeline, and one in which operators promote the rollouts that wait for them.
+func (p *planner) addTimelines(pending *pending, before, after *fsm.Environment, request *fsm.Change) {
 	scenario := slices.DeleteFunc(slices.Clone(pending.contingencies), func(c contingency) bool {
 		return c.owner != ownerFreeze &&
 			(c.owner != model.OwnerKill || !model.Killed(before.Overrides(c.flag)) || !model.Killed(after.Overrides(c.flag)))
@@ -77,10 +81,41 @@ func (p *planner) addTimelines(pending *pending, before, after *fsm.Environment)
 	if p.addTimeline(t); p.isPartial {
 		return
 	}
+	p.addUnmaskedStage(pending, scenario, request)
 	for _, last := range t.moments[len(t.moments)-1].sides {
 		if slices.ContainsFunc(last.env.LiveRollouts(), func(r *model.Rollout) bool { return slices.Contains(pending.flags, r.Flag) }) {
 			p.addTimeline(p.future.timelineOf(pending, append(scenario, contingency{owner: ownerOperator})))
 			return
+		}
+	}
+}
+
+// addUnmaskedStage adds the start of a request without the newer requests of the same time. Two requests that serve the same result would
+// otherwise hide each other's effect.
+func (p *planner) addUnmaskedStage(pending *pending, scenario []contingency, request *fsm.Change) {
+	without, start := slices.Clip(scenario), request.StartTime()
+	for _, r := range pending.requests {
+		if r.After != nil && r.After.NotBefore == start && r.After.Created > request.Created {
+			without = append(without, contingency{owner: requestOwner(r.After)})
+		}
+	}
+	if len(without) == len(scenario) {
+		return
+	}
+	t := p.future.timelineOf(pending, without)
+	if p.isPartial = p.isPartial || t.isCut; p.isPartial {
+		return
+	}
+	var s PlannedStage
+	for _, m := range t.moments {
+		if m.at <= max(start, p.future.start) {
+			s.Stage = Stage{m.sides[beforeSide].env.Snapshot(), m.sides[afterSide].env.Snapshot()}
+		}
+	}
+	for _, planned := range p.Timelines[0] {
+		if planned.Start <= start && (planned.End == 0 || planned.End > start) {
+			s.Start, s.End, s.Final = planned.Start, planned.End, planned.After
+			p.Timelines = append(p.Timelines, []PlannedStage{s})
 		}
 	}
 }

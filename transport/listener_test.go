@@ -186,7 +186,7 @@ func TestListener_ClassifiesEveryProcedure(t *testing.T) {
 		"List", "ListMetrics", "ListMetricSources", "Get", "GetBudget", "History", "Stale", "Diff",
 		"Export", "Status", "Members", "Compare", "Drift", "Verify",
 		"Evaluate", "EvaluateAll", "Explain", "Preview", "Watch", "Follow", "Self", "Record", "ListClients", "Wait",
-		"EvaluateAt", "Changes", "DiffRevert", "Health", "Plan",
+		"EvaluateAt", "Changes", "DiffRevert", "Health", "Plan", "Merge",
 	}
 	count := 0
 	for pattern, verb := range server.Verbs() {

@@ -26,7 +26,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/valueschema"
+	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/transport"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
@@ -275,7 +275,7 @@ func (n *parityNode) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt,
 	state, stamped := n.Store.State(), *p
 	stamped.At, stamped.RequestID = state.Now(), fmt.Sprint("request-", state.Index())
 	var out fsm.Outcome
-	err := state.SubmitValidated(&stamped, valueschema.Compiler(ctx), func(validated *fsm.Proposal) error {
+	err := changecheck.Submit(ctx, n.Store.State, &stamped, func(validated *fsm.Proposal) error {
 		out = n.Store.Apply([]fsm.Entry{{Index: state.Index() + 1, Term: 1, Data: validated.Encode()}})[0]
 		return out.Err
 	})

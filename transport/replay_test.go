@@ -200,12 +200,13 @@ func normalizeResponse(t *testing.T, e writeRequest, got apitest.Response) (whol
 		delete(receipt, "effect") // only in the first response, like the warnings that compare with the state before the write
 		warnings, _ := receipt["warnings"].([]any)
 		receipt["warnings"] = append([]any{}, slices.DeleteFunc(warnings, func(w any) bool {
-			return strings.HasPrefix(w.(string), "removed:") || strings.Contains(w.(string), "is paused instead of aborted")
+			return strings.HasPrefix(w.(string), "removed:") || strings.Contains(w.(string), "is paused instead of aborted") ||
+				strings.Contains(w.(string), "to choose it yourself")
 		})...)
 		details, _ := receipt["warningDetails"].([]any)
 		receipt["warningDetails"] = append([]any{}, slices.DeleteFunc(details, func(w any) bool {
 			code := w.(map[string]any)["code"]
-			return code == "removed" || code == "kept-off"
+			return code == "removed" || code == "kept-off" || code == "policy-changed"
 		})...)
 		bare = map[string]any{"receipt": receipt}
 	} else {

@@ -264,7 +264,9 @@ testInEachMode("merge: two edits of one list are both kept", async (t, { hoist, 
 });
 
 testInEachMode("merge: two first targets become one list", async (_, { open, storedFlag, save, writeAsColleague }) => {
-  const targets = (...values) => [{ id: "targets-on", if: [{ attribute: "targetingKey", operator: "in", values }], then: { variant: "on" } }];
+  const targets = (...values) => [
+    { id: "targets-on", if: [{ attribute: "targetingKey", operator: "in", values }], then: { variant: "on" } },
+  ];
   await writeAsColleague("FlagService/Put", { flag: { ...boolean, key: "pilot" } });
   const page = await open("flag=pilot");
   await button(page, "Add targets").click();

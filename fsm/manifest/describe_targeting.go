@@ -16,10 +16,10 @@ import (
 // maxListed limits the values of a clause, and the added and removed keys of a list, in one line.
 const maxListed = 20
 
-// describeNewTargeting describes the prerequisites and rules of a new flag, and the default that follows them.
+// describeNewTargeting describes the prerequisites and rules of a new flag, and its default if that follows rules or is a split.
 func (d *diffDescriber) describeNewTargeting(f *evaluator.Flag) {
 	d.describePrerequisites(nil, f.Prerequisites)
-	if d.describeRules(nil, f.Rules); len(f.Rules) > 0 {
+	if d.describeRules(nil, f.Rules); len(f.Rules) > 0 || f.Default != nil && f.Default.Split != nil {
 		d.addLine("default: serves %s", formatServe(f.Default))
 	}
 }

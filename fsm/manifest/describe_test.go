@@ -55,6 +55,15 @@ func TestDescribe_ListsChanges(t *testing.T) {
 	require.Len(t, manifest.Describe(from, fsm.Content{}, true), 4)
 }
 
+func TestDescribe_ShowsSplitOfNewFlag(t *testing.T) {
+	content, findings := manifest.Parse(flagsYAMLFile(
+		`flags: [{key: f, type: boolean, enabled: true, default: {split: {"on": 10%, "off": 90%}}}]`))
+	require.Len(t, content.Flags, 1, findings)
+	lines := manifest.Describe(fsm.Content{}, content, false)
+	require.Len(t, lines, 2)
+	require.Contains(t, lines[1], "10%")
+}
+
 func TestDescribe_ReportsMetadataChanges(t *testing.T) {
 	with := func(metadata string) fsm.Content {
 		f, err := evaluator.DecodeFlag([]byte(`{"key":"f","kind":"config","type":"string","value":"x","metadata":` + metadata + `}`))

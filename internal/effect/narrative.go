@@ -283,7 +283,7 @@ func (n *narrative) isCompletion(c cause) bool {
 func (n *narrative) periodOf(t *timeline, m *moment, c cause) period {
 	of, start, isCancelled := ofFlag(c.flag, n.key), timeIn(m.at, c.zone), !c.ran[afterSide]
 	switch {
-	case c.kind == rolloutStep && n.isCompletion(c):
+	case c.kind == rolloutStep && (n.isCompletion(c) || c.completes && !isCancelled):
 		return period{event: "when the rollout" + of + choose(isCancelled, " would have completed", " completes")}
 	case c.kind == rolloutStep && !c.completes && c.rollout.Steps()[c.rollout.Step+1].SetRing != "":
 		return period{event: "once the rollout" + of + " has added ring " + quote(c.rollout.Steps()[c.rollout.Step+1].SetRing)}

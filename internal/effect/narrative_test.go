@@ -269,6 +269,14 @@ func TestDescribe_TransitionsOfRollout(t *testing.T) {
 	}
 }
 
+func TestDescribe_PromotionNamesCompletionThatItMovesForward(t *testing.T) {
+	n := newNode(t)
+	n.mustApply(putF("off", ruleJSON("pro", "on", isPro)), startRolloutOfFCommand(timedSteps))
+	n.runUntil(today)
+	e := n.applyAndDescribe(fsm.TransitionRollout{Scope: dev, ID: n.devEnv().LiveRollouts()[0].ID, Move: model.RolloutActionPromote})
+	assert.NotContains(t, e.Summary, "uring the rollout")
+}
+
 func TestDescribe_ListsSnapshotsOfLaterStages(t *testing.T) {
 	served := func(commands ...fsm.Command) (stages []string) {
 		n := newNode(t)

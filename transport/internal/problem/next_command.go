@@ -51,9 +51,9 @@ func nextCommand(e *model.Error, p Problem) (purpose, command string) {
 	case e.Kind == model.KindFrozen:
 		return "to end the freeze, if you cannot wait", unfreezePattern.FindString(e.Hint)
 	case killed != nil:
-		return "to end the kill", "hoist flag unkill " + killed[1]
+		return unkillPurpose, "hoist flag unkill " + killed[1]
 	case kind == model.ObjectFlag && slices.ContainsFunc(e.Problems, func(x evaluator.Problem) bool { return x.Code == "rollout.killed" }):
-		return "to end the kill", "hoist flag unkill " + key
+		return unkillPurpose, "hoist flag unkill " + key
 	case kind == model.ObjectChange && (e.Kind == model.KindConflict || e.Kind == model.KindState):
 		return "to see its status, its blockers and the available actions", showChange + key
 	case e.Kind != model.KindConflict || p.Remedy != "" || e.Hint != "" || kind != model.ObjectFlag && kind != model.ObjectSegment:
@@ -66,3 +66,6 @@ func nextCommand(e *model.Error, p Problem) (purpose, command string) {
 
 // showChange begins the only command that finds its object in any environment.
 const showChange = "hoist change get "
+
+// unkillPurpose names the option for a protected environment, because an error does not carry the policy.
+const unkillPurpose = "to end the kill; in a protected environment, add --change TITLE"

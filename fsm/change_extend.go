@@ -10,10 +10,15 @@ import (
 
 // With returns the commands of the change request plus one more write, based on the current state. The write replaces the earlier commands
 // that it supersedes. If the request already edits an item, a whole definition in the write must start from the request's version of that
-// item. With fails if the result conflicts with a write since the request was made.
+// item. With fails if the result conflicts with a write since the request was made. If more is an EditChange, its commands
+// are the write, and the values that it names replace those of such writes.
 func (c *Change) With(e *Environment, more Command) (Batch, error) {
 	out := Batch{Scope: scopeOf(more), Since: e.revision}
+	var resolved []string
 	added := []Command{more}
+	if edit, ok := more.(EditChange); ok {
+		added, resolved = edit.Commands, edit.Named
+	}
 	if b, ok := more.(Batch); ok {
 		added = b.Commands
 	}
@@ -36,7 +41,7 @@ func (c *Change) With(e *Environment, more Command) (Batch, error) {
 		own.detail = &changeDetail{commands: slices.Concat(kept, slices.DeleteFunc(slices.Clone(added), func(a Command) bool {
 			return !continues(a)
 		}))}
-		own.merge, checked = e.mergeCommands(StateVersion, &own), &own
+		own.merge, checked = e.mergeCommands(StateVersion, &own, resolved), &own
 		merged := own.merge.commands[len(kept):]
 		kept = slices.Clone(own.merge.commands[:len(kept)])
 		for i, a := range added {

@@ -47,7 +47,7 @@ func (s *State) withMerge(e *Environment, c *Change) *Change {
 		return c
 	}
 	own := *c
-	own.merge = e.mergeCommands(s.version, c)
+	own.merge = e.mergeCommands(s.version, c, nil)
 	m, size := own.merge, 0
 	m.conflictsWithSchedule = func(x *model.Schedule) bool { return own.setsScheduledPart(e, x) }
 	for i, command := range m.commands {
@@ -90,21 +90,22 @@ func (e *Environment) shortened(c Command) Command {
 	return edit
 }
 
-// mergeCommands merges each command of a request with the later writes to its item. A request that only reduces exposure has no conflicts.
-func (e *Environment) mergeCommands(stateVersion int, c *Change) *mergeResult {
+// mergeCommands merges each command of a request with the later writes to its item. A request that only reduces exposure has no conflicts,
+// and neither have the paths in resolved, which have the format of Change.Named.
+func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []string) *mergeResult {
 	m := &mergeResult{commands: slices.Clone(c.Commands()), nodes: map[string]bool{}}
 	m.conflicts = slices.DeleteFunc(e.conflictsWithoutMerge(stateVersion, c), func(x conflict) bool {
 		return x.values != nil && isMergeable(m.commands[x.command]) // the merge decides instead
 	})
 	for i, command := range m.commands {
 		t := command.target()
-		if !isMergeable(command) || command.Verb() == verbKill {
+		if !isMergeable(command) || command.Verb() == verbKill || command.Verb() == verbUnkill {
 			continue
 		}
 		if versions := e.versions(t.Object, t.Key); len(versions) == 0 || versions[len(versions)-1].Revision <= c.Base {
 			continue
 		}
-		merged, reason := e.mergeCommand(c, command)
+		merged, reason := e.mergeCommand(c, command, resolved)
 		if revision := e.switchedAfter(t.Key, c.baseOf(nodeOf(command))); revision > 0 && t.Object == model.ObjectFlag {
 			reason = textf("it was switched against its schedule")
 		}
@@ -124,7 +125,7 @@ func (e *Environment) mergeCommands(stateVersion int, c *Change) *mergeResult {
 // isMergeable reports whether mergeCommand decides if a command conflicts with a later version of its item.
 func isMergeable(c Command) bool {
 	switch c.(type) {
-	case PutFlag, SetEnabled, SetArchived, DeleteFlag, Kill, PutSegment, EditMembers, DeleteSegment:
+	case PutFlag, SetEnabled, SetArchived, DeleteFlag, Kill, Unkill, PutSegment, EditMembers, DeleteSegment:
 		return true
 	}
 	return false
@@ -144,7 +145,7 @@ const maxMergedHistoryBytes = 8 << 20
 
 // mergeCommand merges a command whose item has a version from after the request. merged is nil if the command can stay as it is, and reason
 // is empty unless it conflicts.
-func (e *Environment) mergeCommand(c *Change, command Command) (merged Command, reason messageText) {
+func (e *Environment) mergeCommand(c *Change, command Command, resolved []string) (merged Command, reason messageText) {
 	t, node := command.target(), nodeOf(command)
 	versions := e.versions(t.Object, t.Key)
 	if _, isKeyEdit := command.(EditMembers); isKeyEdit && versions[len(versions)-1].Revision <= c.baseOf(node) {
@@ -177,6 +178,7 @@ func (e *Environment) mergeCommand(c *Change, command Command) (merged Command, 
 	} else {
 		merged, conflicts = mergeSegmentCommand(c, command, writesOf(e, c, versions, evaluator.SegmentOf))
 	}
+	conflicts = slices.DeleteFunc(conflicts, func(x merge.Conflict) bool { return slices.Contains(resolved, node+"/"+x.Path) })
 	switch {
 	case merged != nil && len(merged.check()) > 0:
 		p := merged.check()[0]

@@ -27,10 +27,13 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 	env, held, ok := state.Change(req.Caller.Tenant, id)
 	if ok && !req.Options.GetReplaceChange() && held.Kind == fsm.ChangeEdit && held.Open() &&
 		req.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) == nil {
-		extended := *held
+		extended, more := *held, cmd
+		if _, isBatch := cmd.(fsm.Batch); !isBatch && len(named) > 0 { // naming a value again resolves its conflict
+			more = fsm.EditChange{Scope: req.Caller.Scope(fsm.TargetOf(cmd).Environment), Commands: []fsm.Command{cmd}, Named: named}
+		}
 		named = slices.Compact(slices.Sorted(slices.Values(slices.Concat(held.Named, named))))
 		extended.Named = named
-		merged, err := extended.With(env, cmd)
+		merged, err := extended.With(env, more)
 		if err != nil {
 			return nil, err
 		}

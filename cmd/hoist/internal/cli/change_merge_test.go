@@ -42,6 +42,37 @@ func TestScheduledRequests_KeepEachOthersEdits(t *testing.T) {
 	}
 }
 
+func TestEditChange_ResolvesConflictOfValueThatItNamesAgain(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	id := openRequest(t, "flag", "set", "beta", "--default", "on")
+	mustRun(t, "flag", "set", "beta", "--split", "on=0%,off=100%")
+	mustFail(t, failure.ExitConflict, "conflict", "change", "apply", id)
+	mustFail(t, failure.ExitConflict, "conflict", "flag", "target", "beta", "off", "acme", "--edit-change", id)
+
+	mustRun(t, "flag", "set", "beta", "--default", "on", "--edit-change", id)
+	mustRun(t, "change", "apply", id)
+	require.Equal(t, "on", betaVariantOn(t, "01", "initech"))
+}
+
+func TestUnkillRequest_ConflictsOnlyWithLaterKill(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	mustRun(t, "flag", "kill", "beta", "--reason", "first")
+	id := openRequest(t, "flag", "unkill", "beta")
+	mustRun(t, "flag", "target", "beta", "on", "acme")
+	mustRun(t, "change", "apply", id)
+	require.Equal(t, "on", betaVariantOn(t, "01", "acme"))
+
+	mustRun(t, "flag", "kill", "beta", "--reason", "second")
+	id = openRequest(t, "flag", "unkill", "beta")
+	mustRun(t, "flag", "kill", "beta", "--reason", "third")
+	mustFail(t, failure.ExitConflict, "killed again", "change", "apply", id)
+	require.Equal(t, "off", betaVariantOn(t, "01", "acme"))
+}
+
 func TestScheduledRequests_EffectKeepsLaterStage(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)

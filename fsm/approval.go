@@ -38,7 +38,7 @@ func (ct *changeTransition) checkAuthorPermission() error {
 // token blocked such a request, a feature would stay on beyond the end that was approved.
 func (ct *changeTransition) isApprovedEnd() bool {
 	return ct.draft.state.version >= stateversion.ProtectedEnds && ct.change.Status == ChangeScheduled && ct.countValidApprovals() > 0 &&
-		ct.draft.before.OnlyReducesExposure(ct.change.Commands())
+		ct.change.OnlyReducesExposure(ct.draft.before)
 }
 
 // countValidApprovals returns the number of distinct approvers who approved the current diff and still have the permission to.

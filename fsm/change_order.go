@@ -116,7 +116,7 @@ const maxEarlierChanges = 50
 // uses, or use what c writes. They are in the order in which they run: at one time, reductions of exposure come first.
 func (e *Environment) earlierChanges(stateVersion int, c *Change, at int64) []*Change {
 	rank := func(x *Change) int {
-		return ifElse(stateVersion >= stateversion.Rescues && e.OnlyReducesExposure(x.Commands()), 0, 1)
+		return ifElse(stateVersion >= stateversion.Rescues && x.OnlyReducesExposure(e), 0, 1)
 	}
 	compare := func(a, b *Change, timeOfB int64) int {
 		if a.NotBefore != timeOfB {

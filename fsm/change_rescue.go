@@ -78,7 +78,7 @@ func (d *draft) stopChangesOf(reasons map[string]string, selects func(*Change) b
 		}
 		nodes := d.nodesWrittenBy(c)
 		at := slices.IndexFunc(nodes, func(node string) bool { return reasons[node] != "" })
-		if at >= 0 && !d.env.OnlyReducesExposure(c.Commands()) {
+		if at >= 0 && !c.OnlyReducesExposure(d.env) {
 			d.stopChange(c, reasons[nodes[at]])
 		}
 	}

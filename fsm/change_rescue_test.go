@@ -1,10 +1,12 @@
 package fsm_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 )
@@ -79,6 +81,44 @@ func TestRescue_StopsAllRequestsButReductions(t *testing.T) {
 			n.runDueChangeAt(monday+1000, lower, fsm.ChangeApplied)
 			n.runDueChangeAt(monday+2000, disable, fsm.ChangeApplied)
 			require.Equal(t, "off", n.evaluateForUser1("sale").Variant)
+		})
+	}
+}
+
+func TestRescue_KeepsReductionThatWasMadeBeforeOtherEdits(t *testing.T) {
+	flag := func(description, targets string, percent int) fsm.Command {
+		return putFlagCommand(t, fmt.Sprintf(`{"key":"f","type":"boolean","enabled":true,"description":%q,"off":"off",
+			"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"off"},"rules":[
+			{"id":"pro","if":[{"attribute":"plan","operator":"in","values":["pro"]}],
+				"then":{"split":{"weights":[{"variant":"on","weight":%d},{"variant":"off","weight":%d}]}}},
+			{"id":"targets","if":[{"attribute":"targetingKey","operator":"in","values":[%s]}],"then":{"variant":"on"}}]}`,
+			description, 1000*percent, 1000*(100-percent), targets))
+	}
+	const both = `"trial","keep"`
+	for name, c := range map[string]struct {
+		restored, request fsm.Command
+		isKept            bool
+	}{
+		"the end of a trial":          {flag("old", both, 50), flag("new", `"keep"`, 50), true},
+		"a lower percentage":          {flag("old", both, 50), flag("new", both, 25), true},
+		"a further target":            {flag("old", both, 50), flag("new", both+`,"more"`, 50), false},
+		"a percentage that is higher": {flag("old", both, 0), flag("new", both, 25), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			restored := n.mustApply(c.restored).Revision
+			n.mustApply(flag("new", both, 50))
+			id := n.openEdit(friday, c.request)
+			n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "f", Revision: restored})
+			if !c.isKept {
+				n.requireStopped(id, friday, "was reverted")
+				return
+			}
+			n.runDueChangeAt(friday, id, fsm.ChangeApplied)
+			record, _ := n.devEnv().Flag("f")
+			require.Equal(t, "old", record.Flag().Description)
+			isTrialOff := n.devEnv().Snapshot().Evaluate("f", evaluator.NewContext("trial")).Variant == "off"
+			require.Equal(t, name == "the end of a trial", isTrialOff)
 		})
 	}
 }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"reflect"
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -26,6 +27,34 @@ func (e *Environment) OnlyReducesExposure(commands []Command) bool {
 		}
 		return true
 	})
+}
+
+// OnlyReducesExposure is Environment.OnlyReducesExposure for the edit of a request, which does not set back the later edits of its flags.
+func (c *Change) OnlyReducesExposure(e *Environment) bool {
+	commands := c.Commands()
+	return len(commands) > 0 && !slices.ContainsFunc(commands, func(command Command) bool {
+		put, isPut := command.(PutFlag)
+		return !e.OnlyReducesExposure([]Command{command}) && !(isPut && c.merges() && e.reducesSince(c.Base, put.Flag))
+	})
+}
+
+// reducesSince reports whether a definition only moves users off when it is compared with its flag at a revision. The results that the
+// flag served then must be unchanged, because a later write may have lowered them further. Apply calls it, so it cannot merge.
+func (e *Environment) reducesSince(revision uint64, edited *evaluator.Flag) bool {
+	it, exists := e.item(model.ObjectFlag, edited.Key)
+	versions := e.versions(model.ObjectFlag, edited.Key)
+	next := slices.IndexFunc(versions, func(v *itemVersion) bool { return v.Revision > revision })
+	if !exists || it.Created > revision || next < 1 || versions[next-1].Record == nil {
+		return false
+	}
+	// Both are decoded from their records, so that DeepEqual gives the same result on every server.
+	base, current := mustDecode(evaluator.FlagOf(versions[next-1].fullVersion().Record)), mustDecode(evaluator.FlagOf(it.Record))
+	servesOther := func(r evaluator.Rule) bool {
+		now := model.ServeAt(current, model.TargetRule+r.ID)
+		return now != nil && !reflect.DeepEqual(*now, r.Then)
+	}
+	return base.Off == current.Off && reflect.DeepEqual(base.Default, current.Default) && !slices.ContainsFunc(base.Rules, servesOther) &&
+		onlyMovesUsersOff(base, edited.WithRanges(base), e.Overrides(it.Key))
 }
 
 // editReducesExposure is OnlyReducesExposure for the definition that an item edit writes.

@@ -50,7 +50,8 @@ func OfSchedule(x model.Override, now int64) Step {
 func OfChange(env *fsm.Environment, c *fsm.Change) Step {
 	commands := c.Commands()
 	startsSomething := func(command fsm.Command) bool { return !isEnd(env, command) }
-	return Step{At: c.StartTime(), Change: c, isEnd: len(commands) > 0 && !slices.ContainsFunc(commands, startsSomething)}
+	return Step{At: c.StartTime(), Change: c,
+		isEnd: c.OnlyReducesExposure(env) || len(commands) > 0 && !slices.ContainsFunc(commands, startsSomething)}
 }
 
 // isEnd reports whether a command only reduces exposure, only removes keys from a segment, or releases a part of a flag.

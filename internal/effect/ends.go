@@ -11,7 +11,7 @@ import (
 // request whose effect is partial.
 func TakesFeatureAway(state *fsm.State, env *fsm.Environment, c *fsm.Change) bool {
 	reduces := func(command fsm.Command) bool { return env.OnlyReducesExposure([]fsm.Command{command}) }
-	if c.Oversized() || slices.ContainsFunc(c.Commands(), reduces) {
+	if c.Oversized() || c.OnlyReducesExposure(env) || slices.ContainsFunc(c.Commands(), reduces) {
 		return true
 	}
 	cancellation := Describe(state, fsm.EffectBetween(env, env), Options{Cancelled: c.ID})

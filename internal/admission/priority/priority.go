@@ -144,9 +144,9 @@ func ofChangeAction(state *fsm.State, c fsm.TransitionChange) Level {
 	case fsm.ChangeActionApprove, fsm.ChangeActionApply:
 		return content
 	case fsm.ChangeActionDue:
-		return emergencyIf(ok && env.OnlyReducesExposure(change.Commands()), max(content, Supporting))
+		return emergencyIf(ok && change.OnlyReducesExposure(env), max(content, Supporting))
 	case fsm.ChangeActionCancel, fsm.ChangeActionReject: // they stop a planned release, as the pause of a schedule does
-		return emergencyIf(ok && change.Status == fsm.ChangeScheduled && !env.OnlyReducesExposure(change.Commands()), Ordinary)
+		return emergencyIf(ok && change.Status == fsm.ChangeScheduled && !change.OnlyReducesExposure(env), Ordinary)
 	}
 	return Ordinary
 }

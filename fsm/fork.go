@@ -265,7 +265,13 @@ func (s *State) nodesOfChange(e *Environment, c *Change) (writes, uses []string)
 		}
 		return writes, uses
 	}
+	var indirect []Command // those whose items must be looked up, which every write would otherwise do for every request
 	for _, command := range c.Commands() {
+		if isMergeable(command) {
+			writes = append(writes, nodeOf(command))
+		} else {
+			indirect = append(indirect, command)
+		}
 		switch command := command.(type) {
 		case PutFlag:
 			uses = append(uses, newItem("", nil, command.Flag.References()).referencedNodes()...)
@@ -287,10 +293,11 @@ func (s *State) nodesOfChange(e *Environment, c *Change) (writes, uses []string)
 			}
 		}
 	}
-	writes = slices.DeleteFunc(e.writtenNodes(c.Commands()), func(node string) bool {
-		kind, _ := splitNode(node)
-		return kind != model.ObjectFlag && kind != model.ObjectSegment
-	})
+	for _, node := range e.writtenNodes(indirect) {
+		if kind, _ := splitNode(node); kind == model.ObjectFlag || kind == model.ObjectSegment {
+			writes = append(writes, node)
+		}
+	}
 	slices.Sort(writes)
 	return slices.Compact(writes), uses
 }

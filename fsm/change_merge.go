@@ -204,7 +204,7 @@ func writesRecord(c Command, it *item) bool {
 func writesOf[T any](e *Environment, c *Change, versions []*itemVersion, decode func([]byte) (*T, error)) (writes []merge.Write[T]) {
 	for _, v := range versions {
 		w := merge.Write[T]{Definition: mustDecode(decode(v.fullVersion().Record))}
-		if v.Origin != nil && v.Actor.Kind == model.ActorSystem { // only a request that was due is applied by the cluster
+		if v.Origin != nil { // the actor does not matter, because the preview of a due request must count as well
 			earlier, ok := e.Change(v.Origin.ChangeID)
 			w.IsEarlierStage = ok && earlier.NotBefore != 0 && earlier.NotBefore <= c.StartTime()
 		}
@@ -264,7 +264,7 @@ func mergeFlagCommand(c *Change, command Command, history []merge.Write[evaluato
 	case SetArchived:
 		edited.Archived, edit.Named = command.Archived, []string{merge.PathArchived}
 	case PutFlag:
-		edit.Edited, edit.Named = command.Flag, c.namedPaths(nodeOf(command))
+		edit.Edited, edit.Named = c.withSwitches(command), c.namedPaths(nodeOf(command))
 	}
 	flag, conflicts := merge.Flag(edit, history[1:])
 	put, isPut := command.(PutFlag)
@@ -273,6 +273,20 @@ func mergeFlagCommand(c *Change, command Command, history []merge.Write[evaluato
 	}
 	put.Flag = flag
 	return put, conflicts
+}
+
+// withSwitches returns the definition that a command puts, enabled and archived as the other commands of the request leave it.
+func (c *Change) withSwitches(put PutFlag) *evaluator.Flag {
+	flag := *put.Flag
+	for _, command := range c.Commands() {
+		if enable, ok := command.(SetEnabled); ok && enable.Key == flag.Key {
+			flag.Enabled = enable.Enabled
+		}
+		if archive, ok := command.(SetArchived); ok && archive.Key == flag.Key {
+			flag.Archived = archive.Archived
+		}
+	}
+	return &flag
 }
 
 // mergeSegmentCommand is mergeFlagCommand for a segment.

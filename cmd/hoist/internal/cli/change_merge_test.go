@@ -56,6 +56,17 @@ func TestEditChange_ResolvesConflictOfValueThatItNamesAgain(t *testing.T) {
 	require.Equal(t, "on", betaVariantOn(t, "01", "initech"))
 }
 
+func TestRequest_AgreesWithWriteOfItsNetValue(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off")
+	id := openRequest(t, "flag", "target", "beta", "on", "acme")
+	mustRun(t, "flag", "enable", "beta", "--edit-change", id)
+	mustRun(t, "flag", "enable", "beta")
+	mustRun(t, "change", "apply", id)
+	require.Equal(t, "on", betaVariantOn(t, "01", "acme"))
+}
+
 func TestUnkillRequest_ConflictsOnlyWithLaterKill(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)

@@ -67,7 +67,9 @@ func (*writer) pausedByKillWarnings(_ context.Context, w *checkedWrite) (warning
 	if !ok {
 		return nil
 	}
-	isNewKill := func(x model.Override) bool { return x.Owner == model.OwnerKill && x.Revision == w.receipt.GetRevision() }
+	isNewKill := func(x model.Override) bool {
+		return x.Owner == model.OwnerKill && x.Revision == w.receipt.GetRevision()
+	}
 	for _, r := range env.LiveRollouts() {
 		if r.Phase.Live() && slices.ContainsFunc(env.Overrides(r.Flag), isNewKill) {
 			warnings = append(warnings, pausedRetirementWarning(r))

@@ -310,6 +310,20 @@ func revertAndRequireRestored(t *testing.T, f *fixture, target servedState) bool
 	if slices.ContainsFunc(plan.Notes, func(n Note) bool { return n.Kind == NoteSkipped }) {
 		return false
 	}
-	require.Equal(t, target.env.DeclaredHash(), f.devEnvironment().DeclaredHash())
+	require.Equal(t, sortedContent(target.env), sortedContent(f.devEnvironment()))
 	return true
+}
+
+// sortedContent returns the records of all flags and segments. It sorts the keys of segments, because their order is no change.
+func sortedContent(env *fsm.Environment) (records []string) {
+	content := env.Content()
+	for _, flag := range content.Flags {
+		records = append(records, string(flag.Canonical()))
+	}
+	for _, segment := range content.Segments {
+		sorted := *segment
+		sorted.Include = slices.Sorted(slices.Values(segment.Include))
+		records = append(records, string(sorted.Canonical()))
+	}
+	return records
 }

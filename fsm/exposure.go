@@ -13,39 +13,54 @@ import (
 // This file decides whether a write only reduces exposure. It evaluates no contexts, and reports false whenever it is unsure.
 
 // OnlyReducesExposure reports whether the commands, applied to e, only move users to the off variants of their flags. The result depends
-// on e: lowering 50 % to 25 % does not reduce exposure once the flag is at 0 %. It is false if there are no commands.
+// on e: lowering 50 % to 25 % does not reduce exposure once the flag is at 0 %. The commands may also edit names, descriptions and tags,
+// but the result is false if they do nothing else, or if there are none.
 func (e *Environment) OnlyReducesExposure(commands []Command) bool {
-	return len(commands) > 0 && !slices.ContainsFunc(commands, func(c Command) bool {
-		it, exists := e.item(model.ObjectFlag, c.target().Key)
-		switch c := c.(type) {
-		case Kill:
-			return !exists || c.Update
-		case SetEnabled:
-			return !exists || c.Enabled
-		case PutFlag:
-			return !exists || !onlyMovesUsersOff(it.Flag(), c.Flag.WithRanges(it.Flag()), e.Overrides(it.Key))
-		}
-		return true
-	})
+	return e.onlyReducesExposureSince(latestRevision, commands)
 }
 
 // OnlyReducesExposure is Environment.OnlyReducesExposure for the edit of a request, which does not set back the later edits of its flags.
 func (c *Change) OnlyReducesExposure(e *Environment) bool {
-	commands := c.Commands()
-	return len(commands) > 0 && !slices.ContainsFunc(commands, func(command Command) bool {
-		put, isPut := command.(PutFlag)
-		return !e.OnlyReducesExposure([]Command{command}) && !(isPut && c.merges() && e.reducesSince(c.Base, put.Flag))
-	})
+	return e.onlyReducesExposureSince(ifElse(c.merges(), c.Base, latestRevision), c.Commands())
 }
 
-// reducesSince reports whether a definition only moves users off when it is compared with its flag at a revision. The results that the
-// flag served then must be unchanged, because a later write may have lowered them further. Apply calls it, so it cannot merge.
-func (e *Environment) reducesSince(revision uint64, edited *evaluator.Flag) bool {
-	it, exists := e.item(model.ObjectFlag, edited.Key)
-	versions := e.versions(model.ObjectFlag, edited.Key)
+// onlyReducesExposureSince is OnlyReducesExposure for commands whose definitions are based on a revision.
+func (e *Environment) onlyReducesExposureSince(revision uint64, commands []Command) (reduces bool) {
+	for _, c := range commands {
+		it, exists := e.item(model.ObjectFlag, c.target().Key)
+		isSafe, onlyDescribes := false, false
+		switch c := c.(type) {
+		case Kill:
+			isSafe = exists && !c.Update
+		case SetEnabled:
+			isSafe = exists && !c.Enabled
+		case PutFlag:
+			if !exists {
+				return false
+			}
+			before := e.comparableFlagAt(revision, it)
+			after := c.Flag.WithRanges(before)
+			served := *after
+			served.Name, served.Description, served.Tags = before.Name, before.Description, before.Tags
+			isSafe = onlyMovesUsersOff(before, &served, e.Overrides(it.Key))
+			onlyDescribes = isSafe && bytes.Equal(served.Canonical(), before.Canonical()) &&
+				!bytes.Equal(after.Canonical(), before.Canonical())
+		}
+		if !isSafe {
+			return false
+		}
+		reduces = reduces || !onlyDescribes
+	}
+	return reduces
+}
+
+// comparableFlagAt returns a flag as it was at a revision, if its default and its rules still serve what they did then. Otherwise it
+// returns the current flag, because a later write may have lowered them further. Apply calls it, so it cannot merge instead.
+func (e *Environment) comparableFlagAt(revision uint64, it *item) *evaluator.Flag {
+	versions := e.versions(model.ObjectFlag, it.Key)
 	next := slices.IndexFunc(versions, func(v *itemVersion) bool { return v.Revision > revision })
-	if !exists || it.Created > revision || next < 1 || versions[next-1].Record == nil {
-		return false
+	if it.Created > revision || next < 1 || versions[next-1].Record == nil {
+		return it.Flag()
 	}
 	// Both are decoded from their records, so that DeepEqual gives the same result on every server.
 	base, current := mustDecode(evaluator.FlagOf(versions[next-1].fullVersion().Record)), mustDecode(evaluator.FlagOf(it.Record))
@@ -53,8 +68,10 @@ func (e *Environment) reducesSince(revision uint64, edited *evaluator.Flag) bool
 		now := model.ServeAt(current, model.TargetRule+r.ID)
 		return now != nil && !reflect.DeepEqual(*now, r.Then)
 	}
-	return base.Off == current.Off && reflect.DeepEqual(base.Default, current.Default) && !slices.ContainsFunc(base.Rules, servesOther) &&
-		onlyMovesUsersOff(base, edited.WithRanges(base), e.Overrides(it.Key))
+	if base.Off != current.Off || !reflect.DeepEqual(base.Default, current.Default) || slices.ContainsFunc(base.Rules, servesOther) {
+		return current
+	}
+	return base
 }
 
 // editReducesExposure is OnlyReducesExposure for the definition that an item edit writes.

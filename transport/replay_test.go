@@ -201,7 +201,7 @@ func normalizeResponse(t *testing.T, e writeRequest, got apitest.Response) (whol
 		warnings, _ := receipt["warnings"].([]any)
 		receipt["warnings"] = append([]any{}, slices.DeleteFunc(warnings, func(w any) bool {
 			return strings.HasPrefix(w.(string), "removed:") || strings.Contains(w.(string), "is paused instead of aborted") ||
-				strings.Contains(w.(string), "to choose it yourself")
+				strings.Contains(w.(string), "policy changed: ")
 		})...)
 		details, _ := receipt["warningDetails"].([]any)
 		receipt["warningDetails"] = append([]any{}, slices.DeleteFunc(details, func(w any) bool {

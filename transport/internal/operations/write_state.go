@@ -49,6 +49,9 @@ func (w *checkedWrite) buildCommand(state *fsm.State) (fsm.Command, error) {
 	}
 	cmd = w.text.normalizeCommand(cmd)
 	w.builtFrom, w.target, w.isUrgent = state, fsm.TargetOf(cmd), priority.Of(state, cmd) == priority.Emergency
+	if c, ok := cmd.(fsm.TransitionChange); ok && (c.Move == fsm.ChangeActionCancel || c.Move == fsm.ChangeActionReject) {
+		w.isUrgent = false // a full disk accepts it, but nothing that users get changes now, so it has time for its effect and warnings
+	}
 	_, w.setsPolicy = cmd.(fsm.SetPolicy)
 	w.movesEnvironments = cmd.Verb() == fsm.OrderEnvironments{}.Verb() || cmd.Verb() == fsm.DeleteEnvironment{}.Verb()
 	w.changesOnlyItems = changesOnlyItems(cmd)

@@ -69,7 +69,8 @@ func findSupersededRequests(
 	title, _ = freetext.Normalize(title, freetext.Title)
 	caller := remote.DecodeActor(self.GetActor())
 	for _, c := range open.GetChanges() {
-		if c.GetKind() == string(fsm.ChangeEdit) && c.GetTitle() == title && model.SameApprover(remote.DecodeActor(c.GetAuthor()), caller) &&
+		if c.GetKind() == string(fsm.ChangeEdit) && c.GetTitle() == title &&
+			model.SameApprover(remote.DecodeActor(c.GetAuthor()), caller) &&
 			c.GetId() != receipt.GetChangeId() &&
 			(receipt.GetDryRun() || c.GetBaseRevision() <= receipt.GetRevision()) {
 			ids = append(ids, c.GetId())

@@ -399,8 +399,9 @@ func (l *tenantList) replaceEnvironment(e *Environment) {
 	(*l)[t] = &owner
 }
 
-// Governance returns an environment's effective policy. The defaults depend on the preceding environment.
-func (s *State) Governance(tenant, env string) (model.Governance, bool) {
+// Governance returns an environment's effective policy. The defaults depend on the preceding environment. It has a value receiver because
+// it was released in the method set of State.
+func (s State) Governance(tenant, env string) (model.Governance, bool) {
 	t, i, ok := s.tenantList.find(tenant, env)
 	if !ok {
 		return model.Governance{}, false

@@ -94,7 +94,8 @@ func (d *draft) nodesWrittenBy(c *Change) []string {
 	if c.Footprint != nil {
 		return c.Footprint.Writes
 	}
-	writes, _ := d.state.nodesOfChange(d.before, c)
+	// Not d.before: within a batch of entries, recording the edits has changed its index in place.
+	writes, _ := d.state.nodesOfChange(d.env, c)
 	return writes
 }
 

@@ -91,7 +91,7 @@ func TestBlockedWarning_FollowsReferencesToScheduledRequests(t *testing.T) {
 		"a flag that uses a deleted segment": {[]fsm.Command{deleteBeta}, flagForSegment(t, "new", "beta"), 1},
 		"a key that differs only in case":    {[]fsm.Command{put(booleanFlag(t, "new"))}, booleanFlag(t, "New"), 1},
 		"the flag of an earlier request": {[]fsm.Command{
-			fsm.Batch{Commands: []fsm.Command{put(booleanFlag(t, "pay", "web")), put(flagServing(t, "search", "off"))}},
+			fsm.Batch{Commands: []fsm.Command{put(booleanFlag(t, "pay", "web")), put(flagServing(t, "search", "off")), deleteBeta}},
 			put(booleanFlag(t, "search")),
 		}, booleanFlag(t, "pay", "shop"), 2},
 	} {

@@ -82,7 +82,7 @@ func TestTimeline_WarnsAuthorsOfRequestsThatWillNotRun(t *testing.T) {
 		"--change", "launch", "--start-at", "2090-11-10T00:00:00Z"))[2]
 	mustRun(t, "change", "approve", id, "--token", bob)
 
-	later := runHoist(t, "flag", "set", "sale", "--description", "text", "--default", "off",
+	later := runHoist(t, "flag", "set", "sale", "--description", "text", "--default", "off", "--owner", "shop",
 		"--change", "text", "--start-at", "2090-11-12T00:00:00Z").Stderr
 	require.Contains(t, later, "The request will fail unless its conflict is resolved.")
 	require.Regexp(t, `warning: the request will fail at its start time, 2090-11-1\d \S+: change `+id, later)

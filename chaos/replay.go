@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/verdict"
 )
 
 // replayed is the result of applying the committed log to a fresh state machine and to the reference model. It keeps hashes instead of
@@ -81,7 +82,8 @@ func replay(e Evidence) (*replayed, []Violation) {
 func (r *replayed) compareWithModel(e Entry, o fsm.Outcome) (out []Violation) {
 	a := r.model.apply(e.Entry)
 	r.outcomes, r.predictions = append(r.outcomes, o), append(r.predictions, a)
-	if a.request.id != "" {
+	// An entry with an outdated verdict changes nothing and stores no outcome. The leader repeats it under the same request ID.
+	if a.request.id != "" && !errors.Is(o.Err, verdict.ErrOutdated) {
 		if _, again := r.request[a.request]; !again {
 			r.request[a.request] = e.Index
 		}

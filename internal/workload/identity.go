@@ -41,7 +41,7 @@ func FromEnvironment(getenv func(string) string) (*Session, error) {
 	address, err := url.Parse(get("ACTIONS_ID_TOKEN_REQUEST_URL"))
 	if err != nil || address.Host == "" || requestToken == "" {
 		return nil, errors.New("HOIST_GITHUB_AUDIENCE is set, but GitHub Actions offers this job no ID token: " +
-			"give the job the permission id-token: write, which pull requests from forks never get")
+			"give the job the permission id-token: write, which a pull_request job from a fork does not get")
 	}
 	query := address.Query()
 	query.Set("audience", audience)

@@ -54,7 +54,8 @@ type workloadBinding struct {
 	Lifetime     string            `yaml:"lifetime"`     // of a session
 
 	lifetime time.Duration
-	identity string // name of the claim that identifies the workload
+	identity string   // name of the claim that identifies the workload
+	events   []string // if not empty, the only values of eventClaim that match
 	stored   fsm.WorkloadBinding
 }
 
@@ -75,8 +76,9 @@ func ReadWorkloads(path string) (*Workloads, error) {
 		if err := issuer.prepare(); err != nil {
 			return nil, fmt.Errorf("issuers, entry %d: %w", i+1, err)
 		}
-		if slices.ContainsFunc(file.Issuers[:i], func(other *workloadIssuer) bool { return other.Issuer == issuer.Issuer }) {
-			return nil, fmt.Errorf("issuers, entry %d: issuer %s is listed twice; put its bindings into one entry", i+1, issuer.Issuer)
+		if slices.ContainsFunc(file.Issuers[:i], issuer.acceptsSameTokens) {
+			return nil, fmt.Errorf("issuers, entry %d: issuer %s is listed twice with the same audience and keys_url; "+
+				"put its bindings into one entry, or give each cluster its own keys_url", i+1, issuer.Issuer)
 		}
 		for _, b := range issuer.Bindings {
 			if err := b.prepare(issuer); err != nil {
@@ -158,6 +160,12 @@ func (i *workloadIssuer) prepare() (err error) {
 	return err
 }
 
+// acceptsSameTokens reports whether two entries are duplicates. The URL alone does not identify an issuer: self-managed Kubernetes clusters
+// have the same URL by default, and different keys.
+func (i *workloadIssuer) acceptsSameTokens(other *workloadIssuer) bool {
+	return i.Issuer == other.Issuer && i.Audience == other.Audience && i.KeysURL == other.KeysURL
+}
+
 func isSecureAddress(address string) bool {
 	u, err := url.Parse(address)
 	return err == nil && isSecureURL(u)
@@ -186,6 +194,9 @@ func (b *workloadBinding) prepare(issuer *workloadIssuer) (err error) {
 	}
 	if b.lifetime, err = parseLimit("lifetime", b.Lifetime, defaultWorkloadLifetime, time.Hour); err != nil {
 		return err
+	}
+	if b.Role != model.RoleViewer && b.Claims[eventClaim] == "" {
+		b.events = p.trustedEvents
 	}
 	b.Tenant = cmp.Or(b.Tenant, fsm.DefaultTenant)
 	identity := []string{b.Tenant, b.Name, issuer.Issuer}

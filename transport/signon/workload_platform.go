@@ -15,15 +15,28 @@ type platform struct {
 	identities   []string
 	identityHelp string
 
+	// trustedEvents lists the values of eventClaim that a binding with a writing role matches unless it names that claim itself. It is
+	// empty if the platform never gives an outsider's job the claims of a trusted branch.
+	trustedEvents []string
+
 	describeRun func(claimSets) string // for audit events
 }
+
+// eventClaim names the event that started a run of GitHub Actions.
+const eventClaim = "event_name"
 
 var platforms = map[string]platform{
 	"github": {
 		issuer: "https://token.actions.githubusercontent.com", defaultAudience: "https://github.com/", maxAge: 10 * time.Minute,
 		identities:   []string{"repository_id"},
 		identityHelp: "repository_id, without a wildcard",
-		describeRun:  func(c claimSets) string { return c.text("repository") + " run " + c.text("run_id") },
+		// These events need write access to the repository, except pull_request, which has its own ref until it is merged. Most others,
+		// such as pull_request_target, issue_comment and workflow_run, have the ref of the default branch even if a visitor caused them.
+		trustedEvents: []string{
+			"create", "delete", "deployment", "merge_group", "pull_request", "push", "registry_package", "release", "repository_dispatch",
+			"schedule", "workflow_dispatch",
+		},
+		describeRun: func(c claimSets) string { return c.text("repository") + " run " + c.text("run_id") },
 	},
 	"gitlab": {
 		maxAge:       24 * time.Hour, // a job gets one token, which expires with the job's timeout

@@ -1,6 +1,7 @@
 package signon
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -125,6 +126,66 @@ func TestWorkloads_VerifyNamesWhatIsWrong(t *testing.T) {
 	require.ErrorContains(t, err, `is not for tenant "acme"`)
 	_, err = w.Verify(t.Context(), other, "")
 	require.NotContains(t, err.Error(), "deploy", "other repositories learn nothing about the bindings")
+}
+
+func TestWorkloads_WritingBindingMatchesOnlyTrustedEvents(t *testing.T) {
+	issuer, withoutViewer := startWorkloadIssuer(t)
+	w, err := readEditedWorkloads(t, "https://ci.example.com", issuer.URL, "lifetime: 5m}\n", `lifetime: 5m}
+      - {name: after-tests, claims: {repository_id: "74", event_name: workflow_run}, role: editor}
+      - {name: review, claims: {repository_id: "74"}, role: viewer}
+`)
+	require.NoError(t, err)
+	for binding, events := range map[string][]any{
+		"deploy":      {"push", "schedule", "workflow_dispatch", "pull_request"}, // a merged pull request has the ref of its base
+		"after-tests": {"workflow_run"},
+		"review":      {"pull_request_target", "issue_comment", "issues", "discussion", "fork", "watch", "future_event", nil},
+	} {
+		for _, event := range events {
+			signIn, err := w.Verify(t.Context(), issuer.Token(issuertest.GitHub(), issuertest.Claims{"event_name": event}), "")
+			require.NoError(t, err)
+			require.Equal(t, binding+" (acme/shop run 1234)", signIn.Session.Name, event)
+		}
+	}
+	_, err = withoutViewer.Verify(t.Context(), issuer.Token(issuertest.GitHub(), issuertest.Claims{"event_name": "workflow_run"}), "")
+	require.ErrorContains(t, err, `the event "workflow_run" (to allow it, add a binding with that event_name)`)
+}
+
+func TestWorkloads_ClustersWithOneIssuerURLUseTheirOwnKeys(t *testing.T) {
+	const url, account = "https://kubernetes.default.svc.cluster.local", "system:serviceaccount:default:operator"
+	staging, production := issuertest.Start(t), issuertest.Start(t)
+	entry := func(name, audience string, cluster *issuertest.Issuer) string {
+		return fmt.Sprintf("- {platform: kubernetes, issuer: %q, audience: %s, keys_url: %q, "+
+			"bindings: [{name: %s, role: editor, claims: {sub: %q}}]}\n", url, audience, cluster.URL+"/keys", name, account)
+	}
+	read := func(second string) (*Workloads, error) {
+		return readEditedWorkloads(t, workloadsFile, "issuers:\n"+entry("staging", "a", staging)+second)
+	}
+	signIn := func(w *Workloads, cluster *issuertest.Issuer, audiences ...string) string {
+		got, err := w.Verify(t.Context(), cluster.Token(issuertest.Claims{"iss": url, "sub": account, "aud": audiences}), "")
+		if err != nil {
+			return err.Error()
+		}
+		return got.Session.Name
+	}
+	w, err := read(entry("production", "b", production))
+	require.NoError(t, err)
+	require.Regexp(t, "^staging ", signIn(w, staging, "a"))
+	require.Regexp(t, "^production ", signIn(w, production, "b"))
+	require.Regexp(t, "^production ", signIn(w, production, "a", "b"))
+	require.Contains(t, signIn(w, staging, "b"), "invalid signature")
+	require.Contains(t, signIn(w, production, "c"), `expected "b"`)
+
+	w, err = read(entry("production", "a", production))
+	require.NoError(t, err)
+	staging.Down.Store(true)
+	require.Regexp(t, "^production ", signIn(w, production, "a"))
+	require.Contains(t, signIn(w, staging, "a"), "cannot fetch the signing keys")
+	staging.Down.Store(false)
+	w.issuers[0].keys.latest.Drop()
+	require.Regexp(t, "^staging ", signIn(w, staging, "a"))
+
+	_, err = read(entry("production", "a", staging))
+	require.ErrorContains(t, err, "is listed twice")
 }
 
 func TestIssuerKeys_FollowRotationAndOutlastOutage(t *testing.T) {

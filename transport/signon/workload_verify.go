@@ -61,21 +61,43 @@ func (w *Workloads) authenticate(ctx context.Context, idToken string) (*workload
 	if err != nil || token.UnsafeClaimsWithoutVerification(&standard) != nil {
 		return nil, nil, newError(model.KindDenied, "invalid ID token: expected a signed JWT of GitHub Actions, GitLab CI or Kubernetes")
 	}
-	at := slices.IndexFunc(w.issuers, func(i *workloadIssuer) bool { return i.Issuer == standard.Issuer })
-	if at < 0 {
+	candidates := w.issuersOf(standard)
+	if len(candidates) == 0 {
 		return nil, nil, newError(model.KindDenied, "issuer %.200q of the ID token not found in workloads_file", standard.Issuer)
 	}
-	issuer := w.issuers[at]
-	keys, err := issuer.keys.find(ctx, token.Headers[0].KeyID)
-	if err != nil {
-		return nil, nil, newError(apierror.KindNotReady, "cannot fetch the signing keys of %s: %v. "+
-			"If this persists, check keys_url, ca_file and token_file in workloads_file; static tokens keep working", issuer.Issuer, err)
+	failure := newError(model.KindDenied, "invalid signature of the ID token: no current key of %s has signed it", standard.Issuer)
+	for _, issuer := range candidates {
+		keys, err := issuer.keys.find(ctx, token.Headers[0].KeyID)
+		if err != nil {
+			failure = newError(apierror.KindNotReady, "cannot fetch the signing keys of %s: %v. "+
+				"If this persists, check keys_url, ca_file and token_file in workloads_file; static tokens keep working", issuer.Issuer, err)
+			continue
+		}
+		var verified claims
+		if slices.ContainsFunc(keys, func(key jose.JSONWebKey) bool { return token.Claims(key, &verified) == nil }) {
+			return issuer, verified, issuer.checkStandardClaims(standard, time.Now())
+		}
 	}
-	var verified claims
-	if !slices.ContainsFunc(keys, func(key jose.JSONWebKey) bool { return token.Claims(key, &verified) == nil }) {
-		return nil, nil, newError(model.KindDenied, "invalid signature of the ID token: no current key of %s has signed it", issuer.Issuer)
+	return nil, nil, failure
+}
+
+// issuersOf returns the entries that have the issuer and an audience of an unverified token. If none has its audience, it returns all
+// entries of the issuer, so that only the holder of a genuine token learns the expected audience.
+func (w *Workloads) issuersOf(c jwt.Claims) []*workloadIssuer {
+	var all, addressed []*workloadIssuer
+	for _, issuer := range w.issuers {
+		if issuer.Issuer != c.Issuer {
+			continue
+		}
+		all = append(all, issuer)
+		if c.Audience.Contains(issuer.Audience) {
+			addressed = append(addressed, issuer)
+		}
 	}
-	return issuer, verified, issuer.checkStandardClaims(standard, time.Now())
+	if len(addressed) > 0 {
+		return addressed
+	}
+	return all
 }
 
 func (i *workloadIssuer) checkStandardClaims(c jwt.Claims, now time.Time) error {
@@ -135,6 +157,10 @@ func (b *workloadBinding) mismatch(c claims, tenant string) string {
 		case !model.MatchKey(b.Claims[name], value):
 			return fmt.Sprintf("needs %s %q, not %q", name, b.Claims[name], value)
 		}
+	}
+	if event := c.scalar(eventClaim); len(b.events) > 0 && !slices.Contains(b.events, event) {
+		return fmt.Sprintf("can write, and users without write access may be able to cause the event %q "+
+			"(to allow it, add a binding with that %s)", event, eventClaim)
 	}
 	return ""
 }

@@ -30,7 +30,7 @@ type Claims map[string]any
 func GitHub() Claims {
 	return Claims{
 		"sub": "repo:acme/shop:ref:refs/heads/main", "repository": "acme/shop", "repository_id": "74", "repository_owner_id": "65",
-		"ref": "refs/heads/main", "run_id": "1234", "actor": "ann",
+		"ref": "refs/heads/main", "event_name": "push", "run_id": "1234", "actor": "ann",
 	}
 }
 

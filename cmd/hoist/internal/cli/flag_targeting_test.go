@@ -45,6 +45,31 @@ func TestFlagTarget_PrecedesRulesAndMovesUsers(t *testing.T) {
 	mustRunWithStderr(t, "--enabled --default off", "flag", "target", "disabled", "on", "acme")
 }
 
+func TestFlagTarget_FindsListsAfterRules(t *testing.T) {
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	mustRun(t, "flag", "target", "beta", "on", "acme", "globex")
+	const note = "rule 1 (plan-free) comes before the individual targets of on"
+	addFirst := []string{"flag", "rule", "add", "beta", "--if", "plan in free", "--then", "off", "--position", "1"}
+	mustRunWithStderr(t, note, addFirst...)
+	require.Equal(t, "off", betaVariant(t, "targetingKey=acme", "plan=free"))
+
+	mustRun(t, "flag", "target", "beta", "on", "acme", "--remove")
+	require.Equal(t, "off", betaVariant(t, "targetingKey=acme"))
+	mustRunWithStderr(t, note, "flag", "target", "beta", "on", "initech")
+	mustRun(t, "flag", "target", "beta", "off", "globex")
+	mustFail(t, failure.ExitConflict, "target of off, not of on", "flag", "target", "beta", "on", "initech", "globex", "--remove")
+	require.Equal(t, "on", betaVariant(t, "targetingKey=initech"))
+	require.Contains(t, mustRun(t, addFirst...), "rule 2 (plan-free) moved to position 1")
+	require.Contains(t, mustRun(t, addFirst...), "no change")
+	mustRun(t, "flag", "target", "beta", "off", "globex", "--remove")
+	require.Equal(t, "off", betaVariant(t, "targetingKey=globex"))
+
+	mustRun(t, "flag", "rule", "add", "beta", "--if", "targetingKey in hooli", "--then", "on", "--id", "pilot")
+	mustFail(t, failure.ExitConflict, `rule 3 (pilot) lists "hooli"`, "flag", "target", "beta", "on", "hooli", "--remove")
+	mustFail(t, failure.ExitUsage, "line break", "flag", "target", "beta", "on", "ann\nbob")
+}
+
 func TestFlagRule_AddsAndRemoves(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")

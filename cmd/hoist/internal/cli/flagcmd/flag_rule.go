@@ -127,7 +127,7 @@ Operators: ` + strings.Join(
 	f.StringVar(&then, "then", "", "variant to serve, or a split such as on=10%,off=90%")
 	f.StringVar(&rule.ID, "id", "", "ID of the rule (default: derived from the first condition)")
 	f.StringVar(&rule.Description, "description", "", "what the rule is for")
-	f.IntVar(&position, "position", 0, "position among the rules, from 1 (default: last)")
+	f.IntVar(&position, "position", 0, "position among the rules, from 1; lists of individual targets count too (default: last)")
 	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		for _, text := range conditions {
 			clause, err := parseCondition(text)
@@ -147,7 +147,13 @@ Operators: ` + strings.Join(
 			if f.Changed("position") && (position < 1 || position > len(flag.Rules)+1) {
 				return "", failure.Usage(cmd, "invalid --position %d: expected 1 to %d", position, len(flag.Rules)+1)
 			}
-			return addRule(flag, rule, position, a.ScopedOptions())
+			result, err := addRule(flag, rule, position, a.ScopedOptions())
+			if err == nil && position > 0 {
+				if i := slices.IndexFunc(flag.Rules[position-1:], isTargetList); i >= 0 {
+					noteRuleBeforeTargets(a, flag, position-1+i)
+				}
+			}
+			return result, err
 		})
 		return suggestSegment(cmd.Context(), a, rule, err)
 	}
@@ -194,8 +200,8 @@ func parseServe(text string) (evaluator.Serve, error) {
 	return evaluator.Serve{Split: split}, err
 }
 
-// addRule inserts a rule at a position from 1, or last for 0. It does not add a rule that the flag already has, so a script can be
-// repeated. targetOptions ends the commands that an error suggests.
+// addRule inserts a rule at a position from 1, or last for 0. A rule that the flag already has is not added again, so a script can be
+// repeated; it moves up if it comes after the position. targetOptions ends the commands that an error suggests.
 func addRule(flag *evaluator.Flag, rule evaluator.Rule, position int, targetOptions string) (result string, err error) {
 	if rule.Then.Split == nil {
 		if err := requireVariant(flag, rule.Then.Variant); err != nil {
@@ -203,10 +209,14 @@ func addRule(flag *evaluator.Flag, rule evaluator.Rule, position int, targetOpti
 		}
 	}
 	for i, old := range flag.Rules {
-		if sameTargeting(old, rule) && cmp.Or(rule.ID, old.ID) == old.ID && cmp.Or(position, i+1) == i+1 &&
-			cmp.Or(rule.Description, old.Description) == old.Description {
+		if !sameTargeting(old, rule) || cmp.Or(rule.ID, old.ID) != old.ID || cmp.Or(rule.Description, old.Description) != old.Description {
+			continue
+		}
+		if position == 0 || position > i {
 			return fmt.Sprintf("already has this rule (%s)", old.ID), nil
 		}
+		flag.Rules = slices.Insert(slices.Delete(flag.Rules, i, i+1), position-1, old)
+		return fmt.Sprintf("changed: rule %d (%s) moved to position %d", i+1, old.ID, position), nil
 	}
 	if ruleIndex(flag, rule.ID) >= 0 {
 		return "", &failure.Error{Code: failure.ExitConflict, Try: "another --id, or hoist flag edit " + flag.Key,

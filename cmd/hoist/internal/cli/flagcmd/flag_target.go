@@ -1,9 +1,10 @@
-// This file implements individual targets. They are the leading rules of a flag, one per variant, exactly as the web UI stores them
-// (web/app/src/flag-edits.ts).
+// This file implements individual targets. They are stored as one rule per variant, as in the web UI (web/app/src/flag-edits.ts), and are
+// recognized by their ID and their clause at any position.
 
 package flagcmd
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/merge"
 )
 
@@ -22,8 +24,9 @@ func flagTargetCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "target FLAG VARIANT USER...",
 		Short: "Serve a variant to individual users, such as one customer",
-		Long: `Serve a variant to the users with these targeting keys. Individual targets take precedence over all rules, and a user who is a target of
-another variant is moved. The write fails if the flag was edited concurrently. The USER - reads one key per line from standard input.
+		Long: `Serve a variant to the users with these targeting keys. Individual targets take precedence over all rules, except those that you put
+before them. A user who is a target of another variant is moved, and a removal fails if the user would stay listed. The write fails if the
+flag was edited concurrently. The USER - reads one key per line from standard input.
 
 To select users by another attribute, use "hoist flag rule add". For long lists, use a segment.`,
 		Example: `  hoist flag target new-checkout on acme-corp
@@ -44,22 +47,24 @@ To select users by another attribute, use "hoist flag rule add". For long lists,
 			if err := requireVariant(flag, variant); err != nil {
 				return "", err
 			}
-			listed := targetsOf(flag, variant)
+			variants := targetVariants(flag)
 			for _, user := range users {
-				if slices.Contains(listed, user) != remove { // the definition does not show that this user is meant
+				if (variants[user] == variant) != remove { // the definition does not show that this user is meant
 					w.Named = append(w.Named, merge.TargetPath(user))
 				}
 			}
 			if !remove {
-				addTargets(flag, variant, users)
+				noteRuleBeforeTargets(a, flag, addTargets(flag, variant, users))
 				return "changed", nil
 			}
+			if err := removeTargets(flag, variant, users, a.ScopedOptions()); err != nil {
+				return "", err
+			}
 			for _, user := range users {
-				if !slices.Contains(listed, user) {
+				if variants[user] == "" {
 					a.Notef("warning: %.80q is not an individual target of %s; hoist flag get %s shows the rules", user, variant, flag.Key)
 				}
 			}
-			removeTargets(flag, variant, users)
 			return "changed", nil
 		})
 	}
@@ -80,6 +85,12 @@ func readTargets(cmd *cobra.Command, a *command.App, args []string, remove bool)
 			return nil, failure.Usage(cmd, "a USER is empty; specify a targeting key")
 		case !remove && strings.Trim(user, ",") != user:
 			return nil, failure.Usage(cmd, "invalid USER %.80q: separate users with spaces, without commas", user)
+		case !remove && strings.ContainsAny(user, "\r\n"):
+			return nil, failure.Usage(
+				cmd,
+				"invalid USER %.80q: it contains a line break; pass - to read one key per line from standard input",
+				user,
+			)
 		case strings.Contains(user, ","):
 			a.Notef("warning: %.80q is one user, not a list; separate users with spaces", user)
 		}
@@ -87,59 +98,47 @@ func readTargets(cmd *cobra.Command, a *command.App, args []string, remove bool)
 	return file.read(cmd, a, users, file.path)
 }
 
-// targetRules returns the leading rules that hold individual targets. Any other rule, or a second one for a variant, ends them.
-func targetRules(flag *evaluator.Flag) []evaluator.Rule {
-	for i, rule := range flag.Rules {
-		if !merge.IsTargetRule(rule) || indexOfVariant(flag.Rules[:i], rule.Then.Variant) >= 0 {
-			return flag.Rules[:i]
+// isTargetList reports whether a rule holds individual targets. Unlike merge.IsTargetRule, it allows what an edit in a file may add: a
+// description, and keys that YAML reads as numbers.
+func isTargetList(rule evaluator.Rule) bool {
+	if len(rule.If) != 1 {
+		return false
+	}
+	clause := rule.If[0]
+	clause.Values = nil
+	return merge.IsTargetRule(evaluator.Rule{ID: rule.ID, If: []evaluator.Clause{clause}, Then: rule.Then})
+}
+
+// targetKey returns the targeting key that a listed value stands for.
+func targetKey(v evaluator.Value) string {
+	if v.Kind() == evaluator.KindString {
+		return v.AsString()
+	}
+	return string(v.AppendJSON(nil))
+}
+
+// targetVariants returns the variant of each individual target. If several lists have a user, the first decides.
+func targetVariants(flag *evaluator.Flag) map[string]string {
+	variants := map[string]string{}
+	for _, rule := range slices.Backward(flag.Rules) {
+		if isTargetList(rule) {
+			for _, v := range rule.If[0].Values {
+				variants[targetKey(v)] = rule.Then.Variant
+			}
 		}
 	}
-	return flag.Rules
+	return variants
 }
 
-func indexOfVariant(rules []evaluator.Rule, variant string) int {
-	return slices.IndexFunc(rules, func(r evaluator.Rule) bool { return r.Then.Variant == variant })
-}
-
-// targetsOf returns the targeting keys that are listed for a variant.
-func targetsOf(flag *evaluator.Flag, variant string) (users []string) {
-	if i := indexOfVariant(targetRules(flag), variant); i >= 0 {
-		for _, value := range flag.Rules[i].If[0].Values {
-			users = append(users, value.AsString())
-		}
-	}
-	return users
-}
-
-// addTargets lists users for a variant, and removes them from the other variants, whose rule may come first.
-func addTargets(flag *evaluator.Flag, variant string, users []string) {
-	for _, other := range flag.Variants {
-		if other.Key != variant {
-			removeTargets(flag, other.Key, users)
-		}
-	}
-	listed := targetsOf(flag, variant)
-	for _, user := range users {
-		if !slices.Contains(listed, user) {
-			listed = append(listed, user)
-		}
-	}
-	setTargets(flag, variant, listed)
-}
-
-func removeTargets(flag *evaluator.Flag, variant string, users []string) {
-	setTargets(flag, variant, slices.DeleteFunc(targetsOf(flag, variant), func(user string) bool { return slices.Contains(users, user) }))
-}
-
-// setTargets replaces the targets of a variant. Without users it removes their rule.
-func setTargets(flag *evaluator.Flag, variant string, users []string) {
-	previous, targets := targetsOf(flag, variant), targetRules(flag)
-	if slices.Equal(previous, users) {
-		return
-	}
-	i := indexOfVariant(targets, variant)
+// addTargets puts users on the first list of a variant and takes them off all other lists. A new list precedes all ordinary rules. It
+// returns the index of the list.
+func addTargets(flag *evaluator.Flag, variant string, users []string) int {
+	isOwn := func(rule evaluator.Rule) bool { return isTargetList(rule) && rule.Then.Variant == variant }
+	i := slices.IndexFunc(flag.Rules, isOwn)
 	if i < 0 {
-		i = len(targets)
+		for i = 0; i < len(flag.Rules) && isTargetList(flag.Rules[i]); {
+			i++
+		}
 		stem := merge.TargetRulePrefix + variant
 		flag.Rules = slices.Insert(flag.Rules, i, evaluator.Rule{
 			ID:   unusedRuleID(flag, stem[:min(len(stem), 100)]),
@@ -147,12 +146,91 @@ func setTargets(flag *evaluator.Flag, variant string, users []string) {
 			Then: evaluator.Serve{Variant: variant},
 		})
 	}
-	if len(users) == 0 {
-		flag.Rules = slices.Delete(flag.Rules, i, i+1)
+	clause := &flag.Rules[i].If[0]
+	values := slices.Clone(clause.Values)
+	for _, user := range users {
+		if at := slices.IndexFunc(values, func(v evaluator.Value) bool { return targetKey(v) == user }); at >= 0 {
+			values[at] = evaluator.String(user)
+		} else {
+			values = append(values, evaluator.String(user))
+		}
+	}
+	setTargets(clause, values)
+	unlistTargets(flag, users, flag.Rules[i].ID)
+	return slices.IndexFunc(flag.Rules, isOwn)
+}
+
+// removeTargets takes users off the lists. It fails if one of them would stay listed: as a target of another variant, or in an ordinary
+// rule that serves this variant. targetOptions ends the commands that an error suggests.
+func removeTargets(flag *evaluator.Flag, variant string, users []string, targetOptions string) error {
+	variants := targetVariants(flag)
+	for _, user := range users {
+		if other, ok := variants[user]; ok && other != variant {
+			return &failure.Error{Code: failure.ExitConflict,
+				Try:     fmt.Sprintf("hoist flag target %s %s USER --remove%s", flag.Key, other, targetOptions),
+				Message: fmt.Sprintf("%.80q is an individual target of %s, not of %s; nothing was removed", user, other, variant)}
+		}
+		for i, rule := range flag.Rules {
+			if !isTargetList(rule) && slices.Contains(model.ServedBy(rule.Then), variant) && listsUser(rule.If, user) {
+				return &failure.Error{
+					Code: failure.ExitConflict,
+					Try:  "hoist flag edit " + flag.Key + targetOptions,
+					Message: fmt.Sprintf(
+						"rule %d (%s) lists %.80q and serves %s, but is not a list of individual targets; nothing was removed",
+						i+1,
+						rule.ID,
+						user,
+						variant,
+					),
+				}
+			}
+		}
+	}
+	unlistTargets(flag, users, "")
+	return nil
+}
+
+// listsUser reports whether one of the clauses selects the user by targeting key.
+func listsUser(clauses []evaluator.Clause, user string) bool {
+	return slices.ContainsFunc(clauses, func(c evaluator.Clause) bool {
+		isUser := func(v evaluator.Value) bool {
+			return targetKey(v) == user || c.IgnoreCase && strings.EqualFold(targetKey(v), user)
+		}
+		isKeyList := c.Attribute == merge.TargetAttribute && c.Operator == evaluator.OpIn
+		return !c.Negate && (isKeyList && slices.ContainsFunc(c.Values, isUser) || listsUser(c.Clauses, user))
+	})
+}
+
+// unlistTargets takes users off every list but the one with the ID except, and deletes the lists that this empties.
+func unlistTargets(flag *evaluator.Flag, users []string, except string) {
+	isUser := func(v evaluator.Value) bool { return slices.Contains(users, targetKey(v)) }
+	var kept []evaluator.Rule
+	for _, rule := range flag.Rules {
+		if rule.ID != except && isTargetList(rule) && slices.ContainsFunc(rule.If[0].Values, isUser) {
+			clause := &rule.If[0]
+			if setTargets(clause, slices.DeleteFunc(slices.Clone(clause.Values), isUser)); len(clause.Values) == 0 {
+				continue
+			}
+		}
+		kept = append(kept, rule)
+	}
+	flag.Rules = kept
+}
+
+// setTargets replaces the values of a list. As in the web UI, the list has coerce while a key looks like a number, or if its author set it.
+func setTargets(clause *evaluator.Clause, values []evaluator.Value) {
+	if slices.EqualFunc(clause.Values, values, evaluator.Value.Equal) {
 		return
 	}
-	clause := &flag.Rules[i].If[0]
-	coercedByAuthor := clause.Coerce && !slices.ContainsFunc(previous, ambiguousPattern.MatchString)
-	setClauseValues(clause, users)
-	clause.Coerce = clause.Coerce || coercedByAuthor
+	isAmbiguous := func(v evaluator.Value) bool { return ambiguousPattern.MatchString(targetKey(v)) }
+	isSetByAuthor := clause.Coerce && !slices.ContainsFunc(clause.Values, isAmbiguous)
+	clause.Values, clause.Coerce = values, isSetByAuthor || slices.ContainsFunc(values, isAmbiguous)
+}
+
+// noteRuleBeforeTargets reports the first ordinary rule that precedes the list at index list, because that rule overrides the list.
+func noteRuleBeforeTargets(a *command.App, flag *evaluator.Flag, list int) {
+	if i := slices.IndexFunc(flag.Rules[:list], func(rule evaluator.Rule) bool { return !isTargetList(rule) }); i >= 0 {
+		a.Notef("note: rule %d (%s) comes before the individual targets of %s, and decides for those who match it",
+			i+1, flag.Rules[i].ID, flag.Rules[list].Then.Variant)
+	}
 }

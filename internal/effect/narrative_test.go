@@ -446,6 +446,19 @@ func TestDescribe_DoesNotCancelRolloutThatWriteHides(t *testing.T) {
 	assert.NotContains(t, sentence, "does not complete")
 }
 
+func TestDescribe_CompletesRolloutThatWriteReveals(t *testing.T) {
+	const want = "10 % of users who now meet prerequisite `api` get `on` (before: 0 %). " +
+		"When the rollout completes: everyone gets `on` instead of `off`."
+	n, enable := newNode(t), fsm.SetEnabled{Scope: dev, Key: "api", Enabled: true}
+	n.mustApply(putAPI("on"), putEnabled("f", requiresField("api", "on"), "off"), startRolloutOfFCommand(timedSteps),
+		fsm.SetEnabled{Scope: dev, Key: "api"})
+	state, env := n.store.State(), n.devEnv()
+	preview, err := state.AfterCommands(env, model.Actor{Kind: model.ActorSystem}, []fsm.Command{enable})
+	require.NoError(t, err)
+	assert.Equal(t, want, sentenceOf(Describe(state, fsm.EffectBetween(env, preview), Options{Now: today}), "f"), "as a preview")
+	assert.Equal(t, want, sentenceOf(n.applyAndDescribe(enable), "f"), "as a committed write")
+}
+
 func TestDescribe_RequestThatAwaitsApprovalBeginsAtItsStartTime(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putF("off"))

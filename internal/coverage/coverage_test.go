@@ -347,3 +347,36 @@ func TestUncovered_Promotion(t *testing.T) {
 		})
 	}
 }
+
+func TestUncovered_ReductionThatBecomesALaunch(t *testing.T) {
+	for name, c := range map[string]struct {
+		friday, monday string
+		isKept         bool
+	}{
+		"the step after a cancelled step":        {"25", "100", true},
+		"the reduction after a cancelled launch": {"100", "50", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			n.write(flag("f", true, "0"))
+			first := n.approved(friday, flag("f", true, c.friday))
+			second := n.approved(monday, flag("f", true, c.monday))
+			n.write(action(first, fsm.ChangeActionCancel))
+			require.NoError(t, n.run(second))
+			require.Equal(t, c.isKept, n.request(second).Status == fsm.ChangeApplied)
+			isOn := func(key string) bool {
+				return n.env().Snapshot().Evaluate("f", evaluator.NewContext(key)).Variant == "on"
+			}
+			require.Equal(t, c.isKept, slices.ContainsFunc(customers(100), isOn))
+		})
+	}
+}
+
+func TestUncovered_ReductionMayTurnMoreUsersOff(t *testing.T) {
+	n := newNode(t)
+	n.write(flag("f", true, "70"))
+	id := n.approved(monday, flag("f", true, "50"))
+	n.write(flag("f", true, "100"))
+	require.NoError(t, n.run(id))
+	require.Equal(t, fsm.ChangeApplied, n.request(id).Status)
+}

@@ -102,6 +102,14 @@ func (t *translator) variant(f *evaluator.Flag, key string) diagram {
 	return t.result("", nil)
 }
 
+// offResult returns the result of a flag's off variant, or the caller's default if there is none.
+func (t *translator) offResult(key string) diagram {
+	if f := t.translateFlag(key).flag; f != nil {
+		return t.variant(f, f.Off)
+	}
+	return t.result("", nil)
+}
+
 // serves returns the condition that a flag is enabled, and serves a selected variant.
 func (t *translator) serves(key string, isSelected func(evaluator.Variant) bool) diagram {
 	other := t.translateFlag(key)

@@ -26,7 +26,8 @@ type flagRows struct {
 }
 
 // rowsOf returns the results of the users whose result a request changes, and the results that its effect shows. The second include the
-// first, the other users of the same rows, and the users who keep a result that an earlier row gave them.
+// first, the other users of the same rows, and the users who keep a result that an earlier row gave them. Rows that only move users to the
+// off variant show nothing else, because the approval of a reduction is not the approval of a launch.
 func rowsOf(l *lists, plan []effect.FlagPlan) (changed, shown []flagRows) {
 	translators := map[effect.Stage][2]*translator{}
 	for _, f := range plan {
@@ -45,8 +46,12 @@ func rowsOf(l *lists, plan []effect.FlagPlan) (changed, shown []flagRows) {
 					difference = l.combine(agreeing, difference, newTranslator(l, stage.Final, stage.Before).translateFlag(f.Key).results)
 				}
 				parts := []diagram{difference, l.combine(agreeing, after, rows)}
+				named := after
+				if off := sides[1].offResult(f.Key); l.combine(differing, difference, off) == none {
+					named = l.combine(agreeing, after, off)
+				}
 				for _, a := range stage.Audiences {
-					parts = append(parts, l.combine(where, after, sides[1].audience(a)))
+					parts = append(parts, l.combine(where, named, sides[1].audience(a)))
 				}
 				rows = l.first(parts)
 				c.add(period{stage.Start, stage.End, difference})

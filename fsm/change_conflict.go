@@ -176,6 +176,8 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 		remedy := "cancel the request and open a new one, or replace its content"
 		if c.Reverts != "" { // it cannot be edited
 			remedy = "cancel the request and roll back again"
+		} else if c.merges() && x.values != nil {
+			remedy = "set the value again in the request (--edit-change on the command line), or cancel the request"
 		}
 		blocker := m.newError(model.KindConflict, "%s, after the request was made; %s", x.summary, remedy)
 		if blocker.Hint = remedy; x.revision > 0 { // otherwise no write to an object has caused it

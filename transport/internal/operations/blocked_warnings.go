@@ -1,16 +1,12 @@
 package operations
 
 import (
-	"cmp"
 	"context"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/effect"
-	"github.com/hoistflags/hoist/internal/phrase"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
@@ -88,45 +84,6 @@ func withBlocker(warning problem.Problem, blocker *model.Error) problem.Problem 
 	cause := blockerProblem(blocker)
 	warning.Message += cause.Message
 	return warning.WithRemedy(cause.Remedy)
-}
-
-// outdatedWarnings names the open change requests whose effect a write or a dry run has changed.
-func (*writer) outdatedWarnings(_ context.Context, w *checkedWrite) problem.List {
-	env, ok := w.readableEnvironment()
-	if !ok || w.receipt.GetItems() == 0 {
-		return nil
-	}
-	before, _ := w.environmentBefore()
-	return outdatedChanges(growthCheck{stateBefore: w.before, stateAfter: w.after, before: before, after: env}, w.receipt.GetRevision())
-}
-
-// outdatedChanges is fsm.Environment.OutdatedChanges as data, without the requests whose effect is known not to grow.
-func outdatedChanges(check growthCheck, revision uint64) (warnings problem.List) {
-	const needsApproval = ", which must then be approved again"
-	env := check.after
-	texts := env.OutdatedChanges(revision) // oldest request first
-	if len(texts) == 0 {
-		return nil
-	}
-	outdated := slices.DeleteFunc(env.Changes(), func(c *fsm.Change) bool {
-		return !c.Open() || c.Footprint == nil || c.Footprint.OutdatedAt != revision
-	})
-	slices.SortFunc(outdated, func(a, b *fsm.Change) int { return cmp.Compare(a.Created, b.Created) })
-	check.deadline = time.Now().Add(effectWait)
-	for i, c := range outdated[:min(len(outdated), len(texts))] {
-		text := strings.TrimPrefix(texts[i], phrase.OpenRequest)
-		if c.Shown != nil && c.Revision != revision { // otherwise the write itself has cleared its approvals
-			grows, losesApprovals := check.of(c.ID)
-			if !grows {
-				continue
-			}
-			if losesApprovals {
-				text += needsApproval
-			}
-		}
-		warnings = append(warnings, problem.New(problem.OpenRequest, "%s", text).About(model.ObjectChange, c.ID))
-	}
-	return warnings
 }
 
 // releasedChanges describes the overdue change requests that a freeze held before a write, and that are applied now.

@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"bytes"
 	"math"
 	"slices"
 	"strings"
@@ -35,6 +36,9 @@ func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hois
 			addDetails(item, detail(detailStatus, "no rollout starts, because the flag already serves its target"))
 		}
 		item.Lines = append(item.Lines, linesAfterEarlierChange(env, c, command)...)
+		if len(item.GetLines()) == 0 && item.GetBefore() != nil && bytes.Equal(item.GetBefore(), item.GetAfter()) {
+			item.Lines = []string{"no difference from the version that the author saw"}
+		}
 		out = append(out, item)
 	}
 	return out

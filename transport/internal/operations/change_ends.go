@@ -1,33 +1,65 @@
 package operations
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/coverage"
 	"github.com/hoistflags/hoist/internal/effect"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
-// checkEndProtected rejects a command with which a caller who is not an approver would cancel, reschedule or edit an approved, scheduled
-// request that takes a feature away. In a protected environment, keeping a feature on needs an approver, as launching it does.
-func checkEndProtected(state *fsm.State, w *checkedWrite, cmd fsm.Command) error {
+// This file protects the approved, scheduled requests that take a feature away. In a protected environment, keeping a feature on needs an
+// approver, as launching it does.
+
+// checkEndsProtected rejects a command with which a caller who is not an approver would keep such a request from running at its time.
+func (wr *writer) checkEndsProtected(ctx context.Context, state *fsm.State, w *checkedWrite, cmd fsm.Command) error {
 	t := fsm.TargetOf(cmd)
 	env, ok := state.Environment(t.Tenant, t.Environment)
-	if !ok || t.Object != model.ObjectChange {
+	if !ok || t.Object != model.ObjectChange && (!mayLaunch(cmd) || w.isUrgent) {
 		return nil
 	}
-	c, ok := env.Change(t.Key)
 	policy, _ := state.Governance(t.Tenant, t.Environment)
-	if !ok || !policy.Protected || c.Status != fsm.ChangeScheduled || c.ValidApprovals() == 0 ||
-		!altersScheduledChange(cmd, c, w.request.Options.GetGuard() != "") ||
-		isApprover(state, w.proposal, policy, t) || !effect.TakesFeatureAway(state, env, c) {
+	approved := slices.DeleteFunc(env.ScheduledChanges(), func(c *fsm.Change) bool { return c.ValidApprovals() == 0 })
+	if !policy.Protected || len(approved) == 0 {
 		return nil
 	}
-	return &model.Error{Kind: model.KindDenied, Op: cmd.Verb(), Target: t.String(), Detail: fmt.Sprintf(
-		"%s takes a feature away at %s, and %s is protected, so only an approver may cancel, reschedule or edit it; ask an approver",
-		changeName(c), problem.TimeText(c.NotBefore), env.Key())}
+	isStopped := func(c *fsm.Change) bool {
+		return c.ID == t.Key && altersScheduledChange(cmd, c, w.request.Options.GetGuard() != "")
+	}
+	format := "%s takes a feature away at %s, and %s is protected, so only an approver may cancel, reschedule or edit it; ask an approver"
+	if t.Object != model.ObjectChange {
+		trial := &checkedWrite{}
+		receipt, err := wr.simulate(ctx, w.proposal, cmd, trial)
+		if err != nil {
+			return err
+		}
+		after, _ := trial.simulated.Environment(t.Tenant, t.Environment)
+		reached := effect.ReachedRequests(trial.simulated, after.EffectAt(receipt.Revision))
+		isStopped = func(c *fsm.Change) bool {
+			return reached[c.ID] && !willRun(trial.simulated, after, c.ID) && willRun(state, env, c.ID)
+		}
+		format = "it would keep %s from taking a feature away at %s, and %s is protected; ask an approver, or open a change request for it"
+	}
+	for _, c := range approved {
+		if isStopped(c) && !isApprover(state, w.proposal, policy, env, c.ID) && effect.TakesFeatureAway(state, env, c) {
+			return &model.Error{Kind: model.KindDenied, Op: cmd.Verb(), Target: t.String(),
+				Detail: fmt.Sprintf(format, changeName(c), problem.TimeText(c.NotBefore), env.Key())}
+		}
+	}
+	return nil
+}
+
+// willRun reports whether a request is scheduled, has no blocker, and is covered by its approvals.
+func willRun(state *fsm.State, env *fsm.Environment, id string) bool {
+	c, ok := env.Change(id)
+	return ok && c.Status == fsm.ChangeScheduled && len(state.Blockers(env, c, c.Author)) == 0 &&
+		coverage.Of(state, env, c, time.Now()).Uncovered() == ""
 }
 
 // altersScheduledChange reports whether a command can keep a scheduled request from taking effect at its time.
@@ -42,9 +74,9 @@ func altersScheduledChange(cmd fsm.Command, scheduled *fsm.Change, setsGuard boo
 }
 
 // isApprover reports whether the actor of a proposal may approve a request, or could if the actor were not its author.
-func isApprover(state *fsm.State, p fsm.Proposal, policy model.Governance, request model.Target) bool {
-	scope := model.Scope{Tenant: request.Tenant, Environment: request.Environment}
-	command, err := fsm.EncodeCommand(fsm.TransitionChange{Scope: scope, ID: request.Key, Move: fsm.ChangeActionApprove})
+func isApprover(state *fsm.State, p fsm.Proposal, policy model.Governance, env *fsm.Environment, id string) bool {
+	scope := model.Scope{Tenant: env.Tenant(), Environment: env.Key()}
+	command, err := fsm.EncodeCommand(fsm.TransitionChange{Scope: scope, ID: id, Move: fsm.ChangeActionApprove})
 	if err == nil {
 		_, _, err = state.Simulate(&fsm.Proposal{RequestID: p.RequestID, Actor: p.Actor, Command: command})
 	}

@@ -1,6 +1,7 @@
 package operations_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -8,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 )
 
@@ -82,4 +84,27 @@ func TestProtectedEnd_NotInUnprotectedEnvironmentOrForApproverOfAnotherGroup(t *
 	_, err := f.Changes.Move(t.Context(), f.request(f.caller("bob", model.RoleApprover)), operations.FindChange,
 		fsm.TransitionChange{ID: id, Move: fsm.ChangeActionCancel})
 	requireRejected(t, err, model.KindDenied, "only an approver may")
+}
+
+func TestProtectedEnd_EditorCannotBlockItWithARollout(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, booleanFlag(t, "sale"), booleanFlag(t, "disabled-later"), booleanFlag(t, "other"))
+	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
+	end := f.scheduleApproved(2, fsm.PutFlag{Flag: flagServing(t, "sale", "off")})
+	f.scheduleApproved(2, fsm.SetEnabled{Key: "disabled-later"})
+	const analysis = `{background: {metrics: [{name: errors, scope: global, interval: 10s, failureCondition: "result > 0.05",
+		web: {url: "http://metrics.example/errors", jsonPath: "$.rate"}}]}}`
+	editor := f.caller("eve", model.RoleEditor)
+	start := func(caller auth.Caller, flag string, options *writeOptions) error {
+		plan := strings.NewReplacer(`"on"`, `"off"`, "none", analysis).Replace(canaryDocument(flag))
+		_, err := f.Rollouts.Start(t.Context(), f.request(caller, options), &hoistv1.StartRolloutRequest{Plan: plan})
+		return err
+	}
+	requireRejected(t, start(editor, "sale", nil), model.KindDenied, "would keep change request "+end)
+	require.Empty(t, f.viewChange(end, nil).Blockers())
+	require.NoError(t, start(editor, "disabled-later", nil))
+	require.NoError(t, start(editor, "other", nil))
+	require.NoError(t, start(editor, "sale", &writeOptions{ChangeTitle: "for an approver"}))
+	require.NoError(t, start(f.caller("bob", model.RoleApprover), "sale", nil))
 }

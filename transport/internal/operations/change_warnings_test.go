@@ -2,9 +2,11 @@ package operations_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -136,6 +138,32 @@ func TestOutdatedWarning_NamesRequestThatLosesApprovals(t *testing.T) {
 	})
 	requireLines(t, 1, first.GetWarnings(), "open request:")
 	require.Empty(t, retry.GetWarnings())
+}
+
+func TestOutdatedWarning_FollowsPlansThatRevealARequest(t *testing.T) {
+	t.Parallel()
+	for name, enableLater := range map[string]func(f *fixture, key string) *hoistv1.Receipt{
+		"schedule": func(f *fixture, key string) *hoistv1.Receipt {
+			out, err := f.Schedules.Create(t.Context(), f.request(f.admin), dev,
+				&operations.ScheduleRequest{Flag: key, Action: "ENABLE", Start: hoursAhead(1).Format(time.RFC3339)})
+			return f.accepted(out.GetReceipt(), err)
+		},
+		"request": func(f *fixture, key string) *hoistv1.Receipt {
+			id := f.mustSetEnabled(dev, key, true, startingIn("launch", 1)).GetChangeId()
+			return f.moveChange(f.caller("lead", model.RoleApprover), id, fsm.ChangeActionApprove)
+		},
+	} {
+		f := newFixture(t)
+		f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
+		pay, other := flagServing(t, "pay", "off"), flagServing(t, "other", "on")
+		pay.Enabled, other.Enabled = false, false
+		f.putFlags(dev, pay, other)
+		pay.Default = &evaluator.Serve{Variant: "on"}
+		id := f.mustPut(dev, pay, &writeOptions{ChangeTitle: "no user is affected"}).GetChangeId()
+		f.moveChange(f.caller("bob", model.RoleApprover), id, fsm.ChangeActionApprove)
+		require.Empty(t, linesWith(enableLater(f, "other").GetWarnings(), "open request:"), name)
+		requireLines(t, 1, enableLater(f, "pay").GetWarnings(), "open request: this write changes the effect of change request "+id)
+	}
 }
 
 func TestChangeWarnings_AreOmittedIfActionChangesNothing(t *testing.T) {

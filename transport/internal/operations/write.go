@@ -111,7 +111,7 @@ func (wr *writer) executeOnce(ctx context.Context, w *checkedWrite) (fsm.Receipt
 		cmd, err = withStartTime(cmd, req.Options.GetStartAt())
 	}
 	if err == nil {
-		err = checkEndProtected(state, w, cmd)
+		err = wr.checkEndsProtected(ctx, state, w, cmd)
 	}
 	if err != nil && !dryRun {
 		return wr.recordRejection(ctx, req, p, err)

@@ -26,6 +26,7 @@ type checkedWrite struct {
 	movesEnvironments bool         // it reorders or deletes environments
 	isUrgent          bool         // an emergency write, whose caller must not wait for any check
 	changesOnlyItems  bool         // see the function of that name
+	changesPlans      bool         // see the function of that name
 	commandWarnings   problem.List // follow from the command alone
 	urgentWarnings    problem.List // replace the checks against clients
 	schedules         scheduleNotes
@@ -54,7 +55,7 @@ func (w *checkedWrite) buildCommand(state *fsm.State) (fsm.Command, error) {
 	}
 	_, w.setsPolicy = cmd.(fsm.SetPolicy)
 	w.movesEnvironments = cmd.Verb() == fsm.OrderEnvironments{}.Verb() || cmd.Verb() == fsm.DeleteEnvironment{}.Verb()
-	w.changesOnlyItems = changesOnlyItems(cmd)
+	w.changesOnlyItems, w.changesPlans = changesOnlyItems(cmd), changesPlans(cmd)
 	if mayLaunch(cmd) {
 		w.launch = cmd
 	}

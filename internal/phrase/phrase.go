@@ -25,8 +25,6 @@ const (
 	MemoryNeeded = "MiB of memory"
 	// UpgradeComplete starts a server's upgrade status if it knows of no newer cluster version.
 	UpgradeComplete = "complete:"
-	// UnknownClients precedes a server's name in the placeholder for the clients that only this server knew.
-	UnknownClients = "unknown clients of server "
 	// RepeatWithRequestID ends the error for a write whose outcome is unknown. The CLI omits it, because it has already done so.
 	RepeatWithRequestID = "; repeat it with the same request id to find out"
 	// SourceError precedes the error that a metric provider returned with a successful status, in the detail of a measurement.

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -67,7 +66,7 @@ func clientOf(s *hoistv1.ClientStatus) Client {
 // Name returns a name such as "checkout on pod-7", or else what is known of the client: "SDK at 10.0.0.5 with token shop".
 func (c Client) Name() string {
 	if c.lostBy != "" {
-		return phrase.UnknownClients + c.lostBy
+		return "unknown clients of server " + c.lostBy
 	}
 	name := c.Application
 	switch {

@@ -109,6 +109,7 @@ func fromServer(err *connect.Error) *Error {
 			f.Message += "\n  " + line
 		}
 	}
+	f.Message = output.WithLocalTimes(f.Message, info.GetDetail())
 	if known, ok := advice[info.GetCode()]; ok {
 		f.Code, f.Try = known.code, known.try
 	} else {

@@ -36,6 +36,14 @@ func Problem(pointer, message string) string {
 	return oneLine(pointer + ": " + message)
 }
 
+// WithLocalTimes returns a text of a problem with the problem's times in the local time zone. p may be nil.
+func WithLocalTimes(text string, p *hoistv1.Problem) string {
+	for _, named := range p.GetTimes() {
+		text = strings.ReplaceAll(text, named.GetText(), Time(named.GetAt()))
+	}
+	return text
+}
+
 // warned is a message of the API with warnings.
 type warned interface {
 	GetWarnings() []string
@@ -50,9 +58,7 @@ func Warnings(m warned, targetOptions string) []string {
 		if p.GetField() != "" {
 			texts[i] = Problem(p.GetField(), p.GetMessage())
 		}
-		for _, named := range p.GetTimes() {
-			texts[i] = strings.ReplaceAll(texts[i], named.GetText(), Time(named.GetAt()))
-		}
+		texts[i] = WithLocalTimes(texts[i], p)
 		if p.GetCommand() != "" && !slices.Contains(commandsWithoutTarget, p.GetCommand()) {
 			texts[i] += targetOptions
 		}

@@ -134,7 +134,7 @@ func changeListCommand(a *command.App) *cobra.Command {
 			}
 			for _, c := range all.GetChanges() {
 				if blockers := c.GetBlockers(); len(blockers) > 0 && a.Output != "json" && a.Output != "yaml" {
-					a.Notef("%s cannot be applied: %s", c.GetId(), blockers[0].GetMessage())
+					a.Notef("%s cannot be applied: %s", c.GetId(), blockerText(blockers[0]))
 				}
 				v.Names = append(v.Names, c.GetId())
 				v.Rows = append(v.Rows, []string{
@@ -219,8 +219,12 @@ func showChangeRequest(a *command.App, c *hoistv1.Change) {
 // showBlockers prints why a change request or a promotion cannot be applied.
 func showBlockers(a *command.App, blockers []*hoistv1.ChangeBlocker) {
 	for _, b := range blockers {
-		a.Print("cannot be applied: %s\n", b.GetMessage())
+		a.Print("cannot be applied: %s\n", blockerText(b))
 	}
+}
+
+func blockerText(b *hoistv1.ChangeBlocker) string {
+	return output.WithLocalTimes(b.GetMessage(), b.GetDetail())
 }
 
 // showApprovals prints who approved a change request or promotion, and how many approvals it requires.

@@ -92,7 +92,7 @@ func (r reviewSubject) addReview(p *output.Page, a *command.App, now time.Time) 
 // addNextStep adds what blocks the subject, or else the command that advances it. noun is the command's group.
 func (r reviewSubject) addNextStep(p *output.Page, m reviewMessage, noun, options string) {
 	for _, b := range r.blockers {
-		p.Marked(output.Failed, "It cannot be applied: "+b.GetMessage())
+		p.Marked(output.Failed, "It cannot be applied: "+blockerText(b))
 	}
 	p.Field("Cause", m.GetCause())
 	var advancing []string

@@ -19,7 +19,6 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/internal/duration"
-	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -141,7 +140,7 @@ func (d *diagnosis) assessClients(environment string, list *hoistv1.ListClientsR
 	counts := list.GetCounts()
 	severity, names, silent := cluster.SeverityWarning, []string{}, counts.GetSilent()
 	for _, c := range list.GetClients()[:min(int(counts.GetLagging()+silent), len(list.GetClients()))] {
-		if strings.HasPrefix(c.GetName(), phrase.UnknownClients) && c.GetProtocol() == "" {
+		if c.GetProtocol() == "" && c.GetVia() == "" { // the placeholder for the clients of a lost server
 			gaps, silent = append(gaps, c.GetName()+": "+c.GetReason()), silent-1
 			continue
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
@@ -34,7 +33,7 @@ func TestDoctor_ReportsUnknownClientsOnce(t *testing.T) {
 	for i, environment := range []string{"dev", "staging", "production"} {
 		gaps = append(gaps, e.assessClients(environment, &hoistv1.ListClientsResponse{
 			Counts:  &hoistv1.ClientCounts{Silent: 1},
-			Clients: []*hoistv1.Client{{Name: phrase.UnknownClients + "node-1", State: "silent", Reason: "the server restarted"}},
+			Clients: []*hoistv1.Client{{Name: "unknown clients of server node-1", State: "silent", Reason: "the server restarted"}},
 			Partial: []string{fmt.Sprintf("server node-2 restarted, and is complete again in %ds", 9+i)},
 		})...)
 	}

@@ -28,7 +28,8 @@ var layers = [][]string{
 	{"fsm/model", "internal/calendar"},
 	{"internal/cleanup", "internal/merge", "internal/renames"}, // the rules that fsm shares with higher layers
 	{"fsm"},
-	{"internal/due"}, // the order that the controller and the timeline share
+	{"internal/due"},  // the order that the controller and the timeline share
+	{"internal/lint"}, // probable mistakes in definitions
 	{"internal/format", "internal/effect", "internal/sentence"}, // file formats and their schemas; sentences about writes and rollouts
 	{"internal/coverage"},
 	{"fsm/manifest", "internal/admission", "internal/serving"}, // what builds or prepares a write; the phrases of flag lists
@@ -105,6 +106,7 @@ var restrictions = []restriction{
 		imports: []string{"evaluator", "fsm/model", "internal/message", "internal/phrase", "internal/rolloutrule"},
 		modules: noImports,
 	},
+	{folder: "internal/lint", imports: []string{"evaluator"}, modules: noImports, pure: true},
 	{folder: "internal/format", imports: []string{"internal", "evaluator", "fsm/model"}},
 
 	// The Go SDK and its test support add few dependencies to an application.
@@ -122,7 +124,7 @@ var restrictions = []restriction{
 	{folder: "transport/sealed", imports: []string{"internal/atomicfile"}, modules: sdkModules},
 	{
 		folder:  "transport/wire",
-		imports: append([]string{"fsm", "internal/sentence", "transport/internal/measurement"}, sdkPackages...),
+		imports: append([]string{"fsm", "internal/lint", "internal/sentence", "transport/internal/measurement"}, sdkPackages...),
 		modules: sdkModules,
 	},
 }

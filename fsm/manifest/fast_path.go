@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/shortform"
+	"github.com/hoistflags/hoist/internal/lint"
 )
 
 // This file is the fast path for large files. The YAML library uses one core and allocates a node per token, so a file that consists of
@@ -142,11 +143,11 @@ func (it *listItem) readPlain(convert func(text []byte) ([]byte, bool)) bool {
 	switch record, ok := convert(it.text); {
 	case bytes.Contains(record, []byte(`"if":null`)): // checkBlanks reports it
 	case ok && it.kind == model.ObjectFlag:
-		if f, _, err := shortform.DecodeFlag(record); err == nil && len(f.Check()) == 0 && len(f.Lint()) == 0 {
+		if f, _, err := shortform.DecodeFlag(record); err == nil && len(f.Check()) == 0 && len(lint.Flag(f)) == 0 {
 			it.flag = f
 		}
 	case ok && it.kind == model.ObjectSegment:
-		if s, err := evaluator.DecodeSegment(record); err == nil && len(s.Check()) == 0 && len(s.Lint()) == 0 {
+		if s, err := evaluator.DecodeSegment(record); err == nil && len(s.Check()) == 0 && len(lint.Segment(s)) == 0 {
 			it.segment = s
 		}
 	}

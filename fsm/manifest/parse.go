@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/planfile"
 	"github.com/hoistflags/hoist/internal/format/shortform"
+	"github.com/hoistflags/hoist/internal/lint"
 )
 
 // Source is a named YAML or JSON input. It may contain several documents.
@@ -249,9 +250,9 @@ func (p *parser) parseObject(o parsedObject) {
 		return
 	}
 	if flag != nil {
-		p.addProblems(o, SeverityWarning, flag.Lint())
+		p.addProblems(o, SeverityWarning, lint.Flag(flag))
 	} else {
-		p.addProblems(o, SeverityWarning, segment.Lint())
+		p.addProblems(o, SeverityWarning, lint.Segment(segment))
 	}
 }
 

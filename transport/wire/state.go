@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/lint"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -59,7 +60,7 @@ func lintWithOverrides(flag *evaluator.Flag, overrides []model.Override) evaluat
 			served = append(served, model.ServedBy(ring.Serve)...)
 		}
 	}
-	findings := flag.Lint()
+	findings := lint.Flag(flag)
 	for i, v := range flag.Variants {
 		if slices.Contains(served, v.Key) {
 			findings = slices.DeleteFunc(findings, func(p evaluator.Problem) bool {

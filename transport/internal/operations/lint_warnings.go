@@ -5,6 +5,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/lint"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/wire"
@@ -20,10 +21,10 @@ func addLintWarnings(receipt *hoistv1.Receipt, command fsm.Command) {
 	switch c := command.(type) {
 	case fsm.PutFlag:
 		if receipt.GetDryRun() || receipt.GetChangeId() != "" {
-			findings = c.Flag.Lint()
+			findings = lint.Flag(c.Flag)
 		}
 	case fsm.PutSegment:
-		findings = c.Segment.Lint()
+		findings = lint.Segment(c.Segment)
 	case fsm.EditMembers: // removing a malformed key is the remedy, so only additions are checked
 		findings = (&evaluator.Segment{Include: c.Add}).Lint()
 		for i := range findings {

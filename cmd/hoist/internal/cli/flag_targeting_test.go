@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -117,6 +119,19 @@ func TestFlagRule_MatchesValuesAsTyped(t *testing.T) {
 	require.Equal(t, "on", betaVariant(t, "since=2026-01-02", "app=v3.10.0"))
 	require.Equal(t, "on", betaVariant(t, "since=2026-01-02T08:00:00Z", "app=3.2.0"))
 	require.Equal(t, "off", betaVariant(t, "since=2025-12-31", "app=v3.10.0"))
+}
+
+func TestFlagRule_MistakeIsErrorButWarningInFilesAndAPI(t *testing.T) {
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	const finding = `"DE AT" is one value, not a list`
+	mustFail(t, failure.ExitUsage, finding, "flag", "rule", "add", "beta", "--if", "country not in DE AT", "--then", "on")
+	addQuoted := []string{"flag", "rule", "add", "beta", "--if", `country not in "DE AT"`, "--then", "on"}
+	mustRunWithStderr(t, finding, append(addQuoted, "--dry-run")...)
+	mustRunWithStderr(t, finding, addQuoted...)
+	file := filepath.Join(t.TempDir(), "flags.yaml")
+	require.NoError(t, os.WriteFile(file, []byte(mustRun(t, "export")), 0o600))
+	require.Contains(t, runHoist(t, "validate", file).Stdout, finding)
 }
 
 func TestFlagTarget_ReadsKeysAsMeant(t *testing.T) {

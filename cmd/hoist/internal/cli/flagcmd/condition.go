@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/lint"
+	"github.com/hoistflags/hoist/internal/merge"
 )
 
 const conditionExample = "--if 'plan in pro,team' --if 'app_version semver-gte 3.2.0' --if 'segment beta-testers'"
@@ -33,6 +35,12 @@ var (
 	roundedPattern = regexp.MustCompile(`^\d+\.\d+0$`)
 	// thousandsPattern matches a number with thousands separators, which would be read as a list.
 	thousandsPattern = regexp.MustCompile(`^-?\d{1,3}(,\d{3})+(\.\d+)?$`)
+	// dottedThousandsPattern matches a round number whose point may be a thousands separator, such as 1.500.
+	dottedThousandsPattern = regexp.MustCompile(`^-?[1-9]\d{0,2}\.\d\d0$`)
+	// compoundValuePattern matches a value that may be meant as a list, a range or a wildcard: pro team, 18-25, >18, 3.x.
+	compoundValuePattern = regexp.MustCompile(`[\s;*]|^\d+(-|\.\.)\d+$|^[<>]=?\d|^\d+\+$|\d\.[xX]$|^\pL+([/+&]\pL+)+$`)
+	// compoundPatternPattern matches a regular expression that may be meant as a list.
+	compoundPatternPattern = regexp.MustCompile(`^[^{\[]*,|\s(?i:and|or)\s`)
 
 	// operatorSpellings has the other spellings of operators that can be read in only one way.
 	operatorSpellings = map[string]struct {
@@ -45,6 +53,7 @@ var (
 	}
 	thresholdOperators = []string{evaluator.OpLess, evaluator.OpLessEqual, evaluator.OpGreater, evaluator.OpGreaterEqual}
 
+	stringOperators = []string{evaluator.OpIn, evaluator.OpStartsWith, evaluator.OpEndsWith, evaluator.OpContains, evaluator.OpMatches}
 	numberOperators = []string{
 		evaluator.OpLess, evaluator.OpLessEqual, evaluator.OpGreater, evaluator.OpGreaterEqual, evaluator.OpModulo,
 		evaluator.OpBefore, evaluator.OpAfter,
@@ -58,31 +67,89 @@ func conditionOperators() []string {
 	return slices.DeleteFunc(evaluator.Operators(), func(name string) bool { return slices.Contains(fileOnlyOperators, name) })
 }
 
-// parseCondition parses "ATTRIBUTE [not] OPERATOR [VALUE,...]" or "[not] segment KEY,..." into a valid clause.
-func parseCondition(text string) (evaluator.Clause, error) {
+// conditionValue is a value as it was typed. Double quotes state that it is meant literally.
+type conditionValue struct {
+	text     string
+	isQuoted bool
+}
+
+// parseCondition parses "ATTRIBUTE [not] OPERATOR [VALUE,...]" or "[not] segment KEY,..." into a valid clause. It rejects a condition that
+// is almost certainly a mistake. If the condition has a second plausible meaning, note states the one that applies.
+func parseCondition(text string) (clause evaluator.Clause, note string, err error) {
 	clause, rest := cutOperator(text)
+	values, err := parseValues(clause, rest)
+	if err != nil {
+		return clause, "", err
+	}
+	setClauseValues(&clause, values)
+	if err := checkClause(clause); err != nil {
+		return clause, "", err
+	}
+	if err := lintUnquoted(clause, values); err != nil {
+		return clause, "", err
+	}
+	return clause, describeAmbiguity(clause, values), nil
+}
+
+// parseValues parses the text after the operator of a clause.
+func parseValues(clause evaluator.Clause, text string) ([]conditionValue, error) {
 	switch operator := clause.Operator; {
 	case operator == "":
-		return clause, errors.New("expected an attribute, an operator and values, separated by spaces")
+		return nil, errors.New("expected an attribute, an operator and values, separated by spaces")
 	case slices.Contains(fileOnlyOperators, operator):
-		return clause, fmt.Errorf("operator %s needs further fields; use hoist flag edit", operator)
+		return nil, fmt.Errorf("operator %s needs further fields; use hoist flag edit", operator)
 	case !slices.Contains(evaluator.Operators(), operator):
-		return clause, checkClause(clause)
-	case rest == "" && operator != evaluator.OpExists:
-		return clause, fmt.Errorf("expected a value after %s", operator)
+		return nil, checkClause(clause)
+	case text == "" && operator == evaluator.OpExists:
+		return nil, nil
+	case text == "":
+		return nil, fmt.Errorf("expected a value after %s", operator)
 	case operator == evaluator.OpMatches: // a pattern can contain commas and quotes
-		clause.Values = []evaluator.Value{evaluator.String(rest)}
-	case rest != "":
-		if err := checkThreshold(clause, rest); err != nil {
-			return clause, err
+		if values, err := splitValues(text); err == nil && len(values) == 1 {
+			return values, nil
 		}
-		values, err := splitValues(rest)
-		if err != nil {
-			return clause, err
-		}
-		setClauseValues(&clause, values)
+		return []conditionValue{{text: text}}, nil
 	}
-	return clause, checkClause(clause)
+	if err := checkThreshold(clause, text); err != nil {
+		return nil, err
+	}
+	return splitValues(text)
+}
+
+// lintUnquoted returns the first lint finding of a clause as an error. It skips the strings that were typed in double quotes.
+func lintUnquoted(clause evaluator.Clause, values []conditionValue) error {
+	if slices.Contains(stringOperators, clause.Operator) {
+		clause.Values = slices.DeleteFunc(slices.Clone(clause.Values), func(v evaluator.Value) bool {
+			return slices.Contains(values, conditionValue{text: v.AsString(), isQuoted: true})
+		})
+	}
+	for _, finding := range lint.Clause(clause) {
+		switch {
+		case finding.Code == "lint.never" && len(clause.Values) == 0: // all values were quoted
+		case finding.Code == "lint.value" && slices.Contains(stringOperators, clause.Operator):
+			return fmt.Errorf("%s; if the value is meant literally, put it in double quotes", finding.Message)
+		default:
+			return errors.New(finding.Message)
+		}
+	}
+	return nil
+}
+
+// describeAmbiguity returns how a condition is read if its author may have meant something else, and otherwise "".
+func describeAmbiguity(clause evaluator.Clause, values []conditionValue) string {
+	if clause.Attribute == evaluator.OpSegment {
+		return "segment is the name of an attribute here; for the members of a segment, write 'segment KEY'"
+	}
+	pattern, kind := compoundValuePattern, "literal value"
+	if clause.Operator == evaluator.OpMatches {
+		pattern, kind = compoundPatternPattern, "pattern"
+	}
+	for _, v := range values {
+		if !v.isQuoted && slices.Contains(stringOperators, clause.Operator) && pattern.MatchString(v.text) {
+			return fmt.Sprintf("%.80q is read as one %s; to confirm that, put it in double quotes", v.text, kind)
+		}
+	}
+	return ""
 }
 
 // cutOperator returns a clause without values, and the text after its operator.
@@ -127,6 +194,9 @@ func checkThreshold(clause evaluator.Clause, value string) error {
 		return fmt.Errorf("%s compares numbers; for the date %s, use before or after", clause.Operator, value)
 	case thousandsPattern.MatchString(value):
 		return fmt.Errorf("a comma separates values; write %s", strings.ReplaceAll(value, ",", ""))
+	case dottedThousandsPattern.MatchString(value):
+		return fmt.Errorf("%s is ambiguous; write %s, or %s", value, strings.ReplaceAll(value, ".", ""),
+			strings.TrimSuffix(strings.TrimRight(value, "0"), "."))
 	}
 	return nil
 }
@@ -141,7 +211,7 @@ func cutWord(text string) (word, rest string) {
 }
 
 // splitValues splits a list at its commas. Double quotes enclose a literal value, as in CSV.
-func splitValues(list string) (values []string, err error) {
+func splitValues(list string) (values []conditionValue, err error) {
 	for {
 		match := listItemPattern.FindStringSubmatch(list)
 		if match == nil {
@@ -149,15 +219,15 @@ func splitValues(list string) (values []string, err error) {
 		}
 		switch plain := match[2]; {
 		case strings.Contains(match[0], `"`):
-			values = append(values, strings.ReplaceAll(match[1], `""`, `"`))
+			values = append(values, conditionValue{text: strings.ReplaceAll(match[1], `""`, `"`), isQuoted: true})
 		case plain == "":
 			return nil, errors.New("a value is empty; remove the extra comma")
-		case connectivePattern.MatchString(plain):
+		case connectivePattern.MatchString(plain), len(values) > 0 && isComparison(plain) && !isComparison(values[0].text):
 			return nil, fmt.Errorf("use one --if for each condition; if %q is one value, put it in double quotes", plain)
-		case strings.ContainsAny(plain[:1], "[('"):
+		case strings.ContainsAny(plain[:1], "[({'"):
 			return nil, errors.New("separate values with commas, without brackets or single quotes; double quotes enclose a literal value")
 		default:
-			values = append(values, plain)
+			values = append(values, conditionValue{text: plain})
 		}
 		if list = list[len(match[0]):]; match[3] == "" {
 			return values, nil
@@ -165,18 +235,32 @@ func splitValues(list string) (values []string, err error) {
 	}
 }
 
+// isComparison reports whether text has the form of a condition with a symbol, such as country=DE.
+func isComparison(text string) bool {
+	m := symbolPattern.FindStringSubmatch(text)
+	return m != nil && m[3] != "" && operatorSpellings[m[2]].operator != ""
+}
+
 // setClauseValues converts strings to the type that the operator compares. For "in" they stay strings, and coerce lets "5" match 5 too.
-// The web UI does the same while it knows no types. A clause with a plain date or a version such as v3.2.0 also accepts attributes in that
-// format.
-func setClauseValues(clause *evaluator.Clause, texts []string) {
-	clause.Values = nil
-	clause.Coerce = clause.Operator == evaluator.OpIn && slices.ContainsFunc(texts, ambiguousPattern.MatchString)
-	for _, text := range texts {
-		switch {
-		case (clause.Operator == evaluator.OpBefore || clause.Operator == evaluator.OpAfter) && datePattern.MatchString(text):
-			text, clause.Coerce = text+"T00:00:00Z", true
-		case strings.HasPrefix(clause.Operator, "semver-") && versionPattern.MatchString(text) && strings.ContainsAny(text[:1], "vV"):
+// The web UI does the same while it knows no types. A clause on dates also accepts attributes that are plain dates, and one with a version
+// such as v3.2.0 accepts attributes in that format.
+func setClauseValues(clause *evaluator.Clause, values []conditionValue) {
+	for _, v := range values {
+		text := v.text
+		switch operator := clause.Operator; {
+		case operator == evaluator.OpIn:
+			if lower := strings.ToLower(text); !v.isQuoted && lower != text && (lower == "true" || lower == "false") {
+				clause.Values, text = append(clause.Values, evaluator.String(text)), lower // True may be a boolean or a string
+			}
+			clause.Coerce = clause.Coerce || ambiguousPattern.MatchString(text)
+		case operator == evaluator.OpBefore || operator == evaluator.OpAfter:
+			if clause.Coerce = true; datePattern.MatchString(text) {
+				text += "T00:00:00Z"
+			}
+		case strings.HasPrefix(operator, "semver-") && versionPattern.MatchString(text) && strings.ContainsAny(text[:1], "vV"):
 			text, clause.As = text[1:], evaluator.AsTaggedVersion
+		case clause.Attribute == merge.TargetAttribute && slices.Contains(numberOperators, operator): // a targeting key is a string
+			clause.As = evaluator.AsNumber
 		}
 		value := evaluator.String(text)
 		number, err := strconv.ParseFloat(text, 64)

@@ -109,6 +109,7 @@ new rule comes last unless you specify --position. The write fails if the flag w
 
 A condition is ATTRIBUTE [not] OPERATOR VALUE,... or [not] segment KEY,... It is met if any of its values matches. Put a value that
 contains a comma in double quotes. The symbols =, !=, <, <=, > and >= are operators too. A date such as 2030-01-01 means midnight in UTC.
+A condition that is almost certainly a mistake, such as 'country in DE AT', is rejected. Double quotes make a value literal.
 
 Operators: ` + strings.Join(
 			operators[:len(operators)/2],
@@ -130,13 +131,13 @@ Operators: ` + strings.Join(
 	f.IntVar(&position, "position", 0, "position among the rules, from 1; lists of individual targets count too (default: last)")
 	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		for _, text := range conditions {
-			clause, err := parseCondition(text)
+			clause, note, err := parseCondition(text)
 			if err != nil {
 				return &failure.Error{Code: failure.ExitUsage, Message: fmt.Sprintf("invalid condition %q: %v", text, err),
 					Try: conditionExample}
 			}
-			if clause.Attribute == evaluator.OpSegment {
-				a.Notef("note: %q compares an attribute named segment; for the members of a segment, write 'segment KEY'", text)
+			if note != "" {
+				a.Notef("note: %s", note)
 			}
 			rule.If = append(rule.If, clause)
 		}

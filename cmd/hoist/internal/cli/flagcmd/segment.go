@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/lint"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -100,7 +101,7 @@ func segmentGetCommand(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			for _, finding := range definition.Lint() {
+			for _, finding := range lint.Segment(definition) {
 				a.Notef("warning: %s", output.Problem(finding.Field, finding.Message))
 			}
 			if a.ShowsPages() {

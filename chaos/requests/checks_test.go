@@ -109,7 +109,7 @@ type prediction struct {
 	text    string
 }
 
-var noLongerApplied = regexp.MustCompile("`([^`]+)` is no longer applied")
+var willNotRun = regexp.MustCompile("`([^`]+)` will not run")
 
 func (e *episode) readForecast() forecast {
 	f := forecast{served: map[slot]map[probe]evaluation{}}
@@ -123,7 +123,7 @@ func (e *episode) readForecast() forecast {
 		if len(r.Blockers) > 0 {
 			f.notApplied = append(f.notApplied, prediction{request: r, text: r.Blockers[0].Message})
 		}
-		for _, match := range noLongerApplied.FindAllStringSubmatch(r.Effect.Summary, -1) {
+		for _, match := range willNotRun.FindAllStringSubmatch(r.Effect.Summary, -1) {
 			for _, other := range e.findRequests(func(other *request) bool { return match[1] == other.ID || match[1] == other.name }) {
 				f.notApplied = append(f.notApplied, prediction{request: other, source: r, text: r.Effect.Summary})
 			}

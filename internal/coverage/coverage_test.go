@@ -355,10 +355,11 @@ func TestUncovered_ReductionThatBecomesALaunch(t *testing.T) {
 	}{
 		"the step after a cancelled step":        {"25", "100", true},
 		"the reduction after a cancelled launch": {"100", "50", false},
+		"the reduction of a constant":            {"on", "50", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.write(flag("f", true, "0"))
+			n.write(flag("f", true, "off"))
 			first := n.approved(friday, flag("f", true, c.friday))
 			second := n.approved(monday, flag("f", true, c.monday))
 			n.write(action(first, fsm.ChangeActionCancel))

@@ -102,12 +102,13 @@ func (t *translator) variant(f *evaluator.Flag, key string) diagram {
 	return t.result("", nil)
 }
 
-// offResult returns the result of a flag's off variant, or the caller's default if there is none.
-func (t *translator) offResult(key string) diagram {
+// withoutOff returns some results of a flag without its off variant, and without the caller's default, which a split gives to users who lack
+// its attribute.
+func (t *translator) withoutOff(key string, results diagram) diagram {
 	if f := t.translateFlag(key).flag; f != nil {
-		return t.variant(f, f.Off)
+		results = t.combine(differing, results, t.variant(f, f.Off))
 	}
-	return t.result("", nil)
+	return t.combine(differing, results, t.result("", nil))
 }
 
 // serves returns the condition that a flag is enabled, and serves a selected variant.

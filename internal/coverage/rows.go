@@ -47,8 +47,8 @@ func rowsOf(l *lists, plan []effect.FlagPlan) (changed, shown []flagRows) {
 				}
 				parts := []diagram{difference, l.combine(agreeing, after, rows)}
 				named := after
-				if off := sides[1].offResult(f.Key); l.combine(differing, difference, off) == none {
-					named = l.combine(agreeing, after, off)
+				if sides[1].withoutOff(f.Key, difference) == none {
+					named = l.combine(unless, after, sides[1].withoutOff(f.Key, after))
 				}
 				for _, a := range stage.Audiences {
 					parts = append(parts, l.combine(where, named, sides[1].audience(a)))

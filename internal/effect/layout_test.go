@@ -126,7 +126,7 @@ func TestDescribe_LaterRowsStateOnlyWhatBeginsThen(t *testing.T) {
 	n = setUp(putF("off"), putF("off", ruleJSON("r", "on", keysJSON("x"))))
 	assert.Equal(
 		t,
-		"`y` gets `on` instead of `off`. "+fromMarch+": `x` gets `off` instead of `on`. Change request `later` is no longer applied.",
+		"`y` gets `on` instead of `off`. "+fromMarch+": `x` gets `off` instead of `on`. Change request `later` will not run.",
 		n.applyAndDescribe(putF("off", ruleJSON("r", "on", keysJSON("y")))).Summary,
 	)
 }

@@ -166,7 +166,7 @@ func (n *narrative) addPlanned(t *timeline) {
 		n.begin(rows, p)
 		for _, lost := range m.causes {
 			if lost.kind == requestRun && !lost.ran[afterSide] && len(rows) > 0 {
-				n.notes = appendOnce(n.notes, upperFirst(requestText(lost.request))+" is no longer applied.")
+				n.notes = appendOnce(n.notes, upperFirst(requestText(lost.request))+" will not run.")
 			}
 		}
 	}

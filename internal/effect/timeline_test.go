@@ -96,7 +96,7 @@ func TestDescribe_ScheduledRequests(t *testing.T) {
 	})
 	t.Run("an edit blocks a request", func(t *testing.T) {
 		n, _ := setUp(t)
-		want := "From 1 March, 05:00 UTC: everyone gets `off` instead of `on`. Change request `later` is no longer applied."
+		want := "From 1 March, 05:00 UTC: everyone gets `off` instead of `on`. Change request `later` will not run."
 		edit, before := putBooleanCommand("f", `"description":"text",`+disabledServingOn), n.devEnv()
 		after, err := n.store.State().AfterCommands(before, model.Actor{Kind: "user", ID: "editor"}, []fsm.Command{edit})
 		require.NoError(t, err)
@@ -122,7 +122,7 @@ func TestDescribe_ScheduledRequests(t *testing.T) {
 func TestDescribe_RequestsThatInterfere(t *testing.T) {
 	enableF, enableG := fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}, fsm.SetEnabled{Scope: dev, Key: "g", Enabled: true}
 	editF := putBooleanCommand("f", `"description":"text",`+enabledServingOn)
-	const stopped = "Flag `g`: From 1 March, 05:00 UTC: everyone gets `off` instead of `on`.\nChange request `later` is no longer applied."
+	const stopped = "Flag `g`: From 1 March, 05:00 UTC: everyone gets `off` instead of `on`.\nChange request `later` will not run."
 	setUpAt := func(t *testing.T, version int) (n *node, launch string) {
 		n = newNodeAtVersion(t, version)
 		n.requireOneApproval()

@@ -84,7 +84,7 @@ func TestTimeline_MatchesTwinWithRemovals(t *testing.T) {
 			}
 			e := n.describeLastWrite()
 			twins{t, fmt.Sprintf("seed %d, round %d: %s", seed, round, e.Summary), e, contexts}.run(without, n.clone(), true)
-			blocked += strings.Count(e.Summary, "is no longer applied")
+			blocked += strings.Count(e.Summary, "will not run")
 		}
 	}
 	if proptest.UsesDefaultSeed() {

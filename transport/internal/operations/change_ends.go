@@ -44,7 +44,8 @@ func (wr *writer) checkEndsProtected(ctx context.Context, state *fsm.State, w *c
 		isStopped = func(c *fsm.Change) bool {
 			return reached[c.ID] && !willRun(trial.simulated, after, c.ID) && willRun(state, env, c.ID)
 		}
-		format = "it would keep %s from taking a feature away at %s, and %s is protected; ask an approver, or open a change request for it"
+		format = "it would block %s, which takes a feature away at %s, and %s is protected; " +
+			"ask an approver, or send it as a change request (--change TITLE on the command line)"
 	}
 	for _, c := range approved {
 		if isStopped(c) && !isApprover(state, w.proposal, policy, env, c.ID) && effect.TakesFeatureAway(state, env, c) {

@@ -101,7 +101,7 @@ func TestProtectedEnd_EditorCannotBlockItWithARollout(t *testing.T) {
 		_, err := f.Rollouts.Start(t.Context(), f.request(caller, options), &hoistv1.StartRolloutRequest{Plan: plan})
 		return err
 	}
-	requireRejected(t, start(editor, "sale", nil), model.KindDenied, "would keep change request "+end)
+	requireRejected(t, start(editor, "sale", nil), model.KindDenied, "would block change request "+end)
 	require.Empty(t, f.viewChange(end, nil).Blockers())
 	require.NoError(t, start(editor, "disabled-later", nil))
 	require.NoError(t, start(editor, "other", nil))

@@ -162,7 +162,7 @@ func TestOutdatedWarning_FollowsPlansThatRevealARequest(t *testing.T) {
 		id := f.mustPut(dev, pay, &writeOptions{ChangeTitle: "no user is affected"}).GetChangeId()
 		f.moveChange(f.caller("bob", model.RoleApprover), id, fsm.ChangeActionApprove)
 		require.Empty(t, linesWith(enableLater(f, "other").GetWarnings(), "open request:"), name)
-		requireLines(t, 1, enableLater(f, "pay").GetWarnings(), "open request: this write changes the effect of change request "+id)
+		requireLines(t, 1, linesWith(enableLater(f, "pay").GetWarnings(), "open request:"), id)
 	}
 }
 

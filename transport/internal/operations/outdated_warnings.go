@@ -90,3 +90,15 @@ func outdatedChanges(check growthCheck, revision uint64) (warnings problem.List)
 	}
 	return warnings
 }
+
+// withoutRepeatedRequests keeps the first warning about each open request. The preview of a scheduled request can name the same requests
+// as the write that schedules it.
+func withoutRepeatedRequests(warnings problem.List) (kept problem.List) {
+	for _, p := range warnings {
+		isSame := func(other problem.Problem) bool { return other.Code == p.Code && other.Object == p.Object }
+		if p.Code != problem.OpenRequest || !slices.ContainsFunc(kept, isSame) {
+			kept = append(kept, p)
+		}
+	}
+	return kept
+}

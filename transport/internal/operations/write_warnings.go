@@ -33,7 +33,7 @@ func (wr *writer) warningsOf(ctx context.Context, w *checkedWrite) (warnings pro
 	for _, check := range warningChecks {
 		warnings = append(warnings, check(wr, ctx, w)...)
 	}
-	return slices.Concat(warnings, w.guard.warnings, w.text.warnings)
+	return slices.Concat(withoutRepeatedRequests(warnings), w.guard.warnings, w.text.warnings)
 }
 
 func (*writer) commandWarnings(_ context.Context, w *checkedWrite) problem.List {

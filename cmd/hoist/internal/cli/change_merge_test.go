@@ -90,7 +90,7 @@ func TestScheduledRequests_EffectKeepsLaterStage(t *testing.T) {
 	mustRun(t, "flag", "create", "beta", "--split", "on=10%,off=90%", "--enabled")
 	quarter := openRequest(t, "flag", "set", "beta", "--split", "on=25%,off=75%", "--start-at", "2090-11-10T00:00:00Z")
 	openRequest(t, "flag", "set", "beta", "--default", "on", "--start-at", "2090-11-12T00:00:00Z")
-	require.NotContains(t, mustRun(t, "change", "get", quarter), "no longer applied")
+	require.NotContains(t, mustRun(t, "change", "get", quarter), "will not run")
 	require.Equal(t, "on", betaVariantOn(t, "13", "user-7"))
 }
 

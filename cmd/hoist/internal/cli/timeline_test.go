@@ -55,7 +55,7 @@ func TestTimeline_ReportsConsequencesForScheduledRequests(t *testing.T) {
 	require.Contains(
 		t,
 		run("change", "cancel", disable, "--dry-run"),
-		"everyone gets on instead of off.\nChange request later is no longer applied.",
+		"everyone gets on instead of off.\nChange request later will not run.",
 	)
 	require.Contains(t, run("change", "schedule", enable, "--at", "2090-11-13T00:00:00Z"), "order changed: request "+disable)
 

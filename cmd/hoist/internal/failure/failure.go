@@ -109,7 +109,7 @@ func fromServer(err *connect.Error) *Error {
 			f.Message += "\n  " + line
 		}
 	}
-	f.Message = output.WithLocalTimes(f.Message, info.GetDetail())
+	f.Message = output.WithLocalTimes(f.Message, info.GetDetail().GetTimes())
 	if known, ok := advice[info.GetCode()]; ok {
 		f.Code, f.Try = known.code, known.try
 	} else {

@@ -36,9 +36,9 @@ func Problem(pointer, message string) string {
 	return oneLine(pointer + ": " + message)
 }
 
-// WithLocalTimes returns a text of a problem with the problem's times in the local time zone. p may be nil.
-func WithLocalTimes(text string, p *hoistv1.Problem) string {
-	for _, named := range p.GetTimes() {
+// WithLocalTimes returns a text with the times that it names in the local time zone.
+func WithLocalTimes(text string, times []*hoistv1.NamedTime) string {
+	for _, named := range times {
 		text = strings.ReplaceAll(text, named.GetText(), Time(named.GetAt()))
 	}
 	return text
@@ -58,7 +58,7 @@ func Warnings(m warned, targetOptions string) []string {
 		if p.GetField() != "" {
 			texts[i] = Problem(p.GetField(), p.GetMessage())
 		}
-		texts[i] = WithLocalTimes(texts[i], p)
+		texts[i] = WithLocalTimes(texts[i], p.GetTimes())
 		if p.GetCommand() != "" && !slices.Contains(commandsWithoutTarget, p.GetCommand()) {
 			texts[i] += targetOptions
 		}

@@ -224,7 +224,7 @@ func showBlockers(a *command.App, blockers []*hoistv1.ChangeBlocker) {
 }
 
 func blockerText(b *hoistv1.ChangeBlocker) string {
-	return output.WithLocalTimes(b.GetMessage(), b.GetDetail())
+	return output.WithLocalTimes(b.GetMessage(), b.GetDetail().GetTimes())
 }
 
 // showApprovals prints who approved a change request or promotion, and how many approvals it requires.
@@ -292,7 +292,10 @@ func addItems(p *output.Page, items []*hoistv1.ChangedItem) {
 			return
 		}
 		sign := itemStyles[item.GetChange()].Of("  " + itemSigns[item.GetChange()] + " ")
-		name, lines := item.GetKind()+" "+item.GetKey(), item.GetLines()
+		name, lines := item.GetKind()+" "+item.GetKey(), []string(nil)
+		for _, line := range item.GetLines() {
+			lines = append(lines, output.WithLocalTimes(line, item.GetTimes()))
+		}
 		switch {
 		case item.GetChange() == "removed":
 			lines = nil

@@ -203,7 +203,7 @@ func readPiped(in io.Reader) (*Loaded, error) {
 	if err != nil {
 		return nil, failure.New("-f FILE", "cannot read standard input: %v", err)
 	}
-	return parseSources(manifest.Source{Name: "-", Data: data}), nil
+	return ParseSources(manifest.Source{Name: "-", Data: data}), nil
 }
 
 // ParseNative parses the files below root. folder is the tree's path in findings.
@@ -220,11 +220,11 @@ func ParseNative(tree fs.FS, root, folder string) (*Loaded, error) {
 	for i := range sources {
 		sources[i].Name = filepath.Join(folder, sources[i].Name)
 	}
-	return parseSources(sources...), nil
+	return ParseSources(sources...), nil
 }
 
-// parseSources parses files in hoist's own format.
-func parseSources(sources ...manifest.Source) *Loaded {
+// ParseSources parses files in hoist's own format.
+func ParseSources(sources ...manifest.Source) *Loaded {
 	l := &Loaded{locate: func(kind model.ObjectKind, key, field string) manifest.Finding {
 		return manifest.FindingAt(kind, key, field, sources...)
 	}}

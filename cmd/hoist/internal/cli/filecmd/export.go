@@ -33,12 +33,16 @@ func Export(a *command.App) *cobra.Command {
 		Use:         "export",
 		Annotations: command.Subject("ENV", "env"),
 		Short:       "Export all flags of an environment in the format that apply reads",
-		Long: `Print all flags, segments and templates of an environment, or write them to a file or folder. A CloudBees tree is written to a folder, one file per flag,
-and a flag that already has a file stays in that file. Anything that the CloudBees format cannot express is reported with its flag and field,
-and nothing is written unless --skip-invalid is set.
+		Long: `Print all flags, segments and templates of an environment, or write them to a file or folder.
+
+In a folder that has flag files, each item is updated in the file that defines it, and comments are kept. New items go into flags.yaml, and
+deleted items are removed. A single file is overwritten.
+
+A CloudBees tree is written to a folder, one file per flag, and a flag that already has a file stays in that file. Anything that the
+CloudBees format cannot express is reported with its flag and field, and nothing is written unless --skip-invalid is set.
 
 --format sdk writes the file from which SDKs evaluate in offline mode. It holds what is served now, including kills and rollouts.`,
-		Example: "  hoist export > flags.yaml\n  hoist export -e production -o json\n" +
+		Example: "  hoist export > flags.yaml\n  hoist export -f flags -e production\n  hoist export -e production -o json\n" +
 			"  hoist export -f tree --format cloudbees --prune\n  hoist export --format sdk -f flags.json",
 		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -72,7 +76,7 @@ and nothing is written unless --skip-invalid is set.
 			case prune || src.SkipInvalid:
 				return failure.Usage(cmd, "--prune and --skip-invalid apply only to a CloudBees tree")
 			}
-			return exportNative(a, &src, content)
+			return exportNative(cmd.Context(), a, &src, content)
 		},
 	}
 	src.AddFlags(c)
@@ -97,10 +101,15 @@ func noteOmittedSchedules(ctx context.Context, a *command.App, n *remote.Node) {
 	}
 }
 
-// exportNative prints the content in hoist's own format, or writes it to a file.
-func exportNative(a *command.App, src *flagfiles.Source, content fsm.Content) error {
+// exportNative prints the content in hoist's own format, writes it to a file, or updates the flag files of a folder.
+func exportNative(ctx context.Context, a *command.App, src *flagfiles.Source, content fsm.Content) error {
 	if _, err := src.Options(); err != nil {
 		return err
+	}
+	if info, err := os.Stat(src.Path); err == nil && info.IsDir() && src.Path != "-" {
+		if updated, err := updateFolder(ctx, a, src.Path, content); updated || err != nil {
+			return err
+		}
 	}
 	out, err := encodeNative(a, content)
 	if err != nil {

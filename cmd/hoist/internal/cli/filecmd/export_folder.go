@@ -1,0 +1,102 @@
+package filecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles/rewrite"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/internal/atomicfile"
+	"github.com/hoistflags/hoist/internal/message"
+)
+
+// updateFolder edits the flag files of a folder so that they define content. It reports false if the folder has no flag files. It checks
+// all edits before it writes the first file.
+func updateFolder(ctx context.Context, a *command.App, folder string, content fsm.Content) (hasFiles bool, err error) {
+	tree, err := os.OpenRoot(folder)
+	if err != nil {
+		return false, failure.New("another folder", "%v", err)
+	}
+	defer tree.Close() //nolint:errcheck // read only
+	sources, err := manifest.Files(tree.FS(), ".")
+	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
+		return false, failure.New("another folder", "%v", err)
+	}
+	if len(sources) == 0 {
+		return false, nil
+	}
+	for i := range sources {
+		sources[i].Name = filepath.Join(folder, sources[i].Name)
+	}
+	previous, findings := manifest.Parse(sources...)
+	if findings.Failed() {
+		flagfiles.PrintFindings(a, findings)
+		return true, failure.New("correct the lines named above, or export to an empty folder",
+			"%s in %s; nothing was written", message.Counted(findings.Errors(), "error"), folder)
+	}
+	changed, err := rewrite.Files(sources, content, filepath.Join(folder, "flags."+a.Output))
+	if err != nil {
+		return true, failure.New("make this edit by hand; hoist diff shows it", "%v; nothing was written", err)
+	}
+	unchanged := slices.DeleteFunc(sources, func(s manifest.Source) bool {
+		return slices.ContainsFunc(changed, func(c manifest.Source) bool { return c.Name == s.Name })
+	})
+	if err := validateSources(ctx, a, append(unchanged, changed...)); err != nil {
+		return true, err
+	}
+	for _, source := range changed {
+		if err := replaceFile(source.Name, source.Data); err != nil {
+			return true, failure.New("correct the cause, and run the command again", "%v", err)
+		}
+		fmt.Fprintln(a.Stdout, source.Name)
+	}
+	if len(changed) == 0 {
+		a.Notef("%s already matches the environment", folder)
+	}
+	kept := flagfiles.Definitions(content)
+	for _, name := range slices.Sorted(maps.Keys(flagfiles.Definitions(previous))) {
+		if kept[name] == nil {
+			a.Notef("removed %s, which is not in the environment", name)
+		}
+	}
+	return true, nil
+}
+
+// validateSources runs the checks of "hoist validate" on files that are not written yet.
+func validateSources(ctx context.Context, a *command.App, sources []manifest.Source) error {
+	l := flagfiles.ParseSources(sources...)
+	findings := l.Findings
+	if !findings.Failed() {
+		err := dryRunContent(ctx, l.Content)
+		if err == nil {
+			return nil
+		}
+		if findings = l.FindingsOf(err); len(findings) == 0 {
+			return explainRejection(err)
+		}
+	}
+	flagfiles.PrintFindings(a, findings)
+	return failure.New("correct the items named above in the environment", "the updated files would be invalid; nothing was written")
+}
+
+// replaceFile writes a file atomically. An existing file keeps its permissions, and a symbolic link remains a link.
+func replaceFile(name string, data []byte) error {
+	options := atomicfile.Options{Mode: 0o644, TempName: ".export-*"}
+	if info, err := os.Stat(name); err == nil {
+		options.Mode = info.Mode().Perm()
+		if name, err = filepath.EvalSymlinks(name); err != nil {
+			return err
+		}
+	}
+	return atomicfile.Write(name, data, options)
+}

@@ -1,0 +1,204 @@
+// Package rewrite edits flag files so that they define the content of an environment. It changes only the fields that differ, and keeps
+// comments, short forms and the text of all other items.
+//
+// An item is edited by a three-way merge of YAML nodes: the difference between two exports, that of the file's item and that of the
+// environment's, is applied to the item as it is written. The edited files are then parsed again and compared with the environment, so a
+// construct that the merge cannot handle causes an error, and never a wrong file.
+package rewrite
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/merge"
+)
+
+// Files returns the files that must change for sources to define exactly target, with their new data. Items that no source defines go into
+// the file called defaultName, which need not exist. The sources must parse without errors.
+func Files(sources []manifest.Source, target fsm.Content, defaultName string) ([]manifest.Source, error) {
+	wanted := map[string]item{}
+	for _, it := range itemsOf(target) {
+		wanted[it.name] = it
+	}
+	defined, added := make([][]item, len(sources)), maps.Clone(wanted)
+	for i, source := range sources {
+		content, _ := manifest.Parse(source)
+		defined[i] = itemsOf(content)
+		for _, it := range defined[i] {
+			delete(added, it.name)
+		}
+	}
+	if len(added) > 0 && !slices.ContainsFunc(sources, func(s manifest.Source) bool { return s.Name == defaultName }) {
+		sources, defined = append(slices.Clone(sources), manifest.Source{Name: defaultName, Data: []byte("{}")}), append(defined, nil)
+	}
+	var changed []manifest.Source
+	for i, source := range sources {
+		var additions []item
+		if source.Name == defaultName {
+			additions = slices.SortedFunc(maps.Values(added), func(a, b item) int { return cmp.Compare(a.name, b.name) })
+		}
+		if len(additions) == 0 && !slices.ContainsFunc(defined[i], func(it item) bool { return !it.matches(wanted[it.name]) }) {
+			continue
+		}
+		data, err := editFile(source, defined[i], additions, wanted)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", source.Name, err)
+		}
+		changed = append(changed, manifest.Source{Name: source.Name, Data: data})
+	}
+	return changed, nil
+}
+
+// editFile updates or removes the items that a file defines, appends the additions, and checks the result.
+func editFile(source manifest.Source, defined, additions []item, wanted map[string]item) ([]byte, error) {
+	f, err := parseFile(source)
+	if err != nil {
+		return nil, err
+	}
+	expected := slices.Clone(additions)
+	for _, it := range defined {
+		written := f.next(it.list)
+		want, exists := wanted[it.name]
+		if !exists {
+			f.remove(written)
+			continue
+		}
+		if expected = append(expected, want); it.matches(want) {
+			continue
+		}
+		before, err := it.inheritFrom(want).export()
+		if err != nil {
+			return nil, err
+		}
+		after, err := want.export()
+		if err != nil {
+			return nil, err
+		}
+		f.update(written, func(n *yaml.Node) { mergeNode(it.list, n, before, after) })
+	}
+	for _, it := range additions {
+		n, err := it.export()
+		if err != nil {
+			return nil, err
+		}
+		f.add(it.list, n)
+	}
+	data, err := f.encode()
+	if err != nil {
+		return nil, err
+	}
+	return data, verify(manifest.Source{Name: source.Name, Data: data}, expected)
+}
+
+// verify returns an error unless the source defines exactly the expected items.
+func verify(source manifest.Source, expected []item) error {
+	content, findings := manifest.Parse(source)
+	got := map[string]item{}
+	for _, it := range itemsOf(content) {
+		got[it.name] = it
+	}
+	for _, want := range expected {
+		if it, ok := got[want.name]; !ok || !it.matches(want) {
+			return fmt.Errorf("cannot update %s as it is written, for example because a merge key supplies a field that must go", want.name)
+		}
+	}
+	if findings.Failed() || len(got) != len(expected) {
+		return errLayout
+	}
+	return nil
+}
+
+// item is one flag, segment, schedule or template.
+type item struct {
+	list    string      // top-level field of the file, such as "flags"
+	name    string      // such as "flag checkout"
+	content fsm.Content // holds only this item
+}
+
+// itemsOf splits content into items. Those of each list keep their order.
+func itemsOf(c fsm.Content) (items []item) {
+	for _, f := range c.Flags {
+		items = append(items, item{"flags", "flag " + f.Key, fsm.Content{Flags: []*evaluator.Flag{f}}})
+	}
+	for _, s := range c.Segments {
+		items = append(items, item{"segments", "segment " + s.Key, fsm.Content{Segments: []*evaluator.Segment{s}}})
+	}
+	for _, s := range c.Schedules {
+		name := "schedule " + s.Flag + "/" + s.RolloutTarget()
+		items = append(items, item{"schedules", name, fsm.Content{Schedules: []*model.Schedule{s}}})
+	}
+	for _, t := range c.Templates {
+		items = append(items, item{"templates", "template " + t.Key, fsm.Content{Templates: []*model.PlanTemplate{t}}})
+	}
+	return items
+}
+
+// inheritFrom returns the item with what an apply keeps of the stored item: salts, ranges and the order of sets.
+func (it item) inheritFrom(stored item) item {
+	switch it.list {
+	case "flags":
+		old := stored.content.Flags[0]
+		it.content.Flags = []*evaluator.Flag{merge.FlagInStoredOrder(it.content.Flags[0].WithRanges(old), old)}
+	case "segments":
+		it.content.Segments = []*evaluator.Segment{merge.SegmentInStoredOrder(it.content.Segments[0], stored.content.Segments[0])}
+	}
+	return it
+}
+
+// matches reports whether applying the item would leave the stored item unchanged. stored may be the zero item.
+func (it item) matches(stored item) bool {
+	return it.name == stored.name && bytes.Equal(it.inheritFrom(stored).record(), stored.record())
+}
+
+// record returns the canonical JSON of the item, with variants and weights sorted, because their order is no difference.
+func (it item) record() []byte {
+	switch it.list {
+	case "segments":
+		return it.content.Segments[0].Canonical()
+	case "schedules":
+		return it.content.Schedules[0].Record()
+	case "templates":
+		return it.content.Templates[0].Record()
+	}
+	f := *it.content.Flags[0]
+	f.Variants = slices.SortedFunc(slices.Values(f.Variants), func(a, b evaluator.Variant) int { return cmp.Compare(a.Key, b.Key) })
+	f.Rules = slices.Clone(f.Rules)
+	for i := range f.Rules {
+		f.Rules[i].Then = withSortedWeights(f.Rules[i].Then)
+	}
+	if f.Default != nil {
+		f.Default = new(withSortedWeights(*f.Default))
+	}
+	return f.Canonical()
+}
+
+func withSortedWeights(serve evaluator.Serve) evaluator.Serve {
+	if serve.Split != nil {
+		serve.Split = new(*serve.Split)
+		serve.Split.Weights = slices.SortedStableFunc(slices.Values(serve.Split.Weights),
+			func(a, b evaluator.Weight) int { return cmp.Compare(a.Variant, b.Variant) })
+	}
+	return serve
+}
+
+// export returns the item as "hoist export" prints it.
+func (it item) export() (*yaml.Node, error) {
+	data, err := manifest.Export(it.content)
+	if err != nil {
+		return nil, err
+	}
+	documents, err := loadDocuments(data)
+	if err != nil {
+		return nil, err
+	}
+	return field(documents[0].Content[0], it.list).Content[0], nil
+}

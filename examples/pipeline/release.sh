@@ -1,6 +1,7 @@
 #!/bin/sh
 # One step of a build: roll the change out and go red when its canary fails. HOIST_ADDR says where.
 # The job signs in through a binding of workloads.yaml: set HOIST_GITHUB_AUDIENCE in GitHub Actions, or HOIST_ID_TOKEN in GitLab CI.
+# The pipelines in examples/github and examples/gitlab show both, and how to install hoist.
 #   ./release.sh examples/pipeline/checkout.yaml
 set -u
 record=$(hoist rollout start -f "$1" --wait --timeout "${TIMEOUT:-2h}")

@@ -1,0 +1,132 @@
+//go:build unix
+
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
+	"github.com/hoistflags/hoist/internal/credential/issuertest"
+)
+
+// startCIExample starts a server with the bindings of an example. It changes only the addresses of the issuer and the server.
+func startCIExample(t *testing.T, platform string) *ciRunner {
+	read := func(name string) string {
+		data, err := os.ReadFile(filepath.Join("../../../../examples", platform, name))
+		require.NoError(t, err)
+		return string(data)
+	}
+	isolateConfig(t)
+	r := newCIRunner(t)
+	bindings := strings.NewReplacer("platform: github", "platform: github\n    issuer: "+r.issuer.URL, "https://gitlab.com", r.issuer.URL).
+		Replace(read("workloads.yaml"))
+	url, _ := hoisttest.StartServer(t, "--workloads-file", writeTempFile(t, "workloads.yaml", bindings))
+	hoisttest.WaitFor(t, "the first token", func() bool {
+		got := runHoist(t, "token", "bootstrap")
+		useToken(t, strings.TrimSpace(got.Stdout))
+		return got.Code == 0
+	})
+	hoisttest.WaitFor(t, "the bindings", func() bool { return strings.Contains(mustRun(t, "token", "list"), "workload:") })
+	hoisttest.Setenv(t, "HOIST_ENV", "production")
+	r.pipeline = strings.Replace(read("flags.yml"), "HOIST_ADDR: "+issuertest.Audience, "HOIST_ADDR: "+url, 1)
+	require.Contains(t, r.pipeline, url)
+	return r
+}
+
+// commitFlag commits a flag to a branch, and returns the event of the push.
+func (r *ciRunner) commitFlag(branch, key, variant string) ciEvent {
+	r.git(r.origin, "checkout", "-B", branch)
+	require.NoError(r.t, os.MkdirAll(filepath.Join(r.origin, "flags"), 0o700))
+	require.NoError(r.t, os.WriteFile(filepath.Join(r.origin, "flags", key+".yaml"),
+		fmt.Appendf(nil, "flags: [{key: %s, type: boolean, enabled: true, default: %q}]", key, variant), 0o600))
+	r.git(r.origin, "add", ".")
+	r.git(r.origin, "commit", "-m", key+" serves "+variant)
+	return ciEvent{kind: "push", branch: branch, commit: r.git(r.origin, "rev-parse", "HEAD")}
+}
+
+func TestCIExamples_FollowMainBranch_Long(t *testing.T) {
+	for platform, runPipeline := range map[string]func(*ciRunner, ciEvent) ciResult{
+		"github": (*ciRunner).runGitHub, "gitlab": (*ciRunner).runGitLab,
+	} {
+		t.Run(platform, func(t *testing.T) {
+			t.Parallel()
+			r := startCIExample(t, platform)
+			run := func(e ciEvent, code int) ciResult {
+				t.Helper()
+				result := runPipeline(r, e)
+				require.Equal(t, code, result.code, result.log)
+				return result
+			}
+			applyOnlyRequest := func() {
+				t.Helper()
+				open := listOpenRequests(t)
+				require.Len(t, open, 1)
+				mustRun(t, "change", "approve", open[0])
+				mustRun(t, "change", "apply", open[0])
+			}
+			served := func(key string) string {
+				return strings.Fields(strings.Split(mustRun(t, "eval", key), "\n")[1])[2]
+			}
+
+			first := r.commitFlag("main", "checkout", "on")
+			require.Regexp(t, `go install github.com/hoistflags/hoist/cmd/hoist@v\d`, run(first, 0).log)
+			applyOnlyRequest()
+			require.Equal(t, "on", served("checkout"))
+
+			// Two quick merges, whose jobs start in the wrong order.
+			older, newer := r.commitFlag("main", "checkout", "off"), r.commitFlag("main", "search", "on")
+			merge := run(newer, 0)
+			require.NotContains(t, merge.log, "go install", "hoist is cached")
+			request := listOpenRequests(t)
+			require.NotEmpty(t, merge.group)
+			require.Equal(t, merge.group, run(older, 0).group)
+			require.Equal(t, request, listOpenRequests(t))
+			applyOnlyRequest()
+			require.Equal(t, []string{"off", "on"}, []string{served("checkout"), served("search")})
+
+			// A re-run of an old job requests nothing.
+			run(first, 0)
+			require.Empty(t, listOpenRequests(t))
+
+			// A second merge replaces the open request, and the revert of both merges cancels it.
+			run(r.commitFlag("main", "checkout", "on"), 0)
+			request = listOpenRequests(t)
+			reverted := r.commitFlag("main", "search", "off")
+			run(reverted, 0)
+			require.Len(t, listOpenRequests(t), 1)
+			require.NotEqual(t, request, listOpenRequests(t))
+			nightly := ciEvent{kind: "schedule", branch: "main", commit: reverted.commit}
+			require.NotEqual(t, merge.group, run(nightly, failure.ExitDifferent).group, "a nightly run must not replace a waiting merge")
+			r.git(r.origin, "revert", "--no-edit", "HEAD", "HEAD~")
+			nightly.commit = r.git(r.origin, "rev-parse", "HEAD")
+			run(ciEvent{kind: "push", branch: "main", commit: nightly.commit}, 0)
+			require.Empty(t, listOpenRequests(t))
+			run(nightly, 0)
+
+			// A review shows the differences. A fork's files are only validated.
+			review := r.commitFlag("feature", "wishlist", "on")
+			review.kind = "review"
+			require.Contains(t, run(review, 0).log, "wishlist")
+			review.fork = true
+			require.NotContains(t, run(review, 0).log, "wishlist")
+			invalid := r.commitFlag("feature", "wishlist", "typo")
+			invalid.kind, invalid.fork = "review", true
+			require.Contains(t, run(invalid, failure.ExitFailed).log, "typo")
+
+			// A review that edits the pipeline cannot write.
+			r.pipeline = strings.Replace(r.pipeline, "hoist validate flags --allow-external", "hoist flag kill search -e production", 1)
+			run(review, map[string]int{"github": failure.ExitFailed, "gitlab": failure.ExitDenied}[platform])
+			review.fork = false
+			require.Contains(t, run(review, failure.ExitDenied).log, "viewer")
+			require.Equal(t, "on", served("search"))
+			require.Empty(t, listOpenRequests(t))
+		})
+	}
+}

@@ -1,0 +1,68 @@
+# Keeps production equal to the folder "flags". Copy this file to .github/workflows/flags.yml, and set the three variables in env.
+# workloads.yaml has the bindings with which the job signs in.
+name: flags
+on:
+  pull_request:
+    paths: ["flags/**", .github/workflows/flags.yml]
+  push:
+    branches: [main]
+    paths: ["flags/**", .github/workflows/flags.yml]
+  schedule:
+    - cron: "0 5 * * *"
+
+env:
+  HOIST_VERSION: v1.0.0 # the tag or commit that your servers run
+  HOIST_ADDR: https://flags.example.com
+  HOIST_GITHUB_AUDIENCE: https://flags.example.com
+
+# Merges are applied one at a time. GitHub keeps only one waiting run per group, so other events must not share the group of the merges.
+concurrency:
+  group: flags-${{ github.event_name }}-${{ github.ref }}
+
+jobs:
+  flags:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    permissions: {contents: read, id-token: write, pull-requests: write}
+    defaults:
+      run: {shell: bash}
+    steps:
+      # With ref, a late or repeated run gets the head of the branch instead of the commit that started the run.
+      - uses: actions/checkout@v5
+        with:
+          ref: ${{ github.ref }}
+
+      - id: cache
+        uses: actions/cache@v4
+        with:
+          path: ~/.hoist-bin
+          key: hoist-${{ env.HOIST_VERSION }}-${{ runner.os }}-${{ runner.arch }}
+      - if: steps.cache.outputs.cache-hit != 'true'
+        uses: actions/setup-go@v6
+        with: {go-version: "1.26", cache: false}
+      - name: Install hoist
+        if: steps.cache.outputs.cache-hit != 'true'
+        run: CGO_ENABLED=0 GOBIN="$HOME/.hoist-bin" go install "github.com/hoistflags/hoist/cmd/hoist@$HOIST_VERSION"
+      - name: Add hoist to the PATH
+        run: echo "$HOME/.hoist-bin" >> "$GITHUB_PATH"
+
+      - name: Validate the files
+        run: hoist validate flags --allow-external
+
+      # A pull request from a fork gets no ID token, so it is only validated.
+      - name: Comment with the differences
+        if: github.event_name == 'pull_request' && github.event.pull_request.head.repo.full_name == github.repository
+        env:
+          GH_TOKEN: ${{ github.token }}
+          PULL_REQUEST: ${{ github.event.number }}
+        run: |
+          hoist diff flags -e production --prune -o markdown > "$RUNNER_TEMP/comment.md" || [ $? -eq 8 ] # 8: there are differences
+          gh pr comment "$PULL_REQUEST" --body-file "$RUNNER_TEMP/comment.md"
+
+      - name: Request the changes
+        if: github.event_name == 'push'
+        run: hoist apply flags -e production --prune --change "Flag files" --supersede --comment "$(git rev-parse HEAD)"
+
+      - name: Check for drift
+        if: github.event_name == 'schedule'
+        run: hoist diff flags -e production --prune

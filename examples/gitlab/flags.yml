@@ -1,0 +1,51 @@
+# Keeps production equal to the folder "flags". Copy this file to .gitlab-ci.yml, or include it there. Set the two variables and aud, and
+# add a pipeline schedule for the main branch. workloads.yaml has the bindings with which the jobs sign in.
+.hoist:
+  image: golang:1.26
+  timeout: 30m # also the lifetime of the ID token, which must outlast the installation
+  variables:
+    HOIST_VERSION: v1.0.0 # the tag or commit that your servers run
+    HOIST_ADDR: https://flags.example.com
+  id_tokens:
+    HOIST_ID_TOKEN:
+      aud: https://flags.example.com
+  cache:
+    key: hoist-$HOIST_VERSION
+    paths: [.hoist-bin]
+  before_script:
+    - export GOBIN="$CI_PROJECT_DIR/.hoist-bin/$HOIST_VERSION"
+    - test -x "$GOBIN/hoist" || CGO_ENABLED=0 go install "github.com/hoistflags/hoist/cmd/hoist@$HOIST_VERSION"
+    - export PATH="$GOBIN:$PATH"
+
+flags-review:
+  extends: .hoist
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+      changes: ["flags/**/*"]
+  script:
+    - hoist validate flags --allow-external
+    # The ID token of a fork matches no binding, so its merge request is only validated.
+    - |
+      if [ "$CI_MERGE_REQUEST_SOURCE_PROJECT_ID" = "$CI_MERGE_REQUEST_PROJECT_ID" ]; then
+        hoist diff flags -e production --prune || [ $? -eq 8 ] # 8: there are differences
+      fi
+
+flags-apply:
+  extends: .hoist
+  stage: deploy
+  resource_group: flags-production # merges are applied one at a time
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "push" && $CI_COMMIT_BRANCH == "main"
+      changes: ["flags/**/*"]
+  script:
+    # A late or repeated job applies the head of the branch instead of the commit that started the job.
+    - git fetch "$CI_REPOSITORY_URL" refs/heads/main
+    - git checkout --detach FETCH_HEAD
+    - hoist apply flags -e production --prune --change "Flag files" --supersede --comment "$(git rev-parse HEAD)"
+
+flags-drift:
+  extends: .hoist
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "schedule" && $CI_COMMIT_BRANCH == "main"
+  script:
+    - hoist diff flags -e production --prune

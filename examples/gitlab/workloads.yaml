@@ -1,0 +1,14 @@
+# The bindings for flags.yml. Add them to the servers' workloads_file, with the ID of your project. The branch main must be protected.
+issuers:
+  - platform: gitlab
+    issuer: https://gitlab.com
+    audience: https://flags.example.com
+    bindings:
+      - name: billing-deploy
+        claims: {project_id: "20", ref: main, ref_type: branch, ref_protected: "true", pipeline_source: push}
+        role: editor
+        environments: [production]
+      - name: billing-review # the first match applies, so this binding gets the merge requests and the scheduled pipeline
+        claims: {project_id: "20"}
+        role: viewer
+        environments: [production]

@@ -2,6 +2,7 @@ package requests
 
 import (
 	"cmp"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,7 +24,8 @@ func (e *episode) observe() map[probe]evaluation {
 
 // predictResults returns the results that an approval of the request covers now. These are the results that users would get with the
 // request, from its start. An effect also states what happens if a kill ends, a schedule is deleted or a scheduled request does not run,
-// so each combination of these events counts. If the server reports that no user is affected, the approval covers no result.
+// so each combination of these events counts. If the server reports that no user is affected, the approval covers no result,
+// except that a request with a start time leaves the users who have the off variant with it.
 func (e *episode) predictResults(r *request) map[outcome]bool {
 	shown := map[outcome]bool{}
 	if !slices.ContainsFunc(r.edits, func(d edit) bool { return !slices.Contains(d.command, "disable") }) {
@@ -31,7 +33,8 @@ func (e *episode) predictResults(r *request) map[outcome]bool {
 			shown[outcome{p, off}] = true
 		}
 	}
-	if r.Effect.Summary == "No user is affected." {
+	hasNoEffect := r.Effect.Summary == "No user is affected."
+	if hasNoEffect && r.start == 0 {
 		return shown
 	}
 	scheduled := e.findRequests(func(other *request) bool { return other != r && other.isScheduled() })
@@ -48,6 +51,7 @@ func (e *episode) predictResults(r *request) map[outcome]bool {
 			addResults(shown, m, running, r.start)
 		}
 	}
+	maps.DeleteFunc(shown, func(o outcome, _ bool) bool { return hasNoEffect && o.result != off })
 	return shown
 }
 

@@ -80,7 +80,7 @@ func (e *Effect) Rows() string {
 	}
 	for _, maxListed := range listLimits {
 		l := newLists(maxListed)
-		_, shown := rowsOf(l, plan)
+		_, shown := rowsOf(l, plan, e.request.StartTime() != 0)
 		if text, err := l.encode(shown); err == nil && !l.hasFailed && len(text) <= verdict.MaxRowsBytes {
 			return text
 		}
@@ -105,7 +105,7 @@ func (e *Effect) compare(rows string) comparison {
 		return comparison{}
 	}
 	l, now := newLists(r.MaxListed), e.now.UnixMilli()
-	changed, shown := rowsOf(l, plan)
+	changed, shown := rowsOf(l, plan, e.request.StartTime() != 0)
 	stored := l.load(r)
 	c := comparison{uncovered: l.uncoveredFlags(changed, stored, now)}
 	c.isKnown = !l.hasFailed

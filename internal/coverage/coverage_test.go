@@ -381,3 +381,46 @@ func TestUncovered_ReductionMayTurnMoreUsersOff(t *testing.T) {
 	require.NoError(t, n.run(id))
 	require.Equal(t, fsm.ChangeApplied, n.request(id).Status)
 }
+
+// Neither request may cost the other its approval, or approving them again would never end.
+func TestUncovered_LaunchAndLaterReductionStayApproved(t *testing.T) {
+	colours := func(fallback string) fsm.Command {
+		f, err := evaluator.DecodeFlag([]byte(`{"key":"f","type":"string","enabled":true,"off":"old","default":` + fallback +
+			`,"variants":[{"key":"old","value":"old"},{"key":"red","value":"red"},{"key":"blue","value":"blue"}]}`))
+		require.NoError(t, err)
+		return fsm.PutFlag{Scope: dev, Flag: f}
+	}
+	split := func(each int) string {
+		return fmt.Sprintf(`{"split":{"weights":[{"variant":"red","weight":%d},{"variant":"blue","weight":%[1]d},`+
+			`{"variant":"old","weight":%d}]}}`, each, 100_000-2*each)
+	}
+	excluded := rule("targets-off", "off", in("targetingKey", "acme"))
+	for name, c := range map[string]struct {
+		setup, launch, reduction fsm.Command
+		orders                   [][2]int
+	}{
+		"three variants":   {colours(serve("old")), colours(split(50_000)), colours(split(25_000)), [][2]int{{0, 1}}},
+		"enable, then 50":  {flag("f", false, "on"), setEnabled("f", true), flag("f", false, "50"), [][2]int{{0, 1}, {1, 0}}},
+		"enable, then off": {flag("f", false, "on"), setEnabled("f", true), flag("f", false, "off"), [][2]int{{0, 1}, {1, 0}}},
+		"an exclusion":     {flag("f", false, "on"), setEnabled("f", true), flag("f", false, "on", excluded), [][2]int{{0, 1}, {1, 0}}},
+		"on, then off":     {flag("f", true, "off"), flag("f", true, "on"), flag("f", true, "off"), [][2]int{{0, 1}, {1, 0}}},
+	} {
+		for _, order := range c.orders {
+			t.Run(fmt.Sprint(name, order), func(t *testing.T) {
+				n := newNode(t)
+				n.write(c.setup)
+				ids := []string{n.open(friday, c.launch), n.open(monday, c.reduction)}
+				for _, i := range order {
+					require.NoError(t, n.approveAs(approver, ids[i], n.effect(ids[i]).ReviewHash()))
+				}
+				for _, id := range ids {
+					require.Empty(t, n.effect(id).Uncovered())
+				}
+				for _, id := range ids {
+					require.NoError(t, n.run(id))
+					require.Equal(t, fsm.ChangeApplied, n.request(id).Status)
+				}
+			})
+		}
+	}
+}

@@ -30,6 +30,7 @@ type translator struct {
 // flagDiagram is what a flag serves.
 type flagDiagram struct {
 	results diagram
+	off     diagram         // the result of its off variant, if it has one
 	flag    *evaluator.Flag // nil unless it can meet a prerequisite
 }
 
@@ -65,7 +66,7 @@ func (t *translator) evaluate(key string) flagDiagram {
 	case f.Kind == evaluator.KindConfig:
 		return flagDiagram{results: t.result("", f.Value)}
 	case !f.Enabled:
-		return flagDiagram{results: t.variant(f, f.Off)}
+		return flagDiagram{results: t.variant(f, f.Off), off: t.variant(f, f.Off)}
 	}
 	f = f.WithRanges(nil)
 	var decisions []diagram
@@ -77,7 +78,7 @@ func (t *translator) evaluate(key string) flagDiagram {
 		matches := t.matchAll(r.If)
 		decisions = append(decisions, t.combine(where, t.serve(f, r.ID, r.Then), matches))
 	}
-	d := flagDiagram{results: t.first(append(decisions, t.serve(f, "", *f.Default), fallback))}
+	d := flagDiagram{results: t.first(append(decisions, t.serve(f, "", *f.Default), fallback)), off: t.variant(f, f.Off)}
 	if f.Default.Label != evaluator.LabelKill {
 		d.flag = f
 	}
@@ -102,13 +103,11 @@ func (t *translator) variant(f *evaluator.Flag, key string) diagram {
 	return t.result("", nil)
 }
 
-// withoutOff returns some results of a flag without its off variant, and without the caller's default, which a split gives to users who lack
+// offResults returns the results of the users who get a flag's off variant, or the caller's default, which a split gives to users who lack
 // its attribute.
-func (t *translator) withoutOff(key string, results diagram) diagram {
-	if f := t.translateFlag(key).flag; f != nil {
-		results = t.combine(differing, results, t.variant(f, f.Off))
-	}
-	return t.combine(differing, results, t.result("", nil))
+func (t *translator) offResults(key string) diagram {
+	d := t.translateFlag(key)
+	return t.combine(orElse, t.combine(agreeing, d.results, d.off), t.combine(agreeing, d.results, t.result("", nil)))
 }
 
 // serves returns the condition that a flag is enabled, and serves a selected variant.

@@ -25,15 +25,14 @@ type flagRows struct {
 	Recurrences string   `json:"recurrences,omitempty"`
 }
 
-// rowsOf returns the results of the users whose result a request changes, and the results that its effect shows. The second include the
-// first, the other users of the same rows, and the users who keep a result that an earlier row gave them. Rows that only move users to the
-// off variant show nothing else, because the approval of a reduction is not the approval of a launch.
-func rowsOf(l *lists, plan []effect.FlagPlan) (changed, shown []flagRows) {
+// rowsOf returns the results that a request's approval must cover, and the results that its effect shows. DESIGN.md defines both.
+func rowsOf(l *lists, plan []effect.FlagPlan, hasStartTime bool) (changed, shown []flagRows) {
 	translators := map[effect.Stage][2]*translator{}
 	for _, f := range plan {
-		c, s := flagRows{Key: f.Key, Recurrences: f.Recurrences}, flagRows{Key: f.Key, Recurrences: f.Recurrences}
+		empty := flagRows{Key: f.Key, Recurrences: f.Recurrences}
+		c, s, stayOff := empty, empty, empty
 		for _, timeline := range f.Timelines {
-			rows := none
+			rows, endedByOthers := none, none
 			for _, stage := range timeline {
 				sides, ok := translators[stage.Stage]
 				if !ok {
@@ -41,28 +40,42 @@ func rowsOf(l *lists, plan []effect.FlagPlan) (changed, shown []flagRows) {
 					translators[stage.Stage] = sides
 				}
 				after := sides[1].translateFlag(f.Key).results
+				off := sides[1].offResults(f.Key)
 				difference := l.combine(differing, after, sides[0].translateFlag(f.Key).results)
 				if stage.Final != nil {
 					difference = l.combine(agreeing, difference, newTranslator(l, stage.Final, stage.Before).translateFlag(f.Key).results)
 				}
-				parts := []diagram{difference, l.combine(agreeing, after, rows)}
-				named := after
-				if sides[1].withoutOff(f.Key, difference) == none {
-					named = l.combine(unless, after, sides[1].withoutOff(f.Key, after))
+				if endedByOthers = l.combine(agreeing, after, endedByOthers); stage.Prior != nil {
+					prior := newTranslator(l, stage.Prior, stage.After).translateFlag(f.Key).results
+					endedByOthers = l.combine(orElse, endedByOthers, l.combine(differing, off, prior))
 				}
+				named := after
+				if l.combine(unless, difference, off) == none { // the approval of a reduction is not the approval of a launch
+					named = off
+				}
+				parts := []diagram{difference, l.combine(agreeing, after, rows)}
 				for _, a := range stage.Audiences {
 					parts = append(parts, l.combine(where, named, sides[1].audience(a)))
 				}
 				rows = l.first(parts)
-				c.add(period{stage.Start, stage.End, difference})
+				c.add(period{stage.Start, stage.End, l.combine(unless, difference, endedByOthers)})
 				s.add(period{stage.Start, stage.End, rows})
+				stayOff.add(period{stage.Start, stage.End, off})
+				stayOff.add(period{stage.Start, stage.End, l.combine(where, sides[1].result("", nil), off)}) // see offResults
 			}
 		}
-		if slices.ContainsFunc(s.Periods, func(p period) bool { return p.Results != none }) {
+		if !s.hasResults() && hasStartTime {
+			s = stayOff
+		}
+		if s.hasResults() {
 			changed, shown = append(changed, c), append(shown, s)
 		}
 	}
 	return changed, shown
+}
+
+func (f *flagRows) hasResults() bool {
+	return slices.ContainsFunc(f.Periods, func(p period) bool { return p.Results != none })
 }
 
 func (f *flagRows) add(p period) {

@@ -27,6 +27,8 @@ type PlannedStage struct {
 
 	// Final is set if the stage omits requests that run at the same time. It has them, and only the results that it also has count.
 	Final *evaluator.Snapshot
+	// Prior is set if only other requests run at this moment. It is the side with the request, just before they run.
+	Prior *evaluator.Snapshot
 }
 
 // Audience is the users of a row. They match all its clauses after the write, and none of its exceptions.
@@ -139,6 +141,10 @@ func (p *planner) addTimeline(t *timeline) {
 				}
 			}
 			periodStart = m.at
+		}
+		isOwn := func(c cause) bool { return c.kind != requestRun || c.request == p.future.proposed }
+		if len(m.causes) > 0 && !slices.ContainsFunc(m.causes, isOwn) {
+			s.Prior = m.prior.env.Snapshot()
 		}
 		s.Start = periodStart // the time of a rollout's step is only an estimate
 		for _, c := range m.causes {

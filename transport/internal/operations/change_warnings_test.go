@@ -284,3 +284,18 @@ func TestTeamWarning_AppearsOnceForUrgentWrite(t *testing.T) {
 	requireLines(t, 1, first.GetWarnings(), "other teams:")
 	require.Empty(t, retry.GetWarnings())
 }
+
+func TestOutdatedWarning_OmitsRequestThatRunsFirst(t *testing.T) {
+	t.Parallel()
+	for hours, warnings := range map[int]int{1: 1, 3: 0} {
+		f := newFixture(t)
+		f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
+		f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("pilot", "acme")})
+		f.putFlags(dev, flagServing(t, "pay", "off"))
+		id := f.mustPut(dev, flagForSegment(t, "pay", "pilot"), startingIn("pilot", 2)).GetChangeId()
+		f.moveChange(f.caller("bob", model.RoleApprover), id, fsm.ChangeActionApprove)
+		req := f.request(f.admin, startingIn("globex", hours))
+		receipt := f.accepted(f.Items.EditMembers(t.Context(), req, dev, "pilot", []string{"globex"}, nil))
+		requireLines(t, warnings, receipt.GetWarnings(), "open request:")
+	}
+}

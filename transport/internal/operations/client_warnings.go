@@ -4,6 +4,7 @@ import (
 	"context"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -117,10 +118,16 @@ func (p *changePreview) warnings(ctx context.Context, check writeCheck, state *f
 		return nil
 	}
 	growth := growthCheck{stateBefore: state, stateAfter: state, before: p.before, after: p.after}
-	return append(outdatedChanges(growth, state.Index()+1), impact.WithoutFindings(check(ctx, state, impact.Write{
-		Before:   p.before,
-		After:    p.after,
-		Revision: state.Index() + 1,
-		Authors:  p.change.Authors(),
-	}), p.change)...)
+	runsFirst := func(warning problem.Problem) bool { // the preview applies the request now, and not at its start time
+		c, ok := p.before.Change(strings.TrimPrefix(warning.Object, string(model.ObjectChange)+"/"))
+		return ok && c.Status == fsm.ChangeScheduled && p.change.StartTime() != 0 && runsBefore(p.before, c, p.change)
+	}
+	return append(
+		slices.DeleteFunc(outdatedChanges(growth, state.Index()+1), runsFirst),
+		impact.WithoutFindings(check(ctx, state, impact.Write{
+			Before:   p.before,
+			After:    p.after,
+			Revision: state.Index() + 1,
+			Authors:  p.change.Authors(),
+		}), p.change)...)
 }

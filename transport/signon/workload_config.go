@@ -150,8 +150,6 @@ func (i *workloadIssuer) prepare() (err error) {
 		return fmt.Errorf("invalid keys_url %q: expected an https:// address", i.KeysURL)
 	case i.TokenFile != "" && i.KeysURL == "":
 		return errors.New("token_file needs keys_url, which is the only address that receives the token")
-	case len(i.Bindings) == 0:
-		return errors.New("bindings: none are listed; add one, or remove the issuer")
 	}
 	if i.maxAge, err = parseLimit("max_age", i.MaxAge, p.maxAge, 24*time.Hour); err != nil {
 		return err

@@ -45,8 +45,8 @@ func FromSurvivor(current time.Time) Cause {
 // maxReason is the length in bytes to which a carried reason is shortened. It is below the limit of every command.
 const maxReason = 500
 
-// Amend returns the earlier state with an audit event of the cause, and with the options applied as commands, which therefore have audit
-// events and notifications too. The result's NewEvents holds those events. now is in unix ms.
+// Amend returns the earlier state with an audit event of the cause. It applies the options and the current workload bindings as commands,
+// which therefore have audit events and notifications too. The result's NewEvents holds those events. now is in unix ms.
 //
 // A kill, an abort or the freeze of the cluster that cannot be applied is an error. Any other mitigation is then left out, and Compare
 // lists it as lost.
@@ -58,6 +58,7 @@ func Amend(earlier, current *fsm.State, cause Cause, o Options, now int64) (*fsm
 	if o.KeepKills || o.KeepMitigations {
 		required = keptKills(earlier, current)
 	}
+	required = append(required, keptBindings(earlier, current)...)
 	if o.Freeze {
 		required = append(required, cause.freeze())
 	}

@@ -129,8 +129,7 @@ func keptRevocations(backup, current *fsm.State, now int64) (commands []fsm.Comm
 			managerRemains = managerRemains || manages
 			return
 		}
-		c := fsm.RevokeToken{Tenant: t.Tenant, ID: t.ID, Reason: keptReason("revoked by "+actorText(is.RevokedBy), is.Reason)}
-		if manages {
+		if c := keptRevocation(is); manages {
 			ofManagers = append(ofManagers, c)
 		} else {
 			commands = append(commands, c)
@@ -140,4 +139,9 @@ func keptRevocations(backup, current *fsm.State, now int64) (commands []fsm.Comm
 		return append(commands, ofManagers...)
 	}
 	return commands
+}
+
+// keptRevocation returns the command that repeats the revocation of a token.
+func keptRevocation(t *fsm.Token) fsm.Command {
+	return fsm.RevokeToken{Tenant: t.Tenant, ID: t.ID, Reason: keptReason("revoked by "+actorText(t.RevokedBy), t.Reason)}
 }

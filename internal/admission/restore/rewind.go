@@ -84,7 +84,7 @@ func (r *Rewind) AddSkipped(index uint64, data []byte, after *fsm.State) {
 // Amend returns the state with which the recovered cluster starts: frozen, and with the mitigations of the discarded entries. base is
 // Earlier with its new epoch, and now is in unix ms. No mitigation is required, because it may trigger the same defect again.
 func (r *Rewind) Amend(base *fsm.State, revision uint64, now int64) (*fsm.State, error) {
-	commands := slices.Concat(allMitigations(base, r.Later, now), r.switchesOfDeletedFlags())
+	commands := slices.Concat(keptBindings(base, r.Later), allMitigations(base, r.Later, now), r.switchesOfDeletedFlags())
 	bounds := make([][2]int, len(r.skipped)) // the commands of each skipped entry
 	for i, write := range r.skipped {
 		bounds[i][0] = len(commands)

@@ -97,7 +97,9 @@ type integrations struct {
 	current atomic.Pointer[loadedIntegrations]
 	targets atomic.Pointer[targetConfig] // for notification targets; also replaced by SIGHUP
 
-	workloads atomic.Pointer[signon.Workloads] // from workloads_file; every SIGHUP stores a new pointer
+	workloads atomic.Pointer[signon.Workloads] // from workloads_file; every SIGHUP stores a new pointer; nil without a file
+
+	reloadError atomic.Pointer[error] // of the last SIGHUP; nil if it has succeeded, or if there was none
 }
 
 // loadedIntegrations is the immutable, parsed content of both files.

@@ -55,7 +55,7 @@ type Config struct {
 
 	beforeServing func(context.Context, *cluster.Node, *Config) // called once the node is open; may be nil
 
-	setup func() *hoistv1.ServerSetup // reports the settings that "hoist doctor" checks; may be nil
+	setup func(*fsm.State) *hoistv1.ServerSetup // reports the settings that "hoist doctor" checks; may be nil
 
 	now func() time.Time // the collector's clock, for tests that cannot wait for metric windows; nil uses real time
 }
@@ -137,11 +137,15 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 	if err != nil {
 		return nil, errors.Join(err, node.Close())
 	}
+	var setup func() *hoistv1.ServerSetup
+	if c.setup != nil {
+		setup = func() *hoistv1.ServerSetup { return c.setup(cfg.Store.State()) }
+	}
 	traced, endTraces := startTraces(ctx, cfg.Logger)
 	api, err := transport.NewCore(transport.Config{
 		Store: cfg.Store, Node: node, Ledger: auditArchiveOf(node.AuditArchive()),
 		Rollouts: auditArchiveOf(node.Rollouts()), Calendars: calendars{},
-		Admin: membership{node, c.Plaintext, c.Certificate, events.exporter, c.setup}, Plans: plans{c.Integrations},
+		Admin: membership{node, c.Plaintext, c.Certificate, events.exporter, setup}, Plans: plans{c.Integrations},
 		Judge: experimentAnalyzer{c.Integrations}, Events: events, Logger: cfg.Logger, Registry: c.Registry, Version: build.Version,
 		PublicPrefix: c.PublicPrefix, SignOn: c.SignOn, NoAuth: c.NoAuth, NoFastPath: c.NoFastPath,
 		NoPreview: c.NoPreview, Loaded: c.Loaded, Debug: c.Debug,

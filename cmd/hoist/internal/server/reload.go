@@ -9,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/transport/certificate"
 )
@@ -45,9 +47,11 @@ func (r *reloader) reload(s settings, err error) {
 		changed, err = r.replace(&s)
 	}
 	if err != nil {
+		r.integrations.reloadError.Store(&err)
 		r.logger.Error("SIGHUP: reload failed; the server keeps its current configuration", "error", err)
 		return
 	}
+	r.integrations.reloadError.Store(nil)
 	message := "SIGHUP: reloaded settings and files"
 	if len(changed) == 0 {
 		message += "; nothing changed"
@@ -60,6 +64,17 @@ func (r *reloader) reload(s settings, err error) {
 	if pending := r.needingRestart(s); len(pending) > 0 {
 		r.logger.Warn("these settings changed and need a restart", "settings", pending)
 	}
+}
+
+// reloadFailureGauge returns the metric that reports a failed reload until a later one succeeds.
+func reloadFailureGauge(i *integrations) prometheus.Collector {
+	opts := prometheus.GaugeOpts{Name: "hoist_reload_failed", Help: "1 if the last reload of the settings has failed, otherwise 0."}
+	return prometheus.NewGaugeFunc(opts, func() float64 {
+		if i.reloadError.Load() != nil {
+			return 1
+		}
+		return 0
+	})
 }
 
 // replace loads everything before applying anything, so that an error changes nothing. It returns the settings whose values or files

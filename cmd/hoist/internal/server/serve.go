@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/hex"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -117,6 +118,9 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 		return err
 	}
 	hooks.workloads.Store(workloads)
+	if err := registry.Register(reloadFailureGauge(hooks)); err != nil {
+		return err
+	}
 	issuer, err := s.signOn()
 	if err != nil {
 		return err
@@ -173,7 +177,11 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 		}
 	}()
 	if !s.InsecureNoAuth { // a server that is started to replace a lost token may lack the file
-		go publishWorkloads(ctx, running.node, running.store, hooks.workloads.Load, logger)
+		publisher := &bindingsPublisher{
+			node: running.node, store: running.store, current: hooks.workloads.Load, path: filepath.Join(s.DataDir, lastLoadFile),
+			logger: logger,
+		}
+		go publisher.run(ctx)
 	}
 	for _, b := range scheduled {
 		// The schedulers were created before the node existed.

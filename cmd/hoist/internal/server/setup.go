@@ -3,8 +3,10 @@ package server
 import (
 	"math"
 	"runtime/debug"
+	"strings"
 	"time"
 
+	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -17,10 +19,14 @@ type productionSetup struct {
 }
 
 // report returns the setup for "hoist doctor".
-func (s productionSetup) report() *hoistv1.ServerSetup {
+func (s productionSetup) report(state *fsm.State) *hoistv1.ServerSetup {
 	setup := &hoistv1.ServerSetup{
 		DrainTimeMs: s.drainTime.Milliseconds(), ArchiveRetentionMs: s.retention.Milliseconds(),
 		Webhooks: s.integrations.current.Load().receivers.Names(), SignInWarning: s.signInWarning,
+		WorkloadsDifference: describeBindingsDifference(s.integrations.workloads.Load(), state),
+	}
+	if err := s.integrations.reloadError.Load(); err != nil {
+		setup.ReloadError = strings.ToValidUTF8((*err).Error(), "?")
 	}
 	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 {
 		setup.MemoryLimit = limit
@@ -32,4 +38,6 @@ func (s productionSetup) report() *hoistv1.ServerSetup {
 }
 
 // developmentSetup is the report of "hoist dev".
-func developmentSetup() *hoistv1.ServerSetup { return &hoistv1.ServerSetup{Development: true} }
+func developmentSetup(*fsm.State) *hoistv1.ServerSetup {
+	return &hoistv1.ServerSetup{Development: true}
+}

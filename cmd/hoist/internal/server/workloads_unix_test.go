@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -166,12 +167,40 @@ func TestWorkloads_RestoreKeepsTheCurrentBindings(t *testing.T) {
 	s.runAsAdmin("cluster", "backup", backup)
 	s.reload("binding shop-deploy was removed", "shop-deploy", "shop-release")
 
-	s.runAsAdmin("cluster", "restore", backup, "--yes")
-	waitFor(t, "the bindings are written again", func() bool {
-		return strings.Contains(s.runAsAdmin("token", "list"), "workload:shop-release")
-	})
+	revoked := regexp.MustCompile(`(?m)^(\w+) .*workload:billing-deploy`).FindStringSubmatch(s.runAsAdmin("token", "list"))[1]
+	s.runAsAdmin("token", "revoke", revoked)
+
+	result := runHoist(t, "cluster", "restore", backup, "--yes", "--token", s.admin)
+	require.Zero(t, result.Code, result.Stderr)
+	require.NotContains(t, result.Stderr, "revoke them again")
+	tokens := s.runAsAdmin("token", "list")
+	require.Contains(t, tokens, "workload:shop-release")
+	require.NotRegexp(t, "workload:(shop|billing)-deploy", tokens)
 	require.Equal(t, http.StatusUnauthorized, s.callWithSession(session, "/hoist.v1.TokenService/Self"), "the backup has this session")
 	mustRun(t, "flag", "list")
+}
+
+func TestWorkloads_DoctorReportsFailedReload(t *testing.T) {
+	s := startWorkloadServer(t)
+	doctor := func() string { return runHoist(t, "doctor", "--token", s.admin).Stdout }
+	metrics := func() string {
+		response, err := http.Get(s.url + "/metrics")
+		require.NoError(t, err)
+		defer response.Body.Close()
+		body, err := io.ReadAll(response.Body)
+		require.NoError(t, err)
+		return string(body)
+	}
+	require.NotRegexp(t, "reload|workloads_file", doctor())
+
+	require.NoError(t, os.WriteFile(s.file, []byte("issuers: [{platform: jenkins}]"), 0o600))
+	require.NoError(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
+	waitFor(t, "the metric reports the failure", func() bool { return strings.Contains(metrics(), "\nhoist_reload_failed 1") })
+	require.Regexp(t, `problem +the last reload of .* failed.*invalid platform "jenkins"`, doctor())
+
+	s.reload("binding shop-deploy was removed", "shop-deploy", "shop-release")
+	require.Contains(t, metrics(), "\nhoist_reload_failed 0")
+	require.NotRegexp(t, "reload|workloads_file", doctor())
 }
 
 func TestWorkloads_EmptyIssuersRemoveAllBindings(t *testing.T) {

@@ -126,9 +126,11 @@ type AuditFilter struct {
 	// Start of the time range, inclusive.
 	Since *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=since,proto3" json:"since,omitempty"`
 	// End of the time range, exclusive.
-	Until         *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=until,proto3" json:"until,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Until *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=until,proto3" json:"until,omitempty"`
+	// Omits the events with the verb workload.sign-in.
+	OmitWorkloadSignIns bool `protobuf:"varint,9,opt,name=omit_workload_sign_ins,json=omitWorkloadSignIns,proto3" json:"omit_workload_sign_ins,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *AuditFilter) Reset() {
@@ -215,6 +217,13 @@ func (x *AuditFilter) GetUntil() *timestamppb.Timestamp {
 		return x.Until
 	}
 	return nil
+}
+
+func (x *AuditFilter) GetOmitWorkloadSignIns() bool {
+	if x != nil {
+		return x.OmitWorkloadSignIns
+	}
+	return false
 }
 
 type ListAuditResponse struct {
@@ -683,7 +692,7 @@ const file_hoist_v1_audit_proto_rawDesc = "" +
 	"\x06newest\x18\x03 \x01(\bR\x06newest\x12\x16\n" +
 	"\x06before\x18\x04 \x01(\x04R\x06before\x12-\n" +
 	"\x06filter\x18\x05 \x01(\v2\x15.hoist.v1.AuditFilterR\x06filter\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\x9b\x02\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xd0\x02\n" +
 	"\vAuditFilter\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x16\n" +
 	"\x06target\x18\x02 \x01(\tR\x06target\x12\x1f\n" +
@@ -693,7 +702,8 @@ const file_hoist_v1_audit_proto_rawDesc = "" +
 	"\x0ecorrelation_id\x18\x05 \x01(\tR\rcorrelationId\x12\x12\n" +
 	"\x04verb\x18\x06 \x01(\tR\x04verb\x120\n" +
 	"\x05since\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x120\n" +
-	"\x05until\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x05until\"\xbd\x01\n" +
+	"\x05until\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x123\n" +
+	"\x16omit_workload_sign_ins\x18\t \x01(\bR\x13omitWorkloadSignIns\"\xbd\x01\n" +
 	"\x11ListAuditResponse\x12&\n" +
 	"\x04rows\x18\x01 \x03(\v2\x12.hoist.v1.AuditRowR\x04rows\x12\x19\n" +
 	"\bhead_seq\x18\x02 \x01(\x04R\aheadSeq\x12\x1b\n" +

@@ -480,8 +480,13 @@ type ServerSetup struct {
 	Webhooks []string `protobuf:"bytes,6,rep,name=webhooks,proto3" json:"webhooks,omitempty"`
 	// Set if oidc_file gives a role to every account of the issuer.
 	SignInWarning string `protobuf:"bytes,7,opt,name=sign_in_warning,json=signInWarning,proto3" json:"sign_in_warning,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Why the last reload has failed; empty if it has succeeded, or if there was none.
+	ReloadError string `protobuf:"bytes,8,opt,name=reload_error,json=reloadError,proto3" json:"reload_error,omitempty"`
+	// How the bindings in this server's workloads_file differ from the cluster's; empty if they are
+	// the same.
+	WorkloadsDifference string `protobuf:"bytes,9,opt,name=workloads_difference,json=workloadsDifference,proto3" json:"workloads_difference,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *ServerSetup) Reset() {
@@ -559,6 +564,20 @@ func (x *ServerSetup) GetWebhooks() []string {
 func (x *ServerSetup) GetSignInWarning() string {
 	if x != nil {
 		return x.SignInWarning
+	}
+	return ""
+}
+
+func (x *ServerSetup) GetReloadError() string {
+	if x != nil {
+		return x.ReloadError
+	}
+	return ""
+}
+
+func (x *ServerSetup) GetWorkloadsDifference() string {
+	if x != nil {
+		return x.WorkloadsDifference
 	}
 	return ""
 }
@@ -1606,7 +1625,7 @@ const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\x04kind\x18\x03 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
-	"expires_ms\x18\x05 \x01(\x03R\texpiresMs\"\xa2\x02\n" +
+	"expires_ms\x18\x05 \x01(\x03R\texpiresMs\"\xf8\x02\n" +
 	"\vServerSetup\x12 \n" +
 	"\vdevelopment\x18\x01 \x01(\bR\vdevelopment\x124\n" +
 	"\abackups\x18\x02 \x03(\v2\x1a.hoist.v1.ScheduledBackupsR\abackups\x12!\n" +
@@ -1614,7 +1633,9 @@ const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\rdrain_time_ms\x18\x04 \x01(\x03R\vdrainTimeMs\x120\n" +
 	"\x14archive_retention_ms\x18\x05 \x01(\x03R\x12archiveRetentionMs\x12\x1a\n" +
 	"\bwebhooks\x18\x06 \x03(\tR\bwebhooks\x12&\n" +
-	"\x0fsign_in_warning\x18\a \x01(\tR\rsignInWarning\"\xbe\x01\n" +
+	"\x0fsign_in_warning\x18\a \x01(\tR\rsignInWarning\x12!\n" +
+	"\freload_error\x18\b \x01(\tR\vreloadError\x121\n" +
+	"\x14workloads_difference\x18\t \x01(\tR\x13workloadsDifference\"\xbe\x01\n" +
 	"\x10ScheduledBackups\x12\x18\n" +
 	"\asetting\x18\x01 \x01(\tR\asetting\x12\x1f\n" +
 	"\vinterval_ms\x18\x02 \x01(\x03R\n" +

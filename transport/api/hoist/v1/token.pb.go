@@ -63,7 +63,15 @@ type Token struct {
 	// receives. Each term is key:PATTERN or owner:NAME. Empty means all.
 	Scope []string `protobuf:"bytes,23,rep,name=scope,proto3" json:"scope,omitempty"`
 	// Higher roles that an SSO user has for specific flags and segments.
-	ScopedRoles   []*ScopedRole `protobuf:"bytes,30,rep,name=scoped_roles,json=scopedRoles,proto3" json:"scoped_roles,omitempty"`
+	ScopedRoles []*ScopedRole `protobuf:"bytes,30,rep,name=scoped_roles,json=scopedRoles,proto3" json:"scoped_roles,omitempty"`
+	// The issuer that identifies an SSO user or a workload.
+	Issuer string `protobuf:"bytes,31,opt,name=issuer,proto3" json:"issuer,omitempty"`
+	// The claims that a workload binding requires. Set only by Get and List, and only while a server
+	// has the binding in its workloads_file.
+	Claims map[string]string `protobuf:"bytes,32,rep,name=claims,proto3" json:"claims,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// When a server last accepted the token or one of its sessions; unset if no use is recorded.
+	// Requests to edges are not recorded. Set only by Get and List.
+	LastUsed      *timestamppb.Timestamp `protobuf:"bytes,33,opt,name=last_used,json=lastUsed,proto3" json:"last_used,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -262,6 +270,27 @@ func (x *Token) GetScope() []string {
 func (x *Token) GetScopedRoles() []*ScopedRole {
 	if x != nil {
 		return x.ScopedRoles
+	}
+	return nil
+}
+
+func (x *Token) GetIssuer() string {
+	if x != nil {
+		return x.Issuer
+	}
+	return ""
+}
+
+func (x *Token) GetClaims() map[string]string {
+	if x != nil {
+		return x.Claims
+	}
+	return nil
+}
+
+func (x *Token) GetLastUsed() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LastUsed
 	}
 	return nil
 }
@@ -687,11 +716,13 @@ func (x *GetTokenRequest) GetRead() *ReadOptions {
 }
 
 type GetTokenResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Token         *Token                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
-	Position      *Position              `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Token *Token                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	// The servers that did not report their token use, so last_used may be too early.
+	MissingServers []string  `protobuf:"bytes,2,rep,name=missing_servers,json=missingServers,proto3" json:"missing_servers,omitempty"`
+	Position       *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *GetTokenResponse) Reset() {
@@ -727,6 +758,13 @@ func (*GetTokenResponse) Descriptor() ([]byte, []int) {
 func (x *GetTokenResponse) GetToken() *Token {
 	if x != nil {
 		return x.Token
+	}
+	return nil
+}
+
+func (x *GetTokenResponse) GetMissingServers() []string {
+	if x != nil {
+		return x.MissingServers
 	}
 	return nil
 }
@@ -972,10 +1010,12 @@ func (x *ListTokensRequest) GetRead() *ReadOptions {
 type ListTokensResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The newest first.
-	Tokens        []*Token  `protobuf:"bytes,1,rep,name=tokens,proto3" json:"tokens,omitempty"`
-	Position      *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Tokens []*Token `protobuf:"bytes,1,rep,name=tokens,proto3" json:"tokens,omitempty"`
+	// The servers that did not report their token use, so last_used may be too early.
+	MissingServers []string  `protobuf:"bytes,2,rep,name=missing_servers,json=missingServers,proto3" json:"missing_servers,omitempty"`
+	Position       *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ListTokensResponse) Reset() {
@@ -1011,6 +1051,13 @@ func (*ListTokensResponse) Descriptor() ([]byte, []int) {
 func (x *ListTokensResponse) GetTokens() []*Token {
 	if x != nil {
 		return x.Tokens
+	}
+	return nil
+}
+
+func (x *ListTokensResponse) GetMissingServers() []string {
+	if x != nil {
+		return x.MissingServers
 	}
 	return nil
 }
@@ -1403,7 +1450,7 @@ var File_hoist_v1_token_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_token_proto_rawDesc = "" +
 	"\n" +
-	"\x14hoist/v1/token.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xf5\x05\n" +
+	"\x14hoist/v1/token.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xb6\a\n" +
 	"\x05Token\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
@@ -1435,7 +1482,13 @@ const file_hoist_v1_token_proto_rawDesc = "" +
 	"\x06action\x18\x15 \x01(\tR\x06action\x12\x14\n" +
 	"\x05flags\x18\x16 \x03(\tR\x05flags\x12\x14\n" +
 	"\x05scope\x18\x17 \x03(\tR\x05scope\x127\n" +
-	"\fscoped_roles\x18\x1e \x03(\v2\x14.hoist.v1.ScopedRoleR\vscopedRoles\"Z\n" +
+	"\fscoped_roles\x18\x1e \x03(\v2\x14.hoist.v1.ScopedRoleR\vscopedRoles\x12\x16\n" +
+	"\x06issuer\x18\x1f \x01(\tR\x06issuer\x123\n" +
+	"\x06claims\x18  \x03(\v2\x1b.hoist.v1.Token.ClaimsEntryR\x06claims\x127\n" +
+	"\tlast_used\x18! \x01(\v2\x1a.google.protobuf.TimestampR\blastUsed\x1a9\n" +
+	"\vClaimsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"Z\n" +
 	"\n" +
 	"ScopedRole\x12\x12\n" +
 	"\x04role\x18\x01 \x01(\tR\x04role\x12\"\n" +
@@ -1472,9 +1525,10 @@ const file_hoist_v1_token_proto_rawDesc = "" +
 	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"L\n" +
 	"\x0fGetTokenRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"i\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\x92\x01\n" +
 	"\x10GetTokenResponse\x12%\n" +
-	"\x05token\x18\x01 \x01(\v2\x0f.hoist.v1.TokenR\x05token\x12.\n" +
+	"\x05token\x18\x01 \x01(\v2\x0f.hoist.v1.TokenR\x05token\x12'\n" +
+	"\x0fmissing_servers\x18\x02 \x03(\tR\x0emissingServers\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\r\n" +
 	"\vSelfRequest\"\xfb\x01\n" +
 	"\fSelfResponse\x12%\n" +
@@ -1489,9 +1543,10 @@ const file_hoist_v1_token_proto_rawDesc = "" +
 	"\x05verbs\x18\x02 \x03(\tR\x05verbs\"T\n" +
 	"\x11ListTokensRequest\x12\x14\n" +
 	"\x05ended\x18\x01 \x01(\bR\x05ended\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"m\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\x96\x01\n" +
 	"\x12ListTokensResponse\x12'\n" +
-	"\x06tokens\x18\x01 \x03(\v2\x0f.hoist.v1.TokenR\x06tokens\x12.\n" +
+	"\x06tokens\x18\x01 \x03(\v2\x0f.hoist.v1.TokenR\x06tokens\x12'\n" +
+	"\x0fmissing_servers\x18\x02 \x03(\tR\x0emissingServers\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"j\n" +
 	"\x12RevokeTokenRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
@@ -1539,7 +1594,7 @@ func file_hoist_v1_token_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_token_proto_rawDescData
 }
 
-var file_hoist_v1_token_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_hoist_v1_token_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_hoist_v1_token_proto_goTypes = []any{
 	(*Token)(nil),                 // 0: hoist.v1.Token
 	(*ScopedRole)(nil),            // 1: hoist.v1.ScopedRole
@@ -1559,60 +1614,63 @@ var file_hoist_v1_token_proto_goTypes = []any{
 	(*FireTriggerResponse)(nil),   // 15: hoist.v1.FireTriggerResponse
 	(*FollowTokensRequest)(nil),   // 16: hoist.v1.FollowTokensRequest
 	(*FollowTokensResponse)(nil),  // 17: hoist.v1.FollowTokensResponse
-	(*timestamppb.Timestamp)(nil), // 18: google.protobuf.Timestamp
-	(*Actor)(nil),                 // 19: hoist.v1.Actor
-	(*WriteOptions)(nil),          // 20: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 21: hoist.v1.Receipt
-	(*ReadOptions)(nil),           // 22: hoist.v1.ReadOptions
-	(*Position)(nil),              // 23: hoist.v1.Position
+	nil,                           // 18: hoist.v1.Token.ClaimsEntry
+	(*timestamppb.Timestamp)(nil), // 19: google.protobuf.Timestamp
+	(*Actor)(nil),                 // 20: hoist.v1.Actor
+	(*WriteOptions)(nil),          // 21: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 22: hoist.v1.Receipt
+	(*ReadOptions)(nil),           // 23: hoist.v1.ReadOptions
+	(*Position)(nil),              // 24: hoist.v1.Position
 }
 var file_hoist_v1_token_proto_depIdxs = []int32{
-	18, // 0: hoist.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	19, // 1: hoist.v1.Token.created_by:type_name -> hoist.v1.Actor
-	18, // 2: hoist.v1.Token.expires:type_name -> google.protobuf.Timestamp
-	18, // 3: hoist.v1.Token.revoked_at:type_name -> google.protobuf.Timestamp
-	19, // 4: hoist.v1.Token.revoked_by:type_name -> hoist.v1.Actor
+	19, // 0: hoist.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	20, // 1: hoist.v1.Token.created_by:type_name -> hoist.v1.Actor
+	19, // 2: hoist.v1.Token.expires:type_name -> google.protobuf.Timestamp
+	19, // 3: hoist.v1.Token.revoked_at:type_name -> google.protobuf.Timestamp
+	20, // 4: hoist.v1.Token.revoked_by:type_name -> hoist.v1.Actor
 	1,  // 5: hoist.v1.Token.scoped_roles:type_name -> hoist.v1.ScopedRole
-	20, // 6: hoist.v1.BootstrapTokenRequest.write:type_name -> hoist.v1.WriteOptions
-	20, // 7: hoist.v1.CreateTokenRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 8: hoist.v1.TokenSecret.token:type_name -> hoist.v1.Token
-	21, // 9: hoist.v1.TokenSecret.receipt:type_name -> hoist.v1.Receipt
-	22, // 10: hoist.v1.GetTokenRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 11: hoist.v1.GetTokenResponse.token:type_name -> hoist.v1.Token
-	23, // 12: hoist.v1.GetTokenResponse.position:type_name -> hoist.v1.Position
-	19, // 13: hoist.v1.SelfResponse.actor:type_name -> hoist.v1.Actor
-	0,  // 14: hoist.v1.SelfResponse.token:type_name -> hoist.v1.Token
-	9,  // 15: hoist.v1.SelfResponse.environments:type_name -> hoist.v1.EnvironmentRights
-	23, // 16: hoist.v1.SelfResponse.position:type_name -> hoist.v1.Position
-	22, // 17: hoist.v1.ListTokensRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 18: hoist.v1.ListTokensResponse.tokens:type_name -> hoist.v1.Token
-	23, // 19: hoist.v1.ListTokensResponse.position:type_name -> hoist.v1.Position
-	20, // 20: hoist.v1.RevokeTokenRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 21: hoist.v1.RevokeTokenResponse.token:type_name -> hoist.v1.Token
-	21, // 22: hoist.v1.RevokeTokenResponse.receipt:type_name -> hoist.v1.Receipt
-	20, // 23: hoist.v1.FireTriggerRequest.write:type_name -> hoist.v1.WriteOptions
-	21, // 24: hoist.v1.FireTriggerResponse.receipt:type_name -> hoist.v1.Receipt
-	2,  // 25: hoist.v1.TokenService.Bootstrap:input_type -> hoist.v1.BootstrapTokenRequest
-	3,  // 26: hoist.v1.TokenService.Create:input_type -> hoist.v1.CreateTokenRequest
-	5,  // 27: hoist.v1.TokenService.Get:input_type -> hoist.v1.GetTokenRequest
-	7,  // 28: hoist.v1.TokenService.Self:input_type -> hoist.v1.SelfRequest
-	10, // 29: hoist.v1.TokenService.List:input_type -> hoist.v1.ListTokensRequest
-	12, // 30: hoist.v1.TokenService.Revoke:input_type -> hoist.v1.RevokeTokenRequest
-	14, // 31: hoist.v1.TokenService.Fire:input_type -> hoist.v1.FireTriggerRequest
-	16, // 32: hoist.v1.TokenService.Follow:input_type -> hoist.v1.FollowTokensRequest
-	4,  // 33: hoist.v1.TokenService.Bootstrap:output_type -> hoist.v1.TokenSecret
-	4,  // 34: hoist.v1.TokenService.Create:output_type -> hoist.v1.TokenSecret
-	6,  // 35: hoist.v1.TokenService.Get:output_type -> hoist.v1.GetTokenResponse
-	8,  // 36: hoist.v1.TokenService.Self:output_type -> hoist.v1.SelfResponse
-	11, // 37: hoist.v1.TokenService.List:output_type -> hoist.v1.ListTokensResponse
-	13, // 38: hoist.v1.TokenService.Revoke:output_type -> hoist.v1.RevokeTokenResponse
-	15, // 39: hoist.v1.TokenService.Fire:output_type -> hoist.v1.FireTriggerResponse
-	17, // 40: hoist.v1.TokenService.Follow:output_type -> hoist.v1.FollowTokensResponse
-	33, // [33:41] is the sub-list for method output_type
-	25, // [25:33] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	18, // 6: hoist.v1.Token.claims:type_name -> hoist.v1.Token.ClaimsEntry
+	19, // 7: hoist.v1.Token.last_used:type_name -> google.protobuf.Timestamp
+	21, // 8: hoist.v1.BootstrapTokenRequest.write:type_name -> hoist.v1.WriteOptions
+	21, // 9: hoist.v1.CreateTokenRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 10: hoist.v1.TokenSecret.token:type_name -> hoist.v1.Token
+	22, // 11: hoist.v1.TokenSecret.receipt:type_name -> hoist.v1.Receipt
+	23, // 12: hoist.v1.GetTokenRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 13: hoist.v1.GetTokenResponse.token:type_name -> hoist.v1.Token
+	24, // 14: hoist.v1.GetTokenResponse.position:type_name -> hoist.v1.Position
+	20, // 15: hoist.v1.SelfResponse.actor:type_name -> hoist.v1.Actor
+	0,  // 16: hoist.v1.SelfResponse.token:type_name -> hoist.v1.Token
+	9,  // 17: hoist.v1.SelfResponse.environments:type_name -> hoist.v1.EnvironmentRights
+	24, // 18: hoist.v1.SelfResponse.position:type_name -> hoist.v1.Position
+	23, // 19: hoist.v1.ListTokensRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 20: hoist.v1.ListTokensResponse.tokens:type_name -> hoist.v1.Token
+	24, // 21: hoist.v1.ListTokensResponse.position:type_name -> hoist.v1.Position
+	21, // 22: hoist.v1.RevokeTokenRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 23: hoist.v1.RevokeTokenResponse.token:type_name -> hoist.v1.Token
+	22, // 24: hoist.v1.RevokeTokenResponse.receipt:type_name -> hoist.v1.Receipt
+	21, // 25: hoist.v1.FireTriggerRequest.write:type_name -> hoist.v1.WriteOptions
+	22, // 26: hoist.v1.FireTriggerResponse.receipt:type_name -> hoist.v1.Receipt
+	2,  // 27: hoist.v1.TokenService.Bootstrap:input_type -> hoist.v1.BootstrapTokenRequest
+	3,  // 28: hoist.v1.TokenService.Create:input_type -> hoist.v1.CreateTokenRequest
+	5,  // 29: hoist.v1.TokenService.Get:input_type -> hoist.v1.GetTokenRequest
+	7,  // 30: hoist.v1.TokenService.Self:input_type -> hoist.v1.SelfRequest
+	10, // 31: hoist.v1.TokenService.List:input_type -> hoist.v1.ListTokensRequest
+	12, // 32: hoist.v1.TokenService.Revoke:input_type -> hoist.v1.RevokeTokenRequest
+	14, // 33: hoist.v1.TokenService.Fire:input_type -> hoist.v1.FireTriggerRequest
+	16, // 34: hoist.v1.TokenService.Follow:input_type -> hoist.v1.FollowTokensRequest
+	4,  // 35: hoist.v1.TokenService.Bootstrap:output_type -> hoist.v1.TokenSecret
+	4,  // 36: hoist.v1.TokenService.Create:output_type -> hoist.v1.TokenSecret
+	6,  // 37: hoist.v1.TokenService.Get:output_type -> hoist.v1.GetTokenResponse
+	8,  // 38: hoist.v1.TokenService.Self:output_type -> hoist.v1.SelfResponse
+	11, // 39: hoist.v1.TokenService.List:output_type -> hoist.v1.ListTokensResponse
+	13, // 40: hoist.v1.TokenService.Revoke:output_type -> hoist.v1.RevokeTokenResponse
+	15, // 41: hoist.v1.TokenService.Fire:output_type -> hoist.v1.FireTriggerResponse
+	17, // 42: hoist.v1.TokenService.Follow:output_type -> hoist.v1.FollowTokensResponse
+	35, // [35:43] is the sub-list for method output_type
+	27, // [27:35] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_token_proto_init() }
@@ -1627,7 +1685,7 @@ func file_hoist_v1_token_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_token_proto_rawDesc), len(file_hoist_v1_token_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   18,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -123,6 +123,7 @@ func diagnose(ctx context.Context, a *command.App, n *remote.Node) ([]cluster.Fi
 	e.checkSnapshots(responded)
 	production := responded.inProduction()
 	e.checkSetup(production)
+	e.checkLoadedFiles(production)
 	e.checkRecentRestore(s, time.Now())
 	e.checkTokenExpiry(s, time.Now())
 	if s.GetInsecure() {
@@ -316,6 +317,21 @@ func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 		d.add(cluster.SeverityOK, "", "%s responded, with no difference at equal revisions", message.Counted(compared, "server"))
 	}
 	return responded
+}
+
+// checkLoadedFiles reports failed reloads, and files whose bindings are not the cluster's. Either can keep an access that an operator has
+// tried to end.
+func (d *diagnosis) checkLoadedFiles(servers serverStatuses) {
+	for _, s := range servers {
+		if cause := s.GetSetup().GetReloadError(); cause != "" {
+			d.add(cluster.SeverityProblem, "correct the error, which would also prevent a restart, and send SIGHUP again",
+				"the last reload of %s failed, so it keeps its previous settings and bindings: %s", s.GetNodeName(), cause)
+		}
+		if difference := s.GetSetup().GetWorkloadsDifference(); difference != "" {
+			d.add(cluster.SeverityWarning, command.DifferingWorkloadsHint,
+				"the workloads_file of %s differs from the cluster's bindings: %s", s.GetNodeName(), difference)
+		}
+	}
 }
 
 // checkTLS reports an API without TLS, and a certificate that has expired or expires soon.

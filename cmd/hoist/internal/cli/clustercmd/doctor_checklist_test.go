@@ -65,3 +65,13 @@ func TestDoctor_ReportsRestoreForOneDay(t *testing.T) {
 		require.Len(t, d.findings, findings)
 	}
 }
+
+func TestCheckLoadedFiles_NamesServerWithDifferingFile(t *testing.T) {
+	var d diagnosis
+	d.checkLoadedFiles(serverStatuses{
+		{NodeName: "a", Setup: &hoistv1.ServerSetup{}},
+		{NodeName: "b", Setup: &hoistv1.ServerSetup{WorkloadsDifference: "deploy is only in the file"}},
+	})
+	require.Len(t, d.findings, 1)
+	require.Equal(t, "the workloads_file of b differs from the cluster's bindings: deploy is only in the file", d.findings[0].What)
+}

@@ -1,0 +1,46 @@
+package restore
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm"
+)
+
+// keptBindings returns the commands that give an earlier state the current workload bindings, with their revocations. Bindings come from
+// the servers' files, which a restore does not change, so every restore keeps them.
+func keptBindings(earlier, current *fsm.State) (commands []fsm.Command) {
+	bindings := Bindings(current)
+	if !slices.EqualFunc(Bindings(earlier), bindings, SameBinding) {
+		commands = append(commands, fsm.SetWorkloads{Bindings: bindings})
+	}
+	var revoked []*fsm.Token
+	current.EachToken(func(t *fsm.Token) {
+		if old, known := earlier.Token(t.ID); t.Workload && t.RevokedAt > 0 && (known && old.RevokedAt == 0 || !known && t.Expires == 0) {
+			revoked = append(revoked, t)
+		}
+	})
+	slices.SortFunc(revoked, func(a, b *fsm.Token) int { return cmp.Compare(a.ID, b.ID) })
+	for _, t := range revoked {
+		commands = append(commands, keptRevocation(t))
+	}
+	return commands
+}
+
+// Bindings returns the workload bindings of a state, sorted by ID. It includes the revoked bindings that have not been removed.
+func Bindings(s *fsm.State) (bindings []fsm.WorkloadBinding) {
+	s.EachToken(func(t *fsm.Token) {
+		if t.Workload && t.Expires == 0 {
+			bindings = append(bindings, fsm.WorkloadBinding{
+				ID: t.ID, Tenant: t.Tenant, Name: t.Name, Issuer: t.Issuer, Role: t.Role, Environments: t.Environments, Scope: t.Scope,
+			})
+		}
+	})
+	slices.SortFunc(bindings, func(a, b fsm.WorkloadBinding) int { return cmp.Compare(a.ID, b.ID) })
+	return bindings
+}
+
+// SameBinding reports whether two bindings give the same permissions to the same workloads.
+func SameBinding(a, b fsm.WorkloadBinding) bool {
+	return a.ID == b.ID && a.Role == b.Role && slices.Equal(a.Environments, b.Environments) && slices.Equal(a.Scope, b.Scope)
+}

@@ -25,7 +25,7 @@ func manualCodeBlock(t *testing.T, page, heading string) string {
 	return string(regexp.MustCompile("(?s)## " + heading + "\n.*?```\\w+\n(.*?)```").FindSubmatch(text)[1])
 }
 
-// Runs the jobs of the manual's workflow with the token that the manual creates for a team.
+// Runs the steps of examples/github with the token that the manual creates for a team.
 func TestManual_PipelineWorksInTeamRepository_Long(t *testing.T) {
 	t.Parallel()
 	shell, err := exec.LookPath("sh")
@@ -33,21 +33,27 @@ func TestManual_PipelineWorksInTeamRepository_Long(t *testing.T) {
 		t.Skip("sh is not on the PATH")
 	}
 	var workflow struct {
-		Jobs map[string]struct{ Steps []struct{ Run string } }
+		Jobs map[string]struct{ Steps []struct{ Name, Run string } }
 	}
-	require.NoError(t, yaml.Unmarshal([]byte(manualCodeBlock(t, "guides/flags-as-code.md", "CI pipelines")), &workflow))
+	example, err := os.ReadFile("../../../../examples/github/flags.yml")
+	require.NoError(t, err)
+	require.NoError(t, yaml.Unmarshal(example, &workflow))
+	steps := map[string]string{}
+	for _, step := range workflow.Jobs["flags"].Steps {
+		steps[step.Name] = step.Run
+	}
 	self, err := os.Executable()
 	require.NoError(t, err)
 	bin, repository := t.TempDir(), t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(bin, "hoist"), []byte("#!/bin/sh\nBE_HOIST=1 exec '"+self+"' \"$@\"\n"), 0o700))
 	require.NoError(t, os.WriteFile(filepath.Join(bin, "gh"), []byte("#!/bin/sh\ncat comment.md\n"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(bin, "git"), []byte("#!/bin/sh\necho 42\n"), 0o700))
+	hoisttest.Setenv(t, "RUNNER_TEMP", repository)
+	const review, apply, drift = "Comment with the differences", "Request the changes", "Check for drift"
 	runJob := func(name string, want int) string {
 		t.Helper()
-		script := ""
-		for _, step := range workflow.Jobs[name].Steps {
-			script += regexp.MustCompile(`\$\{\{.*?\}\}`).ReplaceAllString(step.Run, "42") + "\n"
-		}
-		require.Contains(t, script, "hoist ")
+		require.Contains(t, steps[name], "hoist ")
+		script := steps["Validate the files"] + "\n" + steps[name]
 		job := exec.CommandContext(t.Context(), shell, "-ec", script)
 		job.Dir, job.Env = repository, append(hoisttest.Variables(t).Environ(), "PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"))
 		out, err := job.CombinedOutput()
@@ -57,22 +63,25 @@ func TestManual_PipelineWorksInTeamRepository_Long(t *testing.T) {
 
 	startDevServer(t)
 	mustRun(t, "env", "policy", "production", "--protected=false")
+	admin := hoisttest.Getenv(t, "HOIST_TOKEN")
 	mustRun(t, "apply", writeTempFile(t, "payments.yaml", teamManifest), "-e", "production")
 	useToken(t, strings.TrimSpace(mustRun(t, strings.Fields(manualCodeBlock(t, "operations/teams.md", "A team's own repository"))[1:]...)))
 
 	require.NoError(t, writeFileInDir(repository, "flags/search.yaml", strings.Replace(dependentFlag, "[vip]", "[vpi]", 1)))
-	require.Contains(t, runJob("review", failure.ExitFailed), `segment "vpi" does not exist`)
+	require.Contains(t, runJob(apply, failure.ExitFailed), `segment "vpi" does not exist`)
 	require.NoError(t, writeFileInDir(repository, "flags/search.yaml", strings.Replace(dependentFlag, `["on"]`, `["yes"]`, 1)))
-	require.Contains(t, runJob("review", failure.ExitFailed), `has no variant "yes"`)
+	require.Contains(t, runJob(apply, failure.ExitFailed), `has no variant "yes"`)
 
 	require.NoError(t, writeFileInDir(repository, "flags/search.yaml", dependentFlag))
-	require.Contains(t, runJob("review", 0), "rank")
-	runJob("apply", 0)
+	require.Contains(t, runJob(review, 0), "rank")
+	id := changeIDPattern.FindStringSubmatch(runJob(apply, 0))[1]
+	mustRun(t, "change", "approve", id, "--token", admin)
+	mustRun(t, "change", "apply", id, "--token", admin)
 	require.Equal(t, "fee\nrank\n", mustRun(t, "flag", "list", "-e", "production", "-o", "name"))
-	runJob("drift", 0)
-	runJob("review", 0)
+	runJob(drift, 0)
+	runJob(review, 0)
 	mustRun(t, "flag", "disable", "rank", "-e", "production")
-	runJob("drift", failure.ExitDifferent)
+	runJob(drift, failure.ExitDifferent)
 }
 
 func TestValidate_AllowsExternalReferences(t *testing.T) {

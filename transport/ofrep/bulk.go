@@ -29,6 +29,11 @@ func (hd *Handler) serveBulk(w http.ResponseWriter, r *http.Request, v caller) {
 		hd.rejectRequest(w, scope, "", err)
 		return
 	}
+	format, err := bulkFormatOf(r)
+	if err != nil {
+		hd.rejectRequest(w, scope, "", err)
+		return
+	}
 	if r.URL.RawQuery != "" {
 		if err := hd.awaitEvent(r, scope); err != nil {
 			hd.unavailable(w, scope, "", err)
@@ -45,16 +50,20 @@ func (hd *Handler) serveBulk(w http.ResponseWriter, r *http.Request, v caller) {
 	snapshot := p.Live.Snapshot()
 	token := streamTokenOf(v, time.Now())
 	if others := hd.Places.Others[scope]; others != nil {
-		hd.serveFederatedBulk(others, w, r, v, p, token, j)
+		hd.serveFederatedBulk(others, w, r, v, p, token, format, j)
 		return
 	}
-	tag := hd.computeETag(j, token, versionOf(p, snapshot, v.Client))
+	tag := hd.computeETag(j, token, format, versionOf(p, snapshot, v.Client))
 	w.Header()["Etag"] = []string{tag}
 	if Matches(r.Header["If-None-Match"], tag) {
 		w.WriteHeader(http.StatusNotModified)
 		return
 	}
-	j.out = hd.appendBulk(j, p, snapshot, v, token)
+	if j.out, err = format.convert(hd.appendBulk(j, p, snapshot, v, token)); err != nil {
+		w.Header().Del("Etag")
+		hd.rejectRequest(w, scope, "", err)
+		return
+	}
 	if t, ok := w.(bodyTaker); ok { // avoid copying a large body
 		hd.setJSONHeaders(w.Header(), scope, j.out)
 		j.out = t.Take(j.out)
@@ -82,8 +91,11 @@ const tagVersion = 3
 
 // computeETag hashes all inputs of the bulk response, without evaluating any flag. Equal ETags imply equal bodies, apart from
 // the overall revision that a scoped token gets.
-func (hd *Handler) computeETag(j *job, token streamToken, version *contentVersion) string {
+func (hd *Handler) computeETag(j *job, token streamToken, format bulkFormat, version *contentVersion) string {
 	b := append(j.scratch[:0], tagVersion)
+	if format == minimalFormat {
+		b = append(b, "minimal"...)
+	}
 	b = appendSized(b, version.id)
 	b = appendSized(b, token.scope.Tenant)
 	b = appendSized(b, token.scope.Environment)

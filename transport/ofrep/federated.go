@@ -36,7 +36,7 @@ func (hd *Handler) serveFederatedSingle(
 // response.
 func (hd *Handler) serveFederatedBulk(
 	others *source.FederatedSources, w http.ResponseWriter, r *http.Request, v caller,
-	p *source.ServedEnvironment, token streamToken, j *job,
+	p *source.ServedEnvironment, token streamToken, format bulkFormat, j *job,
 ) {
 	responses, unavailable := others.EvaluateAll(r.Context(), v.View, &j.context)
 	s := p.Live.Snapshot() // load after the other sources, which may have been slow
@@ -54,7 +54,11 @@ func (hd *Handler) serveFederatedBulk(
 		}
 		dst, first = appendFederatedResult(dst, &responses[i]), false
 	}
-	j.out = hd.appendBulkEnd(dst, p, s, v, token, strings.Join(unavailable, ","))
+	var err error
+	if j.out, err = format.convert(hd.appendBulkEnd(dst, p, s, v, token, strings.Join(unavailable, ","))); err != nil {
+		hd.rejectRequest(w, v.scope, "", err)
+		return
+	}
 	sum := sha256.Sum256(j.out)
 	tag := `"` + base64.RawURLEncoding.EncodeToString(sum[:16]) + `"`
 	w.Header()["Etag"] = []string{tag}

@@ -45,11 +45,12 @@ old: {keys: ["old.*"], ofrep: {url: %q, bearer_token_file: %q, timeout: 5s}}
 pay: {keys: ["old.pay.*"], hoist: {urls: [%q], bearer_token_file: %[2]q}}
 moved: {keys: [old.moved], upstream: true}
 site: {keys: [site], file: %[4]q}`, old.URL, secondToken, second, site)))
-	askAs := func(token, key string) string {
+	askAs := func(token, key string, bulkFormat ...string) string {
 		r, err := http.NewRequest(http.MethodPost, strings.TrimSuffix(edge+"/ofrep/v1/evaluate/flags/"+key, "/"), strings.NewReader(`{}`))
 		require.NoError(t, err)
 		r.Header, r.Close = http.Header{
 			"Content-Type": {"application/json"}, "Authorization": {"Bearer " + hoisttest.Getenv(t, token)},
+			"Hoist-Bulk-Format": bulkFormat,
 		}, true
 		got, err := http.DefaultClient.Do(r)
 		require.NoError(t, err)
@@ -85,6 +86,10 @@ site: {keys: [site], file: %[4]q}`, old.URL, secondToken, second, site)))
 	require.Equal(t, "503 Service Unavailable "+failed, ask("old.a"))
 	require.Contains(t, ask(""), failed)
 	require.Contains(t, ask(""), `"hoist.unavailable":"old"`)
+	minimal := askAs("TEST_SERVER_TOKEN", "", "minimal")
+	require.Contains(t, minimal, failed)
+	require.Contains(t, minimal, `{"key":"site","value":"file",`)
+	require.NotRegexp(t, "metadata|eventStreams", minimal)
 	serves("old.moved", "first")
 	serves("old.pay.a", "second")
 

@@ -1,11 +1,13 @@
 // Builds examples/nextjs-app with the packed SDKs and the routes of test/nextjs-cases, and runs it: node dist/test/nextjs.js
 import assert from "node:assert/strict";
-import { execFile, spawn } from "node:child_process";
+import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, readFileSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { get as httpGet, type IncomingMessage } from "node:http";
 import { connect, createServer, type AddressInfo } from "node:net";
 import { basename, join, resolve } from "node:path";
 import { pipeline } from "node:stream";
+import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { scratch, until, type Scope } from "./helpers.js";
 import { repository, startHoist } from "./hoist.js";
@@ -13,8 +15,9 @@ import { repository, startHoist } from "./hoist.js";
 const EXAMPLE = "examples/nextjs-app";
 const NEXT = "node_modules/next/dist/bin/next";
 /** The routes that call getClient. */
-const ROUTES = ["/", "/api/checkout", "/account", "/isr", "/isr-handler", "/proxy"];
+const ROUTES = ["/", "/api/checkout", "/account", "/isr", "/isr-handler", "/proxy", "/some-paths-dynamic/1"];
 const PLAIN_ROUTES = ["/plain-dynamic", "/pages-router"];
+const HEADERS = { cookie: "user=user-7" };
 
 const root = scratch();
 const cwd = join(root, EXAMPLE);
@@ -50,6 +53,32 @@ async function startLink(t: Scope, addr: string) {
   return { addr: `127.0.0.1:${(server.address() as AddressInfo).port}`, open: () => (open = true) };
 }
 
+/** Returns the status of a response, and the checkout in its HTML or text. */
+const summarize = (status: number | undefined, body: string) => `${status} ${/(?:^|<h1>)(\w+ checkout)/.exec(body)?.[1]}`;
+
+/** Starts nginx as a cache that follows Cache-Control and, like many CDNs, stores responses without it. Returns a function like `get`. */
+async function startCache(t: Scope, origin: string) {
+  const folder = scratch();
+  const socketPath = join(folder, "socket");
+  const temporaryPaths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path tmp;`).join(" ");
+  writeFileSync(
+    join(folder, "nginx.conf"),
+    `daemon off; master_process off; pid nginx.pid; events {}
+    http {
+      access_log off; ${temporaryPaths} proxy_cache_path cache keys_zone=pages:1m;
+      server { listen unix:${socketPath}; location / { proxy_pass ${origin}; proxy_cache pages; proxy_cache_valid 200 1h; } }
+    }`,
+  );
+  const child = spawn("nginx", ["-p", folder, "-c", "nginx.conf", "-e", "stderr"], { stdio: ["ignore", "ignore", "inherit"] });
+  const exited = once(child, "exit");
+  t.after(() => (child.kill("SIGKILL"), exited));
+  await until(() => existsSync(join(folder, "nginx.pid")) || child.exitCode !== null); // nginx writes it after it listens
+  return async (path: string) => {
+    const [response] = (await once(httpGet({ socketPath, path, headers: HEADERS }), "response")) as [IncomingMessage];
+    return summarize(response.statusCode, await text(response));
+  };
+}
+
 async function startNext(t: Scope, env: NodeJS.ProcessEnv) {
   const child = spawn(process.execPath, [NEXT, "start", "--hostname", "127.0.0.1", "--port", "0"], { cwd, env });
   const exited = once(child, "exit");
@@ -58,12 +87,11 @@ async function startNext(t: Scope, env: NodeJS.ProcessEnv) {
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => (log += chunk));
   await until(() => log.includes("Ready") || child.exitCode !== null);
   const origin = /http:\/\/127\.0\.0\.1:\d+/.exec(log)?.[0] ?? assert.fail(log);
-  /** Returns the status of a response, and the checkout in its HTML or text. */
   async function get(path: string): Promise<string> {
-    const response = await fetch(origin + path, { headers: { cookie: "user=user-7" } });
-    return `${response.status} ${/(?:^|<h1>)(\w+ checkout)/.exec(await response.text())?.[1]}`;
+    const response = await fetch(origin + path, { headers: HEADERS });
+    return summarize(response.status, await response.text());
   }
-  return { get, log: () => log, stop: () => (child.kill("SIGTERM"), exited) };
+  return { origin, get, log: () => log, stop: () => (child.kill("SIGTERM"), exited) };
 }
 
 test("Next.js: the guide's code is the example's code", () => {
@@ -91,7 +119,7 @@ test("Next.js: the example", async (t) => {
   await t.test("build: prerenders a flag's value only with a plain client, and warns about it", () => {
     const { routes } = JSON.parse(readFileSync(join(cwd, ".next/prerender-manifest.json"), "utf8")) as { routes: object };
     const prerendered = Object.keys(routes).filter((route) => !route.startsWith("/_"));
-    assert.deepEqual(prerendered.sort(), ["/no-bootstrap", "/plain-static"]);
+    assert.deepEqual(prerendered.sort(), ["/no-bootstrap", "/plain-static", "/proxy-rewrite", "/some-paths/listed", "/static-new"]);
     assert.match(readFileSync(join(cwd, ".next/server/app/no-bootstrap.html"), "utf8"), /<h1>old checkout/);
     assert.match(build, /hoist: a client was created during next build/);
     assert.match(build, /hoist: flag "new-checkout" was evaluated during next build/);
@@ -104,8 +132,8 @@ test("Next.js: the example", async (t) => {
 
   const link = await startLink(t, hoist.addr);
   const next = await startNext(t, { ...env, HOIST_ADDR: link.addr, START_TIMEOUT_MS: "100" });
-  async function assertServed(routes: string[], checkout: string) {
-    for (const route of routes) assert.equal(`${route} ${await next.get(route)}`, `${route} 200 ${checkout}`, next.log());
+  async function assertServed(routes: string[], checkout: string, get = next.get) {
+    for (const route of routes) assert.equal(`${route} ${await get(route)}`, `${route} 200 ${checkout}`, next.log());
   }
 
   await t.test("outage: serves the defaults, and recovers", async () => {
@@ -122,9 +150,10 @@ test("Next.js: the example", async (t) => {
   });
 
   await t.test("a route that would cache a flag fails, and the log names the cause", async () => {
-    for (const route of ["/force-static/1", "/use-cache"]) assert.doesNotMatch(await next.get(route), /checkout/);
+    for (const route of ["/force-static/1", "/use-cache", "/some-paths/1"]) assert.doesNotMatch(await next.get(route), /checkout/);
     await until(() => /hoist: a route with dynamic = "force-static"/.test(next.log()));
     await until(() => /connection\(\).*use cache/.test(next.log()));
+    await until(() => next.log().includes("DYNAMIC_SERVER_USAGE"));
   });
 
   await t.test("a closed client is replaced", async () => {
@@ -133,9 +162,28 @@ test("Next.js: the example", async (t) => {
     await until(async () => (await next.get("/")) === "200 new checkout");
   });
 
+  const getCached = spawnSync("nginx", ["-v"]).error ? undefined : await startCache(t, next.origin);
+  if (!getCached) console.log("skip the tests of Next.js behind a cache: they need nginx");
+
+  await t.test("cache: serves the feature before the kill", { skip: !getCached }, async () => {
+    await assertServed([...ROUTES, ...PLAIN_ROUTES, "/proxy-rewrite"], "new checkout", getCached);
+    assert.match(await getCached!("/redirect"), /^(200|307) undefined$/);
+  });
+
   await t.test("a confirmed kill is in the next response of every route", async () => {
     await hoist.run("flag kill new-checkout --wait-for clients --timeout 60s");
     await assertServed([...ROUTES, ...PLAIN_ROUTES], "old checkout");
+  });
+
+  await t.test("cache: passes the kill on, except for a static page that a proxy chose", { skip: !getCached }, async () => {
+    await assertServed([...ROUTES, ...PLAIN_ROUTES, "/redirect"], "old checkout", getCached);
+    await assertServed(["/proxy-rewrite"], "old checkout");
+    await assertServed(["/proxy-rewrite"], "new checkout", getCached);
+  });
+
+  await t.test("cache: passes an unkill on", { skip: !getCached }, async () => {
+    await hoist.run("flag unkill new-checkout --wait-for clients --timeout 60s");
+    await assertServed(ROUTES, "new checkout", getCached);
   });
 
   await t.test("SIGTERM: the client closes before the server exits", async () => {

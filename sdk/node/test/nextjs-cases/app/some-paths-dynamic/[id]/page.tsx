@@ -1,0 +1,2 @@
+export { default, generateStaticParams } from "../../some-paths/[id]/page";
+export const dynamic = "force-dynamic";

@@ -27,6 +27,22 @@ type rolloutSummary struct {
 	} `json:"metrics"`
 }
 
+func TestRolloutRetry_WaitsForResult(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	mustRun(t, "rollout", "start", "-f", writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n"))
+	id := strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name"))
+	mustRun(t, "rollout", "abort", id)
+	mustRun(t, "rollout", "retry", id, "--wait", "--dry-run")
+	mustFail(t, failure.ExitPaused, "needs an operator: hold", "rollout", "retry", "beta", "--wait")
+
+	mustRun(t, "rollout", "abort", id)
+	mustRun(t, "rollout", "start", "-f", writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
+	mustRun(t, "rollout", "abort", "beta")
+	mustFail(t, failure.ExitTimeout, "the rollout continues", "rollout", "retry", "beta", "--wait", "--timeout", "3s")
+}
+
 // Exit codes for pipelines: completed 0, rolled back 6, paused 10, timed out 7, frozen 5, invalid plan 2.
 func TestRolloutStart_ExitCodes(t *testing.T) {
 	startDevServer(t)

@@ -1,4 +1,4 @@
-// This file maps the results of rollouts to exit codes, and waits for the rollouts that a change request has started.
+// This file maps the results of rollouts to exit codes, and waits for the rollouts that a change request or a retry has started.
 
 package command
 
@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
@@ -79,6 +80,22 @@ func findRolloutOfChange(all []*hoistv1.Rollout, c *hoistv1.Change, key string) 
 		}
 	}
 	return running
+}
+
+// AwaitRetriedRollout returns the result of the attempt that a retry has started. A limit of 0 means none.
+func (a *App) AwaitRetriedRollout(ctx context.Context, n *remote.Node, retried *hoistv1.MoveRolloutResponse, limit time.Duration) error {
+	// This read waits for the retry. A server that lags would otherwise report the result of the previous attempt.
+	current, err := n.Rollouts.Get(ctx, &hoistv1.GetRolloutRequest{Environment: n.Environment, Id: retried.GetRollout().GetId(),
+		Read: &hoistv1.ReadOptions{Epoch: retried.GetReceipt().GetEpoch(), MinRevision: retried.GetReceipt().GetRevision()}})
+	if err != nil {
+		return err
+	}
+	if limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
+	return a.awaitRolloutResult(ctx, n, current.GetRollout())
 }
 
 // awaitRolloutResult follows a rollout until it ends, needs an operator, or ctx expires.

@@ -87,6 +87,9 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 		if err := a.Report(ctx, n, w, response, "rollout "+args[0]+" "+pastTense); err != nil {
 			return err
 		}
+		if receipt := response.GetReceipt(); action() == "retry" && w.Wait && !receipt.GetDryRun() && receipt.GetChangeId() == "" {
+			return a.AwaitRetriedRollout(ctx, n, response, a.WaitLimit(c))
+		}
 		for _, x := range response.GetRollout().GetWaits() {
 			if m := action(); m == "resume" || m == "approve" { // the rollout is still blocked
 				a.Notef("still: %s", waitLine(x))
@@ -95,5 +98,8 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 		return nil
 	})
 	c, w = a.Changing(c, fsm.TransitionRollout{Move: model.RolloutAction(action())})
+	if action() == "retry" {
+		c.Flags().Lookup("wait").Usage = "wait until the rollout ends or needs an operator, and return its result as the exit code"
+	}
 	return c
 }

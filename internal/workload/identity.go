@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"time"
 
 	"connectrpc.com/connect"
 
@@ -19,7 +20,12 @@ import (
 	"github.com/hoistflags/hoist/internal/outbound"
 )
 
-const maxResponse = 64 << 10
+const (
+	maxResponse = 64 << 10
+
+	gitHubAttempts   = 4
+	gitHubFirstPause = 200 * time.Millisecond // doubles with each attempt
+)
 
 // FromEnvironment returns the session for the identity that the environment variables specify, or nil if they specify none. It does not
 // sign in yet.
@@ -59,8 +65,24 @@ func readTokenFile(path string) (string, error) {
 
 var gitHubClient = &http.Client{Transport: outbound.NewTransport(&http.Transport{})}
 
-// requestGitHubToken requests a new ID token from the runner's token service.
+// requestGitHubToken requests a new ID token from the runner's token service, and retries temporary failures. It gives up well before
+// the deadline of ctx, so that the caller reports the service's error and not a timeout.
 func requestGitHubToken(ctx context.Context, address *url.URL, requestToken string) (string, error) {
+	deadline, limited := ctx.Deadline()
+	for attempt, pause := 1, gitHubFirstPause; ; attempt, pause = attempt+1, 2*pause {
+		token, err := requestGitHubTokenOnce(ctx, address, requestToken)
+		if connect.CodeOf(err) != connect.CodeUnavailable || attempt == gitHubAttempts || limited && time.Until(deadline) < 2*pause {
+			return token, err
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return "", err
+		}
+	}
+}
+
+func requestGitHubTokenOnce(ctx context.Context, address *url.URL, requestToken string) (string, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, address.String(), nil)
 	if err != nil {
 		return "", err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"strconv"
@@ -18,6 +19,9 @@ import (
 )
 
 const codeNotReady = "NOT_READY"
+
+// ErrSignIn is wrapped by the error of a sign-in that the platform or a server has rejected, or could not serve.
+var ErrSignIn = errors.New("workload sign-in failed")
 
 // Session is the short-lived hoist token of a workload. It is kept only in memory, and is safe for concurrent use.
 type Session struct {
@@ -124,7 +128,7 @@ func rejectionError(response *http.Response, body []byte) error {
 
 // signInError returns an error like those of a server, with one of hoist's error codes.
 func signInError(status connect.Code, code, detail string) error {
-	failed := connect.NewError(status, errors.New("workload sign-in failed: "+detail))
+	failed := connect.NewError(status, fmt.Errorf("%w: %s", ErrSignIn, detail))
 	info, err := connect.NewErrorDetail(&hoistv1.ErrorInfo{Code: code, Hint: "docs/reference/workload-identity.md explains each error"})
 	if err != nil {
 		return errors.Join(failed, err)

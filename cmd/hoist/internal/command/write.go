@@ -23,6 +23,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/workload"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -191,7 +192,11 @@ func Send[T writeResponse](
 			return done, err
 		}
 		if !announced {
-			a.Notef("no server can accept the write yet; retrying for up to %s …", a.Timeout)
+			cause := "no server can accept the write yet"
+			if errors.Is(err, workload.ErrSignIn) {
+				cause = failure.From(err).Message
+			}
+			a.Notef("%s; retrying for up to %s …", cause, a.Timeout)
 			announced = true
 		}
 		select {

@@ -33,6 +33,10 @@ import (
 
 // Run executes one command line and returns the exit code of the process. Tests run the whole program with it.
 func Run(ctx context.Context, args []string, vars input.Variables, stdout, stderr io.Writer) int {
+	checked := &checkedWriter{Writer: stdout}
+	if !output.IsTerminal(stdout) { // commands recognize a terminal by its *os.File
+		stdout = checked
+	}
 	a := &command.App{Stdout: stdout, Stderr: stderr, Variables: vars}
 	root := newRootCommand(a)
 	// Only on demand: cobra keeps completion functions, and with them the whole tree, in a global map.
@@ -42,7 +46,7 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 	root.SetArgs(args)
 	warnOfRepeatedOptions(a, root, args)
 	command, err := root.ExecuteContextC(ctx)
-	if err == nil {
+	if err = checked.checkResult(err); err == nil {
 		return failure.ExitDone
 	}
 	f, code := failure.From(err), failure.DetailCode(err)

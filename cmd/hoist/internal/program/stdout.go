@@ -1,0 +1,35 @@
+package program
+
+import (
+	"errors"
+	"io"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+)
+
+// checkedWriter records the first failed write to standard output, so that commands need not check each line that they print.
+type checkedWriter struct {
+	io.Writer
+	failed atomic.Pointer[error]
+}
+
+// Write implements io.Writer. A closed pipe is not recorded, because its reader wants no more output.
+func (w *checkedWriter) Write(p []byte) (int, error) {
+	n, err := w.Writer.Write(p)
+	if err != nil && !errors.Is(err, io.ErrClosedPipe) && !errors.Is(err, syscall.EPIPE) {
+		w.failed.CompareAndSwap(nil, &err)
+	}
+	return n, err
+}
+
+// checkResult returns the result of a command, given its own error. Lost output turns a success, or a list of differences, into a failure.
+func (w *checkedWriter) checkResult(err error) error {
+	failed := w.failed.Load()
+	if failed == nil || err != nil && failure.From(err).Code != failure.ExitDifferent {
+		return err
+	}
+	return failure.New("free disk space, or send the output elsewhere; revoke a token whose secret was lost",
+		"the command has run, but its output is lost: %v", *failed)
+}

@@ -53,6 +53,18 @@ func TestFlagEdit_KeepsTextAfterError(t *testing.T) {
 	require.Equal(t, "on", betaVariant(t))
 }
 
+func TestFlagEdit_ExplainsEditorThatDoesNotWait(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta")
+	hoisttest.Setenv(t, "VISUAL", "true")
+	hoisttest.WaitFor(t, "a run in which the editor is quick", func() bool {
+		return strings.Contains(runHoist(t, "flag", "edit", "beta", "--yes").Stderr, "code --wait")
+	})
+	hoisttest.Setenv(t, "VISUAL", "sleep 1; true")
+	require.NotContains(t, mustRunWithStderr(t, "unchanged", "flag", "edit", "beta", "--yes").Stderr, "code --wait")
+}
+
 func TestFlagEdit_NeverOverwritesConcurrentEdit(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"strings"
 
@@ -17,7 +18,7 @@ func (a *App) RunEditor(path string) error {
 	var editor *exec.Cmd
 	if runtime.GOOS == "windows" {
 		name = cmp.Or(name, "notepad")
-		words := strings.Fields(name)
+		words := splitWindowsCommand(name)
 		editor = exec.Command(words[0], append(words[1:], path)...)
 	} else {
 		name = cmp.Or(name, "vi")
@@ -29,4 +30,15 @@ func (a *App) RunEditor(path string) error {
 		return failure.New("another editor in VISUAL or EDITOR, such as nano or 'code --wait'", "the editor %q failed: %v", name, err)
 	}
 	return nil
+}
+
+var windowsWord = regexp.MustCompile(`(?:"[^"]*"?|[^\s"])+`)
+
+// splitWindowsCommand splits a command at the spaces outside double quotes, and removes the quotes. A backslash escapes nothing.
+func splitWindowsCommand(line string) []string {
+	words := windowsWord.FindAllString(line, -1)
+	for i, word := range words {
+		words[i] = strings.ReplaceAll(word, `"`, "")
+	}
+	return words
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
@@ -160,9 +161,11 @@ func (s *editSession) encode(content fsm.Content) (text []byte, err error) {
 // is nil if nothing was changed.
 func (s *editSession) editUntilValid(ctx context.Context) (*fsm.Content, error) {
 	for {
+		opened := time.Now()
 		if err := s.app.RunEditor(s.path); err != nil {
 			return nil, err
 		}
+		returnedAtOnce := time.Since(opened) < time.Second
 		if s.isEmptied() {
 			s.app.Notef("the text is empty, so the edit is cancelled; nothing was written")
 			return nil, nil
@@ -170,6 +173,9 @@ func (s *editSession) editUntilValid(ctx context.Context) (*fsm.Content, error) 
 		edited, err := s.parse()
 		if err == nil && sameContent(edited, s.stored) {
 			s.app.Notef("%s %s is unchanged; nothing was written", s.noun, s.key)
+			if returnedAtOnce {
+				s.app.Notef("note: the editor returned immediately; if it opens a window, make it wait, as in VISUAL='code --wait'")
+			}
 			return nil, nil
 		}
 		correctable := err != nil

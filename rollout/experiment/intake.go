@@ -47,15 +47,22 @@ func onlyUnusable(in *model.Intake, metric int) bool {
 }
 
 // rolloutIntakeText returns a suffix for the summary of a rollout's metric; empty before any event has arrived.
-func rolloutIntakeText(in *model.Intake, metric int, withExposures bool) string {
+func rolloutIntakeText(r *model.Rollout, metric int, withExposures bool) string {
+	in := r.Intake
 	if in == nil {
 		return ""
 	}
 	text := ""
-	if exposed := slices.Concat(in.Exposed, []int64{0, 0}); withExposures {
-		text = fmt.Sprintf("; exposed: %d stable, %d candidate, %d in two variants", exposed[0], exposed[1], in.TwoVariants)
-	} else if in.TwoVariants > 0 {
-		text = fmt.Sprintf("; users in two variants: %d", in.TwoVariants)
+	if withExposures {
+		label, exposed := "exposed", in.Exposed
+		if r.AtWeight != nil { // in.Exposed counts each user at the weight of their first exposure
+			label, exposed = "exposed at this weight", r.AtWeight.Exposed
+		}
+		exposed = slices.Concat(exposed, []int64{0, 0})
+		text = fmt.Sprintf("; %s: %d stable, %d candidate", label, exposed[0], exposed[1])
+	}
+	if in.TwoVariants > 0 {
+		text += fmt.Sprintf("; users in two variants: %d", in.TwoVariants)
 	}
 	return text + "; " + intakeText(in, metric)
 }

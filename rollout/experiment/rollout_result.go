@@ -62,12 +62,7 @@ func RolloutResultOf(r *model.Rollout, metric string) RolloutResult {
 		w.applyGaps(r, gaps)
 		w.Words, w.measuredSummary = name+w.Words, name+w.measuredSummary
 	}
-	intake := r.Intake
-	if w.ExposureMismatch && intake != nil { // show the counts that were tested
-		tested := *intake
-		tested.Exposed, intake = evidence.exposed, &tested
-	}
-	suffix := rolloutIntakeText(intake, at, !w.Enough || w.NoData || w.ExposureMismatch)
+	suffix := rolloutIntakeText(r, at, !w.Enough || w.NoData || w.ExposureMismatch)
 	for _, caveat := range countingCaveats(r.Intake) {
 		suffix += "; " + caveat
 	}

@@ -206,6 +206,9 @@ func startKubernetesMock(t *testing.T) string {
 		"/apis/apps/v1/namespaces/default/statefulsets/flags-hoist": `{"apiVersion": "apps/v1", "kind": "StatefulSet",
 			"metadata": {"name": "flags-hoist"}, "spec": {"replicas": 5,
 			"volumeClaimTemplates": [{"spec": {"resources": {"requests": {"storage": "10Gi"}}}}]}}`,
+		"/apis/apps/v1/namespaces/default/statefulsets/flags-hoist-edge": `{"apiVersion": "apps/v1", "kind": "StatefulSet",
+			"metadata": {"name": "flags-hoist-edge"}, "spec": {"replicas": 2,
+			"volumeClaimTemplates": [{"spec": {"resources": {"requests": {"storage": "1Gi"}}}}]}}`,
 	}
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if response, ok := responses[r.URL.Path]; ok {
@@ -232,6 +235,9 @@ func TestChart_RejectsUnsafeUpgrades(t *testing.T) {
 
 		"replicas: 5, storage: {size: 10240Mi}": "",
 		"replicas: 5, storage: {size: 20Gi}":    "expand each claim, run kubectl delete statefulset flags-hoist --cascade=orphan",
+
+		"replicas: 5, edge: {enabled: true, environments: [dev], tokenSecret: a}":                       "",
+		"replicas: 5, edge: {enabled: true, environments: [dev], tokenSecret: a, storage: {size: 2Gi}}": "edge.storage.size cannot",
 
 		"replicas: 5, edge: {enabled: true, standalone: true, upstream: {urls: ['https://a']}}": "would delete the servers",
 	} {

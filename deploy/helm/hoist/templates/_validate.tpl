@@ -29,13 +29,10 @@
 {{- if and .Values.extraEnv (not (kindIs "slice" .Values.extraEnv)) }}
 {{- fail "invalid extraEnv: expected a list, such as [{name: AWS_REGION, value: eu-west-1}]" }}
 {{- end }}
-{{- /* Sizes with different units may be equal, so those are left to the API server. */}}
-{{- range dig "spec" "volumeClaimTemplates" list $installed }}
-{{- $old := toString .spec.resources.requests.storage }}
-{{- $new := include "hoist.string" $.Values.storage.size }}
-{{- if and (ne $old $new) (eq (trimAll "0123456789" $old) (trimAll "0123456789" $new)) }}
-{{- fail (printf "storage.size cannot go from %s to %s, because the volumes of a StatefulSet are immutable: expand each claim, run kubectl delete statefulset %s --cascade=orphan, and repeat this upgrade (docs/operations/runbooks.md#growing-a-disk)" $old $new (include "hoist.name" $)) }}
-{{- end }}
+{{- include "hoist.checkVolumeSize" (dict "installed" $installed "value" "storage.size" "size" .Values.storage.size) }}
+{{- if (.Values.edge).enabled }}
+{{- $edges := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "hoist.edgeName" .) | default dict }}
+{{- include "hoist.checkVolumeSize" (dict "installed" $edges "value" "edge.storage.size" "size" ((.Values.edge.storage).size | default "1Gi")) }}
 {{- end }}
 {{- if and (.Values.recovery).enabled (or (eq $replicas 0) (.Values.edge).standalone) }}
 {{- fail "recovery.enabled requires servers, because each Job uses the volume of one: set replicas to the size of the cluster, without edge.standalone" }}
@@ -67,6 +64,18 @@
 {{- range $extraArgs }}
 {{- if hasPrefix "--tls-client-ca-file" . }}
 {{- fail "--tls-client-ca-file in edge.extraArgs is not supported, because the probes have no client certificate: require mutual TLS at a proxy" }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* Rejects another size for the volumes of an installed StatefulSet.
+Sizes with different units may be equal, so those are left to the API server. */}}
+{{- define "hoist.checkVolumeSize" -}}
+{{- range dig "spec" "volumeClaimTemplates" list .installed }}
+{{- $old := toString .spec.resources.requests.storage }}
+{{- $new := include "hoist.string" $.size }}
+{{- if and (ne $old $new) (eq (trimAll "0123456789" $old) (trimAll "0123456789" $new)) }}
+{{- fail (printf "%s cannot go from %s to %s, because the volumes of a StatefulSet are immutable: expand each claim, run kubectl delete statefulset %s --cascade=orphan, and repeat this upgrade (docs/operations/runbooks.md#growing-a-disk)" $.value $old $new $.installed.metadata.name) }}
 {{- end }}
 {{- end }}
 {{- end }}

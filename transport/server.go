@@ -23,6 +23,7 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/fastpath"
 	"github.com/hoistflags/hoist/transport/internal/impact"
 	"github.com/hoistflags/hoist/transport/internal/peers"
+	"github.com/hoistflags/hoist/transport/internal/tokenuse"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/metrics"
 	"github.com/hoistflags/hoist/transport/ofrep"
@@ -115,6 +116,7 @@ type Server struct {
 	peers        peers.Cluster      // never nil
 	clients      *clients.Directory // nil on an edge
 	roster       *peers.Roster      // nil on an edge
+	tokenUse     *tokenuse.Tracker  // nil on an edge
 	logger       *slog.Logger
 
 	fastMu sync.Mutex            // guards fast
@@ -148,11 +150,13 @@ func NewCore(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s.openUsage()
+	s.openTokenUse()
 	s.cfg.Memory = cmp.Or(cfg.Memory, limit.NewMemory())
 	all := service.New(service.Config{
 		Previews:      s.previews,
 		Usage:         s.usage.counts,
 		Peers:         s.peers,
+		TokenUse:      s.tokenUse,
 		Clients:       s.clients,
 		Notifications: cfg.Notifications,
 		SignOn:        cfg.SignOn,
@@ -380,7 +384,7 @@ func (s *Server) Close() error {
 	s.detached.shutdown(ctx)
 	s.hub.Close()
 	if stopped {
-		s.awaitDisk(func() { s.saveClients(); s.usage.saveCounts() })
+		s.awaitDisk(func() { s.saveClients(); s.saveTokenUse(); s.usage.saveCounts() })
 	}
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/credential"
@@ -20,7 +21,7 @@ func (s *Server) workloadSignIn(all *service.Services) http.HandlerFunc {
 			s.writeProblem(w, r, &model.Error{Kind: model.KindMalformed, Detail: `the body must be JSON such as {"idToken": "eyJ…"}`})
 			return
 		}
-		response, err := s.signInWorkload(r.Context(), all, request)
+		response, err := s.signInWorkload(r.Context(), all, request, r.RemoteAddr)
 		if err != nil {
 			s.sessionFailed(w, r, err)
 			return
@@ -31,18 +32,22 @@ func (s *Server) workloadSignIn(all *service.Services) http.HandlerFunc {
 	}
 }
 
-func (s *Server) signInWorkload(
-	ctx context.Context, all *service.Services, request credential.SignInRequest,
-) (*credential.SignInResponse, error) {
-	var workloads *signon.Workloads
-	if s.cfg.Workloads != nil && !s.cfg.NoAuth {
-		workloads = s.cfg.Workloads.Load()
+// workloads returns this server's workloads_file, or nil if workloads cannot sign in.
+func (s *Server) workloads() *signon.Workloads {
+	if s.cfg.Workloads == nil || s.cfg.NoAuth {
+		return nil
 	}
-	command, err := workloads.Verify(ctx, request.IDToken, request.Tenant)
+	return s.cfg.Workloads.Load()
+}
+
+func (s *Server) signInWorkload(
+	ctx context.Context, all *service.Services, request credential.SignInRequest, address string,
+) (*credential.SignInResponse, error) {
+	command, origin, err := s.workloads().VerifyWithOrigin(ctx, request.IDToken, request.Tenant)
 	if err != nil {
 		return nil, err
 	}
-	secret, revision, err := all.Sessions().SignInWorkload(ctx, command)
+	secret, revision, err := all.Sessions().SignInWorkloadWithReason(ctx, command, strings.TrimSpace(origin+" address="+address))
 	if err == nil {
 		return &credential.SignInResponse{Token: secret, ExpiresInMs: int64(command.For), Revision: revision}, nil
 	}

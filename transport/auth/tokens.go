@@ -79,6 +79,7 @@ type Token struct {
 
 	Session  *fsm.Session // the session that authenticated the caller; nil for the token itself
 	sessions []*Token     // a copy of this token for each of its sessions
+	used     *atomic.Bool // since the last call of TakeUsed; shared by all versions and sessions of the token
 }
 
 // New returns an Authenticator for the tokens of k. from reports whether this server is behind and may lack recent tokens.
@@ -163,6 +164,9 @@ func newToken(t *fsm.Token, before *Token) *Token {
 		p.Rate = before.Rate
 	} else if t.Rate > 0 {
 		p.Rate = limit.NewRate(t.Rate)
+	}
+	if p.used = new(atomic.Bool); before != nil {
+		p.used = before.used
 	}
 	p.addSessions()
 	return p
@@ -282,7 +286,20 @@ func (a *Authenticator) AuthenticateOnce(h http.Header) (*Token, error) {
 			return nil, err
 		}
 	}
+	if !p.used.Load() { // a store for each request would make the CPUs contend for this flag
+		p.used.Store(true)
+	}
 	return p, nil
+}
+
+// TakeUsed returns the IDs of the tokens that have authenticated a request since the last call.
+func (a *Authenticator) TakeUsed() (ids []string) {
+	for id, t := range a.Current().ByID {
+		if t.used.Swap(false) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // credential returns the token string from Authorization or X-API-Key. It rejects a request with two different tokens as ambiguous.

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
@@ -37,15 +38,18 @@ func (s auditService) List(ctx context.Context, r *hoistv1.ListAuditRequest) (*h
 	out := &hoistv1.ListAuditResponse{Position: s.position(state)}
 	out.HeadSeq, out.HeadHash = state.AuditHead()
 	want := auditFilter(caller.Tenant, r.GetFilter())
+	omitted := func(row model.Audit) bool {
+		return r.GetFilter().GetOmitWorkloadSignIns() && row.Verb == fsm.SignInWorkload{}.Verb()
+	}
 	if !r.GetNewest() && r.GetBefore() == 0 {
 		rows, scanned, err := s.ops.EventsAfter(ctx, state, want, r.GetAfter(), limit)
-		for _, row := range rows {
+		for _, row := range slices.DeleteFunc(rows, omitted) {
 			out.Rows = append(out.Rows, operations.EncodeAuditEvent(state, row))
 		}
 		out.Scanned = scanned
 		return out, err
 	}
-	rows, err := s.ops.NewestEvents(ctx, state, want, r.GetBefore(), limit)
+	rows, err := s.ops.NewestEventsExcept(ctx, state, want, r.GetBefore(), limit, omitted)
 	for _, row := range slices.Backward(rows) {
 		if row.Seq > r.GetAfter() {
 			out.Rows = append(out.Rows, operations.EncodeAuditEvent(state, row.Audit))

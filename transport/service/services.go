@@ -21,6 +21,7 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/internal/peers"
 	"github.com/hoistflags/hoist/transport/internal/restapi"
+	"github.com/hoistflags/hoist/transport/internal/tokenuse"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/rest"
@@ -39,6 +40,7 @@ type Config struct {
 	Peers     peers.Cluster              // queries all servers
 	Clients   *clients.Directory         // the clients of all servers and edges
 	Usage     *usage.Store               // the evaluation counts of all servers
+	TokenUse  *tokenuse.Tracker          // nil: tokens are listed without their last use and claims
 	Previews  Semaphore                  // shared with EvaluationService
 	Admin     ClusterAdmin               // nil: ClusterService returns unimplemented
 	Rollouts  Ledger                     // nil: rollout history is limited to what the state holds
@@ -129,7 +131,7 @@ func (s *Services) Connect(common ...connect.HandlerOption) []Mounted {
 		newMounted(hoistv1connect.NewPromotionServiceHandler(promotionService{h, ops.Changes}, common...)),
 		newMounted(hoistv1connect.NewScheduleServiceHandler(scheduleService{h, ops.Schedules}, common...)),
 		newMounted(hoistv1connect.NewTokenServiceHandler(tokenService{
-			h, ops.Tokens, ops.Triggers, TokenFeed{s.cfg.Auth, s.cfg.Source, s.cfg.Streams},
+			h, ops.Tokens, ops.Triggers, TokenFeed{s.cfg.Auth, s.cfg.Source, s.cfg.Streams}, s.cfg.TokenUse,
 		}, common...)).
 			withStreams(hoistv1connect.TokenServiceFollowProcedure),
 		newMounted(hoistv1connect.NewSessionServiceHandler(s.Sessions(), common...)),

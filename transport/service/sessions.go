@@ -94,5 +94,12 @@ func (s SessionService) SignIn(ctx context.Context, c fsm.SignIn) (*hoistv1.Open
 // SignInWorkload opens a session for a workload whose ID token has been verified. It generates the session's ID and secret, and returns the
 // secret with the revision of the write.
 func (s SessionService) SignInWorkload(ctx context.Context, c fsm.SignInWorkload) (secret string, revision uint64, err error) {
-	return s.ops.SignInWorkload(ctx, c)
+	return s.SignInWorkloadWithReason(ctx, c, "")
+}
+
+// SignInWorkloadWithReason is SignInWorkload with a reason of at most 512 bytes for the audit event.
+func (s SessionService) SignInWorkloadWithReason(
+	ctx context.Context, c fsm.SignInWorkload, reason string,
+) (secret string, revision uint64, err error) {
+	return s.ops.SignInWorkload(ctx, c, reason)
 }

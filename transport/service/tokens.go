@@ -9,14 +9,19 @@ import (
 	"time"
 
 	"connectrpc.com/connect"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/internal/tokenuse"
 	"github.com/hoistflags/hoist/transport/wire"
 )
+
+// tokenUseTimeout limits how long a server that does not respond delays a read of tokens.
+const tokenUseTimeout = time.Second
 
 // tokenService implements hoist.v1.TokenService.
 type tokenService struct {
@@ -24,6 +29,7 @@ type tokenService struct {
 	ops      operations.Tokens
 	triggers operations.Triggers
 	feed     TokenFeed
+	use      *tokenuse.Tracker // may be nil
 }
 
 // Bootstrap creates the first token. It accepts only local callers, because otherwise the first client to reach a new cluster would own it.
@@ -82,7 +88,26 @@ func (s tokenService) Get(ctx context.Context, r *hoistv1.GetTokenRequest) (*hoi
 			Detail: "token not found; `hoist token list --all` lists all tokens",
 		}
 	}
-	return &hoistv1.GetTokenResponse{Token: wire.EncodeToken(t), Position: s.position(state)}, nil
+	out := &hoistv1.GetTokenResponse{Token: wire.EncodeToken(t), Position: s.position(state)}
+	out.MissingServers = s.addUse(ctx, out.GetToken())
+	return out, nil
+}
+
+// addUse sets the fields of tokens that the servers keep outside the log. It returns the servers that did not contribute.
+func (s tokenService) addUse(ctx context.Context, tokens ...*hoistv1.Token) (missing []string) {
+	if s.use == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, tokenUseTimeout)
+	defer cancel()
+	report := s.use.Gather(ctx)
+	for _, t := range tokens {
+		t.Claims = report.Claims[t.GetId()]
+		if at, ok := report.LastUsed[t.GetId()]; ok {
+			t.LastUsed = timestamppb.New(time.UnixMilli(at))
+		}
+	}
+	return report.Missing
 }
 
 // List returns the tokens of a tenant, without secrets. Expired and revoked tokens are included only on request.
@@ -98,6 +123,7 @@ func (s tokenService) List(ctx context.Context, r *hoistv1.ListTokensRequest) (*
 			out.Tokens = append(out.Tokens, wire.EncodeToken(t))
 		}
 	}
+	out.MissingServers = s.addUse(ctx, out.GetTokens()...)
 	return out, nil
 }
 

@@ -68,12 +68,14 @@ func (f TokenFeed) follow(
 	}
 	beat := time.NewTicker(tokensHeartbeat)
 	defer beat.Stop()
-	for last, alive := (*auth.TokenSet)(nil), false; ; { // alive: the next message is a heartbeat
+	for last, lastEpoch, alive := (*auth.TokenSet)(nil), "", false; ; { // alive: the next message is a heartbeat
 		// Subscribe before reading the tokens, so that no revocation is missed.
 		changed := from.Changed()
-		if now := f.Auth.Current(); now != last || alive {
-			m := f.tokensMessage(caller, r.GetEnvironments(), now, now != last)
-			epoch, revision := from.Position(now)
+		now := f.Auth.Current()
+		epoch, revision := from.Position(now)
+		complete := last == nil || epoch != lastEpoch || now != last && !sameExceptWorkloads(last, now)
+		if last, lastEpoch = now, epoch; complete || alive {
+			m := f.tokensMessage(caller, r.GetEnvironments(), now, complete)
 			if m.Epoch = epoch; confirmed {
 				// After a disk rollback the subscriber may hold a higher revision, and would reject these tokens. It accepts revision 0.
 				if err := out.Send(m); err != nil {
@@ -85,7 +87,6 @@ func (f TokenFeed) follow(
 			if err := out.Send(m); err != nil {
 				return apierror.SlowConsumer(ctx, err)
 			}
-			last = now
 		}
 		select {
 		case <-changed:
@@ -101,6 +102,19 @@ func (f TokenFeed) follow(
 			return f.Streams.End(ctx)
 		}
 	}
+}
+
+// sameExceptWorkloads reports whether two sets differ only in workload bindings, which edges never get. Every sign-in changes a binding.
+func sameExceptWorkloads(a, b *auth.TokenSet) bool {
+	includes := func(set, subset *auth.TokenSet) bool {
+		for id, t := range subset.ByID {
+			if other := set.ByID[id]; !t.Record.Workload && (other == nil || other.Record != t.Record) {
+				return false
+			}
+		}
+		return true
+	}
+	return includes(a, b) && includes(b, a)
 }
 
 func mayFollowTokens(c auth.Caller, environments []string) error {

@@ -226,6 +226,53 @@ func (w *Workloads) Command() (c fsm.SetWorkloads) {
 	return c
 }
 
+// Claims returns the claims of each binding, by the ID of its token. The caller must not modify them.
+func (w *Workloads) Claims() map[string]map[string]string {
+	byID := map[string]map[string]string{}
+	for _, issuer := range cmp.Or(w, &Workloads{}).issuers {
+		for _, b := range issuer.Bindings {
+			byID[b.stored.ID] = b.Claims
+		}
+	}
+	return byID
+}
+
+// Warnings describes the bindings that never apply, because an earlier one matches all of their workloads.
+func (w *Workloads) Warnings() (warnings []string) {
+	for _, issuer := range cmp.Or(w, &Workloads{}).issuers {
+		for i, b := range issuer.Bindings {
+			if at := slices.IndexFunc(issuer.Bindings[:i], b.isShadowedBy); at >= 0 {
+				warnings = append(warnings, fmt.Sprintf("binding %s never applies, because the earlier binding %s matches all of its "+
+					"workloads; move it before that binding, or remove it", b.Name, issuer.Bindings[at].Name))
+			}
+		}
+	}
+	return warnings
+}
+
+// isShadowedBy reports whether another binding certainly matches every ID token that b matches.
+func (b *workloadBinding) isShadowedBy(other *workloadBinding) bool {
+	for name, pattern := range other.Claims {
+		// A "?" in the pattern could match a "*" in own, which stands for longer values too.
+		if own := b.Claims[name]; own == "" || own != pattern && (strings.Contains(pattern, "?") || !model.MatchKey(pattern, own)) {
+			return false
+		}
+	}
+	return b.Tenant == other.Tenant && (len(other.events) == 0 || len(b.events) > 0 || slices.Contains(other.events, b.Claims[eventClaim]))
+}
+
+// KeepKeys takes over the cached signing keys of the issuers that are unchanged since a previous load, so that a reload during an outage of
+// an issuer ends no access. It must be called before w is used.
+func (w *Workloads) KeepKeys(previous *Workloads) {
+	for _, issuer := range cmp.Or(w, &Workloads{}).issuers {
+		for _, old := range cmp.Or(previous, &Workloads{}).issuers {
+			if issuer.acceptsSameTokens(old) && issuer.CAFile == old.CAFile && issuer.TokenFile == old.TokenFile {
+				issuer.keys.trusted = old.keys.trusted // not the client, because the content of ca_file may have changed
+			}
+		}
+	}
+}
+
 // Equal reports whether both were read from files with the same content.
 func (w *Workloads) Equal(other *Workloads) bool {
 	return cmp.Or(w, &Workloads{}).sum == cmp.Or(other, &Workloads{}).sum

@@ -30,7 +30,7 @@ const (
 type issuerKeys struct {
 	issuer  *workloadIssuer
 	client  *http.Client
-	trusted credential.Cache[jose.JSONWebKeySet]
+	trusted *credential.Cache[jose.JSONWebKeySet]
 	latest  credential.Cache[keysResult] // the last fetch, even if it failed
 }
 
@@ -50,7 +50,8 @@ func newIssuerKeys(issuer *workloadIssuer) (*issuerKeys, error) {
 		}
 	}
 	noRedirects := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &issuerKeys{issuer: issuer, client: &http.Client{Transport: transport, CheckRedirect: noRedirects}}, nil
+	client := &http.Client{Transport: transport, CheckRedirect: noRedirects}
+	return &issuerKeys{issuer: issuer, client: client, trusted: new(credential.Cache[jose.JSONWebKeySet])}, nil
 }
 
 // find returns the keys with an ID. It returns an error only if the issuer cannot be queried.

@@ -1,6 +1,7 @@
 package signon
 
 import (
+	"net/url"
 	"strings"
 	"time"
 )
@@ -20,6 +21,7 @@ type platform struct {
 	trustedEvents []string
 
 	describeRun func(claimSets) string // for audit events
+	origin      []string               // up to five claims that the audit event of a sign-in records
 }
 
 // eventClaim names the event that started a run of GitHub Actions.
@@ -37,18 +39,21 @@ var platforms = map[string]platform{
 			"schedule", "workflow_dispatch",
 		},
 		describeRun: func(c claimSets) string { return c.text("repository") + " run " + c.text("run_id") },
+		origin:      []string{"sha", "ref", eventClaim, "actor", "run_attempt"},
 	},
 	"gitlab": {
 		maxAge:       24 * time.Hour, // a job gets one token, which expires with the job's timeout
 		identities:   []string{"project_id"},
 		identityHelp: "project_id, without a wildcard",
 		describeRun:  func(c claimSets) string { return c.text("project_path") + " pipeline " + c.text("pipeline_id") },
+		origin:       []string{"sha", "ref", "pipeline_source", "user_login", "job_id"},
 	},
 	"kubernetes": {
 		defaultAudience: "https://kubernetes.default.svc", maxAge: time.Hour,
 		identities:   []string{"sub", "kubernetes.io.serviceaccount.uid"},
 		identityHelp: "sub: system:serviceaccount:NAMESPACE:NAME, without a wildcard",
 		describeRun:  func(c claimSets) string { return c.text("sub") },
+		origin:       []string{"kubernetes.io.pod.name", "kubernetes.io.node.name"},
 	},
 }
 
@@ -60,4 +65,22 @@ func (p platform) identityIn(patterns map[string]string) string {
 		}
 	}
 	return ""
+}
+
+// maxOriginValue is the length in bytes to which describeOrigin shortens a claim. It is that of a SHA-256 commit ID.
+const maxOriginValue = 64
+
+// describeOrigin lists the origin claims as name=value. A job's author can choose a ref, so values are escaped and cannot imitate a claim.
+func (p platform) describeOrigin(c claims) string {
+	var terms []string
+	for _, name := range p.origin {
+		value := strings.NewReplacer("%2F", "/", "%5B", "[", "%5D", "]").Replace(url.QueryEscape(c.scalar(name)))
+		if len(value) > maxOriginValue {
+			value = value[:maxOriginValue-len("...")] + "..."
+		}
+		if value != "" {
+			terms = append(terms, name+"="+value)
+		}
+	}
+	return strings.Join(terms, " ")
 }

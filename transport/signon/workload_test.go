@@ -215,3 +215,27 @@ func TestIssuerKeys_FollowRotationAndOutlastOutage(t *testing.T) {
 	}
 	require.Less(t, int(issuer.KeyFetches.Load()), 10, "an unknown key does not cause a fetch each time")
 }
+
+func TestWorkloads_VerifyWithOriginEscapesAndShortensClaims(t *testing.T) {
+	issuer, w := startWorkloadIssuer(t)
+	token := issuer.Token(issuertest.GitHub(), issuertest.Claims{"ref": "refs/tags/v1 actor=bob", "sha": strings.Repeat("a", 999)})
+	_, origin, err := w.VerifyWithOrigin(t.Context(), token, "")
+	require.NoError(t, err)
+	require.Equal(t, "sha="+strings.Repeat("a", 61)+"... ref=refs/tags/v1+actor%3Dbob event_name=push actor=ann", origin)
+}
+
+func TestWorkloads_WarningsNameShadowedBindings(t *testing.T) {
+	for later, shadowed := range map[string]bool{
+		`{repository_id: "74", ref: refs/tags/v1}, role: editor`:                           true,
+		`{repository_id: "74", ref: "refs/tags/v2*", event_name: push}, role: viewer`:      true,
+		`{repository_id: "74", ref: refs/tags/v1}, role: viewer`:                           false, // it gets the untrusted events
+		`{repository_id: "74", ref: refs/tags/v1, event_name: workflow_run}, role: editor`: false,
+		`{repository_id: "74", ref: refs/tags/v1}, role: editor, tenant: acme`:             false,
+		`{repository_id: "74", ref: "refs/tags/*"}, role: editor`:                          false,
+		`{repository_id: "74"}, role: editor`:                                              false,
+	} {
+		w, err := readEditedWorkloads(t, "lifetime: 5m}\n", "lifetime: 5m}\n      - {name: later, claims: "+later+"}\n")
+		require.NoError(t, err)
+		require.Equal(t, shadowed, len(w.Warnings()) == 1, later)
+	}
+}

@@ -27,17 +27,23 @@ var workloadAlgorithms = []jose.SignatureAlgorithm{jose.RS256, jose.ES256, jose.
 // Verify validates the ID token of a workload, and returns the sign-in for the first binding that matches it. A tenant other than ""
 // limits the bindings. The caller sets the ID and the digest of the session. Errors are *model.Error.
 func (w *Workloads) Verify(ctx context.Context, idToken, tenant string) (fsm.SignInWorkload, error) {
+	signIn, _, err := w.VerifyWithOrigin(ctx, idToken, tenant)
+	return signIn, err
+}
+
+// VerifyWithOrigin is like Verify, and also describes what started the workload, such as its commit, event and user. The description is
+// printable ASCII of at most 420 bytes.
+func (w *Workloads) VerifyWithOrigin(ctx context.Context, idToken, tenant string) (signIn fsm.SignInWorkload, origin string, err error) {
 	if w == nil || len(w.issuers) == 0 {
-		return fsm.SignInWorkload{}, newError(model.KindDenied,
-			"this server has no workload bindings; list them in workloads_file, or use a token")
+		return signIn, "", newError(model.KindDenied, "this server has no workload bindings; list them in workloads_file, or use a token")
 	}
 	issuer, verified, err := w.authenticate(ctx, idToken)
 	if err != nil {
-		return fsm.SignInWorkload{}, err
+		return signIn, "", err
 	}
 	b, err := issuer.match(verified, tenant)
 	if err != nil {
-		return fsm.SignInWorkload{}, err
+		return signIn, "", err
 	}
 	// The name is shown in terminals and limited like an actor's ID, so the run is reduced to printable ASCII.
 	run := strings.Trim(strconv.QuoteToASCII(platforms[issuer.Platform].describeRun(claimSets{verified})), `"`)
@@ -47,7 +53,7 @@ func (w *Workloads) Verify(ctx context.Context, idToken, tenant string) (fsm.Sig
 	return fsm.SignInWorkload{
 		Tenant: b.Tenant, ID: b.stored.ID, For: model.Duration(b.lifetime.Milliseconds()),
 		Session: fsm.Session{Name: b.Name + " (" + run + ")"},
-	}, nil
+	}, platforms[issuer.Platform].describeOrigin(verified), nil
 }
 
 // authenticate checks the algorithm, the issuer, the signature, the audience and the age of an ID token, and returns its claims.

@@ -12,7 +12,7 @@ func EncodeToken(t *fsm.Token) *hoistv1.Token {
 		Role: string(t.Role), Groups: t.Groups, Owner: t.Owner, Email: t.Email, ActAs: t.ActAs, Origins: t.Origins, Rate: t.Rate,
 		CreatedAt: millis(t.CreatedAt), CreatedBy: EncodeActor(t.CreatedBy),
 		Expires: optionalMillis(t.Expires), RevokedAt: optionalMillis(t.RevokedAt),
-		Reason: t.Reason, Revision: t.Revision, Action: string(t.Action), Flags: t.Flags, Scope: t.Scope,
+		Reason: t.Reason, Revision: t.Revision, Action: string(t.Action), Flags: t.Flags, Scope: t.Scope, Issuer: t.Issuer,
 	}
 	for _, r := range t.ScopedRoles {
 		m.ScopedRoles = append(m.ScopedRoles, &hoistv1.ScopedRole{Role: string(r.Role), Environments: r.Environments, Scope: r.Scope})

@@ -57,6 +57,24 @@ func (l *AuditLog) NewestEvents(
 	return append(out, older...), err
 }
 
+// NewestEventsExcept is NewestEvents without the omitted events, which do not count towards the limit.
+func (l *AuditLog) NewestEventsExcept(
+	ctx context.Context, state *fsm.State, filter model.AuditFilter, before uint64, limit int, omitted func(model.Audit) bool,
+) (out []model.Written, err error) {
+	for size := limit; ctx.Err() == nil; size = min(2*size, maxScannedEvents) {
+		page, err := l.NewestEvents(ctx, state, filter, before, size)
+		for _, row := range page {
+			if before = row.Seq; len(out) < limit && !omitted(row.Audit) {
+				out = append(out, row)
+			}
+		}
+		if err != nil || len(page) < size || len(out) == limit {
+			return out, err
+		}
+	}
+	return nil, ctx.Err()
+}
+
 // EncodeAuditEvent encodes an audit event together with the request that made its write.
 func EncodeAuditEvent(state *fsm.State, row model.Audit) *hoistv1.AuditRow {
 	m := wire.EncodeAudit(row)

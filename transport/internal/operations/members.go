@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -36,6 +37,9 @@ func (ms Members) List(ctx context.Context, state *fsm.State, tenant string, all
 		}
 	}
 	for _, m := range state.Members(tenant) {
+		if isWorkloadOwner(m.Name) && !slices.ContainsFunc(m.Tokens, (*fsm.Token).Personal) { // it owns the keys that it has created
+			continue
+		}
 		encoded := encodeMember(m)
 		if !all && len(m.Tokens) > 0 && len(encoded.GetTokens()) == 0 {
 			continue
@@ -131,6 +135,9 @@ func (ms Members) Offboard(ctx context.Context, req Request, user, reason string
 	out := &hoistv1.OffboardMemberResponse{}
 	var err error
 	out.Receipt, err = ms.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+		if err := checkNotBinding(state, c); err != nil {
+			return nil, err
+		}
 		members := state.Members(c.Tenant)
 		matched, err := c.Match(members)
 		if e, ok := errors.AsType[*model.Error](err); ok && e.Kind == model.KindNotFound {
@@ -149,6 +156,25 @@ func (ms Members) Offboard(ctx context.Context, req Request, user, reason string
 		out.Report = nil
 	}
 	return out, nil
+}
+
+// isWorkloadOwner reports whether a name has the format of the owner of a workload binding.
+func isWorkloadOwner(name string) bool {
+	return strings.HasPrefix(model.NormalizeUser(name), "workload:")
+}
+
+// checkNotBinding rejects the offboarding of a workload that has access, because the command would not end that access.
+func checkNotBinding(state *fsm.State, c fsm.OffboardMember) error {
+	for _, t := range validTokens(state.Tokens(c.Tenant)) {
+		if t.Workload && model.NormalizeUser(t.Owner) == model.NormalizeUser(c.User) {
+			return &model.Error{
+				Kind: model.KindInvalid, Op: c.Verb(), Target: t.Owner,
+				Detail: "this is a workload binding and not a user, so it keeps its access; " +
+					"remove binding " + t.Name + " from workloads_file and reload the servers, or run hoist token revoke " + t.ID,
+			}
+		}
+	}
+	return nil
 }
 
 // nearestMember suggests the name or email address with the fewest edits from user, if at most half of user differs.

@@ -114,11 +114,11 @@ func (s Sessions) SignIn(ctx context.Context, c fsm.SignIn) (*hoistv1.OpenSessio
 
 // SignInWorkload opens a session for a workload whose ID token has been verified. It generates the session's ID and secret, and returns the
 // secret with the revision of the write.
-func (s Sessions) SignInWorkload(ctx context.Context, c fsm.SignInWorkload) (secret string, revision uint64, err error) {
+func (s Sessions) SignInWorkload(ctx context.Context, c fsm.SignInWorkload, reason string) (secret string, revision uint64, err error) {
 	if secret, err = generateSessionSecret(c.ID, &c.Session); err != nil {
 		return "", 0, err
 	}
-	receipt, err := s.submit(ctx, &checkedWrite{}, fsm.Proposal{Actor: signInActor}, c)
+	receipt, err := s.submit(ctx, &checkedWrite{}, fsm.Proposal{Actor: signInActor, Comment: reason}, c)
 	if err != nil {
 		return "", 0, err
 	}

@@ -110,7 +110,7 @@ func TestSignIn_OpensSessionsOfOneTokenPerAccount(t *testing.T) {
 		_, err := f.Sessions.SignIn(t.Context(), singleSignOn("viewer"))
 		requireRejected(t, err, model.KindDenied, "was revoked")
 		_, _, err = f.Sessions.SignInWorkload(t.Context(),
-			fsm.SignInWorkload{Tenant: dev.Tenant, ID: "missing00001", For: 60_000, Session: fsm.Session{Name: "run"}})
+			fsm.SignInWorkload{Tenant: dev.Tenant, ID: "missing00001", For: 60_000, Session: fsm.Session{Name: "run"}}, "")
 		require.Error(t, err)
 	})
 }

@@ -34,6 +34,12 @@ func (tokens Tokens) Create(ctx context.Context, req Request, r *hoistv1.CreateT
 	if err != nil {
 		return nil, err
 	}
+	if isWorkloadOwner(r.GetOwner()) && (&fsm.Token{Grant: model.Grant{Kind: model.TokenKind(r.GetKind())}}).Personal() {
+		return nil, &model.Error{
+			Kind: model.KindInvalid, Op: fsm.CreateToken{}.Verb(), Target: "owner",
+			Detail: "the prefix workload: is reserved for workload bindings; name the user who owns the token",
+		}
+	}
 	owner := req.Caller.Actor.ID
 	if req.Caller.Actor.Kind == model.ActorWorkload { // its ID names one run
 		owner = req.Caller.Actor.Owner

@@ -20,7 +20,7 @@ func TestTokenCreate_ChoosesOwner(t *testing.T) {
 	f.applyAsSystem(fsm.SetWorkloads{Bindings: []fsm.WorkloadBinding{
 		{ID: "deploy000001", Tenant: dev.Tenant, Name: "deploy", Issuer: "https://ci.example.com", Role: model.RoleAdmin}}})
 	secret, _, err := f.Sessions.SignInWorkload(t.Context(),
-		fsm.SignInWorkload{Tenant: dev.Tenant, ID: "deploy000001", For: 60_000, Session: fsm.Session{Name: "run-7"}})
+		fsm.SignInWorkload{Tenant: dev.Tenant, ID: "deploy000001", For: 60_000, Session: fsm.Session{Name: "run-7"}}, "")
 	require.NoError(t, err)
 	workload, err := f.cfg.Auth.CallerOf(http.Header{"Authorization": {"Bearer " + secret}})
 	require.NoError(t, err)

@@ -124,6 +124,7 @@ func (r *reloader) replace(s *settings) (changed []string, err error) {
 		changed = append(changed, "notification_allowlist")
 	}
 	r.running.SecretsKeyFile, r.running.NotificationAllowlist = s.SecretsKeyFile, s.NotificationAllowlist
+	workloads.KeepKeys(r.integrations.workloads.Load())
 	if r.running.WorkloadsFile = s.WorkloadsFile; !workloads.Equal(r.integrations.workloads.Swap(workloads)) {
 		changed = append(changed, "workloads_file")
 	}

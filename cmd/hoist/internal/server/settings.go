@@ -509,8 +509,12 @@ func Settings(a *command.App) *cobra.Command {
 			if _, err := readIntegrations(s.WebhooksFile, s.MetricsFile); err != nil {
 				return err
 			}
-			if _, err := s.workloads(); err != nil {
+			workloads, err := s.workloads()
+			if err != nil {
 				return err
+			}
+			for _, warning := range workloads.Warnings() {
+				a.Notef("warning: %s", warning)
 			}
 			if _, err := s.targetConfig(); err != nil {
 				return err

@@ -12,12 +12,15 @@ import (
 	"syscall"
 	"testing"
 
+	"connectrpc.com/connect"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 	"github.com/hoistflags/hoist/internal/credential/issuertest"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
 
 // workloadServer is a server with the bindings of examples/pipeline, whose issuers are mocks. Commands sign in as a GitHub job.
@@ -236,4 +239,66 @@ func TestWorkloads_WaitOutlastsItsSession_Long(t *testing.T) {
 	)
 	require.Contains(t, mustRun(t, "rollout", "start", "-f", plan, "--wait", "--timeout", "2m"), "completed")
 	require.Greater(t, int(s.github.Requested.Load()), 1)
+}
+
+func TestWorkloads_ReloadKeepsSigningKeys(t *testing.T) {
+	s := startWorkloadServer(t)
+	hoisttest.Setenv(t, "HOIST_GITHUB_AUDIENCE", "")
+	hoisttest.Setenv(t, "HOIST_ID_TOKEN", s.github.Token(issuertest.GitHub()))
+	mustRun(t, "flag", "list")
+	s.github.Down.Store(true)
+	s.reload("binding billing-deploy was removed", "billing-deploy", "billing-release")
+	mustRun(t, "flag", "list")
+}
+
+func TestWorkloads_AccessReview(t *testing.T) {
+	s := startWorkloadServer(t, "role: editor\n        environments: [production]", "role: admin")
+	require.Regexp(t, `admin, admin .*workload:shop-deploy .*never +- .*repository_id=74`, s.runAsAdmin("token", "list"))
+
+	hoisttest.Setenv(t, "HOIST_GITHUB_AUDIENCE", "")
+	hoisttest.Setenv(t, "HOIST_ID_TOKEN", s.github.Token(issuertest.GitHub(), issuertest.Claims{"sha": "9fceb02"}))
+	key := strings.TrimSpace(mustRun(t, "token", "create", "--kind", "server", "-e", "dev", "--name", "shop"))
+	require.Regexp(t, `workload:shop-deploy +shop-deploy +never +\d`, s.runAsAdmin("token", "list"))
+	require.NotContains(t, s.runAsAdmin("token", "show", key, "-o", "json"), "lastUsed")
+	require.Equal(t, http.StatusOK, s.callWithSession(key, "/hoist.v1.TokenService/Self"))
+	require.Contains(t, s.runAsAdmin("token", "show", key, "-o", "json"), "lastUsed")
+
+	for range 5 {
+		s.openSession()
+	}
+	require.Contains(t, s.runAsAdmin("audit", "list", "--limit", "1"), "token.create")
+	require.Contains(t, s.runAsAdmin("audit", "list", "--limit", "1", "--all"), "workload.sign-in")
+	require.Contains(t, s.runAsAdmin("audit", "export"), "workload.sign-in")
+	require.Contains(t, s.runAsAdmin("audit", "list", "--user", "shop-deploy (acme/shop run 1234)", "--verb", "workload.sign-in"),
+		"sha=9fceb02 ref=refs/heads/main event_name=push actor=ann address=127.0.0.1:")
+
+	require.NotContains(t, s.runAsAdmin("member", "list"), "workload:")
+	rejected := runHoist(t, "member", "offboard", "Workload:shop-deploy", "--token", s.admin)
+	require.NotZero(t, rejected.Code)
+	require.Contains(t, rejected.Stderr, "remove binding shop-deploy from workloads_file")
+	rejected = runHoist(t, "token", "create", "--kind", "admin", "--role", "viewer", "--owner", "workload:x", "--token", s.admin)
+	require.Contains(t, rejected.Stderr, "reserved for workload bindings")
+}
+
+func TestWorkloads_SignInsDoNotReachEdges(t *testing.T) {
+	s := startWorkloadServer(t)
+	ctx, call := connect.NewClientContext(t.Context())
+	call.RequestHeader().Set("Authorization", "Bearer "+strings.TrimSpace(s.runAsAdmin("token", "create", "--kind", "edge", "-e", "dev")))
+	stream, err := hoistv1connect.NewTokenServiceClient(http.DefaultClient, s.url).
+		Follow(ctx, &hoistv1.FollowTokensRequest{Environments: []string{"dev"}})
+	require.NoError(t, err)
+	defer stream.Close()
+	nextCount := func() int {
+		for stream.Receive() {
+			if m := stream.Msg(); m.GetComplete() && m.GetRevision() > 0 {
+				return len(m.GetTokens())
+			}
+		}
+		require.FailNow(t, "the stream has ended", "%v", stream.Err())
+		return 0
+	}
+	before := nextCount()
+	s.openSession()
+	s.runAsAdmin("token", "create", "--kind", "server", "-e", "dev")
+	require.Equal(t, before+1, nextCount(), "the next list is that of the new token")
 }

@@ -2,6 +2,7 @@ package provider_test
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -158,7 +159,7 @@ resource "hoist_notification_target" "x" {
 	w.apply()
 	listTokens := func() string {
 		tokens, _, _ := strings.Cut(w.callAPI("TokenService/List", `{}`), `"position"`) // other tests advance it
-		return tokens
+		return regexp.MustCompile(`,\s*"lastUsed":\s*"[^"]*"`).ReplaceAllString(tokens, "")
 	}
 	tokens := listTokens()
 	require.Contains(t, tokens, "backend")

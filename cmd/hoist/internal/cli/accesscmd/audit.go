@@ -33,6 +33,8 @@ func Audit(a *command.App) *cobra.Command {
 type auditOptions struct {
 	filter             hoistv1.AuditFilter
 	flag, since, until string
+	omitSignIns        bool // unless all is set, or the filter names a verb
+	all                bool
 }
 
 func (o *auditOptions) addFlags(c *cobra.Command) {
@@ -47,11 +49,18 @@ func (o *auditOptions) addFlags(c *cobra.Command) {
 	f.StringVar(&o.until, "until", "", "only events before this time, in the same formats as --since")
 }
 
+// addSignInFlag makes a command omit the sign-ins of workloads by default, because each command of a pipeline adds one.
+func (o *auditOptions) addSignInFlag(c *cobra.Command) {
+	o.omitSignIns = true
+	c.Flags().BoolVar(&o.all, "all", false, "include the sign-ins of workloads")
+}
+
 // build converts the options to a filter. A duration such as 24h means that long ago.
 func (o *auditOptions) build(cmd *cobra.Command) (*hoistv1.AuditFilter, error) {
 	if o.flag != "" {
 		o.filter.Target = "flag/" + o.flag
 	}
+	o.filter.OmitWorkloadSignIns = o.omitSignIns && !o.all && o.filter.GetVerb() == ""
 	for option, to := range map[string]struct {
 		text string
 		at   **timestamppb.Timestamp
@@ -115,6 +124,7 @@ func auditListCommand(a *command.App) *cobra.Command {
 		},
 	}
 	o.addFlags(c)
+	o.addSignInFlag(c)
 	c.Flags().Int32Var(&limit, "limit", 50, "maximum number of events, 1 to 1000")
 	c.Flags().Uint64Var(&before, "before", 0, "only events before this sequence number, to fetch the next page")
 	return a.Printing(a.Remote(c), output.ListFormats...)
@@ -180,6 +190,7 @@ func auditTailCommand(a *command.App) *cobra.Command {
 		},
 	}
 	o.addFlags(c)
+	o.addSignInFlag(c)
 	return a.Printing(a.Remote(c), "table", "json")
 }
 

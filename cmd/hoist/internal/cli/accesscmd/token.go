@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -230,6 +232,7 @@ func tokenListCommand(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			defer noteMissingUse(a, all.GetMissingServers(), all.GetTokens())
 			return a.ShowList(tokenView(all, all.GetTokens()), "No tokens found.")
 		}),
 	}
@@ -246,6 +249,7 @@ func tokenShowCommand(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			defer noteMissingUse(a, token.GetMissingServers(), nil)
 			return a.Show(tokenView(token, []*hoistv1.Token{token.GetToken()}))
 		}),
 	}
@@ -282,11 +286,35 @@ func tokenRevokeCommand(a *command.App) *cobra.Command {
 	return c
 }
 
+// noteMissingUse warns that tokens may be in use although no use is listed.
+func noteMissingUse(a *command.App, missingServers []string, tokens []*hoistv1.Token) {
+	if len(missingServers) > 0 {
+		a.Notef("warning: the last use may be later than shown, because these servers did not report it: %s",
+			strings.Join(missingServers, ", "))
+	}
+	isEdge := func(t *hoistv1.Token) bool { return t.GetKind() == string(model.TokenEdge) }
+	if (a.Output == "table" || a.Output == "wide") && slices.ContainsFunc(tokens, isEdge) {
+		a.Notef("note: LAST USED does not cover requests to edges; hoist clients lists the SDKs that are connected to them")
+	}
+}
+
+// claimsText describes the workloads that a binding admits. It returns "" for other tokens.
+func claimsText(t *hoistv1.Token) string {
+	var terms []string
+	for _, name := range slices.Sorted(maps.Keys(t.GetClaims())) {
+		terms = append(terms, name+"="+t.GetClaims()[name])
+	}
+	return strings.Join(terms, " ")
+}
+
 func tokenView(message proto.Message, list []*hoistv1.Token) output.View {
 	v := output.View{
 		Message: message,
-		Header:  []string{"ID", "KIND", "FOR", "OWNER", "NAME", "EXPIRES", "CREATED", "BY", "GROUPS"},
-		Wide:    3,
+		Header:  []string{"ID", "KIND", "FOR", "OWNER", "NAME", "EXPIRES", "LAST USED", "CLAIMS", "CREATED", "BY", "GROUPS", "ISSUER"},
+		Wide:    5,
+	}
+	if slices.ContainsFunc(list, func(t *hoistv1.Token) bool { return len(t.GetClaims()) > 0 }) {
+		v.Wide--
 	}
 	for _, t := range list {
 		expiry := "never"
@@ -298,8 +326,9 @@ func tokenView(message proto.Message, list []*hoistv1.Token) output.View {
 		}
 		v.Names = append(v.Names, t.GetId())
 		v.Rows = append(v.Rows, []string{t.GetId(), kindAndRole(t), tokenScopeText(t), t.GetOwner(), t.GetName(), expiry,
+			output.Time(t.GetLastUsed()), claimsText(t),
 			t.GetCreatedAt().AsTime().Format(time.RFC3339), cmp.Or(t.GetCreatedBy().GetId(),
-				t.GetCreatedBy().GetKind()), strings.Join(t.GetGroups(), ",")})
+				t.GetCreatedBy().GetKind()), strings.Join(t.GetGroups(), ","), t.GetIssuer()})
 	}
 	return v
 }

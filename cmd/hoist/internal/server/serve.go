@@ -177,9 +177,9 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 		}
 	}()
 	if !s.InsecureNoAuth { // a server that is started to replace a lost token may lack the file
-		publisher := &bindingsPublisher{
-			node: running.node, store: running.store, current: hooks.workloads.Load, path: filepath.Join(s.DataDir, lastLoadFile),
-			logger: logger,
+		publisher := &bindingsPublisher{node: running.node, store: running.store, current: hooks.workloads.Load, logger: logger}
+		if s.DataDir != "" {
+			publisher.path = filepath.Join(s.DataDir, lastLoadFile)
 		}
 		go publisher.run(ctx)
 	}

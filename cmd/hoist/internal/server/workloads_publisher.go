@@ -47,7 +47,7 @@ type bindingsPublisher struct {
 	node    publisherNode
 	store   *fsm.Store
 	current func() *signon.Workloads // returns a new pointer after every reload, and nil without a file
-	path    string                   // of the stored lastLoad
+	path    string                   // of the stored lastLoad; empty without a data directory
 	logger  *slog.Logger
 
 	last     lastLoad
@@ -211,7 +211,9 @@ func (p *bindingsPublisher) saveLastLoad(next lastLoad) {
 	if next == p.last {
 		return
 	}
-	p.last = next
+	if p.last = next; p.path == "" {
+		return
+	}
 	data, err := json.Marshal(next)
 	if err == nil {
 		err = atomicfile.Write(p.path, data, atomicfile.Options{})

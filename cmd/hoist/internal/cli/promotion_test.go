@@ -5,10 +5,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 )
 
 // Promotes from dev through staging to production in five commands, one of them run by an approver.
@@ -126,7 +128,10 @@ func TestChangeGet_DescribesEveryKindOfWrite(t *testing.T) {
 	for _, c := range []struct{ shown, command string }{
 		{"~ flag pay: archived false → true", "flag archive pay"},
 		{"~ flag pay: owner payments → (none)", "flag restore pay --revision " + jsonField(t, made, "receipt", "revision")},
-		{"+ schedule pay: disable from 2190-12-24T17:00:00.000Z", "flag schedule create pay --disable --at 2190-12-24T17:00:00Z"},
+		{
+			"+ schedule pay: disable from " + output.LocalTime(time.Date(2190, 12, 24, 17, 0, 0, 0, time.UTC)),
+			"flag schedule create pay --disable --at 2190-12-24T17:00:00Z",
+		},
 		{"~ schedule pay: " + schedule + " pauses", "flag schedule pause " + schedule},
 		{"- schedule pay", "flag schedule delete " + schedule},
 	} {

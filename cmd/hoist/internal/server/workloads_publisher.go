@@ -41,8 +41,9 @@ type publisherNode interface {
 // bindingsPublisher makes the bindings of this server's workloads_file the cluster's. A file may be outdated, so it is published only if
 // there is evidence that an operator wants it:
 //
-//   - its bindings have changed since this server last loaded it; or
-//   - all servers have the same bindings, and this server was reloaded or is new. A new server adds no binding that was removed.
+//   - its bindings have changed since this server last loaded it, unless a start would restore access that the cluster has ended; or
+//   - all servers have the same bindings, and the file has changed, or this server was reloaded or is new. A new server adds no binding
+//     that was removed.
 type bindingsPublisher struct {
 	node    publisherNode
 	store   *fsm.Store
@@ -150,26 +151,24 @@ func (p *bindingsPublisher) publishPending(ctx context.Context, file *signon.Wor
 
 // findObjection returns why the bindings must not replace those of the state, or "" if they may. An error means that it is not known yet.
 func (p *bindingsPublisher) findObjection(ctx context.Context, c fsm.SetWorkloads, state *fsm.State) (string, error) {
+	restored := restoredAccess(c, state)
 	if p.last.ChangedAt != 0 {
 		// Events have the leader's time, so a change that was just loaded is not compared with them.
 		delayed := time.Since(time.UnixMilli(p.last.ChangedAt)) > workloadsInterval
 		newer := func(event model.Audit) bool { return event.Verb == c.Verb() && event.At > p.last.ChangedAt }
-		if !delayed || !slices.ContainsFunc(state.Audit(0, math.MaxInt), newer) {
+		switch isOvertaken := delayed && slices.ContainsFunc(state.Audit(0, math.MaxInt), newer); {
+		case isOvertaken && !p.last.Unchecked:
+			return "another server has published its bindings since this server loaded the file", nil
+		case !isOvertaken && (p.reloaded || restored == nil):
 			return "", nil
 		}
-		if !p.last.Unchecked {
-			return "another server has published its bindings since this server loaded the file", nil
-		}
-	}
-	for _, b := range c.Bindings {
-		if t, ok := state.Token(b.ID); ok && t.Expires != 0 && !p.reloaded {
-			return "binding " + b.Name + " was removed", nil
-		}
+	} else if restored != nil && restored.Expires != 0 && !p.reloaded {
+		return "binding " + restored.Name + " was removed", nil
 	}
 	digests, missing := p.node.QueryServers(ctx, bindingsTopic, nil)
 	for _, name := range slices.Sorted(maps.Keys(digests)) {
 		if string(digests[name]) != p.last.Digest {
-			return "server " + name + " has other bindings, and this server's file is not known to have changed", nil
+			return "server " + name + " has other bindings, and this server's file may be outdated", nil
 		}
 	}
 	if len(missing) > 0 {
@@ -177,6 +176,20 @@ func (p *bindingsPublisher) findObjection(ctx context.Context, c fsm.SetWorkload
 		return "", fmt.Errorf("cannot compare the bindings with those of server %s: %s", name, missing[name])
 	}
 	return "", nil
+}
+
+// restoredAccess returns the token of a binding that the command would revive, or else of one whose permissions it may widen, or nil.
+func restoredAccess(c fsm.SetWorkloads, state *fsm.State) (widened *fsm.Token) {
+	for _, b := range c.Bindings {
+		switch t, ok := state.Token(b.ID); {
+		case !ok:
+		case t.Expires != 0:
+			return t
+		case !t.Role.Includes(b.Role) || !slices.Equal(t.Environments, b.Environments) || !slices.Equal(t.Scope, b.Scope):
+			widened = t
+		}
+	}
+	return widened
 }
 
 func (p *bindingsPublisher) propose(ctx context.Context, c fsm.SetWorkloads) (err error) {

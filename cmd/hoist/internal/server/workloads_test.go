@@ -186,6 +186,22 @@ func TestBindingsPublisher_PublishesOnlyIntendedFiles(t *testing.T) {
 		"a reordered file": {
 			func(c servers) { c.reload("a", narrowed); c.restart("c", "review:viewer deploy:editor") }, narrowed,
 		},
+		"a server returns with an earlier edit": {
+			func(c servers) { c.stop("c"); c.reload("a", narrowed); c.restart("c", old+" other:viewer") }, narrowed,
+		},
+		"a server returns with an earlier edit and a higher role": {
+			func(c servers) { c.stop("c"); c.reload("a", lowered); c.restart("c", "deploy:editor") }, lowered,
+		},
+		"a start lowers a role and adds a binding": {
+			func(c servers) { c.restart("a", lowered+" x:editor") }, lowered + " x:editor",
+		},
+		"a rolling restart grants a removed binding again": {func(c servers) {
+			for _, bindings := range []string{narrowed, old} {
+				for _, name := range []string{"a", "b", "c"} {
+					c.restart(name, bindings)
+				}
+			}
+		}, old},
 		"a missing file": {func(c servers) { c.restart("a", noWorkloadsFile); c.reload("b", noWorkloadsFile) }, old},
 		"an old file returns after a start without it": {
 			func(c servers) { c.restart("c", noWorkloadsFile); c.reload("a", narrowed); c.restart("c", old) }, narrowed,

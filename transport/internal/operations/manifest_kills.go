@@ -56,8 +56,9 @@ func skipKilledFlags(env *fsm.Environment, commands []fsm.Command) ([]fsm.Comman
 		text := fmt.Sprintf("%s %s is not pruned, because the killed flag %s depends on it", t.Object, t.Key, killed)
 		if t.Object == model.ObjectFlag && t.Key == killed {
 			text = fmt.Sprintf(
-				"flag %s is not pruned, because it is killed; when no application uses it, run: hoist flag delete %[1]s",
+				"flag %s is not pruned, because it is killed; when no application uses it, run: hoist flag delete %[1]s -e %s",
 				killed,
+				env.Key(),
 			)
 		}
 		warnings = append(warnings, &hoistv1.ManifestWarning{Flag: killed, Kind: "killed", Message: text})

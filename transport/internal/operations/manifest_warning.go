@@ -19,10 +19,9 @@ func manifestWarnings(env *fsm.Environment, overtaken []fsm.OutOfBandWrite) (out
 		if o.Kept {
 			w.Kind = "kept"
 			w.Message = fmt.Sprintf(
-				"%s since %s on %s; this is newer than the files and is kept. Run \"hoist export\" to update the files, or use --force to overwrite it",
-				describeServed(o),
-				describeWriter(env, o),
-				day,
+				"%s since %s on %s; this is newer than the files and is kept. "+
+					"Run \"hoist export -f FOLDER -e %s\" to update the files, or use --force to overwrite it",
+				describeServed(o), describeWriter(env, o), day, env.Key(),
 			)
 		} else {
 			object, did := "flag "+o.Flag, "changed"

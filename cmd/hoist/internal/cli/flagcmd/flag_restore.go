@@ -100,7 +100,8 @@ func undoChange(ctx context.Context, a *command.App, n *remote.Node, w *command.
 		}
 		return failure.New(help, "the last change of flag %s was %s, which did not edit the flag", key, by)
 	case last.GetBefore() == "" && last.GetVerb() != (fsm.DeleteFlag{}).Verb():
-		return failure.New("hoist flag delete "+key, "the last change of flag %s was its creation by %s", key, output.Attribution(last))
+		return failure.New("hoist flag delete "+key+a.ScopedOptions(), "the last change of flag %s was its creation by %s",
+			key, output.Attribution(last))
 	}
 	history, err := n.Flags.History(ctx, &hoistv1.HistoryRequest{Environment: n.Environment, Key: key, Limit: 2})
 	if err != nil {

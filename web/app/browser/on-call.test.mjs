@@ -332,7 +332,9 @@ test("audit log: filters by URL and actor, and verifies the hash chain", async (
   await page.getByRole("button", { name: "Turned off" }).waitFor();
   await page.getByRole("button", { name: "Check for tampering" }).click();
   await page.getByText("on this server is intact").waitFor();
+  const listed = page.waitForRequest((r) => r.url().endsWith("AuditService/List") && r.postDataJSON().filter?.omitWorkloadSignIns);
   await page.getByRole("link", { name: "Everywhere" }).click();
+  await listed; // the sign-ins of pipelines would fill the page
   await page.getByText("on this server is intact").waitFor({ state: "detached" }); // the next click hides the toast
 });
 

@@ -139,7 +139,7 @@ export function AllEvents({ env, since }: { env: string; since: string | undefin
           {!error && <TaskButton label="Export CSV" task={() => exportCsv(filter)} />}
         </div>
       </div>
-      {error ? <ErrorMessage text={error} /> : <Events filter={filter} />}
+      {error ? <ErrorMessage text={error} /> : <Events filter={{ ...filter, omitWorkloadSignIns: !verb }} />}
     </>
   );
 }

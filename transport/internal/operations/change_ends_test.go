@@ -91,7 +91,6 @@ func TestProtectedEnd_EditorCannotBlockItWithARollout(t *testing.T) {
 	f := newFixture(t)
 	f.putFlags(dev, booleanFlag(t, "sale"), booleanFlag(t, "disabled-later"), booleanFlag(t, "other"))
 	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
-	end := f.scheduleApproved(2, fsm.PutFlag{Flag: flagServing(t, "sale", "off")})
 	f.scheduleApproved(2, fsm.SetEnabled{Key: "disabled-later"})
 	const analysis = `{background: {metrics: [{name: errors, scope: global, interval: 10s, failureCondition: "result > 0.05",
 		web: {url: "http://metrics.example/errors", jsonPath: "$.rate"}}]}}`
@@ -101,7 +100,14 @@ func TestProtectedEnd_EditorCannotBlockItWithARollout(t *testing.T) {
 		_, err := f.Rollouts.Start(t.Context(), f.request(caller, options), &hoistv1.StartRolloutRequest{Plan: plan})
 		return err
 	}
-	requireRejected(t, start(editor, "sale", nil), model.KindDenied, "would block change request "+end)
+	var end string
+	f.node.readIndex = func() error { // this server has not applied the approval yet
+		f.node.readIndex = nil
+		end = f.scheduleApproved(2, fsm.PutFlag{Flag: flagServing(t, "sale", "off")})
+		return nil
+	}
+	err := start(editor, "sale", nil)
+	requireRejected(t, err, model.KindDenied, "would block change request "+end)
 	require.Empty(t, f.viewChange(end, nil).Blockers())
 	require.NoError(t, start(editor, "disabled-later", nil))
 	require.NoError(t, start(editor, "other", nil))

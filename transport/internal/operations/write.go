@@ -95,6 +95,13 @@ func (wr *writer) executeOnce(ctx context.Context, w *checkedWrite) (fsm.Receipt
 		}
 	}
 	cmd, err := w.buildCommand(state)
+	if policy, _ := state.Governance(w.target.Tenant, w.target.Environment); policy.Protected && w.launch != nil && !w.isUrgent &&
+		!w.builder.readsState { // checkEndsProtected must know every end that has been approved
+		if err := wr.awaitAcknowledged(ctx); err != nil {
+			return fsm.Receipt{}, err
+		}
+		state = wr.store.State()
+	}
 	// The caller's expected environment revision holds if the batch was built from that revision, and Since protects the objects that it
 	// changes. For a batch of one command, fsm would compare the expectation with the object's revision instead.
 	if batch, ok := cmd.(fsm.Batch); ok && len(batch.Commands) == 1 && batch.Since > 0 &&

@@ -27,6 +27,8 @@ func TestExport_UpdatesFolderInPlace(t *testing.T) {
 	require.Empty(t, mustRun(t, "export", "-f", folder))
 
 	original := read(flags)
+	mustFail(t, failure.ExitFailed, "the environment is empty", "export", "-f", folder, "-e", "staging")
+	require.Equal(t, original, read(flags))
 	mustRun(t, "flag", "set", "new-checkout", "--description", "Edited")
 	require.Equal(t, flags+"\n", mustRun(t, "export", "-f", folder))
 	require.Equal(t, strings.Replace(original, "The one-page checkout", "Edited", 1), read(flags))

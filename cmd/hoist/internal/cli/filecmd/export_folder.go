@@ -44,6 +44,11 @@ func updateFolder(ctx context.Context, a *command.App, folder string, content fs
 		return true, failure.New("correct the lines named above, or export to an empty folder",
 			"%s in %s; nothing was written", message.Counted(findings.Errors(), "error"), folder)
 	}
+	kept, defined := flagfiles.Definitions(content), flagfiles.Definitions(previous)
+	if len(kept) == 0 && len(defined) > 0 {
+		return true, failure.New("another environment with -e, or delete the files",
+			"the environment is empty, so every item in %s would be removed; nothing was written", folder)
+	}
 	changed, err := rewrite.Files(sources, content, filepath.Join(folder, "flags."+a.Output))
 	if err != nil {
 		return true, failure.New("make this edit by hand; hoist diff shows it", "%v; nothing was written", err)
@@ -63,8 +68,7 @@ func updateFolder(ctx context.Context, a *command.App, folder string, content fs
 	if len(changed) == 0 {
 		a.Notef("%s already matches the environment", folder)
 	}
-	kept := flagfiles.Definitions(content)
-	for _, name := range slices.Sorted(maps.Keys(flagfiles.Definitions(previous))) {
+	for _, name := range slices.Sorted(maps.Keys(defined)) {
 		if kept[name] == nil {
 			a.Notef("removed %s, which is not in the environment", name)
 		}

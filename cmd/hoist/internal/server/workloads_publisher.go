@@ -110,7 +110,7 @@ func (p *bindingsPublisher) run(ctx context.Context) {
 func (p *bindingsPublisher) recordLoad(file *signon.Workloads) {
 	next, digest := p.last, digestBindings(file)
 	switch {
-	case file == nil: // the digest of an earlier file is kept, so that its return is no change
+	case file == nil: // the digest of an earlier file is kept, so that restoring the file is not a change
 		next = lastLoad{Digest: cmp.Or(next.Digest, digest)}
 	case next.Digest == "":
 		next = lastLoad{Digest: digest, Unchecked: true}

@@ -171,6 +171,19 @@ func TestBindingsPublisher_WaitsForClusterVersion(t *testing.T) {
 	})
 }
 
+func TestBindingsPublisher_UnchangedFileWritesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startPublishers(t, fsm.StateVersion, "deploy:editor")
+		require.Equal(t, "deploy:editor", c.bindings())
+		revision := c.store.State().Index()
+		c.restart("a", "deploy:editor")
+		c.reload("b", "deploy:editor")
+		c.replace("c", "deploy:editor")
+		require.Equal(t, "deploy:editor", c.bindings())
+		require.Equal(t, revision, c.store.State().Index())
+	})
+}
+
 func TestBindingsPublisher_PublishesOnlyIntendedFiles(t *testing.T) {
 	const old, narrowed, lowered = "deploy:editor review:viewer", "review:viewer", "deploy:viewer review:viewer"
 	type servers = *publisherCluster

@@ -65,7 +65,7 @@ func mergeMapping(path string, written, before, after *yaml.Node) {
 	}
 }
 
-// needsOffVariant reports whether a flag has just gained variants, so that its off variant is no longer implied.
+// needsOffVariant reports whether a flag has just gained variants, and must therefore name its off variant.
 func needsOffVariant(flag *yaml.Node) bool {
 	return len(flag.Content) > 2 && flag.Content[len(flag.Content)-2].Value == "variants"
 }

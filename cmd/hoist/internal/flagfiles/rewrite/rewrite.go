@@ -159,7 +159,7 @@ func (it item) matches(stored item) bool {
 	return it.name == stored.name && bytes.Equal(it.inheritFrom(stored).record(), stored.record())
 }
 
-// record returns the canonical JSON of the item, with variants and weights sorted, because their order is no difference.
+// record returns the canonical JSON of the item, with variants and weights sorted, because their order is irrelevant.
 func (it item) record() []byte {
 	switch it.list {
 	case "segments":

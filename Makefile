@@ -26,13 +26,17 @@ export CGO_ENABLED = 0
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 
 .DEFAULT_GOAL := build
-.PHONY: check units openfeature test-long sim sim-bugs help build install demo chaos test race conformance fuzz bench bench-failover benchdocs sizing lint fmt vet generate checkgenerate report clean
+.PHONY: check units openfeature test-long sim sim-bugs help help-all build install demo chaos test race conformance fuzz bench benchdocs sizing lint fmt generate checkgenerate report clean
 
 ##@ Build and run
 
-help: ## Show this list
-	@awk 'BEGIN {FS = ":.*## "} /^##@ / {printf "%s%s\n", gap, substr($$0, 5); gap = "\n"} \
-		/^[a-z-]+:.*## / {printf "  %-18s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+COMMON_TARGETS = help-all|build|demo|check|fmt|lint|test|test-long|generate|conformance|web|checkweb
+LIST_TARGET    = {printf "  %-18s %s\n", $$1, $$2}
+help:
+	@awk -F ':.*## ' '/^($(COMMON_TARGETS)):.*## / $(LIST_TARGET)' $(MAKEFILE_LIST)
+
+help-all: ## List all targets
+	@awk -F ':.*## ' '/^##@ / {printf "%s%s\n", gap, substr($$0, 5); gap = "\n"} /^[a-z-]+:.*## / $(LIST_TARGET)' $(MAKEFILE_LIST)
 
 build: ## Build bin/hoist
 	@test -x $(BIN) || echo "building hoist with everything it needs: the first time takes a few minutes"
@@ -60,9 +64,6 @@ fmt: ## Format every Go file, and the web UI (needs Node)
 
 lint: ## Run the linters over all Go, shell, Python and JavaScript, tests too (installs them the first time)
 	@tools/lint.sh
-
-vet: ## Run go vet
-	$(GO) vet ./...
 
 test: build ## Run the Go tests, and the OpenFeature conformance suite where its data is present
 	@HOIST_BINARY=$(abspath $(BIN)) $(MAKE) --no-print-directory -k -j 2 units openfeature
@@ -309,7 +310,7 @@ same-answers-node: $(NODE_BUILD)
 CONTRACT_SDKS = go node browser python $(if $(shell command -v mvn),java)
 comma := ,
 contract_sdks = $(subst $(comma), ,$(or $(SDK),$(CONTRACT_SDKS)))
-.PHONY: contract contract-service-go contract-service-node contract-service-python contract-service-java
+.PHONY: contract contract-service-node contract-service-java
 contract_packages = $(addprefix package-,$(filter-out go,$(contract_sdks)))
 CONTRACT = HOIST_BINARY=$(abspath $(BIN)) HOIST_CONTRACT_SDKS='$(contract_sdks)' \
 	$(TEST) -count=1 -parallel 64 -timeout 20m -run '$(RUN)' ./sdk/contract
@@ -332,9 +333,8 @@ contract-oldest: build $(contract_packages) bin/runtimes/oldest ## Run the contr
 contract-newest: build $(contract_packages) bin/runtimes/newest ## Run the contract tests on the newest Go, Node, Python and Java (needs micromamba)
 	GOTOOLCHAIN=$(NEWEST_GO) $(call with_runtimes,bin/runtimes/newest) $(CONTRACT)
 
-# The former names of the targets that build what a test service needs.
-contract-service-go:
-contract-service-node contract-service-python contract-service-java: contract-service-%: package-%
+# bench/pauses builds the SDKs of this tree and of released ones with these names.
+contract-service-node contract-service-java: contract-service-%: package-%
 
 ##@ Web UI
 
@@ -355,10 +355,9 @@ screenshots: build web/app/node_modules/.package-lock.json ## Regenerate the scr
 
 ##@ Compatibility
 
-.PHONY: compat promises release
+.PHONY: compat release
 compat: build ## Check backward compatibility with the programs, scripts and data of every release
 	@tools/compat.sh
-promises: compat
 
 .PHONY: sdk-releases
 sdk-releases: build $(PYTHON_TOOLS) $(NODE_BUILD) ## Run the Go, Node and Python SDKs against every released server and edge
@@ -395,9 +394,6 @@ bench: build ## Run the benchmarks (BENCH=pattern, PKG=./folder), then the serve
 
 benchdocs: build ## Measure and write the tables of docs/reference/benchmarks.md (ONLY=ofrep,baselines,baselines/grpc,… for some of them)
 	cd bench && $(GO) run ./tables -hoist ../$(BIN) -doc ../docs/reference/benchmarks.md -only '$(ONLY)'
-
-bench-failover: build ## Kill the leader a hundred times, restart nodes in turn, start servers with many flags, and print how long it took
-	$(BIN) bench failover --kills 100
 
 .PHONY: bench-pauses
 bench-pauses: build ## Measure what a large write costs applications: LANGUAGES=node,edge ROWS=flags,start REPEAT=5 for a part

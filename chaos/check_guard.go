@@ -2,30 +2,31 @@ package chaos
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/sentence"
 )
 
 // guardCheck verifies the guards of Guarded, entry by entry, from the replayed states. It keeps its own record of writes and measurements.
 type guardCheck struct {
-	writes          map[string][]uint64 // by flag: the revisions of the definition changes that were not reverted
-	unreverted      map[uint64]uint64   // by revision of a write that failed its guard and stayed: the revision at which that guard ended
+	failed          []*guardWatch // the guards that have failed and ended, in that order
 	watched         map[string]*guardWatch
 	checksDeadlines bool // check that guards end in time; a disk rollback makes the history's clock unsuitable for that
 }
 
 // guardWatch is the checker's state for one running guard.
 type guardWatch struct {
-	started int64             // on the history's clock
-	before  map[string][]byte // by flag that the write changed: its earlier definition, or nil
-	killed  []string          // flags whose kill the write removed
-	last    model.Verdict     // of the newest measurement in the log
-	failed  bool
+	started         int64             // on the history's clock
+	revision, ended uint64            // of the write, and of the guard's end
+	before, written map[string][]byte // by flag that the write changed: its definitions, or nil
+	killed          []string          // flags whose kill the write removed
+	last            model.Verdict     // of the newest measurement in the log
+	failed          bool
 }
 
 // maxGuardDelay is how long faults may delay the end of a guard.
@@ -34,12 +35,7 @@ const maxGuardDelay = 2 * time.Minute
 type reportFunc func(invariant int, format string, args ...any)
 
 func newGuardCheck(timed bool) *guardCheck {
-	return &guardCheck{
-		writes:          map[string][]uint64{},
-		unreverted:      map[uint64]uint64{},
-		watched:         map[string]*guardWatch{},
-		checksDeadlines: timed,
-	}
+	return &guardCheck{watched: map[string]*guardWatch{}, checksDeadlines: timed}
 }
 
 // step compares the state before an entry with the one after it.
@@ -67,7 +63,7 @@ func (c *guardCheck) step(e Entry, before, now *fsm.State) (out []Violation) {
 		case was.Status != model.GuardRunning:
 			bad(OneRevert, "guard %s ended as %s, and again as %s", g.ID, was.Status, g.Status)
 		case c.watched[g.ID] != nil:
-			if c.checkEnd(g, old, env, bad); g.Status == model.GuardReverted {
+			if c.checkEnd(g, old, env, bad); g.Status == model.GuardReverted || g.Status == model.GuardConflict {
 				reverted = c.watched[g.ID]
 			}
 			delete(c.watched, g.ID)
@@ -83,10 +79,10 @@ func (c *guardCheck) step(e Entry, before, now *fsm.State) (out []Violation) {
 
 // recordWrite records a client's write, and verifies that it started its guard in the same entry.
 func (c *guardCheck) recordWrite(e Entry, p *fsm.Proposal, old, env *fsm.Environment, bad reportFunc) {
-	w := &guardWatch{started: e.Applied, before: map[string][]byte{}}
+	w := &guardWatch{started: e.Applied, revision: e.Index, before: map[string][]byte{}, written: map[string][]byte{}}
 	for _, key := range guardedKeys {
 		if !bytes.Equal(definitionOf(old, key), definitionOf(env, key)) {
-			w.before[key], c.writes[key] = definitionOf(old, key), append(c.writes[key], e.Index)
+			w.before[key], w.written[key] = definitionOf(old, key), definitionOf(env, key)
 		}
 		if isKilled(old, key) && !isKilled(env, key) {
 			w.killed = append(w.killed, key)
@@ -116,45 +112,82 @@ func (c *guardCheck) recordMeasurements(p *fsm.Proposal, old, env *fsm.Environme
 	}
 }
 
-// checkEnd verifies that a guard's result follows from its measurements and from the writes since.
+// checkEnd verifies that a guard's result follows from its measurements.
 func (c *guardCheck) checkEnd(g *model.Guard, old, env *fsm.Environment, bad reportFunc) {
-	w, changedSince, kills, earlierFailed := c.watched[g.ID], false, false, false
-	pending := maps.Clone(w.before) // without the flags that a client has restored, by deleting one that the write created
-	maps.DeleteFunc(pending, func(key string, before []byte) bool { return bytes.Equal(definitionOf(old, key), before) })
-	for key := range pending {
-		writes := c.writes[key]
-		changedSince = changedSince || len(writes) == 0 || writes[len(writes)-1] != g.Revision
-		earlierFailed = earlierFailed || len(writes) > 1 && c.unreverted[writes[len(writes)-2]] > g.Revision
-		kills = kills || isKilled(old, key)
-	}
-	if w.failed && g.Status != model.GuardReverted {
-		c.unreverted[g.Revision] = g.EndRevision
+	w, reverts := c.watched[g.ID], g.Status == model.GuardReverted || g.Status == model.GuardConflict
+	// A metric that was already failing has until the end of the guard to improve.
+	m := &g.Metrics[0]
+	mustFail := w.failed && (m.Excused == 0 || w.last == model.VerdictFailed && m.State.Newest().At >= g.Until)
+	if mustFail && g.FailingAndLive() && hasImproved(m) {
+		mustFail = false
 	}
 	switch {
-	case g.Status == model.GuardCancelled:
+	case g.Status == model.GuardCancelled && !g.Undone:
+		return
 	case g.Status == model.GuardPassed && w.last != model.VerdictSuccessful:
 		bad(GuardNeedsData, "guard %s passed, but its last measurement is %q", g.ID, w.last)
-	case w.failed != (g.Status == model.GuardReverted || g.Status == model.GuardConflict):
+	case reverts && !w.failed, mustFail && !reverts && !g.Undone:
 		bad(OneRevert, "guard %s ended as %s; a measurement failed: %t", g.ID, g.Status, w.failed)
-	case g.Status == model.GuardConflict && !changedSince && !earlierFailed && !kills && len(w.killed) == 0:
-		bad(OneRevert, "guard %s did not revert, although nothing changed since: %s", g.ID, g.Conflict)
-	case g.Status == model.GuardReverted && changedSince:
-		bad(RevertKeepsLaterWrites, "guard %s overwrote a later write", g.ID)
-	case g.Status == model.GuardReverted && earlierFailed:
-		bad(OneRevert, "guard %s restored a definition that failed its own guard in the meantime", g.ID)
-	case g.Status == model.GuardReverted:
-		for key, want := range w.before {
-			if _, ok := pending[key]; ok {
-				c.writes[key] = c.writes[key][:len(c.writes[key])-1]
-			}
-			if !bytes.Equal(definitionOf(env, key), want) {
-				bad(OneRevert, "guard %s did not restore flag %s", g.ID, key)
-			}
-		}
-		if at := slices.IndexFunc(w.killed, func(key string) bool { return !isKilled(env, key) }); at >= 0 {
-			bad(RevertKeepsKills, "guard %s did not restore the kill of flag %s", g.ID, w.killed[at])
+	case reverts || g.Undone:
+		c.checkRevert(g, old, env, bad)
+	}
+	if w.ended = g.EndRevision; g.Failed > 0 {
+		c.failed = append(c.failed, w)
+	}
+}
+
+// hasImproved reports whether a nemesis had raised a metric before the write, and has ended since. GuardFailing fails at both values.
+func hasImproved(m *model.GuardMetric) bool {
+	return m.Before != nil && sentence.ParseResult(m.State.Newest().Value, &m.Spec) < sentence.ParseResult(m.Before.Value, &m.Spec)
+}
+
+// checkRevert verifies that a guard has restored each flag of its write that no later write has replaced, and no other.
+func (c *guardCheck) checkRevert(g *model.Guard, old, env *fsm.Environment, bad reportFunc) {
+	w := c.watched[g.ID]
+	hasCause := len(w.killed) > 0
+	for key := range w.before {
+		present := definitionOf(old, key)
+		isReplaced := !bytes.Equal(present, w.written[key]) && !bytes.Equal(present, w.before[key])
+		want, hasFailed := c.expectedDefinition(w, key, present)
+		hasCause = hasCause || isReplaced || hasFailed || isKilled(old, key)
+		switch got := definitionOf(env, key); {
+		case bytes.Equal(got, want), bytes.Equal(got, present) && g.Status == model.GuardConflict:
+		case isReplaced:
+			bad(RevertKeepsLaterWrites, "guard %s overwrote a later write", g.ID)
+		case hasFailed:
+			bad(OneRevert, "guard %s restored a definition that failed its own guard in the meantime", g.ID)
+		case !bytes.Equal(got, present) || !isKilled(old, key): // a revert deletes no killed flag
+			bad(OneRevert, "guard %s did not restore flag %s", g.ID, key)
 		}
 	}
+	if g.Status == model.GuardConflict && !hasCause {
+		bad(OneRevert, "guard %s did not revert, although nothing changed since: %s", g.ID, g.Conflict)
+	}
+	if at := slices.IndexFunc(w.killed, func(key string) bool { return !isKilled(env, key) && definitionOf(env, key) != nil }); at >= 0 &&
+		g.Status == model.GuardReverted {
+		bad(RevertKeepsKills, "guard %s did not restore the kill of flag %s", g.ID, w.killed[at])
+	}
+}
+
+// expectedDefinition returns a flag's definition after the revert of a write. hasFailed is set if the definition from before that write
+// has failed in the meantime, and is skipped.
+func (c *guardCheck) expectedDefinition(w *guardWatch, key string, present []byte) (want []byte, hasFailed bool) {
+	if bytes.Equal(present, w.before[key]) {
+		return present, false
+	}
+	if want = present; bytes.Equal(present, w.written[key]) {
+		want = w.before[key]
+	}
+	earlier := slices.DeleteFunc(slices.Clone(c.failed), func(other *guardWatch) bool {
+		return other.revision >= w.revision || other.ended <= w.revision
+	})
+	slices.SortFunc(earlier, func(a, b *guardWatch) int { return cmp.Compare(b.revision, a.revision) })
+	for _, other := range earlier {
+		if written, ok := other.written[key]; ok && bytes.Equal(want, written) {
+			want, hasFailed = other.before[key], true
+		}
+	}
+	return want, hasFailed
 }
 
 // checkControllerEntry verifies that the controller lifted no kill, and changed only the flags of the write that it reverted, if any.

@@ -7,11 +7,12 @@ func guardedWriteDefects() []defect {
 	const failing = "failing guards across a leader change"
 	return []defect{
 		{name: "revert-overwrites", symptom: "a revert overwrites a later write", folder: "fsm",
-			edits:    []sourceEdit{{"laterWrite(g, m); v != nil {", "laterWrite(g, m); v != nil && !PLANTED {"}},
+			edits:    []sourceEdit{{"case bytes.Equal(present, written),", "case PLANTED, bytes.Equal(present, written),"}},
 			scenario: failing, invariants: []int{chaos.RevertKeepsLaterWrites}},
 		{name: "revert-lifts-kill", symptom: "a revert deletes a killed flag", folder: "fsm",
 			edits: []sourceEdit{
 				{"case kill != nil && kill.Revision >= g.Revision &&", "case !PLANTED && kill != nil && kill.Revision >= g.Revision &&"},
+				{"case kill != nil && kill.Revision >= g.Revision:", "case !PLANTED && kill != nil && kill.Revision >= g.Revision:"},
 				{"g.Revision); len(risks) > 0 {", "g.Revision); len(risks) > 0 && !PLANTED {"},
 			},
 			scenario: failing, invariants: []int{chaos.RevertKeepsKills}},

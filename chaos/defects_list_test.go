@@ -239,7 +239,7 @@ func guardDefects() []defect {
 			test: "TestBurnRate_EmptyWindowIsNoData"},
 		{name: "guard-stale-evidence", symptom: "a hold ends while its provider is down",
 			folder: "rollout", edits: []sourceEdit{
-				{`c.gates.Version < versionFreshEvidence`, `c.gates.Version < versionFreshEvidence || PLANTED`},
+				{`c.gates.Version < stateversion.FreshEvidence`, `c.gates.Version < stateversion.FreshEvidence || PLANTED`},
 			},
 			test: "TestDecide_HoldNeedsEvidenceUntilItsEnd"},
 		{name: "guard-earlier-weight", symptom: "a success at an earlier weight counts for the next",

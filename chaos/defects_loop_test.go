@@ -19,7 +19,7 @@ func closedLoopDefects() []defect {
 			symptom: "a repaired retry is rolled back for the errors of the previous attempt",
 			folder:  "rollout",
 			edits: []sourceEdit{
-				{"if window.length == 0 || age >= window.length {", "if PLANTED || window.length == 0 || age >= window.length {"},
+				{"if w.length == 0 || age >= w.length {", "if PLANTED || w.length == 0 || age >= w.length {"},
 			},
 			testFolder: folder,
 			test:       "TestClosedLoop_CompletesRepairedRetry",
@@ -29,7 +29,7 @@ func closedLoopDefects() []defect {
 			symptom: "a repeated job does not attach to its running rollout",
 			folder:  "fsm",
 			edits: []sourceEdit{
-				{"!c.Supersede && d.env.runsPlan(c.Plan) {", "!c.Supersede && !PLANTED && d.env.runsPlan(c.Plan) {"},
+				{"!c.Supersede && d.env.runsPlan(c.Plan)", "!c.Supersede && !PLANTED && d.env.runsPlan(c.Plan)"},
 			},
 			testFolder: folder,
 			test:       test,
@@ -39,7 +39,7 @@ func closedLoopDefects() []defect {
 			symptom: "a guard passes a write that a cut-off edge did not get",
 			folder:  "transport/internal/clients",
 			edits: []sourceEdit{
-				{"return !served && got.hasReportingClients(), err", "return !PLANTED && !served && got.hasReportingClients(), err"},
+				{"case err != nil || !got.hasReportingClients():", "case PLANTED || err != nil || !got.hasReportingClients():"},
 			},
 			testFolder: folder,
 			test:       test,

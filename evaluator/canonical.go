@@ -218,6 +218,7 @@ func (w *jsonWriter) rules(rules []Rule, prose bool) {
 		if prose {
 			w.optionalString("description", r.Description, "")
 		}
+		w.optionalBool("disabled", r.Disabled)
 		if len(r.If) > 0 {
 			w.clauses("if", r.If)
 		}

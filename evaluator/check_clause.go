@@ -152,7 +152,7 @@ func (c *checker) clauseValue(at fieldPath, clause *Clause, want valueType, v Va
 		c.checkPattern(at, v.text, clause.IgnoreCase)
 	case numberValues:
 		if v.kind != KindNumber || math.IsInf(v.num, 0) || !v.exact() {
-			c.add(at, "value.type", "%s needs numbers that JSON represents exactly", clause.Operator)
+			c.add(at, "value.type", "%s needs numbers that JSON represents exactly; write them like 1000 or 9.99", clause.Operator)
 		}
 	case timeValues:
 		if _, ok := instantOf(v.kind, v.num, v.text, false); !ok {

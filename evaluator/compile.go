@@ -61,7 +61,8 @@ type reference struct {
 func newReference(key string) reference { return reference{key: key, hash: hashText(key)} }
 
 // Compile compiles an effective flag, that is, a flag with its overrides applied. The error, if any, is the Problems that Check returns.
-// Splits without a salt or ranges get those of a first commit; see WithRanges. f is not retained.
+// Splits without a salt or ranges get those of a first commit; see WithRanges. Disabled rules are validated and then omitted, so
+// no evaluation, subscriber or bridge sees them. f is not retained.
 func Compile(f *Flag) (*Compiled, error) { return CompileOf(f, nil) }
 
 // CompileOf is like Compile for a caller that already holds f.Canonical() as record. The caller must never modify record, because the
@@ -70,8 +71,8 @@ func CompileOf(f *Flag, record []byte) (*Compiled, error) {
 	if problems := f.Check(); len(problems) > 0 {
 		return nil, problems
 	}
-	// Reuse the caller's record only if it meets the contract of Record: salts and ranges filled in, and no descriptive fields.
-	if settled := f.WithRanges(nil); record == nil || settled != f || f.hasDescriptiveFields() {
+	// Reuse the caller's record only if it meets the contract of Record.
+	if settled := f.WithoutDisabledRules().WithRanges(nil); record == nil || settled != f || f.hasDescriptiveFields() {
 		f, record = settled, flagRecord(settled, false)
 	}
 	c := &Compiled{
@@ -184,9 +185,9 @@ func (c *Compiled) Type() Type { return c.typ }
 // Kind returns KindFlag or KindConfig.
 func (c *Compiled) Kind() Kind { return c.kind }
 
-// Record returns the canonical JSON of the effective flag, as it is sent to subscribers: salts and ranges filled in, and without the
-// descriptive fields (name, description, owner, tags, annotations, schema). Decoding and compiling it gives an equal Compiled. The caller
-// must not modify the bytes.
+// Record returns the canonical JSON of the effective flag, as it is sent to subscribers: salts and ranges filled in, and without disabled
+// rules or the descriptive fields (name, description, owner, tags, annotations, schema). Decoding and compiling it gives an equal Compiled.
+// The caller must not modify the bytes.
 func (c *Compiled) Record() []byte { return c.record }
 
 // Metadata is the flag's own metadata, sorted by name. The slice must not be changed.

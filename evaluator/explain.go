@@ -193,7 +193,7 @@ func (t *trace) recordConstant(f *Compiled) {
 	case f.kind == KindConfig:
 		t.add("default", "", outcomeMatch, "a config serves its value")
 	default:
-		t.add("default", "", outcomeMatch, "the flag has neither rules nor prerequisites; "+describeServed(r, "its default"))
+		t.add("default", "", outcomeMatch, "the flag has neither enabled rules nor prerequisites; "+describeServed(r, "its default"))
 	}
 }
 

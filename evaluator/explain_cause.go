@@ -2,6 +2,7 @@ package evaluator
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -85,7 +86,7 @@ func (ev *evaluation) diagnose(c *Clause) string {
 	return ""
 }
 
-// diagnoseSegments diagnoses the clauses of the segments that c refers to.
+// diagnoseSegments diagnoses the lists and the clauses of the segments that c refers to.
 func (ev *evaluation) diagnoseSegments(c *Clause) string {
 	for _, key := range c.Values {
 		compiled, _, ok := ev.snapshot.Segment(key.text)
@@ -99,6 +100,9 @@ func (ev *evaluation) diagnoseSegments(c *Clause) string {
 		if err != nil {
 			continue
 		}
+		if why := ev.diagnoseLists(segment); why != "" {
+			return "in segment " + key.text + ", " + why
+		}
 		for _, r := range segment.Rules {
 			for inner := range AllClauses(r.If) {
 				if inner.Attribute != "" { // nested segments are not followed
@@ -107,6 +111,32 @@ func (ev *evaluation) diagnoseSegments(c *Clause) string {
 					}
 				}
 			}
+		}
+	}
+	return ""
+}
+
+// diagnoseLists returns a hint if a segment's lists lack the context's key but have a similar key, or if their attribute is misspelled.
+func (ev *evaluation) diagnoseLists(s *Segment) string {
+	by, keys := cmp.Or(s.By, targetingKey), slices.Concat(s.Include, s.Exclude)
+	if len(keys) == 0 {
+		return ""
+	}
+	sel, _ := parseSelector(by)
+	v := ev.find(&sel)
+	if v == nil {
+		if why := ev.suggestAttribute(by); why != "" {
+			return by + " is missing: " + why
+		}
+		return ""
+	}
+	if v.kind != KindString || slices.Contains(keys, v.text) {
+		return ""
+	}
+	for _, key := range keys {
+		if strings.EqualFold(strings.TrimSpace(key), strings.TrimSpace(v.text)) {
+			return by + " " + truncatedJSON(*v) + " differs from the listed key " + truncatedJSON(String(key)) +
+				" only in case or white space; keys must match exactly"
 		}
 	}
 	return ""

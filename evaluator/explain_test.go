@@ -134,3 +134,27 @@ func TestExplain_DiagnosesCause(t *testing.T) {
 		}
 	}
 }
+
+func TestExplain_NamesSimilarKeyOfSegment(t *testing.T) {
+	f, err := evaluator.DecodeFlag([]byte(`{"key":"f","type":"boolean","enabled":true,"default":{"variant":"off"},
+		"variants":[{"key":"on","value":true},{"key":"off","value":false}],
+		"rules":[{"id":"r","if":[{"operator":"segment","values":["staff"]}],"then":{"variant":"on"}}]}`))
+	require.NoError(t, err)
+	compiled, err := evaluator.Compile(f)
+	require.NoError(t, err)
+	segment, err := evaluator.CompileSegment(&evaluator.Segment{
+		Key: "staff", By: "email", Include: []string{"P1@Example.com", "p1@example.org"},
+	})
+	require.NoError(t, err)
+	snapshot := evaluator.EmptySnapshot("").With(evaluator.Changes{
+		Revision: 1, Flags: []*evaluator.Compiled{compiled}, Segments: []*evaluator.CompiledSegment{segment},
+	})
+	why := func(attribute, value string) string {
+		user := evaluator.NewContext("k", evaluator.Attribute{Name: attribute, Value: evaluator.String(value)})
+		return snapshot.Explain("f", user).Steps[0].Why
+	}
+	require.Contains(t, why("email", "p1@example.com"), `staff, email "p1@example.com" differs from the listed key "P1@Example.com"`)
+	require.Contains(t, why("Email", "p1@example.org"), `email is missing: the context has "Email"`)
+	require.NotContains(t, why("email", "p1@example.org"), "in segment staff,")
+	require.NotContains(t, why("email", "p2@example.org"), "in segment staff,")
+}

@@ -1,5 +1,7 @@
 package evaluator
 
+import "slices"
+
 // Kind distinguishes a feature flag from a remote configuration value.
 type Kind string
 
@@ -58,6 +60,20 @@ type Flag struct {
 	Default       *Serve         `json:"default,omitzero"`        // Served when no rule matches.
 }
 
+// WithoutDisabledRules returns the flag with only the rules that evaluations use. The result shares its other fields with f, and is f
+// itself if f is nil or has no disabled rule.
+func (f *Flag) WithoutDisabledRules() *Flag {
+	isDisabled := func(r Rule) bool { return r.Disabled }
+	if f == nil || !slices.ContainsFunc(f.Rules, isDisabled) {
+		return f
+	}
+	active := *f
+	if active.Rules = slices.DeleteFunc(slices.Clone(f.Rules), isDisabled); len(active.Rules) == 0 {
+		active.Rules = nil // as in a decoded flag
+	}
+	return &active
+}
+
 // Variant is a named value of a flag. A variant without a Value serves the caller's default.
 type Variant struct {
 	Key   string `json:"key"`            // Unique in the flag.
@@ -74,6 +90,7 @@ type Prerequisite struct {
 type Rule struct {
 	ID          string   `json:"id"`                    // Unique in the flag. Evaluation results report it.
 	Description string   `json:"description,omitempty"` // What the rule is for.
+	Disabled    bool     `json:"disabled,omitzero"`     // The rule is kept, but evaluations skip it.
 	If          []Clause `json:"if,omitempty"`          // Clauses that must all match. Empty: the rule matches all users.
 	Then        Serve    `json:"then"`                  // Served when the rule matches.
 }

@@ -11,11 +11,14 @@ const (
 	maxCoveringValues = 20 // longer lists of values cover only an equal list
 )
 
-// lintReachability warns if an earlier rule decides for the users who match r.
+// lintReachability warns if an earlier rule decides for the users who match r. A disabled rule hides no rule, and gets no warning.
 func (p *Problems) lintReachability(at fieldPath, r *Rule, earlier []Rule) {
+	if r.Disabled {
+		return
+	}
 	for i := range earlier {
 		first := &earlier[i]
-		if len(first.If) > 0 && i < len(earlier)-maxCoveringRules || !coversClauses(first.If, r.If) {
+		if first.Disabled || len(first.If) > 0 && i < len(earlier)-maxCoveringRules || !coversClauses(first.If, r.If) {
 			continue
 		}
 		switch split := first.Then.Split; {

@@ -125,6 +125,7 @@ func (r *reader) rules(variants []Variant) []Rule {
 		if r.field("description") {
 			rule.Description = r.text()
 		}
+		rule.Disabled = r.field("disabled") && r.boolean()
 		if r.field("if") {
 			rule.If = r.clauses(0)
 		}

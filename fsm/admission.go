@@ -6,8 +6,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/verdict"
 )
 
 // Admission runs twice: on the leader before it proposes a command, and on every server when it applies the entry.
@@ -27,6 +28,11 @@ func (s *State) Admit(p *Proposal) error {
 			return err
 		}
 	}
+	if len(p.Baselines) > 0 {
+		if err := s.CheckSupported(EndGuard{Verdict: &verdict.Guard{}}); err != nil {
+			return err
+		}
+	}
 	if err := p.Fits(len(p.Encode())); err != nil {
 		return err
 	}
@@ -41,8 +47,7 @@ func (s *State) Admit(p *Proposal) error {
 		s.recentFlags.admitted.Store(&admittedStage{bytes.Clone(p.Command), stage})
 	}
 	err = authorizeAll(s, p.Actor, c)
-	if batch, ok := c.(Batch); ok && err != nil && s.version < stateversion.BatchOfKills && allKillFlags(batch.Commands) &&
-		!slices.ContainsFunc(batch.Commands, func(kill Command) bool { return authorizeAll(s, p.Actor, kill) != nil }) {
+	if err != nil && s.mayOnlyKillOneByOne(p.Actor, c) {
 		return deniedError(c.Verb(), c.target(), textf(
 			"this token can kill several flags at once from cluster version %d, and version %d is active; kill one flag at a time",
 			stateversion.BatchOfKills, s.version))
@@ -87,10 +92,29 @@ func (s *State) checkAdmission(e Entry, p *Proposal, c Command) error {
 	return nil
 }
 
+// mayOnlyKillOneByOne reports whether c is a batch of kills that the actor may send separately, and in a later state version together.
+func (s *State) mayOnlyKillOneByOne(actor model.Actor, c Command) bool {
+	if s.version >= stateversion.BatchOfKills {
+		return false
+	}
+	batch, ok := c.(Batch)
+	return ok && allKillFlags(batch.Commands) &&
+		!slices.ContainsFunc(batch.Commands, func(kill Command) bool { return authorizeAll(s, actor, kill) != nil })
+}
+
+// countsAsOneKill reports whether c is a batch that needs only the permission to kill.
+func (s *State) countsAsOneKill(c Command) bool {
+	if s.version < stateversion.BatchOfKills {
+		return false
+	}
+	batch, ok := c.(Batch)
+	return ok && allKillFlags(batch.Commands)
+}
+
 // authorizeAll checks the actor's permission for the command and for every nested command.
 func authorizeAll(s *State, actor model.Actor, c Command) error {
 	verb := permissionVerb(c)
-	if batch, ok := c.(Batch); ok && s.version >= stateversion.BatchOfKills && allKillFlags(batch.Commands) {
+	if s.countsAsOneKill(c) {
 		verb = verbKill
 	}
 	if err := Can(s, actor, verb, c.target()); err != nil {

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file adds to the state with which a restore or a recovery begins. None of it passes through the log: all servers load the result as
@@ -127,10 +127,12 @@ func (d *draft) repeatKill(c Kill, replaced *Environment) error {
 	if err := c.apply(d); err != nil {
 		return err
 	}
+	if d.state.version < stateversion.ProtectedKills {
+		return nil
+	}
 	t := d.editOf(model.ObjectFlag, c.Key)
 	_, result := replaced.KillOf(c.Key)
-	if d.state.version >= stateversion.ProtectedKills && model.Killed(t.overrides) && result != nil &&
-		result.Type == t.flagDefinition().Type {
+	if model.Killed(t.overrides) && result != nil && result.Type == t.flagDefinition().Type {
 		t.setKillResult(result)
 		t.setOverrides(c, c.Reason, t.overrides)
 	}
@@ -144,7 +146,10 @@ func (d guardDraft) repeatRevert(c EndGuard, replaced *Environment) error {
 	if !ok || !known || running.Status != model.GuardRunning || ended.Status != model.GuardReverted {
 		return notFoundError(c, "guard not found; hoist guard list shows the IDs")
 	}
+	if c.Verdict != nil {
+		return d.applyVerdict(c, running)
+	}
 	g := *running.Guard
-	g.Status, g.Reason, g.Metrics, g.Failed = ended.Status, ended.Reason, ended.Metrics, ended.Failed
+	g.Status, g.Reason, g.Metrics, g.Failed, g.Blamed = ended.Status, ended.Reason, ended.Metrics, ended.Failed, ended.Blamed
 	return d.storeResult(c, running, &g)
 }

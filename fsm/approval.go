@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file decides which approvals are valid. A permission can be revoked after it was used, so it is checked again when the request is
@@ -37,8 +37,10 @@ func (ct *changeTransition) checkAuthorPermission() error {
 // isApprovedEnd reports whether the request is scheduled, has a valid approval and only reduces exposure. If the revocation of its author's
 // token blocked such a request, a feature would stay on beyond the end that was approved.
 func (ct *changeTransition) isApprovedEnd() bool {
-	return ct.draft.state.version >= stateversion.ProtectedEnds && ct.change.Status == ChangeScheduled && ct.countValidApprovals() > 0 &&
-		ct.change.OnlyReducesExposure(ct.draft.before)
+	if ct.draft.state.version < stateversion.ProtectedEnds {
+		return false
+	}
+	return ct.change.Status == ChangeScheduled && ct.countValidApprovals() > 0 && ct.change.OnlyReducesExposure(ct.draft.before)
 }
 
 // countValidApprovals returns the number of distinct approvers who approved the current diff and still have the permission to.

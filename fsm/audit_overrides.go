@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // Audit events of kills, rollouts, experiments and schedules do not describe what the flag serves afterwards. This file attaches that to
@@ -72,7 +72,10 @@ func (a *auditTail) attachedTo(seq uint64) auditAttachment {
 // attachOverrideChanges attaches each change of a flag's overrides to the audit event that caused it: that of the flag, or else that of the
 // rollout or experiment. If the entry has no such event, it writes one.
 func (r editRecorder) attachOverrideChanges(c Command) {
-	if r.state.version < stateversion.History || r.inFork {
+	if r.state.version < stateversion.History {
+		return
+	}
+	if r.inFork {
 		return
 	}
 	var byTarget map[string]int // index in entryEvents of the last event of each target

@@ -3,10 +3,11 @@ package fsm
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 const (
@@ -173,6 +174,7 @@ var transitionChangeDescriptor = commandDescriptor{number: 45, decode: decode[Tr
 	changeVerb(ChangeActionSchedule): {Role: model.RoleEditor, Reach: model.ReachEnvironment},
 	changeVerb(ChangeActionCancel):   {Role: model.RoleEditor, Reach: model.ReachEnvironment},
 	changeVerb(ChangeActionRollback): {Role: model.RoleEditor, Reach: model.ReachEnvironment},
+	changeVerb(ChangeActionComment):  {Role: model.RoleEditor, Reach: model.ReachEnvironment},
 	changeVerb(ChangeActionDue):      {Reach: model.ReachSystem},
 	changeVerb(ChangeActionRecheck):  {Reach: model.ReachSystem},
 }}
@@ -184,7 +186,13 @@ func (c TransitionChange) target() model.Target         { return c.Target(model.
 func (c TransitionChange) Verb() string { return changeVerb(c.Move) }
 
 func (c TransitionChange) minStateVersion() int {
-	return ifElse(c.Move == ChangeActionRecheck, stateversion.ShownEffects, OldestStateVersion)
+	switch c.Move {
+	case ChangeActionRecheck:
+		return stateversion.ShownEffects
+	case ChangeActionComment:
+		return stateversion.ReviewComments
+	}
+	return OldestStateVersion
 }
 
 func changeVerb(m ChangeAction) string { return "change." + string(m) }
@@ -229,11 +237,14 @@ func (c TransitionChange) apply(d *draft) error {
 func (c TransitionChange) check() evaluator.Problems {
 	problems := append(checkKey("/id", c.ID), checkText("/comment", c.Comment, maxNotes)...)
 	problems = append(problems, checkText("/zone", c.Zone, maxTimeZoneLength)...)
-	if !slices.Contains(ChangeActions(), c.Move) && c.Move != ChangeActionRecheck {
+	if !slices.Contains(ChangeActions(), c.Move) && c.Move != ChangeActionRecheck && c.Move != ChangeActionComment {
 		problems = append(problems, problem("/move", "change.move", textf("invalid change request action %q", c.Move))...)
 	}
 	if (c.Move == ChangeActionReject || c.Move == ChangeActionReturn) && c.Comment == "" {
 		problems = append(problems, problem("/comment", "command.required", "a comment is required, to tell the author why")...)
+	}
+	if c.Move == ChangeActionComment && strings.TrimSpace(c.Comment) == "" {
+		problems = append(problems, problem("/comment", "command.required", "a comment is required")...)
 	}
 	if c.Move == ChangeActionSchedule && c.At <= 0 {
 		problems = append(problems, problem("/scheduledAt", "command.required", "a time is required, such as 2026-12-01T06:00:00Z")...)
@@ -256,11 +267,12 @@ const (
 	ChangeActionSchedule ChangeAction = "schedule"
 	ChangeActionCancel   ChangeAction = "cancel"
 	ChangeActionRollback ChangeAction = "rollback"
+	ChangeActionComment  ChangeAction = "comment" // adds an event to an open request, and changes nothing else
 	ChangeActionDue      ChangeAction = "due"     // the scheduled time has come
 	ChangeActionRecheck  ChangeAction = "recheck" // records that the effect has grown, or that there is a conflict
 )
 
-// ChangeActions returns the actions that TransitionChange accepts, except recheck, which every status allows.
+// ChangeActions returns the actions that TransitionChange accepts, except comment and recheck, which every open request allows.
 func ChangeActions() []ChangeAction {
 	return []ChangeAction{ChangeActionValidate, ChangeActionApprove, ChangeActionReturn, ChangeActionReject, ChangeActionApply,
 		ChangeActionSchedule, ChangeActionCancel, ChangeActionRollback, ChangeActionDue}

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // What prevents a change request from being applied: conflicts with later writes, and the blockers that reads report.
@@ -33,7 +33,7 @@ func (e *Environment) conflicts(stateVersion int, change *Change) []conflict {
 	if change.merge != nil {
 		return change.merge.conflicts
 	}
-	if stateVersion >= stateversion.MergedEdits && allKillFlags(change.Commands()) && e.OnlyReducesExposure(change.Commands()) {
+	if e.isConflictFreeKill(stateVersion, change) {
 		return nil
 	}
 	found := e.conflictsWithoutMerge(stateVersion, change)
@@ -53,15 +53,25 @@ func (e *Environment) conflictsWithoutMerge(stateVersion int, change *Change) []
 	return found
 }
 
+// isConflictFreeKill reports whether a request only kills flags, which no later edit may stop.
+func (e *Environment) isConflictFreeKill(stateVersion int, change *Change) bool {
+	if stateVersion < stateversion.MergedEdits {
+		return false
+	}
+	return allKillFlags(change.Commands()) && e.OnlyReducesExposure(change.Commands())
+}
+
 // laterWrites returns a conflict for each write to an object of the request that the request has not accepted.
 func (e *Environment) laterWrites(stateVersion int, change *Change) (found []conflict) {
+	checksLaunches := stateVersion >= stateversion.LaunchApproval
+	checksDeletions := stateVersion >= stateversion.ProtectedKills
+	checksResumes := stateVersion >= stateversion.HaltedSchedules
 	for i, inner := range change.Commands() {
 		t := inner.target()
 		if k := e.killedAfter(t.Key, change.Base); k != nil && inner.Verb() == verbUnkill {
 			found = append(found, conflict{command: i, revision: k.Revision,
 				summary: textf("flag %q was killed again at revision %d: %s", t.Key, k.Revision, killReason(k.Reason))})
-		} else if k != nil && inner.Verb() == verbDeleteFlag && stateVersion >= stateversion.ProtectedKills &&
-			change.Dependencies == nil { // a revert reports this itself
+		} else if k != nil && inner.Verb() == verbDeleteFlag && checksDeletions && change.Dependencies == nil { // a revert reports this itself
 			found = append(found, conflict{command: i, revision: k.Revision,
 				summary: textf("flag %q was killed at revision %d, and the request would delete it", t.Key, k.Revision)})
 		}
@@ -72,13 +82,13 @@ func (e *Environment) laterWrites(stateVersion int, change *Change) (found []con
 					summary: textf("%s %q was changed by %s at revision %d", t.Object, t.Key, o.updatedBy, o.revision)})
 			}
 		}
-		if revision, what := e.launchConflict(inner, change.Base); revision > 0 && stateVersion >= stateversion.LaunchApproval {
+		if revision, what := e.launchConflict(inner, change.Base); revision > 0 && checksLaunches {
 			found = append(found, conflict{command: i, revision: revision, summary: what})
 		}
 		if kind.conflicts != conflictByHistory {
 			continue
 		}
-		if x := e.ResumedSchedule(inner); x != nil && x.Revision > change.Base && stateVersion >= stateversion.HaltedSchedules {
+		if x := e.ResumedSchedule(inner); x != nil && x.Revision > change.Base && checksResumes {
 			found = append(found, conflict{command: i, revision: x.Revision,
 				summary: textf("the request would resume a schedule of flag %q that was %s at revision %d",
 					t.Key, string(x.Progress.State), x.Revision)})

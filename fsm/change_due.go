@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file decides when a scheduled change request is applied.
@@ -72,7 +72,10 @@ func checkChangeDue(s *State, c Command) error {
 	e, ok := s.Environment(due.Tenant, due.Environment)
 	if ok {
 		if old, found := e.Change(due.ID); found && old.Status == ChangeScheduled && old.NotBefore <= s.now {
-			if f := e.HoldingFreeze(old); f != nil && s.version >= stateversion.HeldChanges {
+			if s.version < stateversion.HeldChanges {
+				return nil
+			}
+			if f := e.HoldingFreeze(old); f != nil {
 				return frozenError(c, f)
 			}
 			return nil

@@ -86,6 +86,9 @@ func supersedes(later, earlier Command) bool {
 		return isSwitch || later.Verb() == verbDeleteFlag || isFlag && put.Flag.Archived != earlier.Archived
 	case EditMembers: // edits of keys add up
 		return later.Verb() == verbPutSegment || later.Verb() == verbDeleteSegment
+	case PutSchedule:
+		other, isSchedule := later.(PutSchedule)
+		return isSchedule && other.Schedule != nil && other.Schedule.TargetingKey == earlier.Schedule.TargetingKey
 	case DeleteFlag, DeleteSegment:
 		return isPut(later) || later.Verb() == earlier.Verb()
 	}

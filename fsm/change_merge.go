@@ -95,7 +95,8 @@ func (e *Environment) shortened(c Command) Command {
 func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []string) *mergeResult {
 	m := &mergeResult{commands: slices.Clone(c.Commands()), nodes: map[string]bool{}}
 	m.conflicts = slices.DeleteFunc(e.conflictsWithoutMerge(stateVersion, c), func(x conflict) bool {
-		return x.values != nil && isMergeable(m.commands[x.command]) // the merge decides instead
+		return x.values != nil &&
+			(isMergeable(m.commands[x.command]) || e.editsTargetEnd(m.commands[x.command])) // the merge decides instead
 	})
 	for i, command := range m.commands {
 		t := command.target()
@@ -240,6 +241,8 @@ func (c *Change) setsScheduledPart(e *Environment, s *model.Schedule) bool {
 	switch {
 	case s.RolloutTarget() == model.TargetEnabled:
 		path = merge.PathEnabled
+	case endsTarget(s):
+		path = merge.TargetPath(s.TargetingKey)
 	case stored.Kind == evaluator.KindConfig:
 		path = merge.PathValue
 	case s.Rule != "":
@@ -249,7 +252,7 @@ func (c *Change) setsScheduledPart(e *Environment, s *model.Schedule) bool {
 	return c.keepsStrictConflicts() || slices.ContainsFunc(c.namedPaths(node), isPart) ||
 		slices.ContainsFunc(c.Commands(), func(command Command) bool {
 			put, ok := command.(PutFlag)
-			return nodeOf(command) == node && (!isMergeable(command) || command.Verb() == verbDeleteFlag ||
+			return nodeOf(command) == node && (!isMergeable(command) && !e.editsTargetEnd(command) || command.Verb() == verbDeleteFlag ||
 				ok && slices.ContainsFunc(merge.ChangedFlagPaths(stored, put.Flag), isPart))
 		})
 }

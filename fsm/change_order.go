@@ -10,8 +10,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file lets the scheduled requests for one flag or segment apply in order, and finds the conflicts that are certain before their time.
@@ -67,8 +67,8 @@ func flagFields(f *evaluator.Flag) map[string]string {
 	return fields
 }
 
-// onlyFavorSafeVariants reports whether each command kills or disables a flag, or only favors its safe variant. It is the rule of state
-// version 6 for what OnlyReducesExposure decides.
+// onlyFavorSafeVariants reports whether each command kills or disables a flag, or only favors its safe variant. Such a request has no
+// conflict with a permanent schedule. If it has a time and is not merged, it has none with later writes either.
 func (e *Environment) onlyFavorSafeVariants(commands []Command) bool {
 	return !slices.ContainsFunc(commands, func(c Command) bool {
 		it, exists := e.item(model.ObjectFlag, c.target().Key)
@@ -85,39 +85,14 @@ func (e *Environment) onlyFavorSafeVariants(commands []Command) bool {
 	})
 }
 
-// blockLaterChanges blocks the requests that were to follow a failed request on one of its flags.
-func (d *draft) blockLaterChanges(failed *Change) {
-	if failed.Footprint == nil {
-		return
-	}
-	for _, old := range d.env.changesConcerning(failed.Footprint.Writes...) {
-		isCommonFlag := func(node string) bool {
-			_, isFlag := flagKey(node)
-			return isFlag && hasNode(failed.Footprint.Writes, node)
-		}
-		if old.Kind != ChangeEdit || old.StartTime() < failed.NotBefore || old.Footprint.FailedBefore != "" ||
-			!slices.ContainsFunc(old.Footprint.Writes, isCommonFlag) {
-			continue
-		}
-		c, footprint := *old, *old.Footprint
-		c.Footprint, footprint.FailedBefore = &footprint, failed.ID
-		ct := d.sideTransition(old, &c)
-		if !footprint.Blocked && len(d.env.conflicts(d.state.version, &c)) > 0 {
-			ct.announceBlock(recordf("it cannot be applied at its scheduled time, because the earlier request %s failed", failed.ID))
-		}
-		ct.commitSideEffect()
-	}
-}
-
 // maxEarlierChanges limits the requests that checkEarlierChanges tries.
 const maxEarlierChanges = 50
 
 // earlierChanges returns the scheduled requests and promotions that run before c if c runs at a time, and that write what c writes or
 // uses, or use what c writes. They are in the order in which they run: at one time, reductions of exposure come first.
 func (e *Environment) earlierChanges(stateVersion int, c *Change, at int64) []*Change {
-	rank := func(x *Change) int {
-		return ifElse(stateVersion >= stateversion.Rescues && x.OnlyReducesExposure(e), 0, 1)
-	}
+	reductionsFirst := stateVersion >= stateversion.Rescues
+	rank := func(x *Change) int { return ifElse(reductionsFirst && x.OnlyReducesExposure(e), 0, 1) }
 	compare := func(a, b *Change, timeOfB int64) int {
 		if a.NotBefore != timeOfB {
 			return cmp.Compare(a.NotBefore, timeOfB)
@@ -144,7 +119,10 @@ func withoutMerge(_ *State, _ *Environment, c *Change) *Change { return c }
 // earlier requests to a copy of the state. The request must have no conflict yet.
 func (ct *changeTransition) checkEarlierChanges(at int64, merged merger) error {
 	s, e, c := ct.draft.state, ct.draft.before, *ct.change
-	if s.version < stateversion.OrderedChanges || c.Footprint == nil || c.Oversized() {
+	if s.version < stateversion.OrderedChanges {
+		return nil
+	}
+	if c.Footprint == nil || c.Oversized() {
 		return nil
 	}
 	if err := ct.checkPermanentSchedules(at, merged(s, e, &c)); err != nil {
@@ -172,7 +150,7 @@ func (ct *changeTransition) checkEarlierChanges(at int64, merged merger) error {
 		own = merged(&work, e, own)
 		var reason messageText
 		switch found := e.conflicts(work.version, own); {
-		case work.version >= stateversion.Rescues && own.Status != ChangeScheduled && e.hasFailed(other.ID):
+		case work.stoppedByFailure(e, own, other):
 			reason = textf("will fail; cancel or repair that request first")
 		case own.Status != ChangeScheduled || work.Stale(e, own):
 			reason = textf("changes its effect, so its approvals would be lost; put both writes into one request")
@@ -239,3 +217,11 @@ func (s *State) runDueChange(e *Environment, c *Change) {
 }
 
 func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
+
+// stoppedByFailure reports whether a request is no longer scheduled after an earlier one has failed.
+func (s *State) stoppedByFailure(e *Environment, own, earlier *Change) bool {
+	if s.version < stateversion.Rescues {
+		return false
+	}
+	return own.Status != ChangeScheduled && e.hasFailed(earlier.ID)
+}

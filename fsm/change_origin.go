@@ -6,8 +6,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file carries the authors, approvers and reason of a change request to the versions that it writes.
@@ -56,7 +56,10 @@ const maxEditors = 100
 
 // recordEditor adds the actor to the editors of the request. The events cannot replace that list, because old ones are evicted.
 func (ct *changeTransition) recordEditor() error {
-	if ct.draft.state.version < stateversion.ChangeOrigins || slices.Contains(ct.change.Authors(), ct.actor()) {
+	if ct.draft.state.version < stateversion.ChangeOrigins {
+		return nil
+	}
+	if slices.Contains(ct.change.Authors(), ct.actor()) {
 		return nil
 	}
 	if len(ct.change.Editors) == maxEditors {
@@ -69,8 +72,11 @@ func (ct *changeTransition) recordEditor() error {
 // notesWithComment appends the comment of the write to the notes of a request, so that its approvers read the reason. If both do not fit,
 // the notes are unchanged, and the request's event and the audit log still have the comment.
 func (d *draft) notesWithComment(notes string) string {
+	if d.state.version < stateversion.ChangeOrigins {
+		return notes
+	}
 	comment := d.proposal.Comment
-	if d.state.version < stateversion.ChangeOrigins || comment == "" || strings.Contains("\n"+notes+"\n", "\n"+comment+"\n") {
+	if comment == "" || strings.Contains("\n"+notes+"\n", "\n"+comment+"\n") {
 		return notes
 	}
 	if joined := strings.TrimPrefix(notes+"\n"+comment, "\n"); len(joined) <= maxNotes {

@@ -3,8 +3,8 @@ package fsm
 import (
 	"slices"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // A rescue is a revert, a rollback, an undo or an emergency change of a flag, KillRollouts, or the failure of a scheduled request. After a
@@ -12,7 +12,10 @@ import (
 
 // stopChangesAfterRescues stops the open requests for the flags that the draft's command has rescued.
 func (d *draft) stopChangesAfterRescues() {
-	if d.state.version < stateversion.Rescues || len(d.env.changes.openIDs) == 0 {
+	if d.state.version < stateversion.Rescues {
+		return
+	}
+	if len(d.env.changes.openIDs) == 0 {
 		return
 	}
 	reasons := map[string]string{}
@@ -117,6 +120,9 @@ func (d *draft) stopChange(old *Change, reason string) {
 
 // hasStopped reports whether the draft's entry has already stopped a request, so that its edits need not be reported for it too.
 func (d *draft) hasStopped(c *Change) bool {
+	if d.state.version < stateversion.Rescues {
+		return false
+	}
 	last := c.Events[len(c.Events)-1]
-	return d.state.version >= stateversion.Rescues && last.Revision == d.state.index && last.Move == changeActionReset
+	return last.Revision == d.state.index && last.Move == changeActionReset
 }

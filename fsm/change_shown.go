@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 	"github.com/hoistflags/hoist/internal/verdict"
 )
 
@@ -53,7 +53,7 @@ func (ct *changeTransition) setValidatedEffect() {
 	c, v := ct.change, ct.draft.proposal.Verdict
 	switch {
 	case len(c.Approvals) > 0:
-	case v == nil || ct.draft.state.version < stateversion.ShownEffects:
+	case ct.draft.state.version < stateversion.ShownEffects, v == nil:
 		c.Shown = nil
 	default:
 		ct.setOpenedEffect(&v.Rows)

@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file implements the start time that is proposed and reviewed with a change request or promotion.
@@ -68,7 +68,10 @@ func (ct *changeTransition) markApproved() {
 func (ct *changeTransition) setScheduled(at int64) {
 	c, s := ct.change, ct.draft.state
 	c.Status, c.NotBefore = ChangeScheduled, at
-	if c.Kind == ChangePromotion && c.Footprint == nil && s.version >= stateversion.OrderedChanges {
+	if s.version < stateversion.OrderedChanges {
+		return
+	}
+	if c.Kind == ChangePromotion && c.Footprint == nil {
 		if p, ok := planPromotion(s, ct.draft.before, c); ok {
 			c.Footprint = p.footprint()
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file opens, dry-runs, stores, saves and loads change requests.
@@ -21,7 +21,7 @@ const (
 	maxOpenChanges       = 1000
 	maxEndedChanges      = 1000
 	maxChangeEvents      = 100
-	maxChangeDetails     = 32       // ended requests that keep their commands and images; only these can be rolled back
+	maxChangeDetails     = 32       // applied requests that keep their commands and images for a rollback; likewise other ended ones
 	maxChangeDetailBytes = 64 << 20 // total size of those details; the newest is always kept
 )
 
@@ -54,12 +54,8 @@ func (ct *changeTransition) setCommands(commands []Command, images []undoImage, 
 	if err != nil {
 		return err
 	}
-	if ct.draft.state.version >= stateversion.LargeSegmentChanges && onlySegmentWrites(commands) {
-		if len(encoded) > maxSegmentChangeBytes {
-			return limitError(ct.command, textf("a change request holds at most %d MiB of commands", maxSegmentChangeBytes>>20))
-		}
-	} else if len(encoded) > maxChangeBytes {
-		return limitError(ct.command, textf("a change request holds at most %d MiB of commands", maxChangeBytes>>20))
+	if limit := ct.draft.state.changeSizeLimit(commands); len(encoded) > limit {
+		return limitError(ct.command, textf("a change request holds at most %d MiB of commands", limit>>20))
 	}
 	// Decode the encoding again, so that this server holds the same commands as one that loads a snapshot.
 	type detailKey struct{ encoded sliceID[byte] }
@@ -93,15 +89,38 @@ func (ct *changeTransition) setCommands(commands []Command, images []undoImage, 
 	if err != nil {
 		return err
 	}
-	if ct.change.Footprint = nil; ct.draft.state.version >= stateversion.OrderedChanges && !allKillFlags(commands) {
+	if ct.change.Footprint = nil; ct.needsFootprint(commands) {
 		ct.change.Footprint = trial.footprint()
-		ct.change.Footprint.Merges = ct.draft.state.version >= stateversion.MergedEdits && ct.change.Reverts == "" &&
-			!slices.ContainsFunc(commands, func(c Command) bool { _, isRevert := c.(Revert); return isRevert })
+		ct.change.Footprint.Merges = ct.canMerge(commands)
 	}
 	if ct.hasEnoughApprovals() {
 		ct.markApproved()
 	}
 	return nil
+}
+
+// changeSizeLimit returns the number of bytes that the encoded commands of a request may have.
+func (s *State) changeSizeLimit(commands []Command) int {
+	if s.version < stateversion.LargeSegmentChanges {
+		return maxChangeBytes
+	}
+	return ifElse(onlySegmentWrites(commands), maxSegmentChangeBytes, maxChangeBytes)
+}
+
+// needsFootprint reports whether later writes can affect a request with these commands. None affects a kill.
+func (ct *changeTransition) needsFootprint(commands []Command) bool {
+	if ct.draft.state.version < stateversion.OrderedChanges {
+		return false
+	}
+	return !allKillFlags(commands)
+}
+
+// canMerge reports whether a request with these commands is merged with later writes. A rollback or revert restores whole definitions.
+func (ct *changeTransition) canMerge(commands []Command) bool {
+	if ct.draft.state.version < stateversion.MergedEdits {
+		return false
+	}
+	return ct.change.Reverts == "" && !slices.ContainsFunc(commands, func(c Command) bool { _, isRevert := c.(Revert); return isRevert })
 }
 
 // onlySegmentWrites reports whether every command replaces a segment or edits its members.
@@ -263,15 +282,19 @@ func (v *Validation) withoutMessages() *Validation {
 // dropOldDetails drops the commands and images of ended requests beyond maxChangeDetails and maxChangeDetailBytes, oldest first. Such a
 // request can still be read, but no longer rolled back.
 func dropOldDetails(s *State, e *Environment) {
-	details, bytes := 0, 0
+	applied, unapplied, bytes := 0, 0, 0
 	for _, id := range slices.Backward(e.changes.allIDs) {
 		c, _ := e.changes.get(id)
 		if c.detail == nil || c.Open() {
 			continue
 		}
-		details++
+		count := &applied
+		if s.countsAsUnapplied(c) {
+			count = &unapplied
+		}
+		*count++
 		bytes += c.detail.bytes
-		if details == 1 || details <= maxChangeDetails && bytes <= maxChangeDetailBytes {
+		if applied+unapplied == 1 || *count <= maxChangeDetails && bytes <= maxChangeDetailBytes {
 			continue
 		}
 		light := *c
@@ -280,6 +303,14 @@ func dropOldDetails(s *State, e *Environment) {
 		s.restSum.add(changeLeaf(e, &light))
 		e.changes.put(id, &light, false, c.Revision)
 	}
+}
+
+// countsAsUnapplied reports whether an ended request has nothing to roll back, and so does not displace a request that has.
+func (s *State) countsAsUnapplied(c *Change) bool {
+	if s.version < stateversion.KeptRollbacks {
+		return false
+	}
+	return c.Executed == 0
 }
 
 func changeLeaf(e *Environment, c *Change) hashSum {

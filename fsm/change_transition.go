@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file defines the actions on a change request: which are allowed in each status, who may perform them, and their effects.
@@ -58,12 +58,20 @@ func (c *Change) allowedEdit() []ChangeAction {
 }
 
 // ActionNames returns the user-facing names of the available actions. It omits the cluster's own action "due", and returns nil for a
-// cancelled or rolled-back request, whose only action is a no-op.
-func (c *Change) ActionNames() []string { return c.actionNames(StateVersion) }
+// cancelled or rolled-back request, whose only action is a no-op, and for a promotion that is too old for a rollback.
+func (c *Change) ActionNames() []string {
+	if c.Kind == ChangePromotion && c.Status == ChangeCompleted && c.detail == nil {
+		return nil
+	}
+	return c.actionNames(StateVersion)
+}
 
 // allowedUnder is Allowed for a state version.
 func (c *Change) allowedUnder(stateVersion int) []ChangeAction {
-	if stateVersion >= stateversion.ScheduledReviews || c.Status != ChangeScheduled {
+	if stateVersion >= stateversion.ScheduledReviews {
+		return c.Allowed()
+	}
+	if c.Status != ChangeScheduled {
 		return c.Allowed()
 	}
 	return slices.DeleteFunc(c.Allowed(), func(a ChangeAction) bool { return a == ChangeActionReturn || a == ChangeActionReject })
@@ -142,7 +150,8 @@ func beginChange(d *draft, cmd Command, id string, move ChangeAction, reason str
 	if move == ChangeActionRequestReview {
 		move = ChangeActionApprove // a review can be requested whenever it can be given
 	}
-	if !slices.Contains(c.allowedUnder(d.state.version), move) && move != ChangeActionRecheck {
+	if !slices.Contains(c.allowedUnder(d.state.version), move) && move != ChangeActionRecheck &&
+		(move != ChangeActionComment || !c.Open()) {
 		return nil, m.illegalActionError()
 	}
 	if err := m.acceptVerdict(); err != nil {
@@ -250,6 +259,10 @@ func (ct *changeTransition) perform(c TransitionChange) error {
 		ct.change.Status, ct.change.NotBefore = ChangeCancelled, 0
 	case ChangeActionRollback:
 		return ct.rollBackPromotion(c)
+	case ChangeActionComment:
+		if ct.draft.proposal.Guard != nil {
+			return ct.newError(model.KindInvalid, "a comment cannot change the guard of a request; remove the guard option")
+		}
 	}
 	return nil
 }

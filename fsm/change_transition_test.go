@@ -52,3 +52,22 @@ func TestChangeAllowed_DecidedReviewHasNoActions(t *testing.T) {
 	n.mustApplyAsUser("bob", changeTransition(dev, review.ID, fsm.ChangeActionApprove))
 	require.Empty(t, n.changeRequest(dev, review.ID).Allowed())
 }
+
+func TestTransitionChange_CommentChangesNothingElse(t *testing.T) {
+	p := annsPromotionOfFlagAToStaging(t)
+	comment := p.transitionCommand(fsm.ChangeActionComment)
+	comment.Comment = " "
+	p.requireProposalRejected(model.KindInvalid, p.proposalFrom(p.ann, comment))
+
+	comment.Comment = "checked in dev"
+	p.mustApplyBy(p.bob, comment)
+	require.Empty(t, p.changeRequest(staging, p.id).Approvals)
+	p.mustApplyBy(p.bob, p.transitionCommand(fsm.ChangeActionApprove))
+	p.mustApplyBy(p.ann, comment)
+	c := p.changeRequest(staging, p.id)
+	require.Equal(t, fsm.ChangeApproved, c.Status)
+	require.Equal(t, "checked in dev", c.Events[len(c.Events)-1].Comment)
+
+	p.mustApplyBy(p.ann, p.transitionCommand(fsm.ChangeActionApply))
+	p.requireProposalRejected(model.KindState, p.proposalFrom(p.ann, comment))
+}

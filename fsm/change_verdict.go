@@ -4,8 +4,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 	"github.com/hoistflags/hoist/internal/verdict"
 )
 
@@ -30,8 +30,11 @@ const (
 // MergeVerdict merges a request with the writes since it was made, and returns the result for Proposal.Verdict. It returns nil if the
 // action needs no verdict. It changes nothing and may run concurrently with Apply.
 func (s *State) MergeVerdict(e *Environment, c *Change, action TransitionChange) *verdict.Change {
+	if s.version < stateversion.MergedEdits {
+		return nil
+	}
 	checked := []ChangeAction{ChangeActionApprove, ChangeActionApply, ChangeActionSchedule, ChangeActionDue, ChangeActionRecheck}
-	if s.version < stateversion.MergedEdits || !c.Open() || !slices.Contains(checked, action.Move) || allKillFlags(c.Commands()) {
+	if !c.Open() || !slices.Contains(checked, action.Move) || allKillFlags(c.Commands()) {
 		return nil
 	}
 	c = s.withMerge(e, c)
@@ -80,8 +83,11 @@ func (s *State) dueVerdict(due TransitionChange) *verdict.Change {
 
 // acceptVerdict checks the preconditions of the proposal's verdict, and gives the transition the merged commands and the conflicts.
 func (ct *changeTransition) acceptVerdict() error {
+	if ct.draft.state.version < stateversion.MergedEdits {
+		return nil
+	}
 	v, c := ct.draft.proposal.Verdict, ct.change
-	if v == nil || ct.draft.state.version < stateversion.MergedEdits {
+	if v == nil {
 		return nil
 	}
 	if !ct.draft.before.verdictHolds(v, c) || !ct.comparedEffectHolds(v) {

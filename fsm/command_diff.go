@@ -158,6 +158,8 @@ func scheduleText(s *model.Schedule) string {
 		if s.Value != nil {
 			what = "serve " + string(s.Value.AppendJSON(nil))
 		}
+	case model.ActionRemoveTarget:
+		return fmt.Sprintf("remove the target %q at %s", s.TargetingKey, s.Start)
 	case model.ActionPercentage:
 		what = "serve " + s.Variant + " to " + model.Percent(s.Weight).String()
 	}

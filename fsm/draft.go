@@ -39,14 +39,16 @@ type draft struct {
 	needsTeamApproval bool   // the write needs the approval of other teams that use a changed item; see checkTeams
 	objectRevision    uint64 // revision of the touched object, for the receipt
 	// indexOwner of the index pages that a batch of entries may edit in place; nil for a draft that may be discarded
-	indexOwner    *evaluator.Owner
+	indexOwner *evaluator.Owner
+	newValues  []flagValues // values that need a verdict, including those of successful dry runs; see value_schema.go
+
+	// The remaining fields concern change requests.
 	approverNames string        // comma-separated approvers, for audit events
 	appliedChange *Change       // the change request whose commands run; nil for a direct write, and before state version 4
 	changeOrigin  *ChangeOrigin // for the new versions; nil for a direct write, and before state version 5
 	// in the dry run that opens or edits a request, its private copy; Revert stores the dependencies there
 	proposedChange *Change
-	dueChange      *Change      // the scheduled request or promotion that is applied at its time; nil for any other write
-	newValues      []flagValues // values that need a verdict, including those of successful dry runs; see value_schema.go
+	dueChange      *Change // the scheduled request or promotion that is applied at its time; nil for any other write
 }
 
 // run executes a command. A command that spans environments, such as creating a tenant, opens no environment and skips the
@@ -146,8 +148,12 @@ func compareRevision(c Command, expected, current uint64) error {
 func (d *draft) validate() (evaluator.Changes, error) {
 	d.protectKills()
 	d.schedules().endOpposingOccurrences()
+	d.schedules().dropEndsWithoutTarget()
 	d.recorder().flush()
 	if err := d.references().checkChanges(); err != nil {
+		return evaluator.Changes{}, err
+	}
+	if err := d.routes().checkTargets(); err != nil {
 		return evaluator.Changes{}, err
 	}
 	d.collectNewValues()

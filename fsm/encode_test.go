@@ -198,7 +198,7 @@ func TestDecodeProposal_RejectsUnknownAndTruncatedEncodings(t *testing.T) {
 	}{
 		"only a version": {valid[:1], "unknown version"},
 		"newer version":  {append([]byte{2}, valid[1:]...), "unknown version"},
-		"unknown field":  {append([]byte{1, 1 << 6}, valid[2:]...), "flag bits"},
+		"unknown field":  {append([]byte{1, 1 << 7}, valid[2:]...), "flag bits"},
 		"truncated":      {valid[:len(valid)-1], "truncated"},
 	} {
 		_, err := fsm.DecodeProposal(c.data)

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // Environment is one environment of a tenant. It is immutable. Each embedded struct provides the fields and methods for one subject.

@@ -149,7 +149,7 @@ func TestDeleteEnvironment_NamesEachBlocker(t *testing.T) {
 	n := nodeWithDraftColorExperiment(t)
 	deleteDev := fsm.DeleteEnvironment{Tenant: dev.Tenant, Environment: dev.Environment}
 	promotion := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
-	n.mustApply(fsm.PutRoute{Scope: dev, Plan: shopRoutePlan()})
+	n.mustApply(putShopRoute("red", "blue", "green"))
 	var changes []string
 	for i := range 4 {
 		changes = append(

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // Results pool all users of an experiment, so edits during it matter. Since state version 4 an edit of a compared value is rejected, and
@@ -14,7 +14,10 @@ import (
 
 // checkComparedValues rejects a change to the value of a variant that a live experiment, or a live rollout with outcome metrics, compares.
 func (d experimentDraft) checkComparedValues(t *itemEdit) error {
-	if d.state.version < stateversion.Totals || t.before == nil || t.before == t.after {
+	if d.state.version < stateversion.Totals {
+		return nil
+	}
+	if t.before == nil || t.before == t.after {
 		return nil
 	}
 	for _, o := range t.oldOverrides {
@@ -60,7 +63,10 @@ func encodedValue(f *evaluator.Flag, key string) string {
 
 // recordAudienceEdits marks the live experiments whose audience the command has edited.
 func (d experimentDraft) recordAudienceEdits() {
-	if d.state.version < stateversion.Totals || len(d.env.experiments.openIDs) == 0 {
+	if d.state.version < stateversion.Totals {
+		return
+	}
+	if len(d.env.experiments.openIDs) == 0 {
 		return
 	}
 	referenced := slices.ContainsFunc(d.changedEdits, func(t *itemEdit) bool {
@@ -113,7 +119,7 @@ func (d experimentDraft) editedAudience(x *model.Experiment, own *itemEdit) stri
 // rule's own clauses.
 func audienceOf(f *evaluator.Flag, rolloutTarget string) *evaluator.Flag {
 	audience := &evaluator.Flag{Prerequisites: f.Prerequisites}
-	for _, r := range f.Rules {
+	for _, r := range f.WithoutDisabledRules().Rules {
 		// A split can pass users on to the next rule. Which single variant an earlier rule serves does not matter.
 		audience.Rules = append(audience.Rules, evaluator.Rule{If: r.If, Then: evaluator.Serve{Split: r.Then.Split}})
 		if rolloutTarget == model.TargetRule+r.ID {

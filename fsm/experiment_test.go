@@ -403,3 +403,20 @@ func addSampleCounters(n *node) {
 	}
 	require.NoError(n.t, n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(c)}).Err)
 }
+
+func TestPutExperiment_ControlOfFlagThatIsOff(t *testing.T) {
+	n := nodeWithDraftColorExperiment(t)
+	put := fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()}
+	put.Plan.Name = "edited"
+	n.putFlags(buttonServing(greenAndRed(10), `"off":"red",`))
+	require.True(t, n.mustApply(put).Changed)
+	n.requireRejected(model.KindConflict, colorExperimentTransition(model.ExperimentStart))
+
+	put.Plan.Name = "edited again"
+	n.putFlags(buttonServing(servesGreen, `"off":"blue",`))
+	n.requireInvalidField(put, "/arms/0/variant", `users currently get "blue"`)
+
+	n.putFlags(buttonServing(servesGreen, enabledField+`"off":"red",`))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "button"})
+	n.requireInvalidField(put, "/arms/0/variant", "the flag is killed")
+}

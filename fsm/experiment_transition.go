@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // experimentDraft is the view of a draft that changes experiments and their metrics.
@@ -237,6 +238,10 @@ func (d experimentDraft) prepareStart(c Command, x *model.Experiment) error {
 	if err := d.checkStartable(c, x); err != nil {
 		return err
 	}
+	if d.replacesScheduledLaunch(x) {
+		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String()},
+			textf("a schedule has enabled flag %q, so users do not get the control; disable the flag, or choose another control", x.Flag))
+	}
 	if err := d.checkTargetFree(c, x.Flag, x.Controls); err != nil {
 		return err
 	}
@@ -274,7 +279,7 @@ func (d experimentDraft) updateOverride(c Command, x *model.Experiment) {
 // checkPlan validates an experiment against its flag and returns its metrics, the primary metric first.
 //
 // The control must be the variant that the controlled default or rule serves. Keeping the control then changes no definition, and a pause
-// gives users what they had before the experiment.
+// gives users what they had before the experiment. A draft on a disabled flag may also have the off variant as its control.
 func (d experimentDraft) checkPlan(c Command, x *model.Experiment) (metrics []*model.OutcomeMetric, err error) {
 	t := d.editOf(model.ObjectFlag, x.Flag)
 	if t.after == nil {
@@ -289,6 +294,8 @@ func (d experimentDraft) checkPlan(c Command, x *model.Experiment) (metrics []*m
 		problems = problem("/flag", "experiment.config", "a config has one value; only flags have variants to compare")
 	case serve == nil:
 		problems = problem("/controls", "experiment.controls", textf("the flag has no %q: write default, or rule:ID", x.Controls))
+	case d.servesOffVariant(t) && serve.Variant != x.Control():
+		problems = checkOffControl(t, x.Control())
 	case serve.Split != nil:
 		problems = problem("/controls", "experiment.split", "it serves a split; make it serve one variant first, which becomes the control")
 	case serve.Variant != x.Control():
@@ -327,6 +334,49 @@ func (d experimentDraft) checkPlan(c Command, x *model.Experiment) (metrics []*m
 	return metrics, nil
 }
 
+// servesOffVariant reports whether all users of a flag get its off variant, whatever its default and its rules declare.
+func (d experimentDraft) servesOffVariant(t *itemEdit) bool {
+	if d.state.version < stateversion.OffAsControl {
+		return false
+	}
+	return t.flagDefinition().Off != "" && (!model.Effective(t.flagDefinition(), t.overrides).Enabled || model.Killed(t.overrides))
+}
+
+// replacesScheduledLaunch reports whether the write that starts an experiment takes from users what a schedule has released. That happens
+// if the schedule enables the flag while the request to start waits.
+func (d experimentDraft) replacesScheduledLaunch(x *model.Experiment) bool {
+	if d.state.version < stateversion.OffAsControl {
+		return false
+	}
+	t := d.editOf(model.ObjectFlag, x.Flag)
+	if t.before == nil || t.before.Flag().Enabled {
+		return false
+	}
+	served := model.Effective(t.before.Flag(), t.oldOverrides)
+	serve := model.ServeAt(served, x.Controls)
+	return served.Enabled && serve != nil && serve.Variant != x.Control()
+}
+
+// checkOffControl checks the control of a draft on a disabled or killed flag, if it differs from what the flag declares.
+func checkOffControl(t *itemEdit, control string) evaluator.Problems {
+	switch f := t.flagDefinition(); {
+	case f.Enabled && !model.Killed(t.overrides):
+		return problem("/arms/0/variant", "experiment.control",
+			textf("a schedule keeps the flag disabled, and its users do not get %q once that ends; make it serve the control", control))
+	case f.Enabled:
+		return problem(
+			"/arms/0/variant",
+			"experiment.control",
+			textf("the flag is killed, and its users do not get %q once the kill ends; "+
+				"disable the flag to start from its off variant, or make it serve the control", control),
+		)
+	case control != f.Off:
+		return problem("/arms/0/variant", "experiment.control",
+			textf("users currently get %q, so that is the control: list it first", f.Off))
+	}
+	return nil
+}
+
 // checkStartable rejects a start on an archived, disabled or killed flag, where no user would see a treatment.
 func (d experimentDraft) checkStartable(c Command, x *model.Experiment) error {
 	t := d.editOf(model.ObjectFlag, x.Flag)
@@ -335,7 +385,7 @@ func (d experimentDraft) checkStartable(c Command, x *model.Experiment) error {
 	case f.Archived:
 		reason = textf("flag %q is archived; unarchive it first", x.Flag)
 	case !f.Enabled:
-		reason = textf("flag %q is disabled, so no user would see a treatment; enable it first", x.Flag)
+		reason = textf("flag %q is disabled, so no user would see a treatment; start with --enable (the field enable in the API)", x.Flag)
 	case model.Killed(t.overrides):
 		reason = textf("flag %q is killed; unkill it first", x.Flag)
 	default:

@@ -33,7 +33,7 @@ func TestExperiment_OnlyDraftCanBeReplacedOrDeleted(t *testing.T) {
 func TestExperiment_StartsOnlyOnServedFlag(t *testing.T) {
 	for want, c := range map[string]fsm.Command{
 		"unarchive it": fsm.SetArchived{Scope: dev, Key: "button", Archived: true},
-		"enable it":    fsm.SetEnabled{Scope: dev, Key: "button"},
+		"--enable":     fsm.SetEnabled{Scope: dev, Key: "button"},
 	} {
 		n := nodeWithDraftColorExperiment(t)
 		n.mustApply(c)

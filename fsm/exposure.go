@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file decides whether a write only reduces exposure. It evaluates no contexts, and reports false whenever it is unsure.
@@ -84,17 +84,29 @@ func (d *draft) editReducesExposure(t *itemEdit) bool {
 }
 
 // onlyMovesUsersOff reports whether each user gets the same result from after as from before, or the off variant. That must also hold
-// once a disabled flag is enabled.
+// once a disabled flag or rule is enabled, so a rule can be disabled but not edited while it is.
 func onlyMovesUsersOff(before, after *evaluator.Flag, overrides []model.Override) bool {
+	if slices.ContainsFunc(after.Rules, func(r evaluator.Rule) bool { return r.Disabled && !hasRule(before, r) }) {
+		return false
+	}
+	before, after = before.WithoutDisabledRules(), after.WithoutDisabledRules()
 	rest := *before
 	rest.Enabled, rest.Rules, rest.Default = before.Enabled && after.Enabled, after.Rules, after.Default
 	if !bytes.Equal(rest.Canonical(), after.Canonical()) || (before.Default == nil) != (after.Default == nil) {
 		return false
 	}
 	c := exposureComparison{after: after, isOverridden: slices.ContainsFunc(overrides, func(x model.Override) bool {
-		return x.Owner != model.OwnerKill && x.Seat != model.TargetEnabled
+		return x.Owner != model.OwnerKill && x.Seat != model.TargetEnabled && !endsTarget(x.Schedule)
 	})}
 	return c.rulesMoveOff(before.Rules) && (after.Default == nil || c.serveMovesOff(*before.Default, *after.Default, true))
+}
+
+// hasRule reports whether a flag has the rule, enabled or disabled.
+func hasRule(f *evaluator.Flag, rule evaluator.Rule) bool {
+	return slices.ContainsFunc(f.Rules, func(r evaluator.Rule) bool {
+		r.Disabled = rule.Disabled
+		return r.ID == rule.ID && sameEncoding(r, rule)
+	})
 }
 
 // exposureComparison compares the parts of an earlier definition with those of after.

@@ -10,9 +10,9 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/renames"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // Verbs of the commands that change one flag or segment. Each of these commands may be part of a Batch.
@@ -122,6 +122,9 @@ func decodePutFlagSlow(body []byte) (Command, error) {
 func (put PutFlag) minStateVersion() int {
 	if put.Flag == nil {
 		return OldestStateVersion
+	}
+	if hasDisabledRules(put.Flag) {
+		return max(stateversion.DisabledRules, put.Flag.SchemaVersion())
 	}
 	if put.Kept != "" {
 		return max(stateversion.Undo, put.Flag.SchemaVersion())

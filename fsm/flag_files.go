@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // Between two runs of `hoist apply`, a flag can also be changed by a completed rollout, a schedule or a direct edit. Each version records
@@ -126,9 +126,12 @@ func (d *definitions) Merge(files Content, force bool) (Content, []OutOfBandWrit
 // MarkKept adds to the commands of an apply which parts Merge has kept, so that later applies keep them too. Before state version 5 it
 // returns the commands unchanged.
 func (s *State) MarkKept(commands []Command, merged Content, outOfBand []OutOfBandWrite) []Command {
+	if s.version < stateversion.Undo {
+		return commands
+	}
 	kept := map[string]string{}
 	for _, o := range outOfBand {
-		if o.Kept && s.version >= stateversion.Undo {
+		if o.Kept {
 			kept[o.Flag] = strings.TrimSpace(kept[o.Flag] + " " + o.Seat)
 		}
 	}
@@ -192,7 +195,7 @@ func mergeFlag(f *evaluator.Flag, it *item, force bool) (*evaluator.Flag, []OutO
 			out = append(out, OutOfBandWrite{Flag: f.Key, Version: it.versionOf(w), Seat: w.rolloutTarget, Serve: current, Kept: true})
 		}
 	}
-	// The files overwrite any remaining difference. That deserves a warning only if there was a manual write.
+	// The files overwrite any remaining difference. That deserves a warning only if there was a manual write, or a target has ended.
 	if digestOf(normalizeForComparison(f, now).Canonical()) == it.digest() {
 		return f, out
 	}
@@ -200,6 +203,9 @@ func mergeFlag(f *evaluator.Flag, it *item, force bool) (*evaluator.Flag, []OutO
 		if !v.isAutomatic() {
 			return f, append(out, OutOfBandWrite{Flag: f.Key, Version: v.Version})
 		}
+	}
+	if lastApplied >= 0 && restoresTarget(f, mustDecode(evaluator.FlagOf(it.versions[lastApplied].Record)), now) {
+		return f, append(out, OutOfBandWrite{Flag: f.Key, Version: it.fullVersion().Version})
 	}
 	return f, out
 }

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file compares definitions of a flag by the parts that evaluations read.
@@ -37,7 +37,8 @@ func sameParts(a, b *evaluator.Flag, parts func(*evaluator.Flag) *evaluator.Flag
 	return slices.Equal(parts(a).Canonical(), parts(b).Canonical())
 }
 
-// evaluatedParts returns a copy of a flag without its descriptive fields, its unused variants and, if it is disabled, its targeting.
+// evaluatedParts returns a copy of a flag without its descriptive fields, disabled rules and unused variants, and without its targeting if
+// it is disabled.
 func evaluatedParts(f *evaluator.Flag) *evaluator.Flag {
 	return partsServing(f, func(s evaluator.Serve) []string {
 		if s.Split == nil {
@@ -52,7 +53,7 @@ func partsServing(f *evaluator.Flag, served func(evaluator.Serve) []string) *eva
 	out := *f
 	out.Name, out.Description, out.Owner, out.Tags, out.Annotations, out.Schema, out.Temporary, out.Expires =
 		"", "", "", nil, nil, nil, false, ""
-	if out.Rules = slices.Clone(f.Rules); !f.Enabled {
+	if out.Rules = slices.Clone(f.WithoutDisabledRules().Rules); !f.Enabled {
 		out.Prerequisites, out.Rules, out.Default = nil, nil, nil
 	}
 	used := []string{f.Off}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // freezeList holds the freezes that cover an environment or some of its flags.
@@ -41,7 +41,10 @@ func (s *State) freezeTable() freezeTable { return freezeTable{s} }
 // replaces reports whether a new freeze replaces an old one. Since state version 2 the actor and the kind must match, so that a one-hour
 // freeze cannot end another operator's indefinite freeze.
 func (ft freezeTable) replaces(f, old *model.Frozen) bool {
-	return f.Same(old) && (ft.version < stateversion.Waits || f.Kind == old.Kind && model.SameApprover(f.By, old.By))
+	if ft.version < stateversion.Waits {
+		return f.Same(old)
+	}
+	return f.Same(old) && f.Kind == old.Kind && model.SameApprover(f.By, old.By)
 }
 
 // frozenError returns the error for a command that a freeze blocks. It names the actor, the reason and the end of the freeze.
@@ -290,12 +293,12 @@ func (l *freezeList) NextUnfreeze() (at int64) {
 func (ft freezeTable) removeFreeze(e *Environment, f *model.Frozen, end int64, p *Proposal) {
 	ft.domainSum.remove(freezeLeaf(e, f))
 	e.freezes = slices.DeleteFunc(slices.Clone(e.freezes), func(other *model.Frozen) bool { return other == f })
+	onlyHolds := ft.version < stateversion.Waits
 	for _, old := range e.LiveRollouts() {
 		holds := old.HoldEnd > f.Since
 		// A paused rollout gets this time back on resume, together with the pause. The timer of a rollout that waits for data keeps
 		// running.
-		if !f.Covers(old.Flag) || old.Phase == model.PhasePaused && old.Reason != model.ReasonNoData ||
-			!holds && ft.version < stateversion.Waits {
+		if !f.Covers(old.Flag) || old.Phase == model.PhasePaused && old.Reason != model.ReasonNoData || onlyHolds && !holds {
 			continue
 		}
 		// Leave the time that another freeze also covers to that freeze.

@@ -1,17 +1,19 @@
 package fsm
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/verdict"
 )
 
-// This file stores guards and their measurements. guard_start.go starts them, guard_end.go ends them, and guard_revert.go undoes a write.
-// guard_resolve.go measures an unverified write again, or accepts it.
+// This file stores guards and their measurements. guard_start.go starts them, guard_end.go ends them with the leader's verdict
+// (guard_verdict.go), and guard_revert.go undoes a write. guard_resolve.go measures an unverified write again, or accepts it.
 
 // maxEndedGuards is the number of ended guards that an environment retains.
 const maxEndedGuards = 1000
@@ -75,6 +77,9 @@ func putGuard(s *State, e *Environment, old, g *storedGuard) {
 	if g.undo != nil {
 		l = l.digest(g.undo.digest)
 	}
+	if g.undo != nil && g.undo.written != nil {
+		l = l.digest(g.undo.written.digest)
+	}
 	g.leaf = l.sum()
 	s.restSum.add(g.leaf)
 	e.guards.put(g.ID, g, g.Status == model.GuardRunning, g.Revision)
@@ -97,6 +102,11 @@ type GuardObservation struct {
 	Revision  uint64                       `json:"revision,omitzero"`   // the GuardExposure.Revision for which the clients were checked
 	Baselines map[string]model.Measurement `json:"baselines,omitempty"` // the last samples before the write, by metric name
 	Worsened  []int                        `json:"worsened,omitempty"`  // indexes of the metrics that are clearly worse
+
+	// Since state version 7.
+	Assessed []verdict.Baseline `json:"assessed,omitempty"` // replaces FailingBefore and Baselines
+	Lagging  string             `json:"lagging,omitempty"`  // see GuardExposure.Lagging
+	Wait     string             `json:"wait,omitempty"`     // the write has failed, and this is what its revert waits for
 }
 
 // update calls change with a running guard and a clone of its environment, and stores the clone if change returns true.
@@ -128,6 +138,7 @@ func (d guardDraft) storeObservations(e *Environment, old *storedGuard, delivery
 // storeMeasurements adds observations and measurements to running guards, and drops those of ended ones.
 func (d guardDraft) storeMeasurements(c Measured) {
 	for _, x := range c.Observations {
+		d.update(x.Scope, x.ID, func(e *Environment, old *storedGuard) bool { return d.storeAssessment(e, old, x) })
 		d.update(x.Scope, x.ID, func(e *Environment, old *storedGuard) bool {
 			if x.Revision != old.Exposure.Revision {
 				x.Delivery = "" // a mask has ended since the check
@@ -146,7 +157,7 @@ func (d guardDraft) storeMeasurements(c Measured) {
 			measured := &storedGuard{Guard: g, undo: old.undo}
 			putGuard(d.state, e, old, measured)
 			d.announceExcuses(e, old.Guard, g)
-			if d.storeObservations(e, measured, "", nil); g.Failed > 0 {
+			if d.storeObservations(e, measured, "", nil); g.Failed > 0 && !endsByVerdict(g) {
 				failed = append(failed, x)
 			}
 			return true
@@ -162,6 +173,9 @@ func (e *Environment) saveGuards(w *snapshotWriter) {
 	for _, g := range e.guards.getAll(e.guards.allIDs) {
 		if w.writeBytes(mustEncode(g.Guard)); g.undo != nil {
 			w.writeBytes(g.undo.encoded).writeImages(g.undo.images)
+		}
+		if g.undo != nil && endsByVerdict(g.Guard) {
+			w.writeImages(g.undo.written.images)
 		}
 		w.endRecord(recordGuard)
 	}
@@ -180,6 +194,13 @@ func (l *snapshotLoader) loadGuard(r *recordReader) error {
 			return fmt.Errorf("guard %s: %w", g.ID, err)
 		}
 		g.undo = assembleUndo(images, overrides)
+	}
+	if g.undo != nil && endsByVerdict(g.Guard) {
+		written, err := l.readImages(r)
+		if err != nil || len(written) != len(g.undo.images) {
+			return fmt.Errorf("guard %s: %w", g.ID, cmp.Or(err, errors.New("the written definitions are incomplete")))
+		}
+		g.undo.written = newDetail(nil, nil, written)
 	}
 	putGuard(l.state, l.env, nil, g)
 	return nil

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
-// A default guard does not revert a write for a metric that was already failing. This file stores the baselines, and announces the
-// failures that they excuse.
+// The failure of a metric that was already failing does not by itself revert a write. This file announces such failures, and stores the
+// baselines of the guards of state version 6.
 
 // storeBaselines stores the baselines and the worsened metrics of an observation, and reports whether the guard has changed.
 func (d guardDraft) storeBaselines(e *Environment, old *storedGuard, x GuardObservation) bool {
@@ -42,7 +42,8 @@ func keepBaselines(g, earlier *model.Guard) {
 	for i := range g.Metrics {
 		m := &g.Metrics[i]
 		if at := slices.IndexFunc(earlier.Metrics, func(old model.GuardMetric) bool { return old.Spec.Name == m.Spec.Name }); at >= 0 {
-			m.Before, m.FailingBefore = earlier.Metrics[at].Before, earlier.Metrics[at].FailingBefore && g.Suspect == ""
+			old := &earlier.Metrics[at]
+			m.Before, m.FailingBefore, m.Rising, m.Lingering = old.Before, old.FailingBefore && g.Suspect == "", old.Rising, old.Lingering
 		}
 	}
 }
@@ -51,9 +52,26 @@ func keepBaselines(g, earlier *model.Guard) {
 func (d guardDraft) announceExcuses(e *Environment, old, g *model.Guard) {
 	for i := range g.Metrics {
 		if m := &g.Metrics[i]; m.Before != nil && m.Excused > 0 && old.Metrics[i].Excused == 0 && g.Failed == 0 {
-			d.auditAndNotify(e, g, eventGuardExcuse, recordf(
-				"metric %s was already failing before the write (%s) and still is (%s); it cannot revert the write until it has recovered",
-				m.Spec.Name, cmp.Or(m.Before.Value, m.Before.Detail), cmp.Or(m.State.Newest().Value, m.State.Newest().Detail)))
+			if excuse := excuseOf(g, m); excuse != "" {
+				d.auditAndNotify(e, g, eventGuardExcuse, excuse)
+			}
 		}
 	}
+}
+
+// excuseOf describes the first failure of a metric that was already failing, or returns "" if its baseline excuses nothing.
+func excuseOf(g *model.Guard, m *model.GuardMetric) string {
+	before, now := cmp.Or(m.Before.Value, m.Before.Detail), cmp.Or(m.State.Newest().Value, m.State.Newest().Detail)
+	switch {
+	case !endsByVerdict(g):
+		return recordf(
+			"metric %s was already failing before the write (%s) and still is (%s); it cannot revert the write until it has recovered",
+			m.Spec.Name,
+			before,
+			now,
+		)
+	case g.Suspect != "":
+		return ""
+	}
+	return recordf("metric %s was already failing before the write (%s) and still is (%s)", m.Spec.Name, before, now)
 }

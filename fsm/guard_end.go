@@ -6,25 +6,28 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/verdict"
 )
 
 const (
 	verbEndGuard     = "guard.end"
 	verbCancelGuard  = "guard.cancel"
-	eventGuardFail   = "guard.fail"            // a metric has failed, and the guard waits for later ones
+	eventGuardFail   = "guard.fail"            // a metric is failing, and the write is still in effect
 	eventGuardExcuse = "guard.already-failing" // a metric that was already failing has failed again
 	eventGuardWorsen = "guard.worsened"        // such a metric is clearly worse than before the write
 	auditGuardRevert = "guard.revert"          // also in the versions and audit events of restored items
 )
 
-// EndGuard ends a running guard. The controller sends it without a result: apply derives the result from the stored measurements, and
-// reverts a failed write in the same entry. With Cancel, an operator ends the guard and keeps the write.
+// EndGuard ends a running guard. The controller sends it with its verdict, and apply reverts a failed write in the same
+// entry. With Cancel, an operator ends the guard and keeps the write.
 type EndGuard struct {
 	model.Scope
 	ID     string `json:"id"`
 	Cancel bool   `json:"cancel,omitzero"`
+
+	Verdict *verdict.Guard `json:"verdict,omitzero"` // for a guard that started since state version 7
 }
 
 var endGuardDescriptor = commandDescriptor{number: 75, decode: decode[EndGuard], permissions: verbPermissions{
@@ -36,67 +39,89 @@ var endGuardDescriptor = commandDescriptor{number: 75, decode: decode[EndGuard],
 func (end EndGuard) Verb() string { return ifElse(end.Cancel, verbCancelGuard, verbEndGuard) }
 
 func (EndGuard) descriptor() *commandDescriptor { return &endGuardDescriptor }
-func (EndGuard) minStateVersion() int           { return stateversion.Guards }
 func (end EndGuard) target() model.Target       { return end.Target(model.ObjectGuard, end.ID) }
-func (end EndGuard) check() evaluator.Problems  { return checkKey("/id", end.ID) }
 func (end EndGuard) apply(d *draft) error       { return d.guards().end(end) }
+
+func (end EndGuard) minStateVersion() int {
+	return ifElse(end.Verdict != nil, stateversion.GuardVerdicts, stateversion.Guards)
+}
+
+func (end EndGuard) check() evaluator.Problems {
+	return append(checkKey("/id", end.ID), checkGuardVerdict(end.Verdict)...)
+}
 
 func (d guardDraft) end(c EndGuard) error {
 	old, ok := d.env.guards.get(c.ID)
-	if !ok {
-		return notFoundError(c, "guard not found; hoist guard list shows the IDs")
-	}
-	stateError := &model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String(), State: string(old.Status)}
-	var g *model.Guard
 	switch {
+	case !ok:
+		return notFoundError(c, "guard not found; hoist guard list shows the IDs")
 	case c.Cancel && old.Status == model.GuardCancelled:
 		return nil
 	case old.Status != model.GuardRunning:
-		return withDetail(stateError, textf("the guard has already ended as %s", old.Status))
+		return withDetail(&model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String(), State: string(old.Status)},
+			textf("the guard has already ended as %s", old.Status))
 	case c.Cancel:
-		g = old.Cancelled(d.proposal.Comment)
+		d.storeEnded(old, old.Cancelled(d.proposal.Comment), old.undo)
+		return nil
 	case d.proposal.ControllerTerm == 0:
 		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
 			"the end of a guard must include the controller's term")
-	case !d.env.GuardCanEnd(c.ID, d.state.now):
-		return withDetail(stateError, "the guard has no result yet")
-	case old.StartVersion >= stateversion.Undo && d.env.isUndone(old):
-		g = old.Cancelled(recordf("the write was already undone"))
-		g.Undone = true
-	default:
-		g = d.env.concludeGuard(old)
+	case endsByVerdict(old.Guard):
+		return d.applyVerdict(c, old)
 	}
-	return d.storeResult(c, old, g)
+	return d.endWithoutVerdict(c, old)
 }
 
-// storeResult replaces a running guard with its result g, and reverts its write if g has that status.
-func (d guardDraft) storeResult(c EndGuard, old *storedGuard, g *model.Guard) error {
-	if g.Status == model.GuardReverted {
-		// The dry run includes the validation of references and overrides, so the guard ends even if the revert is impossible.
-		if _, err := d.dryRun(func(t *draft) error { return t.guards().revert(c, old) }); err != nil {
-			g.Status, g.Conflict = model.GuardConflict, conflictText(err)
-		} else if err := d.revert(c, old); err != nil {
-			return err
-		} else {
-			d.markPromotionRolledBack(c, g)
-		}
+func noResultError(c EndGuard, g *storedGuard) error {
+	return withDetail(&model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String(), State: string(g.Status)},
+		"the guard has no result yet")
+}
+
+// undoneGuard returns the result of a guard whose objects have their earlier definitions again.
+func undoneGuard(running *storedGuard) *model.Guard {
+	g := running.Cancelled(recordf("the write was already undone"))
+	g.Undone = true
+	return g
+}
+
+// revertAndEnd reverts the write of a running guard, and replaces the guard with its result g.
+func (d guardDraft) revertAndEnd(c EndGuard, old *storedGuard, g *model.Guard, revert func(guardDraft) error) error {
+	// The dry run includes the validation of references and overrides, so the guard ends even if the revert is impossible.
+	if _, err := d.dryRun(func(t *draft) error { return revert(t.guards()) }); err != nil {
+		g.Status, g.Conflict = model.GuardConflict, conflictText(err)
+	} else if err := revert(d); err != nil {
+		return err
+	} else if g.Status == model.GuardReverted {
+		d.markPromotionRolledBack(c, g)
 	}
 	d.storeEnded(old, g, old.undo)
 	return nil
 }
 
+// canBeResolved reports whether an ended guard leaves its write to ResolveGuard.
+func (d guardDraft) canBeResolved(g *model.Guard) bool {
+	if d.state.version < stateversion.UnverifiedWrites {
+		return false
+	}
+	return !g.Settled()
+}
+
 // storeEnded stores and announces the result of a guard. An unverified write keeps what it needs to be measured again.
 func (d guardDraft) storeEnded(old *storedGuard, g *model.Guard, undo *guardUndo) {
 	g.Ended, g.EndRevision = d.state.now, d.state.index
-	if !g.Settled() && d.state.version >= stateversion.UnverifiedWrites {
-		g.Written, g.Retained = g.Definitions, g.Unverified() && g.StartVersion >= stateversion.Undo
+	if d.canBeResolved(g) {
+		canBeMeasured := g.StartVersion >= stateversion.Undo
+		g.Written, g.Retained = g.Definitions, g.Retained || g.Unverified() && canBeMeasured
 	}
-	d.settleMarks(g)
+	d.settleMarks(g, undo)
 	if !g.Retained {
 		undo, g.Unmeasured = nil, nil
 	}
 	putGuard(d.state, d.env, old, &storedGuard{Guard: g, undo: undo})
 	d.otherDataChanged = true
+	if g.Status == model.GuardInconclusive && g.FailingAndLive() { // the event of that status is not critical
+		d.auditAndNotify(d.env, g, eventGuardFail, g.Reason)
+	}
 	d.auditAndNotify(d.env, g, guardEvents[g.Status].verb, g.Reason)
 	if g.Retained {
 		d.limitRetainedUndo()
@@ -107,69 +132,19 @@ func (d guardDraft) storeEnded(old *storedGuard, g *model.Guard, undo *guardUndo
 // is a recovery while anything else masks the write.
 func (e *Environment) concludeGuard(running *storedGuard) *model.Guard {
 	g := running.Concluded()
-	if g.Status != model.GuardPassed || g.StartVersion < stateversion.GuardMarks {
+	if g.StartVersion < stateversion.GuardMarks {
+		return g
+	}
+	if g.Status != model.GuardPassed {
 		return g
 	}
 	hadFailures := slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool { return !m.State.DryRun && m.State.Failed > 0 })
 	if mask := e.maskOf(running, !hadFailures); mask != "" {
 		g.Status, g.Reason = model.GuardInconclusive, recordf("users did not get the write at the end of the guard: %s", mask)
 	} else if len(g.Unmeasured) > 0 {
-		g.Status = model.GuardNotMeasured
-		g.Reason = recordf("no metric failed, but users could not get all of the write: %s", unmeasuredReason(g))
+		markUnmeasured(g, recordf("no metric failed, but users could not get all of the write: %s", unmeasuredReason(g)))
 	}
 	return g
-}
-
-// GuardCanEnd reports whether a running guard has its result.
-//
-// A failed guard waits for later guards of the same objects until they have ended or were measured healthy. If they fail too, the writes
-// are reverted newest first. Without the wait, the earlier guard would end in a conflict although a revert becomes possible a moment later.
-func (l *guardList) GuardCanEnd(id string, now int64) bool {
-	g, ok := l.guards.get(id)
-	if !ok || g.Status != model.GuardRunning || !g.Decided(now) {
-		return false
-	}
-	return !slices.ContainsFunc(l.awaitedBy(g), func(later *storedGuard) bool {
-		return g.StartVersion < stateversion.GuardExposure || later.Failed > 0 || now < g.Failed+int64(later.NextResultWithin())
-	})
-}
-
-// awaitedBy returns the later guards of the same objects that were not measured healthy since a running guard has failed.
-func (l *guardList) awaitedBy(g *storedGuard) []*storedGuard {
-	if g.Failed == 0 {
-		return nil
-	}
-	later := l.guards.getAll(l.guards.openIDs[slices.Index(l.guards.openIDs, g.ID)+1:])
-	return slices.DeleteFunc(later, func(other *storedGuard) bool { return other.HealthySince(g.Failed) || !g.undo.overlaps(other.undo) })
-}
-
-// GuardWait describes what a failed guard waits for, or returns "" if its end is imminent.
-func (l *guardList) GuardWait(id string) string {
-	g, ok := l.guards.get(id)
-	if !ok || g.Status != model.GuardRunning || g.StartVersion < stateversion.GuardExposure {
-		return ""
-	}
-	var longest *storedGuard
-	for _, later := range l.awaitedBy(g) {
-		if later.Failed == 0 && (longest == nil || later.NextResultWithin() > longest.NextResultWithin()) {
-			longest = later
-		}
-	}
-	if longest == nil {
-		return ""
-	}
-	return recordf("%s; the revert waits up to %s for guard %s of a later write",
-		g.Concluded().Reason, longest.NextResultWithin(), longest.ID)
-}
-
-// notifyWait reports the failure of a guard that cannot end yet.
-func (d guardDraft) notifyWait(scope model.Scope, id string) {
-	e, _ := d.state.Environment(scope.Tenant, scope.Environment)
-	if g, ok := e.guards.get(id); ok && !e.isUndone(g) {
-		if reason := e.GuardWait(id); reason != "" {
-			d.auditAndNotify(e, g.Guard, eventGuardFail, reason)
-		}
-	}
 }
 
 // markPromotionRolledBack updates the promotion, if any, that a guard has reverted.
@@ -246,7 +221,7 @@ func GuardNotification(g *model.Guard, row *model.Audit) Notification {
 	}
 	kind := cmp.Or(runningGuardEvents[row.Verb], guardEvents[status].notice)
 	needsHuman := status == model.GuardConflict || status == model.GuardNoData || status == model.GuardInconclusive ||
-		row.Verb == eventGuardWorsen
+		row.Verb == eventGuardWorsen || row.Verb == eventGuardFail && row.Index == g.EndRevision && endsByVerdict(g)
 	data := struct {
 		Guard      string            `json:"guard"`
 		Status     model.GuardStatus `json:"status"`

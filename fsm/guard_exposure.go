@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // Healthy metrics are evidence only for a write that users get. This file determines whether kills or overrides mask a guarded write;
@@ -26,7 +26,8 @@ func (e *Environment) GuardMask(id string) string {
 
 // maskOf implements GuardMask. It ignores the masks that the guard had from its start, and with onlyKills all causes but kills.
 func (e *Environment) maskOf(g *storedGuard, onlyKills bool) string {
-	if !onlyKills && g.StartVersion >= stateversion.GuardMarks && e.revision != g.Revision {
+	laterWritesMask := g.StartVersion >= stateversion.GuardMarks
+	if laterWritesMask && !onlyKills && e.revision != g.Revision {
 		for i := range g.undo.images {
 			if mask := e.laterWriteMask(&g.undo.images[i], g); mask != "" {
 				return mask
@@ -77,6 +78,19 @@ func (g *killGraph) usesSegment(node string) bool {
 	return ok && it.refs != nil && len(it.refs.Segments) > 0 && !archivedRecord(it.Record)
 }
 
+// killServesCurrentOff reports whether a guard takes a new off variant of a killed flag for served.
+func killServesCurrentOff(guard *storedGuard) bool {
+	return guard.StartVersion < stateversion.GuardMarks
+}
+
+// killServesWrite reports whether the kill of a flag gives all users what the guarded definition would give them.
+func (g *killGraph) killServesWrite(guard *storedGuard, written *evaluator.Flag) bool {
+	if guard.StartVersion < stateversion.UnverifiedWrites {
+		return false
+	}
+	return g.env.servesOnlyKillResult(written, guard.Revision)
+}
+
 // flagMask returns why users do not get the write to a flag, or "" if they do or if there is nothing to measure.
 func (g *killGraph) flagMask(m *undoImage, guard *storedGuard, onlyKills bool) string {
 	overrides, undo := g.env.Overrides(m.key), guard.undo.overrides[m.key]
@@ -93,9 +107,8 @@ func (g *killGraph) flagMask(m *undoImage, guard *storedGuard, onlyKills bool) s
 	}
 	switch killed := g.turnedOffBy(m.key); {
 	case killed == "":
-	case previous != nil && !sameOffVariant(previous, now) && (killed != m.key || guard.StartVersion < stateversion.GuardMarks):
-	case killed == m.key && guard.StartVersion >= stateversion.UnverifiedWrites && !changesOverrides &&
-		g.env.servesOnlyKillResult(now, guard.Revision):
+	case previous != nil && !sameOffVariant(previous, now) && (killed != m.key || killServesCurrentOff(guard)):
+	case killed == m.key && !changesOverrides && g.killServesWrite(guard, now):
 		return ""
 	case killed == m.key:
 		return recordf("flag %s was killed", m.key)

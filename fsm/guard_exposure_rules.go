@@ -19,7 +19,7 @@ func (g *killGraph) ruleMask(same flagComparison, previous, now *evaluator.Flag)
 	killed := ""
 	withoutBlockedRules := func(f *evaluator.Flag) *evaluator.Flag {
 		out := *f
-		out.Rules = slices.DeleteFunc(slices.Clone(f.Rules), func(r evaluator.Rule) bool {
+		out.Rules = slices.DeleteFunc(slices.Clone(f.WithoutDisabledRules().Rules), func(r evaluator.Rule) bool {
 			by := g.killBlocking(r.If)
 			if by != "" {
 				killed = by
@@ -120,7 +120,7 @@ func withoutRedundantRules(f *evaluator.Flag) *evaluator.Flag {
 	if f.Default == nil {
 		return f
 	}
-	out := *f
+	out := *f.WithoutDisabledRules()
 	for variant, weight := range weightsOf(*f.Default) {
 		for n := len(out.Rules); weight == int(model.All) && n > 0 && weightsOf(out.Rules[n-1].Then)[variant] == weight; n-- {
 			out.Rules = out.Rules[:n-1]

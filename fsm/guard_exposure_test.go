@@ -45,7 +45,7 @@ func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 	}{
 		"served":                      {write: change},
 		"killed afterwards":           {write: change, after: []fsm.Command{kill}, masked: "flag a was killed"},
-		"killed before":               {before: []fsm.Command{kill}, write: splitFlagCommand(t, "r", "on", 50), masked: "flag a was killed"},
+		"killed before":               {before: []fsm.Command{kill}, write: putSplitOfFlagA(t, "r", "on", 50), masked: "flag a was killed"},
 		"serves what the kill serves": {before: []fsm.Command{kill}, write: change},
 		"one of two killed": {
 			write: devBatch(change, servesOff(flagServingOn("b", ""))), after: []fsm.Command{kill}, masked: "flag a was killed",
@@ -53,8 +53,8 @@ func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 		"killed briefly":      {write: change, after: []fsm.Command{kill, fsm.Unkill{Scope: dev, Key: "a"}}},
 		"disabled afterwards": {write: change, after: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "a"}}, masked: "turned off flag a"},
 		"replaced afterwards": {
-			write: splitFlagCommand(t, "r", "on", 50), masked: "replaced the change of flag a",
-			before: []fsm.Command{splitFlagCommand(t, "r", "on", 10)}, after: []fsm.Command{splitFlagCommand(t, "r", "on", 0)},
+			write: putSplitOfFlagA(t, "r", "on", 50), masked: "replaced the change of flag a",
+			before: []fsm.Command{putSplitOfFlagA(t, "r", "on", 10)}, after: []fsm.Command{putSplitOfFlagA(t, "r", "on", 0)},
 		},
 		"extended afterwards": {write: change, after: []fsm.Command{servesOff(flagWithPrerequisites("a", "b"))}},
 		"prerequisite disabled": {
@@ -135,6 +135,30 @@ func TestGuard_IgnoresLaggingClientsIfNoResultChanges(t *testing.T) {
 
 func TestGuard_FailureIsAnnouncedAndWaitIsBounded(t *testing.T) {
 	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.mustApply(putSplitOfFlagA(t, "r", "on", 10))
+	first, second := n.applyWithOneMinuteGuard(
+		putSplitOfFlagA(t, "r", "on", 50),
+	), n.applyWithOneMinuteGuard(
+		putSplitOfFlagA(t, "r", "on", 80),
+	)
+	n.measureGuard(first, model.VerdictFailed)
+	failed := n.now
+	receiver, _ := n.store.State().Receiver("on-call")
+	require.Len(t, receiver.Waiting(), 3)
+	assert.Equal(t, "guard.failed", receiver.Waiting()[2].Kind)
+	assert.Contains(t, n.devEnv().GuardWait(first), "waits up to 35s for guard "+second)
+
+	n.now = failed + 34_000
+	assert.ErrorContains(t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: first}), "no result yet")
+	n.now = failed + 35_000
+	assert.Equal(t, model.GuardConflict, n.reloadAndEndGuard(first).Status)
+
+	assert.Equal(t, model.GuardReverted, n.failGuard(second).Status)
+	assert.InDelta(t, 10, n.percentServedOn("a"), 2, "a definition that has failed its guard is not restored")
+}
+
+func TestGuard_OfVersion6AnnouncesFailureAndBoundsWait(t *testing.T) {
+	n := guardNodeOfVersion(t, 6)
 	first, second := n.applyWithOneMinuteGuard(
 		editDescriptionCommand(t, "a", "bad"),
 	), n.applyWithOneMinuteGuard(
@@ -192,7 +216,7 @@ func TestGuard_NeedsDeliveryOfEndedMask(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := nodeWithGuardTemplateAndFlagsAB(t)
-			id := n.applyWithOneMinuteGuard(splitFlagCommand(t, "r", "on", 50))
+			id := n.applyWithOneMinuteGuard(putSplitOfFlagA(t, "r", "on", 50))
 			n.observeGuard(fsm.GuardObservation{ID: id, Delivery: model.GuardDelivered})
 			for _, enabled := range []bool{false, true} {
 				n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: enabled})
@@ -216,7 +240,7 @@ func TestGuard_NeedsDeliveryOfEndedMask(t *testing.T) {
 func TestGuard_MeasuredAgainNeedsDeliveryOfUnkill(t *testing.T) {
 	n := nodeWithGuardTemplateAndFlagsAB(t)
 	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
-	id := n.applyWithOneMinuteGuard(splitFlagCommand(t, "r", "on", 50))
+	id := n.applyWithOneMinuteGuard(putSplitOfFlagA(t, "r", "on", 50))
 	n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
 	unkill := n.devEnv().Revision()
 	n.mustApply(fsm.ResolveGuard{Scope: dev, ID: id})

@@ -78,7 +78,7 @@ func flagParts(f *evaluator.Flag) map[string]string {
 	} {
 		parts[name] = string(mustEncode(part))
 	}
-	for _, r := range f.Rules {
+	for _, r := range f.WithoutDisabledRules().Rules {
 		r.Description = ""
 		parts["rule/"+r.ID] = string(mustEncode(r))
 	}

@@ -4,11 +4,10 @@ import (
 	"encoding/hex"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // A guard that fails after a healthy baseline marks the definitions of its write. The marks are the Definitions of the ended guard. This
@@ -71,12 +70,12 @@ func normalizeResults(f *evaluator.Flag) *evaluator.Flag {
 	return out
 }
 
-// itemResults is resultsDigest for a stored item, which may be nil.
-func itemResults(kind model.ObjectKind, it *item) string {
+// itemResults returns the results of a stored item, which may be nil.
+func itemResults(kind model.ObjectKind, it *item) *objectResults {
 	if it == nil {
-		return resultsDigest(kind, nil)
+		return newObjectResults(kind, nil)
 	}
-	return resultsDigest(kind, it.fullVersion().Record)
+	return newObjectResults(kind, it.fullVersion().Record)
 }
 
 func hasExpired(mark model.GuardDefinition, now int64) bool {
@@ -88,10 +87,10 @@ func (l *guardList) hasMark(node string) bool {
 	return slices.ContainsFunc(l.marking, func(g *model.Guard) bool { return g.Definitions[node].Results != "" })
 }
 
-// markedBy returns the newest guard that has marked a definition, or nil.
-func (l *guardList) markedBy(node, results string, now int64) *model.Guard {
+// markedBy returns the newest guard with a mark that a definition serves, or nil.
+func (l *guardList) markedBy(node string, results *objectResults, now int64) *model.Guard {
 	for _, g := range slices.Backward(l.marking) {
-		if mark := g.Definitions[node]; mark.Results == results && !hasExpired(mark, now) {
+		if mark := g.Definitions[node]; results.serves(mark) && !hasExpired(mark, now) {
 			return g
 		}
 	}
@@ -112,65 +111,22 @@ func (l *guardList) indexMarks(id string, g *model.Guard) {
 	}
 }
 
-// restoredMark returns the guard that has marked a definition which an undo restores, or nil. Turning a flag off does not count.
-func (d guardDraft) restoredMark(c Command) *model.Guard {
-	if _, byGuard := c.(EndGuard); byGuard || len(d.before.marking) == 0 {
-		return nil
-	}
-	for _, t := range d.changedEdits {
-		if !t.isRestored() || t.before == t.after || !d.before.hasMark(t.node) || t.onlyFavorsSafeVariant() {
-			continue
-		}
-		var record []byte
-		if t.after != nil {
-			record = t.after.Record
-		}
-		results := resultsDigest(t.kind, record)
-		if g := d.before.markedBy(t.node, results, d.state.now); g != nil && results != itemResults(t.kind, t.before) {
-			return g
-		}
-	}
-	return nil
-}
-
-// repeatGuard returns a new guard with the metrics and the duration of an ended one, whose template may no longer exist.
-func repeatGuard(ended *model.Guard, now int64) *model.Guard {
-	g := &model.Guard{
-		Status: model.GuardRunning, Template: ended.Template, Args: ended.Args, Notify: ended.Notify,
-		Started: now, Until: now + ended.Until - ended.Started,
-	}
-	for i := range ended.Metrics {
-		m := &ended.Metrics[i]
-		g.Metrics = append(g.Metrics, model.GuardMetric{
-			Spec: m.Spec, State: model.MetricState{Name: m.Spec.Name, Index: i, DryRun: m.State.DryRun, Phase: model.RunPending},
-		})
-	}
-	return g
-}
-
-// recordDefinitions sets the Definitions and the Suspect of the new guard of a recorded write.
+// recordDefinitions sets the Definitions of the new guard of a recorded write.
 func (d guardDraft) recordDefinitions(g *model.Guard) {
 	if g.StartVersion < stateversion.GuardMarks {
 		return
 	}
+	if !endsByVerdict(g) {
+		g.Suspect = d.suspicionOfVersion6(g)
+	}
 	definitions := map[string]model.GuardDefinition{}
 	for _, t := range d.changedEdits {
-		if g.Suspect == "" && t.after != nil && model.Killed(t.oldOverrides) && !model.Killed(t.overrides) {
-			g.Suspect = recordf("the write ends the kill of flag %s", t.key)
+		if len(definitions) == maxGuardDefinitions {
+			break
 		}
-		hasRoom := len(definitions) < maxGuardDefinitions
-		if !hasRoom && (g.Suspect != "" || !d.before.hasMark(t.node)) {
-			continue
-		}
-		it, _ := d.env.item(t.kind, t.key)
-		results := itemResults(t.kind, it)
-		changed := results != itemResults(t.kind, t.before) && !t.onlyFavorsSafeVariant()
-		marking := d.before.markedBy(t.node, results, d.state.now)
-		if marking != nil && changed && g.Suspect == "" && !d.isHeldByKill(g, t.node) {
-			g.Suspect = recordf("this definition of %s %s has failed guard %s", t.kind, t.key, marking.ID)
-		}
-		if hasRoom && (changed || marking != nil) {
-			definitions[t.node] = model.GuardDefinition{Results: results}
+		if results := d.env.resultsOf(t.node); t.servesOtherResults(results) || marksUnkill(g, t) ||
+			d.before.markedBy(t.node, results, d.state.now) != nil {
+			definitions[t.node] = t.guardDefinition(g, results)
 		}
 	}
 	if len(definitions) > 0 {
@@ -178,31 +134,80 @@ func (d guardDraft) recordDefinitions(g *model.Guard) {
 	}
 }
 
+// guardDefinition returns the mark that an item edit with the given results gets if its guard fails. An unkill changes every result.
+func (ie *itemEdit) guardDefinition(g *model.Guard, results *objectResults) model.GuardDefinition {
+	mark := model.GuardDefinition{Results: results.digest}
+	if !endsByVerdict(g) {
+		return mark
+	}
+	change := ie.change()
+	if change.endsKill() {
+		change.before = nil
+	}
+	if before := itemResults(ie.kind, change.before); change.before == nil || before.parts() != nil {
+		mark.Changes = results.changesSince(ie.kind, before)
+	}
+	if ie.kind == model.ObjectFlag && ie.after != nil {
+		flagChange := newCandidateChange(change)
+		mark.Candidates = raisedCandidates(flagChange.old, flagChange.flag)
+	}
+	return mark
+}
+
+// repeatsMark reports whether a write that has passed or was accepted serves a mark. current has the present results of its object.
+func repeatsMark(written, mark model.GuardDefinition, current *objectResults) bool {
+	return written.Results == mark.Results || mark.Changes != "" && written.Changes == mark.Changes ||
+		written.Results == current.digest && current.serves(mark)
+}
+
+// marksUnkill reports whether a guard that fails marks the definition that an unkill serves.
+func marksUnkill(g *model.Guard, t *itemEdit) bool {
+	if !endsByVerdict(g) {
+		return false
+	}
+	return t.change().endsKill()
+}
+
+// servesOtherResults reports whether an item edit with the given results does more than move users to the safe variant.
+func (ie *itemEdit) servesOtherResults(results *objectResults) bool {
+	return results.digest != itemResults(ie.kind, ie.before).digest && !ie.onlyFavorsSafeVariant()
+}
+
 // settleMarks turns the Definitions of a guard that ends into marks, or else drops them. A pass ends the marks of its definitions.
-func (d guardDraft) settleMarks(g *model.Guard) {
+func (d guardDraft) settleMarks(g *model.Guard, undo *guardUndo) {
 	written := g.Definitions
 	if g.Definitions = nil; len(written) == 0 {
 		return
 	}
+	results := cacheResults(d.env.resultsOf)
 	if g.Status == model.GuardPassed {
 		d.updateMarks(func(node string, mark model.GuardDefinition) (model.GuardDefinition, bool) {
-			return mark, mark.ServedSince == 0 || mark.Results != written[node].Results
+			return mark, mark.ServedSince == 0 || written[node].Results == "" || !repeatsMark(written[node], mark, results(node))
 		})
 	}
-	if g.Status == model.GuardCancelled && !g.Undone || !slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool {
-		return !m.State.DryRun && m.HasFailed() && wasHealthyBefore(g, &m)
-	}) {
+	if !isBlamed(g) {
 		return
 	}
 	marks := make(map[string]model.GuardDefinition, len(written))
 	for node, mark := range written {
-		if !d.isHeldByKill(g, node) {
-			marks[node] = d.withServedSince(node, mark)
+		// The revert of an unkill restores the earlier kill, but users did get the definition.
+		if key, isFlag := flagKey(node); !d.isHeldByKill(g, node) || endsByVerdict(g) && isFlag && undo.overrides[key].Kill != nil {
+			marks[node] = d.withServedSince(node, mark, results(node))
 		}
 	}
 	if len(marks) > 0 {
 		g.Definitions = marks
 	}
+}
+
+// isBlamed reports whether a guard that ends marks its definitions.
+func isBlamed(g *model.Guard) bool {
+	if endsByVerdict(g) {
+		return g.Blamed
+	}
+	return (g.Status != model.GuardCancelled || g.Undone) && slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool {
+		return !m.State.DryRun && m.HasFailed() && wasHealthyBefore(g, &m)
+	})
 }
 
 // isHeldByKill reports whether a flag was killed before a guard's write and still is, so that its definition cannot be at fault.
@@ -212,21 +217,9 @@ func (d guardDraft) isHeldByKill(g *model.Guard, node string) bool {
 	return isFlag && kill != nil && kill.Revision < g.Revision
 }
 
-// wasHealthyBefore reports whether a metric had a healthy baseline. Without a baseline, a healthy measurement of the guard counts as one,
-// and so does a guard that the caller requested after its metrics were tested.
-func wasHealthyBefore(g *model.Guard, m *model.GuardMetric) bool {
-	if m.Before != nil {
-		return m.Before.Verdict == model.VerdictSuccessful
-	}
-	return !g.ByPolicy || m.State.Successful > 0
-}
-
-// withServedSince starts or stops the clock of a mark, depending on whether the object has the marked definition and is not killed.
-func (d guardDraft) withServedSince(node string, mark model.GuardDefinition) model.GuardDefinition {
-	it, _ := d.env.itemByNode(node)
-	kind, key, _ := strings.Cut(node, "/")
-	killed := model.ObjectKind(kind) == model.ObjectFlag && model.Killed(d.env.Overrides(key))
-	if killed || itemResults(model.ObjectKind(kind), it) != mark.Results {
+// withServedSince starts or stops the clock of a mark, depending on whether the object's results serve it and the object is not killed.
+func (d guardDraft) withServedSince(node string, mark model.GuardDefinition, results *objectResults) model.GuardDefinition {
+	if key, isFlag := flagKey(node); isFlag && model.Killed(d.env.Overrides(key)) || !results.serves(mark) {
 		mark.ServedSince = 0
 	} else if mark.ServedSince == 0 {
 		mark.ServedSince = d.state.now
@@ -239,7 +232,7 @@ func (d guardDraft) trackMarks() {
 	if !slices.ContainsFunc(d.changedEdits, func(t *itemEdit) bool { return d.env.hasMark(t.node) }) {
 		return
 	}
-	changed := make(map[string]bool, len(d.changedEdits))
+	changed, results := make(map[string]bool, len(d.changedEdits)), cacheResults(d.env.resultsOf)
 	for _, t := range d.changedEdits {
 		changed[t.node] = true
 	}
@@ -247,8 +240,17 @@ func (d guardDraft) trackMarks() {
 		if !changed[node] {
 			return mark, true
 		}
-		return d.withServedSince(node, mark), !hasExpired(mark, d.state.now)
+		next := d.withServedSince(node, mark, results(node))
+		return next, !hasExpired(mark, d.state.now) && !d.hasRolledOut(node, next)
 	})
+}
+
+// hasRolledOut reports whether the write completes a rollout or an experiment, and so serves a marked definition.
+func (d guardDraft) hasRolledOut(node string, mark model.GuardDefinition) bool {
+	if d.state.version < stateversion.GuardVerdicts {
+		return false
+	}
+	return d.editsByNode[node].completed != nil && mark.ServedSince > 0
 }
 
 // updateMarks replaces each mark of the environment with the result of update, or ends it if keep is false.

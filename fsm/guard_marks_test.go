@@ -12,8 +12,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// splitFlagCommand returns a write of flag a with one rule that serves a percentage of users the value true.
-func splitFlagCommand(t testing.TB, rule, variant string, percent int) fsm.Command {
+// putSplitOfFlagA returns a write of flag a with one rule that serves a percentage of users the value true.
+func putSplitOfFlagA(t testing.TB, rule, variant string, percent int) fsm.Command {
 	return putFlagCommand(t, fmt.Sprintf(`{"key":"a","type":"boolean","enabled":true,"off":"off","default":{"variant":"off"},
 		"variants":[{"key":%[2]q,"value":true},{"key":"off","value":false}],"rules":[{"id":%[1]q,"then":{"split":{
 		"weights":[{"variant":%[2]q,"weight":%[3]d},{"variant":"off","weight":%[4]d}]}}}]}`,
@@ -27,16 +27,16 @@ func (n *node) isSuspect(c fsm.Command) bool {
 }
 
 func TestGuardMarks_CompareResults(t *testing.T) {
-	bad, deletion := splitFlagCommand(t, "r", "on", 50), fsm.DeleteFlag{Scope: dev, Key: "a"}
+	bad, deletion := putSplitOfFlagA(t, "r", "on", 50), fsm.DeleteFlag{Scope: dev, Key: "a"}
 	segment := func(members string) fsm.Command { return putSegmentCommand(t, `{"key":"s","include":[`+members+`]}`) }
 	for name, c := range map[string]struct {
 		failed, next fsm.Command
 		want         bool
 	}{
 		"same write":       {bad, bad, true},
-		"other names":      {bad, splitFlagCommand(t, "renamed", "yes", 50), true},
+		"other names":      {bad, putSplitOfFlagA(t, "renamed", "yes", 50), true},
 		"within a batch":   {bad, devBatch(editDescriptionCommand(t, "b", "text"), bad), true},
-		"other percentage": {bad, splitFlagCommand(t, "r", "on", 5), false},
+		"other percentage": {bad, putSplitOfFlagA(t, "r", "on", 5), false},
 		"deletion":         {deletion, deletion, true},
 		"description":      {editDescriptionCommand(t, "a", "text"), editDescriptionCommand(t, "a", "text"), false},
 		"same members":     {segment(`"u","v"`), segment(`"v","u"`), true},
@@ -58,7 +58,7 @@ func TestGuardMarks_EndAfterServedHour(t *testing.T) {
 		"59 minutes": {minutes: 59, marked: true}, "an hour": {minutes: 60}, "killed": {minutes: 120, killed: true, marked: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, bad := nodeWithGuardTemplateAndFlagsAB(t), splitFlagCommand(t, "r", "on", 50)
+			n, bad := nodeWithGuardTemplateAndFlagsAB(t), putSplitOfFlagA(t, "r", "on", 50)
 			n.failGuard(n.applyWithOneMinuteGuard(bad))
 			n.now += 2 * 3_600_000 // the definition is not served meanwhile
 			n.mustApply(bad)
@@ -66,7 +66,7 @@ func TestGuardMarks_EndAfterServedHour(t *testing.T) {
 				n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
 			}
 			n.now += c.minutes * 60_000
-			n.mustApply(splitFlagCommand(t, "r", "on", 40))
+			n.mustApply(putSplitOfFlagA(t, "r", "on", 40))
 			n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
 			assert.Equal(t, c.marked, n.isSuspect(bad))
 		})
@@ -76,7 +76,7 @@ func TestGuardMarks_EndAfterServedHour(t *testing.T) {
 func TestGuardMarks_GuardUndo(t *testing.T) {
 	for _, byPolicy := range []bool{false, true} {
 		n := nodeWithGuardTemplateAndFlagsAB(t)
-		failed := n.failGuard(n.applyWithOneMinuteGuard(splitFlagCommand(t, "r", "on", 50)))
+		failed := n.failGuard(n.applyWithOneMinuteGuard(putSplitOfFlagA(t, "r", "on", 50)))
 		if byPolicy {
 			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(guardMinute)}})
 		} else {
@@ -103,31 +103,31 @@ func TestGuardMarks_IgnoreOffVariantThatNoUserGets(t *testing.T) {
 }
 
 func TestGuardMarks_GuardOnlyUndosThatRaiseExposure(t *testing.T) {
-	n, bad := nodeWithGuardTemplateAndFlagsAB(t), splitFlagCommand(t, "r", "on", 50)
+	n, bad := nodeWithGuardTemplateAndFlagsAB(t), putSplitOfFlagA(t, "r", "on", 50)
 	failed := n.failGuard(n.applyWithOneMinuteGuard(bad))
 	n.mustApply(bad)
 	assert.Empty(t, n.devEnv().RunningGuards(), "an ordinary write")
 
-	require.Equal(t, model.GuardReverted, n.failGuard(n.applyWithOneMinuteGuard(splitFlagCommand(t, "r", "on", 10))).Status)
+	require.Equal(t, model.GuardReverted, n.failGuard(n.applyWithOneMinuteGuard(putSplitOfFlagA(t, "r", "on", 10))).Status)
 	assert.Empty(t, n.devEnv().RunningGuards(), "the revert of a guard")
 
-	n.mustApply(splitFlagCommand(t, "r", "on", 90))
+	n.mustApply(putSplitOfFlagA(t, "r", "on", 90))
 	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "a", Revision: failed.Revision})
 	assert.Empty(t, n.devEnv().RunningGuards(), "an undo that moves users to the off variant")
 }
 
 func TestGuardMarks_AreNotSetByCancelledGuard(t *testing.T) {
 	n := nodeWithGuardTemplateAndFlagsAB(t)
-	id := n.applyWithOneMinuteGuard(splitFlagCommand(t, "r", "on", 50))
+	id := n.applyWithOneMinuteGuard(putSplitOfFlagA(t, "r", "on", 50))
 	n.measureGuard(id, model.VerdictFailed)
 	n.mustApply(fsm.EndGuard{Scope: dev, ID: id, Cancel: true})
-	n.mustApply(splitFlagCommand(t, "r", "on", 10))
-	assert.False(t, n.isSuspect(splitFlagCommand(t, "r", "on", 50)))
+	n.mustApply(putSplitOfFlagA(t, "r", "on", 10))
+	assert.False(t, n.isSuspect(putSplitOfFlagA(t, "r", "on", 50)))
 }
 
 func TestGuardMarks_WriteUpdatesOnlyMarksOfItsObjects(t *testing.T) {
 	n := nodeWithGuardTemplateAndFlagsAB(t)
-	bad := devBatch(splitFlagCommand(t, "r", "on", 50), putFlagCommand(t, flagOffIfAny("b", clauseIsTester)))
+	bad := devBatch(putSplitOfFlagA(t, "r", "on", 50), putFlagCommand(t, flagOffIfAny("b", clauseIsTester)))
 	id := n.failGuard(n.applyWithOneMinuteGuard(bad)).ID
 	n.mustApply(bad)
 	_, before := n.guard(id)

@@ -7,8 +7,9 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/verdict"
 )
 
 // This file has the two ways to resolve a write that its guard has not verified: measuring it again, and accepting it.
@@ -74,7 +75,7 @@ func (d guardDraft) measureAgain(c ResolveGuard, old *storedGuard) error {
 		return reject(textf("its earlier definitions are not retained"))
 	}
 	for i := range old.undo.images {
-		if m := &old.undo.images[i]; d.env.laterWrite(old, m) != nil || d.env.isObjectUndone(old, m) {
+		if m := &old.undo.images[i]; d.env.hasOtherResults(old, i) || d.env.isObjectUndone(old, m) {
 			return reject(textf("%s %s was changed again", m.kind, m.key))
 		}
 	}
@@ -85,20 +86,17 @@ func (d guardDraft) measureAgain(c ResolveGuard, old *storedGuard) error {
 	g.ID, g.Revision, g.Actor, g.Comment, g.Change = old.ID, old.Revision, old.Actor, old.Comment, old.Change
 	g.Objects, g.Count, g.ByPolicy, g.StartVersion = old.Objects, old.Count, old.ByPolicy, d.state.version
 	g.Suspect, g.Definitions, g.Exposure.Revision = old.Suspect, old.Written, d.before.revision
-	for _, m := range old.undo.images { // a flag that was killed at the time of the write can have a marked definition
-		node := nodeName(m.kind, m.key)
-		if written, ok := g.Definitions[node]; ok && g.Suspect == "" && !d.isHeldByKill(g, node) {
-			if marking := d.env.markedBy(node, written.Results, d.state.now); marking != nil {
-				g.Suspect = recordf("this definition of %s %s has failed guard %s", m.kind, m.key, marking.ID)
-			}
-		}
-	}
+	g.Mitigation, g.Repeated = old.Mitigation, old.Repeated
+	g.Suspect = cmp.Or(g.Suspect, d.suspicionAfterKill(g, old.undo))
 	keepBaselines(g, old.Guard)
 	next := &storedGuard{Guard: g, undo: old.undo}
+	if endsByVerdict(g) && old.undo.written == nil {
+		next.undo = d.env.withWritten(old.undo)
+	}
 	g.Unmeasured = d.env.unmeasuredParts(next)
 	maps.DeleteFunc(g.Unmeasured, func(node, mask string) bool { return old.Unmeasured[node] != mask })
 	mask := d.env.maskOf(next, false)
-	if mask == "" && old.Status == model.GuardNotMeasured && len(g.Unmeasured) == len(old.Unmeasured) {
+	if mask == "" && wasUnmeasured(old.Guard) && len(g.Unmeasured) == len(old.Unmeasured) {
 		mask = unmeasuredReason(g)
 	}
 	if mask != "" {
@@ -111,6 +109,48 @@ func (d guardDraft) measureAgain(c ResolveGuard, old *storedGuard) error {
 	d.otherDataChanged = true
 	d.auditAndNotify(d.env, g, verbMeasureGuard, withComment(recordf("measured again after %s", old.Status), d.proposal.Comment))
 	return nil
+}
+
+// hasOtherResults reports whether a later write has changed an object of a guarded write in a way that a new measurement would include.
+func (e *Environment) hasOtherResults(g *storedGuard, index int) bool {
+	m := &g.undo.images[index]
+	if g.undo.written == nil {
+		return e.laterWrite(g, m) != nil
+	}
+	return resultsDigest(m.kind, e.currentRecord(m)) != resultsDigest(m.kind, g.undo.written.images[index].record())
+}
+
+// IsServedUnmeasured reports whether users now get a write whose guard ended without a result because they could not get it.
+func (e *Environment) IsServedUnmeasured(id string) bool {
+	g, ok := e.guards.get(id)
+	return ok && wasUnmeasured(g.Guard) && g.undo != nil && len(e.unmeasuredParts(g)) == 0 && e.maskOf(g, false) == ""
+}
+
+// wasUnmeasured reports whether a guard has ended as it did because users could not get its write yet.
+func wasUnmeasured(g *model.Guard) bool {
+	return g.Status == model.GuardNotMeasured || g.EndRevision == g.Revision && len(g.Unmeasured) > 0
+}
+
+// suspicionAfterKill returns the Suspect of a restarted guard. A flag that was killed at the time of the write can have a marked
+// definition.
+func (d guardDraft) suspicionAfterKill(g *model.Guard, undo *guardUndo) string {
+	failures := newFailureFinder(d.env, d.state.now, d.env.resultsOf)
+	for _, m := range undo.images {
+		node := nodeName(m.kind, m.key)
+		written, ok := g.Definitions[node]
+		if !ok || d.isHeldByKill(g, node) {
+			continue
+		}
+		results := failures.results(node)
+		if results.digest != written.Results { // only the digest of what was written is known
+			results = newObjectResults(m.kind, nil)
+			results.digest = written.Results
+		}
+		if marking := d.env.markedBy(node, results, d.state.now); marking != nil && (!endsByVerdict(g) || failures.repeatsAll(marking)) {
+			return suspicionOf(verdict.Failure{Object: m.kind, Key: m.key, Guard: marking})
+		}
+	}
+	return ""
 }
 
 // accept ends a guard as ACCEPTED, and ends the marks of its definitions. If its write is no longer in effect, only the marks end.
@@ -131,8 +171,10 @@ func (d guardDraft) accept(c ResolveGuard, old *storedGuard) error {
 		}
 		putGuard(d.state, d.env, old, &storedGuard{Guard: g})
 	}
+	results := cacheResults(d.env.resultsOf)
 	d.updateMarks(func(node string, mark model.GuardDefinition) (model.GuardDefinition, bool) {
-		return mark, mark.Results != cmp.Or(old.Definitions[node].Results, old.Written[node].Results)
+		written := cmp.Or(old.Definitions[node], old.Written[node])
+		return mark, written.Results == "" || !repeatsMark(written, mark, results(node))
 	})
 	d.otherDataChanged = true
 	g, _ := d.env.Guard(old.ID)
@@ -171,8 +213,12 @@ func (d guardDraft) limitRetainedUndo() {
 		if !old.Retained {
 			continue
 		}
-		if bytes+old.undo.bytes <= maxRetainedUndoBytes {
-			bytes += old.undo.bytes
+		own := old.undo.bytes
+		if old.undo.written != nil {
+			own += old.undo.written.bytes
+		}
+		if bytes+own <= maxRetainedUndoBytes {
+			bytes += own
 			continue
 		}
 		g := *old.Guard

@@ -26,7 +26,7 @@ func (n *node) guardStatus(id string) model.GuardStatus {
 }
 
 func TestGuard_DoesNotMeasureWhatUsersCannotGetYet(t *testing.T) {
-	kill, edit := fsm.Kill{Scope: dev, Key: "a"}, splitFlagCommand(t, "r", "on", 50)
+	kill, edit := fsm.Kill{Scope: dev, Key: "a"}, putSplitOfFlagA(t, "r", "on", 50)
 	schedule := func(after int64) func(*node) fsm.Command {
 		return func(n *node) fsm.Command {
 			return devBatch(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{
@@ -56,7 +56,7 @@ func TestGuard_DoesNotMeasureWhatUsersCannotGetYet(t *testing.T) {
 }
 
 func TestGuard_UnmeasuredPartDoesNotExcuseTheRest(t *testing.T) {
-	edit := splitFlagCommand(t, "r", "on", 50)
+	edit := putSplitOfFlagA(t, "r", "on", 50)
 	start := func() (*node, string) {
 		n := nodeWithGuardTemplateAndFlagsAB(t)
 		n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
@@ -74,7 +74,7 @@ func TestGuard_UnmeasuredPartDoesNotExcuseTheRest(t *testing.T) {
 }
 
 func TestGuard_NotMeasuredEndsNoMark(t *testing.T) {
-	n, bad := nodeWithGuardTemplateAndFlagsAB(t), splitFlagCommand(t, "r", "on", 50)
+	n, bad := nodeWithGuardTemplateAndFlagsAB(t), putSplitOfFlagA(t, "r", "on", 50)
 	failed := n.failGuard(n.applyWithOneMinuteGuard(bad))
 	n.mustApply(fsm.Kill{Scope: dev, Key: "b"})
 	id := n.applyWithOneMinuteGuard(devBatch(bad, putFlagCommand(t, flagServingOn("b", `,"rules":[{"id":"r","then":{"variant":"off"}}]`))))
@@ -86,7 +86,7 @@ func TestGuard_NotMeasuredEndsNoMark(t *testing.T) {
 func TestResolveGuard_RevertsAfterDisableAndEnable(t *testing.T) {
 	n := nodeWithGuardTemplateAndFlagsAB(t)
 	before := n.devEnv().DeclaredHash()
-	id := n.endGuardWithoutData(n.applyWithOneMinuteGuard(splitFlagCommand(t, "r", "on", 50)))
+	id := n.endGuardWithoutData(n.applyWithOneMinuteGuard(putSplitOfFlagA(t, "r", "on", 50)))
 	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a"})
 	assert.ErrorContains(t, n.apply(n.proposalFromAnn(fsm.ResolveGuard{Scope: dev, ID: id})).Err, "flag a was changed again")
 	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: true})
@@ -96,7 +96,7 @@ func TestResolveGuard_RevertsAfterDisableAndEnable(t *testing.T) {
 }
 
 func TestResolveGuard_MeasuresAgain(t *testing.T) {
-	edit := splitFlagCommand(t, "r", "on", 50)
+	edit := putSplitOfFlagA(t, "r", "on", 50)
 	n := nodeWithGuardTemplateAndFlagsAB(t)
 	before := n.store.State().DomainHash()
 	id := n.endGuardWithoutData(n.applyWithOneMinuteGuard(edit))
@@ -112,7 +112,7 @@ func TestResolveGuard_MeasuresAgain(t *testing.T) {
 	n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
 	n.mustApply(fsm.ResolveGuard{Scope: dev, ID: id})
 	assert.Equal(t, model.GuardPassed, n.passGuard(id).Status)
-	n.mustApply(splitFlagCommand(t, "r", "on", 40))
+	n.mustApply(putSplitOfFlagA(t, "r", "on", 40))
 	assert.False(t, n.isSuspect(edit), "the pass has ended the mark")
 
 	id = n.endGuardWithoutData(n.applyWithOneMinuteGuard(putSegmentCommand(t, `{"key":"s"}`)))
@@ -122,7 +122,7 @@ func TestResolveGuard_MeasuresAgain(t *testing.T) {
 }
 
 func TestResolveGuard_AcceptEndsMarks(t *testing.T) {
-	bad := splitFlagCommand(t, "r", "on", 50)
+	bad := putSplitOfFlagA(t, "r", "on", 50)
 	for name, c := range map[string]struct {
 		guard func(n *node) string
 		want  model.GuardStatus
@@ -132,7 +132,7 @@ func TestResolveGuard_AcceptEndsMarks(t *testing.T) {
 		"unverified": {func(n *node) string { return n.endGuardWithoutData(n.applyWithOneMinuteGuard(bad)) }, model.GuardAccepted},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, other := nodeWithGuardTemplateAndFlagsAB(t), splitFlagCommand(t, "r", "on", 90)
+			n, other := nodeWithGuardTemplateAndFlagsAB(t), putSplitOfFlagA(t, "r", "on", 90)
 			n.failGuard(n.applyWithOneMinuteGuard(bad))
 			n.failGuard(n.applyWithOneMinuteGuard(other))
 			accept := fsm.ResolveGuard{Scope: dev, ID: c.guard(n), Accept: true}
@@ -149,7 +149,7 @@ func TestResolveGuard_AcceptEndsMarks(t *testing.T) {
 func TestResolveGuard_KeepsMetricsOfDeletedTemplate(t *testing.T) {
 	n := nodeWithGuardTemplateAndFlagsAB(t)
 	before := n.devEnv().DeclaredHash()
-	id := n.endGuardWithoutData(n.applyWithOneMinuteGuard(splitFlagCommand(t, "r", "on", 50)))
+	id := n.endGuardWithoutData(n.applyWithOneMinuteGuard(putSplitOfFlagA(t, "r", "on", 50)))
 	n.mustApply(fsm.DeleteTemplate{Scope: dev, Key: "standard"})
 	n.mustApply(fsm.ResolveGuard{Scope: dev, ID: id})
 	n.mustApply(guardTemplateCommand(dev, "standard", globalMetric("errors")))
@@ -189,7 +189,7 @@ func TestResolveGuard_DoesNotMeasurePassedOrUndoneWrite(t *testing.T) {
 }
 
 func TestResolveGuard_RecognizesMarkOnceKillHasEnded(t *testing.T) {
-	n, bad := nodeWithGuardTemplateAndFlagsAB(t), splitFlagCommand(t, "r", "on", 50)
+	n, bad := nodeWithGuardTemplateAndFlagsAB(t), putSplitOfFlagA(t, "r", "on", 50)
 	failed := n.failGuard(n.applyWithOneMinuteGuard(bad))
 	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
 	_, g := n.guard(n.applyWithOneMinuteGuard(bad))

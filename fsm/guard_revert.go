@@ -4,8 +4,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // guardUndo holds what a revert restores. It is immutable, and is dropped when its guard ends.
@@ -13,6 +13,7 @@ type guardUndo struct {
 	*changeDetail                         // the images of the changed objects, and overrides as JSON
 	overrides     map[string]overrideUndo // by flag key
 	nodes         map[string]bool         // node names of the images
+	written       *changeDetail           // images of the same objects as the write stored them; since state version 7
 }
 
 // overrideUndo describes the overrides of a flag whose schedules the write changed, or whose kill it removed.
@@ -95,14 +96,25 @@ func sameSchedules(a, b []model.Override) bool {
 	})
 }
 
-// revert restores everything that a guarded write changed. It returns an error if that would overwrite a later change or weaken a kill.
-func (d guardDraft) revert(c Command, g *storedGuard) error {
-	d.reserveEdits(len(g.undo.images))
+// laterGuards returns the running guards of later writes to the objects of a running guard.
+func (l *guardList) laterGuards(g *storedGuard) []*storedGuard {
+	later := l.guards.getAll(l.guards.openIDs[slices.Index(l.guards.openIDs, g.ID)+1:])
+	return slices.DeleteFunc(later, func(other *storedGuard) bool { return !g.undo.overlaps(other.undo) })
+}
+
+// restoreImages calls restore for each image of a revert. It also returns an error if the revert would weaken a kill.
+func (d guardDraft) restoreImages(
+	c Command,
+	g *storedGuard,
+	images []undoImage,
+	restore func(Command, *storedGuard, *undoImage) error,
+) error {
+	d.reserveEdits(len(images))
 	// Delete first: a created flag may differ only in case from one that the write deleted.
 	for _, created := range []bool{true, false} {
-		for i := range g.undo.images {
-			if m := &g.undo.images[i]; (m.before == nil) == created {
-				if err := d.revertObject(c, g, m); err != nil {
+		for i := range images {
+			if m := &images[i]; (m.before == nil) == created {
+				if err := restore(c, g, m); err != nil {
 					return err
 				}
 			}
@@ -111,7 +123,7 @@ func (d guardDraft) revert(c Command, g *storedGuard) error {
 	if d.state.version < stateversion.Undo {
 		return nil
 	}
-	if risks := d.before.undoRisks(g.undo.images, g.Revision); len(risks) > 0 {
+	if risks := d.before.undoRisks(images, g.Revision); len(risks) > 0 {
 		return withDetail(&model.Error{Kind: model.KindConflict, Target: scopeOf(c).Target(risks[0].Object, risks[0].Key).String()},
 			textf("%s", risks[0].Detail))
 	}
@@ -125,10 +137,13 @@ func (e *Environment) isUndone(g *storedGuard) bool {
 
 // isObjectUndone reports whether an object is as it was before the guarded write.
 func (e *Environment) isObjectUndone(g *storedGuard, m *undoImage) bool {
-	if m.origin == nil || e.writtenBy(m) == g.Revision || !e.hasDefinition(m) {
-		return false
-	}
-	undo, overrides := g.undo.overrides[m.key], e.Overrides(m.key)
+	return m.origin != nil && e.writtenBy(m) != g.Revision && e.hasDefinition(m) && e.areOverridesUndone(g, m)
+}
+
+// areOverridesUndone reports whether nothing is left of what the guarded write did to an object's kill and schedules.
+func (e *Environment) areOverridesUndone(g *storedGuard, m *undoImage) bool {
+	overrides := e.Overrides(m.key)
+	undo := g.undo.overrides[m.key].withLaterEnds(overrides)
 	return m.kind == model.ObjectSegment || undo.restorableOccurrence(overrides) < 0 &&
 		(undo.Kill == nil || model.Killed(overrides)) && (sameSchedules(undo.Before, undo.After) || sameSchedules(undo.Before, overrides))
 }
@@ -143,28 +158,6 @@ func (d *definitions) writtenBy(m *undoImage) uint64 {
 	return history[len(history)-1].firstRevision()
 }
 
-// laterWrite returns the version with which another write has replaced the guarded one, or nil.
-func (d *definitions) laterWrite(g *storedGuard, m *undoImage) *itemVersion {
-	history := d.versions(m.kind, m.key)
-	if m.origin == nil {
-		return changeAfter(history, g.Revision)
-	}
-	if len(history) == 0 || d.writtenBy(m) == g.Revision || d.hasDefinition(m) || switchedBack(g, history) {
-		return nil
-	}
-	return history[len(history)-1]
-}
-
-// switchedBack reports whether a flag was only disabled and enabled since the guarded write, and has its definition again.
-func switchedBack(g *storedGuard, history []*itemVersion) bool {
-	at := slices.IndexFunc(history, func(v *itemVersion) bool { return v.Revision == g.Revision })
-	isEdit := func(v *itemVersion) bool {
-		return v.Verb != (SetEnabled{}).Verb() && v.Verb != (SetEnabled{Enabled: true}).Verb()
-	}
-	return g.StartVersion >= stateversion.UnverifiedWrites && at >= 0 && !slices.ContainsFunc(history[at+1:], isEdit) &&
-		slices.Equal(history[at].Record, history[len(history)-1].Record)
-}
-
 // failedMeanwhile returns the guard of the definition that a revert would restore, if that guard failed and ended while g was running.
 func (l *guardList) failedMeanwhile(g *storedGuard, m *undoImage) *model.Guard {
 	if m.origin == nil {
@@ -176,35 +169,28 @@ func (l *guardList) failedMeanwhile(g *storedGuard, m *undoImage) *model.Guard {
 	return nil
 }
 
-func (d guardDraft) revertObject(c Command, g *storedGuard, m *undoImage) error {
+func (d guardDraft) revertConflict(t *itemEdit, detail messageText) error {
+	return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t)}, detail)
+}
+
+// restoreObject gives an object the definition of an image, and the kill and the schedules that it had before the guarded write.
+func (d guardDraft) restoreObject(c Command, g *storedGuard, m *undoImage) error {
 	t := d.editOf(m.kind, m.key)
-	conflict := func(detail messageText) error {
-		return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t)}, detail)
-	}
-	if d.before.isObjectUndone(g, m) {
-		return nil
-	}
-	if v := d.before.laterWrite(g, m); v != nil {
-		return conflict(textf("it was changed again at revision %d", v.Revision))
-	}
-	if earlier := d.before.failedMeanwhile(g, m); earlier != nil {
-		return conflict(textf("its earlier definition has failed guard %s", earlier.ID))
-	}
 	if m.kind == model.ObjectSegment {
 		d.restoreImage(t, m, auditGuardRevert)
 		return nil
 	}
-	undo := g.undo.overrides[m.key]
+	undo := g.undo.overrides[m.key].withLaterEnds(t.overrides)
 	reschedules := !sameSchedules(undo.Before, undo.After)
 	switch kill := findKill(t.overrides); {
 	case kill != nil && kill.Revision >= g.Revision && (m.before == nil || !sameOffValue(t.flagDefinition(), m.flag())):
-		return conflict(textf("it was killed at revision %d, and the revert would change what the kill serves", kill.Revision))
+		return d.revertConflict(t, textf("it was killed at revision %d, and the revert would change what the kill serves", kill.Revision))
 	case kill == nil && undo.Kill != nil && d.before.killedSince(m.key, g.Revision):
-		return conflict(textf("it was killed and unkilled again"))
+		return d.revertConflict(t, textf("it was killed and unkilled again"))
 	case (reschedules || m.before == nil) && !sameSchedules(t.overrides, undo.After):
-		return conflict(textf("its schedules were changed again"))
+		return d.revertConflict(t, textf("its schedules were changed again"))
 	case reschedules && hasRolloutOrExperiment(t.overrides), undo.Kill != nil && d.releasesByRollout(m.key):
-		return conflict(textf("a rollout or an experiment controls it"))
+		return d.revertConflict(t, textf("a rollout or an experiment controls it"))
 	case t.before == nil && m.before != nil:
 		if err := d.checkPutFlag(c, t, m.flag(), nil); err != nil {
 			return err
@@ -220,28 +206,6 @@ func (d guardDraft) revertObject(c Command, g *storedGuard, m *undoImage) error 
 		return Kill{Scope: scopeOf(c), Key: m.key, Reason: undo.Kill.Reason}.apply(d.draft)
 	}
 	return nil
-}
-
-// changeAfter is laterWrite for the guards of state version 4, whose images have no origin. A guard's revert cancels the write before it.
-// If the history is too short to tell, the result is not nil.
-func changeAfter(history []*itemVersion, revision uint64) *itemVersion {
-	reverts := 0
-	for _, v := range slices.Backward(history) {
-		switch {
-		case v.Revision <= revision:
-			return nil
-		case v.Verb == auditGuardRevert:
-			reverts++
-		case reverts == 0:
-			return v
-		default:
-			reverts--
-		}
-	}
-	if len(history) == 0 {
-		return nil // the object is still deleted, and its history was evicted
-	}
-	return history[len(history)-1]
 }
 
 // killedSince reports whether the flag had a kill at some time after a revision.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file decides whether a write is guarded, and starts the guard in the write's own entry.
@@ -136,22 +136,20 @@ func (d guardDraft) prepare(c Command) (*storedGuard, error) {
 	if byPolicy {
 		options = d.before.defaultGuard()
 	}
-	var marking *model.Guard // no undo restores a marked definition unguarded, even where the policy has no default
+	var repeated *model.Guard // no undo or unkill repeats a failure unguarded, even where the policy has no default
 	if byPolicy && !d.emergency {
-		marking = d.restoredMark(c)
+		repeated = d.guardForRepeatedFailure(c)
 	}
-	if marking == nil && (options == nil || options.For == 0 || !StartsGuard(c) || byPolicy && d.isMitigation()) {
+	if repeated == nil && (options == nil || options.For == 0 || !StartsGuard(c) || byPolicy && d.isMitigation()) {
 		return nil, nil
 	}
 	undo := d.newUndo()
 	if undo == nil {
 		return nil, nil
 	}
-	var g *model.Guard
+	g := repeated
 	var err error
-	if options == nil {
-		g = repeatGuard(marking, d.state.now)
-	} else {
+	if options != nil {
 		g, err = d.before.newGuard(c, *options, d.state.now)
 	}
 	if err == nil {
@@ -180,6 +178,7 @@ func (d guardDraft) prepare(c Command) (*storedGuard, error) {
 	for _, m := range undo.images[:min(len(undo.images), maxListedObjects)] {
 		g.Objects = append(g.Objects, nodeName(m.kind, m.key))
 	}
+	d.describeWrite(g)
 	return &storedGuard{Guard: g, undo: undo}, nil
 }
 
@@ -229,6 +228,22 @@ func (d guardDraft) checkDefaultGuard(c Command) error {
 	return withDetail(invalid, textf("the policy of %s guards writes by default, which needs a usable template", d.env.key))
 }
 
+// describeWrite adds to a new guard what the leader needs for its verdict. It reads the environment from before the write, and so must
+// precede the recording of the write.
+func (d guardDraft) describeWrite(g *model.Guard) {
+	if !endsByVerdict(g) {
+		return
+	}
+	d.recordRepeatedFailures(g)
+	g.Mitigation = d.isMitigation() && len(g.Repeated) == 0
+	for i := range g.Metrics {
+		if sample, ok := d.proposal.Baselines[g.Metrics[i].Spec.Name]; ok {
+			sample.At = g.Started - 1
+			g.Metrics[i].Before = &sample
+		}
+	}
+}
+
 // start stores a guard from prepare. A nil guard is a no-op.
 func (d guardDraft) start(g *storedGuard) {
 	if g == nil {
@@ -236,19 +251,30 @@ func (d guardDraft) start(g *storedGuard) {
 	}
 	g.Unmeasured = d.env.unmeasuredParts(g)
 	d.recordDefinitions(g.Guard)
+	if endsByVerdict(g.Guard) {
+		g.undo = d.env.withWritten(g.undo)
+	}
 	if d.hasNothingToMeasure(g) {
-		ended := g.Cancelled(recordf("users cannot get the write yet: %s", unmeasuredReason(g.Guard)))
-		ended.Status = model.GuardNotMeasured
+		ended := g.Cancelled("")
+		markUnmeasured(ended, recordf("users cannot get the write yet: %s", unmeasuredReason(g.Guard)))
 		d.storeEnded(nil, ended, g.undo)
 		return
 	}
 	putGuard(d.state, d.env, nil, g)
 	var delivery model.GuardDelivery
-	if g.StartVersion >= stateversion.GuardExposure && !d.changesResults() &&
-		!slices.ContainsFunc(g.undo.images, func(m undoImage) bool { return d.before.replacesUnpassedGuard(g, &m) }) {
+	if d.hasNothingToDeliver(g) {
 		delivery = model.GuardDelivered
 	}
 	d.storeObservations(d.env, g, delivery, nil)
 	d.auditAndNotify(d.env, g.Guard, guardEvents[g.Status].verb,
 		recordf("guarded for %s with template %s", model.Duration(g.Until-g.Started), g.Template))
+}
+
+// hasNothingToDeliver reports whether clients have the results of a guarded write before they receive it.
+func (d guardDraft) hasNothingToDeliver(g *storedGuard) bool {
+	if g.StartVersion < stateversion.GuardExposure {
+		return false
+	}
+	return !d.changesResults() &&
+		!slices.ContainsFunc(g.undo.images, func(m undoImage) bool { return d.before.replacesUnpassedGuard(g, &m) })
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/guardrule"
 )
 
 const guardMinute = model.Duration(60_000)
@@ -61,7 +62,14 @@ func (n *node) guard(id string) (model.Scope, *model.Guard) {
 	return model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, g
 }
 
+// applyAsController applies a command of the controller. It adds the leader's verdict to the end of a guard that has a result.
 func (n *node) applyAsController(c fsm.Command) error {
+	if end, ok := c.(fsm.EndGuard); ok && !end.Cancel && end.Verdict == nil {
+		if env, g, ok := n.store.State().Guard(end.Tenant, end.ID); ok && guardrule.Applies(g) {
+			end.Verdict, _ = guardrule.Judge(env, g, n.now+1)
+			c = end
+		}
+	}
 	return n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: n.term, Command: n.encode(c)}).Err
 }
 
@@ -70,6 +78,14 @@ func (n *node) measureGuard(id string, verdict model.Verdict) {
 	scope, _ := n.guard(id)
 	require.NoError(n.t, n.applyAsController(fsm.Measured{Guards: []fsm.RolloutMeasured{{Scope: scope, ID: id,
 		Metrics: []model.MetricMeasured{{Measurement: model.Measurement{Verdict: verdict, Value: "[0.5]"}}}}}}))
+	if env, g, _ := n.store.State().Guard(scope.Tenant, id); guardrule.Applies(g) && g.Status == model.GuardRunning {
+		if _, wait := guardrule.Judge(env, g, n.now); wait != "" { // the leader's step
+			require.NoError(
+				n.t,
+				n.applyAsController(fsm.Measured{Observations: []fsm.GuardObservation{{Scope: scope, ID: id, Wait: wait}}}),
+			)
+		}
+	}
 }
 
 // reloadAndEndGuard restarts the node from a snapshot, so that every test also covers the stored form, and then ends the guard.
@@ -168,7 +184,7 @@ func TestGuard_RevertRestoresEveryKindOfWrite(t *testing.T) {
 			g := n.failGuard(id)
 			require.Equal(t, model.GuardReverted, g.Status, g.Conflict)
 			assert.Equal(t, before, n.store.State().DomainHash())
-			assert.Equal(t, "metric errors failed: it measured [0.5] against failureCondition result[0] > 0.05", g.Reason)
+			assert.Equal(t, "metric errors failed: it was 0.5, above its limit of 0.05", g.Reason)
 			assert.ErrorContains(t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: id}), "already ended as REVERTED")
 		})
 	}
@@ -193,7 +209,7 @@ func TestGuard_ConflictChangesNothingAndNotifies(t *testing.T) {
 	for name, c := range map[string]struct {
 		write fsm.Command
 		later []fsm.Command
-		want  string
+		want  string // up to state version 6
 	}{
 		"one of two edited": {devBatch(editDescriptionCommand(t, "b", "1"), editDescriptionCommand(t, "a", "1")),
 			[]fsm.Command{editDescriptionCommand(t, "a", "2")}, "changed again"},
@@ -212,25 +228,60 @@ func TestGuard_ConflictChangesNothingAndNotifies(t *testing.T) {
 			[]fsm.Command{putFlagCommand(t, flagServingOn("A", ""))},
 			"differs only in case",
 		},
-		"now referenced":  {create, []fsm.Command{putFlagCommand(t, flagWithPrerequisites("b", "c"))}, "flag/b refer to it"},
+		"now referenced":  {create, []fsm.Command{putFlagCommand(t, flagWithPrerequisites("b", "c"))}, "flag/b refer to it|flag b uses it"},
 		"created, killed": {create, []fsm.Command{fsm.Kill{Scope: dev, Key: "c"}}, "what the kill serves"},
 		"other off variant": {putFlagCommand(t, strings.Replace(flagServingOn("a", ""), `"off":"off"`, `"off":"on"`, 1)),
 			[]fsm.Command{kill}, "what the kill serves"},
 	} {
+		for _, version := range []int{6, fsm.StateVersion} {
+			if version > 6 && c.want == "changed again" {
+				continue // see TestGuard_RevertMergesWithLaterWrite
+			}
+			t.Run(fmt.Sprint(name, " in version ", version), func(t *testing.T) {
+				n := guardNodeOfVersion(t, version)
+				id := n.applyWithOneMinuteGuard(c.write)
+				for _, later := range c.later {
+					n.mustApply(later)
+				}
+				before := n.store.State().DomainHash()
+				g := n.failGuard(id)
+				assert.Equal(t, model.GuardConflict, g.Status)
+				assert.Regexp(t, c.want, g.Conflict)
+				assert.Equal(t, before, n.store.State().DomainHash())
+				receiver, _ := n.store.State().Receiver("on-call")
+				require.Len(t, receiver.Waiting(), 2)
+				assert.Equal(t, "guard.conflict", receiver.Waiting()[1].Kind)
+			})
+		}
+	}
+}
+
+func TestGuard_RevertMergesWithLaterWrite(t *testing.T) {
+	edit := func(key, text string) fsm.Command { return editDescriptionCommand(t, key, text) }
+	deletion := fsm.DeleteFlag{Scope: dev, Key: "a"}
+	for name, c := range map[string]struct {
+		write       fsm.Command
+		later, kept []fsm.Command // kept leads to the expected definitions
+		want        model.GuardStatus
+	}{
+		"one of two edited": {devBatch(edit("b", "1"), edit("a", "1")), []fsm.Command{edit("a", "2")}, []fsm.Command{edit("a", "2")}, model.GuardReverted},
+		"edited and back":   {edit("a", "1"), []fsm.Command{edit("a", "2"), edit("a", "1")}, nil, model.GuardReverted},
+		"deleted":           {edit("a", "1"), []fsm.Command{deletion}, []fsm.Command{deletion}, model.GuardCancelled},
+		"recreated":         {deletion, []fsm.Command{edit("a", "other")}, []fsm.Command{edit("a", "other")}, model.GuardCancelled},
+	} {
 		t.Run(name, func(t *testing.T) {
-			n := nodeWithGuardTemplateAndFlagsAB(t)
+			n, expected := nodeWithGuardTemplateAndFlagsAB(t), nodeWithGuardTemplateAndFlagsAB(t)
 			id := n.applyWithOneMinuteGuard(c.write)
 			for _, later := range c.later {
 				n.mustApply(later)
 			}
-			before := n.store.State().DomainHash()
+			for _, kept := range c.kept {
+				expected.mustApply(kept)
+			}
 			g := n.failGuard(id)
-			assert.Equal(t, model.GuardConflict, g.Status)
-			assert.Contains(t, g.Conflict, c.want)
-			assert.Equal(t, before, n.store.State().DomainHash())
-			receiver, _ := n.store.State().Receiver("on-call")
-			require.Len(t, receiver.Waiting(), 2)
-			assert.Equal(t, "guard.conflict", receiver.Waiting()[1].Kind)
+			assert.Equal(t, c.want, g.Status, g.Conflict)
+			assert.True(t, g.Settled())
+			assert.Equal(t, expected.devEnv().DeclaredHash(), n.devEnv().DeclaredHash())
 		})
 	}
 }
@@ -272,7 +323,9 @@ func TestGuard_OverlappingGuards(t *testing.T) {
 	t.Run("the later write is healthy", func(t *testing.T) {
 		n, first, second := start(t)
 		n.measureGuard(second, model.VerdictSuccessful)
-		assert.Equal(t, model.GuardConflict, n.reloadAndEndGuard(first).Status)
+		later := n.devEnv().DeclaredHash()
+		assert.True(t, n.reloadAndEndGuard(first).Undone)
+		assert.Equal(t, later, n.devEnv().DeclaredHash())
 	})
 }
 

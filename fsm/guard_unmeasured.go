@@ -3,10 +3,11 @@ package fsm
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // A part of a write that users cannot get yet, such as a schedule for next week or the edit of a killed flag, is no failure of the write.
@@ -15,7 +16,10 @@ import (
 // unmeasuredParts returns the masks that a new guard has from its start, by node name. It omits a flag whose new schedule begins in the
 // first half of the guard, because that is enough for a result.
 func (e *Environment) unmeasuredParts(g *storedGuard) (masks map[string]string) {
-	if g.StartVersion < stateversion.UnverifiedWrites || e.overrides.Len() == 0 {
+	if g.StartVersion < stateversion.UnverifiedWrites {
+		return nil
+	}
+	if e.overrides.Len() == 0 {
 		return nil
 	}
 	graph := e.killGraph(nil)
@@ -65,6 +69,15 @@ func (d guardDraft) hasNothingToMeasure(g *storedGuard) bool {
 }
 
 func sameEncoding[T any](a, b T) bool { return slices.Equal(mustEncode(a), mustEncode(b)) }
+
+// markUnmeasured sets the result of a guard that had unmeasured parts. If one of them has failed before, the write counts as unverified.
+func markUnmeasured(g *model.Guard, reason string) {
+	g.Status, g.Reason = model.GuardNotMeasured, reason
+	if at := slices.IndexFunc(g.Repeated, func(node string) bool { return g.Unmeasured[node] != "" }); at >= 0 {
+		g.Status, g.Reason = model.GuardInconclusive, recordf("%s repeats what has failed before, and %s",
+			strings.Replace(g.Repeated[at], "/", " ", 1), reason)
+	}
+}
 
 // unmeasuredReason returns the mask of a guard's first unmeasured part.
 func unmeasuredReason(g *model.Guard) string {

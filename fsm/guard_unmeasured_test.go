@@ -17,7 +17,7 @@ func scheduleOffAtCommand(flag string, at int64) fsm.Command {
 
 func TestGuard_EndsAtOnceIfKillHidesWholeWrite(t *testing.T) {
 	put := func(flag string) fsm.Command { return putFlagCommand(t, flag) }
-	edit, servesOff := splitFlagCommand(t, "r", "on", 50), put(flagServingOff("a"))
+	edit, servesOff := putSplitOfFlagA(t, "r", "on", 50), put(flagServingOff("a"))
 	for name, c := range map[string]struct {
 		before []string
 		write  fsm.Command

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file keeps kills in effect across edits and deletions. It works on the item edits of a draft, so it covers every command.
@@ -127,13 +127,19 @@ const deletedKillRetention = 30 * 24 * 3_600_000
 
 // retainsKill reports whether the history of a deleted flag must not be evicted yet.
 func (s *State) retainsKill(history []*itemVersion) bool {
+	if s.version < stateversion.ProtectedKills {
+		return false
+	}
 	o := killedDeletion(history)
-	return s.version >= stateversion.ProtectedKills && o != nil && !o.killLifted && s.now-history[len(history)-1].At <= deletedKillRetention
+	return o != nil && !o.killLifted && s.now-history[len(history)-1].At <= deletedKillRetention
 }
 
 // deletionLiftsKill reports whether a deletion also ends the flag's kill: the command names the flag, and all of its authors may unkill.
 func (d *draft) deletionLiftsKill(del DeleteFlag) bool {
-	if !model.Killed(d.before.Overrides(del.Key)) || d.fromFiles || d.state.version < stateversion.ProtectedKills {
+	if d.state.version < stateversion.ProtectedKills {
+		return false
+	}
+	if !model.Killed(d.before.Overrides(del.Key)) || d.fromFiles {
 		return false
 	}
 	authors := []model.Actor{d.proposal.Actor}

@@ -8,8 +8,8 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // definitionOrigin describes where a definition came from. The version that an undo writes stores the origin of the restored definition, so
@@ -51,7 +51,10 @@ func (v *itemVersion) matchesFiles() bool {
 // newOrigin returns the origin to store with the item edit's new version, or nil if it follows from the history.
 func (d *draft) newOrigin(t *itemEdit) *definitionOrigin {
 	o := cmp.Or(t.restoredOrigin(), t.keptOrigin(d.state.index))
-	if t.after != nil || !model.Killed(t.oldOverrides) || d.state.version < stateversion.Undo {
+	if d.state.version < stateversion.Undo {
+		return o
+	}
+	if t.after != nil || !model.Killed(t.oldOverrides) {
 		return o
 	}
 	o = &definitionOrigin{revision: cmp.Or(o, &definitionOrigin{revision: d.state.index}).revision, killed: true}

@@ -9,8 +9,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // Notification is a notification for an external receiver. It stays in the state until the leader has delivered it, so delivery is at least
@@ -100,11 +100,12 @@ func (s *State) enqueueNotification(n Notification, receivers []string) {
 			continue
 		}
 		r, ok := s.Receiver(to)
-		crowded := s.version >= stateversion.ChangeNotifications && s.outbox.queuesFull()
+		countsLosses := s.version >= stateversion.ChangeNotifications
+		crowded := countsLosses && s.outbox.queuesFull()
 		if !ok {
-			if s.version >= stateversion.ChangeNotifications {
+			if countsLosses {
 				s.outbox.evictIdle(crowded, &s.restSum)
-			} else if !s.outbox.evictIdleLegacy(&s.restSum) { // before state version 3, this loss is not counted
+			} else if !s.outbox.evictIdleLegacy(&s.restSum) {
 				continue
 			}
 			r = &Receiver{Name: to}

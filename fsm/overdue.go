@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // A due step can run before an earlier one, which a freeze holds or a full disk has rejected. The earlier step would undo it when it runs
@@ -24,7 +24,7 @@ func (d *draft) stopOvertakenByChange(due int64) {
 		flags = append(flags, t)
 		disables := t.switched && t.after != nil && !t.flagDefinition().Enabled
 		d.schedules().skipOverdueRuns(t, model.Instant(due), func(s *model.Schedule) bool {
-			return s.Land && s.Action != model.ActionDisable || disables && s.Action == model.ActionEnable
+			return s.Land && s.Action != model.ActionDisable && !endsTarget(s) || disables && s.Action == model.ActionEnable
 		})
 	}
 	d.stopOverdueChanges(due, flags...)

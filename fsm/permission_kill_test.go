@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 func letEditorsKill(allowed bool) fsm.SetPolicy {

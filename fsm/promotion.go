@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 const verbOpenPromotion = "promotion.open"

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file implements the validation, drift detection and rollback of promotions.

@@ -2,10 +2,12 @@ package fsm_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 )
@@ -195,19 +197,38 @@ func TestPromotionDrift_NeedsAnExecutedPromotion(t *testing.T) {
 	require.Equal(t, []fsm.ChangeItem{{Kind: fsm.ItemFlag, Key: "f", Change: fsm.ChangeRemoved, Before: promoted.Record}}, drift)
 }
 
-func TestPromotionRollback_WorksForTheLast32EndedRequests(t *testing.T) {
-	n := newNode(t)
-	n.putFlags(flagServingOn("f", ""))
-	id := n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
-	edit := fsm.OpenChange{Scope: staging, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: staging, Key: "f"}}}
-	for range 32 {
-		_, kept := n.envAt(staging).Drift(n.changeRequest(staging, id))
-		require.True(t, kept)
-		n.mustApply(changeTransition(staging, n.openChangeAsUser("ann", staging, edit), fsm.ChangeActionCancel))
+func TestPromotionRollback_WorksForTheLast32AppliedRequests(t *testing.T) {
+	for name, c := range map[string]struct {
+		version int
+		end     fsm.ChangeAction
+		kept    bool
+	}{
+		"applied":                    {fsm.StateVersion, fsm.ChangeActionApply, false},
+		"cancelled":                  {fsm.StateVersion, fsm.ChangeActionCancel, true},
+		"cancelled before version 7": {6, fsm.ChangeActionCancel, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeOfVersion(t, c.version)
+			id := n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
+			n.mustApply(fsm.SetPolicy{Scope: staging, Policy: model.Policy{RequiredApprovals: new(0)}})
+			for i := range 32 {
+				_, kept := n.envAt(staging).Drift(n.changeRequest(staging, id))
+				require.True(t, kept)
+				edit := fsm.OpenChange{Scope: staging, Title: "t", Commands: []fsm.Command{
+					fsm.PutSegment{Scope: staging, Segment: &evaluator.Segment{Key: fmt.Sprint("s", i)}},
+				}}
+				n.mustApply(changeTransition(staging, n.openChangeAsUser("ann", staging, edit), c.end))
+			}
+			_, kept := n.envAt(staging).Drift(n.changeRequest(staging, id))
+			require.Equal(t, c.kept, kept)
+			require.Equal(t, c.kept, slices.Contains(n.changeRequest(staging, id).ActionNames(), "rollback"))
+			if rollback := changeTransition(staging, id, fsm.ChangeActionRollback); c.kept {
+				n.mustApply(rollback)
+			} else {
+				require.Contains(t, n.requireRejected(model.KindState, rollback).Detail, "it is too old")
+			}
+		})
 	}
-	_, kept := n.envAt(staging).Drift(n.changeRequest(staging, id))
-	require.False(t, kept)
-	require.Contains(t, n.requireRejected(model.KindState, changeTransition(staging, id, fsm.ChangeActionRollback)).Detail, "it is too old")
 }
 
 func TestPromotionRollback_CannotChangeTheTypeOfARecreatedFlag(t *testing.T) {

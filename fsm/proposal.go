@@ -26,6 +26,8 @@ type Proposal struct {
 	Comment     string // at most 512 bytes; the audit event's Reason if the command has none
 
 	Guard *model.GuardOptions // since state version 4; nil selects the guard of the change request or the policy; see guard_start.go
+	// Baselines holds measurements of a requested guard's metrics from just before the write, by name. Since state version 7.
+	Baselines map[string]model.Measurement
 
 	Verdict *verdict.Change // since state version 7; the leader sets it for an action on a change request; see change_verdict.go
 
@@ -69,6 +71,7 @@ const (
 	proposalHasGuard
 	proposalHasVerdict
 	proposalHasChangeVerdict
+	proposalHasBaselines
 )
 
 // Encode returns the data of a log entry: a version byte, presence bits, then length-prefixed fields.
@@ -93,6 +96,9 @@ func (p *Proposal) Encode() []byte {
 	if p.Verdict != nil {
 		bits |= proposalHasChangeVerdict
 	}
+	if len(p.Baselines) > 0 {
+		bits |= proposalHasBaselines
+	}
 	b = append(b, proposalVersion, bits)
 	fields := []string{p.RequestID, p.Actor.Kind, p.Actor.ID, p.Actor.Email, p.Actor.Token, p.Actor.Owner, p.Correlation, p.Comment}
 	for _, s := range fields {
@@ -115,6 +121,9 @@ func (p *Proposal) Encode() []byte {
 	if p.Verdict != nil {
 		b = appendBytes(b, mustEncode(p.Verdict))
 	}
+	if len(p.Baselines) > 0 {
+		b = appendBytes(b, mustEncode(p.Baselines))
+	}
 	return append(b, p.Command...)
 }
 
@@ -127,8 +136,7 @@ func appendGuardOptions(b []byte, o *model.GuardOptions) []byte {
 
 // DecodeProposal decodes the output of Encode. The result's Command aliases data.
 func DecodeProposal(data []byte) (*Proposal, error) {
-	if len(data) < 2 || data[0] != proposalVersion ||
-		data[1]&^(proposalHasTerm|proposalHasExpected|proposalHasFingerprint|proposalHasGuard|proposalHasVerdict|proposalHasChangeVerdict) != 0 {
+	if len(data) < 2 || data[0] != proposalVersion || data[1] >= proposalHasBaselines<<1 {
 		return nil, errors.New("proposal: unknown version or flag bits")
 	}
 	bits, r := data[1], recordReader{Rest: data[2:]}
@@ -152,6 +160,11 @@ func DecodeProposal(data []byte) (*Proposal, error) {
 	if bits&proposalHasChangeVerdict != 0 {
 		if err := json.Unmarshal(r.Bytes(), &p.Verdict, json.RejectUnknownMembers(true)); err != nil && !r.Failed {
 			return nil, fmt.Errorf("proposal: invalid verdict: %w", err)
+		}
+	}
+	if bits&proposalHasBaselines != 0 {
+		if err := json.Unmarshal(r.Bytes(), &p.Baselines, json.RejectUnknownMembers(true)); err != nil && !r.Failed {
+			return nil, fmt.Errorf("proposal: invalid baselines: %w", err)
 		}
 	}
 	if r.Failed {

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file enforces protected environments, the limits of emergency writes, and the maximum step size.
@@ -25,9 +25,9 @@ func canBypassApprovals(s *State, a model.Actor, scope model.Scope) bool {
 	return Can(s, a, verbOverride, scope.Target(model.ObjectEnvironment, scope.Environment)) == nil
 }
 
-// checkProtection is the policy check of every direct write to an environment. It rejects launches that need approval (launch.go) and edits
-// of a protected environment. In an emergency, a caller with the permission and a reason may still reduce exposure. checkEmergency verifies
-// that after the command has run.
+// checkProtection is the policy check of every direct write to an environment. It rejects launches that need approval
+// (change_launch.go) and edits of a protected environment. In an emergency, a caller with the permission and a reason may still reduce
+// exposure. checkEmergency verifies that after the command has run.
 //
 // Every write with a break-glass token is an emergency and is reviewed afterwards, even a kill or a write to an unprotected environment.
 func (d policyDraft) checkProtection(c Command) error {
@@ -46,8 +46,8 @@ func (d policyDraft) checkProtection(c Command) error {
 	if d.emergency || d.proposal.Comment != "" && Can(d.state, d.proposal.Actor, verbBreakGlass, c.target()) == nil {
 		d.emergency, d.reduceOnly = true, true
 		// checkEmergency accepts any override on a killed flag, but these commands take effect after the unkill.
-		if d.state.version >= stateversion.EmergencySchedules &&
-			(exposesAfterUnkill(c) || slices.ContainsFunc(nested, exposesAfterUnkill)) {
+		checksSchedules := d.state.version >= stateversion.EmergencySchedules
+		if checksSchedules && (exposesAfterUnkill(c) || slices.ContainsFunc(nested, exposesAfterUnkill)) {
 			return d.reduceOnlyError(c)
 		}
 		return nil
@@ -121,7 +121,10 @@ func (d policyDraft) checkEmergency(c Command) error {
 
 // undoesConfigValue reports whether an undo gives a config its previous value. A config cannot be killed, so this is its emergency remedy.
 func (d policyDraft) undoesConfigValue(t *itemEdit) bool {
-	if d.state.version < stateversion.EmergencyUndo || !t.isRestored() || t.after == nil {
+	if d.state.version < stateversion.EmergencyUndo {
+		return false
+	}
+	if !t.isRestored() || t.after == nil {
 		return false
 	}
 	v := t.previousConfigValue()
@@ -274,14 +277,15 @@ func (d policyDraft) checkFlag(t *itemEdit) error {
 }
 
 // findExcessiveStep returns the first rule or default where a variant gains more than step, in thousandths of a percent. The off variant
-// may always gain. A new rule is compared with the old default. A disabled flag served its off variant to all users, so enabling it counts
-// as an increase from zero.
+// may always gain. A rule that is new or was disabled is compared with the old default. A disabled flag served its off variant to all
+// users, so enabling it counts as an increase from zero.
 //
 // With a step of 20 %, a variant may go from 10 % to 30 %, but not to 40 %.
 func findExcessiveStep(previous, is *evaluator.Flag, step int) (field string, text messageText) {
 	if !is.Enabled || is.Archived || is.Kind == evaluator.KindConfig {
 		return "", messageText{}
 	}
+	previous = previous.WithoutDisabledRules()
 	// drew and draws are the fractions of all users that the rule covers, before and after.
 	compare := func(field string, old, now *evaluator.Serve, fractionBefore, fractionAfter int) (string, messageText) {
 		if now == nil {
@@ -303,6 +307,9 @@ func findExcessiveStep(previous, is *evaluator.Flag, step int) (field string, te
 		return "", messageText{}
 	}
 	for i := range is.Rules {
+		if is.Rules[i].Disabled {
+			continue
+		}
 		old, now := cmp.Or(model.ServeAt(previous, model.TargetRule+is.Rules[i].ID), previous.Default), is.Rules[i].If
 		before := now
 		if at := slices.IndexFunc(previous.Rules, func(r evaluator.Rule) bool { return r.ID == is.Rules[i].ID }); at >= 0 {

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // The flags and segments of an environment form a graph whose edges are their references. The evaluator resolves references at evaluation
@@ -89,6 +89,9 @@ func (c referenceChecker) checkChanges() error {
 		if err := c.checkEdges(t); err != nil {
 			return err
 		}
+		if err := c.checkDisabledRules(t); err != nil {
+			return err
+		}
 		if err := c.rollouts().checkFlagEdit(t); err != nil {
 			return err
 		}
@@ -113,13 +116,16 @@ func (c referenceChecker) checkChanges() error {
 // checkSegmentCase rejects a new segment whose key differs from another only in case, since state version 2. Flags need no scan, because
 // such keys collide in their index.
 func (c referenceChecker) checkSegmentCase() error {
+	if c.state.version < stateversion.KeyCase {
+		return nil
+	}
 	newSegments := map[string]string{}
 	for _, t := range c.changedEdits {
 		if t.kind == model.ObjectSegment && t.before == nil && t.after != nil {
 			newSegments[strings.ToLower(t.key)] = t.key
 		}
 	}
-	if len(newSegments) == 0 || c.state.version < stateversion.KeyCase {
+	if len(newSegments) == 0 {
 		return nil
 	}
 	others := map[string]string{}

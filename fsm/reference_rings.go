@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // A ring of a rollout adds a rule with segments to the served flag. Those references are in no definition, and so not in the graph.

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/canonical"
 	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // A write of a whole definition removes every field that it omits. This file names those removals, for warnings and promotion findings.
@@ -168,7 +168,10 @@ func countMissing(old, now []string) (n int) {
 
 // checkRemovals warns about the parts that the target's items have and their replacements lack.
 func (p *promotionPlan) checkRemovals() {
-	for i := 0; p.state.version >= stateversion.RemovalFindings && i < len(p.steps) && len(p.findings) < maxFindings; i++ {
+	if p.state.version < stateversion.RemovalFindings {
+		return
+	}
+	for i := 0; i < len(p.steps) && len(p.findings) < maxFindings; i++ {
 		if s := &p.steps[i]; s.change == ChangeModified {
 			if text := removalText(s.kind, s.key, s.target.newestVersion(), s.source.newestVersion()); text != "" {
 				p.addFinding(SeverityWarning, codeRemoval, itemKind(s.kind, s.source), s.key, "%s", text)

@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // Request rows are kept for a day, up to a maximum of 262,144.

@@ -3,8 +3,8 @@ package fsm
 import (
 	"slices"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // maxRestores is the number of restores that the state remembers separately. Beyond it, the two oldest are merged.
@@ -25,7 +25,10 @@ func (l *restoreList) restorePending() bool {
 
 // beginDiscarded opens a period after the last entry of the restored state.
 func (s *State) beginDiscarded() {
-	if s.version < stateversion.History || s.restorePending() {
+	if s.version < stateversion.History {
+		return
+	}
+	if s.restorePending() {
 		return
 	}
 	list := append(slices.Clone(s.restores), model.Discarded{After: s.now, AfterRevision: s.index})

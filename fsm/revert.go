@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // Revert is the last command of a batch that restores an environment's earlier definitions. The other commands write the definitions.
@@ -41,7 +41,8 @@ func (Revert) minStateVersion() int                    { return stateversion.His
 
 func (revert Revert) apply(d *draft) error {
 	conflict := &model.Error{Kind: model.KindConflict, Op: revert.Verb(), Target: revert.target().String(), Revision: d.before.revision}
-	if d.proposedChange != nil && d.state.version >= stateversion.Dependencies {
+	storesDependencies := d.state.version >= stateversion.Dependencies
+	if storesDependencies && d.proposedChange != nil {
 		d.proposedChange.Dependencies = d.before.dependenciesOf(d.edits)
 	}
 	if request := d.appliedChange; request != nil && request.Dependencies != nil { // its conflict check covers the items that it writes

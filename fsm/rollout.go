@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
@@ -165,7 +164,7 @@ func (f stateGateFacts) Dependency(g *model.RolloutGate) (*model.Rollout, string
 	switch {
 	case model.Killed(env.Overrides(g.Flag)):
 		return nil, recordf("%s is killed", name)
-	case !flag.Enabled && (flag.Kind != evaluator.KindConfig || f.state.version < stateversion.Templates) || flag.Archived:
+	case !flag.Enabled && !f.state.rollsOutAsConfig(flag) || flag.Archived:
 		return nil, recordf("%s is switched off", name)
 	case at < 0:
 		return nil, recordf("%s has no rollout yet", name)

@@ -2,10 +2,11 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 const (
@@ -220,6 +221,9 @@ func (Measured) spansEnvironments() bool        { return true }
 func (measured Measured) apply(d *draft) error  { return d.rollouts().storeMeasurements(measured) }
 
 func (measured Measured) minStateVersion() int {
+	if slices.ContainsFunc(measured.Observations, func(x GuardObservation) bool { return len(x.Assessed)+len(x.Lagging)+len(x.Wait) > 0 }) {
+		return stateversion.GuardVerdicts
+	}
 	for _, x := range measured.Observations {
 		if len(x.Baselines)+len(x.Worsened) > 0 || x.Revision > 0 || x.Delivery == model.GuardUnchecked {
 			return stateversion.GuardMarks

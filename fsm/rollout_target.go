@@ -7,12 +7,20 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // A rollout controls a flag's default or one of its rules, which the code calls its place or seat. This file checks that a place is
 // available, and guards it while it is controlled.
+
+// rollsOutAsConfig reports whether an item is a config that can have rollouts.
+func (s *State) rollsOutAsConfig(f *evaluator.Flag) bool {
+	if s.version < stateversion.Templates {
+		return false
+	}
+	return f.Kind == evaluator.KindConfig
+}
 
 // checkPlan validates a plan against the flag's definition. It returns the stable variant, which the controlled default or rule serves.
 // For a config that is ConfigCandidate if it has the target value already, and otherwise ConfigStable.
@@ -25,7 +33,7 @@ func (d rolloutDraft) checkPlan(c Command, p *model.Plan) (stable string, err er
 	var problems evaluator.Problems
 	serve := model.ServeAt(f, rolloutTarget)
 	switch {
-	case p.Target.Value != nil, f.Kind == evaluator.KindConfig && d.state.version >= stateversion.Templates:
+	case p.Target.Value != nil, d.state.rollsOutAsConfig(f):
 		problems, serve = checkConfigPlan(f, p), &evaluator.Serve{
 			Variant: ifElse(p.Target.ServedBy(f, rolloutTarget), model.ConfigCandidate, model.ConfigStable),
 		}
@@ -34,7 +42,8 @@ func (d rolloutDraft) checkPlan(c Command, p *model.Plan) (stable string, err er
 	case f.Archived:
 		problems = problem("/flag", "rollout.archived", "the flag is archived; unarchive it first")
 	case !f.Enabled:
-		problems = problem("/flag", "rollout.disabled", "the flag is disabled, so no user would see the candidate; enable it first")
+		problems = problem("/flag", "rollout.disabled",
+			"the flag is disabled, so no user would see the candidate; start with --enable (the field enable in the API)")
 	case model.Killed(t.overrides):
 		problems = problem("/flag", "rollout.killed", "the flag is killed; unkill it first")
 	case serve == nil:
@@ -73,7 +82,7 @@ func (d rolloutDraft) missingSegments(p *model.Plan) (problems evaluator.Problem
 	return problems
 }
 
-// checkTargetFree rejects a default or rule that a rollout, an experiment or a schedule controls.
+// checkTargetFree rejects a default or rule that a rollout, an experiment or a schedule controls, and a disabled rule.
 func (d *draft) checkTargetFree(c Command, flag, rolloutTarget string) error {
 	return d.checkTargetFreeFor(c, flag, rolloutTarget, "")
 }
@@ -104,7 +113,7 @@ func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string)
 			}, detail)
 		}
 	}
-	return nil
+	return d.checkRuleEnabled(d.editOf(model.ObjectFlag, flag), rolloutTarget)
 }
 
 // removalAction returns the action that removes an owner's override: dismiss for the preview of an ended rollout, and otherwise abort.
@@ -147,15 +156,18 @@ func (ie *itemEdit) editsBesideCompletions() []definitionChange {
 
 // isExemptCompletion reports whether the policy skips a flag because a rollout or an experiment completes. Its steps were checked already.
 func (d policyDraft) isExemptCompletion(t *itemEdit) bool {
+	if d.state.version < stateversion.CompletionEdits {
+		return t.completed != nil
+	}
 	edited := func(c definitionChange) bool { return !sameEncoding(c.before, c.after) }
-	return t.completed != nil &&
-		(d.state.version < stateversion.CompletionEdits || !slices.ContainsFunc(t.editsBesideCompletions(), edited))
+	return t.completed != nil && !slices.ContainsFunc(t.editsBesideCompletions(), edited)
 }
 
 // checkFlagEdit rejects an edit that would break a rollout or an experiment: changing what its default or rule serves, removing a variant
 // in use, or archiving the flag. Other edits are allowed.
 func (d rolloutDraft) checkFlagEdit(t *itemEdit) error {
-	if t.before == nil || t.before == t.after || t.completed != nil && d.state.version < stateversion.CompletionEdits {
+	exemptsCompletions := d.state.version < stateversion.CompletionEdits
+	if t.before == nil || t.before == t.after || exemptsCompletions && t.completed != nil {
 		return nil
 	}
 	for _, x := range t.oldOverrides {

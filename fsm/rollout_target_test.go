@@ -38,7 +38,7 @@ func TestStartRollout_RejectsPlanThatDoesNotFitFlag(t *testing.T) {
 		return fsm.StartRollout{Scope: dev, Plan: p}
 	}
 	n.requireInvalidField(start(`"flag":"archived"`), "/flag", "unarchive it")
-	n.requireInvalidField(start(`"flag":"disabled"`), "/flag", "enable it")
+	n.requireInvalidField(start(`"flag":"disabled"`), "/flag", "--enable")
 	n.requireInvalidField(start(`"flag":"killed"`), "/flag", "unkill it")
 	n.requireInvalidField(start(`"flag":"split"`), "/seat", "serves a split")
 	n.requireInvalidField(start(`"seat":"rule:staff"`), "/seat", `the flag has no "rule:staff"`)

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // rolloutDraft is the view of a draft that changes the rollouts of an environment.
@@ -14,10 +14,18 @@ type rolloutDraft struct{ *draft }
 
 func (d *draft) rollouts() rolloutDraft { return rolloutDraft{d} }
 
+// repeatsStart reports whether a command starts the plan of a live rollout again.
+func (d rolloutDraft) repeatsStart(c StartRollout) bool {
+	if d.state.version < stateversion.RepeatedStarts {
+		return false
+	}
+	return !c.Supersede && d.env.runsPlan(c.Plan)
+}
+
 // start starts a rollout if the flag is not frozen, the plan is valid for the flag and the policy, and nothing else controls its default or
 // rule. If the flag already serves the target variant, or the plan is already running, start is a no-op.
 func (d rolloutDraft) start(c StartRollout) error {
-	if d.state.version >= stateversion.RepeatedStarts && !c.Supersede && d.env.runsPlan(c.Plan) {
+	if d.repeatsStart(c) {
 		return nil
 	}
 	if f := d.env.FrozenFor(c.Plan.Flag); f != nil {
@@ -49,7 +57,8 @@ func (d rolloutDraft) start(c StartRollout) error {
 	}
 	r := model.NewRollout(c.Plan, rolloutTarget, stable)
 	r.Compares(compared)
-	if len(compared) > 0 && d.state.version >= stateversion.Totals {
+	keepsTotals := d.state.version >= stateversion.Totals
+	if keepsTotals && len(compared) > 0 {
 		r.StartVersion = d.state.version
 	}
 	r.ID, r.By, r.Created, r.CreatedAt = model.RolloutID(c.Plan.Name, d.state.index), d.requester(), d.state.index, d.state.now
@@ -123,8 +132,8 @@ func (d rolloutDraft) performAction(c TransitionRollout) error {
 	if f := d.env.FrozenFor(old.Flag); f != nil && c.Move.BlockedByFreeze() {
 		return frozenError(c, f)
 	}
-	// the policy may be stricter than at the first start
-	if c.Move == model.RolloutActionRetry && d.state.version >= stateversion.RetryPolicy {
+	checksRetries := d.state.version >= stateversion.RetryPolicy // the policy may be stricter than at the first start
+	if checksRetries && c.Move == model.RolloutActionRetry {
 		if err := d.checkPlanPolicy(c, old.Plan()); err != nil {
 			return err
 		}
@@ -437,7 +446,10 @@ func (d rolloutDraft) checkMaxStep(c TransitionRollout, old, now *model.Rollout)
 // updateVisibility checks whether the command hid or revealed the candidate of a rollout, by changing its flag, a prerequisite or a
 // segment.
 func (d rolloutDraft) updateVisibility() {
-	if d.state.version < stateversion.Waits || len(d.env.rollouts.openIDs) == 0 {
+	if d.state.version < stateversion.Waits {
+		return
+	}
+	if len(d.env.rollouts.openIDs) == 0 {
 		return
 	}
 	var edited []string

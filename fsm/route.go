@@ -8,9 +8,9 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 const (
@@ -169,7 +169,7 @@ func (d routeDraft) put(c PutRoute) error {
 	return nil
 }
 
-// checkPlan rejects a route with an unknown flag or variant. A misspelled variant would send all traffic to the first target.
+// checkPlan rejects a route with an unknown flag or variant.
 func (d routeDraft) checkPlan(c PutRoute) error {
 	reject := func(field, code string, words messageText) error {
 		return withDetail(&model.Error{

@@ -72,7 +72,7 @@ func TestRoute_MatchesFlagEvaluation(t *testing.T) {
 		}, "[{v2 100%}]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			n := nodeWithShopRouteOnButtonFlag(t)
+			n := nodeWithUncheckedShopRoute(t)
 			c.do(n)
 			split, _, err := n.shopRoute().DesiredSplit(n.devEnv().Snapshot())
 			require.NoError(t, err)
@@ -146,8 +146,8 @@ func TestReportRoutes_StoresOutputStatus(t *testing.T) {
 
 // addSampleRoutes has every command of routes.
 func addSampleRoutes(n *node) {
-	n.mustApply(fsm.PutRoute{Scope: dev, Plan: shopRoutePlan()})
-	again := shopRoutePlan()
+	n.mustApply(putShopRoute("red", "blue", "green"))
+	again := putShopRoute("red", "blue", "green").Plan
 	again.Key = "again"
 	n.mustApply(fsm.PutRoute{Scope: dev, Plan: again})
 	n.mustApply(fsm.DeleteRoute{Scope: dev, Key: "again"})
@@ -209,7 +209,7 @@ func TestRoute_ReportsUnsupportedTargeting(t *testing.T) {
 		`"default":{"split":{"weights":[{"variant":"red","weight":90000},{"variant":"green","weight":10000}]}}}`: "variant green has no target, so it goes to v1",
 		`"default":{"variant":"blue"},"prerequisites":[{"flag":"base","variants":["green"]}]}`:                   "all requests go to v1, because a prerequisite of the flag fails for a request without attributes",
 	} {
-		n := nodeWithShopRouteOnButtonFlag(t)
+		n := nodeWithUncheckedShopRoute(t)
 		n.putFlags(flagServingRed("base"))
 		n.putFlags(button + rest)
 		split, err := n.shopRoute().Split(n.devEnv().Snapshot())

@@ -9,8 +9,8 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // DueSchedule identifies a schedule and the time of its next run.
@@ -139,10 +139,13 @@ var putScheduleDescriptor = commandDescriptor{
 // Verb returns the name of the command in audit events and permissions.
 func (PutSchedule) Verb() string { return verbPutSchedule }
 
-// minStateVersion returns the state version that introduced the schedule's hash function.
+// minStateVersion returns the state version that introduced the schedule's action or its hash function.
 func (put PutSchedule) minStateVersion() int {
 	if put.Schedule == nil {
 		return OldestStateVersion
+	}
+	if endsTarget(put.Schedule) {
+		return stateversion.TargetEnds
 	}
 	return evaluator.HashSchemaVersion(put.Schedule.Hash)
 }
@@ -342,10 +345,13 @@ func (d scheduleDraft) newOccurrence(at string, skipped int, reason string) mode
 // blockingOwner is blockingOverride for a due run. A file-defined schedule that a kill has suspended still requires its base variant, so a
 // permanent run would be rejected, and proposed again forever.
 func (d scheduleDraft) blockingOwner(t *itemEdit, s *model.Schedule) (model.Override, bool) {
+	if d.state.version < stateversion.SuspendedSchedules {
+		return blockingOverride(t.overrides, s)
+	}
 	at := slices.IndexFunc(t.overrides, func(x model.Override) bool {
 		return x.Schedule != nil && x.Schedule.Declared() && x.Seat == s.RolloutTarget()
 	})
-	if at >= 0 && s.Land && d.state.version >= stateversion.SuspendedSchedules {
+	if at >= 0 && s.Land {
 		return t.overrides[at], true
 	}
 	return blockingOverride(t.overrides, s)
@@ -392,6 +398,8 @@ func (d scheduleDraft) writeDefinition(t *itemEdit, s *model.Schedule) error {
 	switch {
 	case s.RolloutTarget() == model.TargetEnabled:
 		f.Enabled = s.Action == model.ActionEnable
+	case endsTarget(s):
+		f.Rules = t.rulesWithoutTarget(s.TargetingKey)
 	case s.Value != nil:
 		f.Value = s.Value
 	default:

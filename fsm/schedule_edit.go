@@ -63,7 +63,11 @@ func (d scheduleDraft) add(c PutSchedule, t *itemEdit) error {
 		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: x.Revision},
 			textf("%[3]s controls the %[1]s of flag %[2]q; end that first", rolloutTargetMessage(s.RolloutTarget()), s.Flag, x.Owner))
 	}
-	list := slices.Clone(t.overrides)
+	// A target has one end date, so a new one replaces it.
+	list := slices.DeleteFunc(
+		slices.Clone(t.overrides),
+		func(x model.Override) bool { return endsTarget(&s) && x.Seat == s.RolloutTarget() },
+	)
 	// One batch may add several schedules to a flag at the same revision.
 	for nth := 1; s.ID == "" || slices.ContainsFunc(list, ownedBy(s.Owner())); nth++ {
 		s.ID = model.ScheduleID(d.state.index, nth)
@@ -101,7 +105,7 @@ func (d scheduleDraft) checkNew(s *model.Schedule, t *itemEdit) evaluator.Proble
 		return withField(changed.Check(), "/schedule/targetValue")
 	case s.Value != nil:
 		return problem("/schedule/targetValue", "schedule.value", "a flag serves variants: name one of them")
-	case s.RolloutTarget() == model.TargetEnabled:
+	case s.RolloutTarget() == model.TargetEnabled, endsTarget(s):
 		return nil
 	}
 	return fillDefaults(s, f)
@@ -273,7 +277,7 @@ func (d scheduleDraft) suspend(t *itemEdit) {
 func (d scheduleDraft) checkFlagEdit(t *itemEdit) error {
 	for i := range t.overrides {
 		s := t.overrides[i].Schedule
-		if s == nil || s.RolloutTarget() == model.TargetEnabled {
+		if s == nil || s.RolloutTarget() == model.TargetEnabled || endsTarget(s) {
 			continue
 		}
 		f := t.flagDefinition()

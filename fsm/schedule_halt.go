@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file stops schedules for kills and KillRollouts, and keeps guards and earlier change requests from resuming them.
@@ -27,10 +27,12 @@ func (d scheduleDraft) haltAll(t *itemEdit, since int) {
 func (d scheduleDraft) haltForKill(t *itemEdit) { d.haltAll(t, stateversion.UniformHalts) }
 
 // halt stops a schedule until it is resumed. A schedule that keeps users off is paused, and so keeps its effect. Any other is suspended.
-// A schedule without further runs needs no pause.
+// A schedule without further runs needs no pause, and the end date of a target that gets a feature stays in force.
 func (d scheduleDraft) halt(t *itemEdit, x model.Override) model.Override {
 	switch {
 	case x.Schedule == nil || x.Progress.State == model.ScheduleSuspended:
+		return x
+	case endsTarget(x.Schedule) && !excludesTarget(t.flagDefinition(), x.Schedule.TargetingKey):
 		return x
 	case x.Progress.On && !d.keepsOff(t.flagDefinition(), x):
 		return d.withState(x, model.ScheduleSuspended)
@@ -43,6 +45,11 @@ func (d scheduleDraft) halt(t *itemEdit, x model.Override) model.Override {
 		x.Progress = new(x.Progress.Note(d.newOccurrence(model.Instant(d.state.now), 0, haltReason())))
 	}
 	return d.withState(x, model.SchedulePaused)
+}
+
+// excludesTarget reports whether an individual target gets the value of the off variant.
+func excludesTarget(f *evaluator.Flag, key string) bool {
+	return offWeight(f, evaluator.Serve{Variant: TargetedVariant(f, key)}) > 0
 }
 
 // haltReason returns the text with which a schedule's history records that halt paused it.
@@ -75,7 +82,7 @@ func (d scheduleDraft) keepsOff(f *evaluator.Flag, x model.Override) bool {
 	case own == nil:
 		return false
 	case d.state.version < stateversion.UniformHalts:
-		return !x.Schedule.Declared() && onlyMovesTo(f.Off, weightsOf(*own), weightsOf(x.Effect.Serve))
+		return keepsOffInVersion6(f, x, *own)
 	}
 	return isMoreOff(f, x.Effect.Serve, *own)
 }
@@ -95,20 +102,12 @@ func offWeight(f *evaluator.Flag, serve evaluator.Serve) (sum int) {
 	return sum
 }
 
-// onlyMovesTo reports whether variant, and no other, has a higher weight in after than in before.
-func onlyMovesTo(variant string, before, after map[string]int) bool {
-	for key, weight := range after {
-		if key != variant && weight > before[key] {
-			return false
-		}
-	}
-	return after[variant] > before[variant]
-}
-
 // killConfig suspends the schedules of a config if one of them serves its value, and reports whether it did.
 func (d scheduleDraft) killConfig(t *itemEdit, c Kill) bool {
-	if d.state.version < stateversion.HaltedSchedules ||
-		!slices.ContainsFunc(t.overrides, func(x model.Override) bool { return x.Schedule != nil && x.Effect != nil }) {
+	if d.state.version < stateversion.HaltedSchedules {
+		return false
+	}
+	if !slices.ContainsFunc(t.overrides, func(x model.Override) bool { return x.Schedule != nil && x.Effect != nil }) {
 		return false
 	}
 	d.suspend(t)
@@ -133,7 +132,9 @@ func (d guardDraft) recordHalt() {
 			}
 		}
 		if changed {
-			putGuard(d.state, d.env, g, &storedGuard{Guard: g.Guard, undo: assembleUndo(g.undo.images, overrides)})
+			undo := assembleUndo(g.undo.images, overrides)
+			undo.written = g.undo.written
+			putGuard(d.state, d.env, g, &storedGuard{Guard: g.Guard, undo: undo})
 			d.otherDataChanged = true
 		}
 	}
@@ -142,10 +143,13 @@ func (d guardDraft) recordHalt() {
 // keepHalted returns a schedule that a revert restores, stopped as it would be by now without the guarded write. If the write replaced the
 // schedule, the replacement shows whether an operator has stopped or resumed it.
 func (d scheduleDraft) keepHalted(t *itemEdit, x model.Override, halted bool) model.Override {
+	if d.state.version < stateversion.HaltedSchedules {
+		return x
+	}
 	at := slices.IndexFunc(t.overrides, ownedBy(x.Owner))
 	switch {
-	case d.state.version < stateversion.HaltedSchedules || x.Progress.State == model.ScheduleSuspended:
-	case at >= 0 && d.state.version >= stateversion.UniformHalts && d.showsHalt(t, t.overrides[at], halted):
+	case x.Progress.State == model.ScheduleSuspended:
+	case at >= 0 && d.showsHalt(t, t.overrides[at], halted):
 		return d.halt(t, x)
 	case at >= 0 && t.overrides[at].Progress.State != "":
 		return d.withState(x, t.overrides[at].Progress.State)
@@ -158,6 +162,9 @@ func (d scheduleDraft) keepHalted(t *itemEdit, x model.Override, halted bool) mo
 // showsHalt reports whether a replacement is still stopped. If the flag's schedules were halted, that includes a replacement which halt
 // left unchanged because it had no further runs.
 func (d scheduleDraft) showsHalt(t *itemEdit, replacement model.Override, halted bool) bool {
+	if d.state.version < stateversion.UniformHalts {
+		return false
+	}
 	return isHalted(replacement) || halted && replacement.Done() && replacement.Effect != nil && d.keepsOff(t.flagDefinition(), replacement)
 }
 

@@ -3,8 +3,8 @@ package fsm
 import (
 	"slices"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // An occurrence is the time during which one run of an API-created schedule is in effect. This file ends occurrences early, and restores
@@ -36,7 +36,10 @@ func (d scheduleDraft) takeOver(t *itemEdit, s *model.Schedule) {
 // the opposite position. A suspended occurrence counts, because it would return with its schedule. Flag files and undos are not explicit:
 // they repeat a definition, which schedules are meant to override.
 func (d scheduleDraft) opposesSwitch(t *itemEdit, x model.Override) bool {
-	return t.switched && d.state.version >= stateversion.ExplicitSwitch && !d.fromFiles && !t.isRestored() && t.after != nil &&
+	if d.state.version < stateversion.ExplicitSwitch {
+		return false
+	}
+	return t.switched && !d.fromFiles && !t.isRestored() && t.after != nil &&
 		x.Seat == model.TargetEnabled && x.Progress.On && (x.Schedule.Action == model.ActionEnable) != t.flagDefinition().Enabled
 }
 

@@ -49,10 +49,11 @@ func (ct *changeTransition) checkScope(actor model.Actor, verb string) error {
 }
 
 // checkActorScope checks the actor of an action on an existing request. Approvers need only a part of the request; see checkApproverScope.
-// Authors can always cancel, even after an item has left their scope.
+// Authors can always cancel, even after an item has left their scope, and a comment changes no item.
 func (ct *changeTransition) checkActorScope() error {
 	switch {
-	case ct.action == ChangeActionApprove || ct.action == ChangeActionReturn || ct.action == ChangeActionReject:
+	case ct.action == ChangeActionApprove || ct.action == ChangeActionReturn || ct.action == ChangeActionReject,
+		ct.action == ChangeActionComment:
 		return nil
 	case ct.action == ChangeActionCancel && ct.actor().Token == ct.change.Author.Token:
 		return nil

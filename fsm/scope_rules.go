@@ -58,6 +58,7 @@ var scopeRules = map[string]scopeRule{
 	changeVerb(ChangeActionValidate): scopeItems, changeVerb(ChangeActionApprove): scopeItems, changeVerb(ChangeActionReturn): scopeItems,
 	changeVerb(ChangeActionReject): scopeItems, changeVerb(ChangeActionApply): scopeItems, changeVerb(ChangeActionSchedule): scopeItems,
 	changeVerb(ChangeActionCancel): scopeItems, changeVerb(ChangeActionRollback): scopeItems, verbRequestReview: scopeItems,
+	changeVerb(ChangeActionComment): scopeItems,
 
 	verbCreateToken: scopeTokens, verbRevokeToken: scopeTokens,
 

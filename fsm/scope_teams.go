@@ -3,8 +3,8 @@ package fsm
 import (
 	"slices"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file finds the flags of other teams that a write affects, and enforces the policy setting teamApproval for direct writes.

@@ -1,8 +1,8 @@
 package fsm
 
 import (
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // SettingsHash identifies the environment's explicit policy and the definition of its error budget. Neither advances the environment's

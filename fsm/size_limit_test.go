@@ -10,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/verdict"
 )
 
 // These tests fill tables and set sizes directly, because reaching the limits with log entries takes seconds.
@@ -77,7 +78,8 @@ func (f *limitFixture) endWithoutData(id string) {
 	f.state.now += 60_000
 	noData := []model.MetricMeasured{{Measurement: model.Measurement{Verdict: model.VerdictNoData}}}
 	require.NoError(f.t, f.execute(Measured{Guards: []RolloutMeasured{{Scope: f.scope, ID: id, Metrics: noData}}}, nil))
-	require.NoError(f.t, f.execute(EndGuard{Scope: f.scope, ID: id}, nil))
+	g, _ := f.environment().GuardResult(id)
+	require.NoError(f.t, f.execute(EndGuard{Scope: f.scope, ID: id, Verdict: &verdict.Guard{Started: g.Started, Status: g.Status}}, nil))
 }
 
 func TestGuard_RunningGuardsHoldAtMost256MiB(t *testing.T) {
@@ -99,7 +101,7 @@ func TestGuard_EndedGuardsRetainAtMost64MiB(t *testing.T) {
 			older := f.startGuard("a")
 			f.endWithoutData(older.ID)
 			newer := f.startGuard("b")
-			newer.undo.bytes = 64<<20 - older.undo.bytes + excess
+			newer.undo.bytes = 64<<20 - older.undo.bytes - older.undo.written.bytes - newer.undo.written.bytes + excess
 			f.endWithoutData(newer.ID)
 			for id, retained := range map[string]bool{older.ID: excess == 0, newer.ID: true} {
 				g, _ := f.environment().guards.get(id)

@@ -12,8 +12,8 @@ import (
 	"sync"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // snapshotLoader builds a state from the records of a snapshot. Records arrive in the order in which Save wrote them, so each follows its
@@ -330,7 +330,10 @@ func (l *snapshotLoader) readRequest(r *recordReader) (string, *requestRow) {
 
 // readUnhashed reads what writer.writeUnhashed wrote.
 func (l *snapshotLoader) readUnhashed(r *recordReader) bool {
-	return l.state.version >= stateversion.UnhashedErrors && r.Uvarint() == 1
+	if l.state.version < stateversion.UnhashedErrors {
+		return false
+	}
+	return r.Uvarint() == 1
 }
 
 func (l *snapshotLoader) loadAudit(r *recordReader) {

@@ -191,6 +191,7 @@ func buildSampleLog(t *testing.T) *node {
 	addSampleValueSchemas(n)
 	addSampleOffboarding(n)
 	addSampleReviewers(n)
+	addSampleTargetEnds(n)
 	n.createShopTenant()
 	n.mustApply(deleteShopTenant)
 	require.NoError(t, n.enqueueNotifications(fsm.EnqueueNotifications{

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // Verbs of the cluster's housekeeping commands, which only the system actor may send. They recur with every leader and record no user

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // Limits on tenants per cluster and environments per tenant. Before state version 3, the latter was model.MaxEnvironments.
@@ -238,8 +238,11 @@ func (c CreateEnvironment) apply(d *draft) error {
 // checkKeyCase rejects a new key that differs from an existing one only in case. Otherwise an unprotected "Production" could exist next to
 // the protected "production". The rule applies since state version 2, and older keys remain.
 func checkKeyCase(s *State, c Command, key string, others []string) error {
+	if s.version < stateversion.KeyCase {
+		return nil
+	}
 	at := slices.IndexFunc(others, func(other string) bool { return strings.EqualFold(other, key) })
-	if s.version < stateversion.KeyCase || at < 0 {
+	if at < 0 {
 		return nil
 	}
 	return keyCaseError(c.target(), key, others[at])
@@ -412,7 +415,8 @@ func (s State) Governance(tenant, env string) (model.Governance, bool) {
 	}
 	policy := order[i].Policy()
 	g := policy.InForce(env, before)
-	if i == 0 && policy.RequiredApprovals == nil && s.version < stateversion.ProtectedApproval {
+	exemptsFirst := s.version < stateversion.ProtectedApproval
+	if exemptsFirst && i == 0 && policy.RequiredApprovals == nil {
 		g.RequiredApprovals = 0
 	}
 	return g, true

@@ -239,9 +239,9 @@ func (p *undoPlan) checkReferences(node string) bool {
 	if it.refs == nil || m.kind == model.ObjectSegment && m.before == nil { // the users of a deleted segment change too
 		return false
 	}
-	now, then := referenceUses(m.kind, it.fullVersion().Record), map[string]referenceUse{}
+	now, then := evaluatedReferences(m.kind, it.fullVersion().Record), map[string]referenceUse{}
 	if m.before != nil {
-		then = referenceUses(m.kind, m.before.Record)
+		then = evaluatedReferences(m.kind, m.before.Record)
 	}
 	for _, target := range it.referencedNodes() {
 		killed := p.beforeUndo.killedDependencies(target)
@@ -286,6 +286,16 @@ func referenceUses(kind model.ObjectKind, record []byte) map[string]referenceUse
 		out[nodeName(model.ObjectSegment, r.Segment)] = referenceUse{times: r.Times}
 	}
 	return out
+}
+
+// evaluatedReferences is referenceUses without the references of disabled rules.
+func evaluatedReferences(kind model.ObjectKind, record []byte) map[string]referenceUse {
+	if kind == model.ObjectFlag {
+		if f := mustDecode(evaluator.FlagOf(record)); hasDisabledRules(f) {
+			record = f.WithoutDisabledRules().Canonical()
+		}
+	}
+	return referenceUses(kind, record)
 }
 
 // sameOffVariant reports whether a kill serves the same variant and value under both definitions.

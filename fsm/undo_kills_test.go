@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 )
@@ -118,9 +119,12 @@ func TestUndoRisksOf_IsEmptyOnceDetailsOfPromotionAreEvicted(t *testing.T) {
 	p.mustApply(fsm.Kill{Scope: staging, Key: "a"})
 	rollback := p.transitionCommand(fsm.ChangeActionRollback)
 	require.Len(t, p.store.State().UndoRisksOf(rollback), 1)
-	write := fsm.OpenChange{Scope: staging, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: staging, Key: "a"}}}
-	for range 33 {
-		p.mustApplyAsUser("ann", changeTransition(staging, p.openChangeAsUser("ann", staging, write), fsm.ChangeActionCancel))
+	p.mustApply(fsm.SetPolicy{Scope: staging, Policy: model.Policy{RequiredApprovals: new(0)}})
+	for i := range 33 {
+		write := fsm.OpenChange{Scope: staging, Title: "t", Commands: []fsm.Command{
+			fsm.PutSegment{Scope: staging, Segment: &evaluator.Segment{Key: fmt.Sprint("s", i)}},
+		}}
+		p.mustApplyAsUser("ann", changeTransition(staging, p.openChangeAsUser("ann", staging, write), fsm.ChangeActionApply))
 	}
 	assert.Empty(t, p.store.State().UndoRisksOf(rollback))
 }

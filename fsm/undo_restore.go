@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 const (
@@ -38,10 +38,15 @@ func (restore Restore) target() model.Target             { return restore.Target
 func (restore Restore) scopedTo(s model.Scope) batchable { restore.Scope = s; return restore }
 
 func (restore Restore) minStateVersion() int {
-	if restore.Record != "" {
-		return stateversion.Undo
+	if restore.Record == "" {
+		return OldestStateVersion
 	}
-	return OldestStateVersion
+	if restore.Object == model.ObjectFlag {
+		if put, ok := restore.suppliedWrite().(PutFlag); ok && hasDisabledRules(put.Flag) {
+			return stateversion.DisabledRules
+		}
+	}
+	return stateversion.Undo
 }
 
 func (restore Restore) check() evaluator.Problems {

@@ -1,8 +1,8 @@
 package fsm
 
 import (
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // The rules for applying log entries are versioned, so that servers of different releases compute the same state during an upgrade. See

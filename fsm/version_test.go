@@ -4,8 +4,11 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -23,7 +26,7 @@ func declaredStateVersions(t *testing.T) map[string]int {
 			require.NoError(t, err, position)
 			gates[spec.Names[0].Name] = version
 		}
-	}, "internal/stateversion/*.go")
+	}, "../internal/stateversion/*.go")
 	return gates
 }
 
@@ -60,6 +63,7 @@ func TestStateVersions_AreNamedInTheCode(t *testing.T) {
 		literal, ok := e.(*ast.BasicLit)
 		return ok && literal.Kind == token.INT && literal.Value != "0"
 	}
+	namesGate := regexp.MustCompile(`^[vV]ersion[A-Z]`).MatchString
 	unused := declaredStateVersions(t)
 	inspectSources(t, func(position token.Position, node ast.Node) {
 		bare := false
@@ -69,7 +73,12 @@ func TestStateVersions_AreNamedInTheCode(t *testing.T) {
 				delete(unused, n.Sel.Name)
 			}
 		case *ast.BinaryExpr:
-			bare = isVersion(types.ExprString(n.X)) && isNumber(n.Y) || isNumber(n.X) && isVersion(types.ExprString(n.Y))
+			bare = n.Op != token.ADD &&
+				(isVersion(types.ExprString(n.X)) && isNumber(n.Y) || isNumber(n.X) && isVersion(types.ExprString(n.Y)))
+			hidden := (n.Op == token.LAND || n.Op == token.LOR) && (comparesWithGate(n.X) || comparesWithGate(n.Y))
+			assert.False(t, hidden, "%s: move the gate out of this condition, to the first line of a predicate", position)
+		case *ast.ValueSpec:
+			bare = len(n.Values) == 1 && isNumber(n.Values[0]) && namesGate(n.Names[0].Name)
 		case *ast.FuncDecl:
 			if results := n.Type.Results; returnsVersion(n.Name.Name) && results != nil && types.ExprString(results.List[0].Type) == "int" {
 				for inner := range ast.Preorder(n.Body) {
@@ -78,6 +87,30 @@ func TestStateVersions_AreNamedInTheCode(t *testing.T) {
 			}
 		}
 		assert.False(t, bare, "%s: use a gate of package stateversion instead of a number", position)
-	}, "*.go", "model/*.go")
+	}, modulePatterns(t)...)
 	assert.Empty(t, unused, "gates that no code uses")
+}
+
+// comparesWithGate reports whether an expression is a comparison with a constant of package stateversion.
+func comparesWithGate(e ast.Expr) bool {
+	isGate := func(operand ast.Expr) bool { return strings.HasPrefix(types.ExprString(operand), "stateversion.") }
+	comparison, ok := ast.Unparen(e).(*ast.BinaryExpr)
+	return ok && (isGate(comparison.X) || isGate(comparison.Y))
+}
+
+// modulePatterns returns a pattern for the Go files of each package that can see the state version.
+func modulePatterns(t *testing.T) (patterns []string) {
+	for _, root := range []string{".", "../cluster", "../cmd", "../internal", "../rollout", "../transport"} {
+		require.NoError(t, filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
+			if err == nil && entry.Name() == "testdata" {
+				return fs.SkipDir
+			}
+			if filepath.Ext(path) == ".go" {
+				patterns = append(patterns, filepath.Join(filepath.Dir(path), "*.go"))
+			}
+			return err
+		}))
+	}
+	slices.Sort(patterns)
+	return slices.Compact(patterns)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/guardrule"
 )
 
 // This file has the invariants of the combination test that concern one guard.
@@ -88,9 +89,42 @@ func checkRevertIsJustified(g guardedWrite) error {
 	case g.timeWithHealth(g.metric, failing, g.write.at, g.end.at) == 0:
 		return errors.New("its metric never failed")
 	case g.end.served != g.beforeEnd.served && !g.beforeEnd.sameDefinitions(g.write.configuration, changedObjects(g.beforeEnd, g.end)...):
-		return fmt.Errorf("it overwrote a later write: %s", g.beforeEnd.served.changesTo(g.end.served))
+		if !guardrule.Applies(g.Guard) || !g.servesOnlyKnownResults() {
+			return fmt.Errorf("it overwrote a later write: %s", g.beforeEnd.served.changesTo(g.end.served))
+		}
 	}
 	return nil
+}
+
+// failedBefore returns the guards of earlier writes to the same objects that failed while this guard was running.
+func (g guardedWrite) failedBefore() []*model.Guard {
+	return slices.DeleteFunc(g.end.env.Guards(), func(other *model.Guard) bool {
+		return other.Failed == 0 || other.Revision >= g.Revision || other.EndRevision <= g.Revision ||
+			!slices.ContainsFunc(other.Objects, func(object string) bool { return slices.Contains(g.Objects, object) })
+	})
+}
+
+// servesOnlyKnownResults reports whether, apart from overrides, each user has the result from just before the revert, or the one that the
+// definitions from before the write, or before an earlier failed write, give.
+func (g guardedWrite) servesOnlyKnownResults() bool {
+	ofWrite := func(x model.Override) bool { return slices.Contains(g.Objects, "flag/"+x.Flag) }
+	present := g.beforeEnd.withoutOverrides(ofWrite)
+	earlier := present.withDefinitions(g.beforeWrite.configuration, g.Objects...)
+	known := []servedVariants{present.evaluateAll(), earlier.evaluateAll()}
+	for _, other := range g.failedBefore() {
+		shared := slices.DeleteFunc(slices.Clone(other.Objects), func(object string) bool { return !slices.Contains(g.Objects, object) })
+		earlier = earlier.withDefinitions(g.frames[other.Revision-1].configuration, shared...)
+		known = append(known, earlier.evaluateAll())
+	}
+	after := g.end.withoutOverrides(ofWrite).evaluateAll()
+	for i := range flagKeys {
+		for u := range userKeys {
+			if !slices.ContainsFunc(known, func(s servedVariants) bool { return s[i][u] == after[i][u] }) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 func checkRevertKeepsKills(g guardedWrite) error {
@@ -105,6 +139,10 @@ func checkUndoStays(g guardedWrite) error {
 }
 
 func checkBaseline(g guardedWrite) error {
+	mustImprove := len(g.Repeated) > 0 || g.Metrics[0].Lingering || len(g.failedBefore()) > 0
+	if mustImprove && !g.end.at.Before(g.until) {
+		return nil
+	}
 	if g.ByPolicy && g.Suspect == "" && g.end.served != g.beforeEnd.served && g.hasFailingBaseline() &&
 		g.hasHealthThroughout(g.metric, failing, g.write.at, g.end.at) {
 		return fmt.Errorf("its metric was failing before the write: %s", g.beforeEnd.served.changesTo(g.end.served))
@@ -192,18 +230,31 @@ const longestWait = 2*metricInterval + reactionTime
 
 func checkFailureIsAnnounced(g guardedWrite) error {
 	failed, ok := g.failureDeadline()
-	if !ok || g.ByPolicy && !g.hasHealthyBaseline() {
+	hasTime := (g.ByPolicy || guardrule.Applies(g.Guard)) && !g.hasHealthyBaseline() || g.Mitigation && g.Metrics[0].Before == nil
+	if !ok || hasTime { // checkFinalFailureIsAnnounced covers those
 		return nil
 	}
 	if waited := g.end.at.Sub(failed); waited > longestWait {
 		return fmt.Errorf("only %s after its metric had failed", waited.Round(time.Second))
 	}
 	endedEarly := g.Status == model.GuardCancelled && g.end.at.Before(failed) || g.EndRevision == g.Revision // it had nothing to measure
-	if endedEarly || slices.ContainsFunc(g.lifetime(), g.isUndone) {
+	if endedEarly || g.Undone || slices.ContainsFunc(g.lifetime(), g.isUndone) {
 		return nil
 	}
 	if at, ok := g.firstAlarmTime(); !ok || at.After(failed.Add(reactionTime)) {
 		return errors.New("no critical notification followed the failure of its metric in time")
+	}
+	return nil
+}
+
+func checkFinalFailureIsAnnounced(g guardedWrite) error {
+	from := g.until.Add(-metricInterval - reactionTime)
+	if !guardrule.Applies(g.Guard) || g.Status == model.GuardCancelled || g.end.at.Before(g.until) || from.Before(g.write.at) ||
+		!g.hasHealthThroughout(g.metric, failing, from, g.end.at) {
+		return nil
+	}
+	if _, alarmed := g.firstAlarmTime(); !alarmed || g.Status != model.GuardReverted && !g.FailingAndLive() {
+		return errors.New("its metric was failing at the end, and it raised no alarm")
 	}
 	return nil
 }

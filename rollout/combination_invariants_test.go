@@ -38,6 +38,7 @@ var invariants = []struct {
 	{"a guard passes only a write that was served", eachGuard(checkPassWasServed), true},
 	{"a guard passes only a write that clients received", eachGuard(checkPassWasDelivered), true},
 	{"a failed guard alarms at once and ends soon", eachGuard(checkFailureIsAnnounced), true},
+	{"a write that fails at the end is reverted or alarms", eachGuard(checkFinalFailureIsAnnounced), false},
 	{"a conflict has a cause", eachGuard(checkConflictHasCause), true},
 	{"an undone write raises no alarm", eachGuard(checkUndoneWriteIsQuiet), true},
 }
@@ -79,12 +80,18 @@ func (f *frame) endedGuard() *model.Guard {
 	return nil
 }
 
+// revertsPart reports whether the entry ended a guard as a conflict, and may have reverted the rest of its write.
+func (f *frame) revertsPart() bool {
+	end, ok := f.command.(fsm.EndGuard)
+	return ok && end.Verdict != nil && end.Verdict.Status == model.GuardConflict && end.Verdict.Revert != nil
+}
+
 // undoTarget returns the frame whose definitions a manual or automatic undo restored, or nil if the entry is no undo.
 func (tr *trace) undoTarget(f *frame) *frame {
 	if c := f.appliedChange(); c != nil {
 		return tr.frames[tr.frames[c.Created].undoesTo]
 	}
-	if g := f.endedGuard(); g != nil && g.Status == model.GuardReverted {
+	if g := f.endedGuard(); g != nil && (g.Status == model.GuardReverted || f.revertsPart()) {
 		return tr.frames[g.Revision-1]
 	}
 	if _, opensRequest := f.command.(fsm.OpenChange); opensRequest || f.rejected {
@@ -234,6 +241,10 @@ func checkUndoResults(tr *trace) error {
 		if target == nil {
 			continue
 		}
+		if end, ok := f.command.(fsm.EndGuard); ok && end.Verdict != nil &&
+			len(end.Verdict.Revert.Kept)+len(end.Verdict.Revert.Merged) > 0 {
+			continue // checkRevertIsJustified has the rule for a revert that keeps later edits
+		}
 		want := before.withDefinitions(target.configuration, tr.undoneObjects(f)...)
 		want.overrides = f.overrides
 		if expected := want.evaluateAll(); expected != f.served {
@@ -330,7 +341,8 @@ func checkUndoProvenance(tr *trace) error {
 			continue
 		}
 		for _, object := range changedObjects(before, f) {
-			if !strings.HasPrefix(object, "flag/") || f.definitions[object] == "" {
+			isMerged := f.endedGuard() != nil && f.definitions[object] != target.definitions[object] // it keeps the later writes
+			if !strings.HasPrefix(object, "flag/") || f.definitions[object] == "" || isMerged {
 				continue
 			}
 			then := target // the last frame with the restored version: an apply may have adopted it

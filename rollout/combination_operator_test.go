@@ -45,7 +45,9 @@ type operator struct {
 }
 
 func newOperator(t *testing.T, s sequence) *operator {
-	pager := &subscriber{wants: func(e *rollout.Event) bool { return rollout.SeverityOf(e.Type) == rollout.Critical }}
+	pager := &subscriber{wants: func(e *rollout.Event) bool {
+		return rollout.SeverityOf(e.Type) == rollout.Critical || e.Type == "guard.reverted"
+	}}
 	o := &operator{world: newWorldAt(t, pager, s.version), trace: trace{pager: pager}, sequence: s, files: initialFiles()}
 	o.setMetricProvider(o.respondToQuery)
 	for _, scope := range []model.Scope{dev, promotionSource} {

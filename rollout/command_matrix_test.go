@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/guardrule"
 )
 
 // The command matrix crosses every state machine command with the features that all commands must respect. It lives in this package
@@ -181,7 +182,11 @@ func commandMatrix() map[string]commandRow {
 					{Scope: env, ID: id, Metrics: []model.MetricMeasured{{Measurement: model.Measurement{Verdict: model.VerdictFailed}}}},
 				},
 			})
-			return fsm.EndGuard{Scope: env, ID: id, Cancel: cancel}
+			end := fsm.EndGuard{Scope: env, ID: id, Cancel: cancel}
+			if e, g, ok := f.state().Guard(env.Tenant, id); ok && !cancel {
+				end.Verdict, _ = guardrule.Judge(e, g, f.state().Now())
+			}
+			return end
 		}
 	}
 	// resolve cancels such a guard, and returns the command that measures it again or accepts it.
@@ -431,6 +436,9 @@ func commandMatrix() map[string]commandRow {
 		"change.request-review": {prepare: func(f *matrixFixture) fsm.Command {
 			return fsm.RequestReview{Scope: env, ID: f.openChange(openChange), Reviewers: []string{"bob"}}
 		}, audit: "change.request-review", webhook: "change.review_requested"},
+		"change.comment": {prepare: func(f *matrixFixture) fsm.Command {
+			return fsm.TransitionChange{Scope: env, ID: f.openChange(openChange), Move: fsm.ChangeActionComment, Comment: "why now?"}
+		}, audit: "change.comment", webhook: "change.commented"},
 		"change.approve": {prepare: change(openChange, approve), audit: "change.approve", webhook: "change.approved"},
 		"change.request-changes": {
 			prepare: change(openChange, fsm.ChangeActionReturn), audit: "change.request-changes", webhook: "change.sent_back",

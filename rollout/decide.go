@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/rolloutrule"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // Gates holds the external conditions that can block a rollout.
@@ -153,7 +154,7 @@ func (dec *decider) collectConditions() {
 // freezes.
 func (dec *decider) deadlineStart(began int64) int64 {
 	began = max(began, dec.waitsEnd)
-	if dec.gates.Version < 2 {
+	if dec.gates.Version < stateversion.Waits {
 		return began
 	}
 	return max(began, dec.r.ClockFrom)
@@ -314,15 +315,11 @@ func (dec *decider) checkInconclusive() (Decision, bool) {
 	return Decision{}, false
 }
 
-// versionStartGrace is the state version from which missing data pauses a rollout only after a metric's first interval. Earlier releases
-// paused immediately, and their decisions must replay.
-const versionStartGrace = 5
-
 // describeMissingData returns the pause reason for the silent metrics, and whether each has had only its first measurement. That one is
 // taken when the run starts, before the candidate's cohort can have data. The second must be due within the progress deadline, which only a
 // pause stops.
 func (dec *decider) describeMissingData(silent []string) (why string, starting bool) {
-	why, starting = "no data for "+strings.Join(silent, ", "), dec.gates.Version >= versionStartGrace
+	why, starting = "no data for "+strings.Join(silent, ", "), dec.gates.Version >= stateversion.StartGrace
 	details := ""
 	for _, run := range dec.r.OpenRuns() {
 		for i := range run.Metrics {
@@ -345,7 +342,7 @@ func (dec *decider) describeMissingData(silent []string) (why string, starting b
 
 // alreadyPausedFor reports whether pausing for the reason would change nothing.
 func (dec *decider) alreadyPausedFor(reason model.Reason) bool {
-	if dec.gates.Version < 2 {
+	if dec.gates.Version < stateversion.Waits {
 		return dec.r.Phase == model.PhasePaused && dec.r.Reason.Rank() >= reason.Rank()
 	}
 	return dec.r.WaitsFor(reason)
@@ -428,7 +425,7 @@ func (dec *decider) deadlineExpiry() time.Time {
 
 // errorProneMetrics returns the metrics with more errors than successes. An operator must decide whether to advance despite them.
 func (dec *decider) errorProneMetrics() []string {
-	if dec.gates.Version < 2 {
+	if dec.gates.Version < stateversion.Waits {
 		return nil
 	}
 	return dec.r.MetricsWithErrors()
@@ -461,17 +458,10 @@ func (dec *decider) checkEvidence() (Decision, bool) {
 	return Decision{}, false
 }
 
-// versionFreshEvidence is the state version from which staleMetrics applies. Earlier releases advanced without it, and their decisions
-// must replay.
-const versionFreshEvidence = 4
-
-// versionUndecidedHolds is the state version from which an undecided measurement withdraws the earlier successes of a hold.
-const versionUndecidedHolds = 5
-
 // missingEvidence returns the deciding metrics that have no success since the last weight increase, or have become undecided again.
 func (dec *decider) missingEvidence() []string {
 	names := dec.r.EvidenceMissing()
-	if dec.gates.Version < versionUndecidedHolds {
+	if dec.gates.Version < stateversion.UndecidedHolds {
 		return names
 	}
 	for _, run := range dec.r.OpenRuns() {
@@ -488,7 +478,7 @@ func (dec *decider) missingEvidence() []string {
 // staleMetrics returns the deciding metrics whose evidence does not cover the end of the hold. Otherwise one early success would pass a
 // hold during which the provider hung or went down, or the leader stalled. It does not depend on the current time, so it replays exactly.
 func (dec *decider) staleMetrics() (names []string) {
-	if dec.gates.Version < versionFreshEvidence {
+	if dec.gates.Version < stateversion.FreshEvidence {
 		return nil
 	}
 	for _, run := range dec.r.OpenRuns() {

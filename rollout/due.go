@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/priority"
 	"github.com/hoistflags/hoist/internal/due"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file runs an environment's due schedules, change requests and promotions, in the order of package due.
@@ -102,13 +103,16 @@ func (s *session) runStep(now time.Time, env *fsm.Environment, step due.Step) (a
 // mayOvertake reports whether a step may run before an earlier step of its items that was rejected. That holds for the steps that a full
 // disk still accepts, if the state machine keeps the earlier step from undoing them.
 func (s *session) mayOvertake(now time.Time, env *fsm.Environment, step due.Step) bool {
+	if s.version < stateversion.Rescues {
+		return false
+	}
 	var command fsm.Command
 	if step.Change != nil {
 		command = dueChangeCommand(env, step.Change)
 	} else {
 		command = advanceCommand(now, env, dueScheduleOf(step.Schedule))
 	}
-	return s.version >= model.VersionRescues && priority.Of(s.controller.Store.State(), command) == priority.Emergency
+	return priority.Of(s.controller.Store.State(), command) == priority.Emergency
 }
 
 func stepID(step due.Step) string {

@@ -1,16 +1,14 @@
 package rollout
 
 import (
-	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/guardrule"
 )
 
 // guardRun is the run ID in the metricKey of a guard's metric. The runs of rollouts count from 1.
@@ -32,11 +30,16 @@ func (s *session) reconcileGuards(now time.Time, env *fsm.Environment) time.Time
 			break
 		}
 		at := objectKey{env.Tenant(), env.Key(), g.ID}
-		switch canEnd := env.GuardCanEnd(g.ID, now.UnixMilli()); {
-		case canEnd && !s.awaitsDelivery(g):
-			next = earliest(next, s.endGuard(now, at))
+		switch end, wait := endOfGuard(env, g, now); {
+		case end != nil && (end.Verdict != nil && end.Verdict.Failed || !s.awaitsDelivery(g)):
+			next = earliest(next, s.endGuard(now, at, *end))
+			env = s.currentEnvironment(env) // a revert can clear the way for that of an earlier write
 			continue
-		case canEnd || g.Failed > 0: // the wait for clients or for later guards is limited
+		case wait != "" && g.Reason == "":
+			next = earliest(next, s.proposeObservations(now, env, []fsm.GuardObservation{{Scope: scopeOfEnvironment(env), ID: g.ID,
+				Revision: g.Exposure.Revision, Wait: sanitize(wait, maxGuardReason)}}))
+			continue
+		case end != nil || g.Failed > 0: // the wait for clients or for later guards is limited
 			next = earliest(next, now.Add(time.Second))
 		default:
 			next = earliest(next, time.UnixMilli(g.Deadline()))
@@ -48,9 +51,32 @@ func (s *session) reconcileGuards(now time.Time, env *fsm.Environment) time.Time
 	return next
 }
 
-// endGuard proposes the end of a guard. The state machine derives the result, and rejects a second attempt.
-func (s *session) endGuard(now time.Time, at objectKey) time.Time {
-	end := fsm.EndGuard{Scope: model.Scope{Tenant: at.tenant, Environment: at.environment}, ID: at.id}
+func scopeOfEnvironment(env *fsm.Environment) model.Scope {
+	return model.Scope{Tenant: env.Tenant(), Environment: env.Key()}
+}
+
+// maxGuardReason limits the bytes of the text that the leader stores in a guard.
+const maxGuardReason = 900
+
+// endOfGuard returns the command that ends a guard, or nil if it has no result yet. wait is that of guardrule.Judge.
+func endOfGuard(env *fsm.Environment, g *model.Guard, now time.Time) (end *fsm.EndGuard, wait string) {
+	end = &fsm.EndGuard{Scope: scopeOfEnvironment(env), ID: g.ID}
+	if !guardrule.Applies(g) {
+		if env.GuardCanEnd(g.ID, now.UnixMilli()) {
+			return end, ""
+		}
+		return nil, ""
+	}
+	v, wait := guardrule.Judge(env, g, now.UnixMilli())
+	if v == nil {
+		return nil, wait
+	}
+	v.Reason, v.Conflict, end.Verdict = sanitize(v.Reason, maxGuardReason), sanitize(v.Conflict, maxGuardReason), v
+	return end, ""
+}
+
+// endGuard proposes the end of a guard. The state machine rejects a second attempt.
+func (s *session) endGuard(now time.Time, at objectKey, end fsm.EndGuard) time.Time {
 	if err := s.controller.propose(s.ctx, s.term, nil, end); err != nil {
 		if !isExpectedRejection(err) {
 			s.controller.Logger.Warn("cannot end a guard; trying again", "guard", at.id, "error", err)
@@ -97,73 +123,16 @@ func (s *session) measureGuardIfDue(now time.Time, q metricKey, g *model.Guard) 
 	}
 	s.guardQueries[q] = now
 	s.startQuery(q, &m.Spec, 0, func() model.MetricMeasured {
-		return s.controller.Sources.measureGuard(s.ctx, q.environment, g, q.index)
+		return s.controller.Sources.measureGuard(s.ctx, q.environment, g, q.index, func(time.Duration) time.Duration {
+			return periodOfWrite(g, m, now)
+		})
 	})
 	return time.Time{}
-}
-
-// measureGuard takes one measurement of a guard's metric. Guards are not replayed, so it drops the raw response.
-func (s Sources) measureGuard(ctx context.Context, environment string, g *model.Guard, index int) model.MetricMeasured {
-	args := newArgumentReplacer(map[string]string{"environment": environment}, g.Args)
-	out := model.MetricMeasured{Run: guardRun, Index: index}
-	s.queryMetric(ctx, &g.Metrics[index].Spec, args, args, 0, &out)
-	countThrottlingOnce(&g.Metrics[index].State, &out.Measurement)
-	out.Raw = nil
-	return out
 }
 
 // failsGuard reports whether the measurement may revert a write. It is committed without waiting for others.
 func (p pendingMeasurement) failsGuard() bool {
 	return p.run == guardRun && p.failed()
-}
-
-// guardProbeTimeout limits how long ProbeGuard delays a write.
-const guardProbeTimeout = 5 * time.Second
-
-// ProbeGuard measures each metric of a guard once, before its write. It returns model.Problems for the deciding metrics that cannot be
-// measured, and a warning for each metric that is not healthy. For the started guard of a suspect write, it only warns of failing metrics.
-func (s Sources) ProbeGuard(ctx context.Context, environment string, g *model.Guard) (warnings []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, guardProbeTimeout)
-	defer cancel()
-	results := make([]model.Measurement, len(g.Metrics))
-	var queries sync.WaitGroup
-	for i := range g.Metrics {
-		queries.Go(func() { results[i] = s.measureGuard(ctx, environment, g, i).Measurement })
-	}
-	queries.Wait()
-	var problems model.Problems
-	for i, x := range results {
-		m := &g.Metrics[i].State
-		name := fmt.Sprintf("metric %s of template %q", m.Name, g.Template)
-		switch {
-		case g.Suspect != "" && x.Verdict == model.VerdictFailed && !m.DryRun:
-			warnings = append(warnings, fmt.Sprintf(
-				"%s fails with %s, and %s, so guard %s reverts the write unless the metric recovers; to keep it, write with --guard off",
-				name, formatMeasurement(&x), fsm.Reword(g.Suspect), g.ID))
-		case g.Suspect != "":
-		case x.Verdict == model.VerdictError && !m.DryRun:
-			problems = append(problems, model.Problems{{Field: "/guard", Code: "guard.source",
-				Message: fmt.Sprintf("%s cannot be measured: %s; fix the metric or its source, or write with the guard off",
-					name, x.Detail)}}...)
-		case x.Verdict == model.VerdictNoData:
-			warnings = append(warnings, name+" has no data; the guard cannot pass until it has")
-		case x.Verdict == model.VerdictFailed && !m.DryRun:
-			warnings = append(
-				warnings,
-				fmt.Sprintf(
-					"%s already fails with %s; the guard reverts the write unless it recovers, or you write with --guard off",
-					name,
-					formatMeasurement(&x),
-				),
-			)
-		case x.Verdict != model.VerdictSuccessful:
-			warnings = append(warnings, fmt.Sprintf("%s is not healthy: %s", name, formatMeasurement(&x)))
-		}
-	}
-	if len(problems) > 0 {
-		return nil, problems
-	}
-	return warnings, nil
 }
 
 func isGuardEvent(r *model.Audit) bool {

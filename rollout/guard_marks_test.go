@@ -102,7 +102,9 @@ func TestGuard_AnnouncesExcusedFailures(t *testing.T) {
 	for after, worsened := range map[float64]int{0.07: 0, 0.9: 1} {
 		withController(t, func(w *world) {
 			w.guardAllWritesForOneMinute("webhook:unread")
-			w.holdRatio(0.06)
+			w.holdRatio(0)
+			w.setMetricProvider(constantProvider(0.06))
+			w.advanceTime(11 * time.Second) // the metric counts as rising
 			g := w.writeTimeout("1ms", "", after)
 			require.Equal(t, model.GuardRunning, g.Status)
 			assert.Regexp(t, fmt.Sprint(`errors was already failing .*0\.06.*`, after), sentence.Guard(g))
@@ -114,10 +116,48 @@ func TestGuard_AnnouncesExcusedFailures(t *testing.T) {
 			w.holdRatio(0)
 			g = w.guards()[0]
 			assert.Equal(t, model.GuardPassed, g.Status)
-			assert.Contains(t, g.Reason, "was failing before the write ([0.06]), and recovered after")
+			assert.Contains(t, g.Reason, "was failing before the write (0.06), and recovered after")
 			assert.NotContains(t, sentence.Guard(g), "stayed healthy")
 		})
 	}
+}
+
+func TestGuard_RevertsWriteThatDoublesSteadyFailure(t *testing.T) {
+	for after, want := range map[float64]model.GuardStatus{0.11: model.GuardInconclusive, 0.12: model.GuardReverted} {
+		withController(t, func(w *world) {
+			w.guardAllWritesForOneMinute("webhook:unread")
+			w.writeTimeout("30s", "", 0)
+			w.holdRatio(0)
+			w.holdRatio(0.06)
+			w.writeTimeout("1ms", "", after)
+			w.advanceTime(time.Minute)
+			g := w.guards()[0]
+			assert.Equal(t, want, g.Status, g.Reason)
+			assert.Equal(t, want != model.GuardReverted, g.FailingAndLive())
+			assert.Equal(t, g.FailingAndLive(), len(w.notificationsOf("guard.failed")) == 1, "only a write that stays is critical")
+			assert.Empty(t, w.notificationsOf("guard.worsened"))
+		})
+	}
+}
+
+func TestGuard_ScheduledRequestHasBaseline(t *testing.T) {
+	withController(t, func(w *world) {
+		w.mustApply(fsm.PutTemplate{Scope: dev, Template: &model.PlanTemplate{Key: "standard", Default: true, Plan: guardPlan()}})
+		_, err := w.tryApplyGuarded(fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{ownedFlagCommand(t, "f", "team")}},
+			&model.GuardOptions{For: 60_000})
+		require.NoError(t, err)
+		env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
+		w.mustApply(fsm.TransitionChange{
+			Scope: dev, ID: env.Changes()[0].ID, Move: fsm.ChangeActionSchedule, At: time.Now().Add(10 * time.Minute).UnixMilli(),
+		})
+		w.setMetricProvider(constantProvider(0.5))
+		w.advanceTime(6 * time.Minute)
+		require.Zero(t, w.queryCount())
+		w.advanceTime(4*time.Minute + 20*time.Second)
+		require.Equal(t, model.GuardRunning, w.guards()[0].Status, "the write has time to improve the metric")
+		w.holdRatio(0)
+		assert.Equal(t, model.GuardPassed, w.guards()[0].Status)
+	})
 }
 
 func TestGuard_DoesNotPassUnderLateKill(t *testing.T) {

@@ -121,7 +121,7 @@ func TestProbeGuard_ReportsUnhealthyMetrics(t *testing.T) {
 		w.setMetricProvider(constantProvider())
 		assert.Contains(t, probe(), `[metric errors of template "standard" has no data`)
 		w.setMetricProvider(constantProvider(0.5))
-		assert.Contains(t, probe(), "already fails with [0.5]")
+		assert.Contains(t, probe(), "already fails with 0.5")
 		w.setMetricProvider(func(rollout.Query) (rollout.Response, error) {
 			return rollout.Response{}, errors.New("connection refused")
 		})
@@ -143,7 +143,7 @@ func TestProbeGuard_RejectsOnlyForDecidingMetricOfUnsuspectedWrite(t *testing.T)
 	}{
 		"a dry run fails":           {dryRun: true, result: []float64{0.5}, want: "is not healthy: [0.5]"},
 		"a dry run has an error":    {dryRun: true, result: down, want: "is not healthy: Error (connection refused)"},
-		"a suspect write, failing":  {suspect: "it ends a kill", result: []float64{0.5}, want: "fails with [0.5], and it ends a kill"},
+		"a suspect write, failing":  {suspect: "it ends a kill", result: []float64{0.5}, want: "fails with 0.5, and it ends a kill"},
 		"a suspect write, an error": {suspect: "it ends a kill", result: down},
 		"a suspect write, no data":  {suspect: "it ends a kill"},
 	} {
@@ -199,7 +199,9 @@ func (w *world) writeGuardedBy(query string) {
 	plan := guardPlan()
 	plan.Analysis.Background.Metrics[0].Prometheus.Query = query
 	w.mustApply(fsm.PutTemplate{Scope: dev, Template: &model.PlanTemplate{Key: query, Plan: plan}})
-	_, err := w.tryApplyGuarded(ownedFlagCommand(w.t, "f", query), &model.GuardOptions{For: 600_000, Template: query})
+	write := ownedFlagCommand(w.t, "f", query)
+	write.Flag.Default.Variant, write.Flag.ClientVisible = "on", query == "hangs"
+	_, err := w.tryApplyGuarded(write, &model.GuardOptions{For: 600_000, Template: query})
 	require.NoError(w.t, err)
 }
 

@@ -22,7 +22,7 @@ func (w *world) servesFlag(key string) bool {
 }
 
 func TestGuard_DefaultKeepsWriteIfMetricWasFailing(t *testing.T) {
-	const ok, bad = 0, 0.5
+	const ok, mild, bad = 0, 0.1, 0.5
 	for name, c := range map[string]struct {
 		before float64
 		after  []float64 // one for each interval; the last one stays
@@ -33,6 +33,9 @@ func TestGuard_DefaultKeepsWriteIfMetricWasFailing(t *testing.T) {
 		"recovers":                 {bad, []float64{bad, bad, ok}, model.GuardPassed},
 		"recovers unevenly":        {bad, []float64{bad, ok, bad, ok, ok, bad, ok}, model.GuardPassed},
 		"recovers and fails again": {bad, []float64{bad, ok, ok, ok, bad}, model.GuardReverted},
+		"relapses briefly":         {bad, []float64{bad, ok, ok, ok, mild, mild, ok}, model.GuardPassed},
+		"relapses mildly":          {bad, []float64{bad, ok, ok, ok, mild}, model.GuardInconclusive},
+		"relapses gradually":       {bad, []float64{bad, ok, ok, ok, mild, mild, bad}, model.GuardReverted},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
@@ -50,6 +53,7 @@ func TestGuard_DefaultKeepsWriteIfMetricWasFailing(t *testing.T) {
 				w.advanceTime(2 * time.Minute)
 				assert.Equal(t, c.want, w.guards()[0].Status, w.guards()[0].Reason)
 				assert.Equal(t, c.want != model.GuardReverted, w.servesFlag("f"))
+				assert.Equal(t, c.want == model.GuardInconclusive, w.guards()[0].FailingAndLive())
 			})
 		})
 	}

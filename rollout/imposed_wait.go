@@ -25,12 +25,15 @@ func imposedWaitOf(r, predecessor *model.Rollout, spec *model.Metric) imposedWai
 	if !ok || !awaitsWindow(r, spec) {
 		return imposedWait{}
 	}
-	return imposedWait{previous.end.Add(queryWindowOf(r, spec).length), previous.name + " to leave the query window of " + spec.Name}
+	return imposedWait{
+		previous.end.Add(queryWindowOf(r.Plan().Analysis.Args, spec).length),
+		previous.name + " to leave the query window of " + spec.Name,
+	}
 }
 
 // awaitsWindow reports whether a metric withholds its verdict while its window includes a previous attempt.
 func awaitsWindow(r *model.Rollout, spec *model.Metric) bool {
-	return spec.BurnRate == nil && queryWindowOf(r, spec).length > 0
+	return spec.BurnRate == nil && queryWindowOf(r.Plan().Analysis.Args, spec).length > 0
 }
 
 // outcomesWait returns the wait for the users of the current weight to be counted.
@@ -40,7 +43,7 @@ func outcomesWait(r *model.Rollout, spec *model.Metric) imposedWait {
 		return imposedWait{}
 	}
 	firstResult := time.UnixMilli(r.Rounds[len(r.Rounds)-1].At).Add(firstResultAfter(&r.Compared[at].Metric))
-	if w := r.AtWeight; r.StartVersion < model.VersionExposureLabels && r.Weight < model.All &&
+	if w := r.AtWeight; reportsReturningUsersLate(r) && r.Weight < model.All &&
 		w != nil && w.Intake != nil && at < len(w.Intake.Outcomes) && w.Intake.Outcomes[at].Returning > 0 {
 		return imposedWait{firstResult.Add(returningUsersLag), "the returning users of " + spec.Name}
 	}

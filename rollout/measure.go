@@ -308,15 +308,18 @@ func checkedConditions(m *model.Metric, value, stable any) (v model.Verdict, why
 	return v, why, ""
 }
 
+// withoutData is the detail of a verdict that the metric's noData setting has assigned.
+const withoutData = "without data"
+
 // noDataVerdict returns the verdict that the metric's noData setting assigns to missing data.
 func noDataVerdict(m *model.Metric, why string) (model.Verdict, string) {
 	switch m.NoData {
 	case model.NoDataInconclusive:
-		return model.VerdictInconclusive, "without data"
+		return model.VerdictInconclusive, withoutData
 	case model.NoDataFail:
-		return model.VerdictFailed, "without data"
+		return model.VerdictFailed, withoutData
 	case model.NoDataPass:
-		return model.VerdictSuccessful, "without data"
+		return model.VerdictSuccessful, withoutData
 	}
 	return model.VerdictNoData, why
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 	"github.com/hoistflags/hoist/rollout/experiment"
 	"github.com/hoistflags/hoist/rollout/internal/sequential"
 	"github.com/hoistflags/hoist/rollout/outcomes"
@@ -66,6 +67,11 @@ func measureOutcomes(r *model.Rollout, spec *model.Metric, now time.Time) model.
 	return out
 }
 
+// reportsReturningUsersLate reports whether SDKs take returningUsersLag to report a user at a new weight, because the label is the same.
+func reportsReturningUsersLate(r *model.Rollout) bool {
+	return r.StartVersion < stateversion.ExposureLabels
+}
+
 // usersOverdue reports whether a step would have ended by now, and too few users were even exposed for a result. A plan with onDeadline
 // has its own rule for that.
 func usersOverdue(r *model.Rollout, spec *model.Metric, now time.Time) bool {
@@ -82,7 +88,7 @@ func usersOverdue(r *model.Rollout, spec *model.Metric, now time.Time) bool {
 	}
 	at := slices.IndexFunc(r.Compared, func(m model.MetricOutcomes) bool { return m.Metric.Key == spec.Outcomes.Metric })
 	wait := firstResultAfter(&r.Compared[at].Metric)
-	if in := r.Intake; r.StartVersion < model.VersionExposureLabels &&
+	if in := r.Intake; reportsReturningUsersLate(r) &&
 		in != nil && len(in.Exposed) == 2 && in.Exposed[0]+in.Exposed[1] > exposed[0]+exposed[1] {
 		wait = max(wait, returningUsersLag)
 	}
@@ -96,5 +102,5 @@ func firstResultAfter(m *model.OutcomeMetric) time.Duration {
 
 const (
 	countingLag       = 30 * time.Second // for a weight to settle, a block to end and the leader to commit it
-	returningUsersLag = 30 * time.Minute // for SDKs to report users again, if the rollout started before VersionExposureLabels
+	returningUsersLag = 30 * time.Minute // for SDKs to report users again; see reportsReturningUsersLate
 )

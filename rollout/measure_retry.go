@@ -11,15 +11,16 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/duration"
+	"github.com/hoistflags/hoist/internal/guardrule"
 )
 
 // A query still sees the errors of the previous attempt for as long as its window reaches back to them. That attempt belongs to the same
-// rollout after a retry, and to an earlier rollout of the flag after a new start.
+// rollout after a retry, and to an earlier rollout of the flag after a new start. Guards exclude earlier errors in the same way.
 
 const (
-	rollbackDelay     = 10 * time.Second // for the end of an attempt to reach all clients
-	longestBurnWindow = 6 * time.Hour    // of the short windows of burnTiers
-	presumedWindow    = 5 * time.Minute  // of a query that states none; used only for a warning
+	rollbackDelay     = guardrule.RescueDelay // for the end of an attempt to reach all clients
+	longestBurnWindow = 6 * time.Hour         // of the short windows of burnTiers
+	presumedWindow    = 5 * time.Minute       // of a query that states none
 )
 
 // previousAttempt is an attempt that was stopped before the current one began.
@@ -72,9 +73,7 @@ func usesArgument(spec *model.Metric, name string) bool {
 // metricQuery measures a metric. maxBurnWindow limits the windows of a burn rate, unless it is 0.
 type metricQuery func(m *model.Metric, maxBurnWindow time.Duration, into *model.MetricMeasured)
 
-// excludePreviousAttempt corrects a bad measurement whose window reaches into the previous attempt. It repeats the query with a window
-// that covers only this attempt, so that a candidate that is still bad fails without a wait. A success there is no evidence, because a
-// limit may be meant for the whole window; a burn rate is a ratio, and is exempt from that.
+// excludePreviousAttempt corrects a bad measurement whose window reaches into the previous attempt.
 func excludePreviousAttempt(
 	r, predecessor *model.Rollout,
 	spec *model.Metric,
@@ -84,19 +83,31 @@ func excludePreviousAttempt(
 ) {
 	m := &out.Measurement
 	previous, ok := previousAttemptOf(r, predecessor, spec)
-	if !ok || m.Verdict != model.VerdictFailed && m.Verdict != model.VerdictInconclusive {
+	if !ok || !isBad(m) {
 		return
 	}
-	window, age := queryWindowOf(r, spec), now.Sub(previous.end)
+	window, age := queryWindowOf(r.Plan().Analysis.Args, spec), now.Sub(previous.end)
 	if window.length == 0 && age < presumedWindow {
 		m.Detail = clip(strings.TrimPrefix(fmt.Sprintf("%s; this may include errors of %s, because the query states no window; "+
 			"if the source aggregates over time, retry later or set initialDelay", m.Detail, previous.name), "; "))
 	}
-	if window.length == 0 || age >= window.length {
+	window.exclude(previous.name, age, spec, query, out)
+}
+
+func isBad(m *model.Measurement) bool {
+	return m.Verdict == model.VerdictFailed || m.Verdict == model.VerdictInconclusive
+}
+
+// exclude corrects a bad measurement whose window reaches back to something that ended age ago. It repeats the query with a window that
+// covers only the time since, so that a change that is bad itself fails without a wait. A success there is no evidence, because a limit may
+// be meant for the whole window; a burn rate is a ratio, and is exempt from that.
+func (w queryWindow) exclude(earlier string, age time.Duration, spec *model.Metric, query metricQuery, out *model.MetricMeasured) {
+	if w.length == 0 || age >= w.length {
 		return
 	}
-	if age >= time.Second && window.shorten != nil {
-		shortened, own := window.shorten(age.Truncate(time.Second)), model.MetricMeasured{Run: out.Run, Index: out.Index}
+	m := &out.Measurement
+	if age >= time.Second && w.canShorten() {
+		shortened, own := w.shorten(age.Truncate(time.Second)), model.MetricMeasured{Run: out.Run, Index: out.Index}
 		shortened.NoData = "" // a short window may lack samples, which shows nothing
 		query(&shortened, age, &own)
 		switch v := own.Measurement.Verdict; {
@@ -107,8 +118,10 @@ func excludePreviousAttempt(
 			return
 		}
 	}
-	m.Verdict, m.StableUnhealthy, m.Detail = model.VerdictUndecided, false, "the result includes "+previous.name
+	m.Verdict, m.StableUnhealthy, m.Detail = model.VerdictUndecided, false, "the result includes "+earlier
 }
+
+func (w queryWindow) canShorten() bool { return w.length > 0 && w.shorten != nil }
 
 // queryWindow is how far back a metric looks.
 type queryWindow struct {
@@ -123,8 +136,8 @@ var (
 )
 
 // queryWindowOf returns the window of a metric. Of several ranges it takes the shortest, because the longer ones are usually baselines.
-func queryWindowOf(r *model.Rollout, spec *model.Metric) queryWindow {
-	args := newArgumentReplacer(map[string]string{}, r.Plan().Analysis.Args)
+func queryWindowOf(planArgs map[string]string, spec *model.Metric) queryWindow {
+	args := newArgumentReplacer(map[string]string{}, planArgs)
 	switch {
 	case spec.BurnRate != nil:
 		return queryWindow{longestBurnWindow, func(time.Duration) model.Metric { return *spec }} // measureBurnRate limits each window

@@ -45,8 +45,8 @@ var severities = map[string]Severity{
 	"flag.killed": Critical, "rollout.aborted": Critical, "rollout.rolled_back": Critical,
 	"promotion.rolled_back": Critical, "change.rolled_back": Critical,
 	"change.overridden": Critical, "environment.changed_in_emergency": Critical, eventGuardrailFailed: Critical,
-	"guard.failed": Critical, "guard.reverted": Critical, "guard.conflict": Critical,
-	"guard.worsened": Critical, "guard.already-failing": Warning, "guard.no-data": Warning, "guard.inconclusive": Warning,
+	"guard.failed": Critical, "guard.conflict": Critical, "guard.worsened": Critical,
+	"guard.reverted": Warning, "guard.already-failing": Warning, "guard.no-data": Warning, "guard.inconclusive": Warning,
 	"flag.deleted": Warning, "segment.deleted": Warning, "environment.deleted": Warning, "tenant.deleted": Warning,
 	"rollout.paused": Warning, "rollout.inconclusive": Warning, "rollout.no-data": Warning,
 	"rollout.stalled": Warning, "rollout.frozen": Warning,
@@ -77,7 +77,7 @@ var eventActions = map[string]string{
 	"ship": "shipped", "keep": "kept", "drop": "dropped",
 	"move": "moved", "revoke": "revoked", "bootstrap": "created", "members": "changed", "guardrail-failed": "guardrail_failed",
 	"revert": "reverted", "offboard": "offboarded", "update": "changed", "request-review": "review_requested",
-	"recover": "recovered", "configure": "configured",
+	"recover": "recovered", "comment": "commented", "configure": "configured",
 	"reset-approvals": "approvals_reset", "block": "blocked", partialApproval: "approval_added",
 }
 

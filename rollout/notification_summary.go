@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"context"
 	"encoding/json"
 	"net/url"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/guardrule"
 	"github.com/hoistflags/hoist/internal/sentence"
 )
 
@@ -15,11 +17,16 @@ import (
 // Their sentence, and the link of any notification, are therefore added on delivery.
 
 // withSummaryAndLink returns a copy of a notification whose Data begins with the fields summary and url, where they apply.
-func withSummaryAndLink(state *fsm.State, n *fsm.Notification, publicURL string) (*fsm.Notification, error) {
+func (ctl *Controller) withSummaryAndLink(ctx context.Context, n *fsm.Notification) (*fsm.Notification, error) {
+	state := ctl.Store.State()
+	summary := summaryOf(state, n)
+	if replaced, ok := replacedResults[n.Kind]; ok && summary != "" {
+		summary += ctl.deliveryWarning(ctx, n, replaced)
+	}
 	added, err := json.Marshal(struct {
 		Summary string `json:"summary,omitempty"`
 		URL     string `json:"url,omitempty"`
-	}{summaryOf(state, n), linkTo(state, n, publicURL)})
+	}{summary, linkTo(state, n, ctl.PublicURL)})
 	if err != nil || len(added) == len("{}") {
 		return n, err
 	}
@@ -28,6 +35,25 @@ func withSummaryAndLink(state *fsm.State, n *fsm.Notification, publicURL string)
 		out.Data = slices.Concat(added[:len(added)-1], []byte(","), n.Data[1:])
 	}
 	return &out, nil
+}
+
+// replacedResults has what users get until they have the write of a notification, by its type.
+var replacedResults = map[string]string{"rollout.completed": "an earlier step", "guard.reverted": "the change"}
+
+// deliveryWarning returns a sentence, after a space, if the write of a notification has not reached its users, and otherwise "".
+func (ctl *Controller) deliveryWarning(ctx context.Context, n *fsm.Notification, replaced string) string {
+	clients, ok := ctl.Clients.(lagDescriber)
+	if !ok {
+		return ""
+	}
+	lag, err := clients.DescribeLag(ctx, model.Scope{Tenant: n.Tenant, Environment: n.Environment}, n.Revision, 0)
+	switch {
+	case err != nil:
+		return " Its delivery could not be checked: " + err.Error() + "."
+	case lag != "":
+		return " Some users may still get " + replaced + ": " + lag + "."
+	}
+	return ""
 }
 
 // summaryOf returns the sentence for the event of a rollout or a guard. It returns "" if that is no longer stored.
@@ -50,6 +76,7 @@ func summaryOf(state *fsm.State, n *fsm.Notification) string {
 			return sentence.GuardStarted(g)
 		case n.Kind == "guard.already-failing" || n.Kind == "guard.worsened":
 			return sentence.GuardExcused(g)
+		case data.Status == model.GuardRunning && n.Revision == g.EndRevision: // it has ended as failing and still live
 		case data.Status == model.GuardRunning:
 			return sentence.GuardFailed(g)
 		case data.Status == model.GuardAccepted:
@@ -57,7 +84,10 @@ func summaryOf(state *fsm.State, n *fsm.Notification) string {
 		case data.Status != g.Status: // it was measured again or accepted since; the field why still has the reason
 			return ""
 		}
-		return strings.TrimSpace(sentence.Guard(g) + " " + sentence.GuardNextStep(g))
+		if purpose, command := guardrule.NextCommand(state, env, g); command != "" {
+			return sentence.Guard(g) + " Next, " + purpose + ": `" + command + "`"
+		}
+		return sentence.Guard(g)
 	}
 	if r, ok := env.Rollout(id); ok && kind == string(model.ObjectRollout) {
 		if at := slices.IndexFunc(r.History(), func(e model.Event) bool { return e.Seq == data.Event }); at >= 0 {

@@ -1,6 +1,7 @@
 package rollout_test
 
 import (
+	"context"
 	"encoding/json"
 	"testing"
 	"time"
@@ -82,6 +83,7 @@ func TestNotifier_DescribesGuards(t *testing.T) {
 func TestNotifier_DescribesGuardAsOfEachEvent(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
 		w.guardAllWritesForOneMinute()
+		w.advanceTime(7 * time.Second) // after a healthy sample, the metric counts as rising
 		w.setMetricProvider(constantProvider(0.06))
 		w.advanceTime(7 * time.Second)
 		c.respondWith(refuseConnection)
@@ -180,5 +182,41 @@ func TestNotifier_DeliversUnreadableDataWithoutSummary(t *testing.T) {
 		w.advanceTime(time.Second)
 		require.Len(t, b.received, 1)
 		assert.JSONEq(t, `{"status":5}`, string(b.received[0].Data))
+	})
+}
+
+// laggingClients reports the same lag for every revision.
+type laggingClients struct {
+	rollout.Clients
+	lag string
+}
+
+func (c laggingClients) DescribeLag(context.Context, model.Scope, uint64, time.Duration) (string, error) {
+	return c.lag, nil
+}
+
+func TestNotifier_NamesEdgeThatLacksCompletion(t *testing.T) {
+	for lag, ending := range map[string]string{
+		"":                           ` by default\.$`,
+		"not confirmed by edge eu-1": ` by default\. Some users may still get an earlier step: not confirmed by edge eu-1\.$`,
+	} {
+		withSubscriber(t, func(w *world, c *subscriber) {
+			w.controller.Clients = laggingClients{w, lag}
+			w.createFlagServingOff("f")
+			w.setMetricProvider(constantProvider(0.01))
+			w.startRollout(canaryPlan)
+			w.advanceTime(time.Hour)
+			require.Regexp(t, ending, c.newestNotification(t, "rollout.completed").Summary)
+		})
+	}
+}
+
+func TestNotifier_NamesEdgeThatLacksRevert(t *testing.T) {
+	withSubscriber(t, func(w *world, c *subscriber) {
+		w.controller.Clients = laggingClients{w, "not confirmed by edge eu-1"}
+		w.guardAllWritesForOneMinute()
+		w.holdRatio(0)
+		w.writeTimeout("1ms", "", 0.5)
+		require.Contains(t, c.newestNotification(t, "guard.reverted").Summary, "may still get the change: not confirmed by edge eu-1.")
 	})
 }

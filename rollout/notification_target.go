@@ -20,11 +20,11 @@ type TargetNotifier interface {
 
 // deliver makes one attempt. target is nil for a receiver of webhooks_file.
 func (o *outbox) deliver(target *fsm.NotificationTarget, n *fsm.Notification) (status int, err error) {
-	ctx, cancel := context.WithTimeout(o.ctx, deliveryTimeout)
-	defer cancel()
-	if n, err = withSummaryAndLink(o.controller.Store.State(), n, o.controller.PublicURL); err != nil {
+	if n, err = o.controller.withSummaryAndLink(o.ctx, n); err != nil {
 		return 0, err
 	}
+	ctx, cancel := context.WithTimeout(o.ctx, deliveryTimeout)
+	defer cancel()
 	if target == nil {
 		return 0, o.controller.Messenger.Deliver(ctx, n)
 	}

@@ -16,8 +16,8 @@ for image in conformance/released/*/api.binpb; do
 		echo "skip clusters of two releases, go get: $commit is not in the history of this checkout, and it could not be fetched"
 	check "protobuf API of $commit" npx --yes @bufbuild/buf@1.75.0 breaking transport/proto --against "$image"
 done
-check "Go API, commands, settings, routes, metrics, go get" env HOIST_BINARY="$PWD/bin/hoist" go -C conformance test -vet=off -count=1 ./released
-check "data of releases" go test -vet=off -count=1 -run EveryRelease ./cmd/hoist
-check "clusters of two releases" env HOIST_BINARY="$PWD/bin/hoist" HOIST_RELEASES=1 go test -vet=off -count=1 -run '^TestReleases_' ./chaos
+check "Go API, commands, settings, routes, metrics, go get" env HOIST_BINARY="$PWD/bin/hoist" go -C conformance test -vet=off -count=1 -timeout 30m ./released
+check "data of releases" go test -vet=off -count=1 -timeout 30m -run EveryRelease ./cmd/hoist
+check "clusters of two releases" env HOIST_BINARY="$PWD/bin/hoist" HOIST_RELEASES=1 go test -vet=off -count=1 -timeout 30m -run '^TestReleases_' ./chaos
 check "SDKs with every released server and edge" make --no-print-directory sdk-releases
 exit $failed

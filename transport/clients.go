@@ -69,10 +69,16 @@ func (s *Server) AwaitFlag(ctx context.Context, scope model.Scope, flag string, 
 // AwaitRevision waits briefly for the clients of an environment to apply a write, and reports whether its delivery is still
 // unconfirmed. Guards use it. age is the time since the write.
 func (s *Server) AwaitRevision(ctx context.Context, scope model.Scope, revision uint64, age time.Duration) (lagging bool, err error) {
+	reason, err := s.DescribeLag(ctx, scope, revision, age)
+	return reason != "", err
+}
+
+// DescribeLag is AwaitRevision, but names the servers, edges or clients that lack the write. It returns "" if the write is delivered.
+func (s *Server) DescribeLag(ctx context.Context, scope model.Scope, revision uint64, age time.Duration) (string, error) {
 	if s.clients == nil {
-		return false, errors.New("an edge does not know the clients of the cluster")
+		return "", errors.New("an edge does not know the clients of the cluster")
 	}
-	return s.clients.AwaitRevision(ctx, scope, revision, age)
+	return s.clients.DescribeLag(ctx, scope, revision, age)
 }
 
 // relayClients makes an edge report its clients upstream, and pass confirmation requests on to them.

@@ -226,3 +226,31 @@ func TestDelivery_EdgesDoNotOutvoteLaggingApplications(t *testing.T) {
 		}
 	})
 }
+
+func TestDelivery_ReleaseToleratesLossOfOneServer(t *testing.T) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
+		for _, name := range []string{"a", "b", "c"} {
+			f.startServerOnNode(name, f.node, "")
+		}
+		f.startSDK("near", "http://a", f.newLink())
+		lag := func() string {
+			write := f.node.PutFlagJSON(t, apitest.BoolFlagServing("flag-"+time.Now().Format("150405.000"), "on"))
+			reason, err := f.servers["a"].DescribeLag(t.Context(), apitest.DevScope, write.Revision, 0)
+			require.NoError(t, err)
+			open, why := f.servers["a"].AwaitFlag(t.Context(), apitest.DevScope, "checkout", 0)
+			require.Equal(t, reason == "", open, why)
+			return reason
+		}
+		f.setDown("c", true)
+		require.Empty(t, lag())
+		f.setDown("b", true)
+		require.Regexp(t, "partial: server b .*; server c ", lag())
+
+		f.setDown("b", false)
+		f.setDown("c", false)
+		f.connectEdge("c", "cut-off", "berlin")
+		time.Sleep(time.Minute) // the other servers get a copy of the edge
+		f.setDown("c", true)
+		require.Regexp(t, "not confirmed by .*berlin.*; server c ", lag())
+	})
+}

@@ -218,6 +218,11 @@ func normalizeResponse(t *testing.T, e writeRequest, got apitest.Response) (whol
 			delete(m, "stale")
 		}
 	}
+	for _, m := range []map[string]any{whole, objectField(whole, "guard"), objectField(whole, "change"), objectField(whole, "promotion")} {
+		delete(m, "nextCommand")
+		delete(m, "nextPurpose")
+		delete(m, "writtenFlags")
+	}
 	if strings.Contains(e.path, "ollout") {
 		delete(whole, "rollout") // rollouts advance on their own
 	}

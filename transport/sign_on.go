@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/service"
 	"github.com/hoistflags/hoist/transport/signon"
@@ -113,7 +113,8 @@ func (s *Server) signInOperator(r *http.Request, all *service.Services, user *si
 		grant.Groups = kept
 	}
 	scoped := s.cfg.SignOn.ScopedRoles(user)
-	if len(scoped) > 0 && s.cfg.Store.State().ClusterVersion() < model.VersionScopes {
+	hasScopes := s.cfg.Store.State().ClusterVersion() >= stateversion.Scopes
+	if len(scoped) > 0 && !hasScopes {
 		s.logger.Warn("roles with a scope count as viewer for now; run hoist cluster finalize, then have the user sign in again",
 			"user", user.User)
 		scoped = nil

@@ -174,9 +174,9 @@ func (e *episode) disableInEmergency(key string) {
 	}
 }
 
-// failGuard applies a guarded request, and waits for the guard to revert it.
+// failGuard applies a guarded request, and waits for the guard to revert it. The metric always fails, so the guard does that at its end.
 func (e *episode) failGuard(key string) {
-	r := e.open(pick(e, enable(key), setDefault(key, on)), 0, "--guard", "1m")
+	r := e.open(pick(e, enable(key), setDefault(key, on)), 0, "--guard", "1s")
 	if r == nil {
 		return
 	}

@@ -24,19 +24,22 @@ const (
 var layers = [][]string{
 	{"internal", "web", "docs", "examples"}, // utilities and embedded files
 	{"evaluator"},
-	{"fsm/internal/stateversion", "fsm/zone"},
+	{"internal/stateversion", "fsm/zone"},
 	{"fsm/model", "internal/calendar"},
-	{"internal/cleanup", "internal/merge", "internal/renames"}, // the rules that fsm shares with higher layers
+	// the rules that fsm shares with higher layers
+	{"internal/cleanup", "internal/merge", "internal/renames", "internal/routetarget", "internal/verdict"},
 	{"fsm"},
 	{"internal/due"},  // the order that the controller and the timeline share
 	{"internal/lint"}, // probable mistakes in definitions
 	{"internal/format", "internal/effect", "internal/sentence"}, // file formats and their schemas; sentences about writes and rollouts
 	{"internal/coverage"},
+	{"internal/guardrule"},
 	{"fsm/manifest", "internal/admission", "internal/serving"}, // what builds or prepares a write; the phrases of flag lists
 	{"cluster", "rollout", "transport"},
 	{"internal/workload"}, // the sign-in that the CLI and the Terraform provider share
 	{"cmd/hoist/internal", "chaos", "sdk", "transport/kube/kubetest"},
 	{cliFolder + "flagcmd", cliFolder + "rolloutcmd", cliFolder + "changecmd", cliFolder + "filecmd",
+		cliFolder + "evalcmd", cliFolder + "experimentcmd",
 		cliFolder + "envcmd", cliFolder + "accesscmd", cliFolder + "clustercmd"},
 	{"cmd/hoist/internal/program"},
 	{"cmd", "cmd/hoist/internal/dist"},
@@ -61,7 +64,7 @@ var (
 	// The packages that an application compiles when it imports the Go SDK, and their third-party dependencies.
 	sdkPackages = []string{"evaluator", "transport/api", "transport/certificate", "transport/client", "transport/sealed", "transport/wire",
 		"transport/internal/counter", "transport/internal/report", "transport/internal/upstream", "internal/atomicfile", "internal/sdkfile",
-		"internal/format/schemabounds"}
+		"internal/format/schemabounds", "internal/knownfields"}
 	sdkModules = []string{"connectrpc.com/connect", "github.com/google/uuid", "google.golang.org/protobuf"}
 )
 
@@ -76,12 +79,12 @@ var restrictions = []restriction{
 		modules: []string{semverModule, strictJSONModule, "github.com/twmb/murmur3"}, pure: true},
 	{folder: "internal/cleanup", imports: []string{"evaluator", "fsm/model", "internal/message"}, modules: noImports, pure: true},
 	{folder: "internal/merge", imports: []string{"evaluator"}, modules: []string{strictJSONModule}, pure: true},
-	{folder: "internal/verdict", imports: noImports, modules: noImports, pure: true},
+	{folder: "internal/verdict", imports: []string{"evaluator", "fsm/model"}, modules: noImports, pure: true},
 	{folder: "internal/renames", imports: []string{"evaluator"}, modules: noImports, pure: true},
+	{folder: "internal/routetarget", imports: []string{"evaluator", "fsm/model"}, modules: noImports, pure: true},
 	{folder: "fsm", imports: []string{
 		"evaluator",
 		"fsm/model",
-		"fsm/internal",
 		"internal/canonical",
 		"internal/cleanup",
 		"internal/duration",
@@ -89,6 +92,8 @@ var restrictions = []restriction{
 		"internal/message",
 		"internal/pattern",
 		"internal/renames",
+		"internal/routetarget",
+		"internal/stateversion",
 		"internal/verdict",
 	}, modules: []string{semverModule, strictJSONModule, "github.com/klauspost/compress"}, pure: true},
 	{folder: "fsm/zone", imports: noImports, modules: noImports},
@@ -98,7 +103,12 @@ var restrictions = []restriction{
 		modules: []string{strictJSONModule}, pure: true,
 	},
 	{folder: "rollout/outcomes", imports: []string{"fsm/model"}, modules: noImports, pure: true},
-	{folder: "rollout/internal/sequential", imports: []string{"fsm", "rollout/statistics"}, modules: noImports, pure: true},
+	{
+		folder:  "rollout/internal/sequential",
+		imports: []string{"fsm", "internal/stateversion", "rollout/statistics"},
+		modules: noImports,
+		pure:    true,
+	},
 
 	// Formats and sentences describe definitions and need no state.
 	{
@@ -113,6 +123,7 @@ var restrictions = []restriction{
 	{folder: "internal/format/shortform", imports: sdkPackages, modules: []string{strictJSONModule}, pure: true},
 	{folder: "internal/atomicfile", imports: noImports, modules: noImports},
 	{folder: "internal/sdkfile", imports: noImports, modules: noImports},
+	{folder: "internal/knownfields", imports: noImports, modules: noImports},
 	{folder: "sdk", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/api", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/certificate", imports: noImports, modules: sdkModules},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/internal/effect"
+	"github.com/hoistflags/hoist/internal/percent"
 )
 
 // maxListed limits the values of a clause, and the added and removed keys of a list, in one line.
@@ -48,6 +49,7 @@ func (d *diffDescriber) describeRules(old, now []evaluator.Rule) {
 		switch r := &now[i]; {
 		case kept[r.ID]:
 			following = following[1:]
+			d.addChange("rule "+r.ID+":", formatRuleState(oldByID[r.ID]), formatRuleState(r))
 			d.describeConditions("rule "+r.ID, oldByID[r.ID].If, r.If)
 			d.describeServe("rule "+r.ID, &oldByID[r.ID].Then, &r.Then)
 		case len(following) > 0:
@@ -71,7 +73,17 @@ func formatRule(r *evaluator.Rule) string {
 	if split := r.Then.Split; split != nil && split.By != "" && split.By != "targetingKey" {
 		result += " by " + split.By
 	}
-	return result + " " + formatConditions(r.If)
+	if result += " " + formatConditions(r.If); r.Disabled {
+		result += " (disabled)"
+	}
+	return result
+}
+
+func formatRuleState(r *evaluator.Rule) string {
+	if r.Disabled {
+		return "disabled"
+	}
+	return "enabled"
 }
 
 // formatConditions words the clauses of a rule as "hoist flag get" does.
@@ -153,7 +165,7 @@ func weightTarget(w evaluator.Weight) string { return cmp.Or(w.Variant, "next ru
 
 // formatPercent formats thousandths of a percent.
 func formatPercent(weight int) string {
-	return strconv.FormatFloat(float64(weight)/1000, 'f', -1, 64) + "%"
+	return percent.Cell(percent.OfWeight(weight))
 }
 
 // describeServe compares two splits weight by weight, and anything else as a whole.

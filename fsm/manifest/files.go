@@ -32,7 +32,7 @@ func Files(tree fs.FS, root string) ([]Source, error) {
 				Err:  errors.New("symbolic links to a directory or outside this directory are not followed; put the files here instead"),
 			})
 			return nil
-		case name != root && !slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name)):
+		case name != root && !slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(path.Ext(name))):
 			return nil
 		}
 		data, err := readFile(tree, name)

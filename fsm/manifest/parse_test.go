@@ -167,14 +167,14 @@ func TestParse_WarnsAboutUnusedSegment(t *testing.T) {
 }
 
 func TestFiles_ReadsInLexicalOrder(t *testing.T) {
-	tree := fstest.MapFS{"b.yml": {}, "a/x.yaml": {}, "c.json": {}, "readme.md": {}, ".git/d.yaml": {}, ".e.yaml": {}}
+	tree := fstest.MapFS{"b.yml": {}, "a/x.yaml": {}, "c.JSON": {}, "readme.md": {}, ".git/d.yaml": {}, ".e.yaml": {}}
 	sources, err := manifest.Files(tree, ".")
 	require.NoError(t, err)
 	var names []string
 	for _, s := range sources {
 		names = append(names, s.Name)
 	}
-	require.Equal(t, []string{"a/x.yaml", "b.yml", "c.json"}, names)
+	require.Equal(t, []string{"a/x.yaml", "b.yml", "c.JSON"}, names)
 	_, err = manifest.Files(tree, ".git")
 	require.NoError(t, err, "a folder that is named is read")
 	one, err := manifest.Files(tree, "readme.md")

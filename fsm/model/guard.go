@@ -104,10 +104,23 @@ type Guard struct {
 	Written map[string]GuardDefinition `json:"written,omitempty"`
 	// Unmeasured holds why users could not get an object when the guard started, by object. Since state version 6.
 	Unmeasured map[string]string `json:"unmeasured,omitempty"`
-	// Retained is set while an ended guard keeps the earlier definitions, and so can run again. Since state version 6.
+	// Retained is set while an ended guard keeps the earlier definitions, to run again or for the revert of a later write. Since state
+	// version 6.
 	Retained bool `json:"retained,omitzero"`
 	// Restarted is set if the guard runs again. It takes no new baselines, because they would include the write. Since state version 6.
 	Restarted bool `json:"restarted,omitzero"`
+
+	// The remaining fields are set since state version 7.
+
+	Mitigation bool     `json:"mitigation,omitzero"` // the write only reduces exposure, or is an undo or an emergency write
+	Repeated   []string `json:"repeated,omitempty"`  // the first objects for which it serves something that has failed before
+	Blamed     bool     `json:"blamed,omitzero"`     // it has ended, and has marked its Definitions
+}
+
+// FailingAndLive reports whether the guard has ended with a failing metric, and its write or a part of it is still in effect.
+func (g *Guard) FailingAndLive() bool {
+	return g.Status == GuardConflict || g.Status == GuardInconclusive &&
+		slices.ContainsFunc(g.Metrics, func(m GuardMetric) bool { return !m.State.DryRun && m.State.Phase == RunFailed })
 }
 
 // Settled reports whether the write needs no further decision: it has passed, was accepted, or is no longer in effect.
@@ -124,6 +137,11 @@ func (g *Guard) Unverified() bool {
 type GuardDefinition struct {
 	Results     string `json:"results"`              // a digest
 	ServedSince int64  `json:"servedSince,omitzero"` // of a marked definition that is being served; otherwise 0
+
+	// These lists are separated by spaces, so that the type is comparable. They are set since state version 7.
+
+	Changes    string `json:"changes,omitempty"`    // digests of the results that the write changed
+	Candidates string `json:"candidates,omitempty"` // the values that it gave to more users
 }
 
 // GuardMetric is a metric of a guard with its measurements.
@@ -142,6 +160,11 @@ type GuardMetric struct {
 	Before    *Measurement `json:"before,omitzero"`    // the baseline, if there is one
 	Worsened  bool         `json:"worsened,omitzero"`  // an excused measurement was clearly worse than the baseline
 	Recovered int64        `json:"recovered,omitzero"` // when FailingBefore ended
+
+	// These describe a failing baseline, since state version 7.
+
+	Rising    bool `json:"rising,omitzero"`    // the metric may have been getting worse
+	Lingering bool `json:"lingering,omitzero"` // its window still held the time before a rescue, and cannot be shortened
 }
 
 // GuardID returns the ID of the guard of the write at a revision.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // GuardDelivery is whether the clients of an environment have a guarded write. It is empty while a check is due.
@@ -30,6 +30,8 @@ type GuardExposure struct {
 	Revision uint64 `json:"revision,omitzero"`
 	// Unmasked is when a mask last ended over a write that had been delivered. Since state version 6.
 	Unmasked int64 `json:"unmasked,omitzero"`
+	// Lagging names the servers, edges or clients that lacked the write at the last check. Since state version 7.
+	Lagging string `json:"lagging,omitempty"`
 }
 
 // DeliveryTarget returns the revision that clients need to serve the write, and the time since which they are not known to have it.
@@ -41,7 +43,10 @@ func (g *Guard) DeliveryTarget() (revision uint64, since int64) {
 // environment, which the clients must confirm if a mask has ended. An empty delivery keeps the known one. failingBefore has the indexes
 // of the metrics that were failing before the write.
 func (g *Guard) ObservedAt(revision uint64, mask string, delivery GuardDelivery, failingBefore []int, now int64) *Guard {
-	if g.Status != GuardRunning || g.StartVersion < stateversion.GuardExposure {
+	if g.StartVersion < stateversion.GuardExposure {
+		return nil
+	}
+	if g.Status != GuardRunning {
 		return nil
 	}
 	next, changed := *g, false
@@ -52,7 +57,8 @@ func (g *Guard) ObservedAt(revision uint64, mask string, delivery GuardDelivery,
 		}
 	}
 	x, now := &next.Exposure, min(now, g.Until)
-	if x.Mask != "" && mask == "" && g.StartVersion >= stateversion.GuardMarks {
+	reconfirms := g.StartVersion >= stateversion.GuardMarks
+	if reconfirms && x.Mask != "" && mask == "" {
 		if x.Revision, delivery = revision, ""; x.Delivery == GuardDelivered {
 			x.Delivery, x.Unmasked = "", now
 		}
@@ -69,7 +75,7 @@ func (g *Guard) ObservedAt(revision uint64, mask string, delivery GuardDelivery,
 	case mask != "":
 		x.Since, x.Reason = cmp.Or(x.Since, now), mask
 	case x.Delivery == GuardLagging:
-		x.Reason = recordf("most clients that report their revision lacked it")
+		x.Reason = cmp.Or(x.Lagging, recordf("most clients that report their revision lacked it"))
 	case x.Delivery == GuardUnchecked:
 		x.Reason = recordf("its delivery to the clients could not be checked")
 	case x.Since > 0:

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // guardGrace is how long a guard waits for its final measurements, in milliseconds. Later ones, as after a long outage or the restore of
@@ -43,7 +43,7 @@ func (g *Guard) Measured(list []MetricMeasured, now int64) *Guard {
 				m.Recovered = now
 			}
 		}
-		if m.HasFailed() {
+		if g.isFailedBy(m) {
 			if m.State.Phase = RunFailed; !m.State.DryRun {
 				next.Failed = now
 			}
@@ -61,6 +61,15 @@ func (m *GuardMetric) HasFailed() bool {
 	over := func(n, limit int) bool { return limit >= 0 && n > limit }
 	return over(m.State.Failed-m.Excused, m.Spec.FailureLimit) ||
 		!m.FailingBefore && m.Spec.NoData == NoDataFail && over(m.State.ConsecutiveErrors, m.Spec.ErrorLimit())
+}
+
+// isFailedBy reports whether the failure of a metric ends the guard's measurements. After a failing baseline they continue, because the
+// leader compares each of them with that baseline.
+func (g *Guard) isFailedBy(m *GuardMetric) bool {
+	if g.StartVersion < stateversion.GuardVerdicts {
+		return m.HasFailed()
+	}
+	return m.HasFailed() && (m.Before == nil || m.Before.Verdict != VerdictFailed)
 }
 
 // HealthySince reports whether the newest measurement of every deciding metric is a success from after the given time.
@@ -134,14 +143,20 @@ func (g *Guard) Concluded() *Guard {
 // recoveredWithInterruption reports whether a metric that was failing before the write has recovered, and users did not get the write
 // throughout. The recovery is then no evidence for the write, because a kill has the same result.
 func (g *Guard) recoveredWithInterruption() bool {
+	if g.StartVersion < stateversion.GuardMarks {
+		return false
+	}
 	interrupted := g.Exposure.Missed > 0 || g.Exposure.Since > 0
-	return g.StartVersion >= stateversion.GuardMarks && interrupted &&
+	return interrupted &&
 		slices.ContainsFunc(g.Metrics, func(m GuardMetric) bool { return !m.State.DryRun && m.Recovered > 0 && m.Excused > 0 })
 }
 
 // toleratedFailures describes the failed measurements of a guard that passes, or returns "" if there were none.
 func (g *Guard) toleratedFailures() (reason string) {
-	for i := 0; g.StartVersion >= stateversion.GuardMarks && i < len(g.Metrics); i++ {
+	if g.StartVersion < stateversion.GuardMarks {
+		return ""
+	}
+	for i := range g.Metrics {
 		switch m := &g.Metrics[i]; {
 		case m.State.DryRun || m.State.Failed == 0:
 		case m.Recovered > 0 && m.State.Failed == m.Excused:
@@ -188,15 +203,15 @@ func (g *Guard) unobservedBefore(m *GuardMetric, x *Measurement) Duration {
 // resultOf returns the final phase of a metric, with the reason unless it succeeded. Success needs data at the end of the guard and for at
 // least half of its duration, so neither a provider outage nor a cluster outage can pass a write.
 func (g *Guard) resultOf(m *GuardMetric) (RunPhase, string) {
-	s, last := &m.State, m.State.Newest()
+	s, last, failed := &m.State, m.State.Newest(), g.isFailedBy(m)
 	switch {
-	case m.HasFailed() && last.Value != "" && m.Spec.FailureCondition != "":
+	case failed && last.Value != "" && m.Spec.FailureCondition != "":
 		return RunFailed, recordf("metric %s failed: it measured %s against failureCondition %s",
 			s.Name, last.Value, m.Spec.FailureCondition)
-	case m.HasFailed() && last.Value != "" && m.Spec.SuccessCondition != "":
+	case failed && last.Value != "" && m.Spec.SuccessCondition != "":
 		return RunFailed, recordf("metric %s failed: it measured %s against successCondition %s",
 			s.Name, last.Value, m.Spec.SuccessCondition)
-	case m.HasFailed():
+	case failed:
 		return RunFailed, recordf("metric %s failed: %s", s.Name, cmp.Or(last.Detail, last.Value))
 	case g.Failed > 0:
 		return RunCancelled, ""

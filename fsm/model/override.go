@@ -48,12 +48,12 @@ type Ring struct {
 // OwnerKill is the owner of the kill switch's override; it is also the label of what a killed flag serves.
 const OwnerKill = "kill"
 
-// Effective returns the flag with its overrides applied. It does not modify declared.
+// Effective returns the flag with its overrides applied, and without its disabled rules. It does not modify declared.
 //
 // A killed flag serves its off variant to all users, with a label that makes the evaluator treat it as not enabled in prerequisites. A
 // killed flag without an off variant is disabled instead. The off variant is that of the kill's Result.
 func Effective(declared *evaluator.Flag, overrides []Override) *evaluator.Flag {
-	if len(overrides) == 0 {
+	if declared = declared.WithoutDisabledRules(); len(overrides) == 0 {
 		return declared
 	}
 	declared = applyKillResult(declared, overrides)

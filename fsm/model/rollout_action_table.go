@@ -3,8 +3,8 @@ package model
 import (
 	"slices"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // ActionTable determines which actions are allowed in a rollout's current state. A Transition executes them.
@@ -25,7 +25,10 @@ func (t ActionTable) Settled(m RolloutAction, by Actor, why string) bool {
 		own := func(w Wait) bool {
 			return w.Reason == ReasonManual && SameApprover(w.By, by) && (why == "" || why == w.Why)
 		}
-		return r.Phase == PhasePaused && (t.Version < stateversion.Waits || slices.ContainsFunc(r.waits(), own))
+		if t.Version < stateversion.Waits {
+			return r.Phase == PhasePaused
+		}
+		return r.Phase == PhasePaused && slices.ContainsFunc(r.waits(), own)
 	}
 	return false
 }

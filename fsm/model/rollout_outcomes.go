@@ -3,7 +3,7 @@ package model
 import (
 	"slices"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // Comparison holds the outcome metrics of a rollout, counted as in an experiment: the stable variant is the control, and each weight starts
@@ -68,7 +68,8 @@ func (c *Comparison) RoundOf(until int64) int {
 func (c *Comparison) Before(metric int, block *OutcomeBlock) MetricOutcomes {
 	m := c.Compared[metric]
 	if c.RoundOf(m.Until) != c.RoundOf(block.Until) {
-		if c.StartVersion >= stateversion.Totals && m.Seq > 0 {
+		keepsRounds := c.StartVersion >= stateversion.Totals
+		if keepsRounds && m.Seq > 0 {
 			m.Strata = append(slices.Clip(m.Strata), m.Arms)
 		}
 		m.Arms = make([]OutcomeCount, len(m.Arms))

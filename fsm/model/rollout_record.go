@@ -6,7 +6,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"github.com/hoistflags/hoist/fsm/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // PreviousState is the state of a rollout before a transition. With the event and its evidence, it holds every input of the decision.
@@ -58,7 +58,10 @@ func newPreviousState(r *Rollout, in *TransitionContext) *PreviousState {
 		Burn:     in.Burn,
 		Gates:    r.Gates,
 	}
-	if in.Version >= stateversion.Waits && needsWaits(r) {
+	if in.Version < stateversion.Waits {
+		return w
+	}
+	if needsWaits(r) {
 		w.Version, w.Waits, w.Approvals, w.ClockFrom = in.Version, r.Waits, r.Approvals, r.ClockFrom
 	}
 	return w

@@ -14,7 +14,7 @@ type RoutePlan struct {
 	Key     string        `json:"key"`
 	Flag    string        `json:"flag"`
 	User    string        `json:"user"`              // Where a request identifies its user: a header such as X-User, or cookie:NAME.
-	Targets []RouteTarget `json:"targets"`           // The first also gets unlisted variants and requests without a user.
+	Targets []RouteTarget `json:"targets"`           // Each variant that the flag's default serves needs a target.
 	Matches []RouteMatch  `json:"matches,omitempty"` // Take precedence over the split while the flag is on. The first match decides.
 }
 
@@ -82,8 +82,7 @@ func (p *RoutePlan) Check() evaluator.Problems {
 			"specify where a request identifies its user: a header such as X-User, or a cookie such as cookie:uid")...)
 	}
 	if len(p.Targets) == 0 || len(p.Targets) > maxTargets {
-		problems = append(problems, problem("/targets", "route.targets",
-			textf("a route has 1 to %d targets; the first also gets users without a variant", maxTargets))...)
+		problems = append(problems, problem("/targets", "route.targets", textf("a route has 1 to %d targets", maxTargets))...)
 	}
 	for i, t := range p.Targets {
 		at := fmt.Sprintf("/targets/%d", i)

@@ -120,7 +120,7 @@ func (p *RoutePlan) Split(now *evaluator.Snapshot) (*RouteSplit, error) {
 	return out, nil
 }
 
-// untargetedNotes returns a note for each served variant without a target. Rolling out such a variant shifts no traffic.
+// untargetedNotes returns a note for each served variant without a target. Only a write from before state version 7 can leave one.
 func (p *RoutePlan) untargetedNotes(serve *evaluator.Serve) (notes []string) {
 	if serve == nil {
 		return nil
@@ -140,7 +140,7 @@ func (s *RouteSplit) routeAllTo(target string) *RouteSplit {
 
 // copyRanges copies the flag's stored ranges, because the weights alone do not determine which users get a variant.
 func (s *RouteSplit) copyRanges(p *RoutePlan, from *evaluator.Split) {
-	s.Salt, s.Nobody = from.Salt, p.Target(from.Missing)
+	s.Salt = from.Salt
 	ranges := slices.DeleteFunc(slices.Clone(from.Ranges), func(r evaluator.Range) bool { return r.From == r.To })
 	slices.SortFunc(ranges, func(a, b evaluator.Range) int { return cmp.Compare(a.From, b.From) })
 	for _, r := range ranges {
@@ -149,6 +149,17 @@ func (s *RouteSplit) copyRanges(p *RoutePlan, from *evaluator.Split) {
 			s.Pieces = append(s.Pieces, RoutePiece{uint32(r.From), target})
 		}
 	}
+	s.Nobody = s.anonymousTarget(p, from.Missing)
+}
+
+// anonymousTarget returns the target of requests without a user: that of the variant missing, or else the first one that has traffic.
+func (s *RouteSplit) anonymousTarget(p *RoutePlan, missing string) string {
+	for _, t := range p.Targets {
+		if missing == "" && slices.ContainsFunc(s.Pieces, func(piece RoutePiece) bool { return piece.Target == t.Target }) {
+			return t.Target
+		}
+	}
+	return p.Target(missing)
 }
 
 // Shares returns the percentage of users that each target gets, largest first.

@@ -30,6 +30,9 @@ const (
 	ActionDisable    Action = "DISABLE"
 	ActionValue      Action = "SET_VALUE"
 	ActionPercentage Action = "SET_PERCENTAGE"
+
+	// ActionRemoveTarget is the end date of an individual target. It is always permanent, and needs state version 7.
+	ActionRemoveTarget Action = "REMOVE_TARGET"
 )
 
 // Schedule overrides what a flag serves at given times. The flag's definition takes effect again when the schedule is removed.
@@ -58,6 +61,8 @@ type Schedule struct {
 	Zone     string            `json:"zone,omitempty"`   // IANA time zone.
 	Land     bool              `json:"land,omitzero"`    // A one-time schedule edits the flag instead of overriding it.
 	Metadata map[string]string `json:"metadata,omitempty"`
+
+	TargetingKey string `json:"targetingKey,omitempty"` // For REMOVE_TARGET.
 }
 
 // Level serves the schedule's variant to Weight thousandths of a percent of users, starting at At.
@@ -86,6 +91,8 @@ func (s *Schedule) RolloutTarget() string {
 	switch {
 	case s.Action == ActionEnable, s.Action == ActionDisable:
 		return TargetEnabled
+	case s.Action == ActionRemoveTarget:
+		return "target:" + s.TargetingKey
 	case s.Rule == "":
 		return TargetDefault
 	}
@@ -133,7 +140,7 @@ func (s *Schedule) Reached(now int64) int {
 
 // EffectAt returns what the schedule serves at the given progress, or nil if the flag's definition applies.
 func (s *Schedule) EffectAt(p *Progress) *Effect {
-	if !p.On || p.State == ScheduleSuspended {
+	if !p.On || p.State == ScheduleSuspended || s.Action == ActionRemoveTarget {
 		return nil
 	}
 	switch s.Action {

@@ -42,6 +42,7 @@ func CheckSchedule(s *Schedule) evaluator.Problems {
 	if !evaluator.ValidHash(s.Hash) {
 		problems = append(problems, problem("/schedule/hash", "split.hash", textf("hash %q is unknown", s.Hash))...)
 	}
+	problems = append(problems, checkTargetEnd(s)...)
 	if s.Declared() {
 		return append(problems, checkLevels(s)...)
 	}
@@ -91,7 +92,7 @@ func checkWeight(field string, weight int) evaluator.Problems {
 // checkAction validates a schedule's action and the fields that it requires.
 func checkAction(s *Schedule) evaluator.Problems {
 	var problems evaluator.Problems
-	if !slices.Contains([]Action{ActionEnable, ActionDisable, ActionValue, ActionPercentage}, s.Action) {
+	if !slices.Contains([]Action{ActionEnable, ActionDisable, ActionValue, ActionPercentage, ActionRemoveTarget}, s.Action) {
 		return problem("/schedule/action", "schedule.action", textf("%q is not ENABLE, DISABLE, SET_VALUE or SET_PERCENTAGE", s.Action))
 	}
 	if len(s.Levels) > 0 {
@@ -114,6 +115,17 @@ func checkAction(s *Schedule) evaluator.Problems {
 		problems = append(problems, CheckKey("/schedule/base", s.Base)...)
 	}
 	return problems
+}
+
+// checkTargetEnd validates the fields that belong to ActionRemoveTarget.
+func checkTargetEnd(s *Schedule) evaluator.Problems {
+	switch isEnd := s.Action == ActionRemoveTarget; {
+	case isEnd != (s.TargetingKey != ""):
+		return ProblemAt("/schedule/targetingKey", "schedule.target", "REMOVE_TARGET needs a targeting key, and no other action takes one")
+	case isEnd && (!s.Land || s.Rule+s.Variant+s.Base != "" || s.Value != nil):
+		return ProblemAt("/schedule/action", "schedule.target", "REMOVE_TARGET is permanent, and takes no rule, variant or value")
+	}
+	return CheckText("/schedule/targetingKey", s.TargetingKey, MaxName)
 }
 
 // checkTimes validates the times of a schedule with an action. It does not interpret the cron expression or the zone, because time zone

@@ -1,8 +1,9 @@
 package model
 
-import "github.com/hoistflags/hoist/fsm/internal/stateversion"
+import "github.com/hoistflags/hoist/internal/stateversion"
 
-// The first state versions with each feature, for packages outside fsm. See "State versions" in fsm/DESIGN.md.
+// The first state versions with each feature, for other modules. This module uses package stateversion. See "State versions" in
+// fsm/DESIGN.md.
 const (
 	VersionWaits          = stateversion.Waits          // a rollout has several reasons to wait at once
 	VersionGates          = stateversion.GateSteps      // gate steps
@@ -19,5 +20,4 @@ const (
 	VersionExposureLabels = stateversion.ExposureLabels // the label of a rollout names its attempt and its weight step
 	VersionExplicitSwitch = stateversion.ExplicitSwitch // an enable or a disable ends the occurrence of a schedule that would hide it
 	VersionWeightTests    = stateversion.WeightTests    // a rollout also tests each weight alone
-	VersionRescues        = stateversion.Rescues        // a due step stops the overdue steps that would undo it
 )

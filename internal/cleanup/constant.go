@@ -27,6 +27,7 @@ func constantValue(f *evaluator.Flag) (value *Value, exception string) {
 	case f.Default == nil || len(f.Prerequisites) > 0:
 		return nil, ""
 	}
+	f = f.WithoutDisabledRules()
 	variant := ""
 	var passed *evaluator.Split // the split of a rule without clauses, which only contexts without its key get past
 	except := func(split *evaluator.Split, result string) {

@@ -32,7 +32,8 @@ type Step struct {
 // missed runs, so the step has the time of that run.
 func OfSchedule(x model.Override, now int64) Step {
 	s := x.Schedule
-	step := Step{Schedule: &x, isEnd: s.Action == model.ActionDisable || s.Cron == "" && s.End != "" && x.Progress.Reached > 0}
+	step := Step{Schedule: &x, isEnd: s.Action == model.ActionDisable || s.Action == model.ActionRemoveTarget ||
+		s.Cron == "" && s.End != "" && x.Progress.Reached > 0}
 	next, err := time.Parse(model.InstantLayout, x.Next())
 	if err != nil {
 		return step

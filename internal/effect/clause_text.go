@@ -77,6 +77,9 @@ func valuesText(c evaluator.Clause) string {
 	var values []string
 	for _, v := range c.Values {
 		text, isKey := v.Key()
+		if minute, ok := strings.CutSuffix(text, ":00Z"); ok && (c.Operator == evaluator.OpBefore || c.Operator == evaluator.OpAfter) {
+			text = strings.Replace(minute, "T", " ", 1) + " UTC"
+		}
 		values = append(values, choose(isKey && v.Kind() == evaluator.KindString, text, string(v.AppendJSON(nil))))
 	}
 	return quoteList(values, "or")

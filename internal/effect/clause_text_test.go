@@ -23,7 +23,16 @@ func TestDescribe_WordsOperators(t *testing.T) {
 		{"semver-lte", `"1.0.0"`, "is at most version", "is missing or newer than version"},
 		{"semver-gt", `"1.0.0"`, "is newer than version", "is missing or at most version"},
 	} {
-		clause, value := clauseJSON("x", c.operator, c.value), " `"+strings.Trim(c.value, `"`)+"`"
+		clause, value := clauseJSON(
+			"x",
+			c.operator,
+			c.value,
+		), " `"+strings.Replace(
+			strings.Trim(c.value, `"`),
+			"T00:00:00Z",
+			" 00:00 UTC",
+			1,
+		)+"`"
 		checkSentences(t,
 			newCase(c.operator+" in a new rule", "Users whose `x` "+c.matching+value+getOn, putF("off"), putFMatching(clause)),
 			newCase(c.operator+" added to a rule", proUsers+" and `x` "+c.failing+value+getOff,
@@ -114,11 +123,7 @@ func TestDescribe_WordsConditionOfNewRule(t *testing.T) {
 			shareJSON("99.999"),
 			isPro,
 		),
-		added(
-			"a number is not a targeting key",
-			"Users whose `targetingKey` is `5` get `on` instead of `off`.",
-			clauseJSON(targetingKey, "in", "5"),
-		),
+		added("a number is not a targeting key", "", clauseJSON(targetingKey, "in", "5")),
 		added(
 			"an empty string is not a targeting key",
 			"Users whose `targetingKey` is `\"\"` or `u0` get `on` instead of `off`.",

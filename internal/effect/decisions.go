@@ -6,6 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/lint"
 )
 
 const (
@@ -212,7 +213,13 @@ func (s *side) decisions(key string, withoutValues bool, open []decision) (list 
 		list = append(list, d)
 	}
 	for _, r := range f.Rules {
-		d := decision{kind: ruleDecision, id: r.ID, clauses: r.If, serve: b.serve(r.Then, true), isOverride: r.Then.Label != ""}
+		d := decision{
+			kind:       ruleDecision,
+			id:         r.ID,
+			clauses:    withoutImpossibleKeys(r.If),
+			serve:      b.serve(r.Then, true),
+			isOverride: r.Then.Label != "",
+		}
 		if slices.ContainsFunc(list, func(earlier decision) bool { return earlier.shadows(&d) }) {
 			continue
 		}
@@ -243,9 +250,27 @@ func (s *side) coverage(clauses []evaluator.Clause) (some, all bool) {
 	return s.snapshot.Coverage(clauses)
 }
 
-// matchesNobody reports whether a clause cannot match, because it compares with an empty list.
+// withoutImpossibleKeys returns the clauses without the numbers and booleans that they compare with the targeting key, which is a string.
+func withoutImpossibleKeys(clauses []evaluator.Clause) []evaluator.Clause {
+	clauses = slices.Clone(clauses)
+	for i, c := range clauses {
+		switch {
+		case c.Operator == evaluator.OpAny || c.Operator == evaluator.OpAll:
+			clauses[i].Clauses = withoutImpossibleKeys(c.Clauses)
+		case lint.NeedsStringValues(&c):
+			clauses[i].Values = slices.DeleteFunc(slices.Clone(c.Values), func(v evaluator.Value) bool {
+				return v.Kind() != evaluator.KindString
+			})
+		}
+	}
+	return clauses
+}
+
+// matchesNobody reports whether a clause cannot match, because it compares with an empty list, or the targeting key with a number.
 func matchesNobody(c evaluator.Clause) bool {
 	switch {
+	case lint.ComparesKeyAsNumber(&c):
+		return !c.IfMissing
 	case c.Negate || c.IfMissing || c.Operator == evaluator.OpExists:
 		return false
 	case c.Operator == evaluator.OpAny:

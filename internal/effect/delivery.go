@@ -62,7 +62,7 @@ func (f *future) mayChangeDelivery(write *fsm.WriteEffect, key string) bool {
 	if len(f.scopedTokens()) == 0 { // a large write then need not be decoded
 		return false
 	}
-	was, is := write.Before.Flag(key).Definition, write.After.Flag(key).Definition
+	was, is := write.Before.Flag(key).Definition.WithoutDisabledRules(), write.After.Flag(key).Definition.WithoutDisabledRules()
 	return was != nil && is != nil &&
 		(was.Owner != is.Owner || !slices.Equal(appendNodes(nil, was.References()), appendNodes(nil, is.References())))
 }

@@ -162,6 +162,14 @@ func TestDescribe_Sentences(t *testing.T) {
 		"New flag: users whose `plan` is `pro` get `on`. Users who match no rule get `off`.": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff),
 		},
+		"New flag: everyone gets `on`; users without `account` get `off`.": {
+			putBooleanCommand("f", `"enabled":true,"default":{"split":{"by":"account","missing":"off","weights":[{"variant":"on","weight":100000}]}}`)},
+		"New flag: 10 % of all users get `on` by `account`; users without `account` get `on`.": {
+			putBooleanCommand("f", `"enabled":true,"default":{"split":{"by":"account","missing":"on",`+
+				`"weights":[{"variant":"on","weight":10000},{"variant":"off","weight":90000}]}}`)},
+		"New flag: 10 % of all users get `on` by `account`.": {
+			putBooleanCommand("f", `"enabled":true,"default":{"split":{"by":"account","missing":"off",`+
+				`"weights":[{"variant":"on","weight":10000},{"variant":"off","weight":90000}]}}`)},
 		"New flag: 10 % of all users get `on`.": {
 			putBooleanCommand("f", enabledWithSplit(10))},
 		"Everyone gets the caller's default.": {putBooleanCommand("f", enabledServingOn), fsm.DeleteFlag{Scope: dev, Key: "f"}},

@@ -38,7 +38,7 @@ func (f *future) followedFlags(key string, listed map[string]bool) (keys []strin
 	if state.Definition == nil || len(state.Overrides)+len(f.writers[flagNode(key)]) > 0 {
 		return nil
 	}
-	for _, rule := range state.Definition.Rules {
+	for _, rule := range state.Definition.WithoutDisabledRules().Rules {
 		if refs := clauseReferences(rule.If); len(refs.Flags) > 0 || c.referencesChanged(refs) {
 			return nil
 		}

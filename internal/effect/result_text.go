@@ -2,10 +2,10 @@ package effect
 
 import (
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
+
+	"github.com/hoistflags/hoist/internal/percent"
 )
 
 // share is the part of the hash space that gets a result.
@@ -60,7 +60,7 @@ func reassigns(from, to serve) bool {
 
 // percentText formats a part of the hash space with the precision of a weight.
 func percentText(size uint64) string {
-	return strconv.FormatFloat(math.Round(float64(size)/hashSpace*100_000)/1000, 'f', -1, 64) + " %"
+	return percent.Text(percent.Of(float64(size), hashSpace, 3))
 }
 
 // resultText adds the value to a variant whose value the write changes.

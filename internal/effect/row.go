@@ -72,7 +72,7 @@ func (d *difference) rowOf(c *claim) Row {
 	if r.Before == r.After && c.after.isConstant() { // long values are cut
 		r.After = "another value"
 	}
-	unless := exceptionsText(c.unless)
+	unless := exceptionsText(c.unless) + d.keylessText(c)
 	r.Sentence = upperFirst(d.predicateText(c, users, r)) + users.proviso + unless + ifTrue(isReassigned, "; users are assigned anew") + "."
 	r.After += ifTrue(isReassigned, ", assigned anew") + unless
 	if d.created {
@@ -100,12 +100,26 @@ func (d *difference) predicateText(c *claim, users userGroup, r Row) string {
 		ifTrue(isSplit, "the split ") + r.After + before
 }
 
+// keylessText states the result of users without a split's own bucketing attribute, if the row would otherwise mislead about them: it
+// names one result for all users and they get another, or it names percentages of a result that they all get from now on.
+func (d *difference) keylessText(c *claim) string {
+	s := c.after
+	if s.isConstant() || s.bucketing.by == targetingKey || s.bucketing.by == c.users.attribute || s.keyless.next {
+		return ""
+	}
+	misleads := s.keyless != s.ranges[0].result
+	if len(s.ranges) > 1 {
+		misleads = s.keyless != d.off && s.sizeOf(s.keyless) > 0 && (c.before == nil || c.before.keyless != s.keyless)
+	}
+	return ifTrue(misleads, "; users without "+quote(s.bucketing.by)+" get "+d.resultText(s.keyless))
+}
+
 // details returns the sentences that only the wide layout shows.
 func (d *difference) details(c *claim) (details []string) {
 	for _, e := range c.unless[:min(len(c.unless), maxNamed)] {
 		details = append(details, "If "+exceptionText(e)+": "+d.serveText(e.serve)+".")
 	}
-	if by := c.after.bucketing.by; by != "" && (by != targetingKey || c.users.attribute != targetingKey) {
+	if by := c.after.bucketing.by; by != "" && d.keylessText(c) == "" && (by != targetingKey || c.users.attribute != targetingKey) {
 		details = append(details, "Users without "+quote(by)+" get "+d.resultText(c.after.keyless)+".")
 	}
 	if c.scalarAttribute != "" {

@@ -140,7 +140,7 @@ func TestDescribe_SplitInRule(t *testing.T) {
 		),
 		newCase(
 			"a listed user whose variant depends on another attribute",
-			"`u0` gets the split 50 % `on`, 50 % `red` by `plan` (before: `off`).",
+			"`u0` gets the split 50 % `on`, 50 % `red` by `plan` (before: `off`); users without `plan` get `on`.",
 			putF("off"),
 			putF("off", ruleJSON("r", "on=50 red=50 by=plan missing=on", keysJSON("u0"))),
 		),

@@ -49,6 +49,9 @@ func outlineOf(record []byte, exact bool) (*segmentOutline, error) {
 	if err != nil {
 		return nil, err
 	}
+	for i, r := range s.Rules {
+		s.Rules[i].If = withoutImpossibleKeys(r.If)
+	}
 	s.Rules = slices.DeleteFunc(s.Rules, func(r evaluator.SegmentRule) bool { return slices.ContainsFunc(r.If, matchesNobody) })
 	if include >= 0 {
 		s.Include = []string{"included"}

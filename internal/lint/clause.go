@@ -37,7 +37,7 @@ func checkClause(c *evaluator.Clause) evaluator.Problem {
 	case len(c.Values) > 1 && slices.Contains(orderingOperators, c.Operator):
 		return finding("/values", "lint.value", "%s has %d values, and only the least restrictive one counts; "+
 			"write one value, without a thousands separator or a decimal comma", c.Operator, len(c.Values))
-	case c.Attribute == targetingKey && !c.Coerce && c.As == "" && slices.Contains(numberOperators, c.Operator):
+	case ComparesKeyAsNumber(c):
 		return finding("/operator", "lint.never", "a targeting key is a string, which %s cannot compare; add as: number", c.Operator)
 	}
 	for i, v := range c.Values {
@@ -48,12 +48,26 @@ func checkClause(c *evaluator.Clause) evaluator.Problem {
 	return evaluator.Problem{}
 }
 
+// ComparesKeyAsNumber reports whether a clause applies an operator for numbers to the targeting key, which that operator cannot use.
+func ComparesKeyAsNumber(c *evaluator.Clause) bool {
+	return readsKeyAsString(c) && slices.Contains(numberOperators, c.Operator)
+}
+
+// NeedsStringValues reports whether a clause lists targeting keys, so that only those of its values that are strings can match.
+func NeedsStringValues(c *evaluator.Clause) bool {
+	return readsKeyAsString(c) && c.Operator == evaluator.OpIn
+}
+
+func readsKeyAsString(c *evaluator.Clause) bool {
+	return c.Attribute == targetingKey && !c.Coerce && c.As == ""
+}
+
 // checkValue returns why a value is probably a mistake, as the rest of a sentence that begins with the value. Otherwise it returns "".
 func checkValue(c *evaluator.Clause, v evaluator.Value) string {
 	switch {
 	case v.Kind() == evaluator.KindString:
 		return checkString(c, v.AsString())
-	case c.Operator == evaluator.OpIn && c.Attribute == targetingKey && !c.Coerce && c.As == "":
+	case NeedsStringValues(c):
 		return "never matches, because a targeting key is a string; put the key in quotes"
 	case c.Operator == evaluator.OpBefore || c.Operator == evaluator.OpAfter:
 		const minPlausibleMillis = 1e8 // the evaluator reports larger numbers that look like seconds

@@ -24,6 +24,8 @@ var (
 	anchoredOperators   = []string{evaluator.OpIn, evaluator.OpStartsWith, evaluator.OpEndsWith}
 	literalOperators    = []string{evaluator.OpIn, evaluator.OpStartsWith, evaluator.OpEndsWith, evaluator.OpContains}
 	patternOperators    = []string{evaluator.OpMatches}
+
+	percentagePattern = anyOf(`[\d.]+\s?%`)
 )
 
 // stringMistakes lists the strings that were almost certainly meant as syntax. A file cannot suppress a finding, so the patterns leave out
@@ -87,8 +89,14 @@ func checkString(c *evaluator.Clause, text string) string {
 			return why
 		}
 	}
+	if c.Operator == evaluator.OpIn && strings.HasPrefix(text, "@") && strings.Contains(strings.ToLower(c.Attribute), "mail") {
+		return "is compared with the whole address; for a domain, use ends-with"
+	}
 	if !strings.ContainsFunc(text, isSyntax) { // every list of flags lints all values, so ordinary keys skip the patterns
 		return ""
+	}
+	if c.Operator == evaluator.OpIn && c.Attribute == targetingKey && percentagePattern.MatchString(text) {
+		return "is compared with the user's key; for a percentage of users, use a split"
 	}
 	for _, m := range stringMistakes {
 		if slices.Contains(m.operators, c.Operator) && m.pattern.MatchString(text) && (m.unless == nil || !m.unless.MatchString(text)) {

@@ -20,8 +20,11 @@ const (
 // TargetPath returns the path of the variant with which a user is individually targeted.
 func TargetPath(user string) string { return "targets/" + escape(user) }
 
-// RulePath returns the path of a rule. Its parts are "/description", "/if" and "/then".
+// RulePath returns the path of a rule. Its parts are "/description", "/disabled", "/if" and "/then".
 func RulePath(id string) string { return "rules/" + id }
+
+// RuleDisabledPath returns the path of the switch of a rule.
+func RuleDisabledPath(id string) string { return RulePath(id) + "/disabled" }
 
 // Flag returns the last of the writes with the edit applied. A part that conflicts has the value of the edit, unless the edit yields it.
 // The result is not validated.
@@ -152,14 +155,19 @@ func (l *layout) divideRule(all parts, r evaluator.Rule) {
 	}
 	result := l.servePart(r.Then, baseServe, r.ID, "the result of "+name)
 	if !l.isShared[r.ID] {
-		value := fmt.Sprintf(`{"id":%s,"description":%s,"if":%s,"then":%s}`,
-			stringJSON(r.ID), stringJSON(r.Description), conditionsJSON(r.If), result.value)
+		disabledField := ""
+		if r.Disabled {
+			disabledField = `,"disabled":true`
+		}
+		value := fmt.Sprintf(`{"id":%s,"description":%s%s,"if":%s,"then":%s}`,
+			stringJSON(r.ID), stringJSON(r.Description), disabledField, conditionsJSON(r.If), result.value)
 		// Stages that add the same rule with different results are a ramp.
 		all[path] = part{value: value, ranges: result.ranges, label: name, isStep: baseServe == nil && !l.isReshaped[r.ID]}
 		return
 	}
 	all[path+"/then"] = result
 	all[path+"/description"] = part{value: stringJSON(r.Description), label: "the description of " + name}
+	all[RuleDisabledPath(r.ID)] = part{value: strconv.FormatBool(r.Disabled), label: "the field disabled of " + name, isStep: true}
 	if l.isReshaped[r.ID] {
 		all[path+"/if"] = part{value: conditionsJSON(r.If), label: "the condition of " + name}
 		return
@@ -218,6 +226,7 @@ func (l *layout) mergeRules(c comparison, own, stored *evaluator.Flag) (rules []
 func (l *layout) mergeRule(c comparison, own, stored *evaluator.Rule) *evaluator.Rule {
 	path, r := RulePath(own.ID), *stored
 	r.Description = pick(c, path+"/description", own.Description, stored.Description)
+	r.Disabled = pick(c, RuleDisabledPath(r.ID), own.Disabled, stored.Disabled)
 	r.Then = pick(c, path+"/then", own.Then, stored.Then)
 	if r.If = pick(c, path+"/if", own.If, stored.If); !l.isReshaped[r.ID] {
 		r.If = mergeValues(c, path, fmt.Sprintf("rule %q", r.ID), own.If, stored.If)

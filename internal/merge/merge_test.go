@@ -13,7 +13,7 @@ import (
 )
 
 // flag builds a flag from terms such as "enabled", "default=25", "owner=ann" and "staff:country=DE,FR&plan=pro>on". A number is the
-// percentage of on, and "!" before an attribute negates its clause.
+// percentage of on, "!" before an attribute negates its clause, and "-" before an ID disables its rule.
 func flag(terms string) *evaluator.Flag {
 	f := &evaluator.Flag{Key: "f", Type: evaluator.TypeBoolean, Default: &evaluator.Serve{Variant: "off"}}
 	for term := range strings.FieldsSeq(terms) {
@@ -22,7 +22,8 @@ func flag(terms string) *evaluator.Flag {
 		switch {
 		case isRule:
 			conditions, result, _ := strings.Cut(rule, ">")
-			f.Rules = append(f.Rules, evaluator.Rule{ID: id, If: clauses(conditions), Then: serve(result)})
+			id, isDisabled := strings.CutPrefix(id, "-")
+			f.Rules = append(f.Rules, evaluator.Rule{ID: id, Disabled: isDisabled, If: clauses(conditions), Then: serve(result)})
 		case name == "enabled":
 			f.Enabled = true
 		case name == "default":
@@ -122,6 +123,14 @@ func TestFlag_MergesOrConflicts(t *testing.T) {
 		"moved rule":          {base: a + b, edited: b + a, writes: a + b + c, want: b + a + c},
 		"their moved rule":    {base: a + b, edited: c + a + b, writes: b + a, want: c + b + a},
 		"two moves":           {base: a + b + c, edited: b + a + c, writes: a + c + b, conflicts: "order"},
+
+		"disabled meanwhile":  {base: a, edited: "a:x=1,2>on", writes: "-" + a, want: "-a:x=1,2>on"},
+		"disabled by edit":    {base: a, edited: "-" + a, writes: "a:x=1>off", want: "-a:x=1>off"},
+		"named, disabled":     {base: "-" + a, edited: "-" + a, named: "rules/a/disabled", writes: "@" + a + b, want: "-" + a + b},
+		"removal of disabled": {base: a, writes: "-" + a, conflicts: "rules/a"},
+		"disabled targets": {
+			base: "targets-on:key=a>on", edited: "targets-on:key=a,b>on", writes: "-targets-on:key=a>on", want: "-targets-on:key=a,b>on",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var writes []merge.Write[evaluator.Flag]

@@ -17,9 +17,9 @@ const (
 	TargetAttribute  = "targetingKey"
 )
 
-// IsTargetRule reports whether a rule only lists the targeting keys of one variant.
+// IsTargetRule reports whether a rule is enabled and only lists the targeting keys of one variant.
 func IsTargetRule(r evaluator.Rule) bool {
-	if !strings.HasPrefix(r.ID, TargetRulePrefix) || r.Description != "" || len(r.If) != 1 || r.Then.Variant == "" {
+	if !strings.HasPrefix(r.ID, TargetRulePrefix) || r.Description != "" || r.Disabled || len(r.If) != 1 || r.Then.Variant == "" {
 		return false
 	}
 	clause := r.If[0]

@@ -8,6 +8,9 @@ const (
 	CodePossiblyInUse = "possibly-in-use"
 	CodeUsageUnknown  = "usage-unknown"
 	CodeNotMeasured   = "not-measured"
+	CodeRemoved       = "removed"
+	CodeNoDifference  = "no-difference"
+	CodeServesNobody  = "serves-nobody"
 
 	CodeUnknownEnvironment    = "unknown-environment"
 	CodeUnknownFlag           = "unknown-flag"

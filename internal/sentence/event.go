@@ -12,11 +12,7 @@ func Event(r *model.Rollout, e *model.Event) string {
 	if e.Kind == model.EventPaused && e.Move != model.RolloutActionPause {
 		why = "" // at a gate step, the server appends its own message
 	}
-	var list metrics
-	for i := range e.Evidence {
-		x := &e.Evidence[i]
-		list = list.with(r.Metric(&model.Run{Kind: x.Kind, Step: x.Step}, &x.MetricState), &x.MetricState)
-	}
+	list := evidenceOf(r, e)
 	from, _ := stageAt(r, e.From)
 	to, _ := stageAt(r, e.Step)
 	if e.Kind == model.EventStep && e.Weight == model.All && to.weight != model.All { // the increase that precedes the completion
@@ -72,6 +68,19 @@ func Event(r *model.Rollout, e *model.Event) string {
 		return who + " ended the preview."
 	}
 	return cmp.Or(automaticEvents[e.Move], "The state of the rollout changed.")
+}
+
+func evidenceOf(r *model.Rollout, e *model.Event) (list metrics) {
+	for i := range e.Evidence {
+		x := &e.Evidence[i]
+		list = list.with(r.Metric(&model.Run{Kind: x.Kind, Step: x.Step}, &x.MetricState), &x.MetricState)
+	}
+	return list
+}
+
+// RollbackCause describes why an event has rolled a rollout back.
+func RollbackCause(r *model.Rollout, e *model.Event) string {
+	return describeRollback(e.Rule, evidenceOf(r, e))
 }
 
 var automaticEvents = map[model.RolloutAction]string{

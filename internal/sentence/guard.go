@@ -9,40 +9,40 @@ import (
 	"github.com/hoistflags/hoist/internal/message"
 )
 
-var guardResults = map[model.GuardStatus]string{
-	model.GuardPassed:    "All metrics stayed healthy, so the change stays.",
-	model.GuardReverted:  "A metric failed, so the change was reverted.",
-	model.GuardConflict:  "A metric failed, but a revert would have conflicted with a later change. The change is still in effect.",
-	model.GuardNoData:    "A metric had too little data, so the change stays unverified.",
-	model.GuardCancelled: "The guard was cancelled, so the change stays unverified.",
-}
-
-// Guard describes the result of a guard, or what it is watching for.
+// Guard describes the outcome of a guard with its reason, or what the guard is watching for.
 func Guard(g *model.Guard) string {
+	reason := message.Reword(g.Reason)
 	switch {
 	case g.Status == model.GuardRunning && g.Failed != 0:
 		return GuardFailed(g)
 	case g.Status == model.GuardRunning:
 		return join(GuardStarted(g), GuardExcused(g), guardMetrics(g).describe())
-	case g.Status == model.GuardCancelled && g.Undone:
-		return "The change was undone, so the guard ended."
-	case g.Status == model.GuardConflict && g.Exposure.Mask != "":
-		return join("A metric failed, but a revert would have conflicted with a later change.",
-			"Users did not get the change then: "+g.Exposure.Mask+".", guardMetrics(g).describe())
 	case g.Status == model.GuardPassed && hasFailedMeasurements(g):
 		return join("The metrics were healthy at the end, so the change stays.", GuardExcused(g))
-	case g.Status == model.GuardCancelled || g.Status == model.GuardPassed:
-		return guardResults[g.Status]
+	case g.Status == model.GuardPassed:
+		return "All metrics stayed healthy, so the change stays."
+	case g.Status == model.GuardReverted:
+		return join("A metric failed, so the change was reverted.", guardMetrics(g).describe())
+	case g.Undone:
+		return join("The change was undone, so the guard ended.", GuardFailure(g))
+	case g.Status == model.GuardConflict:
+		text := join("The change is failing and still live.", guardMetrics(g).describe(), "The revert stopped at "+g.Conflict+".")
+		if g.Exposure.Mask != "" {
+			text = join(text, "Users did not get all of the change then: "+g.Exposure.Mask+".")
+		}
+		return text
+	case g.FailingAndLive():
+		return "The change is failing and still live: " + reason + "."
 	case g.Status == model.GuardAccepted:
 		return GuardAccepted(g)
-	case g.Status == model.GuardNotMeasured:
-		return "The change was not measured: " + message.Reword(g.Reason) + "."
+	case g.Status == model.GuardCancelled:
+		return "The guard was cancelled, so the change stays unverified."
+	case g.Status == model.GuardNoData:
+		return join("A metric had too little data, so the change stays unverified.", guardMetrics(g).describe())
 	case g.Status == model.GuardInconclusive && GuardExcused(g) != "" && !guardMetrics(g).allPassed():
 		return join("The change stays unverified.", GuardExcused(g), guardMetrics(g).describe())
-	case g.Status == model.GuardInconclusive:
-		return "The change stays unverified: " + message.Reword(g.Reason) + "."
 	}
-	return join(guardResults[g.Status], guardMetrics(g).describe())
+	return "The change stays unverified: " + reason + "."
 }
 
 // GuardAccepted describes the acceptance of a guard's write.
@@ -53,21 +53,36 @@ func GuardAccepted(g *model.Guard) string {
 	return "An operator accepted the change, so it stays without having passed."
 }
 
-// GuardNextStep names the commands that resolve an ended guard. It returns "" if none is needed.
-func GuardNextStep(g *model.Guard) string {
-	accept := "`hoist guard accept " + g.ID + "`"
+// The outcomes of a guard, which group its statuses for operators.
+const (
+	OutcomeRunning        = "running"
+	OutcomePassed         = "passed"
+	OutcomeReverted       = "reverted"
+	OutcomeUnverified     = "unverified"
+	OutcomeFailingAndLive = "failing-and-live"
+)
+
+// GuardOutcome returns the outcome of a guard.
+func GuardOutcome(g *model.Guard) string {
 	switch {
-	case g.Status == model.GuardConflict:
-		return "Restore an earlier version, or keep the change with " + accept + "."
-	case g.Status == model.GuardNotMeasured:
-		return "When users get it, `hoist guard measure " + g.ID + "` measures it."
-	case g.Retained && slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool { return m.Worsened }):
-		return "A metric became clearly worse. Undo the change with `hoist flag restore` or `hoist segment restore`, " +
-			"measure it again with `hoist guard measure " + g.ID + "`, or keep it with " + accept + "."
-	case g.Retained:
-		return "Measure it again with `hoist guard measure " + g.ID + "`, or keep it with " + accept + "."
+	case g.Status == model.GuardRunning:
+		return OutcomeRunning
+	case g.Status == model.GuardPassed:
+		return OutcomePassed
+	case g.Status == model.GuardReverted || g.Undone:
+		return OutcomeReverted
+	case g.FailingAndLive():
+		return OutcomeFailingAndLive
 	}
-	return ""
+	return OutcomeUnverified
+}
+
+// OutcomeWords returns an outcome as operators read it.
+func OutcomeWords(outcome string) string {
+	if outcome == OutcomeFailingAndLive {
+		return "failing and still live"
+	}
+	return outcome
 }
 
 func hasFailedMeasurements(g *model.Guard) bool {
@@ -78,7 +93,7 @@ func hasFailedMeasurements(g *model.Guard) bool {
 func GuardExcused(g *model.Guard) (text string) {
 	for i := range g.Metrics {
 		m := &g.Metrics[i]
-		if m.State.DryRun || !m.FailingBefore && m.Excused == 0 {
+		if m.State.DryRun || m.Excused == 0 && (!m.FailingBefore || m.Before != nil && m.Before.Verdict != model.VerdictFailed) {
 			continue
 		}
 		show := func(x *model.Measurement) string { return cmp.Or(FormatResult(x.Value, &m.Spec), "no data") }
@@ -92,27 +107,35 @@ func GuardExcused(g *model.Guard) (text string) {
 		case !m.FailingBefore:
 			line += ", and has recovered."
 		case last != nil:
-			line += ", so it does not revert it. Its latest result is " + show(last) + "."
+			line += ". Its latest result is " + show(last) + "."
 		default:
-			line += ", so it does not revert it."
+			line += "."
 		}
 		text = join(text, line)
 	}
 	return text
 }
 
-// ClearlyWorse reports whether a failed measurement has doubled against an earlier one, or has halved if low values fail. For a success
-// ratio, twice as many failures count too. It is false if the metric's condition has no plain limit.
-func ClearlyWorse(m *model.Metric, before, after *model.Measurement) bool {
+// WorseBy reports whether a measurement has grown by a factor against an earlier one, or has shrunk by it if low values fail. For a success
+// ratio, the growth of the failures counts too. It is false if the metric's condition has no plain limit.
+func WorseBy(m *model.Metric, before, after *model.Measurement, factor float64) bool {
 	l, limited := limitOf(m)
 	was, is := ParseResult(before.Value, m), ParseResult(after.Value, m)
 	switch {
-	case !limited || after.Verdict != model.VerdictFailed:
+	case !limited:
 		return false
 	case l.failsAbove:
-		return is > was && is >= 2*was
+		return is > was && is >= factor*was
 	}
-	return is < was && (is <= was/2 || l.at <= 1 && 1-is >= 2*(1-was))
+	return is < was && (is <= was/factor || l.at <= 1 && 1-is >= factor*(1-was))
+}
+
+// GuardFailure describes the measurement that has failed a guard, or returns "" if there is none.
+func GuardFailure(g *model.Guard) string {
+	if list := guardMetrics(g); list.anyFailed() {
+		return list.describe()
+	}
+	return ""
 }
 
 // GuardStarted describes the start of a guard.
@@ -126,10 +149,10 @@ func GuardFailed(g *model.Guard) string {
 	return join("A metric failed, and the change is not reverted yet.", guardMetrics(g).describe())
 }
 
-// guardMetrics omits a metric that was failing before the write, because it does not count against the write.
+// guardMetrics omits a metric that was failing before the write, unless the guard has ended with its failure.
 func guardMetrics(g *model.Guard) (list metrics) {
 	for i := range g.Metrics {
-		if m := &g.Metrics[i]; !m.FailingBefore {
+		if m := &g.Metrics[i]; !m.FailingBefore || m.State.Phase == model.RunFailed {
 			list = list.with(&m.Spec, &m.State)
 		}
 	}

@@ -8,9 +8,26 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func TestGuardNextStep_NamesUndoIfMetricWorsened(t *testing.T) {
-	g := &model.Guard{ID: "7", Status: model.GuardInconclusive, Retained: true, Metrics: []model.GuardMetric{{}}}
-	require.NotContains(t, GuardNextStep(g), "restore")
-	g.Metrics[0].Worsened = true
-	require.Regexp(t, "hoist flag restore.*hoist guard measure 7.*hoist guard accept 7", GuardNextStep(g))
+func TestGuardOutcome_GroupsEveryStatus(t *testing.T) {
+	outcomes := map[string][]model.GuardStatus{}
+	for _, status := range model.GuardStatuses() {
+		outcome := GuardOutcome(&model.Guard{Status: status})
+		outcomes[outcome] = append(outcomes[outcome], status)
+	}
+	require.Equal(t, map[string][]model.GuardStatus{
+		OutcomeRunning:        {model.GuardRunning},
+		OutcomePassed:         {model.GuardPassed},
+		OutcomeReverted:       {model.GuardReverted},
+		OutcomeFailingAndLive: {model.GuardConflict},
+		OutcomeUnverified: {
+			model.GuardNoData,
+			model.GuardInconclusive,
+			model.GuardCancelled,
+			model.GuardNotMeasured,
+			model.GuardAccepted,
+		},
+	}, outcomes)
+	require.Equal(t, OutcomeReverted, GuardOutcome(&model.Guard{Status: model.GuardCancelled, Undone: true}))
+	failing := []model.GuardMetric{{State: model.MetricState{Phase: model.RunFailed}}}
+	require.Equal(t, OutcomeFailingAndLive, GuardOutcome(&model.Guard{Status: model.GuardInconclusive, Metrics: failing}))
 }

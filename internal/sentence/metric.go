@@ -88,7 +88,7 @@ func (ms metrics) describe() string {
 		return m.Name + " has no data."
 	case model.VerdictUndecided:
 		if m.spec.Outcomes == nil {
-			return m.Name + " still includes the previous attempt."
+			return m.Name + " still includes an earlier failure."
 		}
 		return m.Name + " needs more users for a verdict."
 	case model.VerdictSuccessful:

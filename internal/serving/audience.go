@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/percent"
 )
 
 const (
@@ -85,6 +86,10 @@ func targetedAudience(f *evaluator.Flag) *audience {
 	}
 	if a.others == allUsers {
 		a.groups, a.exceptions = nil, append(a.exceptions, divided...)
+		if s := fallback.Split; s != nil && s.By != "" && s.By != "targetingKey" && !isFeature(f, s.Missing) {
+			a.serve(s.Missing)
+			a.exceptions = append(a.exceptions, "users without "+s.By)
+		}
 	}
 	return a
 }
@@ -127,7 +132,7 @@ func (a *audience) weigh(f *evaluator.Flag, serve *evaluator.Serve) (with, witho
 }
 
 func percentText(weight int) string {
-	return strconv.FormatFloat(float64(weight)/1000, 'f', -1, 64) + " %"
+	return percent.Text(percent.OfWeight(weight))
 }
 
 func partOf(weight int, group string) string {

@@ -1,5 +1,5 @@
-// Package verdict defines what the leader has found out about a change request or promotion before an action on it. The verdict travels in
-// the log entry of the action, so the checks behind it can be corrected without a new state version.
+// Package verdict defines what the leader has found out about a change request, a promotion or a guard before an action on it. The verdict
+// travels in the log entry of the action, so the checks behind it can be corrected without a new state version.
 package verdict
 
 import "errors"
@@ -40,7 +40,7 @@ const (
 // Merged replaces a command of the request with one that also keeps the writes since the request was made.
 type Merged struct {
 	Index   int    `json:"index"`
-	Command []byte `json:"command"` // in the encoding of the log
+	Command []byte `json:"command,omitempty"` // in the encoding of the log
 }
 
 // Conflict is a reason why a command of the request cannot be merged.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // accept notes that a metric can use an outcome. An outcome without a value does not show that a quantile is instrumented.
@@ -46,7 +47,7 @@ func (c *Collector) recordAccepted(ctx context.Context) {
 	}
 	pending := maps.Clone(c.accepted)
 	c.mu.Unlock()
-	if c.cfg.Store.State().ClusterVersion() < model.VersionTotals {
+	if c.cfg.Store.State().ClusterVersion() < stateversion.Totals {
 		return
 	}
 	for scope, names := range pending {

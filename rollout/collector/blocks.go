@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 	"github.com/hoistflags/hoist/rollout/internal/sequential"
 	"github.com/hoistflags/hoist/rollout/outcomes"
 )
@@ -131,7 +132,7 @@ func (c *Collector) addBlocks(command *fsm.RecordOutcomes, s *subject, now time.
 	for _, r := range read {
 		r.addTo(command)
 	}
-	if c.cfg.Store.State().ClusterVersion() < model.VersionTotals {
+	if c.cfg.Store.State().ClusterVersion() < stateversion.Totals {
 		for i := range command.Blocks {
 			command.Blocks[i].Verdicts = nil // the stored evidence still latches them
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/spelling"
+	"github.com/hoistflags/hoist/internal/stateversion"
 	"github.com/hoistflags/hoist/rollout/outcomes"
 )
 
@@ -204,7 +205,8 @@ func (c *Collector) intakeReport(s *subject, now time.Time, leads bool) *model.I
 	urgent := report.Halvings > 0 || report.UsersLostAt > 0
 	due := urgent || s.reportDue(in.reportedAt, now)
 	version := c.cfg.Store.State().ClusterVersion()
-	if !due || !countsUsers(s.metrics) || version < model.VersionTotals {
+	stored := version >= stateversion.Totals
+	if !due || !stored || !countsUsers(s.metrics) {
 		c.mu.Unlock()
 		return nil
 	}
@@ -220,7 +222,7 @@ func (c *Collector) intakeReport(s *subject, now time.Time, leads bool) *model.I
 	exposed, twoVariants := s.account.Exposed()
 	c.mu.Unlock()
 
-	if version < model.VersionWeightTests {
+	if version < stateversion.WeightTests {
 		for i := range counts {
 			counts[i].LateControl, counts[i].LateTreatment = 0, 0
 		}

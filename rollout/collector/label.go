@@ -5,11 +5,15 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // labelsWeights reports whether the subject is a rollout whose labels name the attempt and the weight step; see model.Rollout.Label.
 func (s *subject) labelsWeights() bool {
-	return s.rollout != nil && s.rollout.StartVersion >= model.VersionExposureLabels
+	if s.rollout == nil {
+		return false
+	}
+	return s.rollout.StartVersion >= stateversion.ExposureLabels
 }
 
 // labelAge relates the label of an exposure to the current state of its subject.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 	"github.com/hoistflags/hoist/rollout/internal/sequential"
 )
 
@@ -81,7 +82,7 @@ func rolloutEvidence(r *model.Rollout, metric int) metricEvidence {
 		weights: []model.Percent{model.All - r.Weight, r.Weight},
 		weight:  r.AtWeight,
 
-		labelsWeights: r.StartVersion >= model.VersionExposureLabels,
+		labelsWeights: r.StartVersion >= stateversion.ExposureLabels,
 	}
 	if len(r.Rounds) > 0 {
 		e.runningFor = model.Duration(r.UpdatedAt - r.Rounds[0].At)
@@ -146,9 +147,10 @@ func (rr *RolloutResult) applyGaps(r *model.Rollout, gaps []evidenceGap) {
 	if i := slices.IndexFunc(gaps, func(gap evidenceGap) bool { return gap.kind == gapReturningUsers }); i >= 0 {
 		rr.Verdict, rr.Words = Undecided, rr.Words+"; "+gaps[i].text // the wait is bounded and expected, so it is not missing data
 	}
+	countsIntake := r.StartVersion >= stateversion.Totals
 	gaps = slices.DeleteFunc(gaps, func(gap evidenceGap) bool {
 		return gap.kind == gapNoResult || gap.kind == gapReturningUsers ||
-			gap.kind != gapSampleRatio && (r.StartVersion < model.VersionTotals || !rr.Enough && !rr.Alone)
+			gap.kind != gapSampleRatio && (!countsIntake || !rr.Enough && !rr.Alone)
 	})
 	switch {
 	case len(gaps) == 0:

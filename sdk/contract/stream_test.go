@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -301,7 +302,10 @@ func testPollingFallbackAndRecovery(s *scenario) {
 	s.runCLI("flag kill payments --wait-for clients")
 	c.requireVariant("payments", "off")
 	s.proxy.waitForStreamRequestAtIndex(len(s.proxy.streamRequests()) + 2)
-	require.True(s, c.status().Connected)
+	// A client that stalls for half a second within a poll takes it for unbuffered, and tries a stream before it polls again.
+	waitFor(s, "a connected client that polls", func() bool {
+		return strings.Contains(c.stderr.String(), "polling") && c.status().Connected
+	})
 	c.waitForCurrent() // it cancels a poll whose response has arrived completely
 
 	streams := len(s.proxy.streamRequests())

@@ -11,6 +11,7 @@ import (
 
 	"connectrpc.com/connect"
 
+	"github.com/hoistflags/hoist/internal/knownfields"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
@@ -65,7 +66,7 @@ func OpenServices(cfg ServicesConfig) (*Services, error) {
 	}
 	options := connect.WithInterceptors(headers(map[string]string{
 		"X-Tenant-ID": cfg.Tenant, "X-Hoist-Environment": cfg.Environment, "X-User-ID": cfg.UserID, "X-User-Email": cfg.UserEmail,
-		"Authorization": cfg.Token,
+		"Authorization": cfg.Token, knownfields.Header: knownfields.All,
 	}))
 	return &Services{
 		Flags:        hoistv1connect.NewFlagServiceClient(cfg.HTTPClient, base, options),

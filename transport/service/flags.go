@@ -3,7 +3,10 @@ package service
 import (
 	"context"
 
+	"connectrpc.com/connect"
+
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/knownfields"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/rest"
@@ -68,7 +71,10 @@ func (s FlagService) Put(ctx context.Context, r *hoistv1.PutFlagRequest) (*hoist
 		return nil, err
 	}
 	return s.writeFlag(ctx, r, definition.Key, func(req operations.Request, flag operations.ItemRef) (*hoistv1.Receipt, error) {
-		return s.ops.PutFlag(ctx, req, flag.Scope, definition)
+		if info, ok := connect.CallInfoForHandlerContext(ctx); ok {
+			req.KnowsDisabledRules = knownfields.Has(info.RequestHeader(), knownfields.RuleDisabled)
+		}
+		return s.ops.PutFlagWithEnds(ctx, req, flag.Scope, definition, r.GetTargetEnds())
 	})
 }
 
@@ -80,8 +86,11 @@ func (s FlagService) Merge(ctx context.Context, r *hoistv1.MergeFlagRequest) (*h
 	return operations.MergeFlag(r)
 }
 
-// SetEnabled enables or disables a flag by editing its definition. In an emergency use Kill, which leaves the definition unchanged.
+// SetEnabled enables or disables flags by editing their definitions. In an emergency use Kill, which leaves them unchanged.
 func (s FlagService) SetEnabled(ctx context.Context, r *hoistv1.SetEnabledRequest) (*hoistv1.FlagReceipt, error) {
+	if len(r.GetKeys()) > 0 {
+		return callWrite(ctx, s.handler, r, s.ops.SetAllEnabled)
+	}
 	return s.writeFlag(ctx, r, r.GetKey(), func(req operations.Request, flag operations.ItemRef) (*hoistv1.Receipt, error) {
 		return s.ops.SetEnabled(ctx, req, flag, new(r.GetEnabled()))
 	})

@@ -47,7 +47,7 @@ func (s routeService) Get(ctx context.Context, r *hoistv1.GetRouteRequest) (*hoi
 	if err != nil {
 		return nil, err
 	}
-	return &hoistv1.GetRouteResponse{Route: wire.EncodeRouteStatus(env, route), Position: s.position(state)}, nil
+	return &hoistv1.GetRouteResponse{Route: encodeRouteStatus(env, route), Position: s.position(state)}, nil
 }
 
 // List returns the routes of an environment, sorted by key.
@@ -56,14 +56,26 @@ func (s routeService) List(ctx context.Context, r *hoistv1.ListRoutesRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	return &hoistv1.ListRoutesResponse{Routes: encodeRoutes(env), Position: s.position(state)}, nil
+	return &hoistv1.ListRoutesResponse{Routes: encodeRoutes(env, encodeRouteStatus), Position: s.position(state)}, nil
 }
 
-func encodeRoutes(env *fsm.Environment) (out []*hoistv1.Route) {
+func encodeRoutes(env *fsm.Environment, encode func(*fsm.Environment, *model.Route) *hoistv1.Route) (out []*hoistv1.Route) {
 	for _, route := range env.Routes() {
-		out = append(out, wire.EncodeRouteStatus(env, route))
+		out = append(out, encode(env, route))
 	}
 	return out
+}
+
+// encodeAppliedRoute returns a route as edges apply it, with a target for the off variant.
+func encodeAppliedRoute(env *fsm.Environment, route *model.Route) *hoistv1.Route {
+	return wire.EncodeRouteStatus(env, operations.WithOffTarget(env, route))
+}
+
+// encodeRouteStatus returns a route with the targets that an operator has listed, its status and its warnings.
+func encodeRouteStatus(env *fsm.Environment, route *model.Route) *hoistv1.Route {
+	m := encodeAppliedRoute(env, route)
+	m.Targets, m.Warnings = m.GetTargets()[:len(route.Targets)], operations.RouteWarnings(env, route).Encode()
+	return m
 }
 
 // Report records the status of an edge's proxies, and returns the routes of the environment.
@@ -87,7 +99,7 @@ func (s routeService) Report(ctx context.Context, r *hoistv1.ReportRoutesRequest
 	if err != nil {
 		return nil, err
 	}
-	return &hoistv1.ReportRoutesResponse{Routes: encodeRoutes(env), Position: s.position(state)}, nil
+	return &hoistv1.ReportRoutesResponse{Routes: encodeRoutes(env, encodeAppliedRoute), Position: s.position(state)}, nil
 }
 
 // response returns the receipt with the route as of that write. It omits the proxy status, which changes independently and is returned only

@@ -37,7 +37,8 @@ func (s segmentService) List(ctx context.Context, r *hoistv1.ListSegmentsRequest
 			return nil, err
 		}
 		segment := record.Segment()
-		if !operations.ContainsQuery(r.GetQuery(), segment.Key, segment.Name, segment.Description) {
+		if !operations.ContainsQuery(r.GetQuery(), segment.Key, segment.Name, segment.Description) ||
+			r.GetMentions() != "" && !operations.SegmentMentions(segment, r.GetMentions()) {
 			continue
 		}
 		summary := &hoistv1.SegmentSummary{Included: int32(len(segment.Include)), Excluded: int32(len(segment.Exclude))}

@@ -23,7 +23,8 @@ func WithConsent(begin http.HandlerFunc) http.Handler {
 		h := w.Header()
 		h.Set("Content-Type", "text/html; charset=utf-8")
 		// No form-action: browsers apply it to the redirects too, which lead through the issuer.
-		h.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; img-src 'self'; frame-ancestors 'none'; base-uri 'none'")
+		h.Set("Content-Security-Policy",
+			"default-src 'none'; style-src 'self'; font-src 'self'; img-src 'self'; frame-ancestors 'none'; base-uri 'none'")
 		h.Set("Referrer-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
 		_, _ = io.WriteString(w, strings.Replace(consentPage, "{code}", UserCode(terminal.Challenge), 1)) // the browser may be gone

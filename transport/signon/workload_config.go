@@ -237,8 +237,12 @@ func (w *Workloads) Claims() map[string]map[string]string {
 	return byID
 }
 
-// Warnings describes the bindings that never apply, because an earlier one matches all of their workloads.
+// Warnings describes the bindings that never apply, because an earlier one matches all of their workloads. It also reports a file without
+// bindings, which may have been truncated.
 func (w *Workloads) Warnings() (warnings []string) {
+	if w != nil && !slices.ContainsFunc(w.issuers, func(issuer *workloadIssuer) bool { return len(issuer.Bindings) > 0 }) {
+		return []string{"the workloads file has no bindings, so no pipeline or pod can sign in"}
+	}
 	for _, issuer := range cmp.Or(w, &Workloads{}).issuers {
 		for i, b := range issuer.Bindings {
 			if at := slices.IndexFunc(issuer.Bindings[:i], b.isShadowedBy); at >= 0 {

@@ -239,3 +239,10 @@ func TestWorkloads_WarningsNameShadowedBindings(t *testing.T) {
 		require.Equal(t, shadowed, len(w.Warnings()) == 1, later)
 	}
 }
+
+func TestWorkloads_WarnOfEmptyFile(t *testing.T) {
+	w, err := readEditedWorkloads(t, workloadsFile, "")
+	require.NoError(t, err)
+	require.Equal(t, []string{"the workloads file has no bindings, so no pipeline or pod can sign in"}, w.Warnings())
+	require.Empty(t, (*Workloads)(nil).Warnings(), "without a file")
+}

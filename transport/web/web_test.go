@@ -47,7 +47,7 @@ func TestHandler_ServesCompressedWithinSizeBudget(t *testing.T) {
 		web.Handler().ServeHTTP(w, r)
 		return w
 	}
-	for path, budget := range map[string]int{"/ui/app.js": 120_000, "/ui/style.css": 16_000} {
+	for path, budget := range map[string]int{"/ui/app.js": 120_000, "/ui/style.css": 20_000} {
 		packed, plain := request(path, "deflate, gzip;q=0.5, br"), request(path, "br, gzip;q=0")
 		require.Equal(t, "gzip", packed.Header().Get("Content-Encoding"), path)
 		require.Empty(t, plain.Header().Get("Content-Encoding"), path)

@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"strings"
+
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -15,7 +17,7 @@ func EncodeChange(env *fsm.Environment, c *fsm.Change, detail bool) *hoistv1.Cha
 		BaseRevision: c.Base, DiffHash: c.Hash, CreatedAt: millis(c.CreatedAt), ScheduledAt: optionalMillis(c.NotBefore), Timezone: c.Zone,
 		ExecutedAt: optionalMillis(c.ExecutedAt), ExecutedRevision: c.Executed, Cause: fsm.Reword(c.Cause), CorrelationId: c.Correlation,
 		Revision: c.Revision, Allowed: c.ActionNames(), Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers,
-		StartAt: optionalMillis(c.StartAt), RevertedPromotionId: c.Reverts,
+		StartAt: optionalMillis(c.StartAt), RevertedPromotionId: c.Reverts, WrittenFlags: writtenFlags(c),
 	}
 	for _, editor := range c.Editors {
 		m.Editors = append(m.Editors, EncodeActor(editor))
@@ -38,7 +40,7 @@ func EncodePromotion(state *fsm.State, env *fsm.Environment, c *fsm.Change, deta
 		Revision: c.Revision, Stale: state.Stale(env, c), Cause: fsm.Reword(c.Cause),
 		Allowed: c.ActionNames(), RollbackRequests: encodeApprovals(c.Undo),
 		Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers, StartAt: optionalMillis(c.StartAt), RollbackChangeId: c.RevertedBy,
-		KeepSegments: p.KeepSegments, ReplaceSegments: p.ReplaceSegments,
+		KeepSegments: p.KeepSegments, ReplaceSegments: p.ReplaceSegments, WrittenFlags: writtenFlags(c),
 	}
 	if v := p.Validation; v != nil {
 		m.Validation = &hoistv1.PromotionValidation{Valid: v.Valid, At: millis(v.At), SourceRevision: v.SourceRevision,
@@ -52,6 +54,25 @@ func EncodePromotion(state *fsm.State, env *fsm.Environment, c *fsm.Change, deta
 		m.Events = encodeChangeEvents(c)
 	}
 	return m
+}
+
+// writtenFlags returns the keys of the first flags that an open request or a scheduled promotion writes.
+func writtenFlags(c *fsm.Change) (keys []string) {
+	const maxKeys = 1000
+	if c.Footprint != nil {
+		for _, node := range c.Footprint.Writes {
+			if key, isFlag := strings.CutPrefix(node, "flag/"); isFlag {
+				keys = append(keys, key)
+			}
+		}
+	} else if c.Open() { // a request that only kills has no footprint
+		for _, command := range c.Commands() {
+			if kill, ok := command.(fsm.Kill); ok {
+				keys = append(keys, kill.Key)
+			}
+		}
+	}
+	return keys[:min(len(keys), maxKeys)]
 }
 
 func encodeApprovals(list []fsm.ChangeApproval) (out []*hoistv1.ChangeApproval) {

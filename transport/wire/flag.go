@@ -53,7 +53,7 @@ func DecodeFlag(m *hoistv1.Flag) (*evaluator.Flag, error) {
 			return nil, err
 		}
 		f.Rules = append(f.Rules, evaluator.Rule{
-			ID: r.GetId(), Description: r.GetDescription(), If: clauses, Then: decodeServe(r.GetThen()),
+			ID: r.GetId(), Description: r.GetDescription(), Disabled: r.GetDisabled(), If: clauses, Then: decodeServe(r.GetThen()),
 		})
 	}
 	if m.GetDefault() != nil {
@@ -155,7 +155,7 @@ func EncodeFlag(f *evaluator.Flag) *hoistv1.Flag {
 	}
 	for _, r := range f.Rules {
 		m.Rules = append(m.Rules, &hoistv1.Rule{
-			Id: r.ID, Description: r.Description, If: encodeClauses(r.If), Then: encodeServe(r.Then),
+			Id: r.ID, Description: r.Description, Disabled: r.Disabled, If: encodeClauses(r.If), Then: encodeServe(r.Then),
 		})
 	}
 	if f.Default != nil {

@@ -87,7 +87,8 @@ func requireEveryFieldSupported[T any, D interface {
 
 func requireValidSchemaVersion(t *testing.T, name string, form int) {
 	assert.LessOrEqual(t, form, evaluator.NewestSchemaVersion, "%s: raise NewestSchemaVersion in evaluator/schema_version_current.go", name)
-	if name == "Flag.Schema" || name == "Segment.Owner" { // never sent to subscribers; the put commands require their state version
+	// These are never sent to subscribers; the put commands require their state version.
+	if name == "Flag.Schema" || name == "Rule.Disabled" || name == "Segment.Owner" {
 		return
 	}
 	for released, names := range releasedFields {

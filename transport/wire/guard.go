@@ -12,7 +12,8 @@ func EncodeGuard(env *fsm.Environment, g *model.Guard, detail bool) *hoistv1.Gua
 	m := &hoistv1.Guard{Id: g.ID, Status: string(g.Status), Environment: env.Key(), WriteRevision: g.Revision, Author: EncodeActor(g.Actor),
 		Comment: g.Comment, ChangeId: g.Change, Objects: g.Objects, ObjectCount: int32(g.Count), Template: g.Template, ByPolicy: g.ByPolicy,
 		StartedAt: millis(g.Started), Until: millis(g.Until), EndedAt: optionalMillis(g.Ended), EndRevision: g.EndRevision,
-		Reason: fsm.Reword(g.Reason), Conflict: g.Conflict, Summary: sentence.Guard(g), Unverified: g.Unverified()}
+		Reason: fsm.Reword(g.Reason), Conflict: g.Conflict, Summary: sentence.Guard(g), Unverified: g.Unverified(),
+		Outcome: sentence.GuardOutcome(g)}
 	if g.Status == model.GuardRunning {
 		m.Reason = runningGuardReason(env, g)
 	}
@@ -31,15 +32,16 @@ func runningGuardReason(env *fsm.Environment, g *model.Guard) string {
 		return "users do not get the write: " + fsm.Reword(g.Exposure.Reason)
 	}
 	for i := range g.Metrics {
-		if m := &g.Metrics[i]; m.FailingBefore {
+		if m := &g.Metrics[i]; m.FailingBefore &&
+			(m.Before == nil && !g.Mitigation || m.Before != nil && m.Before.Verdict == model.VerdictFailed) {
 			state := " was already failing before the write"
 			if m.Before != nil && m.Before.Value != "" {
-				state += " (" + m.Before.Value + ")"
+				state += " (" + sentence.FormatResult(m.Before.Value, &m.Spec) + ")"
 			}
 			if m.Worsened {
-				state += ", has become clearly worse"
+				state += ", and has become clearly worse"
 			}
-			return "metric " + m.Spec.Name + state + ", and cannot revert it until it has recovered"
+			return "metric " + m.Spec.Name + state
 		}
 	}
 	return ""

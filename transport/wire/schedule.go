@@ -24,6 +24,8 @@ func EncodeSchedule(environment string, x model.Override) *hoistv1.Schedule {
 	switch {
 	case s.Value != nil:
 		m.TargetValue = EncodeValue(*s.Value)
+	case s.TargetingKey != "":
+		m.TargetValue = structpb.NewStringValue(s.TargetingKey)
 	case s.Variant != "":
 		m.TargetValue = structpb.NewStringValue(s.Variant)
 	}

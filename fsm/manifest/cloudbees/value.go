@@ -3,11 +3,11 @@ package cloudbees
 import (
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/internal/percent"
 )
 
 // value is what a branch serves: nothing, one value, a percentage split, or a schedule of levels.
@@ -198,5 +198,5 @@ func (v *value) options() []scalar {
 
 // formatPercent formats thousandths of a percent: 12500 becomes 12.5.
 func formatPercent(thousandths int) string {
-	return strconv.FormatFloat(float64(thousandths)/1000, 'f', -1, 64)
+	return percent.Number(percent.OfWeight(thousandths))
 }

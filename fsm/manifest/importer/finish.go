@@ -27,7 +27,7 @@ type dependencyGraph map[string]*dependencyNode
 func (b *Builder) finish() *Result {
 	slices.SortStableFunc(b.flags, func(x, y *Flag) int { return cmp.Compare(x.Key, y.Key) })
 	slices.SortStableFunc(b.segments, func(x, y *Segment) int { return cmp.Compare(x.Key, y.Key) })
-	g, r := dependencyGraph{}, &Result{Limits: b.limits}
+	g, r := dependencyGraph{}, &Result{}
 	for _, f := range b.flags {
 		f.inferType()
 		f.fitToLimits()
@@ -45,6 +45,7 @@ func (b *Builder) finish() *Result {
 	}
 	for _, f := range b.flags {
 		if f.Status != LeftOut {
+			b.insertDisabledRules(f, g)
 			r.Content.Flags = append(r.Content.Flags, &f.Def)
 		}
 	}
@@ -53,6 +54,7 @@ func (b *Builder) finish() *Result {
 			r.Content.Segments = append(r.Content.Segments, &s.Def)
 		}
 	}
+	r.Limits = b.limits
 	return r
 }
 

@@ -28,6 +28,8 @@ func Key(name string) string {
 type Flag struct {
 	*Item
 	Def evaluator.Flag // its type is inferred from the variants
+
+	disabledRules []disabledRule
 }
 
 // Flag adds an enabled flag without variants.

@@ -121,6 +121,11 @@ func TestImport_FlagsEvaluateAsWritten(t *testing.T) {
 			launchDarklyListDocument(`{disabled: true, variation: 1}, {variation: 1, clauses: [{attribute: key, op: in, values: [k]}]}`),
 			`[{"key":"x"}]`, `[{"key":"k"}]`,
 		},
+		{
+			"launchdarkly", `{path: /, data: {flags: {f: {on: true, variations: [1, 2], fallthrough: {variation: 0},
+				targets: [{variation: 1, values: [k]}]}}}}`,
+			`[{"key":"x"}]`, `[{"key":"k"}]`,
+		},
 		{"flagd", flagdFlagFWithTargeting(`{var: x}`), `[{},{"x":"a"}]`, `[{"x":"b"}]`},
 		{"flagd", flagdFlagFWithTargeting(`{if: [{missing: [x, y]}, b]}`), `[{"x":1,"y":1}]`, `[{"x":1}]`},
 		{"flagd", flagdFlagFWithTargeting(`{if: [{in: [{var: x}, "de at"]}, b]}`), `[{"x":"fr"},{}]`, `[{"x":"at"}]`},
@@ -198,6 +203,33 @@ features: [{name: f}]
 featureEnvironments: [{featureName: f, environment: live, enabled: true}]
 featureStrategies: [{featureName: f, name: default, disabled: true}]`), importer.Options{})
 	require.Equal(t, "on", snapshot.Evaluate("f", evaluator.NewContext("k")).Variant)
+}
+
+func TestImport_KeepsDisabledRules(t *testing.T) {
+	const export = `{features: [{name: f}], featureEnvironments: [{featureName: f, environment: live, enabled: true}], featureStrategies: [
+		{featureName: f, name: userWithId, parameters: {userIds: ann}}, {featureName: f, disabled: true, %s}]}`
+	for _, c := range []struct{ system, document, description, limit string }{
+		{"launchdarkly", launchDarklyListDocument(`{disabled: true, variation: 1}`), "", ""},
+		{"goff", goffFlagFWithFields(`targeting: [{query: key pr, variation: b, disable: true}]`), "", ""},
+		{"goff", goffFlagFWithFields(`targeting: [{query: key pr, variation: c, disable: true}]`), "", "not among its variations"},
+		{"unleash", fmt.Sprintf(export, `name: default`), "", ""},
+		{"unleash", fmt.Sprintf(export, `name: gradualRolloutRandom, parameters: {percentage: "99"}`), "at random", ""},
+		{"unleash", fmt.Sprintf(export, `name: custom`), "", "custom strategy"},
+		{"unleash", fmt.Sprintf(export, `name: default, segments: [7]`), "", "needs segment segment-7"},
+	} {
+		result, snapshot := mustImport(t, systems[c.system], []byte(c.document), importer.Options{})
+		require.Equal(t, importer.Exact, result.Items[0].Status, c.document)
+		require.Empty(t, snapshot.Evaluate("f", evaluator.NewContext("k")).RuleID, c.document)
+		flag := result.Content.Flags[0]
+		if c.limit != "" {
+			require.Same(t, flag, flag.WithoutDisabledRules(), c.document)
+			require.Contains(t, strings.Join(result.Limits, "\n"), c.limit)
+			continue
+		}
+		last := flag.Rules[len(flag.Rules)-1]
+		require.True(t, last.Disabled, c.document)
+		require.Contains(t, last.Description, c.description)
+	}
 }
 
 func TestRehash_PredictsFractionOfReassignedUsers(t *testing.T) {

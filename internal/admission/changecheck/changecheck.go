@@ -65,8 +65,7 @@ const maxAttempts = 32
 
 // Submit calls submit with a copy of p that carries the verdicts on its action and on its values. submit applies or simulates the proposal,
 // and returns the error of its outcome. If another write has outdated a verdict, Submit checks the current state and calls submit again;
-// the
-// earlier call has then changed nothing.
+// the earlier call has then changed nothing.
 func Submit(ctx context.Context, current func() *fsm.State, p *fsm.Proposal, submit func(*fsm.Proposal) error) error {
 	own := *p
 	for attempt := 1; ; attempt++ {

@@ -9,7 +9,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// takesFeatureAway reports whether the due run of a schedule serves off to more users, or ends a window that has not kept users off.
+// takesFeatureAway reports whether the due run of a schedule serves off to more users, or ends a target or a window that has not kept users
+// off.
 func takesFeatureAway(state *fsm.State, c fsm.AdvanceSchedule) bool {
 	env, ok := state.Environment(c.Tenant, c.Environment)
 	if !ok {
@@ -24,6 +25,9 @@ func takesFeatureAway(state *fsm.State, c fsm.AdvanceSchedule) bool {
 		return false
 	}
 	run, next := overrides[at], model.Progress{On: true}
+	if run.Schedule.Action == model.ActionRemoveTarget {
+		return fsm.TargetedVariant(record.Flag(), run.Schedule.TargetingKey) != record.Flag().Off
+	}
 	if s := run.Schedule; s.Cron == "" {
 		next.Reached = max(run.Progress.Reached+1, s.Reached(time.Now().UnixMilli()))
 		next.Reached = min(next.Reached, len(s.Instants()))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/guardrule"
 )
 
 // keptMitigations returns the commands that Options.KeepMitigations adds to those of KeepKills.
@@ -15,7 +16,7 @@ func keptMitigations(backup, current *fsm.State, now int64) (commands []fsm.Comm
 	for env, restored := range commonEnvironments(backup, current) {
 		scope := model.Scope{Tenant: env.Tenant(), Environment: env.Key()}
 		for _, g := range revertedGuards(restored, env) {
-			commands = append(commands, fsm.EndGuard{Scope: scope, ID: g.ID})
+			commands = append(commands, fsm.EndGuard{Scope: scope, ID: g.ID, Verdict: guardrule.RepeatRevert(restored, g, now)})
 		}
 		for _, flag := range env.Flags() {
 			if disabledSince(restored, flag) {

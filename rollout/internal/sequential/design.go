@@ -2,6 +2,7 @@ package sequential
 
 import (
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // Error rates over all looks. Each is divided equally among the claims that share it.
@@ -81,10 +82,10 @@ func (t Test) Final() Test {
 func ForRollout(r *model.Rollout, metric int) Test {
 	t := ForPrimary(&r.Compared[metric].Metric, 1, rolloutUsers)
 	t.alpha = rollbackAlpha / float64(len(r.Compared))
-	if r.StartVersion < model.VersionTotals {
+	if r.StartVersion < stateversion.Totals {
 		t.periods = float64(comparedWeights(r))
 	}
-	if r.StartVersion >= model.VersionWeightTests {
+	if r.StartVersion >= stateversion.WeightTests {
 		t.alpha /= 2
 	}
 	return t

@@ -32,6 +32,9 @@ type Target struct {
 	// AwaitConnected keeps a silent client Lagging for as long as its stream is open, as that of a suspended process is. For an edge
 	// this always applies.
 	AwaitConnected bool
+	// TolerateMinority leaves the view complete while a minority of the servers is down. The other servers have copies of their edges and
+	// of a sample of their SDKs, which count as Lagging until they confirm elsewhere.
+	TolerateMinority bool
 
 	// head is set if Revision is not that of a write. Clients then need only the environment's last change, and Flags defaults to all.
 	// After a write they must report its revision even if it changed nothing, so that a suspended client never confirms one.
@@ -42,6 +45,7 @@ type Target struct {
 type Delivery struct {
 	List
 	Counts map[string]int // by state
+	Absent []string       // the servers that TolerateMinority has left out of Partial, each with the reason
 }
 
 // Confirmed reports whether the view is complete, no client is lagging, and a witness has confirmed the target if any could.
@@ -150,6 +154,10 @@ func (d *Directory) check(ctx context.Context, t Target, request bool) (Delivery
 		return Delivery{}, err
 	}
 	out := Delivery{List: List{Partial: v.partial, Clients: make([]Client, 0, len(v.clients))}, Counts: map[string]int{}}
+	if t.TolerateMinority && v.hasMajority {
+		out.Partial = slices.DeleteFunc(out.Partial, func(reason string) bool { return slices.Contains(v.absent, reason) })
+		out.Absent = slices.Sorted(slices.Values(v.absent))
+	}
 	for _, name := range slices.Sorted(maps.Keys(v.servers)) {
 		switch at := v.servers[name]; {
 		case at.GetEpoch() == "": // it is joining, and serves nothing yet

@@ -96,7 +96,10 @@ type view struct {
 	clients []*hoistv1.ClientStatus          // without those that have departed
 	servers map[string]*hoistv1.ClientStatus // the position of each server that responded, by name
 	partial []string
+	absent  []string // the reasons in partial that concern a server which is down or has just come back
 	lost    []Client // a placeholder for each server whose clients would still be listed as silent, had it not lost them
+
+	hasMajority bool // most servers are not absent
 }
 
 // gather queries all servers. A client can be known to several: it may have moved, or a load balancer may spread its reports.
@@ -113,7 +116,7 @@ func (d *Directory) gather(ctx context.Context, q query) view {
 		v.lost = append(v.lost, lostClients(m.Name, "the server was removed or replaced", time.Since(m.Seen)))
 	}
 	for name, reason := range missing {
-		v.partial = append(v.partial, "server "+name+" "+reason)
+		v.absent = append(v.absent, "server "+name+" "+reason)
 	}
 	var merged map[identity]*hoistv1.ClientStatus
 	for name, response := range responses {
@@ -125,7 +128,7 @@ func (d *Directory) gather(ctx context.Context, q query) view {
 		}
 		sinceRestart := retention - time.Duration(lostFor)*time.Second
 		if partialFor := (silentAfter - sinceRestart) / time.Second; partialFor > 0 {
-			v.partial = append(v.partial, fmt.Sprintf(
+			v.absent = append(v.absent, fmt.Sprintf(
 				"server %s restarted or was restored without its list of clients, which is complete again in %ds", name, partialFor))
 		} else if lostFor > 0 {
 			v.lost = append(v.lost, lostClients(name, "the server restarted or was restored without its list of clients", sinceRestart))
@@ -143,6 +146,7 @@ func (d *Directory) gather(ctx context.Context, q query) view {
 		}
 	}
 	v.clients = d.withoutDeparted(q.Scope, slices.AppendSeq(make([]*hoistv1.ClientStatus, 0, len(merged)), maps.Values(merged)))
+	v.partial, v.hasMajority = append(v.partial, v.absent...), 2*len(v.absent) < len(responses)+len(missing)
 	slices.Sort(v.partial)
 	return v
 }

@@ -3,6 +3,7 @@ package clients
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +20,7 @@ const (
 // closed for as long as it is connected.
 func (d *Directory) AwaitFlag(ctx context.Context, scope model.Scope, flag string, waited time.Duration) (confirmed bool, why string) {
 	t := d.head(scope)
-	t.Flags, t.Waited, t.AwaitConnected = []string{flag}, waited, true
+	t.Flags, t.Waited, t.AwaitConnected, t.TolerateMinority = []string{flag}, waited, true, true
 	got, err := d.Wait(ctx, t, gateWait)
 	switch {
 	case err != nil:
@@ -29,10 +30,15 @@ func (d *Directory) AwaitFlag(ctx context.Context, scope model.Scope, flag strin
 	case got.Confirmed():
 		return true, fmt.Sprintf("served by %d of %d clients", got.Counts[Current], len(got.Clients))
 	case got.Counts[Lagging] == 0:
-		return false, "no application has confirmed the change, because all are silent"
+		return false, got.withAbsent("no application has confirmed the change, because all are silent")
 	}
+	return false, got.withAbsent("lagging: " + namesOf(got.Clients[:got.Counts[Lagging]]))
+}
+
+// namesOf names the first of some clients.
+func namesOf(clients []Client) string {
 	var names []string
-	for _, c := range got.Clients[:got.Counts[Lagging]] {
+	for _, c := range clients {
 		name := c.Name()
 		if c.unreadable {
 			name += " (" + c.Reason + ")"
@@ -43,25 +49,47 @@ func (d *Directory) AwaitFlag(ctx context.Context, scope model.Scope, flag strin
 	if more := len(names) - gateNames; more > 0 {
 		names = append(names[:gateNames], fmt.Sprintf("and %d more", more))
 	}
-	return false, "lagging: " + strings.Join(names, ", ")
+	return strings.Join(names, ", ")
 }
+
+// withAbsent adds the servers that are down to the reason why a delivery is not confirmed, because they are its likely cause.
+func (d Delivery) withAbsent(reason string) string {
+	return withoutCountdown(strings.Join(append([]string{reason}, d.Absent...), "; "))
+}
+
+var countdown = regexp.MustCompile(`, which is complete again in \d+s`)
+
+// withoutCountdown removes the part of a reason that changes every second.
+func withoutCountdown(reason string) string { return countdown.ReplaceAllString(reason, "") }
 
 // guardWait is how long a check for a guard gives the clients to confirm a write.
 const guardWait = 2 * time.Second
 
-// AwaitRevision reports whether evidence is missing that users get a write. The evidence is a complete view in which every edge, and at
-// least half of the witnesses that are not silent, have the write. An environment without reporting clients needs none. age is the time
-// since the write: a client that was present then counts however long it has been silent.
-func (d *Directory) AwaitRevision(ctx context.Context, scope model.Scope, revision uint64, age time.Duration) (lagging bool, err error) {
+// DescribeLag returns why evidence is missing that users get a write, or "". The evidence is a view of most servers in which every edge,
+// and at least half of the witnesses that are not silent, have the write. An environment without reporting clients needs none. age is the
+// time since the write: a client that was present then counts however long it has been silent.
+func (d *Directory) DescribeLag(ctx context.Context, scope model.Scope, revision uint64, age time.Duration) (string, error) {
 	got, err := d.Wait(ctx, Target{
-		Scope:          scope,
-		Epoch:          d.head(scope).Epoch,
-		Revision:       revision,
-		Waited:         age,
-		AwaitConnected: true,
+		Scope:            scope,
+		Epoch:            d.head(scope).Epoch,
+		Revision:         revision,
+		Waited:           age,
+		AwaitConnected:   true,
+		TolerateMinority: true,
 	}, guardWait)
-	edgeLags := slices.ContainsFunc(got.Clients, func(c Client) bool { return c.State == Lagging && c.SDK == edgeSDK && !c.unreadable })
-	witnesses := got.countWitnesses()
-	served := len(got.Partial) == 0 && !edgeLags && witnesses[Current] >= max(witnesses[Lagging], 1)
-	return !served && got.hasReportingClients(), err
+	lagging := got.Clients[:got.Counts[Lagging]]
+	edges := slices.DeleteFunc(slices.Clone(lagging), func(c Client) bool { return c.SDK != edgeSDK || c.unreadable })
+	switch witnesses := got.countWitnesses(); {
+	case err != nil || !got.hasReportingClients():
+		return "", err
+	case len(edges) > 0:
+		return got.withAbsent("not confirmed by edge " + namesOf(edges)), nil
+	case len(got.Partial) > 0:
+		return withoutCountdown("the list of clients is partial: " + strings.Join(got.Partial, "; ")), nil
+	case witnesses[Current] >= max(witnesses[Lagging], 1):
+		return "", nil
+	case len(lagging) == 0:
+		return got.withAbsent("no application has confirmed it, because all are silent"), nil
+	}
+	return got.withAbsent("most clients that report their revision lacked it: " + namesOf(lagging)), nil
 }

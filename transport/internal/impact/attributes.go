@@ -84,8 +84,8 @@ func flagUses(record []byte) (uses []attributeUse) {
 			uses = append(uses, keyUse("flag "+f.Key, "the split of "+part, serve.Split.By))
 		}
 	}
-	for i, r := range f.Rules {
-		add("rule "+r.ID, r.If, &f.Rules[i].Then)
+	for _, r := range f.WithoutDisabledRules().Rules {
+		add("rule "+r.ID, r.If, &r.Then)
 	}
 	add("the default", nil, f.Default)
 	return uses

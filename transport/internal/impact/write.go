@@ -14,6 +14,7 @@ type Write struct {
 	Before, After *fsm.Environment
 	Revision      uint64
 	Authors       []model.Actor // only teamWarnings uses them
+	StartTime     int64         // of a pending change request, in unix ms; otherwise 0
 }
 
 // effect returns what the write changed. A preview has no histories, and contains no concurrent writes.

@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/phrase"
+	"github.com/hoistflags/hoist/internal/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/problem"
@@ -135,13 +136,13 @@ func blockerText(e *model.Error) string {
 	return text
 }
 
-// scheduledReviewsVersion is the state version from which an approver can reject or return a scheduled request.
-const scheduledReviewsVersion = 7
-
 // AllowedActions returns the names of the actions that the request's status allows at the cluster's state version.
 func (v *ChangeView) AllowedActions() []string {
 	names := v.Change.ActionNames()
-	if v.Change.Status != fsm.ChangeScheduled || v.State.ClusterVersion() >= scheduledReviewsVersion {
+	if v.State.ClusterVersion() >= stateversion.ScheduledReviews {
+		return names
+	}
+	if v.Change.Status != fsm.ChangeScheduled {
 		return names
 	}
 	return slices.DeleteFunc(names, func(name string) bool {

@@ -186,13 +186,13 @@ func TestChangedItems_DescribeEachCommand(t *testing.T) {
 		command      fsm.Command
 		change, line string
 	}{
-		"new flag":       {fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "new")}, "ADDED", ""},
+		"new flag":       {fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "new")}, "ADDED", "variant"},
 		"deleted flag":   {fsm.DeleteFlag{Scope: dev, Key: "old"}, "REMOVED", ""},
 		"edited segment": {fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", "user-1", "user-2")}, "MODIFIED", "included +1"},
 		"new template": {fsm.PutTemplate{Scope: dev, Template: decodeTemplateJSON(t, globalMetricTemplate("slow", false))},
 			"ADDED", "metric {"},
 		"new schedule": {fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "old", Action: model.ActionDisable,
-			Start: model.Instant(hoursAhead(1).UnixMilli())}}, "ADDED", ""},
+			Start: model.Instant(hoursAhead(1).UnixMilli())}}, "ADDED", "disable"},
 		"added keys": {fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{"user-2"}}, "MODIFIED", "adds user-2"},
 		"kill":       {fsm.Kill{Scope: dev, Key: "old", Reason: "incident"}, "MODIFIED", "kill"},
 		"experiment": {fsm.TransitionExperiment{Scope: dev, Key: "button", Move: model.ExperimentStart}, "MODIFIED",
@@ -200,9 +200,10 @@ func TestChangedItems_DescribeEachCommand(t *testing.T) {
 	} {
 		item := items(f.openChangeOf(dev, tc.command))[0]
 		require.Equal(t, tc.change, strings.ToUpper(item.GetChange()), name)
-		require.Contains(t, strings.Join(item.GetLines(), "\n"), tc.line, name)
-		if tc.change == "REMOVED" {
-			require.Empty(t, item.GetLines())
+		if tc.line == "" {
+			require.Empty(t, item.GetLines(), name)
+		} else {
+			require.Contains(t, strings.Join(item.GetLines(), "\n"), tc.line, name)
 		}
 	}
 

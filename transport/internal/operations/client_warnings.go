@@ -18,6 +18,34 @@ import (
 // writeCheck is the method Review or Written of an impact.Checker.
 type writeCheck func(context.Context, *fsm.State, impact.Write) problem.List
 
+const (
+	// maxFlagWarnings limits the warnings of one kind, because REST returns each in a header.
+	maxFlagWarnings = 10
+	// maxTargetingChecks is the number of items above which the definitions of a write are not decoded for warnings.
+	maxTargetingChecks = 1000
+)
+
+// withFlagWarnings returns a check that first reports how the write interacts with kills, and targeting that has no effect.
+func withFlagWarnings(check writeCheck) writeCheck {
+	return func(ctx context.Context, state *fsm.State, w impact.Write) problem.List {
+		var kills, targeting problem.List
+		nodes := fsm.EffectBetween(w.Before, w.After).WrittenNodes()
+		for _, node := range nodes {
+			key, isFlag := strings.CutPrefix(node, string(model.ObjectFlag)+"/")
+			if !isFlag {
+				continue
+			}
+			kills = append(kills, killWarnings(w.Before, w.After, key)...)
+			if len(nodes) <= maxTargetingChecks {
+				targeting = append(targeting, targetingWarning(w.Before, w.After, key)...)
+				targeting = append(targeting, lostLaunchWarning(w.Before, w.After, key, w.StartTime)...)
+			}
+		}
+		return slices.Concat(kills.Limit(maxFlagWarnings, "%d more warnings about killed flags"),
+			targeting.Limit(maxFlagWarnings, "%d more flags serve one variant to all users"), check(ctx, state, w))
+	}
+}
+
 // yieldToDelivery delays the checks and the response of a very large write, for at most a twentieth of the caller's remaining time. They
 // would compete for the CPU with the delivery of the write to subscribers, behind which any kill waits.
 func yieldToDelivery(ctx context.Context, items int) {
@@ -44,9 +72,9 @@ func (wr *writer) clientWarnings(ctx context.Context, w *checkedWrite) problem.L
 	if w.before == nil {
 		return w.urgentWarnings
 	}
-	check := withKillWarnings(wr.checker.Written)
+	check := withFlagWarnings(wr.checker.Written)
 	if w.simulated != nil {
-		check = withKillWarnings(wr.checker.Review)
+		check = withFlagWarnings(wr.checker.Review)
 	}
 	before, existed := w.environmentBefore()
 	after, exists := w.environmentIn(w.after)
@@ -103,8 +131,8 @@ func (changes Changes) Review(ctx context.Context, v *ChangeView) (_ *hoistv1.Ef
 		}
 		warnings = append(undoWarnings(state.UndoRisksOf(apply)), scheduleNotesOf(state, apply).resumed...)
 	}
-	return preview.effect(effect.Options{}), slices.Concat(warnings, changes.shipWarnings(state, env, c),
-		preview.warnings(ctx, withKillWarnings(changes.checker.Review), state))
+	return preview.effect(effect.Options{}), slices.Concat(preview.failureWarnings(), warnings, changes.shipWarnings(state, env, c),
+		preview.warnings(ctx, withFlagWarnings(changes.checker.Review), state))
 }
 
 // warnings checks a pending request against clients.
@@ -125,9 +153,10 @@ func (p *changePreview) warnings(ctx context.Context, check writeCheck, state *f
 	return append(
 		slices.DeleteFunc(outdatedChanges(growth, state.Index()+1), runsFirst),
 		impact.WithoutFindings(check(ctx, state, impact.Write{
-			Before:   p.before,
-			After:    p.after,
-			Revision: state.Index() + 1,
-			Authors:  p.change.Authors(),
+			Before:    p.before,
+			After:     p.after,
+			Revision:  state.Index() + 1,
+			Authors:   p.change.Authors(),
+			StartTime: p.change.StartTime(),
 		}), p.change)...)
 }

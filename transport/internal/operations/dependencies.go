@@ -51,6 +51,18 @@ type guardProber interface {
 	ProbeGuard(ctx context.Context, environment string, g *model.Guard) (warnings []string, err error)
 }
 
+// baselineProber is an optional interface of a guardProber. Without it, a requested guard has a baseline only if the leader has sampled
+// one.
+type baselineProber interface {
+	// ProbeBaselines is ProbeGuard, and also returns the measurements for fsm.Proposal.Baselines.
+	ProbeBaselines(
+		ctx context.Context,
+		state *fsm.State,
+		env *fsm.Environment,
+		g *model.Guard,
+	) (map[string]model.Measurement, []string, error)
+}
+
 // sourcePlans is an optional interface of Plans for servers that have named metric sources.
 type sourcePlans interface {
 	// MetricSources returns the sorted names that a plan can use as a source.

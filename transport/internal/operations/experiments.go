@@ -2,11 +2,15 @@ package operations
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/source"
 )
 
 // Experiments holds the operations on experiments and their metrics.
@@ -14,20 +18,89 @@ type Experiments struct{ *writer }
 
 // Put creates an experiment or updates a draft.
 func (e Experiments) Put(ctx context.Context, req Request, scope model.Scope, plan *model.ExperimentPlan) (*hoistv1.Receipt, error) {
-	return e.write(ctx, req, fixedCommand(fsm.PutExperiment{Scope: scope, Plan: plan}))
+	receipt, err := e.write(ctx, req, fixedCommand(fsm.PutExperiment{Scope: scope, Plan: plan}))
+	if err != nil {
+		return nil, err
+	}
+	if env, ok := e.store.State().Environment(scope.Tenant, scope.Environment); ok {
+		addWarnings(receipt, controlWarnings(env, plan)...)
+	}
+	return receipt, nil
 }
 
-// Move performs an action: start, pause, resume, ship, keep or archive. fsm checks that the current state permits it.
-func (e Experiments) Move(
-	ctx context.Context, req Request, scope model.Scope, key, move, variant, reason string,
-) (*hoistv1.Receipt, error) {
-	return e.write(ctx, req, fixedCommand(fsm.TransitionExperiment{
-		Scope:   scope,
-		Key:     key,
-		Move:    model.ExperimentAction(move),
-		Variant: variant,
-		Reason:  reason,
+// controlWarnings reports a draft whose control users would only get once its flag is enabled, or get depending on a schedule.
+func controlWarnings(env *fsm.Environment, plan *model.ExperimentPlan) problem.List {
+	record, ok := env.Flag(plan.Flag)
+	if !ok {
+		return nil
+	}
+	f, control := record.Flag(), plan.Arms[0].Variant
+	var warning problem.Problem
+	switch schedule := holdingSchedule(env, f.Key, !f.Enabled); {
+	case f.Off == control, f.Enabled && schedule == "":
+		return nil
+	case f.Enabled:
+		warning = problem.New(problem.OtherControl, "users do not get the control %s while schedule %s keeps flag %s disabled",
+			control, schedule, f.Key)
+	case schedule != "":
+		warning = problem.New(problem.OtherControl, "flag %s is enabled only by schedule %s, so the experiment cannot start",
+			f.Key, schedule).WithCommand("to keep serving the control regardless of the schedule", "hoist flag enable "+f.Key)
+	case f.Off == "":
+		warning = problem.New(problem.OtherControl, "flag %s is disabled and has no off variant, so users get the default in your code",
+			f.Key).
+			WithCommand("if that equals the control, make the control the off variant and start with --enable",
+				"hoist flag set "+f.Key+" --off "+control)
+	default:
+		warning = problem.New(problem.OtherControl, "flag %s is disabled, so users get %s and not the control %s", f.Key, f.Off, control).
+			WithRemedy("list " + f.Off + " first, and start the experiment with --enable")
+	}
+	return problem.List{warning.About(model.ObjectExperiment, plan.Key)}
+}
+
+// Move performs an action: start, pause, resume, ship, keep or archive. fsm checks that the current state permits it. With enable, a start
+// first enables the flag if it is disabled.
+func (e Experiments) Move(ctx context.Context, req Request, c fsm.TransitionExperiment, enable bool) (*hoistv1.Receipt, error) {
+	const code = "experiment.enable"
+	denied := req.Caller.May(auth.Permission{Verb: c.Verb()}, c.Environment)
+	// The change request to which a start is added may enable the flag itself.
+	if !enable && (c.Move != model.ExperimentStart || denied != nil || req.Options.GetChangeId() != "") {
+		return e.write(ctx, req, fixedCommand(c))
+	}
+	return e.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+		if c.Move != model.ExperimentStart {
+			return nil, FieldProblem("/enable", code, "only the action start enables the flag")
+		}
+		if denied != nil { // errors reveal the flag
+			return nil, denied
+		}
+		env, err := source.FindEnvironment(state, c.Scope)
+		if err != nil {
+			return nil, err
+		}
+		x, ok := env.Experiment(c.Key)
+		if !ok || x.State != model.ExperimentDraft { // fsm reports that
+			return c, nil
+		}
+		if !enable {
+			return c, checkScheduledEnable(env, x, c)
+		}
+		enabling, err := enableFlag(state, env, x.Flag, x.Controls, code)
+		return enabling.followedBy(c.Scope, c), err
 	}))
+}
+
+// checkScheduledEnable rejects the start of a draft whose control users get only because a schedule enables the flag. fsm rejects that
+// start too, but advises --enable, which needs the off variant as the control.
+func checkScheduledEnable(env *fsm.Environment, x *model.Experiment, c fsm.Command) error {
+	if record, ok := env.Flag(x.Flag); ok {
+		f := record.Flag()
+		if schedule := holdingSchedule(env, f.Key, true); schedule != "" && !f.Enabled && !f.Archived && f.Off != x.Control() {
+			return &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: fsm.TargetOf(c).String(), Detail: fmt.Sprintf(
+				"flag %s is enabled only by schedule %s; to keep what users get, first run: hoist flag enable %[1]s -e %[3]s",
+				f.Key, schedule, env.Key())}
+		}
+	}
+	return nil
 }
 
 // Delete deletes a draft.

@@ -46,7 +46,8 @@ func TestExperiments_AfterAndList(t *testing.T) {
 	f.apply(fsm.PutExperiment{Scope: dev, Plan: salesExperimentPlan("b")})
 	put, err := f.Experiments.Put(t.Context(), f.request(f.admin), dev, salesExperimentPlan("a"))
 	require.NoError(t, err)
-	started, err := f.Experiments.Move(t.Context(), f.request(f.admin), dev, "a", "start", "", "")
+	started, err := f.Experiments.Move(t.Context(), f.request(f.admin),
+		fsm.TransitionExperiment{Scope: dev, Key: "a", Move: model.ExperimentStart}, false)
 	require.NoError(t, err)
 	after := func(scope model.Scope, receipt *hoistv1.Receipt) *model.Experiment {
 		_, _, x := f.Experiments.After(scope, "a", receipt)

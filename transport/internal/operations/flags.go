@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/source"
 )
@@ -21,6 +22,22 @@ func (items Items) SetEnabled(ctx context.Context, req Request, item ItemRef, en
 	return items.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) { return toggleCommand(state, item) }))
 }
 
+// SetAllEnabled enables or disables several flags atomically.
+func (items Items) SetAllEnabled(ctx context.Context, req Request, r *hoistv1.SetEnabledRequest) (*hoistv1.FlagReceipt, error) {
+	if r.GetKey() != "" {
+		return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "keys", Detail: "exactly one of key and keys is required"}
+	}
+	batch, keys := fsm.Batch{Scope: req.Caller.Scope(r.GetEnvironment())}, slices.Compact(slices.Sorted(slices.Values(r.GetKeys())))
+	for _, key := range keys {
+		batch.Commands = append(batch.Commands, fsm.SetEnabled{Scope: batch.Scope, Key: key, Enabled: r.GetEnabled()})
+	}
+	receipt, err := items.write(ctx, req, fixedCommand(batch))
+	if err != nil {
+		return nil, err
+	}
+	return &hoistv1.FlagReceipt{Keys: keys, Receipt: receipt}, nil
+}
+
 // toggleCommand returns the command that inverts the enabled state of a flag, as its definition or a schedule sets it.
 func toggleCommand(state *fsm.State, item ItemRef) (fsm.SetEnabled, error) {
 	env, record, err := FindItem(state, item)
@@ -28,8 +45,9 @@ func toggleCommand(state *fsm.State, item ItemRef) (fsm.SetEnabled, error) {
 		return fsm.SetEnabled{}, err
 	}
 	enabled := record.Flag().Enabled
+	endsOccurrences := state.ClusterVersion() >= stateversion.ExplicitSwitch
 	for _, x := range env.Overrides(item.Key) {
-		if x.Effect != nil && x.Effect.Enabled != nil && state.ClusterVersion() >= model.VersionExplicitSwitch {
+		if endsOccurrences && x.Effect != nil && x.Effect.Enabled != nil {
 			enabled = *x.Effect.Enabled
 		}
 	}

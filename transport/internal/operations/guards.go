@@ -28,7 +28,7 @@ func FindGuard(state *fsm.State, caller auth.Caller, id string) (*hoistv1.Guard,
 	if err := caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()); err != nil {
 		return nil, err
 	}
-	return encodeGuard(env, g, true), nil
+	return encodeGuard(state, env, g, true), nil
 }
 
 // List returns the guards of an environment that have a status, or all if it is empty.
@@ -47,7 +47,7 @@ func (guards Guards) List(state *fsm.State, scope model.Scope, status string) (*
 	out := &hoistv1.ListGuardsResponse{Position: guards.Position(state)}
 	for _, g := range env.Guards() {
 		if status == "" || strings.EqualFold(status, string(g.Status)) {
-			out.Guards = append(out.Guards, encodeGuard(env, g, false))
+			out.Guards = append(out.Guards, encodeGuard(state, env, g, false))
 		}
 	}
 	return out, nil
@@ -91,8 +91,9 @@ func (guards Guards) act(
 		g, err := FindGuard(state, req.Caller, id)
 		return command(req.Caller.Scope(g.GetEnvironment())), err
 	}))
-	if env, g, ok := guards.store.State().Guard(req.Caller.Tenant, id); ok && err == nil {
-		return encodeGuard(env, g, true), receipt, nil
+	state := guards.store.State()
+	if env, g, ok := state.Guard(req.Caller.Tenant, id); ok && err == nil {
+		return encodeGuard(state, env, g, true), receipt, nil
 	}
 	return nil, receipt, err
 }

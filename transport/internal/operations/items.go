@@ -69,7 +69,12 @@ func (items Items) PutFlag(ctx context.Context, req Request, scope model.Scope, 
 			flag = merge.FlagInStoredOrder(flag, stored.Flag())
 		}
 	}
-	return items.put(ctx, req, ItemRef{scope, model.ObjectFlag, flag.Key, KindOf(flag)}, fsm.PutFlag{Scope: scope, Flag: flag})
+	put := fsm.PutFlag{Scope: scope, Flag: flag}
+	builder := putBuilder(req, ItemRef{scope, model.ObjectFlag, flag.Key, KindOf(flag)}, put)
+	if !req.KnowsDisabledRules && len(flag.Rules) > 0 {
+		builder = keepingRulesDisabled(put, builder)
+	}
+	return items.writeDefinition(ctx, req, scope, put, builder)
 }
 
 // PutSegment creates or replaces a segment. The same keys and values in another order are no change.
@@ -80,14 +85,16 @@ func (items Items) PutSegment(ctx context.Context, req Request, scope model.Scop
 			segment = merge.SegmentInStoredOrder(segment, stored.Segment())
 		}
 	}
-	return items.put(ctx, req, ItemRef{scope, model.ObjectSegment, segment.Key, ""}, fsm.PutSegment{Scope: scope, Segment: segment})
+	put := fsm.PutSegment{Scope: scope, Segment: segment}
+	return items.writeDefinition(ctx, req, scope, put, putBuilder(req, ItemRef{scope, model.ObjectSegment, segment.Key, ""}, put))
 }
 
-func (items Items) put(ctx context.Context, req Request, item ItemRef, c fsm.Command) (*hoistv1.Receipt, error) {
+// putBuilder builds c, on condition that the item exists if the request requires that.
+func putBuilder(req Request, item ItemRef, c fsm.Command) commandBuilder {
 	if !req.MustExist {
-		return items.writeDefinition(ctx, req, item.Scope, c, fixedCommand(c))
+		return fixedCommand(c)
 	}
-	return items.writeDefinition(ctx, req, item.Scope, c, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+	return computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		if _, _, err := FindItem(state, item); err != nil {
 			return nil, &model.Error{
 				Kind:   model.KindConflict,
@@ -97,7 +104,7 @@ func (items Items) put(ctx context.Context, req Request, item ItemRef, c fsm.Com
 			}
 		}
 		return c, nil
-	}))
+	})
 }
 
 // writeDefinition is write with the warnings about the definition in c.
@@ -199,6 +206,7 @@ func MatchesFlagFilter(r *hoistv1.ListFlagsRequest, f *evaluator.Flag, overrides
 		r.Enabled != nil && r.GetEnabled() != f.Enabled,
 		r.Killed != nil && r.GetKilled() != wire.Killed(overrides),
 		!model.MatchKey(r.GetKeyPattern(), f.Key),
+		r.GetMentions() != "" && !flagMentions(f, r.GetMentions()),
 		!ContainsQuery(r.GetQuery(), f.Key, f.Name, f.Description):
 		return false
 	}

@@ -4,29 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/transport/internal/impact"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
-
-// maxKillWarnings limits the warnings about killed flags, because REST returns each in a header.
-const maxKillWarnings = 10
-
-// withKillWarnings returns a check that first reports how the write interacts with kills.
-func withKillWarnings(check writeCheck) writeCheck {
-	return func(ctx context.Context, state *fsm.State, w impact.Write) problem.List {
-		var warnings problem.List
-		for _, node := range fsm.EffectBetween(w.Before, w.After).WrittenNodes() {
-			if key, isFlag := strings.CutPrefix(node, string(model.ObjectFlag)+"/"); isFlag {
-				warnings = append(warnings, killWarnings(w.Before, w.After, key)...)
-			}
-		}
-		return append(warnings.Limit(maxKillWarnings, "%d more warnings about killed flags"), check(ctx, state, w)...)
-	}
-}
 
 // killWarnings reports that a killed flag was deleted or re-created, that its kill defers an edit, or that its kill was updated.
 func killWarnings(before, after *fsm.Environment, key string) (warnings problem.List) {
@@ -75,7 +57,7 @@ func (*writer) pausedByKillWarnings(_ context.Context, w *checkedWrite) (warning
 			warnings = append(warnings, pausedRetirementWarning(r))
 		}
 	}
-	return warnings.Limit(maxKillWarnings, "%d more rollouts are paused")
+	return warnings.Limit(maxFlagWarnings, "%d more rollouts are paused")
 }
 
 func pausedRetirementWarning(r *model.Rollout) problem.Problem {

@@ -130,7 +130,7 @@ func (m Manifests) reviewDiff(
 		}
 		if err == nil {
 			out.Effect = describeEffect(state, fsm.EffectBetween(env, after))
-			warnings = withKillWarnings(m.checker.Review)(ctx, state, impact.Write{
+			warnings = withFlagWarnings(m.checker.Review)(ctx, state, impact.Write{
 				Before:   env,
 				After:    after,
 				Revision: state.Index() + 1,

@@ -20,6 +20,8 @@ type Request struct {
 	Options   *hoistv1.WriteOptions // may be nil
 	MustExist bool                  // a put of a flag or segment fails instead of creating it
 
+	KnowsDisabledRules bool // the client knows Rule.Disabled, so a put of a flag without that field enables the rule on purpose
+
 	fingerprint []byte
 	anonymous   bool // no token is required, because the first token is being created
 

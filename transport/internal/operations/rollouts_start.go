@@ -53,13 +53,12 @@ func (rollouts Rollouts) Start(ctx context.Context, req Request, r *hoistv1.Star
 // rolloutStart is the start of a rollout, with the write that enables its flag first, if any.
 type rolloutStart struct {
 	fsm.StartRollout
-	enabled *evaluator.Flag // the flag as it is written; nil if it is not
-	since   uint64          // the revision at which the flag was read
+	flagEnabling
 }
 
-// enabling returns the command that starts the rollout, and first enables the flag if it is disabled. The default then serves the off
-// variant, which all users had. The state machine reports a flag that is missing, archived or a config.
+// enabling returns the command that starts the rollout, and first enables the flag if it is disabled.
 func (s *rolloutStart) enabling(state *fsm.State, caller auth.Caller) (fsm.Command, error) {
+	const code = "rollout.enable"
 	if err := caller.May(auth.Permission{Verb: s.Verb()}, s.Environment); err != nil { // errors reveal the flag
 		return nil, err
 	}
@@ -67,35 +66,16 @@ func (s *rolloutStart) enabling(state *fsm.State, caller auth.Caller) (fsm.Comma
 	if err != nil {
 		return nil, err
 	}
-	record, ok := env.Flag(s.Plan.Flag)
-	if !ok {
-		return s.command(), nil
+	if s.flagEnabling, err = enableFlag(state, env, s.Plan.Flag, s.Plan.Seat, code); err != nil {
+		return nil, err
 	}
-	flag := record.Flag()
-	switch {
-	case flag.Enabled || flag.Archived || flag.Kind == evaluator.KindConfig:
-		return s.command(), nil
-	case cmp.Or(s.Plan.Seat, model.TargetDefault) != model.TargetDefault:
-		return nil, FieldProblem("/enable", "rollout.enable",
-			"requires a plan that controls the default; enable the flag first to roll out a rule")
-	case flag.Off == "":
-		return nil, FieldProblem("/enable", "rollout.enable",
-			"the flag has no off variant for the users outside the rollout; set one first")
-	case flag.Off == s.Plan.Target.Variant:
-		return nil, FieldProblem("/enable", "rollout.enable",
-			"all users already get this variant, because it is the off variant; roll out another one")
+	if s.enabled != nil && s.enabled.Off == s.Plan.Target.Variant {
+		return nil, FieldProblem("/enable", code, "all users already get this variant, because it is the off variant; roll out another one")
 	}
-	flag.Enabled, flag.Default = true, &evaluator.Serve{Variant: flag.Off}
-	s.enabled, s.since = flag, state.Index()
 	return s.command(), nil
 }
 
-func (s rolloutStart) command() fsm.Command {
-	if s.enabled == nil {
-		return s.StartRollout
-	}
-	return fsm.Batch{Scope: s.Scope, Since: s.since, Commands: []fsm.Command{fsm.PutFlag{Scope: s.Scope, Flag: s.enabled}, s.StartRollout}}
-}
+func (s rolloutStart) command() fsm.Command { return s.followedBy(s.Scope, s.StartRollout) }
 
 // StartOptions are the options of a start from a template. See hoistv1.StartRolloutRequest.
 type StartOptions struct{ Supersede, Enable bool }
@@ -160,6 +140,7 @@ func (rollouts Rollouts) startResponse(
 			if r := runningRollout(env, c.Plan, name, receipt.GetRevision()); r != nil {
 				out.Rollout, err = rollouts.Get(c.Scope, r.ID)
 			}
+			out.Warnings = append(out.Warnings, scheduledDisableWarning(env, c.Plan)...)
 		}
 	case receipt.GetDryRun():
 		rollouts.addProbes(ctx, req, c, out)
@@ -167,6 +148,19 @@ func (rollouts Rollouts) startResponse(
 		out.Rollout, err = rollouts.rolloutAfter(c.Scope, model.RolloutID(name, receipt.GetRevision()), receipt)
 	}
 	return out, err
+}
+
+// scheduledDisableWarning reports that users do not get the target of a start that was a no-op. plan may be nil.
+func scheduledDisableWarning(env *fsm.Environment, plan *model.Plan) []string {
+	if plan == nil {
+		return nil
+	}
+	if record, ok := env.Flag(plan.Flag); ok && record.Flag().Off != plan.Target.Variant {
+		if schedule := holdingSchedule(env, plan.Flag, false); schedule != "" {
+			return []string{"users do not get the target while schedule " + schedule + " keeps the flag disabled"}
+		}
+	}
+	return nil
 }
 
 // runningRollout returns the rollout that made a start at a revision a no-op, or nil. It may have ended since. plan is nil for the replay

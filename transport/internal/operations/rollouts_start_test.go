@@ -64,7 +64,7 @@ func TestRolloutStart_EnablesDisabledFlag(t *testing.T) {
 		"no off variant":      {flag: checkoutFlagWith(t, `"default":{"variant":"off"}`), rejected: "has no off variant"},
 		"candidate is off":    {flag: checkoutFlagWith(t, `"off":"on","default":{"variant":"off"}`), rejected: "it is the off variant"},
 		"missing environment": {flag: booleanFlag(t, "other"), plan: editedCheckoutPlan("dev", "missing"), rejected: "missing"},
-		"rule": {flag: checkoutFlagWith(t, checkoutDisabled+checkoutStaffRule), rejected: "enable the flag first",
+		"rule": {flag: checkoutFlagWith(t, checkoutDisabled+checkoutStaffRule),
 			plan: editedCheckoutPlan(`"target"`, `"controls":"rule:staff","target"`)},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -84,6 +84,7 @@ func TestRolloutStart_EnablesDisabledFlag(t *testing.T) {
 			record, _ := f.env(dev).Flag("checkout")
 			require.True(t, record.Flag().Enabled)
 			require.Equal(t, "off", record.Flag().Default.Variant)
+			require.Equal(t, "off", out.GetRollout().GetStable())
 		})
 	}
 }

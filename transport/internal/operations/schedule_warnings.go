@@ -282,7 +282,7 @@ func describeWholeFlag(f *evaluator.Flag) string {
 		return "the default in your code"
 	case !f.Enabled:
 		return f.Off + " to all users"
-	case f.Default == nil || len(f.Rules)+len(f.Prerequisites) > 0:
+	case f.Default == nil || len(f.WithoutDisabledRules().Rules)+len(f.Prerequisites) > 0:
 		return "the results of its rules"
 	case f.Default.Split == nil:
 		return f.Default.Variant + " to all users"

@@ -101,6 +101,12 @@ func setTarget(out *model.Schedule, in *ScheduleRequest, f *evaluator.Flag) erro
 		out.Weight = int(weight)
 	}
 	switch {
+	case out.Action == model.ActionRemoveTarget:
+		if in.Value == nil || in.Value.Kind() != evaluator.KindString {
+			return FieldProblem("/targetValue", "schedule.value", "is required for REMOVE_TARGET: the targeting key, as a string")
+		}
+		out.TargetingKey, out.Land = in.Value.AsString(), true
+		return checkTargeted("/targetValue", f, out.TargetingKey)
 	case in.Value == nil:
 	case KindOf(f) == evaluator.KindConfig:
 		out.Value = in.Value

@@ -56,6 +56,8 @@ func TestFlagEncoder_SumsUpDefinition(t *testing.T) {
 	require.Equal(t, "Killed", f.listedFlag("dead").GetServes())
 	for i, c := range []struct{ fields, want string }{
 		{boolean + enabled + serving("", on), "Everyone"},
+		{boolean + enabled + serving("", `{"split":{"by":"org","missing":"on","weights":[{"variant":"on","weight":100000}]}}`), "Everyone"},
+		{boolean + enabled + serving("", `{"split":{"by":"org","missing":"off","weights":[{"variant":"on","weight":100000}]}}`), "Everyone except users without org"},
 		{boolean + enabled + serving("", off), "Nobody"},
 		{boolean + serving("", on), "Nobody"},
 		{boolean + `"archived":true,` + serving("", on), "Archived"},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/guardrule"
 	"github.com/hoistflags/hoist/internal/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/wire"
@@ -38,7 +39,7 @@ func encodeRollout(env *fsm.Environment, r *model.Rollout, detail bool) (*hoistv
 }
 
 // encodeGuard is wire.EncodeGuard for a response.
-func encodeGuard(env *fsm.Environment, g *model.Guard, detail bool) *hoistv1.Guard {
+func encodeGuard(state *fsm.State, env *fsm.Environment, g *model.Guard, detail bool) *hoistv1.Guard {
 	m, gap := wire.EncodeGuard(env, g, detail), measurementGap{now: time.Now()}
 	for i := range g.Metrics {
 		if metric := &g.Metrics[i]; g.Measuring(metric, g.Started) { // also after the deadline, if the guard's end is not recorded either
@@ -46,6 +47,14 @@ func encodeGuard(env *fsm.Environment, g *model.Guard, detail bool) *hoistv1.Gua
 		}
 	}
 	m.UnrecordedSince, m.Summary = gap.report(m.GetSummary())
+	m.NextPurpose, m.NextCommand = guardrule.NextCommand(state, env, g)
+	if env.IsServedUnmeasured(g.ID) { // the stored reason no longer holds
+		m.Reason, m.NextPurpose = servedUnmeasured+", but could not while it was guarded", servedUnmeasured
+		m.Summary = "The change is unverified: " + m.GetReason() + "."
+	}
+	if guardrule.IsOutdated(env, g) {
+		m.Summary += " That was when the guard ended; what it guarded has been changed since."
+	}
 	return m
 }
 

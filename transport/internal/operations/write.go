@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/internal/admission/patternlimit"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
+	"github.com/hoistflags/hoist/internal/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
@@ -237,7 +238,7 @@ func (wr *writer) submit(ctx context.Context, w *checkedWrite, p fsm.Proposal, c
 // and the last applies the whole write at one revision.
 func (wr *writer) proposeParts(ctx context.Context, p fsm.Proposal, cmd fsm.Command) (fsm.Receipt, error) {
 	name, version := partsName(&p, cmd), wr.store.State().ClusterVersion()
-	if version >= 3 { // a retry must not reuse parts that were split for an older state version
+	if version >= stateversion.CompressedStages { // a retry must not reuse parts that were split for an older state version
 		name += "-" + strconv.Itoa(version)
 	}
 	parts, err := fsm.PartsUnder(version, cmd, name)
@@ -248,7 +249,7 @@ func (wr *writer) proposeParts(ctx context.Context, p fsm.Proposal, cmd fsm.Comm
 	for i, part := range parts {
 		sent := p
 		if i < len(parts)-1 { // a staged part has no effect, so it has no precondition and no guard
-			sent.RequestID, sent.ExpectedRevision, sent.Guard = partID(name, i), nil, nil
+			sent.RequestID, sent.ExpectedRevision, sent.Guard, sent.Baselines = partID(name, i), nil, nil, nil
 		}
 		sent.Command, parts[i] = part, nil // release the part; the state will hold a copy
 		if receipt, err = wr.propose(ctx, &sent); err != nil {

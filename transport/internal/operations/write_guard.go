@@ -69,7 +69,13 @@ func (wr *writer) prepareGuard(ctx context.Context, w *checkedWrite, p *fsm.Prop
 	if !ok {
 		return &model.Error{Kind: apierror.KindUnimplemented, Op: cmd.Verb(), Detail: "this server cannot guard writes"}
 	}
-	probed, err := prober.ProbeGuard(ctx, target.Environment, g)
+	var probed []string
+	if sampler, ok := prober.(baselineProber); ok && fsm.StartsGuard(cmd) {
+		env, _ := state.Environment(target.Tenant, target.Environment) // it has the guard's template
+		p.Baselines, probed, err = sampler.ProbeBaselines(ctx, state, env, g)
+	} else {
+		probed, err = prober.ProbeGuard(ctx, target.Environment, g)
+	}
 	w.guard.expected, w.guard.warnings = fsm.StartsGuard(cmd), guardWarnings("", probed...)
 	if problems, ok := errors.AsType[model.Problems](err); ok {
 		return &model.Error{
@@ -149,7 +155,7 @@ func (wr *writer) reportGuard(ctx context.Context, w *checkedWrite) {
 	if !m.GetChanged() && m.GetChangeId() == "" {
 		notes.warnings = nil
 	}
-	if m.GetItems() == 0 && m.GetChangeId() == "" {
+	if m.GetChangeId() == "" {
 		reportEarlierGuards(w)
 	}
 	if notes.expected && m.GetChanged() && len(m.GetEarlierGuardIds()) == 0 {
@@ -174,6 +180,8 @@ func unmeasuredWarnings(g *model.Guard) problem.List {
 	switch {
 	case len(g.Unmeasured) == 0:
 		return nil
+	case g.EndRevision == g.Revision && g.Status != model.GuardNotMeasured: // clients take that code for a success
+		return guardWarnings(g.ID, fsm.Reword(g.Reason))
 	case g.EndRevision == g.Revision:
 		return problem.List{problem.New(problem.NotMeasured, "%s", fsm.Reword(g.Reason)).About(model.ObjectGuard, g.ID)}
 	}

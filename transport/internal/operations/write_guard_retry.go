@@ -8,7 +8,9 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/guardrule"
 	"github.com/hoistflags/hoist/internal/sentence"
+	"github.com/hoistflags/hoist/internal/verdict"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -17,6 +19,9 @@ import (
 
 // maxGuardWarnings limits how many earlier guards the warnings of one write name.
 const maxGuardWarnings = 5
+
+// servedUnmeasured replaces the advice to wait until users get a write.
+const servedUnmeasured = "users get the write now"
 
 // namedObjects calls add for each flag and segment of an environment that a write asks for.
 type namedObjects func(env *fsm.Environment, add func(model.ObjectKind, string))
@@ -124,15 +129,41 @@ func (n *guardNotes) noteObjects(cmd fsm.Command) {
 	}
 }
 
-func isUnsettled(g *model.Guard) bool { return !g.Settled() }
+// isUnresolved reports whether a guard's write needs a decision, or is remembered as failed.
+func isUnresolved(g *model.Guard) bool { return !g.Settled() || len(g.Definitions) > 0 }
 
-// reportEarlierGuards adds the guards that have not passed to the receipt of a write that changed nothing. Guards that have ended matter
-// only if the write would have been guarded.
+// isVerifiedSince reports whether a later guard has found the same metrics healthy while users got an object of an unverified write.
+func isVerifiedSince(env *fsm.Environment, g *model.Guard, key string) bool {
+	wasServed := len(g.Unmeasured) == 0 && g.Exposure.Mask == "" && g.Exposure.Delivery == model.GuardDelivered &&
+		len(env.Overrides(key)) == 0
+	return g.Unverified() && wasServed && slices.ContainsFunc(env.Guards(), func(later *model.Guard) bool {
+		return later.Status == model.GuardPassed && later.Template == g.Template && later.Started >= g.Ended
+	})
+}
+
+// earlierGuards returns the guards that concern an object of a write without a guard of its own: its last guard, and one whose failed
+// write is served again. For a write that has changed something, the last guard counts only if it is failing and still live.
+func earlierGuards(w *checkedWrite, env *fsm.Environment, kind model.ObjectKind, key string) (last, failed *model.Guard) {
+	last, failed = env.LastGuard(kind, key), env.ServedFailure(kind, key, w.after.Now())
+	if last == nil || last.Settled() {
+		return nil, failed
+	}
+	if failed != nil && last.Revision >= failed.Revision && last.Status != model.GuardNotMeasured {
+		failed = nil // the last guard has measured it, or is doing so
+	}
+	if w.receipt.GetItems() > 0 && (!last.FailingAndLive() || !env.ServesWrite(last, kind, key)) || isVerifiedSince(env, last, key) {
+		last = nil
+	}
+	return last, failed
+}
+
+// reportEarlierGuards warns of the guards that have not passed, for a write that started none. If it changed nothing, they are also its
+// result. Guards that have ended matter only if the write would have been guarded.
 func reportEarlierGuards(w *checkedWrite) {
 	state, req, m := w.after, w.request, w.receipt
-	if m.GetReplayed() && w.guard.environment == "" {
-		hasUnsettledGuard := func(e *fsm.Environment) bool { return slices.ContainsFunc(e.Guards(), isUnsettled) }
-		if !slices.ContainsFunc(state.Environments(req.Caller.Tenant), hasUnsettledGuard) {
+	if m.GetReplayed() && m.GetItems() == 0 && w.guard.environment == "" {
+		hasUnresolvedGuard := func(e *fsm.Environment) bool { return slices.ContainsFunc(e.Guards(), isUnresolved) }
+		if !slices.ContainsFunc(state.Environments(req.Caller.Tenant), hasUnresolvedGuard) {
 			return
 		}
 		if _, err := w.buildCommand(state); err != nil { // it notes the objects
@@ -140,34 +171,50 @@ func reportEarlierGuards(w *checkedWrite) {
 		}
 	}
 	env, ok := state.Environment(req.Caller.Tenant, w.guard.environment)
-	if !ok || !slices.ContainsFunc(env.Guards(), isUnsettled) {
+	if !ok {
 		return
 	}
-	objects := map[*model.Guard]string{}
+	option := req.Options.GetGuard()
+	guarded := w.guard.expected || option != model.GuardOff && (option != "" || env.Policy().DefaultGuard().For > 0)
+	if !guarded && m.GetItems() > 0 || !slices.ContainsFunc(env.Guards(), isUnresolved) {
+		return
+	}
+	objects, failures := map[*model.Guard]string{}, map[*model.Guard]verdict.Failure{}
 	w.guard.objects(env, func(kind model.ObjectKind, key string) {
 		if kind != model.ObjectFlag && kind != model.ObjectSegment {
 			return
 		}
-		if g := env.LastGuard(kind, key); g != nil && isUnsettled(g) {
-			objects[g] = cmp.Or(objects[g], string(kind)+" "+key)
+		last, failed := earlierGuards(w, env, kind, key)
+		if last != nil {
+			objects[last] = cmp.Or(objects[last], string(kind)+" "+key)
+		}
+		if guarded && failed != nil && objects[failed] == "" {
+			objects[failed] = string(kind) + " " + key
+			failures[failed] = verdict.Failure{Object: kind, Key: key, At: failed.Ended, Guard: failed}
 		}
 	})
-	option := req.Options.GetGuard()
-	guarded := w.guard.expected || option != model.GuardOff && (option != "" || env.Policy().DefaultGuard().For > 0)
 	var warnings problem.List
 	for _, g := range slices.SortedFunc(maps.Keys(objects), func(a, b *model.Guard) int { return cmp.Compare(a.Revision, b.Revision) }) {
-		if guarded {
+		if guarded && m.GetItems() == 0 {
 			m.EarlierGuardIds = append(m.EarlierGuardIds, g.ID)
 		}
-		if g.Status == model.GuardRunning {
+		if failure, ok := failures[g]; ok {
+			warnings = append(warnings, failureWarning(failure).WithCommand("to keep it", "hoist guard accept "+g.ID))
+		} else if g.Status == model.GuardRunning {
 			warning := problem.New(problem.Guard, "guard %s of an earlier write is still running, and can revert %s", g.ID, objects[g])
 			warnings = append(
 				warnings,
 				warning.About(model.ObjectGuard, g.ID).WithCommand("to keep that write", "hoist guard cancel "+g.ID),
 			)
-		} else if guarded && g.Status != model.GuardNotMeasured {
-			warnings = append(warnings, problem.New(problem.Guard, "the last guard of %s, %s, ended as %s. %s", objects[g], g.ID, g.Status,
-				cmp.Or(sentence.GuardNextStep(g), "The next guarded change of it is measured again.")).About(model.ObjectGuard, g.ID))
+		} else if isServed := env.IsServedUnmeasured(g.ID); guarded && (g.Status != model.GuardNotMeasured || isServed) {
+			warning := problem.New(problem.Guard, "the last guard of %s, %s, ended as %s, and its write is %s", objects[g], g.ID, g.Status,
+				sentence.OutcomeWords(sentence.GuardOutcome(g)))
+			purpose, command := guardrule.NextCommand(state, env, g)
+			if isServed {
+				purpose = servedUnmeasured
+			}
+			command = strings.Replace(command, " -e "+env.Key(), "", 1) // clients add it to the command of a warning
+			warnings = append(warnings, warning.About(model.ObjectGuard, g.ID).WithCommand(purpose, command))
 		}
 	}
 	warnings = warnings.Limit(maxGuardWarnings, "%d more guards of earlier writes have not passed")

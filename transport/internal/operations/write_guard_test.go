@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/guardrule"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/operations"
@@ -171,6 +172,14 @@ func TestGuardedWrite_WarnsOfWriteThatUsersCannotGet(t *testing.T) {
 	repeated := f.mustPut(dev, booleanFlag(t, "pay"), guardedWrite())
 	require.Len(t, repeated.GetEarlierGuardIds(), 1)
 	require.Empty(t, repeated.GetWarnings())
+
+	f.apply(fsm.Unkill{Scope: dev, Key: "pay"})
+	repeated = f.mustPut(dev, booleanFlag(t, "pay"), guardedWrite())
+	requireLines(t, 1, repeated.GetWarnings(), "users get the write now: hoist guard measure")
+	guard, err := operations.FindGuard(f.state(), f.admin, repeated.GetEarlierGuardIds()[0])
+	require.NoError(t, err)
+	require.Equal(t, string(model.GuardNotMeasured), guard.GetStatus())
+	require.NotContains(t, guard.String(), "cannot get")
 
 	partial := f.mustApplyFiles(dev, manifestOfFlags(booleanFlag(t, "cart"), booleanFlag(t, "search")), guardedWrite())
 	requireLines(t, 1, partial.GetReceipt().GetWarnings(), "a part of the write is not measured")
@@ -378,4 +387,70 @@ func TestRepeatedWrite_ReportsNoGuardIfRequestNoLongerApplies(t *testing.T) {
 	require.True(t, retry.GetReplayed())
 	require.Empty(t, retry.GetEarlierGuardIds())
 	require.Empty(t, retry.GetWarnings())
+}
+
+func (f *fixture) failGuard(t *testing.T, id string) {
+	asController := func(c fsm.Command) {
+		encoded, err := fsm.EncodeCommand(c)
+		require.NoError(t, err)
+		_, err = f.node.Propose(
+			t.Context(),
+			&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: 1, Command: encoded},
+		)
+		require.NoError(t, err)
+	}
+	failure := []model.MetricMeasured{{Measurement: model.Measurement{Verdict: model.VerdictFailed, Value: "[0.5]"}}}
+	asController(fsm.Measured{Guards: []fsm.RolloutMeasured{{Scope: dev, ID: id, Metrics: failure}}})
+	env, g, _ := f.state().Guard(dev.Tenant, id)
+	v, _ := guardrule.Judge(env, g, f.state().Now())
+	asController(fsm.EndGuard{Scope: dev, ID: id, Verdict: v})
+}
+
+func TestRepeatedWrite_ReportsFailureThatIsServedAgain(t *testing.T) {
+	t.Parallel()
+	f, _ := newGuardedFixture(t)
+	put := func(options *writeOptions) *hoistv1.Receipt { return f.mustPut(dev, booleanFlag(t, "pay"), options) }
+	id := put(guardedWrite()).GetGuardId()
+	f.failGuard(t, id)
+	put(nil)
+	require.Empty(t, put(nil).GetWarnings())
+	repeated := put(guardedWrite())
+	require.Equal(t, []string{id}, repeated.GetEarlierGuardIds())
+	requireLines(t, 1, repeated.GetWarnings(), "flag pay serves again what failed guard "+id)
+	requireLines(t, 1, repeated.GetWarnings(), "hoist guard accept "+id)
+
+	f.apply(fsm.ResolveGuard{Scope: dev, ID: id, Accept: true})
+	require.Empty(t, put(guardedWrite()).GetEarlierGuardIds())
+}
+
+func TestMitigation_WarnsOfObjectThatIsFailingAndLive(t *testing.T) {
+	t.Parallel()
+	f, _ := newGuardedFixture(t)
+	id := f.mustPut(dev, booleanFlag(t, "pay"), guardedWrite()).GetGuardId()
+	pay, cart, dependent := booleanFlag(t, "pay"), booleanFlag(t, "cart"), booleanFlag(t, "dependent")
+	dependent.Prerequisites = []evaluator.Prerequisite{{Flag: "pay", Variants: []string{"on"}}} // it prevents the revert
+	f.putFlags(dev, cart, dependent)
+	f.failGuard(t, id)
+	f.setDefaultGuard(dev)
+
+	cart.Enabled = false
+	receipt := f.mustApplyFiles(dev, manifestOfFlags(pay, cart), nil).GetReceipt()
+	requireLines(t, 1, receipt.GetWarnings(), "failing and still live")
+	require.Empty(t, receipt.GetEarlierGuardIds(), "the mitigation itself has succeeded")
+	pay.Enabled = false
+	requireLines(t, 0, f.mustPut(dev, pay).GetWarnings(), "failing and still live")
+}
+
+func TestWrite_WarnsFirstOfWhatHasFailedBefore(t *testing.T) {
+	t.Parallel()
+	f, _ := newGuardedFixture(t)
+	id := f.mustPut(dev, booleanFlag(t, "pay"), guardedWrite()).GetGuardId()
+	f.failGuard(t, id)
+
+	for _, options := range []*writeOptions{{DryRun: true}, {ChangeTitle: "again"}, {}} {
+		first := f.mustPut(dev, booleanFlag(t, "pay"), options).GetWarningDetails()[0]
+		require.Equal(t, "failed-before", first.GetCode())
+		require.Regexp(t, "^flag pay serves again what failed guard "+id+" at .*: errors was 0.5", first.GetMessage())
+	}
+	require.Empty(t, f.mustPut(dev, booleanFlag(t, "other")).GetWarnings())
 }

@@ -47,6 +47,9 @@ func (n *textNormalizer) normalizeCommand(cmd fsm.Command) fsm.Command {
 	switch c := cmd.(type) {
 	case fsm.Batch:
 		n.normalizeKills(c.Commands)
+		if last := len(c.Commands) - 1; mayLaunch(c) {
+			c.Commands[last] = n.normalizeCommand(c.Commands[last])
+		}
 	case fsm.Kill:
 		n.normalize("reason", &c.Reason, freetext.Reason)
 		return c

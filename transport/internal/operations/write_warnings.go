@@ -13,9 +13,11 @@ type warningCheck func(wr *writer, ctx context.Context, w *checkedWrite) problem
 
 // warningChecks lists the checks in the order of their warnings.
 var warningChecks = []warningCheck{
+	(*writer).failureWarnings,
 	(*writer).blockedWarnings,
 	(*writer).commandWarnings,
 	(*writer).pausedByKillWarnings,
+	(*writer).routeWarnings,
 	(*writer).scheduleWarnings,
 	(*writer).changeWarnings,
 	(*writer).outdatedWarnings,

@@ -28,7 +28,7 @@ const (
 	AttributeType    Code = "attribute-type"
 	Unreadable       Code = "unreadable"
 	Trigger          Code = "trigger"
-	Removed          Code = "removed"
+	Removed          Code = phrase.CodeRemoved
 	OtherTeams       Code = "other-teams"
 	Killed           Code = "killed"
 	Scheduled        Code = "scheduled"
@@ -48,12 +48,18 @@ const (
 	Blocked      Code = "blocked"       // a scheduled change cannot run
 	Released     Code = "released"      // a change that a freeze held is applied
 	Guard        Code = "guard"         // a guard is ignored, doubtful or still running
+	FailedBefore Code = "failed-before" // the write serves again what has failed a guard or a rollout
 	WeakenedKill Code = "weakened-kill" // an object may serve what a kill has turned off
 	KeptOff      Code = "kept-off"      // an emergency stop left a rollout or an experiment in effect
 	UnsafeToShip Code = "unsafe-to-ship"
-	NoMatch      Code = "no-match" // a name in the write refers to nothing
-	Ignored      Code = "ignored"  // an option of the write has no effect
+	NoMatch      Code = "no-match"   // a name in the write refers to nothing
+	Ignored      Code = "ignored"    // an option of the write has no effect
+	Reassigned   Code = "reassigned" // a renamed flag assigns the users of a split anew
 	MoreFindings Code = "more-findings"
+	NoDifference Code = phrase.CodeNoDifference // a flag's targets and rules serve what its default serves
+	ServesNobody Code = phrase.CodeServesNobody // an enabled flag serves its off variant to all users
+	OtherControl Code = "other-control"         // users do not get the control of a draft experiment
+	NoTarget     Code = "no-target"             // a route has no target for a variant
 )
 
 // The codes of errors that are more specific than their model.Kind.

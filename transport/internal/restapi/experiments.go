@@ -85,6 +85,7 @@ func (a experimentAPI) body(state *fsm.State, env *fsm.Environment, x *model.Exp
 type experimentActionRequest struct {
 	Variant string `json:"variant,omitempty"` // For ship: the variant that all users get.
 	Reason  string `json:"reason,omitempty"`
+	Enable  bool   `json:"enable,omitzero"` // For start: enable a disabled flag in the same write, with its off variant as the control.
 }
 
 // act performs an action. promote and rollback are aliases of ship and keep.
@@ -100,7 +101,9 @@ func (a experimentAPI) act(ctx context.Context, r *rest.Call) (*rest.Reply, erro
 	if err := rest.DecodeBody(r.Body, &in); err != nil {
 		return nil, err
 	}
-	receipt, err := a.ops.Move(ctx, newRequest(r), r.Scope, r.Key, move, in.Variant, in.Reason)
+	receipt, err := a.ops.Move(ctx, newRequest(r), fsm.TransitionExperiment{
+		Scope: r.Scope, Key: r.Key, Move: model.ExperimentAction(move), Variant: in.Variant, Reason: in.Reason,
+	}, in.Enable)
 	return a.replyExperiment(r.Scope, r.Key, receipt, err)
 }
 

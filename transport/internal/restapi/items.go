@@ -2,6 +2,7 @@ package restapi
 
 import (
 	"context"
+	"slices"
 	"strconv"
 
 	"github.com/go-json-experiment/json"
@@ -11,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/schemabounds"
+	"github.com/hoistflags/hoist/internal/knownfields"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
@@ -317,11 +319,24 @@ func (c collection) putDefinition(ctx context.Context, r *rest.Call, item itemDe
 		receipt, err := c.ops.PutSegment(ctx, newRequest(r), r.Scope, item.segment)
 		return c.replyItem(r, receipt, err)
 	}
-	receipt, err := c.ops.PutFlag(ctx, newRequest(r), r.Scope, item.flag)
+	req := newRequest(r)
+	req.KnowsDisabledRules = knownfields.Has(r.HTTP.Header, knownfields.RuleDisabled) || hasDisabledField(r.Body)
+	receipt, err := c.ops.PutFlag(ctx, req, r.Scope, item.flag)
 	if err == nil && receipt.GetChangeId() == "" { // the body has no field for the findings in the state
 		operations.AddFindings(receipt, c.ops.After(c.ref(r), receipt).FlagState().GetFindings())
 	}
 	return c.replyItem(r, receipt, err)
+}
+
+// hasDisabledField reports whether a rule in the JSON of a flag has the field disabled, with either value.
+func hasDisabledField(body []byte) bool {
+	type rule struct {
+		Disabled *bool `json:"disabled"`
+	}
+	var flag struct {
+		Rules []rule `json:"rules"`
+	}
+	return json.Unmarshal(body, &flag) == nil && slices.ContainsFunc(flag.Rules, func(r rule) bool { return r.Disabled != nil })
 }
 
 // replyItem returns the item as of the receipt's write, also on a retry. For a deleted item the reply has only the epoch and revision.

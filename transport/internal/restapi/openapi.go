@@ -185,7 +185,8 @@ func addRequestVariants(d *schema.Definitions) {
 	d.Get("ChangeMove").Properties.Delete("force") // only promotions are rolled back
 }
 
-var scheduleActions = schema.Enum(model.ActionEnable, model.ActionDisable, model.ActionValue, model.ActionPercentage)
+var scheduleActions = schema.Enum(model.ActionEnable, model.ActionDisable, model.ActionValue, model.ActionPercentage,
+	model.ActionRemoveTarget)
 
 func addEnumerations(d *schema.Definitions) {
 	promotionTypes := schema.Enum(fsm.PromotionFull, fsm.PromotionSelective, fsm.PromotionPattern)

@@ -90,7 +90,7 @@ func routeBodyOf(env *fsm.Environment, r *model.Route, at *rest.Position) routeB
 // routeStatusOf returns a route with its desired split and the status of its proxies.
 func routeStatusOf(env *fsm.Environment, r *model.Route, at *rest.Position) routeBody {
 	out := routeBodyOf(env, r, at)
-	split, since, err := r.DesiredSplit(env.Snapshot())
+	split, since, err := operations.WithOffTarget(env, r).DesiredSplit(env.Snapshot())
 	if err != nil {
 		out.Problem = err.Error()
 	} else {

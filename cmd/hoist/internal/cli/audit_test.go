@@ -28,6 +28,11 @@ func TestAudit_ListExportAndVerify(t *testing.T) {
 	require.Contains(t, mustRun(t, "audit", "list", "--key", "sea*"), "flag/search")
 	require.NotContains(t, mustRun(t, "audit", "list", "--until", "1h"), "flag/")
 	mustFail(t, failure.ExitUsage, `invalid --since "soon"`, "audit", "list", "--since", "soon")
+	mustFail(t, failure.ExitUsage, `unknown verb "flag.killed"; did you mean "flag.kill"?`, "audit", "list", "--verb", "flag.killed")
+	mustFail(t, failure.ExitUsage, `unknown verb "rollout.*"`, "audit", "list", "--verb", "rollout.*")
+	mustFail(t, failure.ExitNotFound, `environment "prod" not found`, "audit", "list", "-e", "prod")
+	require.NotContains(t, mustRun(t, "audit", "list", "--verb", "flag.unkill", "-e", "staging"), "flag/")
+	require.NotContains(t, mustRun(t, "audit", "list", "--verb", "guard.revert"), "flag/")
 
 	require.Contains(t, mustRun(t, "audit", "verify"), "complete and unaltered")
 	exported := mustRun(t, "audit", "export")

@@ -3,6 +3,10 @@
 package cli
 
 import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"syscall"
 	"testing"
@@ -48,6 +52,22 @@ func TestWaitForClients_StoppedEdgeAndRestartedServers_Long(t *testing.T) {
 	require.Equal(t, failure.ExitTimeout, hoisttest.Run(t, append(again, "--timeout", "400ms")...).Code)
 	mustFail(t, failure.ExitUsage, "expected the revision", "clients", "--wait-for-revision", "0")
 
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	plan := writeBetaPlanFile(t, "steps: [{setWeight: 20}, {hold: 1s}]\nanalysis: none\n")
+	completed := hoisttest.Run(t, "rollout", "start", "-f", plan, "--wait")
+	require.Zero(t, completed.Code, completed.Stderr)
+	require.Regexp(t, `the users of 1 edge may still get an earlier step\n  lagging: .* on eu-1 \(at revision`, completed.Stderr)
+	var rollout rolloutSummary
+	require.NoError(t, json.Unmarshal([]byte(completed.Stdout), &rollout))
+
+	failing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, 1) }))
+	t.Cleanup(failing.Close)
+	mustRun(t, "template", "put", "failing", "--default", "--wait", "-f", hoisttest.WriteTempFile(t, "template.yaml", fmt.Sprintf(
+		`{steps: [{setWeight: 100}, {hold: 1m}], analysis: {background: {metrics: [
+		{name: errors, scope: global, interval: 1s, failureCondition: "result > 0.5", web: {url: %q}}]}}}`, failing.URL)))
+	mustFail(t, failure.ExitRolledBack, "the users of 1 edge may still get the reverted write",
+		"flag", "create", "search", "--enabled", "--guard", "1s", "--wait")
+
 	// Only this server has heard of the edge and its client.
 	require.NoError(t, servers[1].Stop())
 	require.Contains(t, hoisttest.Run(t, "clients").Stderr, "partial: server node-2 does not respond")
@@ -62,4 +82,5 @@ func TestWaitForClients_StoppedEdgeAndRestartedServers_Long(t *testing.T) {
 	require.Contains(t, waited.Stderr, "served by 3 of 3 clients of dev")
 	require.Contains(t, mustRun(t, "flag", "kill", "checkout", "--wait-for", "clients", "--timeout", "1m"),
 		"served by 3 of 3 clients of dev\n  unknown: browsers")
+	require.NotContains(t, hoisttest.Run(t, "rollout", "status", rollout.Rollout, "--wait").Stderr, "warning")
 }

@@ -47,6 +47,30 @@ func TestFlagTarget_PrecedesRulesAndMovesUsers(t *testing.T) {
 	mustRunWithStderr(t, "--enabled --default off", "flag", "target", "disabled", "on", "acme")
 }
 
+func TestFlagRule_DisablesAndEnables(t *testing.T) {
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	addPro := []string{"flag", "rule", "add", "beta", "--if", "plan in pro", "--then", "on"}
+	mustRun(t, addPro...)
+	require.Contains(t, mustRun(t, "flag", "rule", "disable", "beta", "1"), "rule 1 (plan-pro) disabled")
+	require.Equal(t, "off", betaVariant(t, "plan=pro"))
+	require.Contains(t, mustRun(t, "flag", "rule", "disable", "beta", "plan-pro"), "no change")
+	require.Contains(t, mustRun(t, "export"), "disabled: true")
+	require.NotContains(t, mustRun(t, "export", "--format", "sdk"), "plan-pro")
+	mustFail(t, failure.ExitConflict, "but it is disabled", addPro...)
+	mustFail(t, failure.ExitNotFound, `rule "plan" not found`, "flag", "rule", "enable", "beta", "plan")
+
+	// A new target must be served, so it does not join a disabled list.
+	mustRun(t, "flag", "target", "beta", "on", "acme")
+	mustRun(t, "flag", "rule", "disable", "beta", "targets-on")
+	mustRun(t, "flag", "target", "beta", "on", "globex")
+	require.Equal(t, "off", betaVariant(t, "targetingKey=acme", "plan=pro"))
+	require.Equal(t, "on", betaVariant(t, "targetingKey=globex"))
+
+	require.Contains(t, mustRun(t, "flag", "rule", "enable", "beta", "plan-pro"), "rule 3 (plan-pro) enabled")
+	require.Equal(t, "on", betaVariant(t, "plan=pro"))
+}
+
 func TestFlagTarget_FindsListsAfterRules(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
@@ -158,4 +182,38 @@ func TestFlagTarget_WorksInProtectedEnvironment(t *testing.T) {
 	mustRun(t, "change", "apply", part)
 	require.Equal(t, "on", betaVariant(t, "targetingKey=acme"))
 	require.Equal(t, "on", betaVariant(t, "plan=pro"))
+}
+
+func TestFlagTarget_RemovesLastUserWithoutWarning(t *testing.T) {
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	mustRun(t, "flag", "target", "beta", "on", "acme")
+	got := runHoist(t, "flag", "target", "beta", "on", "acme", "--remove")
+	require.Zero(t, got.Code, got.Stderr)
+	require.NotContains(t, got.Stderr, "warning")
+	require.Equal(t, "off", betaVariant(t, "targetingKey=acme"))
+}
+
+func TestFlagCreate_NamesArchivedFlag(t *testing.T) {
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta")
+	mustFail(t, failure.ExitConflict, "set instead of create", "flag", "create", "beta")
+	mustRun(t, "flag", "archive", "beta")
+	mustFail(t, failure.ExitConflict, "hoist flag archive beta --undo", "flag", "create", "beta")
+	mustRun(t, "flag", "archive", "beta", "--undo")
+}
+
+func TestApply_WarnsIfRenamedFlagLosesItsSalt(t *testing.T) {
+	startDevServer(t)
+	path := filepath.Join(t.TempDir(), "flags.yaml")
+	apply := func(key, options string) string {
+		file := `flags: [{key: ` + key + `, type: boolean, enabled: true, default: {split: {` + options + `weights: {"on": 30%, "off": 70%}}}}]`
+		require.NoError(t, os.WriteFile(path, []byte(file), 0o600))
+		got := runHoist(t, "apply", "-f", path, "--prune", "--yes")
+		require.Zero(t, got.Code, got.Stderr)
+		return got.Stdout + got.Stderr
+	}
+	apply("first", "salt: s, ")
+	require.NotContains(t, apply("second", "salt: s, "), "anew")
+	require.Contains(t, apply("third", ""), "new flag third has the split of deleted flag second, but assigns its users anew")
 }

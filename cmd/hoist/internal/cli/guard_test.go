@@ -67,7 +67,7 @@ func TestGuard_WaitReturnsResultAsExitCode(t *testing.T) {
 	}
 	for _, write := range writes {
 		got := mustFail(t, failure.ExitRolledBack, "reverted the write",
-			append(write, "--guard", "1m", "--guard-template", "failing", "--wait")...)
+			append(write, "--guard", "1s", "--guard-template", "failing", "--wait")...)
 		assert.Contains(t, got.Stderr, "already fails")
 		require.Equal(t, before, mustRun(t, "export"), write)
 	}
@@ -117,6 +117,16 @@ func TestGuard_RepeatedWriteReturnsEarlierResult(t *testing.T) {
 	running := parseGuardID(t, runHoist(t, "flag", "disable", "beta", "--guard", "1d").Stderr)
 	hoisttest.MustTimeOut(t, []string{"guard " + running + " is still running"}, "flag", "disable", "beta", "--guard", "1d", "--wait")
 	mustRunWithStderr(t, "can revert flag beta", "flag", "disable", "beta", "--guard", "off")
+}
+
+func TestGuard_RepeatedWriteFailsWhileFailedResultIsServed(t *testing.T) {
+	startDevWithBetaAndGuardTemplates(t)
+	write := []string{"flag", "enable", "beta", "--guard", "1s", "--guard-template", "failing", "--wait"}
+	id := parseGuardID(t, mustFail(t, failure.ExitRolledBack, "reverted the write", write...).Stderr)
+	mustRun(t, "flag", "enable", "beta")
+	mustFail(t, failure.ExitPaused, "hoist guard accept "+id, write...)
+	mustRun(t, "guard", "accept", id)
+	mustRun(t, write...)
 }
 
 func TestGuard_RepeatedPruneReturnsEarlierResult(t *testing.T) {
@@ -203,10 +213,10 @@ func TestGuard_UnusableGuardWritesNothing(t *testing.T) {
 
 func TestGuard_StartsWithChangeRequestsAndPromotions(t *testing.T) {
 	startDevWithBetaAndGuardTemplates(t)
-	failing := []string{"--guard", "1m", "--guard-template", "failing"}
+	failing := []string{"--guard", "1s", "--guard-template", "failing"}
 	mustRun(t, "env", "policy", "--protected", "--approvals", "1")
 	id := requireRejectedThenOpenChange(t, append([]string{"flag", "enable", "beta"}, failing...)...)
-	assert.Contains(t, mustRun(t, "change", "get", id), "guard: 1m with template failing")
+	assert.Contains(t, mustRun(t, "change", "get", id), "guard: 1s with template failing")
 	mustRun(t, "change", "approve", id, "--token", createToken(t, "bob", "approver"))
 	guard := parseGuardID(t, mustFail(t, failure.ExitRolledBack, "reverted the write", "change", "apply", id, "--wait").Stderr)
 	assert.Contains(t, mustRun(t, "change", "get", id), "guard "+guard+": REVERTED")

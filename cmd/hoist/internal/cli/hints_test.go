@@ -90,3 +90,13 @@ func TestFlagKill_PrintsOnlyTheResult(t *testing.T) {
 	require.Equal(t, "Everyone gets the caller's default instead of red.\n",
 		runHoist(t, "flag", "kill", "button").Stderr)
 }
+
+func TestFlagSet_ReportsUnservedVariantsOnlyIfUnintended(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--variant", "green=green",
+		"--default", "red", "--enabled")
+	require.NotContains(t, runHoist(t, "flag", "set", "button", "--default", "blue", "--dry-run").Stderr, "never served")
+	require.Equal(t, "Everyone gets blue instead of red.\n", runHoist(t, "flag", "set", "button", "--default", "blue").Stderr)
+	require.Contains(t, runHoist(t, "flag", "set", "button", "--default", "red", "--variant", "pink=pink").Stderr, `"pink" is never served`)
+}

@@ -74,7 +74,7 @@ func TestEnvRevert_ConfirmsAndCanBeUndone(t *testing.T) {
 	require.NotContains(t, mustRun(t, "flag", "list"), "added")
 	require.Contains(t, mustRun(t, "audit", "list"), "reverted to revision "+good)
 	mustRun(t, "env", "revert", "dev", "--yes",
-		"--at", regexp.MustCompile(`to undo it: hoist env revert dev --at (\d+)`).FindStringSubmatch(got.Stderr)[1])
+		"--at", regexp.MustCompile(`to revert it: hoist env revert dev --at (\d+)`).FindStringSubmatch(got.Stderr)[1])
 	require.Contains(t, mustRun(t, "flag", "list"), "added")
 }
 

@@ -34,7 +34,7 @@ func TestGuard_UnverifiedWriteCanBeMeasuredOrAccepted(t *testing.T) {
 	write = []string{"flag", "disable", "beta", "--guard", "1d", "--wait"}
 	id = parseGuardID(t, runHoist(t, "flag", "disable", "beta", "--guard", "1d").Stderr)
 	mustRun(t, "guard", "cancel", id)
-	assert.Contains(t, mustFail(t, failure.ExitPaused, "hoist guard accept "+id, write...).Stderr, "hoist guard measure "+id)
+	mustFail(t, failure.ExitPaused, "hoist guard measure "+id, write...)
 	mustRun(t, "guard", "accept", id, "--comment", "checked the dashboards")
 	mustRun(t, write...)
 	assert.Regexp(t, `guard\.accept.*checked the dashboards(?s:.*)guard\.measure`, mustRun(t, "audit", "list", "-o", "wide"))
@@ -43,7 +43,7 @@ func TestGuard_UnverifiedWriteCanBeMeasuredOrAccepted(t *testing.T) {
 func TestGuard_UnchangedWriteDoesNotWarnOfRevert(t *testing.T) {
 	startDevWithBetaAndGuardTemplates(t)
 	mustRun(t, "flag", "enable", "beta")
-	got := runHoist(t, "flag", "enable", "beta", "--guard", "1m", "--guard-template", "failing")
+	got := runHoist(t, "flag", "enable", "beta", "--guard", "1s", "--guard-template", "failing")
 	assert.Contains(t, got.Stdout, "no change")
 	assert.NotContains(t, got.Stderr, "reverts the write")
 }
@@ -94,7 +94,7 @@ func TestGuard_FutureScheduleIsNotMeasured(t *testing.T) {
 
 func TestGuard_DryRunWarnsOfMarkedDefinition(t *testing.T) {
 	startDevWithBetaAndGuardTemplates(t)
-	mustFail(t, failure.ExitRolledBack, "reverted", "flag", "enable", "beta", "--guard", "1m", "--guard-template", "failing", "--wait")
+	mustFail(t, failure.ExitRolledBack, "reverted", "flag", "enable", "beta", "--guard", "1s", "--guard-template", "failing", "--wait")
 	mustRun(t, "env", "policy", "--guard", "1m")
 	mustRunWithStderr(t, "has failed guard", "flag", "enable", "beta", "--dry-run")
 	assert.NotContains(t, runHoist(t, "flag", "enable", "beta", "--dry-run", "--guard", "off").Stderr, "has failed guard")
@@ -264,6 +264,6 @@ func TestChangeApply_ReturnsResultOfRollout(t *testing.T) {
 
 func TestGuardAccept_ExplainsWriteThatIsNotInEffect(t *testing.T) {
 	startDevWithBetaAndGuardTemplates(t)
-	id := parseGuardID(t, runHoist(t, "flag", "enable", "beta", "--guard", "1m", "--guard-template", "failing", "--wait").Stderr)
-	mustRunWithStderr(t, "stays REVERTED, because its write is no longer in effect", "guard", "accept", id)
+	id := parseGuardID(t, runHoist(t, "flag", "enable", "beta", "--guard", "1s", "--guard-template", "failing", "--wait").Stderr)
+	mustRunWithStderr(t, "stays REVERTED, and accepting restores nothing", "guard", "accept", id)
 }

@@ -53,7 +53,7 @@ func TestRolloutStart_Enable(t *testing.T) {
 	mustRun(t, "template", "put", "slow", "--default", "-f", writeTempFile(t, "slow.yaml", tenPercentPlan))
 	start = []string{"rollout", "start", "--flag", "beta", "--enable", "--variant"}
 	mustFail(t, failure.ExitFailed, "it is the off variant", append(start, "off")...)
-	mustFail(t, failure.ExitFailed, "controls the default", append(start, "on", "--controls", "rule:staff")...)
+	mustFail(t, failure.ExitFailed, `the flag has no "rule:staff"`, append(start, "on", "--controls", "rule:staff")...)
 }
 
 func TestRolloutStart_EnableWithOneApproval(t *testing.T) {

@@ -60,7 +60,7 @@ func TestRolloutStart_ExitCodes(t *testing.T) {
 	mustFail(t, failure.ExitConflict, "rollout/"+r.Rollout+" controls the default", "rollout", "start", "-f", quick)
 	require.Contains(t, mustRun(t, "rollout", "abort", r.Rollout, "--reason", "test"), "aborted at revision")
 	require.Contains(t, mustRun(t, "rollout", "abort", r.Rollout), ": no change")
-	mustFail(t, failure.ExitRolledBack, "was aborted: test", "rollout", "status", r.Rollout, "--wait")
+	mustFail(t, failure.ExitRolledBack, "was aborted by admin: “test”", "rollout", "status", r.Rollout, "--wait")
 	mustFail(t, failure.ExitConflict, "retry", "rollout", "promote", r.Rollout)
 	mustRun(t, "rollout", "retry", r.Rollout)
 	hoisttest.WaitFor(t, "the time is over after the first answer", func() bool {
@@ -132,7 +132,8 @@ analysis:
       - {name: error-rate, interval: 1s, failureLimit: 1, failureCondition: result > 0.05, web: {url: "`+
 		provider.URL+`/{{args.cohort}}", jsonPath: $.errors}}
 `)
-	got := mustFail(t, failure.ExitRolledBack, "metric error-rate is Failed", "rollout", "start", "-f", plan, "--wait")
+	got := mustFail(t, failure.ExitRolledBack, "the rollout was rolled back: error-rate was 0.31, above its limit of 0.05",
+		"rollout", "start", "-f", plan, "--wait")
 	var r rolloutSummary
 	require.NoError(t, json.Unmarshal([]byte(got.Stdout), &r))
 	require.Equal(t, "rolled_back", r.Verdict)

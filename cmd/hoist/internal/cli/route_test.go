@@ -87,3 +87,35 @@ func TestRouteSetSplit_StableOnlyPrintsNoHint(t *testing.T) {
 	mustRun(t, "flag", "kill", "checkout")
 	requireOutput(t, "while the flag is killed", "route", "set-split", "shop", "v2=100%")
 }
+
+func TestRouteCreate_KeepsMatches(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "checkout", "--enabled")
+	create := []string{"route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to"}
+	mustRun(t, append(create, "off=v1,on=v2", "--match", "X-Canary=always:on")...)
+	mustRun(t, append(create, "off=v1,on=v3")...)
+	require.Regexp(t, `v3 +X-Canary=always`, mustRun(t, "route", "get", "shop"))
+	mustFail(t, failure.ExitUsage, "only one of", append(create, "off=v1,on=v3", "--no-matches", "--match", "X-Canary=no:off")...)
+	mustRun(t, append(create, "off=v1,on=v3", "--no-matches")...)
+	require.NotContains(t, mustRun(t, "route", "get", "shop"), "X-Canary")
+}
+
+func TestRoute_ReportsOffVariantWithoutTarget(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	const warning = "route web has no target for v1, the off variant of flag shop, so a kill or a disable sends all traffic to pool-2"
+	mustRun(t, "flag", "create", "shop", "--type", "number", "--variant", "v1=1", "--variant", "v2=2", "--variant", "v3=3",
+		"--off", "v1", "--default", "v2", "--enabled")
+	create := []string{"route", "create", "web", "--flag", "shop", "--user", "X-User", "--to"}
+	requireOutput(t, warning, append(create, "v3=pool-3,v2=pool-2")...)
+	requireOutput(t, warning, "doctor")
+	require.NotContains(t, mustRun(t, "route", "get", "web"), "v1")
+	mustFail(t, failure.ExitFailed, "--to v3=pool-3,v2=pool-2,v1=TARGET", "flag", "set", "shop", "--default", "v1")
+	mustRun(t, "route", "set-split", "web", "v3=10%,v2=90%")
+	requireOutput(t, warning, "flag", "kill", "shop")
+	requireOutput(t, "pool-2 100%", "route", "status", "web")
+
+	mustRun(t, append(create, "v3=pool-3,v2=pool-2,v1=pool-1")...)
+	require.NotContains(t, mustRun(t, "doctor"), "route web")
+}

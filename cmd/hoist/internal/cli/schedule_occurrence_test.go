@@ -12,6 +12,17 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
+// scheduleSoon creates a schedule that is due in about a second.
+func scheduleSoon(t *testing.T, flag, option string) {
+	t.Helper()
+	for soon := time.Second; ; soon *= 2 { // a slow machine may miss the time
+		if runHoist(t, "flag", "schedule", "create", flag, option, "--at", time.Now().Add(soon).Format(time.RFC3339Nano)).Code == 0 {
+			return
+		}
+		require.Less(t, soon, time.Minute)
+	}
+}
+
 func TestFlagDisable_EndsScheduledLaunch(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
@@ -23,21 +34,7 @@ func TestFlagDisable_EndsScheduledLaunch(t *testing.T) {
 	isOn := func() bool { return strings.Contains(runHoist(t, "eval", "launch", "-o", "json").Stdout, `"on"`) }
 	mustRun(t, "flag", "create", "launch", "--default", "on")
 	mustRun(t, "flag", "schedule", "create", "launch", "--enable", "--at", "2099-01-01T00:00:00Z")
-	for soon := time.Second; ; soon *= 2 { // a slow machine may miss the time
-		if runHoist(
-			t,
-			"flag",
-			"schedule",
-			"create",
-			"launch",
-			"--enable",
-			"--at",
-			time.Now().Add(soon).Format(time.RFC3339Nano),
-		).Code == 0 {
-			break
-		}
-		require.Less(t, soon, time.Minute)
-	}
+	scheduleSoon(t, "launch", "--enable")
 	require.Eventually(t, isOn, time.Minute, 50*time.Millisecond)
 
 	exported, file := runHoist(t, "export"), filepath.Join(t.TempDir(), "flags.yaml")

@@ -145,7 +145,7 @@ func TestFlagUndo_RevertsOnlyTheLastChange(t *testing.T) {
 
 func TestFlagUndo_StopsAfterGuardRevert(t *testing.T) {
 	startDevWithBetaAndGuardTemplates(t)
-	mustFail(t, failure.ExitRolledBack, "reverted", "flag", "enable", "beta", "--guard", "1m", "--guard-template", "failing", "--wait")
+	mustFail(t, failure.ExitRolledBack, "reverted", "flag", "enable", "beta", "--guard", "1s", "--guard-template", "failing", "--wait")
 	stopped := mustFail(t, failure.ExitFailed, "a guard already reverted", "flag", "undo", "beta")
 	require.Contains(t, mustRun(t, "eval", "beta"), "false")
 
@@ -159,7 +159,7 @@ func TestFlagUndo_StopsAfterAutomaticKill(t *testing.T) {
 	startDevWithBetaAndGuardTemplates(t)
 	mustRun(t, "flag", "enable", "beta")
 	mustRun(t, "flag", "kill", "beta")
-	mustFail(t, failure.ExitRolledBack, "reverted", "flag", "unkill", "beta", "--guard", "1m", "--guard-template", "failing", "--wait")
+	mustFail(t, failure.ExitRolledBack, "reverted", "flag", "unkill", "beta", "--guard", "1s", "--guard-template", "failing", "--wait")
 	stopped := mustFail(t, failure.ExitFailed, "was killed automatically", "flag", "undo", "beta")
 	require.Equal(t, "beta\n", mustRun(t, "flag", "list", "--killed", "-o", "name"))
 

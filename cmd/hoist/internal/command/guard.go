@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"connectrpc.com/connect"
@@ -21,6 +20,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/phrase"
+	"github.com/hoistflags/hoist/internal/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -122,6 +122,13 @@ func (a *App) awaitEarlierGuards(ctx context.Context, n *remote.Node, w *Writing
 		if err != nil {
 			return err
 		}
+		if g.GetOutcome() == sentence.OutcomeReverted && g.GetEndRevision() <= receipt.GetRevision() {
+			return &failure.Error{
+				Code:    failure.ExitPaused,
+				Message: fmt.Sprintf("the write that failed guard %s is served again, and is unverified: %s", id, g.GetReason()),
+				Try:     "hoist guard accept " + id + a.Target.Options + "  # to keep it",
+			}
+		}
 		if err := a.GuardResult(g); err != nil {
 			return err
 		}
@@ -152,6 +159,9 @@ func (a *App) AwaitGuard(ctx context.Context, n *remote.Node, id string, revisio
 			}})
 		switch g := got.GetGuard(); {
 		case err == nil && g.GetStatus() != string(model.GuardRunning):
+			if g.GetStatus() == string(model.GuardReverted) {
+				a.warnOfEdgesBehind(ctx, n, g.GetEnvironment(), g.GetEndRevision(), "guard "+id, "the reverted write")
+			}
 			return g, nil
 		case err == nil:
 			if last == nil {
@@ -180,70 +190,53 @@ func (a *App) AwaitGuard(ctx context.Context, n *remote.Node, id string, revisio
 // GuardResult maps the status of a guard after a wait to an exit code. A write that users cannot get yet is no failure.
 func (a *App) GuardResult(g *hoistv1.Guard) error {
 	name, show := "guard "+g.GetId(), "hoist guard get "+g.GetId()+a.Target.Options
-	fail := func(code int, try, format string, args ...any) error {
-		return &failure.Error{Code: code, Message: name + fmt.Sprintf(format, args...), Try: try}
+	fail := func(code int, format string, args ...any) error {
+		return &failure.Error{Code: code, Message: name + fmt.Sprintf(format, args...), Try: cmp.Or(a.GuardNextStep(g), show)}
 	}
-	switch model.GuardStatus(g.GetStatus()) {
-	case model.GuardPassed:
+	switch status := model.GuardStatus(g.GetStatus()); {
+	case status == model.GuardPassed:
 		a.Notef("%s passed: %s", name, g.GetReason())
 		return nil
-	case model.GuardAccepted:
+	case status == model.GuardAccepted:
 		a.Notef("%s was %s", name, g.GetReason())
 		return nil
-	case model.GuardNotMeasured:
+	case status == model.GuardNotMeasured:
 		a.Notef("%s: not measured: %s\nnext: %s", name, g.GetReason(), a.GuardNextStep(g))
 		return nil
-	case model.GuardRunning:
-		return fail(failure.ExitTimeout, show+" --wait", " is still running after the timeout")
-	case model.GuardReverted:
-		return fail(failure.ExitRolledBack, show, " reverted the write at revision %d: %s", g.GetEndRevision(), g.GetReason())
-	case model.GuardConflict:
-		return fail(failure.ExitConflict, a.GuardNextStep(g),
-			" could not revert the write, which may still be in effect: %s; %s", g.GetReason(), g.GetConflict())
-	case model.GuardCancelled:
+	case status == model.GuardRunning:
+		show += " --wait"
+		return fail(failure.ExitTimeout, " is still running after the timeout")
+	case status == model.GuardReverted:
+		return fail(failure.ExitRolledBack, " reverted the write at revision %d: %s", g.GetEndRevision(), g.GetReason())
+	case status == model.GuardConflict:
 		return fail(
-			failure.ExitPaused,
-			cmp.Or(a.GuardNextStep(g), show),
-			" was cancelled and reverted nothing: %s",
-			cmp.Or(g.GetReason(), "no reason given"),
+			failure.ExitConflict,
+			" could not revert the write, which is failing and still live: %s; %s",
+			g.GetReason(),
+			g.GetConflict(),
 		)
+	case g.GetOutcome() == sentence.OutcomeFailingAndLive:
+		return fail(failure.ExitPaused, " ended, and the write is failing and still live: %s", g.GetReason())
+	case g.GetOutcome() == sentence.OutcomeReverted:
+		return fail(failure.ExitPaused, " ended, and the write is no longer in effect: %s", g.GetReason())
+	case status == model.GuardCancelled:
+		return fail(failure.ExitPaused, " was cancelled and reverted nothing: %s", cmp.Or(g.GetReason(), "no reason given"))
 	}
-	return fail(
-		failure.ExitPaused,
-		cmp.Or(a.GuardNextStep(g), show),
-		" ended as %s; the write is unverified, and was not reverted: %s",
-		g.GetStatus(),
-		g.GetReason(),
-	)
+	return fail(failure.ExitPaused, " ended as %s; the write is unverified, and was not reverted: %s", g.GetStatus(), g.GetReason())
 }
 
-// GuardNextStep returns the commands that resolve an ended guard, or "" if none is needed.
+// GuardNextStep returns the command that resolves an ended guard with its purpose, or "" if none is needed.
 func (a *App) GuardNextStep(g *hoistv1.Guard) string {
-	measure, accept := "hoist guard measure "+g.GetId()+" --wait"+a.Target.Options, "hoist guard accept "+g.GetId()+a.Target.Options
-	switch status := model.GuardStatus(g.GetStatus()); {
-	case status == model.GuardConflict:
-		return a.restoreAdvice(g) + "; or " + accept + ", to keep it"
-	case status == model.GuardNotMeasured:
-		return measure + ", when users get the write"
-	case status == model.GuardInconclusive && g.GetUnverified():
-		return a.restoreAdvice(g) + "; " + measure + ", to measure it again; or " + accept + ", to keep it"
-	case g.GetUnverified():
-		return measure + ", to measure the write again; or " + accept + ", to keep it"
+	switch {
+	case g.GetNextCommand() != "":
+		return g.GetNextCommand() + a.Target.Options + "  # " + g.GetNextPurpose()
+	case g.GetOutcome() == "" && g.GetUnverified(): // a server of an earlier release
+		return "hoist guard measure " + g.GetId() + " --wait" + a.Target.Options + "  # to measure the write again"
 	}
 	return ""
 }
 
-// restoreAdvice says how to undo the write of a guard. It does not name "flag undo", which would revert a later kill or edit instead. No
-// restore undoes an unkill or a creation, so it names the kill too.
-func (a *App) restoreAdvice(g *hoistv1.Guard) string {
-	restore, kill := "hoist flag restore or hoist segment restore for each object", "; hoist flag kill, to turn a flag off"
-	if objects := g.GetObjects(); len(objects) == 1 {
-		kind, key, _ := strings.Cut(objects[0], "/")
-		options := " -e " + g.GetEnvironment() + a.Target.Options
-		restore, kill = "hoist "+kind+" restore "+key+" --revision REVISION"+options, ""
-		if kind == string(model.ObjectFlag) {
-			kill = "; hoist flag kill " + key + options + ", to turn it off"
-		}
-	}
-	return restore + ", with the last revision before " + g.GetId() + " in its history, to undo an edit" + kill
+// GuardOutcome returns the outcome of a guard in words, or its status if the server sends no outcome.
+func GuardOutcome(g *hoistv1.Guard) string {
+	return cmp.Or(sentence.OutcomeWords(g.GetOutcome()), output.StatusWords(g.GetStatus()))
 }

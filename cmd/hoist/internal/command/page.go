@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+	"time"
 )
 
 // ShowsPages reports whether a command should print a page for a reader, instead of the rows that pipes and -o wide get.
@@ -32,4 +33,13 @@ func (a *App) ShowPage(fill func(p *output.Page)) {
 	p := a.NewPage()
 	fill(p)
 	fmt.Fprint(a.Stdout, p)
+}
+
+// ShowsTable reports whether the output is for a reader, and not for a program.
+func (a *App) ShowsTable() bool { return a.Output == "table" || a.Output == "wide" }
+
+// Redraw clears the terminal, and prints a title and a table.
+func (a *App) Redraw(title string, header []string, rows [][]string) {
+	fmt.Fprintf(a.Stdout, output.ClearScreen+"%s  %s\n\n", output.TimeOfDay(time.Now()), title)
+	output.Table(a.Stdout, header, rows)
 }

@@ -81,5 +81,5 @@ func (a *App) Notef(format string, args ...any) {
 
 // RedrawsInPlace reports whether a command that watches should redraw its table instead of appending lines.
 func (a *App) RedrawsInPlace() bool {
-	return output.IsTerminal(a.Stdout) && (a.Output == "table" || a.Output == "wide")
+	return output.IsTerminal(a.Stdout) && a.ShowsTable()
 }

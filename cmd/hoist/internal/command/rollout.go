@@ -3,15 +3,18 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
+
+	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -114,6 +117,7 @@ func (a *App) awaitRolloutResult(ctx context.Context, n *remote.Node, last *hois
 	if err == nil {
 		a.Notef("rollout %s completed", last.GetId())
 	}
+	a.WarnOfLaggingEdges(ctx, n, last)
 	return err
 }
 
@@ -127,11 +131,7 @@ func RolloutResult(r *hoistv1.Rollout, status string, throughPause bool) error {
 	case r.GetPhase() == "superseded":
 		return &failure.Error{Code: failure.ExitConflict, Message: "the rollout was superseded: " + r.GetCause(), Try: "hoist rollout list"}
 	case r.GetEndedAt() != nil:
-		return &failure.Error{
-			Code:    failure.ExitRolledBack,
-			Message: fmt.Sprintf("the rollout was %s: %s", strings.ReplaceAll(r.GetPhase(), "_", " "), r.GetCause()),
-			Try:     "hoist rollout explain " + id,
-		}
+		return &failure.Error{Code: failure.ExitRolledBack, Message: describeStop(r), Try: "hoist rollout explain " + id}
 	case r.GetNeedsHuman() && !throughPause:
 		return &failure.Error{
 			Code:    failure.ExitPaused,
@@ -144,6 +144,48 @@ func RolloutResult(r *hoistv1.Rollout, status string, throughPause bool) error {
 		Message: "timed out; the rollout continues: " + status,
 		Try:     "hoist rollout status " + id + " --wait",
 	}
+}
+
+// describeStop returns who aborted a rollout, or why it was rolled back, in the words of its notification.
+func describeStop(r *hoistv1.Rollout) string {
+	text := "the rollout was " + strings.ReplaceAll(r.GetPhase(), "_", " ")
+	reason := cmp.Or(strings.TrimSuffix(r.GetSummary(), "."), r.GetCause()) // a server of an earlier release sends no summary
+	if actor, ok := strings.CutPrefix(reason, "Aborted by "); ok {
+		return text + " by " + actor
+	}
+	if reason == "" {
+		return text
+	}
+	return text + ": " + reason
+}
+
+// WarnOfLaggingEdges names the edges that lack the end of a rollout. Without a delivery gate, a rollout does not wait for them.
+func (a *App) WarnOfLaggingEdges(ctx context.Context, n *remote.Node, r *hoistv1.Rollout) {
+	if r.GetEndedAt() != nil {
+		a.warnOfEdgesBehind(ctx, n, r.GetEnvironment(), r.GetRevision(), "rollout "+r.GetId(), "an earlier step")
+	}
+}
+
+// warnOfEdgesBehind names the edges that lack the revision at which a rollout or a guard has ended. replaced is what their users get.
+func (a *App) warnOfEdgesBehind(ctx context.Context, n *remote.Node, environment string, revision uint64, name, replaced string) {
+	list, err := n.Delivery.ListClients(ctx, &hoistv1.ListClientsRequest{Environment: environment})
+	if err != nil && connect.CodeOf(err) != connect.CodeUnimplemented { // a server of an earlier release tracks no clients
+		a.Notef("warning: cannot check whether all edges have the result of %s: %s", name, failure.From(err).Message)
+	}
+	var edges []string
+	for _, c := range list.GetClients() {
+		if c.GetSdk() == "edge" && c.GetState() == "lagging" && c.GetRevision() < revision {
+			edges = append(edges, DescribeClient(c))
+		}
+	}
+	if len(edges) == 0 {
+		return
+	}
+	a.Notef("warning: %s has ended, but the users of %s may still get %s", name, message.Counted(len(edges), "edge"), replaced)
+	for _, edge := range edges[:min(len(edges), maxNamedClients)] {
+		a.Notef("  lagging: %s", edge)
+	}
+	a.Notef("  try: hoist clients -e %s --wait-for-revision %d%s", environment, revision, a.Target.Options)
 }
 
 // ContinueCommand returns the command that continues a rollout that needs an operator.

@@ -23,6 +23,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/phrase"
 	"github.com/hoistflags/hoist/internal/workload"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
@@ -44,6 +45,8 @@ type Writing struct {
 	GuardTimeout   time.Duration // limits the wait for a guard; 0: no limit
 	EffectShown    bool          // the command has already printed the effect
 	ShownWarnings  []string      // warnings that the command has already printed
+	RemovesRules   bool          // the command removes rules only on request, so a warning about that is not printed
+	ChoosesVariant bool          // the command only chooses among variants, so it is intended that others are never served
 	Quiet          bool          // the command prints the effect and the warnings itself
 	Written        bool          // set by Send when the server has accepted a write that is not a dry run
 	PrintsRecord   bool          // the command prints JSON even in table output, so the result of --wait-for goes to standard error
@@ -182,8 +185,10 @@ func Send[T writeResponse](
 				a.NoteEffect(done.GetReceipt())
 			}
 			codes := output.WarningCodes(done.GetReceipt())
-			for i, warning := range output.Warnings(done.GetReceipt(), a.ScopedOptions()) {
-				if (!confirmed || !needsConfirmation(codes[i])) && !slices.Contains(w.ShownWarnings, warning) {
+			for i, warning := range output.Warnings(done.GetReceipt(), a.optionsForResponse(done)) {
+				isIntended := confirmed && needsConfirmation(codes[i]) || w.RemovesRules && codes[i] == phrase.CodeRemoved ||
+					w.ChoosesVariant && codes[i] == "lint.unserved"
+				if !isIntended && !slices.Contains(w.ShownWarnings, warning) {
 					a.Notef("warning: %s", warning)
 				}
 			}
@@ -205,6 +210,17 @@ func Send[T writeResponse](
 			return none, err
 		}
 	}
+}
+
+// optionsForResponse is ScopedOptions for the environment that a response concerns. A request or a promotion has its own.
+func (a *App) optionsForResponse(response writeResponse) string {
+	switch r := response.(type) {
+	case interface{ GetChange() *hoistv1.Change }:
+		return " -e " + output.ShellWord(r.GetChange().GetEnvironment()) + a.Target.Options
+	case interface{ GetPromotion() *hoistv1.Promotion }:
+		return " -e " + output.ShellWord(r.GetPromotion().GetTargetEnvironment()) + a.Target.Options
+	}
+	return a.ScopedOptions()
 }
 
 // Write performs one write and reports the result.

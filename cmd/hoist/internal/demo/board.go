@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
-	"unicode/utf8"
 
 	"golang.org/x/term"
 
@@ -146,24 +144,15 @@ func (b *board) terminalHeight() int {
 	return 24
 }
 
-// wrapWords wraps text at word boundaries to the given width.
-func wrapWords(text string, width int) (lines []string) {
-	const indent = "              " // width of the timestamp
-	line := ""
-	for word := range strings.SplitSeq(text, " ") {
-		if line != "" && utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) > width {
-			lines, line = append(lines, line), indent+word
-			continue
-		}
-		if line != "" {
-			line += " "
-		}
-		line += word
-	}
+// wrapWords wraps a line of the board, and indents its continuation as far as a timestamp is wide.
+func wrapWords(text string, width int) []string {
+	const timestampWidth = len("15:04:05.000  ")
 	if text == "" {
 		return nil
 	}
-	return append(lines, line)
+	runes := []rune(text)
+	at := min(timestampWidth, len(runes))
+	return output.WrapAfter(string(runes[:at]), string(runes[at:]), width)
 }
 
 func (b *board) kills() int {

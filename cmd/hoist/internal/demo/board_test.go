@@ -11,7 +11,7 @@ func TestWrapWords_WrapsLongLines(t *testing.T) {
 		"":                             nil,
 		"15:04:05.000  canary a: step": {"15:04:05.000  canary a: step"},
 		"15:04:05.000  canary a: rolled_back at 0 %: too many": {"15:04:05.000  canary a:",
-			"              rolled_back at 0", "              %: too many"},
+			"              rolled_back at", "              0 %: too many"},
 	} {
 		require.Equal(t, want, wrapWords(text, 30))
 	}

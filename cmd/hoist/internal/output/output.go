@@ -162,9 +162,6 @@ func YesNo(b bool) string {
 	return "no"
 }
 
-// Percent formats a percentage for a table cell.
-func Percent(weight float64) string { return fmt.Sprintf("%g%%", weight) }
-
 // MaxItems limits the items in table output. -o json prints all of them.
 const MaxItems = 50
 

@@ -292,6 +292,19 @@ func fitColumns(rows [][]Cell, available int, keepWords bool) (widths []int, fit
 	return widths, excess <= 0
 }
 
+// WrapAfter returns prefix and text in lines of the given width, with continuation lines indented as far as the prefix.
+func WrapAfter(prefix, text string, width int) []string {
+	indent := textWidth(prefix)
+	if width > 0 {
+		width = max(width-indent, 1)
+	}
+	lines := wrap(text, width)
+	for i := range lines {
+		lines[i], prefix = prefix+lines[i], pad("", indent)
+	}
+	return lines
+}
+
 // wrap breaks text at spaces into lines of the given width, and splits longer words. A width of 0 is no limit.
 func wrap(text string, width int) (lines []string) {
 	if width == 0 {

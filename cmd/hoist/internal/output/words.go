@@ -69,6 +69,3 @@ func ShellWord(word string) string {
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
-
-// Percentage formats a percentage for a sentence, as effects do.
-func Percentage(percent float64) string { return fmt.Sprintf("%g %%", percent) }

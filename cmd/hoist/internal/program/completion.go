@@ -29,8 +29,8 @@ var listFilters = map[string][]string{
 	"hoist rollout pause": {"--live"}, "hoist rollout resume": {"--live"},
 	"hoist rollout promote": {"--live"}, "hoist rollout skip": {"--live"},
 	"hoist rollout approve": {"--live"}, "hoist rollout abort": {"--live"},
-	"hoist change request-review": {"--open"},
-	"hoist change approve":        {"--open"}, "hoist change apply": {"--open"},
+	"hoist change request-review": {"--open"}, "hoist change comment": {"--open"},
+	"hoist change approve": {"--open"}, "hoist change apply": {"--open"},
 	"hoist change edit": {"--open"}, "hoist change reject": {"--open"},
 	"hoist change schedule": {"--open"}, "hoist change cancel": {"--open"}, "hoist change request-changes": {"--open"},
 }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 )
 
 // writeOptions are the options that mean the same for every write, in the order of the help.
@@ -121,18 +122,7 @@ func reflow(text string, width int) string {
 	return strings.Join(lines, "\n")
 }
 
-// wrapAfter returns prefix and text, with continuation lines indented as far as the prefix. Help is ASCII, so a byte is a column.
+// wrapAfter is output.WrapAfter for a paragraph of help, whose own line breaks do not count.
 func wrapAfter(prefix, text string, width int) string {
-	out, column := prefix, len(prefix)
-	for i, word := range strings.Fields(text) {
-		switch {
-		case i == 0:
-		case width > 0 && column+1+len(word) > width:
-			out, column = out+"\n"+strings.Repeat(" ", len(prefix)), len(prefix)
-		default:
-			out, column = out+" ", column+1
-		}
-		out, column = out+word, column+len(word)
-	}
-	return out
+	return strings.Join(output.WrapAfter(prefix, strings.Join(strings.Fields(text), " "), width), "\n")
 }

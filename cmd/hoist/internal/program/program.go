@@ -16,6 +16,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/cli/changecmd"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/cli/clustercmd"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/cli/envcmd"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/cli/evalcmd"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/cli/experimentcmd"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/cli/filecmd"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/cli/flagcmd"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/cli/rolloutcmd"
@@ -150,12 +152,12 @@ Three features have no top-level command:
 		}
 	}
 	group("run", "Run hoist:", server.Command(a), server.Edge(a), operator.Command(a), server.Dev(a), demo.Command(a))
-	group("flags", "Define and evaluate flags:", flagcmd.Eval(a), flagcmd.Flag(a), flagcmd.Segment(a), envcmd.Env(a), accesscmd.UI(a))
+	group("flags", "Define and evaluate flags:", evalcmd.Eval(a), flagcmd.Flag(a), flagcmd.Segment(a), envcmd.Env(a), accesscmd.UI(a))
 	group("files", "Keep flags in files, and migrate:", changecmd.Apply(a), changecmd.Diff(a),
 		filecmd.Export(a), imports.Command(a), filecmd.Validate(a), filecmd.Init(a), schemaCommand(a))
 	group("release", "Release safely:", rolloutcmd.Rollout(a), rolloutcmd.Template(a),
 		rolloutcmd.Guard(a), flagcmd.Route(a), clustercmd.Clients(a))
-	group("experiment", "Experiment:", rolloutcmd.Experiment(a), rolloutcmd.Metric(a))
+	group("experiment", "Experiment:", experimentcmd.Experiment(a), experimentcmd.Metric(a))
 	group("govern", "Review and track changes:", changecmd.Promotion(a), changecmd.Change(a),
 		accesscmd.Audit(a), clustercmd.Notification(a))
 	group("access", "Manage access:", accesscmd.Token(a), accesscmd.Member(a), envcmd.Tenant(a), accesscmd.Login(a), accesscmd.Logout(a))

@@ -20,6 +20,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/build"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
+	"github.com/hoistflags/hoist/internal/knownfields"
 	"github.com/hoistflags/hoist/internal/workload"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
@@ -255,6 +256,7 @@ type headerTransport struct {
 func (t *headerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.Header.Set("User-Agent", "hoist/"+build.Version)
+	r.Header.Set(knownfields.Header, knownfields.All)
 	if t.target.Tenant != "" { // otherwise the server uses the token's tenant
 		r.Header.Set("X-Tenant-ID", t.target.Tenant)
 	}

@@ -32,13 +32,16 @@ type trafficSample struct {
 	served   [len(loopFlags)]string // to the last user; empty if the flag is not found
 	requests map[string]int         // by variant
 	errors   map[string]int
-	cutOff   bool // the edge had no connection
+	partial  float64 // the further fraction of all requests that fail
+	cutOff   bool    // the edge had no connection
 }
 
 // application evaluates the flags through the SDK, fails each request that gets a bad variant, and is the metric source.
 type application struct {
 	mu          sync.Mutex
-	bad         map[string]bool // by variant
+	bad         map[string]bool    // by variant
+	flaky       map[string]float64 // by variant: the fraction of all requests that fail while it is served
+	outside     float64            // the fraction of all requests that fail whatever is served
 	samples     []trafficSample
 	outageUntil time.Time // of the metric source
 }
@@ -74,6 +77,10 @@ func (a *application) serveUsers(sdk *client.Client, first, count int, cutOff bo
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	s.partial = a.outside
+	for _, variant := range s.served {
+		s.partial += a.flaky[variant]
+	}
 	a.samples = append(a.samples, s)
 }
 
@@ -96,7 +103,7 @@ func (a *application) servedAt(flag int, at time.Time) string {
 
 // hasErrorsBetween reports whether a request failed between two times.
 func (a *application) hasErrorsBetween(from, to time.Time) bool {
-	return slices.ContainsFunc(a.samplesBetween(from, to), func(s trafficSample) bool { return len(s.errors) > 0 })
+	return slices.ContainsFunc(a.samplesBetween(from, to), func(s trafficSample) bool { return len(s.errors) > 0 || s.partial > 0 })
 }
 
 // errorRatio returns the ratio of failed requests in the window that ends at a time, for the variants with a prefix. It is 0 without any.
@@ -105,15 +112,15 @@ func (a *application) errorRatio(prefix string, at time.Time) float64 {
 }
 
 func (a *application) errorRatioBetween(prefix string, from, to time.Time) float64 {
-	var errors, requests int
+	var errors, requests float64
 	for _, s := range a.samplesBetween(from, to) {
 		for variant, n := range s.requests {
 			if strings.HasPrefix(variant, prefix) {
-				errors, requests = errors+s.errors[variant], requests+n
+				errors, requests = errors+float64(s.errors[variant])+s.partial*float64(n), requests+float64(n)
 			}
 		}
 	}
-	return float64(errors) / float64(max(requests, 1))
+	return errors / max(requests, 1)
 }
 
 // RoundTrip responds to metric queries. /ratio is the monitoring system, and /health is the application, which sheds load if it is bad.

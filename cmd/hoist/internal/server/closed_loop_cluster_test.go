@@ -119,6 +119,12 @@ type simulatedPlans struct {
 	sources rollout.Sources
 }
 
+func (p simulatedPlans) ProbeBaselines(
+	ctx context.Context, state *fsm.State, env *fsm.Environment, g *model.Guard,
+) (map[string]model.Measurement, []string, error) {
+	return p.sources.ProbeBaselines(ctx, state, env, g)
+}
+
 func (p simulatedPlans) ProbeGuard(ctx context.Context, environment string, g *model.Guard) ([]string, error) {
 	return p.sources.ProbeGuard(ctx, environment, g)
 }

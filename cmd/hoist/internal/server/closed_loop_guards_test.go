@@ -418,9 +418,9 @@ func (g *guardedRelease) checkGuardResults() {
 			violated = replacedWritePasses
 		case passed && g.app.isBad(w.variant):
 			violated = badWritePasses
-		case guard.Status == model.GuardReverted && w.isNew && !g.app.isBad(w.variant) && g.wasFailingBefore(w.at) &&
+		case guard.Status == model.GuardReverted && w.isNew && !g.writesBadVariant(guard) && g.wasFailingBefore(w.at) &&
 			!g.app.hasErrorsBetween(w.at.Add(loopDelivery), end) &&
-			guard.Suspect == "": // the same apply can repeat a marked definition of another flag, which no baseline excuses
+			guard.Suspect == "": // this metric's window cannot be shortened, so repeating a whole failed write is reverted at once
 			violated = repairReverted
 		default:
 			continue
@@ -428,6 +428,10 @@ func (g *guardedRelease) checkGuardResults() {
 		g.reportViolation(violated, "guard %s of %s, which was served for %d of %d s: %s", guard.ID, w.variant, served, len(samples),
 			guard.Reason)
 	}
+}
+
+func (g *guardedRelease) writesBadVariant(guard *model.Guard) bool {
+	return slices.ContainsFunc(g.writes, func(w guardedWrite) bool { return w.guard == guard.ID && g.app.isBad(w.variant) })
 }
 
 // wasFailingBefore reports whether the error ratio was too high for the last three intervals before a time.

@@ -20,6 +20,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // The closed-loop test runs seeded releases through the real CLI, and computes the metrics from what users are served. See "The closed
@@ -35,6 +36,9 @@ const (
 	applyRestoresReverted   symptom = "safety: an apply serves a reverted definition for longer than a detection"
 	undoRestoresReverted    symptom = "safety: an undo serves a reverted definition for longer than a detection"
 	unkillServesBad         symptom = "safety: an unkill serves a bad definition for longer than a detection"
+	badWriteStays           symptom = "safety: a bad write is not reverted, although no other failure hides it"
+	badWriteIsQuiet         symptom = "safety: a bad write stays, and its guard does not report it as failing and still live"
+	laterEditLost           symptom = "safety: a revert loses a later edit"
 	badWritePasses          symptom = "safety: a bad write passes"
 	replacedWritePasses     symptom = "safety: a write passes that was replaced or turned off"
 	undeliveredWritePasses  symptom = "safety: a write passes that a cut-off edge did not get"
@@ -49,6 +53,7 @@ const (
 	futureScheduleFails  symptom = "progress: the job that adds a future schedule fails"
 	repeatedJobFails     symptom = "progress: a repeated job fails, and no command that its error names helps"
 	repairReverted       symptom = "progress: a repair is reverted"
+	healthyWriteReverted symptom = "progress: a default guard reverts a healthy write for an outside failure that began before it"
 	repeatedStartFails   symptom = "progress: a repeated job does not attach to its rollout"
 	healthyRolloutFails  symptom = "progress: a healthy rollout does not complete in time"
 	healthyOutcomesFail  symptom = "progress: a rollout with healthy outcomes does not complete in time"
@@ -100,15 +105,20 @@ func TestClosedLoop_KeepsSafetyAndProgress(t *testing.T) {
 	cli, found := startCLIBridge(t), map[symptom][]uint64{}
 	seed, began := first, time.Now()
 	for ; seed-first < count || time.Since(began) < duration; seed++ {
-		l := runLoop(t, cli, seed, version)
-		for s := range l.violations {
-			tolerated := version <= 5 && faultsOfVersion5[s] > 0
-			if found[s] = append(found[s], seed); len(found[s]) == 1 && !tolerated {
-				t.Errorf("seed %d at state version %d violates %q:\n%s", seed, version, s, l.transcript.String())
-			}
+		loops := []*closedLoop{runLoop(t, cli, seed, version)}
+		if version >= stateversion.GuardVerdicts {
+			loops = append(loops, runScenario(t, cli, seed, version, (*closedLoop).releaseAroundIncidents))
 		}
-		if count == 1 && seed == first {
-			t.Logf("seed %d:\n%s", seed, l.transcript.String())
+		for _, l := range loops {
+			for s := range l.violations {
+				tolerated := version <= 5 && faultsOfVersion5[s] > 0
+				if found[s] = append(found[s], seed); len(found[s]) == 1 && !tolerated {
+					t.Errorf("seed %d at state version %d violates %q:\n%s", seed, version, s, l.transcript.String())
+				}
+			}
+			if count == 1 && seed == first {
+				t.Logf("seed %d:\n%s", seed, l.transcript.String())
+			}
 		}
 	}
 	t.Logf("%d seeds in %s", seed-first, time.Since(began).Round(time.Millisecond))
@@ -182,8 +192,19 @@ type closedLoop struct {
 
 // runLoop runs a seed. Every fourth seed releases with a rollout, and the others with guarded writes.
 func runLoop(t *testing.T, cli *cliBridge, seed uint64, version int) *closedLoop {
+	return runScenario(t, cli, seed, version, func(l *closedLoop) {
+		if seed%4 == 0 {
+			l.releaseWithRollout(rolloutMetrics[seed/4%uint64(len(rolloutMetrics))])
+		} else {
+			l.releaseWithGuards(seed%defaultLoopSeeds == 7)
+		}
+	})
+}
+
+func runScenario(t *testing.T, cli *cliBridge, seed uint64, version int, scenario func(*closedLoop)) *closedLoop {
 	l := &closedLoop{
-		app: &application{bad: map[string]bool{}}, cli: cli, random: rand.New(rand.NewPCG(seed, 0)), violations: map[symptom]bool{},
+		app: &application{bad: map[string]bool{}, flaky: map[string]float64{}},
+		cli: cli, random: rand.New(rand.NewPCG(seed, 0)), violations: map[symptom]bool{},
 	}
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(loopStart))
@@ -191,11 +212,7 @@ func runLoop(t *testing.T, cli *cliBridge, seed uint64, version int) *closedLoop
 		t.Cleanup(l.background.Wait)
 		l.ci = l.createToken("ci", model.Grant{Kind: model.TokenAdmin, Role: model.RoleEditor, Everywhere: true})
 		l.operator = l.createToken("operator", model.Grant{Kind: model.TokenAdmin, Role: model.RoleAdmin})
-		if seed%4 == 0 {
-			l.releaseWithRollout(rolloutMetrics[seed/4%uint64(len(rolloutMetrics))])
-		} else {
-			l.releaseWithGuards(seed%defaultLoopSeeds == 7)
-		}
+		scenario(l)
 	})
 	return l
 }

@@ -91,6 +91,13 @@ func (p plans) ProbeGuard(ctx context.Context, environment string, g *model.Guar
 	return providers.Open(p.integrations).ProbeGuard(ctx, environment, g)
 }
 
+// ProbeBaselines is ProbeGuard, and also returns the baselines for the write.
+func (p plans) ProbeBaselines(
+	ctx context.Context, state *fsm.State, env *fsm.Environment, g *model.Guard,
+) (map[string]model.Measurement, []string, error) {
+	return providers.Open(p.integrations).ProbeBaselines(ctx, state, env, g)
+}
+
 // integrations holds the webhooks that rollouts notify and the metric providers that they query. SIGHUP replaces both while rollouts run,
 // so callers must load the pointer on every use.
 type integrations struct {

@@ -1,8 +1,6 @@
 package server
 
 import (
-	"bytes"
-	"context"
 	"path/filepath"
 	"time"
 
@@ -57,13 +55,4 @@ func (e *events) closeExport() error {
 		return nil
 	}
 	return e.exporter.Close()
-}
-
-// Upload implements export.Destination. Unlike put, it does not read the object back, so write-only credentials suffice. The store verifies
-// the checksum, which buckets with object lock require.
-func (b *bucket) Upload(ctx context.Context, name string, content []byte) error {
-	options := b.putOptions()
-	options.ContentType, options.DisableMultipart = "application/gzip", true
-	_, err := b.client.PutObject(ctx, b.name, b.folder+name, bytes.NewReader(content), int64(len(content)), options)
-	return err
 }

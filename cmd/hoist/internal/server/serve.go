@@ -184,9 +184,7 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 		go publisher.run(ctx)
 	}
 	for _, b := range scheduled {
-		// The schedulers were created before the node existed.
-		b.source, b.cluster, b.memory = running.node.Backup, running.node.Status().ClusterID, memory
-		go b.run(ctx)
+		b.Start(ctx, running.node, memory)
 	}
 	return running.serveUntilDone(ctx, drainTime)
 }

@@ -6,13 +6,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hoistflags/hoist/cmd/hoist/internal/backup"
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // productionSetup holds the parts of a server's configuration that the production checklist covers.
 type productionSetup struct {
-	backups              []*backupScheduler
+	backups              []*backup.Scheduler
 	integrations         *integrations
 	drainTime, retention time.Duration
 	signInWarning        string
@@ -32,7 +33,7 @@ func (s productionSetup) report(state *fsm.State) *hoistv1.ServerSetup {
 		setup.MemoryLimit = limit
 	}
 	for _, b := range s.backups {
-		setup.Backups = append(setup.Backups, b.status(time.Now()))
+		setup.Backups = append(setup.Backups, b.Status(time.Now()))
 	}
 	return setup
 }

@@ -14,6 +14,7 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/knownfields"
 	"github.com/hoistflags/hoist/internal/workload"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -68,6 +69,7 @@ func (f *failover) Do(r *http.Request) (*http.Response, error) {
 	base := strings.TrimRight(target.String(), "/")
 	target.Path = strings.TrimRight(target.Path, "/") + r.URL.Path
 	r.URL, r.Host = &target, target.Host
+	r.Header.Set(knownfields.Header, knownfields.All)
 	if f.token != "" {
 		r.Header.Set("Authorization", "Bearer "+f.token)
 	}

@@ -71,6 +71,28 @@ resource "hoist_segment" "vip" {
 	require.Len(t, w.plan().changes, 2)
 }
 
+func TestFlag_DisablesAndEnablesRule(t *testing.T) {
+	w := newWorkspace(t)
+	w.writeConfig(`
+resource "hoist_flag" "beta" {
+  environment = "dev"
+  key         = "beta"
+  type        = "boolean"
+  rules       = jsonencode([{ id = "all", disabled = true, then = "on" }])
+  default     = jsonencode("off")
+}
+`)
+	w.apply()
+	require.Contains(t, w.flagJSON("beta"), `"disabled":true`)
+	w.replaceInConfig("disabled = true", "disabled = false")
+	w.apply()
+	require.NotContains(t, w.flagJSON("beta"), `"disabled"`)
+	require.Empty(t, w.plan().changes)
+
+	w.runCLI("flag", "rule", "disable", "beta", "all")
+	require.Len(t, w.plan().changes, 1)
+}
+
 func TestFlag_KeepsKill(t *testing.T) {
 	w := newWorkspace(t)
 	w.writeConfig(rolloutFlagsConfig)

@@ -133,9 +133,9 @@ func (t *translator) translateFlag(name string) {
 		t.Rule("after-experiment", t.Clock(evaluator.OpAfter, x.End.Time, now), t.Serve(importer.Value{}))
 	}
 	for i, r := range f.Targeting {
-		if !orZero(r.Disable) {
+		t.Rules(orZero(r.Disable), func() {
 			t.Rule(cmp.Or(string(r.Name), fmt.Sprint("rule-", i+1)), withDefaults(t.translateQuery(orZero(r.Query))), t.translateServe(r))
-		}
+		})
 	}
 	t.Default(t.translateServe(*f.DefaultRule))
 	t.Declare(f.Variations)

@@ -82,6 +82,10 @@ func (d *document) isComplete() bool { return len(d.Items) == 0 }
 
 // translate creates the variants of all flags before any rules, because a prerequisite names a variation of another flag by its index.
 func translate(b *importer.Builder, data []byte) error {
+	var message struct{ Data importer.Raw } // the event "put" of the stream wraps the SDK payload
+	if importer.Decode(data, &message) == nil && message.Data.Kind() == '{' {
+		data = message.Data
+	}
 	d := &document{flags: map[string]*flag{}}
 	if err := importer.Decode(data, d); err != nil {
 		return err
@@ -174,10 +178,9 @@ func (d *document) translateFlag(b *importer.Builder, key string, f *flag) {
 		f.out.Rule("targets-"+variant, t.condition(), evaluator.Serve{Variant: variant})
 	}
 	for i, r := range f.Rules {
-		if r.Disabled {
-			continue
-		}
-		f.out.Rule(cmp.Or(r.ID, fmt.Sprint("rule-", i+1)), d.translateClauses(f.out.Item, r.Clauses), f.translateServe(key, r))
+		f.out.Rules(r.Disabled, func() {
+			f.out.Rule(cmp.Or(r.ID, fmt.Sprint("rule-", i+1)), d.translateClauses(f.out.Item, r.Clauses), f.translateServe(key, r))
+		})
 	}
 	f.out.Default(f.translateServe(key, f.Fallthrough))
 }

@@ -129,8 +129,7 @@ func (d *document) mergeExport(b *importer.Builder, features map[string]*feature
 		segments[link.FeatureStrategyID] = append(segments[link.FeatureStrategyID], link.SegmentID)
 	}
 	for _, s := range d.FeatureStrategies {
-		// Unleash omits disabled strategies from the SDK payload, and SDKs treat a feature without strategies as on.
-		if f := features[s.FeatureName]; f != nil && !s.Disabled && cmp.Or(s.Environment, environment) == environment {
+		if f := features[s.FeatureName]; f != nil && cmp.Or(s.Environment, environment) == environment {
 			s.Name, s.Segments = cmp.Or(s.StrategyName, s.Name), append(s.Segments, segments[s.ID]...)
 			f.Strategies = append(f.Strategies, s)
 		}

@@ -40,9 +40,6 @@ func trimAll(texts []string) (out []string) {
 // translateStrategy returns the condition under which a strategy enables the feature. A segment that is missing from the SDK payload never
 // matches. In an export the reference is kept, so that the flag is excluded because of it.
 func (t *translator) translateStrategy(it *importer.Item, f *feature, s strategy) importer.Condition {
-	if s.Disabled {
-		return importer.Bool(false)
-	}
 	when := t.translateConstraints(it, s.Constraints)
 	for _, id := range s.Segments {
 		when = importer.And(when, importer.Bool(t.segments[id] || t.isExport), importer.InSegment(segmentName(id)))

@@ -87,16 +87,18 @@ func (t *translator) translateFeature(f *feature) {
 		out.Rule("needs-"+d.Feature, importer.Not(t.translateDependency(out, d)), off)
 	}
 	rest := off
-	if len(f.Strategies) == 0 {
+	// Unleash omits the disabled strategies of an export from the SDK payload.
+	if len(f.Strategies) == 0 || t.isExport && !slices.ContainsFunc(f.Strategies, func(s strategy) bool { return !s.Disabled }) {
 		rest = on
 	}
 	for i, s := range f.Strategies {
-		when := t.translateStrategy(out.Item, f, s)
-		if importer.IsTrue(when) && i == len(f.Strategies)-1 {
-			rest = on
-		} else {
-			out.Rule(s.id(i), when, on)
-		}
+		out.Rules(s.Disabled, func() {
+			if when := t.translateStrategy(out.Item, f, s); importer.IsTrue(when) && i == len(f.Strategies)-1 && !s.Disabled {
+				rest = on
+			} else {
+				out.Rule(s.id(i), when, on)
+			}
+		})
 	}
 	out.Default(rest)
 	if len(f.Variants) > 0 || slices.ContainsFunc(f.Strategies, func(s strategy) bool { return len(s.Variants) > 0 }) {
@@ -155,12 +157,14 @@ func (t *translator) variantFlag(f *feature) {
 	}
 	declareVariants(out, f.Variants)
 	for i, s := range f.Strategies[:last+1] {
-		if when := t.translateStrategy(out.Item, f, s); totalWeight(s.Variants) > 0 {
-			out.Rule(s.id(i), when,
-				addVariantRules(out, s.id(i), when, s.Variants, cmp.Or(s.parameter("groupId"), f.Name), s.parameter("stickiness")))
-		} else {
-			out.Rule(s.id(i), when, addVariantRules(out, s.id(i), when, f.Variants, f.Name, ""))
-		}
+		out.Rules(s.Disabled, func() {
+			if when := t.translateStrategy(out.Item, f, s); totalWeight(s.Variants) > 0 {
+				out.Rule(s.id(i), when,
+					addVariantRules(out, s.id(i), when, s.Variants, cmp.Or(s.parameter("groupId"), f.Name), s.parameter("stickiness")))
+			} else {
+				out.Rule(s.id(i), when, addVariantRules(out, s.id(i), when, f.Variants, f.Name, ""))
+			}
+		})
 	}
 	out.Default(addVariantRules(out, "variants", importer.Bool(true), f.Variants, f.Name, ""))
 }

@@ -70,6 +70,8 @@ type Change struct {
 	RevertedPromotionId string `protobuf:"bytes,29,opt,name=reverted_promotion_id,json=revertedPromotionId,proto3" json:"reverted_promotion_id,omitempty"`
 	// The guard that was requested for it, or that it started. Absent if there is neither.
 	Guard *ChangeGuard `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`
+	// While it is open: the keys of the first 1,000 flags that it writes.
+	WrittenFlags []string `protobuf:"bytes,31,rep,name=written_flags,json=writtenFlags,proto3" json:"written_flags,omitempty"`
 	// What applying it now would do to users, or what it did. Only Get sets it.
 	Effect *Effect `protobuf:"bytes,40,opt,name=effect,proto3" json:"effect,omitempty"`
 	// The warnings as data, in the same order.
@@ -316,6 +318,13 @@ func (x *Change) GetRevertedPromotionId() string {
 func (x *Change) GetGuard() *ChangeGuard {
 	if x != nil {
 		return x.Guard
+	}
+	return nil
+}
+
+func (x *Change) GetWrittenFlags() []string {
+	if x != nil {
+		return x.WrittenFlags
 	}
 	return nil
 }
@@ -742,7 +751,7 @@ type ChangeEvent struct {
 	Revision uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	At       *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
 	Actor    *Actor                 `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
-	// open, edit, validate, request-review, approve, request-changes, reject, apply, schedule, cancel, rollback, due.
+	// open, edit, validate, request-review, comment, approve, request-changes, reject, apply, schedule, cancel, rollback, due.
 	// A write to another object adds reset-approvals or block.
 	Move          string `protobuf:"bytes,4,opt,name=move,proto3" json:"move,omitempty"`
 	From          string `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`
@@ -1061,9 +1070,10 @@ func (x *ListChangesResponse) GetPosition() *Position {
 type MoveChangeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// approve, request-changes, reject, apply, schedule, cancel or request-review. request-review is possible whenever approve is.
+	// approve, request-changes, reject, apply, schedule, cancel, comment or request-review. request-review is possible whenever approve is,
+	// and comment while the request is open.
 	Move string `protobuf:"bytes,2,opt,name=move,proto3" json:"move,omitempty"`
-	// Required by reject and request-changes.
+	// Required by reject, request-changes and comment.
 	Comment string `protobuf:"bytes,3,opt,name=comment,proto3" json:"comment,omitempty"`
 	// The diff_hash that the caller reviewed; empty accepts the current diff.
 	DiffHash string `protobuf:"bytes,4,opt,name=diff_hash,json=diffHash,proto3" json:"diff_hash,omitempty"`
@@ -1220,7 +1230,7 @@ var File_hoist_v1_change_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_change_proto_rawDesc = "" +
 	"\n" +
-	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xa6\n" +
+	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xcb\n" +
 	"\n" +
 	"\x06Change\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
@@ -1255,7 +1265,8 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\bstart_at\x18\x1b \x01(\v2\x1a.google.protobuf.TimestampR\astartAt\x12#\n" +
 	"\rmissing_teams\x18\x1c \x03(\tR\fmissingTeams\x122\n" +
 	"\x15reverted_promotion_id\x18\x1d \x01(\tR\x13revertedPromotionId\x12+\n" +
-	"\x05guard\x18\x1e \x01(\v2\x15.hoist.v1.ChangeGuardR\x05guard\x12(\n" +
+	"\x05guard\x18\x1e \x01(\v2\x15.hoist.v1.ChangeGuardR\x05guard\x12#\n" +
+	"\rwritten_flags\x18\x1f \x03(\tR\fwrittenFlags\x12(\n" +
 	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\x12:\n" +
 	"\x0fwarning_details\x18) \x03(\v2\x11.hoist.v1.ProblemR\x0ewarningDetails\x124\n" +
 	"\fcause_detail\x18* \x01(\v2\x11.hoist.v1.ProblemR\vcauseDetail\"m\n" +

@@ -1962,8 +1962,11 @@ type MoveExperimentRequest struct {
 	// start, pause, resume, ship, keep or archive.
 	Move string `protobuf:"bytes,3,opt,name=move,proto3" json:"move,omitempty"`
 	// For ship: the variant to serve to all users.
-	Variant       string        `protobuf:"bytes,4,opt,name=variant,proto3" json:"variant,omitempty"`
-	Reason        string        `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	Variant string `protobuf:"bytes,4,opt,name=variant,proto3" json:"variant,omitempty"`
+	Reason  string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// For start: if the flag is disabled, the same write enables it, and sets its default and the controlled rule to
+	// the off variant, which must be the control.
+	Enable        bool          `protobuf:"varint,6,opt,name=enable,proto3" json:"enable,omitempty"`
 	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2032,6 +2035,13 @@ func (x *MoveExperimentRequest) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *MoveExperimentRequest) GetEnable() bool {
+	if x != nil {
+		return x.Enable
+	}
+	return false
 }
 
 func (x *MoveExperimentRequest) GetWrite() *WriteOptions {
@@ -2869,13 +2879,14 @@ const file_hoist_v1_experiment_proto_rawDesc = "" +
 	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\x81\x01\n" +
 	"\x17ListExperimentsResponse\x126\n" +
 	"\vexperiments\x18\x01 \x03(\v2\x14.hoist.v1.ExperimentR\vexperiments\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xbf\x01\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xd7\x01\n" +
 	"\x15MoveExperimentRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
 	"\x04move\x18\x03 \x01(\tR\x04move\x12\x18\n" +
 	"\avariant\x18\x04 \x01(\tR\avariant\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\x12,\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x16\n" +
+	"\x06enable\x18\x06 \x01(\bR\x06enable\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"{\n" +
 	"\x17DeleteExperimentRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +

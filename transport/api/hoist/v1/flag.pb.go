@@ -347,11 +347,14 @@ func (x *Prerequisite) GetVariants() []string {
 
 // Rule serves `then` to contexts for which every clause of `if` is true. An empty `if` always matches.
 type Rule struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Description   string                 `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
-	If            []*Clause              `protobuf:"bytes,3,rep,name=if,proto3" json:"if,omitempty"`
-	Then          *Serve                 `protobuf:"bytes,4,opt,name=then,proto3" json:"then,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Id          string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Description string                 `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
+	If          []*Clause              `protobuf:"bytes,3,rep,name=if,proto3" json:"if,omitempty"`
+	Then        *Serve                 `protobuf:"bytes,4,opt,name=then,proto3" json:"then,omitempty"`
+	// The rule is kept, but evaluations skip it and SDKs do not receive it. A Put that enables a disabled rule needs the header
+	// Hoist-Known-Fields: rules.disabled, because a client that does not know the field would drop it.
+	Disabled      bool `protobuf:"varint,5,opt,name=disabled,proto3" json:"disabled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -412,6 +415,13 @@ func (x *Rule) GetThen() *Serve {
 		return x.Then
 	}
 	return nil
+}
+
+func (x *Rule) GetDisabled() bool {
+	if x != nil {
+		return x.Disabled
+	}
+	return false
 }
 
 // Serve names a variant or a split, exactly one of the two.
@@ -1568,7 +1578,9 @@ type ListFlagsRequest struct {
 	PageToken string `protobuf:"bytes,10,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// A glob for keys: * matches any sequence of characters, ? one character; all other characters
 	// are literal.
-	KeyPattern    string       `protobuf:"bytes,11,opt,name=key_pattern,json=keyPattern,proto3" json:"key_pattern,omitempty"`
+	KeyPattern string `protobuf:"bytes,11,opt,name=key_pattern,json=keyPattern,proto3" json:"key_pattern,omitempty"`
+	// Only flags with an individual target, or a clause with the operator `in`, that lists this key.
+	Mentions      string       `protobuf:"bytes,12,opt,name=mentions,proto3" json:"mentions,omitempty"`
 	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1677,6 +1689,13 @@ func (x *ListFlagsRequest) GetPageToken() string {
 func (x *ListFlagsRequest) GetKeyPattern() string {
 	if x != nil {
 		return x.KeyPattern
+	}
+	return ""
+}
+
+func (x *ListFlagsRequest) GetMentions() string {
+	if x != nil {
+		return x.Mentions
 	}
 	return ""
 }
@@ -1871,10 +1890,12 @@ func (x *GetFlagResponse) GetPosition() *Position {
 }
 
 type PutFlagRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Environment   string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
-	Flag          *Flag                  `protobuf:"bytes,2,opt,name=flag,proto3" json:"flag,omitempty"`
-	Write         *WriteOptions          `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
+	Flag        *Flag                  `protobuf:"bytes,2,opt,name=flag,proto3" json:"flag,omitempty"`
+	// The end dates to set or to delete in the same write. Those of other targets stay.
+	TargetEnds    []*TargetEnd  `protobuf:"bytes,3,rep,name=target_ends,json=targetEnds,proto3" json:"target_ends,omitempty"`
+	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1923,6 +1944,13 @@ func (x *PutFlagRequest) GetFlag() *Flag {
 	return nil
 }
 
+func (x *PutFlagRequest) GetTargetEnds() []*TargetEnd {
+	if x != nil {
+		return x.TargetEnds
+	}
+	return nil
+}
+
 func (x *PutFlagRequest) GetWrite() *WriteOptions {
 	if x != nil {
 		return x.Write
@@ -1930,19 +1958,77 @@ func (x *PutFlagRequest) GetWrite() *WriteOptions {
 	return nil
 }
 
+// TargetEnd is the end date of an individual target. It is stored as a schedule with the action REMOVE_TARGET, which is deleted together
+// with the target.
+type TargetEnd struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The targeting key.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// When the target is removed. Absent: the target stays.
+	At            *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TargetEnd) Reset() {
+	*x = TargetEnd{}
+	mi := &file_hoist_v1_flag_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TargetEnd) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TargetEnd) ProtoMessage() {}
+
+func (x *TargetEnd) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_flag_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TargetEnd.ProtoReflect.Descriptor instead.
+func (*TargetEnd) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *TargetEnd) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *TargetEnd) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
 type SetEnabledRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Environment   string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
-	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	Enabled       bool                   `protobuf:"varint,3,opt,name=enabled,proto3" json:"enabled,omitempty"`
-	Write         *WriteOptions          `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
+	Key         string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Enabled     bool                   `protobuf:"varint,3,opt,name=enabled,proto3" json:"enabled,omitempty"`
+	// Instead of key: enables or disables several flags atomically.
+	Keys          []string      `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
+	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SetEnabledRequest) Reset() {
 	*x = SetEnabledRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[22]
+	mi := &file_hoist_v1_flag_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1954,7 +2040,7 @@ func (x *SetEnabledRequest) String() string {
 func (*SetEnabledRequest) ProtoMessage() {}
 
 func (x *SetEnabledRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[22]
+	mi := &file_hoist_v1_flag_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1967,7 +2053,7 @@ func (x *SetEnabledRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnabledRequest.ProtoReflect.Descriptor instead.
 func (*SetEnabledRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{22}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SetEnabledRequest) GetEnvironment() string {
@@ -1991,6 +2077,13 @@ func (x *SetEnabledRequest) GetEnabled() bool {
 	return false
 }
 
+func (x *SetEnabledRequest) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
 func (x *SetEnabledRequest) GetWrite() *WriteOptions {
 	if x != nil {
 		return x.Write
@@ -2010,7 +2103,7 @@ type SetArchivedRequest struct {
 
 func (x *SetArchivedRequest) Reset() {
 	*x = SetArchivedRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[23]
+	mi := &file_hoist_v1_flag_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2022,7 +2115,7 @@ func (x *SetArchivedRequest) String() string {
 func (*SetArchivedRequest) ProtoMessage() {}
 
 func (x *SetArchivedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[23]
+	mi := &file_hoist_v1_flag_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2035,7 +2128,7 @@ func (x *SetArchivedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchivedRequest.ProtoReflect.Descriptor instead.
 func (*SetArchivedRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{23}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SetArchivedRequest) GetEnvironment() string {
@@ -2079,7 +2172,7 @@ type EditTagsRequest struct {
 
 func (x *EditTagsRequest) Reset() {
 	*x = EditTagsRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[24]
+	mi := &file_hoist_v1_flag_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2091,7 +2184,7 @@ func (x *EditTagsRequest) String() string {
 func (*EditTagsRequest) ProtoMessage() {}
 
 func (x *EditTagsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[24]
+	mi := &file_hoist_v1_flag_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2104,7 +2197,7 @@ func (x *EditTagsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditTagsRequest.ProtoReflect.Descriptor instead.
 func (*EditTagsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{24}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *EditTagsRequest) GetEnvironment() string {
@@ -2162,7 +2255,7 @@ type KillRequest struct {
 
 func (x *KillRequest) Reset() {
 	*x = KillRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[25]
+	mi := &file_hoist_v1_flag_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2174,7 +2267,7 @@ func (x *KillRequest) String() string {
 func (*KillRequest) ProtoMessage() {}
 
 func (x *KillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[25]
+	mi := &file_hoist_v1_flag_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2187,7 +2280,7 @@ func (x *KillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRequest.ProtoReflect.Descriptor instead.
 func (*KillRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{25}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *KillRequest) GetEnvironment() string {
@@ -2261,7 +2354,7 @@ type UnkillRequest struct {
 
 func (x *UnkillRequest) Reset() {
 	*x = UnkillRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[26]
+	mi := &file_hoist_v1_flag_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2273,7 +2366,7 @@ func (x *UnkillRequest) String() string {
 func (*UnkillRequest) ProtoMessage() {}
 
 func (x *UnkillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[26]
+	mi := &file_hoist_v1_flag_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2286,7 +2379,7 @@ func (x *UnkillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnkillRequest.ProtoReflect.Descriptor instead.
 func (*UnkillRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{26}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *UnkillRequest) GetEnvironment() string {
@@ -2342,7 +2435,7 @@ type DeleteFlagRequest struct {
 
 func (x *DeleteFlagRequest) Reset() {
 	*x = DeleteFlagRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[27]
+	mi := &file_hoist_v1_flag_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2354,7 +2447,7 @@ func (x *DeleteFlagRequest) String() string {
 func (*DeleteFlagRequest) ProtoMessage() {}
 
 func (x *DeleteFlagRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[27]
+	mi := &file_hoist_v1_flag_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2367,7 +2460,7 @@ func (x *DeleteFlagRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFlagRequest.ProtoReflect.Descriptor instead.
 func (*DeleteFlagRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{27}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DeleteFlagRequest) GetEnvironment() string {
@@ -2405,7 +2498,7 @@ type FlagReceipt struct {
 
 func (x *FlagReceipt) Reset() {
 	*x = FlagReceipt{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[28]
+	mi := &file_hoist_v1_flag_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2417,7 +2510,7 @@ func (x *FlagReceipt) String() string {
 func (*FlagReceipt) ProtoMessage() {}
 
 func (x *FlagReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[28]
+	mi := &file_hoist_v1_flag_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2430,7 +2523,7 @@ func (x *FlagReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlagReceipt.ProtoReflect.Descriptor instead.
 func (*FlagReceipt) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{28}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *FlagReceipt) GetState() *FlagState {
@@ -2470,7 +2563,7 @@ type StaleRequest struct {
 
 func (x *StaleRequest) Reset() {
 	*x = StaleRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[29]
+	mi := &file_hoist_v1_flag_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2482,7 +2575,7 @@ func (x *StaleRequest) String() string {
 func (*StaleRequest) ProtoMessage() {}
 
 func (x *StaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[29]
+	mi := &file_hoist_v1_flag_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2495,7 +2588,7 @@ func (x *StaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaleRequest.ProtoReflect.Descriptor instead.
 func (*StaleRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{29}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StaleRequest) GetEnvironment() string {
@@ -2550,7 +2643,7 @@ type StaleResponse struct {
 
 func (x *StaleResponse) Reset() {
 	*x = StaleResponse{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[30]
+	mi := &file_hoist_v1_flag_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2562,7 +2655,7 @@ func (x *StaleResponse) String() string {
 func (*StaleResponse) ProtoMessage() {}
 
 func (x *StaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[30]
+	mi := &file_hoist_v1_flag_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2575,7 +2668,7 @@ func (x *StaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaleResponse.ProtoReflect.Descriptor instead.
 func (*StaleResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{30}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *StaleResponse) GetFlags() []*StaleFlag {
@@ -2639,7 +2732,7 @@ type StaleFlag struct {
 
 func (x *StaleFlag) Reset() {
 	*x = StaleFlag{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[31]
+	mi := &file_hoist_v1_flag_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2651,7 +2744,7 @@ func (x *StaleFlag) String() string {
 func (*StaleFlag) ProtoMessage() {}
 
 func (x *StaleFlag) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[31]
+	mi := &file_hoist_v1_flag_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2664,7 +2757,7 @@ func (x *StaleFlag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaleFlag.ProtoReflect.Descriptor instead.
 func (*StaleFlag) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{31}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *StaleFlag) GetKey() string {
@@ -2750,7 +2843,7 @@ type ConstantResult struct {
 
 func (x *ConstantResult) Reset() {
 	*x = ConstantResult{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[32]
+	mi := &file_hoist_v1_flag_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2762,7 +2855,7 @@ func (x *ConstantResult) String() string {
 func (*ConstantResult) ProtoMessage() {}
 
 func (x *ConstantResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[32]
+	mi := &file_hoist_v1_flag_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2775,7 +2868,7 @@ func (x *ConstantResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConstantResult.ProtoReflect.Descriptor instead.
 func (*ConstantResult) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{32}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ConstantResult) GetVariant() string {
@@ -2808,7 +2901,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[33]
+	mi := &file_hoist_v1_flag_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2820,7 +2913,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[33]
+	mi := &file_hoist_v1_flag_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2833,7 +2926,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{33}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *HistoryRequest) GetEnvironment() string {
@@ -2881,7 +2974,7 @@ type HistoryResponse struct {
 
 func (x *HistoryResponse) Reset() {
 	*x = HistoryResponse{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[34]
+	mi := &file_hoist_v1_flag_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2893,7 +2986,7 @@ func (x *HistoryResponse) String() string {
 func (*HistoryResponse) ProtoMessage() {}
 
 func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[34]
+	mi := &file_hoist_v1_flag_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2906,7 +2999,7 @@ func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryResponse.ProtoReflect.Descriptor instead.
 func (*HistoryResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{34}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *HistoryResponse) GetVersions() []*Version {
@@ -2936,7 +3029,7 @@ type RestoreRequest struct {
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[35]
+	mi := &file_hoist_v1_flag_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2948,7 +3041,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[35]
+	mi := &file_hoist_v1_flag_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2961,7 +3054,7 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{35}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RestoreRequest) GetEnvironment() string {
@@ -3031,12 +3124,13 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\v2\x16.google.protobuf.ValueR\x05value\">\n" +
 	"\fPrerequisite\x12\x12\n" +
 	"\x04flag\x18\x01 \x01(\tR\x04flag\x12\x1a\n" +
-	"\bvariants\x18\x02 \x03(\tR\bvariants\"\x7f\n" +
+	"\bvariants\x18\x02 \x03(\tR\bvariants\"\x9b\x01\n" +
 	"\x04Rule\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12 \n" +
 	"\x02if\x18\x03 \x03(\v2\x10.hoist.v1.ClauseR\x02if\x12#\n" +
-	"\x04then\x18\x04 \x01(\v2\x0f.hoist.v1.ServeR\x04then\"^\n" +
+	"\x04then\x18\x04 \x01(\v2\x0f.hoist.v1.ServeR\x04then\x12\x1a\n" +
+	"\bdisabled\x18\x05 \x01(\bR\bdisabled\"^\n" +
 	"\x05Serve\x12\x18\n" +
 	"\avariant\x18\x01 \x01(\tR\avariant\x12%\n" +
 	"\x05split\x18\x02 \x01(\v2\x0f.hoist.v1.SplitR\x05split\x12\x14\n" +
@@ -3134,7 +3228,7 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\x12\x16\n" +
 	"\x06edited\x18\x03 \x01(\tR\x06edited\x12\x16\n" +
-	"\x06stored\x18\x04 \x01(\tR\x06stored\"\x8e\x03\n" +
+	"\x06stored\x18\x04 \x01(\tR\x06stored\"\xaa\x03\n" +
 	"\x10ListFlagsRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x14\n" +
 	"\x05query\x18\x02 \x01(\tR\x05query\x12\x12\n" +
@@ -3149,7 +3243,8 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"page_token\x18\n" +
 	" \x01(\tR\tpageToken\x12\x1f\n" +
 	"\vkey_pattern\x18\v \x01(\tR\n" +
-	"keyPattern\x12)\n" +
+	"keyPattern\x12\x1a\n" +
+	"\bmentions\x18\f \x01(\tR\bmentions\x12)\n" +
 	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04readB\n" +
 	"\n" +
 	"\b_enabledB\t\n" +
@@ -3165,15 +3260,21 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x0fGetFlagResponse\x12)\n" +
 	"\x05state\x18\x01 \x01(\v2\x13.hoist.v1.FlagStateR\x05state\x122\n" +
 	"\btimeline\x18\x02 \x01(\v2\x16.hoist.v1.FlagTimelineR\btimeline\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\x84\x01\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xba\x01\n" +
 	"\x0ePutFlagRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\"\n" +
-	"\x04flag\x18\x02 \x01(\v2\x0e.hoist.v1.FlagR\x04flag\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\x8f\x01\n" +
+	"\x04flag\x18\x02 \x01(\v2\x0e.hoist.v1.FlagR\x04flag\x124\n" +
+	"\vtarget_ends\x18\x03 \x03(\v2\x13.hoist.v1.TargetEndR\n" +
+	"targetEnds\x12,\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"I\n" +
+	"\tTargetEnd\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12*\n" +
+	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xa3\x01\n" +
 	"\x11SetEnabledRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n" +
-	"\aenabled\x18\x03 \x01(\bR\aenabled\x12,\n" +
+	"\aenabled\x18\x03 \x01(\bR\aenabled\x12\x12\n" +
+	"\x04keys\x18\x04 \x03(\tR\x04keys\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\x92\x01\n" +
 	"\x12SetArchivedRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
@@ -3280,7 +3381,7 @@ func file_hoist_v1_flag_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_flag_proto_rawDescData
 }
 
-var file_hoist_v1_flag_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_hoist_v1_flag_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_hoist_v1_flag_proto_goTypes = []any{
 	(*Flag)(nil),                  // 0: hoist.v1.Flag
 	(*Variant)(nil),               // 1: hoist.v1.Variant
@@ -3304,129 +3405,132 @@ var file_hoist_v1_flag_proto_goTypes = []any{
 	(*GetFlagRequest)(nil),        // 19: hoist.v1.GetFlagRequest
 	(*GetFlagResponse)(nil),       // 20: hoist.v1.GetFlagResponse
 	(*PutFlagRequest)(nil),        // 21: hoist.v1.PutFlagRequest
-	(*SetEnabledRequest)(nil),     // 22: hoist.v1.SetEnabledRequest
-	(*SetArchivedRequest)(nil),    // 23: hoist.v1.SetArchivedRequest
-	(*EditTagsRequest)(nil),       // 24: hoist.v1.EditTagsRequest
-	(*KillRequest)(nil),           // 25: hoist.v1.KillRequest
-	(*UnkillRequest)(nil),         // 26: hoist.v1.UnkillRequest
-	(*DeleteFlagRequest)(nil),     // 27: hoist.v1.DeleteFlagRequest
-	(*FlagReceipt)(nil),           // 28: hoist.v1.FlagReceipt
-	(*StaleRequest)(nil),          // 29: hoist.v1.StaleRequest
-	(*StaleResponse)(nil),         // 30: hoist.v1.StaleResponse
-	(*StaleFlag)(nil),             // 31: hoist.v1.StaleFlag
-	(*ConstantResult)(nil),        // 32: hoist.v1.ConstantResult
-	(*HistoryRequest)(nil),        // 33: hoist.v1.HistoryRequest
-	(*HistoryResponse)(nil),       // 34: hoist.v1.HistoryResponse
-	(*RestoreRequest)(nil),        // 35: hoist.v1.RestoreRequest
-	nil,                           // 36: hoist.v1.Flag.AnnotationsEntry
-	nil,                           // 37: hoist.v1.Flag.MetadataEntry
-	(*structpb.Value)(nil),        // 38: google.protobuf.Value
-	(*timestamppb.Timestamp)(nil), // 39: google.protobuf.Timestamp
-	(*Problem)(nil),               // 40: hoist.v1.Problem
-	(*Actor)(nil),                 // 41: hoist.v1.Actor
-	(*ChangeOrigin)(nil),          // 42: hoist.v1.ChangeOrigin
-	(*Effect)(nil),                // 43: hoist.v1.Effect
-	(*ReadOptions)(nil),           // 44: hoist.v1.ReadOptions
-	(*Position)(nil),              // 45: hoist.v1.Position
-	(*WriteOptions)(nil),          // 46: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 47: hoist.v1.Receipt
+	(*TargetEnd)(nil),             // 22: hoist.v1.TargetEnd
+	(*SetEnabledRequest)(nil),     // 23: hoist.v1.SetEnabledRequest
+	(*SetArchivedRequest)(nil),    // 24: hoist.v1.SetArchivedRequest
+	(*EditTagsRequest)(nil),       // 25: hoist.v1.EditTagsRequest
+	(*KillRequest)(nil),           // 26: hoist.v1.KillRequest
+	(*UnkillRequest)(nil),         // 27: hoist.v1.UnkillRequest
+	(*DeleteFlagRequest)(nil),     // 28: hoist.v1.DeleteFlagRequest
+	(*FlagReceipt)(nil),           // 29: hoist.v1.FlagReceipt
+	(*StaleRequest)(nil),          // 30: hoist.v1.StaleRequest
+	(*StaleResponse)(nil),         // 31: hoist.v1.StaleResponse
+	(*StaleFlag)(nil),             // 32: hoist.v1.StaleFlag
+	(*ConstantResult)(nil),        // 33: hoist.v1.ConstantResult
+	(*HistoryRequest)(nil),        // 34: hoist.v1.HistoryRequest
+	(*HistoryResponse)(nil),       // 35: hoist.v1.HistoryResponse
+	(*RestoreRequest)(nil),        // 36: hoist.v1.RestoreRequest
+	nil,                           // 37: hoist.v1.Flag.AnnotationsEntry
+	nil,                           // 38: hoist.v1.Flag.MetadataEntry
+	(*structpb.Value)(nil),        // 39: google.protobuf.Value
+	(*timestamppb.Timestamp)(nil), // 40: google.protobuf.Timestamp
+	(*Problem)(nil),               // 41: hoist.v1.Problem
+	(*Actor)(nil),                 // 42: hoist.v1.Actor
+	(*ChangeOrigin)(nil),          // 43: hoist.v1.ChangeOrigin
+	(*Effect)(nil),                // 44: hoist.v1.Effect
+	(*ReadOptions)(nil),           // 45: hoist.v1.ReadOptions
+	(*Position)(nil),              // 46: hoist.v1.Position
+	(*WriteOptions)(nil),          // 47: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 48: hoist.v1.Receipt
 }
 var file_hoist_v1_flag_proto_depIdxs = []int32{
-	36, // 0: hoist.v1.Flag.annotations:type_name -> hoist.v1.Flag.AnnotationsEntry
-	37, // 1: hoist.v1.Flag.metadata:type_name -> hoist.v1.Flag.MetadataEntry
-	38, // 2: hoist.v1.Flag.value:type_name -> google.protobuf.Value
+	37, // 0: hoist.v1.Flag.annotations:type_name -> hoist.v1.Flag.AnnotationsEntry
+	38, // 1: hoist.v1.Flag.metadata:type_name -> hoist.v1.Flag.MetadataEntry
+	39, // 2: hoist.v1.Flag.value:type_name -> google.protobuf.Value
 	1,  // 3: hoist.v1.Flag.variants:type_name -> hoist.v1.Variant
 	2,  // 4: hoist.v1.Flag.prerequisites:type_name -> hoist.v1.Prerequisite
 	3,  // 5: hoist.v1.Flag.rules:type_name -> hoist.v1.Rule
 	4,  // 6: hoist.v1.Flag.default:type_name -> hoist.v1.Serve
-	38, // 7: hoist.v1.Flag.schema:type_name -> google.protobuf.Value
-	38, // 8: hoist.v1.Variant.value:type_name -> google.protobuf.Value
+	39, // 7: hoist.v1.Flag.schema:type_name -> google.protobuf.Value
+	39, // 8: hoist.v1.Variant.value:type_name -> google.protobuf.Value
 	8,  // 9: hoist.v1.Rule.if:type_name -> hoist.v1.Clause
 	4,  // 10: hoist.v1.Rule.then:type_name -> hoist.v1.Serve
 	5,  // 11: hoist.v1.Serve.split:type_name -> hoist.v1.Split
 	6,  // 12: hoist.v1.Split.weights:type_name -> hoist.v1.Weight
 	7,  // 13: hoist.v1.Split.ranges:type_name -> hoist.v1.Range
-	38, // 14: hoist.v1.Clause.values:type_name -> google.protobuf.Value
+	39, // 14: hoist.v1.Clause.values:type_name -> google.protobuf.Value
 	8,  // 15: hoist.v1.Clause.clauses:type_name -> hoist.v1.Clause
 	0,  // 16: hoist.v1.FlagState.flag:type_name -> hoist.v1.Flag
-	39, // 17: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
+	40, // 17: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
 	12, // 18: hoist.v1.FlagState.exposures:type_name -> hoist.v1.Exposure
-	40, // 19: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
-	41, // 20: hoist.v1.FlagState.updated_by:type_name -> hoist.v1.Actor
-	42, // 21: hoist.v1.FlagState.origin:type_name -> hoist.v1.ChangeOrigin
-	39, // 22: hoist.v1.FlagState.serves_from:type_name -> google.protobuf.Timestamp
+	41, // 19: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
+	42, // 20: hoist.v1.FlagState.updated_by:type_name -> hoist.v1.Actor
+	43, // 21: hoist.v1.FlagState.origin:type_name -> hoist.v1.ChangeOrigin
+	40, // 22: hoist.v1.FlagState.serves_from:type_name -> google.protobuf.Timestamp
 	11, // 23: hoist.v1.FlagTimeline.upcoming:type_name -> hoist.v1.UpcomingChange
-	39, // 24: hoist.v1.UpcomingChange.at:type_name -> google.protobuf.Timestamp
-	39, // 25: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
-	41, // 26: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
-	39, // 27: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
-	41, // 28: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
-	42, // 29: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
-	43, // 30: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
+	40, // 24: hoist.v1.UpcomingChange.at:type_name -> google.protobuf.Timestamp
+	40, // 25: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
+	42, // 26: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
+	40, // 27: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
+	42, // 28: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
+	43, // 29: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
+	44, // 30: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
 	0,  // 31: hoist.v1.MergeFlagRequest.base:type_name -> hoist.v1.Flag
 	0,  // 32: hoist.v1.MergeFlagRequest.edited:type_name -> hoist.v1.Flag
 	0,  // 33: hoist.v1.MergeFlagRequest.stored:type_name -> hoist.v1.Flag
 	0,  // 34: hoist.v1.MergeFlagResponse.flag:type_name -> hoist.v1.Flag
 	16, // 35: hoist.v1.MergeFlagResponse.conflicts:type_name -> hoist.v1.MergeConflict
-	44, // 36: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
+	45, // 36: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
 	9,  // 37: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
-	45, // 38: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
-	44, // 39: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
+	46, // 38: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
+	45, // 39: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
 	9,  // 40: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
 	10, // 41: hoist.v1.GetFlagResponse.timeline:type_name -> hoist.v1.FlagTimeline
-	45, // 42: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
+	46, // 42: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
 	0,  // 43: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
-	46, // 44: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	46, // 45: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
-	46, // 46: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
-	46, // 47: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
-	46, // 48: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
-	46, // 49: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
-	46, // 50: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	9,  // 51: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
-	47, // 52: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
-	44, // 53: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
-	31, // 54: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
-	45, // 55: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
-	39, // 56: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
-	32, // 57: hoist.v1.StaleFlag.constant:type_name -> hoist.v1.ConstantResult
-	38, // 58: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
-	44, // 59: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	13, // 60: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
-	45, // 61: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
-	46, // 62: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
-	38, // 63: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
-	29, // 64: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
-	17, // 65: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
-	19, // 66: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
-	21, // 67: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
-	22, // 68: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
-	23, // 69: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
-	24, // 70: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
-	25, // 71: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
-	26, // 72: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
-	27, // 73: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
-	33, // 74: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
-	35, // 75: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
-	14, // 76: hoist.v1.FlagService.Merge:input_type -> hoist.v1.MergeFlagRequest
-	30, // 77: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
-	18, // 78: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
-	20, // 79: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
-	28, // 80: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
-	28, // 81: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
-	28, // 82: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
-	28, // 83: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
-	28, // 84: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
-	28, // 85: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
-	28, // 86: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
-	34, // 87: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
-	28, // 88: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
-	15, // 89: hoist.v1.FlagService.Merge:output_type -> hoist.v1.MergeFlagResponse
-	77, // [77:90] is the sub-list for method output_type
-	64, // [64:77] is the sub-list for method input_type
-	64, // [64:64] is the sub-list for extension type_name
-	64, // [64:64] is the sub-list for extension extendee
-	0,  // [0:64] is the sub-list for field type_name
+	22, // 44: hoist.v1.PutFlagRequest.target_ends:type_name -> hoist.v1.TargetEnd
+	47, // 45: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	40, // 46: hoist.v1.TargetEnd.at:type_name -> google.protobuf.Timestamp
+	47, // 47: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
+	47, // 48: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
+	47, // 49: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
+	47, // 50: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
+	47, // 51: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
+	47, // 52: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	9,  // 53: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
+	48, // 54: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
+	45, // 55: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
+	32, // 56: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
+	46, // 57: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
+	40, // 58: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
+	33, // 59: hoist.v1.StaleFlag.constant:type_name -> hoist.v1.ConstantResult
+	39, // 60: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
+	45, // 61: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	13, // 62: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
+	46, // 63: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
+	47, // 64: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
+	39, // 65: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
+	30, // 66: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
+	17, // 67: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
+	19, // 68: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
+	21, // 69: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
+	23, // 70: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
+	24, // 71: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
+	25, // 72: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
+	26, // 73: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
+	27, // 74: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
+	28, // 75: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
+	34, // 76: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
+	36, // 77: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
+	14, // 78: hoist.v1.FlagService.Merge:input_type -> hoist.v1.MergeFlagRequest
+	31, // 79: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
+	18, // 80: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
+	20, // 81: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
+	29, // 82: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
+	29, // 83: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
+	29, // 84: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
+	29, // 85: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
+	29, // 86: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
+	29, // 87: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
+	29, // 88: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
+	35, // 89: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
+	29, // 90: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
+	15, // 91: hoist.v1.FlagService.Merge:output_type -> hoist.v1.MergeFlagResponse
+	79, // [79:92] is the sub-list for method output_type
+	66, // [66:79] is the sub-list for method input_type
+	66, // [66:66] is the sub-list for extension type_name
+	66, // [66:66] is the sub-list for extension extendee
+	0,  // [0:66] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_flag_proto_init() }
@@ -3443,7 +3547,7 @@ func file_hoist_v1_flag_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_flag_proto_rawDesc), len(file_hoist_v1_flag_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   38,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -26,7 +26,7 @@ const (
 type Guard struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// RUNNING, PASSED, REVERTED, CONFLICT (a metric failed, but the write was not reverted), NO_DATA, INCONCLUSIVE, CANCELLED,
+	// RUNNING, PASSED, REVERTED, CONFLICT (a metric failed, but the write was not completely reverted), NO_DATA, INCONCLUSIVE, CANCELLED,
 	// NOT_MEASURED (no metric failed, but users could not get the write or a part of it yet) or ACCEPTED.
 	Status      string `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
 	Environment string `protobuf:"bytes,3,opt,name=environment,proto3" json:"environment,omitempty"`
@@ -61,8 +61,14 @@ type Guard struct {
 	Unverified bool `protobuf:"varint,20,opt,name=unverified,proto3" json:"unverified,omitempty"`
 	// Set while a metric's measurements are overdue, such as on a full disk: the time of its last recorded measurement.
 	UnrecordedSince *timestamppb.Timestamp `protobuf:"bytes,21,opt,name=unrecorded_since,json=unrecordedSince,proto3" json:"unrecorded_since,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The status for operators: running, passed, reverted, unverified or failing-and-live.
+	Outcome string `protobuf:"bytes,22,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	// The one command that an operator should run next, without connection options. Empty if none is needed.
+	NextCommand string `protobuf:"bytes,23,opt,name=next_command,json=nextCommand,proto3" json:"next_command,omitempty"`
+	// What that command is for, such as "to revert the write".
+	NextPurpose   string `protobuf:"bytes,24,opt,name=next_purpose,json=nextPurpose,proto3" json:"next_purpose,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Guard) Reset() {
@@ -240,6 +246,27 @@ func (x *Guard) GetUnrecordedSince() *timestamppb.Timestamp {
 		return x.UnrecordedSince
 	}
 	return nil
+}
+
+func (x *Guard) GetOutcome() string {
+	if x != nil {
+		return x.Outcome
+	}
+	return ""
+}
+
+func (x *Guard) GetNextCommand() string {
+	if x != nil {
+		return x.NextCommand
+	}
+	return ""
+}
+
+func (x *Guard) GetNextPurpose() string {
+	if x != nil {
+		return x.NextPurpose
+	}
+	return ""
 }
 
 type GetGuardRequest struct {
@@ -776,7 +803,7 @@ var File_hoist_v1_guard_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_guard_proto_rawDesc = "" +
 	"\n" +
-	"\x14hoist/v1/guard.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xfd\x05\n" +
+	"\x14hoist/v1/guard.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xdd\x06\n" +
 	"\x05Guard\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12 \n" +
@@ -802,7 +829,10 @@ const file_hoist_v1_guard_proto_rawDesc = "" +
 	"\n" +
 	"unverified\x18\x14 \x01(\bR\n" +
 	"unverified\x12E\n" +
-	"\x10unrecorded_since\x18\x15 \x01(\v2\x1a.google.protobuf.TimestampR\x0funrecordedSince\"L\n" +
+	"\x10unrecorded_since\x18\x15 \x01(\v2\x1a.google.protobuf.TimestampR\x0funrecordedSince\x12\x18\n" +
+	"\aoutcome\x18\x16 \x01(\tR\aoutcome\x12!\n" +
+	"\fnext_command\x18\x17 \x01(\tR\vnextCommand\x12!\n" +
+	"\fnext_purpose\x18\x18 \x01(\tR\vnextPurpose\"L\n" +
 	"\x0fGetGuardRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12)\n" +
 	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"i\n" +

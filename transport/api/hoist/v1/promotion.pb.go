@@ -76,6 +76,8 @@ type Promotion struct {
 	// As in CreatePromotionRequest.
 	KeepSegments    bool     `protobuf:"varint,34,opt,name=keep_segments,json=keepSegments,proto3" json:"keep_segments,omitempty"`
 	ReplaceSegments []string `protobuf:"bytes,35,rep,name=replace_segments,json=replaceSegments,proto3" json:"replace_segments,omitempty"`
+	// While it is scheduled: as in Change.written_flags.
+	WrittenFlags []string `protobuf:"bytes,36,rep,name=written_flags,json=writtenFlags,proto3" json:"written_flags,omitempty"`
 	// What executing it now would do to users, what it did, or what its requested rollback would do. Only Get sets it.
 	Effect *Effect `protobuf:"bytes,40,opt,name=effect,proto3" json:"effect,omitempty"`
 	// The warnings as data, in the same order.
@@ -355,6 +357,13 @@ func (x *Promotion) GetKeepSegments() bool {
 func (x *Promotion) GetReplaceSegments() []string {
 	if x != nil {
 		return x.ReplaceSegments
+	}
+	return nil
+}
+
+func (x *Promotion) GetWrittenFlags() []string {
+	if x != nil {
+		return x.WrittenFlags
 	}
 	return nil
 }
@@ -1429,7 +1438,7 @@ var File_hoist_v1_promotion_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\n" +
-	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\x89\f\n" +
+	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\xae\f\n" +
 	"\tPromotion\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12-\n" +
@@ -1472,7 +1481,8 @@ const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\rmissing_teams\x18  \x03(\tR\fmissingTeams\x12,\n" +
 	"\x12rollback_change_id\x18! \x01(\tR\x10rollbackChangeId\x12#\n" +
 	"\rkeep_segments\x18\" \x01(\bR\fkeepSegments\x12)\n" +
-	"\x10replace_segments\x18# \x03(\tR\x0freplaceSegments\x12(\n" +
+	"\x10replace_segments\x18# \x03(\tR\x0freplaceSegments\x12#\n" +
+	"\rwritten_flags\x18$ \x03(\tR\fwrittenFlags\x12(\n" +
 	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\x12:\n" +
 	"\x0fwarning_details\x18) \x03(\v2\x11.hoist.v1.ProblemR\x0ewarningDetails\"\xfe\x01\n" +
 	"\x13PromotionValidation\x12\x14\n" +

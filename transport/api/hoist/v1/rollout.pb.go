@@ -2060,8 +2060,8 @@ type StartRolloutRequest struct {
 	// Replace a live rollout that controls the same default or rule.
 	Supersede    bool           `protobuf:"varint,3,opt,name=supersede,proto3" json:"supersede,omitempty"`
 	FromTemplate *TemplateStart `protobuf:"bytes,4,opt,name=from_template,json=fromTemplate,proto3" json:"from_template,omitempty"`
-	// If the flag is disabled, the same write enables it and sets its default to the off variant, so
-	// that the default serves the candidate only through the rollout. The plan must control the default.
+	// If the flag is disabled, the same write enables it, and sets its default and the controlled rule to
+	// the off variant, so that they serve the candidate only through the rollout.
 	Enable        bool          `protobuf:"varint,5,opt,name=enable,proto3" json:"enable,omitempty"`
 	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -30,7 +30,8 @@ type Route struct {
 	Flag  string                 `protobuf:"bytes,2,opt,name=flag,proto3" json:"flag,omitempty"`
 	// The request field that identifies the user: a header such as X-User, or cookie:NAME.
 	User string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
-	// The first target also receives unlisted variants and requests without a user.
+	// Each variant that the flag's default serves needs a target. In the response to Report, the server adds a target
+	// for an off variant that has none.
 	Targets []*RouteTarget `protobuf:"bytes,4,rep,name=targets,proto3" json:"targets,omitempty"`
 	// While the flag is on, matches take precedence over the split. The first match wins.
 	Matches []*RouteMatch `protobuf:"bytes,13,rep,name=matches,proto3" json:"matches,omitempty"`
@@ -48,7 +49,9 @@ type Route struct {
 	Problem string         `protobuf:"bytes,11,opt,name=problem,proto3" json:"problem,omitempty"`
 	Outputs []*RouteOutput `protobuf:"bytes,12,rep,name=outputs,proto3" json:"outputs,omitempty"`
 	// How often edges should report proxy counters. Unset while no rollout uses them.
-	CountEvery    *durationpb.Duration `protobuf:"bytes,14,opt,name=count_every,json=countEvery,proto3" json:"count_every,omitempty"`
+	CountEvery *durationpb.Duration `protobuf:"bytes,14,opt,name=count_every,json=countEvery,proto3" json:"count_every,omitempty"`
+	// The variants without a target that get traffic, or that a kill would serve.
+	Warnings      []*Problem `protobuf:"bytes,15,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -177,6 +180,13 @@ func (x *Route) GetOutputs() []*RouteOutput {
 func (x *Route) GetCountEvery() *durationpb.Duration {
 	if x != nil {
 		return x.CountEvery
+	}
+	return nil
+}
+
+func (x *Route) GetWarnings() []*Problem {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -1149,7 +1159,7 @@ var File_hoist_v1_route_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_route_proto_rawDesc = "" +
 	"\n" +
-	"\x14hoist/v1/route.proto\x12\bhoist.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xa3\x04\n" +
+	"\x14hoist/v1/route.proto\x12\bhoist.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xd2\x04\n" +
 	"\x05Route\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04flag\x18\x02 \x01(\tR\x04flag\x12\x12\n" +
@@ -1168,7 +1178,8 @@ const file_hoist_v1_route_proto_rawDesc = "" +
 	"\aproblem\x18\v \x01(\tR\aproblem\x12/\n" +
 	"\aoutputs\x18\f \x03(\v2\x15.hoist.v1.RouteOutputR\aoutputs\x12:\n" +
 	"\vcount_every\x18\x0e \x01(\v2\x19.google.protobuf.DurationR\n" +
-	"countEvery\"L\n" +
+	"countEvery\x12-\n" +
+	"\bwarnings\x18\x0f \x03(\v2\x11.hoist.v1.ProblemR\bwarnings\"L\n" +
 	"\n" +
 	"RouteMatch\x12\x0e\n" +
 	"\x02on\x18\x01 \x01(\tR\x02on\x12\x14\n" +
@@ -1276,10 +1287,11 @@ var file_hoist_v1_route_proto_goTypes = []any{
 	(*Actor)(nil),                 // 17: hoist.v1.Actor
 	(*timestamppb.Timestamp)(nil), // 18: google.protobuf.Timestamp
 	(*durationpb.Duration)(nil),   // 19: google.protobuf.Duration
-	(*WriteOptions)(nil),          // 20: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 21: hoist.v1.Receipt
-	(*ReadOptions)(nil),           // 22: hoist.v1.ReadOptions
-	(*Position)(nil),              // 23: hoist.v1.Position
+	(*Problem)(nil),               // 20: hoist.v1.Problem
+	(*WriteOptions)(nil),          // 21: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 22: hoist.v1.Receipt
+	(*ReadOptions)(nil),           // 23: hoist.v1.ReadOptions
+	(*Position)(nil),              // 24: hoist.v1.Position
 }
 var file_hoist_v1_route_proto_depIdxs = []int32{
 	2,  // 0: hoist.v1.Route.targets:type_name -> hoist.v1.RouteTarget
@@ -1289,41 +1301,42 @@ var file_hoist_v1_route_proto_depIdxs = []int32{
 	3,  // 4: hoist.v1.Route.wanted:type_name -> hoist.v1.RouteShare
 	4,  // 5: hoist.v1.Route.outputs:type_name -> hoist.v1.RouteOutput
 	19, // 6: hoist.v1.Route.count_every:type_name -> google.protobuf.Duration
-	3,  // 7: hoist.v1.RouteOutput.applied:type_name -> hoist.v1.RouteShare
-	18, // 8: hoist.v1.RouteOutput.reported_at:type_name -> google.protobuf.Timestamp
-	5,  // 9: hoist.v1.RouteOutput.traffic:type_name -> hoist.v1.RouteTraffic
-	18, // 10: hoist.v1.RouteTraffic.until:type_name -> google.protobuf.Timestamp
-	6,  // 11: hoist.v1.RouteTraffic.counts:type_name -> hoist.v1.RouteCount
-	0,  // 12: hoist.v1.PutRouteRequest.route:type_name -> hoist.v1.Route
-	20, // 13: hoist.v1.PutRouteRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 14: hoist.v1.RouteReceipt.route:type_name -> hoist.v1.Route
-	21, // 15: hoist.v1.RouteReceipt.receipt:type_name -> hoist.v1.Receipt
-	22, // 16: hoist.v1.GetRouteRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 17: hoist.v1.GetRouteResponse.route:type_name -> hoist.v1.Route
-	23, // 18: hoist.v1.GetRouteResponse.position:type_name -> hoist.v1.Position
-	22, // 19: hoist.v1.ListRoutesRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 20: hoist.v1.ListRoutesResponse.routes:type_name -> hoist.v1.Route
-	23, // 21: hoist.v1.ListRoutesResponse.position:type_name -> hoist.v1.Position
-	20, // 22: hoist.v1.DeleteRouteRequest.write:type_name -> hoist.v1.WriteOptions
-	15, // 23: hoist.v1.ReportRoutesRequest.reports:type_name -> hoist.v1.RouteReport
-	4,  // 24: hoist.v1.RouteReport.output:type_name -> hoist.v1.RouteOutput
-	0,  // 25: hoist.v1.ReportRoutesResponse.routes:type_name -> hoist.v1.Route
-	23, // 26: hoist.v1.ReportRoutesResponse.position:type_name -> hoist.v1.Position
-	7,  // 27: hoist.v1.RouteService.Put:input_type -> hoist.v1.PutRouteRequest
-	9,  // 28: hoist.v1.RouteService.Get:input_type -> hoist.v1.GetRouteRequest
-	11, // 29: hoist.v1.RouteService.List:input_type -> hoist.v1.ListRoutesRequest
-	13, // 30: hoist.v1.RouteService.Delete:input_type -> hoist.v1.DeleteRouteRequest
-	14, // 31: hoist.v1.RouteService.Report:input_type -> hoist.v1.ReportRoutesRequest
-	8,  // 32: hoist.v1.RouteService.Put:output_type -> hoist.v1.RouteReceipt
-	10, // 33: hoist.v1.RouteService.Get:output_type -> hoist.v1.GetRouteResponse
-	12, // 34: hoist.v1.RouteService.List:output_type -> hoist.v1.ListRoutesResponse
-	8,  // 35: hoist.v1.RouteService.Delete:output_type -> hoist.v1.RouteReceipt
-	16, // 36: hoist.v1.RouteService.Report:output_type -> hoist.v1.ReportRoutesResponse
-	32, // [32:37] is the sub-list for method output_type
-	27, // [27:32] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	20, // 7: hoist.v1.Route.warnings:type_name -> hoist.v1.Problem
+	3,  // 8: hoist.v1.RouteOutput.applied:type_name -> hoist.v1.RouteShare
+	18, // 9: hoist.v1.RouteOutput.reported_at:type_name -> google.protobuf.Timestamp
+	5,  // 10: hoist.v1.RouteOutput.traffic:type_name -> hoist.v1.RouteTraffic
+	18, // 11: hoist.v1.RouteTraffic.until:type_name -> google.protobuf.Timestamp
+	6,  // 12: hoist.v1.RouteTraffic.counts:type_name -> hoist.v1.RouteCount
+	0,  // 13: hoist.v1.PutRouteRequest.route:type_name -> hoist.v1.Route
+	21, // 14: hoist.v1.PutRouteRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 15: hoist.v1.RouteReceipt.route:type_name -> hoist.v1.Route
+	22, // 16: hoist.v1.RouteReceipt.receipt:type_name -> hoist.v1.Receipt
+	23, // 17: hoist.v1.GetRouteRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 18: hoist.v1.GetRouteResponse.route:type_name -> hoist.v1.Route
+	24, // 19: hoist.v1.GetRouteResponse.position:type_name -> hoist.v1.Position
+	23, // 20: hoist.v1.ListRoutesRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 21: hoist.v1.ListRoutesResponse.routes:type_name -> hoist.v1.Route
+	24, // 22: hoist.v1.ListRoutesResponse.position:type_name -> hoist.v1.Position
+	21, // 23: hoist.v1.DeleteRouteRequest.write:type_name -> hoist.v1.WriteOptions
+	15, // 24: hoist.v1.ReportRoutesRequest.reports:type_name -> hoist.v1.RouteReport
+	4,  // 25: hoist.v1.RouteReport.output:type_name -> hoist.v1.RouteOutput
+	0,  // 26: hoist.v1.ReportRoutesResponse.routes:type_name -> hoist.v1.Route
+	24, // 27: hoist.v1.ReportRoutesResponse.position:type_name -> hoist.v1.Position
+	7,  // 28: hoist.v1.RouteService.Put:input_type -> hoist.v1.PutRouteRequest
+	9,  // 29: hoist.v1.RouteService.Get:input_type -> hoist.v1.GetRouteRequest
+	11, // 30: hoist.v1.RouteService.List:input_type -> hoist.v1.ListRoutesRequest
+	13, // 31: hoist.v1.RouteService.Delete:input_type -> hoist.v1.DeleteRouteRequest
+	14, // 32: hoist.v1.RouteService.Report:input_type -> hoist.v1.ReportRoutesRequest
+	8,  // 33: hoist.v1.RouteService.Put:output_type -> hoist.v1.RouteReceipt
+	10, // 34: hoist.v1.RouteService.Get:output_type -> hoist.v1.GetRouteResponse
+	12, // 35: hoist.v1.RouteService.List:output_type -> hoist.v1.ListRoutesResponse
+	8,  // 36: hoist.v1.RouteService.Delete:output_type -> hoist.v1.RouteReceipt
+	16, // 37: hoist.v1.RouteService.Report:output_type -> hoist.v1.ReportRoutesResponse
+	33, // [33:38] is the sub-list for method output_type
+	28, // [28:33] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_route_proto_init() }

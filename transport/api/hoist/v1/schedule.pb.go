@@ -34,10 +34,10 @@ type Schedule struct {
 	Flag        string `protobuf:"bytes,4,opt,name=flag,proto3" json:"flag,omitempty"`
 	// The rule whose result the schedule replaces; empty for the flag's default.
 	Rule string `protobuf:"bytes,5,opt,name=rule,proto3" json:"rule,omitempty"`
-	// ENABLE, DISABLE, SET_VALUE or SET_PERCENTAGE.
+	// ENABLE, DISABLE, SET_VALUE, SET_PERCENTAGE, or REMOVE_TARGET: the end date of an individual target, which is always permanent.
 	Action string `protobuf:"bytes,6,opt,name=action,proto3" json:"action,omitempty"`
 	// SET_VALUE: key of a variant, or the value of a config. SET_PERCENTAGE: key of the variant that
-	// receives the percentage, if that is ambiguous.
+	// receives the percentage, if that is ambiguous. REMOVE_TARGET: the targeting key.
 	TargetValue *structpb.Value `protobuf:"bytes,7,opt,name=target_value,json=targetValue,proto3" json:"target_value,omitempty"`
 	// SET_PERCENTAGE: 0 to 100, up to three decimals.
 	TargetPercentage float64                `protobuf:"fixed64,8,opt,name=target_percentage,json=targetPercentage,proto3" json:"target_percentage,omitempty"`

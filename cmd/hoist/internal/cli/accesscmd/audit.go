@@ -2,6 +2,7 @@ package accesscmd
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -103,6 +104,11 @@ func auditListCommand(a *command.App) *cobra.Command {
 			response, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Filter: filter, Newest: true, Before: before, Limit: limit})
 			if err != nil {
 				return err
+			}
+			if len(response.GetRows()) == 0 {
+				if err := cmp.Or(checkAuditVerb(a, filter.GetVerb()), checkAuditEnvironment(ctx, n, filter.GetEnvironment())); err != nil {
+					return err
+				}
 			}
 			slices.Reverse(response.Rows) // the server returns a page in log order
 			v := output.View{

@@ -293,7 +293,7 @@ func noteMissingUse(a *command.App, missingServers []string, tokens []*hoistv1.T
 			strings.Join(missingServers, ", "))
 	}
 	isEdge := func(t *hoistv1.Token) bool { return t.GetKind() == string(model.TokenEdge) }
-	if (a.Output == "table" || a.Output == "wide") && slices.ContainsFunc(tokens, isEdge) {
+	if a.ShowsTable() && slices.ContainsFunc(tokens, isEdge) {
 		a.Notef("note: LAST USED does not cover requests to edges; hoist clients lists the SDKs that are connected to them")
 	}
 }

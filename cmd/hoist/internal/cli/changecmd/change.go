@@ -3,6 +3,7 @@ package changecmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,15 +19,30 @@ import (
 
 // Change returns the "hoist change" command.
 func Change(a *command.App) *cobra.Command {
-	c := command.Noun("change", "Manage change requests: writes that require approval",
-		"  hoist change list --open\n  hoist change approve ID", []string{"changes"},
-		changeOpenCommand(a), changeEditCommand(a), changeListCommand(a), changeGetCommand(a), requestReviewCommand(a),
+	c := command.Noun(
+		"change",
+		"Manage change requests: writes that require approval",
+		"  hoist change list --open\n  hoist change approve ID",
+		[]string{"changes"},
+		changeOpenCommand(a),
+		changeEditCommand(a),
+		changeListCommand(a),
+		changeGetCommand(a),
+		requestReviewCommand(a),
+		transitionCommand(
+			a,
+			changeWorkflow,
+			"comment",
+			"Comment on a change request without a verdict; requires --comment",
+			"commented on",
+		),
 		transitionCommand(a, changeWorkflow, "approve", "Approve the diff of a change request; its author cannot approve it", "approved"),
 		transitionCommand(a, changeWorkflow, "request-changes", "Return a change request to its author; requires --comment", "sent back"),
 		transitionCommand(a, changeWorkflow, "reject", "Reject a change request; requires --comment", "rejected"),
 		transitionCommand(a, changeWorkflow, "apply", "Apply an approved change request", "applied"),
 		scheduleTransitionCommand(a, changeWorkflow, "Apply an approved change request at a given time"),
-		transitionCommand(a, changeWorkflow, "cancel", "Cancel a change request that has not been applied", "cancelled"))
+		transitionCommand(a, changeWorkflow, "cancel", "Cancel a change request that has not been applied", "cancelled"),
+	)
 	c.Long = `Flags in a protected environment (by default, production) cannot be edited directly. An edit waits in a change request until it has enough
 approvals, and is then applied atomically. Every command that a policy can reject opens a change request with --change TITLE:
 
@@ -36,7 +52,7 @@ approvals, and is then applied atomically. Every command that a policy can rejec
 
 With --start-at TIME, the approvers review the time too, and the last approval schedules the request.
 
-Concurrent edits are never overwritten: apply fails and shows both values, and the change request must be edited.`
+A request is merged with later edits of other values. If both set the same value differently, apply fails, and the request must be edited.`
 	return c
 }
 
@@ -197,6 +213,9 @@ func showChangeRequest(a *command.App, c *hoistv1.Change) {
 	a.Print("opened by %s at %s, based on revision %d\n", output.ActorName(c.GetAuthor()),
 		output.Time(c.GetCreatedAt()), c.GetBaseRevision())
 	showNotes(a, c.GetNotes())
+	for _, line := range commentLines(c.GetEvents()) {
+		a.Print("comment by %s\n", line)
+	}
 	showReviewers(a, c.GetReviewers())
 	showApprovals(a, c.GetApprovals(), c.GetRequiredApprovals())
 	showMissingTeams(a, c.GetMissingTeams())
@@ -251,8 +270,21 @@ func showMissingTeams(a *command.App, teams []string) {
 	}
 }
 
+// commentLines returns the comments that were added without a verdict, oldest first.
+func commentLines(events []*hoistv1.ChangeEvent) (lines []string) {
+	for _, e := range events {
+		if isComment(e) {
+			lines = append(lines, output.ActorName(e.GetActor())+": "+strings.Join(strings.Fields(e.GetComment()), " "))
+		}
+	}
+	return lines
+}
+
+func isComment(e *hoistv1.ChangeEvent) bool { return e.GetMove() == string(fsm.ChangeActionComment) }
+
 // resetCauseText words why a change request has lost its approvals, until it is approved or edited again.
 func resetCauseText(events []*hoistv1.ChangeEvent) string {
+	events = slices.DeleteFunc(slices.Clone(events), isComment)
 	if len(events) == 0 || events[len(events)-1].GetMove() != "reset-approvals" {
 		return ""
 	}

@@ -400,7 +400,7 @@ func promotionRollbackCommand(a *command.App) *cobra.Command {
 	var force bool
 	c := &cobra.Command{
 		Use:   "rollback ID",
-		Short: "Restore the definitions from before a promotion",
+		Short: "Revert a promotion",
 		Args:  command.Takes("ID"),
 		Long: `Atomically restore the definitions from before a promotion, including splits, so that users get their earlier variants again. An operator can
 roll back alone. Otherwise the command opens a change request, which needs as many approvals as a promotion. Approvers review it with

@@ -20,6 +20,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/restore"
+	"github.com/hoistflags/hoist/internal/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -57,19 +58,15 @@ Before it asks, the command lists the kills, freezes and tokens that would end, 
 	})
 }
 
-// The state versions of the first releases whose servers know the options of a restore. Older ones ignore them.
-const (
-	restoreOptionsVersion  = 5
-	keepMitigationsVersion = 6
-)
-
 // checkSupported rejects options that a server would ignore.
 func (o restoreOptions) checkSupported(status *hoistv1.ClusterStatusResponse) error {
-	switch version := max(status.GetClusterVersion(), status.GetNextVersion()); {
-	case o.Options != (restore.Options{}) && version < restoreOptionsVersion:
+	version := max(status.GetClusterVersion(), status.GetNextVersion())
+	knowsOptions, knowsMitigations := version >= stateversion.RestoreOptions, version >= stateversion.KeptMitigations
+	switch {
+	case o.Options != (restore.Options{}) && !knowsOptions:
 		return failure.New("finish the upgrade, or restore without these options",
 			"--keep-kills, --keep-mitigations and --freeze need this release on all servers; nothing was changed")
-	case o.KeepMitigations && version < keepMitigationsVersion:
+	case o.KeepMitigations && !knowsMitigations:
 		return failure.New("finish the upgrade, or use --keep-kills",
 			"--keep-mitigations needs this release on all servers; nothing was changed")
 	}

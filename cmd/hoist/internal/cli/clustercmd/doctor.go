@@ -140,7 +140,21 @@ func diagnose(ctx context.Context, a *command.App, n *remote.Node) ([]cluster.Fi
 	return e.findings, nil
 }
 
-// checkEnvironments reports the gaps in the policies of the tenant's environments, their missing metric sources, and their lagging clients.
+// checkRoutes reports the variants without a target that get traffic, or that a kill would serve.
+func (d *diagnosis) checkRoutes(ctx context.Context, n *remote.Node, env string) {
+	response, err := n.Routes.List(ctx, &hoistv1.ListRoutesRequest{Environment: env})
+	if err != nil {
+		d.add(cluster.SeverityWarning, "hoist route list -e "+env, "the routes of %s were not checked: %s", env, failure.From(err).Message)
+	}
+	for _, route := range response.GetRoutes() {
+		for _, warning := range route.GetWarnings() {
+			d.add(cluster.SeverityWarning, warning.GetCommand()+" -e "+env, "in %s, %s", env, warning.GetMessage())
+		}
+	}
+}
+
+// checkEnvironments reports the gaps in the policies and routes of the tenant's environments, their missing metric sources, and their
+// lagging clients.
 func (d *diagnosis) checkEnvironments(ctx context.Context, n *remote.Node, sources serverSources) {
 	all, err := n.Envs.List(ctx, &hoistv1.ListEnvironmentsRequest{})
 	if err != nil {
@@ -160,6 +174,7 @@ func (d *diagnosis) checkEnvironments(ctx context.Context, n *remote.Node, sourc
 				perEnvironment[i].add(cluster.SeverityWarning, gap.Fix, "%s", gap.Problem)
 			}
 			perEnvironment[i].checkSources(ctx, n, env, sources)
+			perEnvironment[i].checkRoutes(ctx, n, env.GetKey())
 			gaps[i] = perEnvironment[i].checkClients(ctx, n, env.GetKey())
 		})
 	}

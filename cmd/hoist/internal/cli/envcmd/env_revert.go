@@ -30,7 +30,7 @@ func envRevertCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:         "revert",
 		Annotations: command.Subject("ENV", "env"),
-		Short:       "Atomically restore the flags and segments of an earlier time",
+		Short:       "Atomically revert the flags and segments to an earlier time",
 		Long: `Restore the flags, segments and file-defined schedules that an environment had at an earlier time, as one atomic write. Objects that were
 created since are deleted. The command prints the diff and asks for confirmation, and fails if the environment changes after the diff.
 
@@ -96,7 +96,7 @@ func (r *envRevert) run(cmd *cobra.Command) error {
 	}
 	if receipt := response.GetReceipt(); receipt.GetChanged() && !receipt.GetDryRun() &&
 		receipt.GetChangeId() == "" && a.Output == "table" {
-		a.Notef("to undo it: hoist env revert %s --at %d", n.Environment, receipt.GetRevision()-1)
+		a.Notef("to revert it: hoist env revert %s --at %d", n.Environment, receipt.GetRevision()-1)
 	}
 	return nil
 }

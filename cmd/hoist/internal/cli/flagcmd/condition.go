@@ -27,18 +27,30 @@ var (
 	ambiguousPattern = regexp.MustCompile(`^(-?\d+(\.\d+)?|true|false)$`)
 
 	// symbolPattern matches a comparison with a symbol, which needs no spaces.
-	symbolPattern = regexp.MustCompile(`^\s*((?i:not\s+)?[^\s=!<>~]+)\s*([=!<>~]+)(.*)$`)
+	symbolPattern = regexp.MustCompile(`^\s*((?i:not\s+)?[^\s=!<>~≤≥≠]+)\s*([=!<>~≤≥≠]+)(.*)$`)
 	datePattern   = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
 	// versionPattern matches versions that are not also numbers.
 	versionPattern = regexp.MustCompile(`^([vV]\d+(\.\d+)*|\d+(\.\d+){2})([-+]\S+)?$`)
 	// roundedPattern matches versions that a number would turn into another version, as 3.10 into 3.1.
 	roundedPattern = regexp.MustCompile(`^\d+\.\d+0$`)
 	// thousandsPattern matches a number with thousands separators, which would be read as a list.
-	thousandsPattern = regexp.MustCompile(`^-?\d{1,3}(,\d{3})+(\.\d+)?$`)
+	thousandsPattern = regexp.MustCompile(`^-?[1-9]\d{0,2}(,\d{3})+(\.\d+)?$`)
 	// dottedThousandsPattern matches a round number whose point may be a thousands separator, such as 1.500.
 	dottedThousandsPattern = regexp.MustCompile(`^-?[1-9]\d{0,2}\.\d\d0$`)
 	// compoundValuePattern matches a value that may be meant as a list, a range or a wildcard: pro team, 18-25, >18, 3.x.
-	compoundValuePattern = regexp.MustCompile(`[\s;*]|^\d+(-|\.\.)\d+$|^[<>]=?\d|^\d+\+$|\d\.[xX]$|^\pL+([/+&]\pL+)+$`)
+	compoundValuePattern = regexp.MustCompile(`[\s;*，、；]|^\d+(-|\.\.)\d+$|^[<>]=?\d|^\d+\+$|\d\.[xX]$|^\pL+([/+&]\pL+)+$`)
+	// symbolicValuePattern matches a value that may stand for something else: a missing value, a boolean, a variable or a percentage.
+	symbolicValuePattern = regexp.MustCompile(`^(None|[Yy]es|[Nn]o|\$\{?[A-Za-z_]\w*\}?|[\d.]+%)$`)
+	// minorVersionPattern matches the numbers of roundedPattern that are plausible versions whatever the attribute is called.
+	minorVersionPattern = regexp.MustCompile(`^[1-9]\d?\.[1-3]0$`)
+	// platformPattern matches an attribute that is named after an operating system, so that a number with a point is probably a version.
+	platformPattern = regexp.MustCompile(`^(?i:(i|ipad|mac|tv|watch)?os|android)$`)
+	// globPattern matches a regular expression whose only syntax is a * that may be meant as a wildcard: admin*.
+	globPattern = regexp.MustCompile(`^([\w@./-]*[\w@/-]\*)+[\w@./-]*$`)
+	// wholeNumberPattern matches a whole number with decimal places, which applications send without them: 18.0.
+	wholeNumberPattern = regexp.MustCompile(`^(-?\d+)\.0+$`)
+	// slashedPatternPattern matches a regular expression in the notation of JavaScript: /acme/i.
+	slashedPatternPattern = regexp.MustCompile(`^/.+/[gimsu]*$`)
 	// compoundPatternPattern matches a regular expression that may be meant as a list.
 	compoundPatternPattern = regexp.MustCompile(`^[^{\[]*,|\s(?i:and|or)\s`)
 
@@ -50,6 +62,8 @@ var (
 		"=": {evaluator.OpIn, false}, "==": {evaluator.OpIn, false}, "!=": {evaluator.OpIn, true}, "<>": {evaluator.OpIn, true},
 		"<": {evaluator.OpLess, false}, "<=": {evaluator.OpLessEqual, false},
 		">": {evaluator.OpGreater, false}, ">=": {evaluator.OpGreaterEqual, false},
+		"===": {evaluator.OpIn, false}, "!==": {evaluator.OpIn, true},
+		"≠": {evaluator.OpIn, true}, "≤": {evaluator.OpLessEqual, false}, "≥": {evaluator.OpGreaterEqual, false},
 	}
 	thresholdOperators = []string{evaluator.OpLess, evaluator.OpLessEqual, evaluator.OpGreater, evaluator.OpGreaterEqual}
 
@@ -88,7 +102,7 @@ func parseCondition(text string) (clause evaluator.Clause, note string, err erro
 	if err := lintUnquoted(clause, values); err != nil {
 		return clause, "", err
 	}
-	return clause, describeAmbiguity(clause, values), nil
+	return clause, describeAmbiguity(clause, values, rest, isComparison(text)), nil
 }
 
 // parseValues parses the text after the operator of a clause.
@@ -109,6 +123,9 @@ func parseValues(clause evaluator.Clause, text string) ([]conditionValue, error)
 			return values, nil
 		}
 		return []conditionValue{{text: text}}, nil
+	}
+	if clause.Operator == evaluator.OpIn && thousandsPattern.MatchString(text) && strings.Contains(text, ",0") {
+		return nil, fmt.Errorf("a comma separates values; write %s, or put a space after each comma", strings.ReplaceAll(text, ",", ""))
 	}
 	if err := checkThreshold(clause, text); err != nil {
 		return nil, err
@@ -136,18 +153,38 @@ func lintUnquoted(clause evaluator.Clause, values []conditionValue) error {
 }
 
 // describeAmbiguity returns how a condition is read if its author may have meant something else, and otherwise "".
-func describeAmbiguity(clause evaluator.Clause, values []conditionValue) string {
-	if clause.Attribute == evaluator.OpSegment {
+func describeAmbiguity(clause evaluator.Clause, values []conditionValue, typed string, hasSymbol bool) string {
+	switch operator := clause.Operator; {
+	case clause.Attribute == evaluator.OpSegment:
 		return "segment is the name of an attribute here; for the members of a segment, write 'segment KEY'"
+	case operator == evaluator.OpIn && thousandsPattern.MatchString(typed) && len(values[0].text) < 3:
+		return fmt.Sprintf("%s is read as %d values; for one number, write %s", typed, len(values), strings.ReplaceAll(typed, ",", ""))
+	case operator == evaluator.OpIn && hasSymbol && len(values) > 1 && !values[0].isQuoted:
+		return fmt.Sprintf("%.80q is read as %d values; to confirm that, use the operator in, or put one value in double quotes",
+			typed, len(values))
+	case operator == evaluator.OpMatches && globPattern.MatchString(typed):
+		return "* repeats the character before it; for any text write .*, or put the pattern in double quotes to confirm it"
+	case operator == evaluator.OpIn && datePattern.MatchString(typed):
+		return typed + " is compared as a string; for the times of that day, use after and before"
+	case operator == evaluator.OpMatches && slashedPatternPattern.MatchString(typed):
+		return "the slashes are part of the pattern; remove them, or put the pattern in double quotes to confirm them"
+	case slices.Contains(thresholdOperators, operator) && (namesVersion(clause.Attribute) || minorVersionPattern.MatchString(typed) ||
+		platformPattern.MatchString(clause.Attribute) && strings.Contains(typed, ".")):
+		return fmt.Sprintf("%s compares numbers, and no version such as 3.10.0; for versions, use semver-%[1]s", operator)
 	}
 	pattern, kind := compoundValuePattern, "literal value"
 	if clause.Operator == evaluator.OpMatches {
 		pattern, kind = compoundPatternPattern, "pattern"
 	}
 	for _, v := range values {
-		if !v.isQuoted && slices.Contains(stringOperators, clause.Operator) && pattern.MatchString(v.text) {
+		isDoubtful := pattern.MatchString(v.text) || symbolicValuePattern.MatchString(v.text)
+		if !v.isQuoted && slices.Contains(stringOperators, clause.Operator) && isDoubtful {
 			return fmt.Sprintf("%.80q is read as one %s; to confirm that, put it in double quotes", v.text, kind)
 		}
+	}
+	if object, field, _ := strings.Cut(clause.Attribute, "."); field != "" && (object == "user" || object == "context") {
+		return fmt.Sprintf("%s is the name of one attribute here; for a top-level attribute write %s, and for a nested attribute /%s",
+			clause.Attribute, field, strings.ReplaceAll(clause.Attribute, ".", "/"))
 	}
 	return ""
 }
@@ -177,8 +214,23 @@ func cutOperator(text string) (clause evaluator.Clause, rest string) {
 	}
 	if spelling, ok := operatorSpellings[word]; ok {
 		clause.Operator, clause.Negate = spelling.operator, clause.Negate != spelling.negate
+		adaptComparison(&clause, rest)
 	}
 	return clause, rest
+}
+
+// adaptComparison makes a symbol such as >= compare versions or dates if its value can only be one. It leaves 1.000.000 and 31.12.2026 to
+// checkThreshold, and so it does with > and <= before a date, which may mean the start or the end of that day.
+func adaptComparison(clause *evaluator.Clause, value string) {
+	switch operator := clause.Operator; {
+	case !slices.Contains(thresholdOperators, operator):
+	case versionPattern.MatchString(value) && (namesVersion(clause.Attribute) || strings.ContainsAny(value[:1], "vV")):
+		clause.Operator = "semver-" + operator
+	case datePattern.MatchString(value) && operator == evaluator.OpLess:
+		clause.Operator = evaluator.OpBefore
+	case datePattern.MatchString(value) && operator == evaluator.OpGreaterEqual:
+		clause.Operator, clause.Negate = evaluator.OpBefore, !clause.Negate
+	}
 }
 
 // checkThreshold rejects a comparison of numbers whose value was meant as something else.
@@ -186,9 +238,8 @@ func checkThreshold(clause evaluator.Clause, value string) error {
 	if !slices.Contains(thresholdOperators, clause.Operator) {
 		return nil
 	}
-	isVersionAttribute := strings.Contains(strings.ToLower(clause.Attribute), "version")
 	switch {
-	case versionPattern.MatchString(value), isVersionAttribute && roundedPattern.MatchString(value):
+	case versionPattern.MatchString(value), namesVersion(clause.Attribute) && roundedPattern.MatchString(value):
 		return fmt.Errorf("%s compares numbers; for the version %s, use semver-%[1]s", clause.Operator, value)
 	case datePattern.MatchString(value):
 		return fmt.Errorf("%s compares numbers; for the date %s, use before or after", clause.Operator, value)
@@ -199,6 +250,10 @@ func checkThreshold(clause evaluator.Clause, value string) error {
 			strings.TrimSuffix(strings.TrimRight(value, "0"), "."))
 	}
 	return nil
+}
+
+func namesVersion(attribute string) bool {
+	return strings.Contains(strings.ToLower(attribute), "version")
 }
 
 // cutWord returns the first word of text and the trimmed remainder.
@@ -251,6 +306,9 @@ func setClauseValues(clause *evaluator.Clause, values []conditionValue) {
 		case operator == evaluator.OpIn:
 			if lower := strings.ToLower(text); !v.isQuoted && lower != text && (lower == "true" || lower == "false") {
 				clause.Values, text = append(clause.Values, evaluator.String(text)), lower // True may be a boolean or a string
+			}
+			if m := wholeNumberPattern.FindStringSubmatch(text); m != nil && !v.isQuoted {
+				clause.Values, text = append(clause.Values, evaluator.String(text)), m[1]
 			}
 			clause.Coerce = clause.Coerce || ambiguousPattern.MatchString(text)
 		case operator == evaluator.OpBefore || operator == evaluator.OpAfter:

@@ -70,6 +70,8 @@ func TestParseCondition_RejectsMalformedText(t *testing.T) {
 func TestParseCondition_RejectsProbableMistakes(t *testing.T) {
 	for text, want := range map[string]string{
 		`cart_total gt 1,000`:                   "write 1000",
+		`cart_total = 1,000`:                    "write 1000",
+		`email = @shop.example`:                 "use ends-with",
 		`price gte 9,99`:                        "decimal comma",
 		`price > 1.000`:                         "write 1000, or 1",
 		`price > 1.500`:                         "write 1500, or 1.5",
@@ -85,7 +87,11 @@ func TestParseCondition_RejectsProbableMistakes(t *testing.T) {
 		`app semver-gte 3.2.0,4.0.0`:            "has 2 values",
 		`app semver-gte 3.x`:                    "not a semantic version",
 		`app semver-gte ^3.2.0`:                 "not a semantic version",
-		`app >= v3.2.0`:                         "use semver-gte",
+		`app gte v3.2.0`:                        "use semver-gte",
+		`total >= 1.000.000`:                    "compares numbers",
+		`created >= 31.12.2026`:                 "compares numbers",
+		`created <= 2026-01-01`:                 "use before or after",
+		`targetingKey in 10%`:                   "use a split",
 		`created after 2026`:                    "milliseconds since 1970",
 		`created before 20260101`:               "milliseconds since 1970",
 		`created before 202601011200`:           "milliseconds since 1970",
@@ -151,6 +157,9 @@ func TestParseCondition_NotesPlausibleMistakes(t *testing.T) {
 		`plan in pro team`, `city = New York`, `status = not started`, `country in de at`, `id in 1 2 3`, `plan in pro/team`,
 		`plan in pro country in DE`, `age in 18-25`, `age in 18..25`, `age in >18`, `age in 65+`, `app = 3.x`, `segment in staff`,
 		`email matches @a.example,@b.example`, `plan matches pro or team`,
+		`total = 1,500`, `signup = 2024-01-01`, `email matches /acme/`, `app_version >= 3.2`, `country in DE，AT`,
+		`ios >= 17.10`, `total = 9,99`, `company = Smith, Inc.`, `plan = None`, `plan = $PLAN`, `plan = ${PLAN}`, `user in 10%`,
+		`beta = yes`, `email matches admin*`, `id matches test-*-eu`, `ios >= 17.9`, `macOS lt 10.9`, `user.plan = pro`,
 	} {
 		t.Run(text, func(t *testing.T) {
 			_, note, err := parseCondition(text)
@@ -164,6 +173,19 @@ func TestParseCondition_SelectsIntendedUsers(t *testing.T) {
 	// The attribute, as JSON, of a user who meets the condition and of one who does not.
 	for text, attributes := range map[string][2]string{
 		`plan = pro`:                              {`"pro"`, `"free"`},
+		`age = 18.0`:                              {`18`, `180`},
+		`status in 200,404`:                       {`404`, `200404`},
+		`plan === pro`:                            {`"pro"`, `"free"`},
+		`plan !== free`:                           {`"pro"`, `"free"`},
+		`seats ≥ 5`:                               {`5`, `4`},
+		`country = NO`:                            {`"NO"`, `false`},
+		`app >= v3.2.0`:                           {`"v3.10.0"`, `"3.1.9"`},
+		`app_version<3.10.0`:                      {`"3.9.0"`, `"3.10.0"`},
+		`created < 2026-01-01`:                    {`"2025-12-31T23:59:59Z"`, `"2026-01-01"`},
+		`created >= 2026-01-01`:                   {`"2026-01-01"`, `"2025-12-31T23:59:59Z"`},
+		`created>=2026-01-01`:                     {`"2026-01-02"`, `"unknown"`},
+		`not created >= 2026-01-01`:               {`"2025-12-31"`, `"2026-01-01"`},
+		`id matches admin.*`:                      {`"admin1"`, `"admi"`},
 		`plan==pro`:                               {`"pro"`, `"=pro"`},
 		`plan != free`:                            {`"pro"`, `"free"`},
 		`plan <> free`:                            {`"pro"`, `"free"`},
@@ -179,6 +201,10 @@ func TestParseCondition_SelectsIntendedUsers(t *testing.T) {
 		`label in env=prod,env=test`:              {`"env=test"`, `"env"`},
 		`email = ann+1@a.example`:                 {`"ann+1@a.example"`, `"ann@a.example"`},
 		`email != null`:                           {`"ann@a.example"`, `null`},
+		`plan != nil`:                             {`"pro"`, `null`},
+		`android >= 14`:                           {`14`, `9`},
+		`ratios > 1.5`:                            {`2`, `1`},
+		`service.name = cart`:                     {`"cart"`, `"shop"`},
 		`beta = true`:                             {`true`, `false`},
 		`beta in True`:                            {`true`, `false`},
 		`beta = FALSE`:                            {`"FALSE"`, `true`},

@@ -1,2 +1,2 @@
-// Package flagcmd implements the commands that read, change and evaluate flags and segments: flag, segment, route and eval.
+// Package flagcmd implements the commands that read and change flags and segments: flag, segment and route.
 package flagcmd

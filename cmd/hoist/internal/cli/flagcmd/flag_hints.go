@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -25,11 +26,16 @@ func readFlag(ctx context.Context, n *remote.Node, key string) *hoistv1.GetFlagR
 	return response
 }
 
+// replacesHint reports whether a warning of the server already explains why a write has no effect.
+func replacesHint(code string) bool {
+	return code == phrase.CodeNoDifference || code == phrase.CodeServesNobody
+}
+
 // writeHint is noEffectHint for the response to a write.
-func writeHint(ctx context.Context, n *remote.Node, response *hoistv1.FlagReceipt) string {
+func writeHint(ctx context.Context, a *command.App, n *remote.Node, response *hoistv1.FlagReceipt) string {
 	s := response.GetState()
 	if status := s.GetStatus(); status != statusOn && status != statusOff {
-		return noEffectHint(s, nil)
+		return noEffectHint(a, s, nil)
 	}
 	timeline := readFlag(ctx, n, s.GetFlag().GetKey()).GetTimeline()
 	if response.GetReceipt().GetDryRun() { // the timeline lacks the write
@@ -38,31 +44,41 @@ func writeHint(ctx context.Context, n *remote.Node, response *hoistv1.FlagReceip
 			return ""
 		}
 	}
-	return noEffectHint(s, timeline)
+	return noEffectHint(a, s, timeline)
 }
 
 // noEffectHint explains why no user sees a write to a flag, and gives the command that fixes it. It returns "" if some user may see the
 // write, now or after a pending change.
-func noEffectHint(s *hoistv1.FlagState, timeline *hoistv1.FlagTimeline) string {
+func noEffectHint(a *command.App, s *hoistv1.FlagState, timeline *hoistv1.FlagTimeline) string {
 	f := s.GetFlag()
-	key := f.GetKey()
+	key, off := f.GetKey(), f.GetOff()
+	selectsUsers := len(f.GetRules()) > 0 || len(s.GetExposures()) > 0
+	var hint string
 	switch {
 	case s.GetStatus() == statusKilled:
-		return fmt.Sprintf("no effect while the flag is killed: hoist flag unkill %s", key)
+		hint = "no effect while the flag is killed: hoist flag unkill " + key
 	case s.GetStatus() == statusArchived:
-		return fmt.Sprintf("no effect while the flag is archived: hoist flag archive %s --undo", key)
+		hint = "no effect while the flag is archived: hoist flag archive " + key + " --undo"
 	case len(timeline.GetUpcoming()) > 0 || timeline.GetPartial():
-	case s.GetStatus() == statusOff:
-		return fmt.Sprintf("no effect until the flag is enabled: hoist flag enable %s", key)
-	case servesOnlyOff(f, timeline) && len(s.GetExposures()) == 0 && f.GetDefault().GetVariant() == f.GetOff():
-		return fmt.Sprintf(
-			"all users get %s, as if the flag were disabled: hoist flag set %s --default %s",
-			f.GetOff(),
+		return ""
+	case s.GetStatus() == statusOff && selectsUsers && off != "" && f.GetDefault().GetVariant() != off:
+		hint = fmt.Sprintf("no effect until the flag is enabled, which also serves its default to all other users. "+
+			"To keep them at %s: hoist flag set %s --enabled --default %[1]s", off, key)
+	case s.GetStatus() == statusOff && !selectsUsers && f.GetDefault().GetVariant() != "" && f.GetDefault().GetVariant() != off:
+		hint = fmt.Sprintf(
+			"no effect until the flag is enabled. To serve %s to all users: hoist flag enable %s",
+			f.GetDefault().GetVariant(),
 			key,
-			firstOnVariant(f),
 		)
+	case s.GetStatus() == statusOff:
+		hint = "no effect until the flag is enabled: hoist flag enable " + key
+	case servesOnlyOff(f, timeline) && len(s.GetExposures()) == 0 && f.GetDefault().GetVariant() == off:
+		hint = fmt.Sprintf("all users get %s, as if the flag were disabled. To serve %s to all of them: hoist flag set %s --default %[2]s",
+			off, firstOnVariant(f), key)
+	default:
+		return ""
 	}
-	return ""
+	return hint + a.ScopedOptions()
 }
 
 // servesOnlyOff reports whether all users get the off variant, although the flag has another.
@@ -81,7 +97,7 @@ func firstOnVariant(f *hoistv1.Flag) string {
 }
 
 // scheduleHint explains why a new schedule affects no user, or warns that it starves a rollout or an experiment.
-func scheduleHint(ctx context.Context, n *remote.Node, schedule *hoistv1.Schedule, effect *hoistv1.Effect) string {
+func scheduleHint(ctx context.Context, a *command.App, n *remote.Node, schedule *hoistv1.Schedule, effect *hoistv1.Effect) string {
 	response := readFlag(ctx, n, schedule.GetFlag())
 	s, timeline := response.GetState(), response.GetTimeline()
 	enables, disables := schedule.GetAction() == string(model.ActionEnable), schedule.GetAction() == string(model.ActionDisable)
@@ -94,20 +110,21 @@ func scheduleHint(ctx context.Context, n *remote.Node, schedule *hoistv1.Schedul
 	}
 	switch f := s.GetFlag(); {
 	case s.GetStatus() != statusOn && s.GetStatus() != statusOff:
-		return noEffectHint(s, nil)
+		return noEffectHint(a, s, nil)
 	case effect == nil || effect.GetFlagCount() > 0 || effect.GetPartial():
 		return ""
 	case !enables && !disables:
-		return noEffectHint(s, timeline)
+		return noEffectHint(a, s, timeline)
 	case disables && s.GetStatus() == statusOff:
 		return "no effect: the flag is already disabled"
 	case servesOnlyOff(f, timeline) && len(timeline.GetUpcoming()) == 0 && f.GetDefault().GetVariant() == f.GetOff():
-		return fmt.Sprintf(
-			"no effect: the flag serves %s to all users, enabled or not. To serve %s at that time: --value %[2]s instead of --%[3]s",
-			f.GetOff(),
-			firstOnVariant(f),
-			strings.ToLower(schedule.GetAction()),
-		)
+		on := firstOnVariant(f)
+		remedy := fmt.Sprintf("--value %s instead of --%s", on, strings.ToLower(schedule.GetAction()))
+		if s.GetStatus() == statusOff { // a scheduled value would not enable the flag
+			remedy = fmt.Sprintf("hoist flag set %s --default %s%s", f.GetKey(), on, a.ScopedOptions())
+		}
+		return fmt.Sprintf("no effect: the flag serves %s to all users, enabled or not. To serve %s at that time: %s",
+			f.GetOff(), on, remedy)
 	case enables && s.GetStatus() == statusOn:
 		return "no effect: the flag is already enabled"
 	}

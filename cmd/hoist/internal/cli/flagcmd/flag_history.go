@@ -73,7 +73,7 @@ type historyLine struct {
 func showHistory(
 	ctx context.Context, a *command.App, n *remote.Node, history historyCall, request *hoistv1.HistoryRequest, object string,
 ) error {
-	limit, isTable := int(request.GetLimit()), a.Output == "table" || a.Output == "wide"
+	limit, isTable := int(request.GetLimit()), a.ShowsTable()
 	if isTable && limit >= 0 && limit < 1000 {
 		request.Limit++ // the oldest version shown is compared with the one before it
 	}

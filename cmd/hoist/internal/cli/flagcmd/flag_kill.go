@@ -74,11 +74,11 @@ hold them, run "hoist env freeze".`,
 func flagUnkillCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "unkill KEY...",
-		Short:   "Undo a kill: evaluate the flag's rules again",
+		Short:   "End a kill: evaluate the flag's rules again",
 		Long:    "Undo the kill of flags, so that their rules are evaluated again. Several keys, --tag and --all are one atomic write, and one change request if approval is required.",
 		Example: "  hoist flag unkill new-checkout\n  hoist flag unkill --all -e production --change \"incident 7 is over\"",
 	}
-	c, _ = killSwitchCommand(a, c, fsm.Unkill{},
+	c, w := killSwitchCommand(a, c, fsm.Unkill{},
 		"unkilled", func(ctx context.Context, n *remote.Node, s flagSelection, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
 			return n.Flags.Unkill(ctx, &hoistv1.UnkillRequest{
 				Environment: n.Environment,
@@ -89,6 +89,8 @@ func flagUnkillCommand(a *command.App) *cobra.Command {
 				Write:       o,
 			})
 		})
+	c.Flags().StringVar(&w.Comment, "reason", "", "same as --comment")
+	c.MarkFlagsMutuallyExclusive("reason", "comment")
 	return c
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/effect"
+	"github.com/hoistflags/hoist/internal/percent"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -141,9 +142,13 @@ func definitionRows(f *hoistv1.Flag, definition *evaluator.Flag) (rows [][]outpu
 		add("", "Unless flag "+required.Flag+" serves "+strings.Join(required.Variants, " or "), evaluator.Serve{Variant: definition.Off})
 	}
 	for i, rule := range definition.Rules {
-		add(strconv.Itoa(i+1), conditionText(rule.If), rule.Then)
+		condition := conditionText(rule.If)
+		if rule.Disabled {
+			condition = "(disabled) " + condition
+		}
+		add(strconv.Itoa(i+1), condition, rule.Then)
 	}
-	if definition.Default != nil && len(rows) == 0 {
+	if definition.Default != nil && len(definition.Prerequisites)+len(definition.WithoutDisabledRules().Rules) == 0 {
 		add("", "All users", *definition.Default)
 	} else if definition.Default != nil {
 		add("", "All other users", *definition.Default)
@@ -173,7 +178,7 @@ func serveCells(f *hoistv1.Flag, serve evaluator.Serve) (results [][]output.Cell
 		return results
 	}
 	for _, w := range serve.Split.Weights {
-		add(output.Percentage(float64(w.Weight)/1000)+" ", w.Variant, "next rule")
+		add(percent.Text(percent.OfWeight(w.Weight))+" ", w.Variant, "next rule")
 	}
 	if by := serve.Split.By; by != "" && by != "targetingKey" {
 		results = append(results, []output.Cell{output.Faint.Of("by " + by)})

@@ -28,9 +28,9 @@ import (
 )
 
 func ruleCommand(a *command.App) *cobra.Command {
-	return command.Noun("rule", "Add and remove the targeting rules of a flag",
+	return command.Noun("rule", "Add, remove, disable and enable the targeting rules of a flag",
 		"  hoist flag rule add new-checkout --if 'plan in pro,team' --then on\n  hoist flag rule remove new-checkout 2", []string{"rules"},
-		ruleAddCommand(a), ruleRemoveCommand(a))
+		ruleAddCommand(a), ruleRemoveCommand(a), ruleDisableCommand(a), ruleEnableCommand(a))
 }
 
 // editTargeting reads a flag, lets edit change it, and writes it unless it was edited concurrently. edit returns the result for the
@@ -63,12 +63,9 @@ func editTargeting(
 	} else if len(w.Named) == 0 {
 		w.Named = []string{"key"} // the one field that no write changes
 	}
+	w.RemovesRules = w.EditChange == "" // otherwise the warnings also cover the other writes of the request
 	write := putFlag(wire.EncodeFlag(flag), result)
 	write.needsEnabling = !flag.Enabled
-	if fallback := flag.Default; !flag.Enabled && len(flag.Rules) > 0 && flag.Off != "" && fallback != nil && fallback.Variant != flag.Off {
-		write.enableHint = fmt.Sprintf("no effect until the flag is enabled, which also serves its default to all other users. "+
-			"To keep them at %s: hoist flag set %s -e %s --enabled --default %[1]s", flag.Off, key, n.Environment)
-	}
 	return writeFlag(cmd.Context(), a, n, w, key, write)
 }
 
@@ -213,6 +210,11 @@ func addRule(flag *evaluator.Flag, rule evaluator.Rule, position int, targetOpti
 		if !sameTargeting(old, rule) || cmp.Or(rule.ID, old.ID) != old.ID || cmp.Or(rule.Description, old.Description) != old.Description {
 			continue
 		}
+		if old.Disabled { // a repeated script must not undo that
+			return "", &failure.Error{Code: failure.ExitConflict,
+				Try:     fmt.Sprintf("hoist flag rule enable %s %s%s", flag.Key, old.ID, targetOptions),
+				Message: fmt.Sprintf("flag %s already has this rule (%s), but it is disabled", flag.Key, old.ID)}
+		}
 		if position == 0 || position > i {
 			return fmt.Sprintf("already has this rule (%s)", old.ID), nil
 		}
@@ -309,6 +311,49 @@ write fails if the flag was edited concurrently.`,
 			result := fmt.Sprintf("changed: rule %d (%s) removed", i+1, flag.Rules[i].ID)
 			flag.Rules = slices.Delete(flag.Rules, i, i+1)
 			return result, nil
+		})
+	}
+	c, w = a.Changing(c, fsm.PutFlag{})
+	return c
+}
+
+func ruleDisableCommand(a *command.App) *cobra.Command {
+	return ruleSwitchCommand(a, true, &cobra.Command{
+		Use:   "disable FLAG POSITION|ID",
+		Short: "Disable a targeting rule without removing it",
+		Long: `Disable the rule with this ID, or at this position as "hoist flag get" shows it. The flag keeps the rule, but evaluations skip it, so
+its users continue with the next rule. A rule that a rollout, an experiment or a schedule controls cannot be disabled. The write fails if
+the flag was edited concurrently.`,
+		Example: "  hoist flag rule disable new-checkout plan-pro\n  hoist flag rule disable new-checkout 2 --dry-run",
+	})
+}
+
+func ruleEnableCommand(a *command.App) *cobra.Command {
+	return ruleSwitchCommand(a, false, &cobra.Command{
+		Use:   "enable FLAG POSITION|ID",
+		Short: "Enable a disabled targeting rule",
+		Long: `Enable the rule with this ID, or at this position as "hoist flag get" shows it. A split selects the same users as before it was
+disabled. For the policy's maximum step, the rule counts as new. The write fails if the flag was edited concurrently.`,
+		Example: "  hoist flag rule enable new-checkout plan-pro\n  hoist flag rule enable new-checkout 2 -e production --change \"Resume the pilot\"",
+	})
+}
+
+// ruleSwitchCommand completes c as the command that sets the field disabled of a rule.
+func ruleSwitchCommand(a *command.App, disabled bool, c *cobra.Command) *cobra.Command {
+	var w *command.Writing
+	c.Args = command.Takes("FLAG", "POSITION|ID")
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		return editTargeting(a, cmd, w, args[0], func(flag *evaluator.Flag) (string, error) {
+			i, err := findRule(flag, args[1])
+			if err != nil {
+				return "", err
+			}
+			rule := &flag.Rules[i]
+			if rule.Disabled == disabled { // a request must still set it, whatever runs before the request
+				w.Named = append(w.Named, merge.RuleDisabledPath(rule.ID))
+			}
+			rule.Disabled = disabled
+			return fmt.Sprintf("changed: rule %d (%s) %sd", i+1, rule.ID, cmd.Name()), nil
 		})
 	}
 	c, w = a.Changing(c, fsm.PutFlag{})

@@ -24,9 +24,9 @@ func flagTargetCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "target FLAG VARIANT USER...",
 		Short: "Serve a variant to individual users, such as one customer",
-		Long: `Serve a variant to the users with these targeting keys. Individual targets take precedence over all rules, except those that you put
-before them. A user who is a target of another variant is moved, and a removal fails if the user would stay listed. The write fails if the
-flag was edited concurrently. The USER - reads one key per line from standard input.
+		Long: `Serve a variant to the users with these targeting keys. Each variant has one list of targets. A new list precedes all rules, and a
+rule that you later put before a list overrides it. A user who is a target of another variant is moved, and a removal fails if the user would
+stay listed. The write fails if the flag was edited concurrently. The USER - reads one key per line from standard input.
 
 To select users by another attribute, use "hoist flag rule add". For long lists, use a segment.`,
 		Example: `  hoist flag target new-checkout on acme-corp
@@ -99,7 +99,7 @@ func readTargets(cmd *cobra.Command, a *command.App, args []string, remove bool)
 }
 
 // isTargetList reports whether a rule holds individual targets. Unlike merge.IsTargetRule, it allows what an edit in a file may add: a
-// description, and keys that YAML reads as numbers.
+// description, and keys that YAML reads as numbers. The list may be disabled.
 func isTargetList(rule evaluator.Rule) bool {
 	if len(rule.If) != 1 {
 		return false
@@ -130,10 +130,12 @@ func targetVariants(flag *evaluator.Flag) map[string]string {
 	return variants
 }
 
-// addTargets puts users on the first list of a variant and takes them off all other lists. A new list precedes all ordinary rules. It
-// returns the index of the list.
+// addTargets puts users on the first enabled list of a variant and takes them off all other lists. A new list precedes all ordinary rules.
+// It returns the index of the list.
 func addTargets(flag *evaluator.Flag, variant string, users []string) int {
-	isOwn := func(rule evaluator.Rule) bool { return isTargetList(rule) && rule.Then.Variant == variant }
+	isOwn := func(rule evaluator.Rule) bool {
+		return isTargetList(rule) && !rule.Disabled && rule.Then.Variant == variant
+	}
 	i := slices.IndexFunc(flag.Rules, isOwn)
 	if i < 0 {
 		for i = 0; i < len(flag.Rules) && isTargetList(flag.Rules[i]); {
@@ -229,7 +231,8 @@ func setTargets(clause *evaluator.Clause, values []evaluator.Value) {
 
 // noteRuleBeforeTargets reports the first ordinary rule that precedes the list at index list, because that rule overrides the list.
 func noteRuleBeforeTargets(a *command.App, flag *evaluator.Flag, list int) {
-	if i := slices.IndexFunc(flag.Rules[:list], func(rule evaluator.Rule) bool { return !isTargetList(rule) }); i >= 0 {
+	overrides := func(rule evaluator.Rule) bool { return !rule.Disabled && !isTargetList(rule) }
+	if i := slices.IndexFunc(flag.Rules[:list], overrides); i >= 0 {
 		a.Notef("note: rule %d (%s) comes before the individual targets of %s, and decides for those who match it",
 			i+1, flag.Rules[i].ID, flag.Rules[list].Then.Variant)
 	}

@@ -14,7 +14,9 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
@@ -26,7 +28,6 @@ type flagWrite struct {
 	singleVariant bool   // one variant for all users is intended, so no hint suggests another
 	togglesKill   bool   // the write kills or unkills the flag, so its stopped schedules are listed
 	needsEnabling bool   // the write edits the rules of a definition that is disabled
-	enableHint    string // replaces the hint for a disabled flag, if set
 	call          func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error)
 }
 
@@ -53,10 +54,11 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 	}
 	hint, isIntended := "", write.hidesFlag || write.singleVariant && response.GetState().GetStatus() == statusOn
 	if !isIntended && response.GetReceipt().GetChangeId() == "" {
-		hint = writeHint(ctx, n, response)
+		hint = writeHint(ctx, a, n, response)
 	}
-	if hint != "" && write.enableHint != "" && response.GetState().GetStatus() == statusOff {
-		hint = write.enableHint
+	isExplained := hint != ""
+	if slices.ContainsFunc(output.WarningCodes(response.GetReceipt()), replacesHint) {
+		hint, isExplained = "", true
 	}
 	findings := response.GetState().GetFindings()
 	// Lint findings would distract during a kill. The state after opening a change request is that of the unchanged flag.
@@ -65,8 +67,8 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 	}
 	for _, finding := range findings {
 		text := output.Problem(finding.GetField(), finding.GetMessage())
-		isCoveredByHint := finding.GetCode() == "lint.unserved" && (hint != "" || write.singleVariant)
-		if !isCoveredByHint && !slices.Contains(w.ShownWarnings, text) {
+		isExpected := finding.GetCode() == "lint.unserved" && (isExplained || write.singleVariant || w.ChoosesVariant)
+		if !isExpected && !slices.Contains(w.ShownWarnings, text) {
 			a.Notef("note: %s", text)
 		}
 	}
@@ -85,7 +87,11 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 			response.Receipt.ObjectRevision = kill.GetRevision()
 		}
 		if defersEdit(response.GetState()) {
-			hint = fmt.Sprintf("the kill defers an edit; to see both values: hoist flag kill %s --update --dry-run", key)
+			hint = fmt.Sprintf(
+				"the kill defers an edit; to see both values: hoist flag kill %s --update --dry-run%s",
+				key,
+				a.ScopedOptions(),
+			)
 		}
 	}
 	if err := a.Report(ctx, n, w, response, result); err != nil {
@@ -129,10 +135,31 @@ A remote config is a flag with one value: --kind config --type string --value 18
 			return err
 		}
 		w.RequireRevision(0) // create must not replace an existing flag
-		return writeFlag(cmd.Context(), a, n, w, flag.GetKey(), putFlag(flag, "created"))
+		err = writeFlag(cmd.Context(), a, n, w, flag.GetKey(), putFlag(flag, "created"))
+		return suggestUnarchive(cmd.Context(), a, n, flag.GetKey(), err)
 	}
 	c, w = a.Changing(c, fsm.PutFlag{})
 	return c
+}
+
+// suggestUnarchive rewords the error of a creation whose key belongs to an archived flag, which lists omit. It returns other errors
+// unchanged.
+func suggestUnarchive(ctx context.Context, a *command.App, n *remote.Node, key string, rejection error) error {
+	if client.Info(rejection).GetCode() != string(model.KindExists) {
+		return rejection
+	}
+	got, _ := n.Flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: n.Environment, Key: key}) // the suggestion is optional
+	if !got.GetState().GetFlag().GetArchived() {
+		return rejection
+	}
+	explained := failure.From(rejection)
+	explained.Message = fmt.Sprintf(
+		"flag %s already exists in %s, and is archived; unarchive it, or choose another key",
+		key,
+		n.Environment,
+	)
+	explained.Try = "hoist flag archive " + key + " --undo" + a.ScopedOptions()
+	return explained
 }
 
 // newFlag builds a new flag from the options of create.
@@ -204,6 +231,7 @@ definition, and only --if-revision guards against concurrent edits.`,
 			return err
 		}
 		w.Named = namedFields(cmd)
+		w.ChoosesVariant = d.file == "" && slices.Contains(w.Named, "default") && !slices.Contains(w.Named, "variants")
 		return writeFlag(cmd.Context(), a, n, w, args[0], putFlag(flag, "changed"))
 	}
 	c, w = a.Changing(c, fsm.PutFlag{})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
@@ -16,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/percent"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -31,6 +33,7 @@ func routeCreateCommand(a *command.App) *cobra.Command {
 	r := &hoistv1.Route{}
 	var to string
 	var matches []string
+	var noMatches bool
 	var w *command.Writing
 	c := &cobra.Command{
 		Use:     "create KEY",
@@ -39,10 +42,10 @@ func routeCreateCommand(a *command.App) *cobra.Command {
 		Long: `Create a route, through which proxies send the users of each variant of a flag to a separate target. The weights come from the flag, so
 rollouts, experiments and the kill switch all shift the traffic.
 
-The first target also receives variants that are not listed, and requests without a user.
+Each variant that the flag's default serves needs a target. Also list the off variant, whose target gets all traffic after a kill.
 
 --match assigns a variant to requests with a given header or cookie, regardless of the weights. The first match wins. Matches are ignored while
-the flag is killed or disabled.`,
+the flag is killed or disabled. An existing route keeps its matches unless --match or --no-matches is given.`,
 		Example: `  hoist route create shop --flag checkout --user cookie:uid --to stable=shop-v1,canary=shop-v2
   hoist route create shop --flag checkout --user X-User --to off=shop-v1,on=shop-v2 --match X-Canary=always:on --match cookie:beta=no:off`,
 		Args: command.Takes("KEY"),
@@ -52,7 +55,11 @@ the flag is killed or disabled.`,
 	f.StringVar(&r.User, "user", "", "source of a request's user key: a header such as X-User, or a cookie such as cookie:uid")
 	f.StringVar(&to, "to", "", "target of each variant, by its name in the proxy: stable=shop-v1,canary=shop-v2")
 	f.StringArrayVar(&matches, "match", nil, "HEADER=VALUE:VARIANT or cookie:NAME=VALUE:VARIANT; repeat for more")
+	f.BoolVar(&noMatches, "no-matches", false, "remove the matches of an existing route")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if noMatches && len(matches) > 0 {
+			return failure.Usage(cmd, "use only one of --match and --no-matches")
+		}
 		r.Key, r.Targets, r.Matches = args[0], nil, nil
 		for _, match := range matches {
 			on, rest, _ := strings.Cut(match, "=")
@@ -73,6 +80,11 @@ the flag is killed or disabled.`,
 		if err != nil {
 			return err
 		}
+		if len(matches) == 0 && !noMatches {
+			if r.Matches, err = storedMatches(cmd.Context(), n, r.GetKey()); err != nil {
+				return err
+			}
+		}
 		return command.Write(cmd.Context(), a, n, w, "route "+r.GetKey()+" saved",
 			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.RouteReceipt, error) {
 				return n.Routes.Put(ctx, &hoistv1.PutRouteRequest{Environment: n.Environment, Route: r, Write: o})
@@ -80,6 +92,16 @@ the flag is killed or disabled.`,
 	}
 	c, w = a.Changing(command.Required(command.Required(command.Required(c, "to"), "user"), "flag"), fsm.PutRoute{})
 	return c
+}
+
+// storedMatches returns the matches of a route, or none if the route does not exist.
+func storedMatches(ctx context.Context, n *remote.Node, key string) ([]*hoistv1.RouteMatch, error) {
+	response, err := n.Routes.Get(ctx, &hoistv1.GetRouteRequest{Environment: n.Environment, Key: key,
+		Read: &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LINEARIZABLE}})
+	if connect.CodeOf(err) == connect.CodeNotFound {
+		return nil, nil
+	}
+	return response.GetRoute().GetMatches(), err
 }
 
 // routeSetSplitCommand writes to the flag, because a route has no weights of its own. Approvals, freezes and rollouts therefore apply as
@@ -191,7 +213,7 @@ func appliedProxiesText(r *hoistv1.Route) string {
 func routeWeightsText(shares []*hoistv1.RouteShare) string {
 	var all []string
 	for _, s := range shares {
-		all = append(all, s.GetTarget()+" "+output.Percent(s.GetPercent()))
+		all = append(all, s.GetTarget()+" "+percent.Cell(s.GetPercent()))
 	}
 	return strings.Join(all, ", ")
 }
@@ -265,6 +287,9 @@ func routeStatusCommand(a *command.App) *cobra.Command {
 					a.Print("%s\n\n", r.GetProblem())
 				default:
 					a.Print("desired since revision %d: %s\n\n", r.GetWantedSince(), routeWeightsText(r.GetWanted()))
+				}
+				for _, warning := range r.GetWarnings() {
+					a.Notef("warning: %s; %s: %s%s", warning.GetMessage(), warning.GetRemedy(), warning.GetCommand(), a.ScopedOptions())
 				}
 				if len(v.Rows) == 0 {
 					a.Print(

@@ -19,6 +19,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/percent"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -99,7 +100,7 @@ twice means the first occurrence.`,
 		if err := a.Report(cmd.Context(), n, w, response, description+" created"); err != nil {
 			return err
 		}
-		if hint := scheduleHint(cmd.Context(), n, schedule, response.GetReceipt().GetEffect()); hint != "" {
+		if hint := scheduleHint(cmd.Context(), a, n, schedule, response.GetReceipt().GetEffect()); hint != "" {
 			a.Notef("%s", hint)
 		}
 		return nil
@@ -191,7 +192,7 @@ func scheduleListCommand(a *command.App) *cobra.Command {
 			}
 			v := output.View{Message: response, Header: []string{"ID", "FLAG", "ACTION", "WHEN", "STATUS", "NEXT", "NAME", "BY"}, Wide: 2}
 			schedules := response.GetSchedules()
-			if a.Output == "table" || a.Output == "wide" {
+			if a.ShowsTable() {
 				schedules = slices.SortedStableFunc(slices.Values(schedules), compareNextRun)
 			}
 			for _, s := range schedules {
@@ -226,8 +227,10 @@ func scheduleActionText(s *hoistv1.Schedule) string {
 	switch s.GetAction() {
 	case "SET_VALUE":
 		return "serve " + output.Value(s.GetTargetValue())
+	case "REMOVE_TARGET":
+		return "remove target " + output.Value(s.GetTargetValue())
 	case "SET_PERCENTAGE":
-		return strconv.FormatFloat(s.GetTargetPercentage(), 'f', -1, 64) + "% " + output.Value(s.GetTargetValue())
+		return percent.Cell(s.GetTargetPercentage()) + " " + output.Value(s.GetTargetValue())
 	}
 	return strings.ToLower(s.GetAction())
 }

@@ -1,2 +1,2 @@
-// Package rolloutcmd implements the commands for progressive delivery: rollout, template, guard, experiment and metric.
+// Package rolloutcmd implements the commands for progressive delivery: rollout, template and guard.
 package rolloutcmd

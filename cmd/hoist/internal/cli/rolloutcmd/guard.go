@@ -10,10 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -24,7 +26,32 @@ func Guard(a *command.App) *cobra.Command {
 		guardListCommand(a), guardGetCommand(a), guardCancelCommand(a), guardMeasureCommand(a), guardAcceptCommand(a))
 	c.Long = `A guard measures the global metrics of a plan template after a write, and reverts the write if one fails. Start one with --guard on a write
 of flags, configs or segments, on apply, or on a change request or promotion. "hoist env policy --guard" makes it the default.`
+	for _, sub := range c.Commands() {
+		if sub.Flags().Lookup("env") == nil {
+			checkEnvironmentOption(a, sub)
+		}
+	}
 	return c
+}
+
+// checkEnvironmentOption adds --env to a command whose argument is a guard. The ID alone finds the guard, so the option only confirms it.
+func checkEnvironmentOption(a *command.App, c *cobra.Command) {
+	env, run := c.Flags().StringP("env", "e", "", "fail unless the guard is in this environment"), c.RunE
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if *env == "" {
+			return run(cmd, args)
+		}
+		return a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
+			found, err := n.Guards.Get(ctx, &hoistv1.GetGuardRequest{Id: args[0]})
+			if err != nil {
+				return err
+			}
+			if actual := found.GetGuard().GetEnvironment(); actual != *env {
+				return failure.Usage(cmd, "guard %s is in %s, not in %s", args[0], actual, *env)
+			}
+			return run(cmd, args)
+		})(cmd, args)
+	}
 }
 
 func guardListCommand(a *command.App) *cobra.Command {
@@ -38,11 +65,15 @@ func guardListCommand(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			v := output.View{Message: all, Header: []string{"ID", "STATUS", "OBJECTS", "BY", "UNTIL", "TEMPLATE", "REASON"}, Wide: 2}
+			v := output.View{
+				Message: all,
+				Header:  []string{"ID", "STATUS", "OBJECTS", "BY", "UNTIL", "OUTCOME", "TEMPLATE", "REASON"},
+				Wide:    2,
+			}
 			for _, g := range all.GetGuards() {
 				v.Names = append(v.Names, g.GetId())
 				v.Rows = append(v.Rows, []string{g.GetId(), g.GetStatus(), guardedObjects(g, 2), output.ActorName(g.GetAuthor()),
-					output.Time(cmp.Or(g.GetEndedAt(), g.GetUntil())), g.GetTemplate(), g.GetReason()})
+					output.Time(cmp.Or(g.GetEndedAt(), g.GetUntil())), listedOutcome(g), g.GetTemplate(), g.GetReason()})
 			}
 			return a.ShowList(v, "No guards found in %s.", n.Environment)
 		}),
@@ -66,7 +97,7 @@ func guardGetCommand(a *command.App) *cobra.Command {
 		Use:   "get ID",
 		Short: "Show a guard with its measurements, or wait for its result",
 		Long: `Show a guard with its measurements. With --wait, the exit code is its result: 0 passed, accepted or not measured, 6 reverted, 5 failed but
-not reverted, 10 no data, inconclusive or cancelled, and 7 still running after an explicit --timeout.`,
+not reverted, 10 unverified, cancelled or already failing before the write, and 7 still running after an explicit --timeout.`,
 		Example: "  hoist guard get 42\n  hoist guard get 42 --wait --timeout 20m",
 		Args:    command.Takes("ID"),
 	}
@@ -147,7 +178,7 @@ func guardMeasureCommand(a *command.App) *cobra.Command {
 		Short: "Measure an unverified write again",
 		Args:  command.Takes("ID"),
 		Long: `Run the guard of an unverified write again, for the same duration and with the current metrics of its template. If a metric fails, the
-write is reverted, unless that metric was already failing before the write. With --wait, the exit code is the result, as for
+result follows from the baseline of the first run. With --wait, the exit code is the result, as for
 "hoist guard get".`,
 		Example: "  hoist guard measure 42 --wait",
 	}
@@ -190,10 +221,18 @@ Where writes need approval, only an approver other than the author of the write 
 		}
 		if status := model.GuardStatus(done.GetGuard().GetStatus()); !w.DryRun &&
 			(status == model.GuardCancelled || status == model.GuardReverted) {
-			a.Notef("note: guard %s stays %s, because its write is no longer in effect; repeat the write to restore it", args[0], status)
+			a.Notef("note: guard %s stays %s, and accepting restores nothing; repeat the write unless you have done so", args[0], status)
 		}
 		return a.Report(ctx, n, w, done, "guard "+args[0]+" accepted")
 	})
 	c, w = a.ChangingAnywhere(c, fsm.ResolveGuard{Accept: true})
 	return c
+}
+
+// listedOutcome returns the outcome of a guard for a list, which lacks the summary. A failing write needs no command once it has changed.
+func listedOutcome(g *hoistv1.Guard) string {
+	if g.GetOutcome() == sentence.OutcomeFailingAndLive && g.GetNextCommand() == "" {
+		return command.GuardOutcome(g) + " (changed since)"
+	}
+	return command.GuardOutcome(g)
 }

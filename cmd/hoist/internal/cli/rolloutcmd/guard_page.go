@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/internal/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -12,10 +13,10 @@ import (
 
 // addGuard adds the status of a guard and its next step, then its metrics and its write.
 func addGuard(p *output.Page, g *hoistv1.Guard, nextStep string, now time.Time) {
-	p.Title("Guard "+g.GetId()+" in "+g.GetEnvironment(), output.StatusStyle(g.GetStatus()).Of(output.StatusWords(g.GetStatus())))
+	p.Title("Guard "+g.GetId()+" in "+g.GetEnvironment(), outcomeStyle(g).Of(command.GuardOutcome(g)))
 	p.Text(output.Plain.Of(g.GetSummary()))
 	if nextStep != "" {
-		p.Commands("Next", strings.Split(nextStep, "; ")...)
+		p.Commands("Next", nextStep)
 	}
 	addMetrics(p, g.GetMetrics())
 	if remaining := g.GetUntil().AsTime().Sub(now).Round(time.Second); g.GetEndedAt() != nil {
@@ -27,12 +28,24 @@ func addGuard(p *output.Page, g *hoistv1.Guard, nextStep string, now time.Time) 
 	if !strings.Contains(g.GetSummary(), g.GetReason()) {
 		p.Field("Reason", g.GetReason())
 	}
-	p.Field("Conflict", g.GetConflict())
+	if !strings.Contains(g.GetSummary(), g.GetConflict()) {
+		p.Field("Conflict", g.GetConflict())
+	}
 	p.Field("Write", guardedObjects(g, len(g.GetObjects())),
 		fmt.Sprintf("%s at revision %d", output.ByActor(g.GetAuthor()), g.GetWriteRevision()))
 	p.Field("Comment", g.GetComment())
 	p.Field("Request", g.GetChangeId())
 	p.Field("Template", guardTemplateText(g))
+}
+
+func outcomeStyle(g *hoistv1.Guard) output.Style {
+	switch g.GetOutcome() {
+	case sentence.OutcomeFailingAndLive:
+		return output.Bad
+	case sentence.OutcomeReverted, sentence.OutcomeUnverified:
+		return output.Warning
+	}
+	return output.StatusStyle(g.GetStatus())
 }
 
 func guardTemplateText(g *hoistv1.Guard) string {

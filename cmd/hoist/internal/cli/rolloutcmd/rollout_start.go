@@ -57,7 +57,7 @@ outcome. Exit codes: 0 completed, 6 aborted or rolled back, 7 timed out while th
 5 another rollout controls the same rule or default, or the environment is frozen. If the same plan is already running, the
 command follows that rollout.
 
-A small plan. The flag must be enabled and serve a single variant by default, which becomes the stable variant:
+A small plan. The flag's default must serve a single variant, which becomes the stable variant. For a disabled flag, add --enable:
 
   kind: RolloutPlan
   name: checkout

@@ -55,7 +55,7 @@ type splice struct {
 func parseFile(source manifest.Source) (f *file, err error) {
 	data := manifest.Text(source.Data)
 	f = &file{
-		isJSON: path.Ext(source.Name) == ".json" && json.Valid(data), crlf: bytes.Contains(data, []byte("\r\n")),
+		isJSON: strings.EqualFold(path.Ext(source.Name), ".json") && json.Valid(data), crlf: bytes.Contains(data, []byte("\r\n")),
 		anchors: map[*yaml.Node]*yaml.Node{}, unvisited: map[string][]element{}, listEnds: map[*yaml.Node]span{},
 	}
 	if f.isJSON { // the YAML parser rejects escaped surrogate pairs

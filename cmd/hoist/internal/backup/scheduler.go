@@ -1,0 +1,269 @@
+// Package backup writes, verifies and rotates the scheduled backups of a server.
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/url"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/hoistflags/hoist/cluster"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/limit"
+)
+
+// Scheduler periodically writes this server's state to one destination. Every server writes its own backups, so they do not depend on
+// the leader or on any single server.
+type Scheduler struct {
+	to        Store
+	every     time.Duration
+	keep      int           // number of this server's backups to retain
+	semaphore chan struct{} // semaphore shared by all destinations: backups use memory, so only one runs at a time
+	memory    *limit.Memory // set once the server runs; nil means no limit
+	logger    *slog.Logger
+
+	// File names start with both, because several servers and clusters with the same server names may share a destination.
+	server, cluster string
+	source          func() (cluster.Manifest, []byte, error) // Node.Backup; source and cluster are set once the node runs
+	startedAt       time.Time                                // timestamp in the name of the backup being retried, or zero
+
+	written  atomic.Int64 // Unix time of the last successful backup
+	failures prometheus.Counter
+
+	incomplete atomic.Bool            // the newest backup lacks archived events
+	lastError  atomic.Pointer[string] // why the last backup or the first listing has failed; nil after a success
+}
+
+// Store is a destination for backups.
+type Store interface {
+	String() string
+	Setting() string // the name of the setting that configures it
+	Names(ctx context.Context) ([]string, error)
+	// Put stores a file and reads it back. If verify rejects the content, no file with that name remains.
+	Put(ctx context.Context, name string, file []byte, verify func(back []byte) error) error
+	Remove(ctx context.Context, name string) error
+	// Clean removes unfinished backups left by an earlier process.
+	Clean(backup func(name string) bool)
+}
+
+const (
+	fileSuffix = ".backup"
+	timeLayout = "20060102T150405.000Z" // sorts chronologically
+	retryDelay = 10 * time.Minute       // delay after a failure or at startup
+	timeout    = 10 * time.Minute       // time limit for one backup
+)
+
+// Config describes the scheduled backups of one server.
+type Config struct {
+	Stores []Store       // at least one
+	Every  time.Duration // above 0
+	Keep   int           // number of this server's backups to retain in each store; at least 1
+	Server string        // the server's name
+	Logger *slog.Logger
+}
+
+// NewSchedulers returns one scheduler per store, and registers their metrics.
+func NewSchedulers(c Config, registry prometheus.Registerer) (all []*Scheduler, err error) {
+	failures := prometheus.NewCounter(prometheus.CounterOpts{Name: "hoist_backup_failures_total",
+		Help: "Scheduled backups that could not be written or verified. The log has the error."})
+	semaphore := make(chan struct{}, 1)
+	for _, to := range c.Stores {
+		all = append(all, &Scheduler{
+			to:        to,
+			every:     c.Every,
+			keep:      c.Keep,
+			semaphore: semaphore,
+			server:    url.PathEscape(c.Server),
+			logger:    c.Logger,
+			failures:  failures,
+		})
+	}
+	oldestSuccess := func() float64 {
+		oldest := all[0].written.Load()
+		for _, s := range all {
+			oldest = min(oldest, s.written.Load())
+		}
+		return float64(oldest)
+	}
+	written := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "hoist_backup_last_success_timestamp_seconds",
+		Help: "Unix time of this server's last verified backup; with two destinations, the older of the two. If it gets old, check the log.",
+	}, oldestSuccess)
+	interval := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "hoist_backup_interval_seconds",
+		Help: "The backup_every setting of this server."}, c.Every.Seconds)
+	incomplete := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "hoist_backup_archives_incomplete",
+		Help: "1 if the newest backup of this server lacks audit events or rollout history. The log has the error."},
+		func() float64 {
+			if slices.ContainsFunc(all, func(s *Scheduler) bool { return s.incomplete.Load() }) {
+				return 1
+			}
+			return 0
+		})
+	return all, errors.Join(registry.Register(written), registry.Register(failures),
+		registry.Register(interval), registry.Register(incomplete))
+}
+
+// Start writes backups of the node in the background until ctx ends. memory limits the test restores, and may be nil.
+func (s *Scheduler) Start(ctx context.Context, node *cluster.Node, memory *limit.Memory) {
+	s.source, s.cluster, s.memory = node.Backup, node.Status().ClusterID, memory
+	go s.run(ctx)
+}
+
+// run writes backups until ctx ends. The newest file determines when the next backup is due, so a restart does not reset the interval. No
+// backup runs right after startup: if a backup made the previous process run out of memory, the server should serve for a while first.
+func (s *Scheduler) run(ctx context.Context) {
+	var newest time.Time
+	listing, cancel := context.WithTimeout(ctx, timeout)
+	files, err := s.list(listing)
+	cancel()
+	if err != nil {
+		s.lastError.Store(new("cannot list the backups: " + err.Error()))
+		s.logger.Warn("cannot list the backup directory or bucket", "place", s.to.String(), "error", err)
+	}
+	if len(files) > 0 {
+		newest = s.createdAt(files[len(files)-1])
+		if now := time.Now(); newest.After(now) { // a timestamp from a wrong clock must not block backups
+			newest = now
+		}
+		s.written.Store(newest.Unix())
+	}
+	next := time.NewTimer(max(time.Until(newest.Add(s.every)), min(s.every, retryDelay)))
+	defer next.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-next.C:
+		}
+		wait := s.every
+		if name, m, err := s.write(ctx, time.Now()); err != nil {
+			s.failures.Inc()
+			s.lastError.Store(new(err.Error()))
+			wait = min(s.every, retryDelay)
+			s.logger.Error("backup failed; retrying later", "place", s.to.String(), "error", err, "again_in", wait)
+		} else {
+			s.written.Store(time.Now().Unix())
+			s.lastError.Store(nil)
+			s.logger.Info("backup written and verified", "place", s.to.String(), "file", name, "revision", m.Revision, "bytes", m.Size)
+			if m.ArchiveError != "" {
+				s.logger.Error("the backup contains the complete state, but not all audit events and rollout history",
+					"file", name, "error", m.ArchiveError)
+			}
+			s.incomplete.Store(m.ArchiveError != "")
+		}
+		next.Reset(wait)
+	}
+}
+
+// Status describes the backups to this destination. It may be called at any time.
+func (s *Scheduler) Status(now time.Time) *hoistv1.ScheduledBackups {
+	status := &hoistv1.ScheduledBackups{Setting: s.to.Setting(), IntervalMs: s.every.Milliseconds(), Incomplete: s.incomplete.Load()}
+	if written := s.written.Load(); written > 0 {
+		status.NewestAgeMs = new(max(now.Sub(time.Unix(written, 0)), 0).Milliseconds())
+	}
+	if text := s.lastError.Load(); text != nil {
+		status.Error = strings.ToValidUTF8(strings.Join(strings.Fields(*text), " "), "")
+	}
+	return status
+}
+
+// write creates a backup, verifies it as a restore would, and only then removes the oldest backups. A retry reuses the failed backup's
+// name, so that a leftover file is replaced and does not displace good backups.
+func (s *Scheduler) write(ctx context.Context, now time.Time) (name string, m cluster.Manifest, err error) {
+	s.semaphore <- struct{}{}
+	defer func() { <-s.semaphore }()
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	m, file, err := s.source()
+	if err != nil {
+		return "", m, err
+	}
+	s.cluster = m.ClusterID // a new server learns the ID when it joins
+	s.clean()
+	if s.startedAt.IsZero() {
+		s.startedAt = now
+	}
+	name = s.prefix() + s.startedAt.UTC().Format(timeLayout) + fileSuffix
+	err = s.to.Put(ctx, name, file, func(back []byte) error {
+		if !bytes.Equal(back, file) {
+			return fmt.Errorf("%s differs from the data that was written; check the storage", name)
+		}
+		return s.load(back, m.Revision)
+	})
+	if err != nil {
+		return "", m, err
+	}
+	s.startedAt = time.Time{}
+	s.removeOldest(ctx, name)
+	return name, m, nil
+}
+
+// load decodes a backup as a restore would, which needs as much memory as the state. It skips this if the server could run out of memory,
+// since a backup that was only compared byte for byte is better than none.
+func (s *Scheduler) load(file []byte, revision uint64) error {
+	if s.memory != nil && s.memory.Limited() {
+		claim := s.memory.Claim()
+		defer claim.Release()
+		if short, ok := errors.AsType[*limit.MemoryError](claim.Need(s.memory.Held())); ok {
+			const message = "the backup was compared with the written data, but there is not enough memory to test a restore; give the server more memory"
+			s.logger.Warn(message, "place", s.to.String(), "needs_bytes", short.Needs, "free_bytes", max(short.Free, 0))
+			return nil
+		}
+	}
+	got, _, err := cluster.ReadBackup(file)
+	if err == nil && got.Revision != revision {
+		err = fmt.Errorf("the backup has revision %d, expected %d", got.Revision, revision)
+	}
+	return err
+}
+
+// removeOldest enforces the retention count. It only logs a failed deletion, because an early retry would displace good backups. The backup
+// named written is always kept, regardless of its timestamp.
+func (s *Scheduler) removeOldest(ctx context.Context, written string) {
+	files, err := s.list(ctx)
+	files = slices.DeleteFunc(files, func(name string) bool { return name == written })
+	for _, old := range files[:max(len(files)+1-s.keep, 0)] {
+		err = errors.Join(err, s.to.Remove(ctx, old))
+	}
+	if err != nil {
+		s.logger.Warn("cannot remove old backups; remove them manually, or the directory or bucket will fill up",
+			"place", s.to.String(), "error", err)
+	}
+}
+
+// prefix returns the name prefix of this server's backups. It includes part of the cluster ID to distinguish clusters.
+func (s *Scheduler) prefix() string {
+	return "hoist-" + s.server + "-" + s.cluster[:min(len(s.cluster), 8)] + "-"
+}
+
+// clean removes unfinished backups of this server.
+func (s *Scheduler) clean() {
+	s.to.Clean(func(name string) bool { return !s.createdAt(name).IsZero() })
+}
+
+// list returns the names of this server's backups, oldest first.
+func (s *Scheduler) list(ctx context.Context) ([]string, error) {
+	names, err := s.to.Names(ctx)
+	names = slices.DeleteFunc(names, func(name string) bool { return s.createdAt(name).IsZero() })
+	slices.Sort(names)
+	return names, err
+}
+
+// createdAt parses the timestamp in the name of one of this server's backups. It returns the zero time for any other file.
+func (s *Scheduler) createdAt(name string) time.Time {
+	text, ours := strings.CutPrefix(name, s.prefix())
+	text, verify := strings.CutSuffix(text, fileSuffix)
+	at, err := time.Parse(timeLayout, text)
+	if !ours || !verify || err != nil {
+		return time.Time{}
+	}
+	return at
+}

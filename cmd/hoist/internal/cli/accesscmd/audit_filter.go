@@ -1,0 +1,60 @@
+package accesscmd
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/spelling"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// A filter that selects no events reads as "this never happened". This file finds the filters that are mistyped instead. It runs only after
+// an empty result, because the log can have verbs of a newer release and events of deleted environments.
+
+var verbPattern = regexp.MustCompile(`^[a-z]+\.[a-z-]+$`)
+
+// checkAuditVerb rejects a verb that no event can have. Only commands write the events of flags and segments. Other objects also have
+// events that the cluster writes by itself, so an unknown verb of theirs only gets a note.
+func checkAuditVerb(a *command.App, verb string) error {
+	known := fsm.Verbs()
+	if verb == "" || slices.Contains(known, verb) {
+		return nil
+	}
+	nearest := spelling.Nearest(verb, known)
+	if !verbPattern.MatchString(verb) || strings.HasPrefix(verb, "flag.") || strings.HasPrefix(verb, "segment.") {
+		return &failure.Error{Code: failure.ExitUsage, Try: "one verb as hoist audit list shows it, such as --verb flag.kill",
+			Message: "unknown verb " + strconv.Quote(verb) + failure.DidYouMean(nearest)}
+	}
+	if nearest != "" {
+		a.Notef("note: no event has the verb %q%s", verb, failure.DidYouMean(nearest))
+	}
+	return nil
+}
+
+// checkAuditEnvironment rejects an environment that does not exist and has no events. It accepts one that it cannot look up.
+func checkAuditEnvironment(ctx context.Context, n *remote.Node, key string) error {
+	if key == "" {
+		return nil
+	}
+	all, listErr := n.Envs.List(ctx, &hoistv1.ListEnvironmentsRequest{})
+	var keys []string
+	for _, e := range all.GetEnvironments() {
+		keys = append(keys, e.GetKey())
+	}
+	if listErr != nil || slices.Contains(keys, key) {
+		return nil //nolint:nilerr // a token may read the audit log without listing the environments
+	}
+	events, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Filter: &hoistv1.AuditFilter{Environment: key}, Newest: true, Limit: 1})
+	if err != nil || len(events.GetRows()) > 0 {
+		return err
+	}
+	return &failure.Error{Code: failure.ExitNotFound, Try: "one of the environments: " + strings.Join(keys, ", "),
+		Message: "environment " + strconv.Quote(key) + " not found, and the audit log has no event of it"}
+}

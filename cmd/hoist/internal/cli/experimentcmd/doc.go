@@ -1,0 +1,2 @@
+// Package experimentcmd implements the commands for experiments: experiment and metric.
+package experimentcmd

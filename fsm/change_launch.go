@@ -1,0 +1,207 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
+)
+
+// A launch is a command that exposes users to a variant through a rollout or an experiment. It changes an override and not the flag
+// definition, so protection does not cover it. The policy setting "rollouts" does: with model.RolloutsApproval, a launch runs only
+// inside a change request, unless an earlier approval covers it. With model.RolloutsTemplates, the approval of a template also covers the
+// rollouts that use its plan unchanged, and edits of templates need a change request even if the environment is not protected.
+
+// isLaunch reports whether c is a launch. Commands that only reduce exposure, such as pause and abort, are not.
+func isLaunch(c Command) bool {
+	switch c := c.(type) {
+	case StartRollout:
+		return true
+	case TransitionRollout:
+		return slices.Contains([]model.RolloutAction{
+			model.RolloutActionResume, model.RolloutActionRetry, model.RolloutActionPromote,
+			model.RolloutActionPromoteFull, model.RolloutActionSkip,
+		}, c.Move)
+	case TransitionExperiment:
+		return c.Move == model.ExperimentStart || c.Move == model.ExperimentResume
+	}
+	return false
+}
+
+// launchNeedsApproval reports whether the policy rejects the launch c outside a change request.
+//
+// An approval covers the plan that the approvers saw. Resuming, and promoting at a hold without a duration, follow that plan. Retrying
+// and skipping steps or evidence do not. A missing object is left to the command, which reports it.
+func (d policyDraft) launchNeedsApproval(c Command, g model.Governance) bool {
+	byTemplate := g.Rollouts == model.RolloutsTemplates
+	switch c := c.(type) {
+	case StartRollout:
+		return !byTemplate || !d.env.matchesTemplate(c.Template, c.Plan)
+	case TransitionRollout:
+		r, ok := d.env.Rollout(c.ID)
+		if !ok {
+			return false
+		}
+		followsPlan := c.Move == model.RolloutActionResume || c.Move == model.RolloutActionPromote && awaitsPromotion(r)
+		if byTemplate &&
+			(followsPlan && r.Template != "" || c.Move == model.RolloutActionRetry && d.env.matchesTemplate(r.Template, r.Plan())) {
+			return false // a retry is allowed if a new start would be
+		}
+		return !followsPlan || r.ApprovedBy < g.RequiredApprovals
+	case TransitionExperiment:
+		x, ok := d.env.Experiment(c.Key)
+		return ok && (c.Move == model.ExperimentStart || x.ApprovedBy < g.RequiredApprovals)
+	}
+	return true
+}
+
+// awaitsPromotion reports whether the rollout is at a hold without a duration and no measurement has paused it.
+func awaitsPromotion(r *model.Rollout) bool {
+	step := r.Current()
+	return step != nil && step.Hold != nil && step.Hold.Forever() && !r.Reason.Evidence()
+}
+
+// checkLaunches rejects a direct write that is or contains a launch without the approval that the policy requires. Emergency permissions
+// do not apply, because they only allow reducing exposure.
+func (d policyDraft) checkLaunches(c Command, nested []Command) error {
+	if p := d.env.policy; p == nil || p.Rollouts == nil || *p.Rollouts == model.RolloutsDirect {
+		return nil
+	}
+	g := d.governance()
+	if g.Rollouts == model.RolloutsTemplates && (editsTemplate(c) || slices.ContainsFunc(nested, editsTemplate)) {
+		return withDetail(&model.Error{Kind: model.KindProtected, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision},
+			textf(
+				"rollouts in %s start from templates without approval, so templates change through a change request (required approvals: %d): "+
+					"send the same write with a title (`--change TITLE` on the command line, the header Hoist-Change over REST)",
+				d.env.key,
+				g.RequiredApprovals,
+			))
+	}
+	// An earlier command of a batch can change the rollout's step, so no nested launch counts as following the plan.
+	if at := slices.IndexFunc(nested, isLaunch); at >= 0 {
+		c = nested[at]
+	} else if !isLaunch(c) || !d.launchNeedsApproval(c, g) {
+		return nil
+	}
+	if _, starts := c.(StartRollout); starts && g.Rollouts == model.RolloutsTemplates {
+		return withDetail(&model.Error{Kind: model.KindProtected, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision},
+			textf("the policy of %s lets a rollout start directly only from a template, with its own arguments and bucketing attribute; "+
+				"use a template of `hoist template list`, or open a change request (required approvals: %d; "+
+				"`--change TITLE` on the command line, the header Hoist-Change over REST)", d.env.key, g.RequiredApprovals))
+	}
+	return withDetail(&model.Error{Kind: model.KindProtected, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision},
+		textf("the policy of %s requires a change request (required approvals: %d) for %s: send the same write with a title "+
+			"(`--change TITLE` on the command line, the header Hoist-Change over REST); pause, abort and kill always work directly",
+			d.env.key, g.RequiredApprovals, c.Verb()))
+}
+
+func editsTemplate(c Command) bool { return c.target().Object == model.ObjectTemplate }
+
+// checkLaunchOrder rejects a list of commands in which another command follows a launch. The checks that keep a flag consistent with
+// its rollouts and experiments see only the overrides from before the entry, so they would miss such an edit.
+func (d policyDraft) checkLaunchOrder(commands []Command) error {
+	if d.state.version < stateversion.LaunchApproval {
+		return nil
+	}
+	first := slices.IndexFunc(commands, isLaunch)
+	if first < 0 {
+		return nil
+	}
+	for _, c := range commands[first:] {
+		if !isLaunch(c) {
+			return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+				textf("%s cannot follow %s in one write: put rollout and experiment commands last", c.Verb(), commands[first].Verb()))
+		}
+	}
+	return nil
+}
+
+// checkMetricUnused rejects replacing or deleting a metric that an approved plan refers to: a launch or a template in an open change
+// request, or a template that starts without approval. Metrics are not protected and have no revision, so an editor could otherwise weaken
+// a guard between its approval and the launch. The metric of a template cannot be deleted under any policy.
+func (d policyDraft) checkMetricUnused(c Command, metric string) error {
+	_, deletes := c.(DeleteMetric)
+	if key := d.env.templateUsingMetric(metric); key != "" && (deletes || d.governance().Rollouts == model.RolloutsTemplates) {
+		template, _ := findTemplate(d.env, key)
+		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: template.revision},
+			textf("template %q uses this metric: create a metric with another key, and change the template to use that", key))
+	}
+	if d.governance().Rollouts == model.RolloutsDirect {
+		return nil
+	}
+	for _, change := range d.env.changes.getAll(d.env.changes.openIDs) {
+		if slices.ContainsFunc(change.Commands(), func(inner Command) bool { return d.env.launchUsesMetric(inner, metric) }) {
+			return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: change.Revision},
+				textf("change request %s has a rollout, a template or an experiment with this metric: apply or cancel the request first",
+					change.ID))
+		}
+	}
+	return nil
+}
+
+// launchUsesMetric reports whether c, or a rollout from the template that c writes, copies the definition of the metric when it runs.
+func (e *Environment) launchUsesMetric(c Command, metric string) bool {
+	switch c := c.(type) {
+	case StartRollout:
+		return c.Plan.UsesMetric(metric)
+	case PutTemplate:
+		return c.Template.Plan.UsesMetric(metric)
+	case TransitionExperiment:
+		x, ok := e.Experiment(c.Key)
+		return ok && c.Move == model.ExperimentStart && (x.Metric == metric || slices.Contains(x.Guardrails, metric))
+	}
+	return false
+}
+
+// launchConflict describes what changed after revision base in the rollout or experiment that c acts on, or in its flag. The
+// approvers did not see that change. The revision is 0 if there is none.
+func (e *Environment) launchConflict(c Command, base uint64) (revision uint64, what messageText) {
+	var flag string
+	switch c := c.(type) {
+	case TransitionRollout:
+		r, ok := e.Rollout(c.ID)
+		if !ok {
+			return 0, messageText{}
+		}
+		for _, event := range slices.Backward(r.History()) {
+			advanced := event.Step != event.From && c.Move != model.RolloutActionPromoteFull // which ignores the step
+			measured := event.Pause.Evidence() && event.Kind == model.EventPaused
+			if event.Revision > base && (advanced || measured || event.Move == model.RolloutActionRetry || !event.Phase.Live()) {
+				return event.Revision, textf("rollout %s changed at revision %d (%s)", r.ID, event.Revision, event.Kind)
+			}
+		}
+		flag = r.Flag
+	case TransitionExperiment:
+		x, ok := e.Experiment(c.Key)
+		if !ok || !c.Move.Raises() {
+			return 0, messageText{}
+		}
+		if c.Move == model.ExperimentStart && x.Revision > base { // only a draft's plan can change
+			return x.Revision, textf("experiment %q changed at revision %d", x.Key, x.Revision)
+		}
+		flag = x.Flag
+	default:
+		return 0, messageText{}
+	}
+	if it, ok := e.item(model.ObjectFlag, flag); ok && it.Revision > base {
+		return it.Revision, textf("flag %q changed at revision %d", flag, it.Revision)
+	}
+	return 0, messageText{}
+}
+
+// requester returns the actor who asked for the running command: the author if a change request is being applied. A rollout records
+// this actor as its starter, who cannot approve its approval steps.
+func (d *draft) requester() model.Actor {
+	if d.appliedChange != nil {
+		return d.appliedChange.Author
+	}
+	return d.proposal.Actor
+}
+
+// approvedBy returns the value of ApprovedBy for a rollout or an experiment after the command c.
+func (d *draft) approvedBy(c Command, before int) int {
+	if d.appliedChange == nil || !isLaunch(c) {
+		return before
+	}
+	return max(before, d.appliedChange.Required)
+}

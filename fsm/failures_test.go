@@ -1,0 +1,147 @@
+package fsm_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/verdict"
+)
+
+// repeatedFailures returns what a write would serve again.
+func (n *node) repeatedFailures(c fsm.Command) []verdict.Failure {
+	n.t.Helper()
+	after, _, err := n.store.State().Simulate(n.proposalFromAnn(c))
+	require.NoError(n.t, err)
+	env, _ := after.Environment(dev.Tenant, dev.Environment)
+	return n.devEnv().RepeatedFailures(env, n.now)
+}
+
+func nodeWithRolledBackF(t *testing.T) (n *node, rollout string) {
+	n = nodeWithGuardTemplateAndFlagsAB(t)
+	n.putFlags(flagServingOff("f"))
+	rollout = n.startRollout(planForFlagF(t, holdAtTenPercent))
+	n.transitionAsController(rollout, model.RolloutActionRollback)
+	return n, rollout
+}
+
+func TestRepeatedFailures_KnowsRollbacks(t *testing.T) {
+	release := putFlagCommand(t, flagServingOn("f", ""))
+	for name, c := range map[string]struct {
+		setup []fsm.Command
+		write fsm.Command
+		want  bool
+	}{
+		"the default":   {nil, release, true},
+		"a rule":        {nil, putFlagCommand(t, withDefaultOff(flagServingOn("f", ruleOnForTesters))), true},
+		"an enable":     {[]fsm.Command{putFlagCommand(t, disabled(flagServingOn("f", "")))}, fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}, true},
+		"an unkill":     {[]fsm.Command{fsm.Kill{Scope: dev, Key: "f"}, release}, fsm.Unkill{Scope: dev, Key: "f"}, true},
+		"a safe unkill": {[]fsm.Command{fsm.Kill{Scope: dev, Key: "f"}}, fsm.Unkill{Scope: dev, Key: "f"}, false},
+		"a description": {[]fsm.Command{release}, editDescriptionCommand(t, "f", "text"), false},
+		"a disable":     {[]fsm.Command{release}, fsm.SetEnabled{Scope: dev, Key: "f"}, false},
+		"a new rollout": {nil, fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, holdAtTenPercent)}, true},
+		"a schedule": {nil, fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{
+			Flag: "f", Variant: "on", Base: "off", Levels: []model.Level{{At: instantAfterMinutes(10), Weight: 100_000}},
+		}}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n, rollout := nodeWithRolledBackF(t)
+			for _, command := range c.setup {
+				n.mustApply(command)
+			}
+			failures := n.repeatedFailures(c.write)
+			require.Equal(t, c.want, len(failures) == 1)
+			if c.want {
+				assert.Equal(t, rollout, failures[0].Rollout.ID)
+				assert.Equal(t, n.rollout(rollout).EndedAt, failures[0].At)
+			}
+		})
+	}
+}
+
+func TestRepeatedFailures_ForgetsRollback(t *testing.T) {
+	release := putFlagCommand(t, flagServingOn("f", ""))
+	for name, c := range map[string]struct {
+		since     func(*node)
+		forgotten bool
+	}{
+		"served briefly":     {func(n *node) { n.mustApply(release); n.now += 3_000_000 }, false},
+		"served for an hour": {func(n *node) { n.mustApply(release); n.now += 3_600_000 }, true},
+		"passed a guard":     {func(n *node) { n.passGuard(n.applyWithOneMinuteGuard(release)) }, true},
+		"aborted": {func(n *node) {
+			n.transitionRollout(n.startRollout(planForFlagF(t, holdAtTenPercent)), model.RolloutActionAbort)
+		}, false},
+		"completed": {func(n *node) {
+			n.transitionRollout(n.startRollout(planForFlagF(t, holdAtTenPercent)), model.RolloutActionPromoteFull)
+		}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n, _ := nodeWithRolledBackF(t)
+			c.since(n)
+			n.putFlags(flagServingOff("f"))
+			assert.Equal(t, c.forgotten, len(n.repeatedFailures(release)) == 0)
+		})
+	}
+}
+
+func TestRepeatedFailures_CompletedRolloutEndsMark(t *testing.T) {
+	n, release := nodeWithGuardTemplateAndFlagsAB(t), putFlagCommand(t, flagServingOn("f", ""))
+	n.putFlags(flagServingOff("f"))
+	failed := n.failGuard(n.applyWithOneMinuteGuard(release))
+	require.Same(t, failed, n.repeatedFailures(release)[0].Guard)
+	n.transitionRollout(n.startRollout(planForFlagF(t, holdAtTenPercent)), model.RolloutActionPromoteFull)
+	n.putFlags(flagServingOff("f"))
+	assert.Empty(t, n.repeatedFailures(release))
+}
+
+func TestGuard_RepairThatKeepsHarmlessPartIsNoRepeat(t *testing.T) {
+	n, harmless := nodeWithGuardTemplateAndFlagsAB(t), putSplitOfFlagA(t, "r", "on", 50)
+	n.putFlags(flagServingOff("a"))
+	n.mustApply(timeoutCommand(t, "30s", ""))
+	n.failGuard(n.applyWithOneMinuteGuard(devBatch(harmless, timeoutCommand(t, "1ms", ""))))
+	assert.False(t, n.repeatedFailures(devBatch(harmless, timeoutCommand(t, "1ms", "")))[0].IsPartial)
+	assert.True(t, n.repeatedFailures(devBatch(harmless, timeoutCommand(t, "20s", "")))[0].IsPartial)
+	_, g := n.guard(n.applyWithOneMinuteGuard(devBatch(harmless, timeoutCommand(t, "20s", ""))))
+	assert.Empty(t, g.Suspect)
+	assert.Equal(t, []string{"flag/a"}, g.Repeated)
+}
+
+func TestGuard_FailedWriteBehindKillIsUnverifiedAndItsUnkillGuarded(t *testing.T) {
+	for name, fail := range map[string]func(*testing.T) *node{
+		"rollout": func(t *testing.T) *node { n, _ := nodeWithRolledBackF(t); return n },
+		"guard": func(t *testing.T) *node {
+			n := nodeWithGuardTemplateAndFlagsAB(t)
+			n.putFlags(flagServingOff("f"))
+			n.failGuard(n.applyWithOneMinuteGuard(putFlagCommand(t, flagServingOn("f", ""))))
+			return n
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := fail(t)
+			n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+			_, g := n.guard(n.applyWithOneMinuteGuard(putFlagCommand(t, flagServingOn("f", ""))))
+			assert.Equal(t, model.GuardInconclusive, g.Status)
+			assert.Contains(t, g.Reason, "flag f repeats what has failed before")
+
+			unkill := model.GuardID(n.mustApply(fsm.Unkill{Scope: dev, Key: "f"}).Revision)
+			assert.Equal(t, model.GuardReverted, n.failGuard(unkill).Status)
+			assert.Equal(t, "off", n.evaluateForUser1("f").Variant)
+		})
+	}
+}
+
+func TestRepeatedFailures_KnowsFailedUnkill(t *testing.T) {
+	n, unkill := nodeWithGuardTemplateAndFlagsAB(t), fsm.Unkill{Scope: dev, Key: "a"}
+	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+	require.Empty(t, n.repeatedFailures(unkill))
+	failed := n.failGuard(n.applyWithOneMinuteGuard(unkill))
+	failures := n.repeatedFailures(unkill)
+	require.Len(t, failures, 1)
+	assert.Equal(t, failed.ID, failures[0].Guard.ID)
+	assert.Equal(t, model.GuardPassed, n.passGuard(model.GuardID(n.mustApply(unkill).Revision)).Status, "the next unkill is guarded")
+	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+	assert.Empty(t, n.repeatedFailures(unkill))
+}

@@ -1,0 +1,233 @@
+package fsm_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/restore"
+	"github.com/hoistflags/hoist/internal/guardrule"
+)
+
+const ruleOnForTesters = `,"rules":[{"id":"testers","if":[` + clauseIsTester + `],"then":{"variant":"on"}}]`
+
+func timeoutCommand(t testing.TB, value, description string) fsm.Command {
+	return putFlagCommand(
+		t,
+		fmt.Sprintf(`{"key":"timeout","kind":"config","type":"string","value":%q,"description":%q}`, value, description),
+	)
+}
+
+func (n *node) servedTimeout() string { return n.evaluateForUser1("timeout").Value.AsString() }
+
+func disabled(flag string) string {
+	return strings.Replace(flag, `"enabled":true`, `"enabled":false`, 1)
+}
+
+func TestGuardRevert_KeepsLaterEditOfSomethingElse(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.mustApply(timeoutCommand(t, "30s", "Timout"))
+	id := n.applyWithOneMinuteGuard(timeoutCommand(t, "1ms", "Timout"))
+	for i := range 30 { // more than the history keeps
+		n.mustApply(timeoutCommand(t, "1ms", fmt.Sprint(i)))
+	}
+	later := n.applyWithOneMinuteGuard(timeoutCommand(t, "1ms", "Timeout"))
+	assert.Equal(t, model.GuardReverted, n.failGuard(id).Status)
+	record, _ := n.devEnv().Flag("timeout")
+	assert.Equal(t, []string{"30s", "Timeout"}, []string{n.servedTimeout(), record.Flag().Description})
+
+	assert.Equal(t, model.GuardReverted, n.failGuard(later).Status)
+	assert.Equal(t, "30s", n.servedTimeout(), "reverting the description does not bring the value back")
+}
+
+func TestGuardRevert_LeavesValueThatWasSetSince(t *testing.T) {
+	for percent, want := range map[int]model.GuardStatus{0: model.GuardCancelled, 40: model.GuardConflict} {
+		t.Run(fmt.Sprint(percent), func(t *testing.T) {
+			n := nodeWithGuardTemplateAndFlagsAB(t)
+			n.mustApply(putSplitOfFlagA(t, "r", "on", 10))
+			id := n.applyWithOneMinuteGuard(putSplitOfFlagA(t, "r", "on", 50))
+			n.mustApply(putSplitOfFlagA(t, "r", "on", percent))
+			g := n.failGuard(id)
+			assert.Equal(t, want, g.Status, g.Conflict)
+			assert.Equal(t, percent > 0, g.FailingAndLive())
+			assert.InDelta(t, percent, n.percentServedOn("a"), 2)
+		})
+	}
+}
+
+func TestGuardRevert_ReportsPartOfValueThatLaterEditKept(t *testing.T) {
+	settings := func(value string) fsm.Command {
+		return putFlagCommand(t, `{"key":"settings","kind":"config","type":"object","value":`+value+`}`)
+	}
+	for later, isLive := range map[string]bool{
+		`{"http":{"timeout":1},"hosts":["a","b"],"label":"new"}`:  true,
+		`{"http":{"timeout":1,"retries":2},"hosts":["a"]}`:        true,
+		`{"http":{"timeout":30},"hosts":["a","b","c"]}`:           true,
+		`{"http":{"timeout":20},"hosts":["a","c"],"label":"new"}`: false,
+	} {
+		t.Run(later, func(t *testing.T) {
+			n := nodeWithGuardTemplateAndFlagsAB(t)
+			n.mustApply(settings(`{"http":{"timeout":30},"hosts":["a"]}`))
+			id := n.applyWithOneMinuteGuard(settings(`{"http":{"timeout":1},"hosts":["a","b"]}`))
+			n.mustApply(settings(later))
+			g := n.failGuard(id)
+			assert.Equal(t, []bool{isLive, !isLive}, []bool{g.FailingAndLive(), g.Undone}, g.Reason)
+		})
+	}
+}
+
+func TestGuardRevert_DoesNotDisableRuleThatFollowsKill(t *testing.T) {
+	follows := flagOffIfAny("f", `{"operator":"segment","values":["s"],"negate":true}`)
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.mustApply(putSegmentCommand(t, `{"key":"s","rules":[{"if":[`+clauseAIsOn+`]}]}`))
+	n.putFlags(strings.Replace(follows, `"id":"r0"`, `"id":"r0","disabled":true`, 1))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+	g := n.failGuard(n.applyWithOneMinuteGuard(putFlagCommand(t, follows)))
+	assert.Contains(t, g.Conflict, "its dependency on killed flag a")
+	assert.Equal(t, "off", n.evaluateForUser1("f").Variant)
+}
+
+func TestGuardRevert_KeepsLaterEndDatesOfTargets(t *testing.T) {
+	end := func(key string, minutes int) fsm.Command {
+		return fsm.PutSchedule{Scope: dev, Schedule: new(targetEnd(key, minutes))}
+	}
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.putFlags(flagTargeting("on", `"acme","globex","initech"`, "off"))
+	n.mustApply(end("initech", 100))
+	id := n.applyWithOneMinuteGuard(
+		devBatch(putFlagCommand(t, flagTargeting("on", `"acme","globex"`, "on")), end("acme", 200)))
+	n.mustApply(end("globex", 300))
+	g := n.failGuard(id)
+	require.Equal(t, model.GuardReverted, g.Status, g.Conflict)
+	assert.Equal(t, "off", n.trialVariant("hooli"))
+	ends := map[string]string{}
+	for _, x := range n.devEnv().Overrides("trial") {
+		ends[x.Schedule.TargetingKey] = x.Schedule.Start
+	}
+	assert.Equal(t, map[string]string{"initech": instantAfterMinutes(100), "globex": instantAfterMinutes(300)}, ends)
+}
+
+func TestGuardRevert_IsMergedAgainByRestoreThatKeepsMitigations(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.mustApply(timeoutCommand(t, "30s", ""))
+	id := n.applyWithOneMinuteGuard(timeoutCommand(t, "1ms", ""))
+	n.mustApply(timeoutCommand(t, "1ms", "Timeout"))
+	backup := n.store.State()
+	require.Equal(t, model.GuardReverted, n.failGuard(id).Status)
+	cause := restore.FromSurvivor(time.UnixMilli(backup.Now()))
+	restored, err := restore.Amend(backup, n.store.State(), cause, restore.Options{KeepMitigations: true}, n.now)
+	require.NoError(t, err)
+	env, _ := restored.Environment(dev.Tenant, dev.Environment)
+	record, _ := env.Flag("timeout")
+	assert.Equal(t, []string{"30s", "Timeout"}, []string{record.Flag().Value.AsString(), record.Flag().Description})
+}
+
+func TestGuardRevert_GivesNoUserANewResult(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.putFlags(disabled(flagServingOn("a", "")))
+	id := n.applyWithOneMinuteGuard(devBatch(putFlagCommand(t, disabled(withDefaultOff(flagServingOn("a", ruleOnForTesters)))),
+		putFlagCommand(t, flagServingOff("b"))))
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: true})
+	before := n.store.State().DomainHash()
+	g := n.failGuard(id)
+	assert.Equal(t, model.GuardConflict, g.Status)
+	assert.Contains(t, g.Conflict, "flag a: after its later edits, the revert would serve some users a result that they have neither now")
+	assert.Equal(t, before, n.store.State().DomainHash(), "it is all or nothing")
+}
+
+func TestGuardRevert_KeepsNewFlagThatIsUsedSince(t *testing.T) {
+	startRollout := func(n *node) { n.startRollout(planForFlagF(t, holdAtTenPercent)) }
+	refer := func(n *node) { n.putFlags(flagWithPrerequisites("b", "f")) }
+	for name, c := range map[string]struct {
+		flag string
+		use  func(*node)
+		want model.GuardStatus
+	}{
+		"a rollout":                 {flagServingOff("f"), startRollout, model.GuardReverted},
+		"a reference":               {flagServingOff("f"), refer, model.GuardReverted},
+		"a reference, and it is on": {flagServingOn("f", ""), refer, model.GuardConflict},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeWithGuardTemplateAndFlagsAB(t)
+			n.mustApply(timeoutCommand(t, "30s", ""))
+			id := n.applyWithOneMinuteGuard(
+				devBatch(timeoutCommand(t, "1ms", ""), putFlagCommand(t, c.flag), putSegmentCommand(t, `{"key":"s"}`)),
+			)
+			c.use(n)
+			percent := n.percentServedOn("f")
+			g := n.failGuard(id)
+			assert.Equal(t, c.want, g.Status, g.Conflict)
+			assert.Equal(t, "30s", n.servedTimeout())
+			assert.InDelta(t, percent, n.percentServedOn("f"), 0)
+			_, hasFlag := n.devEnv().Flag("f")
+			_, hasSegment := n.devEnv().Segment("s")
+			assert.Equal(t, []bool{true, false}, []bool{hasFlag, hasSegment})
+		})
+	}
+}
+
+func TestGuardRevert_KeepsLaterKeysOfSegment(t *testing.T) {
+	for _, size := range []int{3, 5000} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			n, segment := nodeWithGuardTemplateAndFlagsAB(t), &evaluator.Segment{Key: "s"}
+			for i := range size {
+				segment.Include = append(segment.Include, fmt.Sprint("customer-", i))
+			}
+			n.mustApply(fsm.PutSegment{Scope: dev, Segment: segment})
+			n.putFlags(flagOffIfAny("a", clauseInS))
+			id := n.applyWithOneMinuteGuard(fsm.EditMembers{Scope: dev, Key: "s", Add: []string{"user-1"}, Remove: []string{"customer-0"}})
+			n.mustApply(fsm.EditMembers{Scope: dev, Key: "s", Add: []string{"later"}})
+			g := n.failGuard(id)
+			require.Equal(t, model.GuardReverted, g.Status, g.Conflict)
+			record, _ := n.devEnv().Segment("s")
+			assert.ElementsMatch(t, append(segment.Include, "later"), record.Segment().Include)
+			assert.Equal(t, "on", n.variantOfA())
+		})
+	}
+}
+
+func TestGuardRevert_KeepsVariantThatLaterRuleServes(t *testing.T) {
+	const added = `,{"key":"on","value":"new"}`
+	flag := func(defaultVariant, variants, rules string) fsm.Command {
+		return putFlagCommand(t, `{"key":"c","type":"string","enabled":true,"off":"old","default":{"variant":"`+defaultVariant+`"},
+			"variants":[{"key":"old","value":"old"}`+variants+`]`+rules+`}`)
+	}
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.mustApply(flag("old", "", ""))
+	id := n.applyWithOneMinuteGuard(flag("on", added, ""))
+	n.mustApply(flag("on", added, ruleOnForTesters))
+	n.failGuard(id)
+	tester := evaluator.Attribute{Name: "tester", Value: evaluator.Bool(true)}
+	assert.Equal(t, []string{"old", "on"}, []string{n.evaluateForUser1("c").Variant, n.evaluateForUser1("c", tester).Variant})
+}
+
+func TestGuardRevert_OfSecondBadWriteSkipsTheFirst(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.mustApply(timeoutCommand(t, "30s", ""))
+	first, second := n.applyWithOneMinuteGuard(timeoutCommand(t, "1ms", "")), n.applyWithOneMinuteGuard(timeoutCommand(t, "2ms", ""))
+	n.measureGuard(first, model.VerdictFailed)
+	n.now += 36_000
+	require.True(t, n.reloadAndEndGuard(first).Undone)
+	require.Equal(t, "2ms", n.servedTimeout())
+	assert.Equal(t, model.GuardReverted, n.failGuard(second).Status)
+	assert.Equal(t, "30s", n.servedTimeout())
+}
+
+func TestEndGuard_RejectsOutdatedVerdict(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.mustApply(timeoutCommand(t, "30s", ""))
+	id := n.applyWithOneMinuteGuard(timeoutCommand(t, "1ms", ""))
+	n.measureGuard(id, model.VerdictFailed)
+	_, g := n.guard(id)
+	v, _ := guardrule.Judge(n.devEnv(), g, n.now)
+	n.mustApply(timeoutCommand(t, "20s", ""))
+	assert.ErrorContains(t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: id, Verdict: v}), "needs a current verdict")
+	assert.Equal(t, "20s", n.servedTimeout())
+}

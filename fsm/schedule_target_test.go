@@ -1,0 +1,120 @@
+package fsm_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// flagTargeting returns the flag "trial", which serves variant to the listed keys and otherwise to all other users.
+func flagTargeting(variant, keys, otherwise string) string {
+	return `{"key":"trial","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off",
+		"rules":[{"id":"targets-` + variant + `","if":[{"attribute":"targetingKey","operator":"in","values":[` + keys + `]}],
+		"then":{"variant":"` + variant + `"}}],"default":{"variant":"` + otherwise + `"}}`
+}
+
+func targetEnd(key string, minutes int) model.Schedule {
+	return model.Schedule{
+		Flag:         "trial",
+		Action:       model.ActionRemoveTarget,
+		TargetingKey: key,
+		Start:        instantAfterMinutes(minutes),
+		Land:         true,
+	}
+}
+
+func (n *node) trialVariant(key string) string {
+	return n.devEnv().Snapshot().Evaluate("trial", evaluator.NewContext(key)).Variant
+}
+
+func addSampleTargetEnds(n *node) {
+	n.putFlags(flagTargeting("on", `"acme"`, "off"))
+	end := targetEnd("acme", 0)
+	end.Start = model.Instant(n.now + 3_600_000)
+	n.createSchedule(end)
+	id := n.openChangeAsUser(
+		"ann",
+		dev,
+		fsm.OpenChange{Scope: dev, Title: "discussed", Commands: []fsm.Command{fsm.SetEnabled{Key: "trial"}}},
+	)
+	n.mustApplyAsUser("bob", fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionComment, Comment: "why now?"})
+}
+
+func TestTargetEnd_RemovesOnlyItsKeyAfterOtherEditsAndKills(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagTargeting("on", `"acme"`, "off"))
+	acme := n.createSchedule(targetEnd("acme", 10))
+	n.putFlags(flagTargeting("on", `"globex","acme"`, "off"))
+	globex := n.createSchedule(targetEnd("globex", 20))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "trial"})
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "trial"})
+	n.mustApply(fsm.KillRollouts{Scope: dev})
+
+	n.advanceScheduleAtMinute(9, "trial", acme)
+	require.Equal(t, "on", n.trialVariant("acme"))
+	n.advanceScheduleAtMinute(10, "trial", acme)
+	require.Equal(t, []string{"off", "on"}, []string{n.trialVariant("acme"), n.trialVariant("globex")})
+	n.advanceScheduleAtMinute(20, "trial", globex)
+	record, _ := n.devEnv().Flag("trial")
+	require.Empty(t, record.Flag().Rules)
+}
+
+func TestTargetEnd_EndsWithItsTarget(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagTargeting("on", `"acme","globex"`, "off"))
+	n.createSchedule(targetEnd("acme", 10))
+	id := n.createSchedule(targetEnd("acme", 30))
+	require.Len(t, n.devEnv().Scheduled(), 1, "a new date replaces the earlier one")
+	require.Equal(t, instantAfterMinutes(30), n.scheduleOverride(id).Schedule.Start)
+
+	n.putFlags(flagTargeting("on", `"globex"`, "off"))
+	n.putFlags(flagTargeting("on", `"acme","globex"`, "off"))
+	require.Empty(t, n.devEnv().Scheduled())
+}
+
+func TestTargetEnd_KillSuspendsEndOfExclusion(t *testing.T) {
+	excluded := flagTargeting("off", `"acme"`, "on")
+	t.Run("off variant", func(t *testing.T) { checkKillSuspendsEnd(t, excluded) })
+	t.Run("no off variant", func(t *testing.T) { checkKillSuspendsEnd(t, strings.Replace(excluded, `"off":"off",`, "", 1)) })
+}
+
+func checkKillSuspendsEnd(t *testing.T, flag string) {
+	n := newNode(t)
+	n.putFlags(flag)
+	id := n.createSchedule(targetEnd("acme", 10))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "trial"})
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "trial"})
+	n.advanceScheduleAtMinute(10, "trial", id)
+	require.Equal(t, "off", n.trialVariant("acme"))
+	n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "trial", ID: id, Running: true})
+	require.Equal(t, "on", n.trialVariant("acme"))
+}
+
+func TestTargetEnd_IsReportedWhenFilesRestoreItsTarget(t *testing.T) {
+	n, files := newNode(t), fsm.Content{Flags: []*evaluator.Flag{decodeFlag(t, flagTargeting("on", `"acme"`, "off"))}}
+	n.applyFilesAndReportDrift(files, false)
+	n.advanceScheduleAtMinute(10, "trial", n.createSchedule(targetEnd("acme", 10)))
+	require.Contains(t, n.applyFilesAndReportDrift(files, false), "overwrites")
+	require.Empty(t, n.applyFilesAndReportDrift(files, false))
+}
+
+func TestTargetEnd_RejectsInvalidSchedules(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagTargeting("on", `"acme"`, "off"))
+	for _, edit := range []func(*model.Schedule){
+		func(s *model.Schedule) { s.TargetingKey = "" },
+		func(s *model.Schedule) { s.Land = false },
+		func(s *model.Schedule) { s.Action = model.ActionDisable },
+		func(s *model.Schedule) { s.Start = instantAfterMinutes(-1) },
+	} {
+		s := targetEnd("acme", 10)
+		edit(&s)
+		n.requireRejected(model.KindInvalid, fsm.PutSchedule{Scope: dev, Schedule: &s})
+	}
+	require.Error(t, nodeAtOldestVersion(t).store.State().CheckSupported(fsm.PutSchedule{Scope: dev, Schedule: new(targetEnd("acme", 10))}))
+}

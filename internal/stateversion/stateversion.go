@@ -1,0 +1,123 @@
+// Package stateversion lists the state version gates. Each constant is the first state version with the behaviour that it names, and has a
+// row in the table "State versions" in fsm/DESIGN.md. The value of a released gate never changes.
+package stateversion
+
+// Base is the first state version.
+const Base = 1
+
+// State version 2.
+const (
+	NormalizedUsers = 2 // users are compared by normalized name
+	KeyCase         = 2 // keys of new tenants, environments and segments must differ in more than case
+	FileVersions    = 2 // a version of an item records whether it matches the applied flag files
+	Waits           = 2 // a rollout has several reasons to wait; in version 1 a more serious reason replaces a manual pause
+)
+
+// State version 3.
+const (
+	Experiments         = 3 // experiments and outcome metrics
+	Routes              = 3 // proxy routes
+	Sessions            = 3 // sessions and sign-ins
+	Deletion            = 3 // environments and tenants can be deleted, so a new environment's snapshot starts at its creation
+	MoreEnvironments    = 3 // a tenant may have more than model.MaxEnvironments
+	MemberEdits         = 3 // incremental edits of segment members
+	GateSteps           = 3 // gate steps in rollout plans
+	Keyless             = 3 // the visibility of a candidate takes users without a bucketing attribute into account
+	RetriedBy           = 3 // a rollout stores who retried it; earlier versions have that actor only in the retained events
+	FilesInChanges      = 3 // a change request records whether its commands come from flag files
+	EvictedHistory      = 3 // a conflict distinguishes an evicted version from an item that did not exist
+	ChangeNotifications = 3 // notifications for every change, and a count of the dropped ones
+	CompressedStages    = 3 // stages are compressed
+)
+
+// State version 4.
+const (
+	LaunchApproval      = 4 // the policy setting "rollouts", and rollout commands in batches and change requests
+	RetryPolicy         = 4 // the retry of a rollout is checked against the current policy
+	EmergencySchedules  = 4 // an emergency write cannot add or resume a schedule of a killed flag
+	BlockedScheduling   = 4 // scheduling a blocked change request is rejected
+	LargeSegmentChanges = 4 // a change request that only writes segments has a higher size limit
+	ReviewRequests      = 4 // RequestReview
+	Totals              = 4 // planned sample sizes and ends, latched totals, totals per weight, accepted event names and further sums
+	DeliveryGates       = 4 // gates that wait until clients have a change
+	FreshEvidence       = 4 // a rollout advances only on evidence that covers the end of its hold
+	MetricUnits         = 4 // the unit of a plan's metric
+	Templates           = 4 // plan templates and rollouts of configs
+	Guards              = 4 // guarded writes
+	GroupNames          = 4 // a token's groups may have any name that a policy can list, not only a few keys
+	Scopes              = 4 // scoped tokens, scoped approver groups and segment owners
+	ValueSchemas        = 4 // Flag.Schema
+	Offboarding         = 4 // OffboardMember
+	SettingsHash        = 4 // conditional writes of policies and error budgets
+	Triggers            = 4 // trigger tokens
+	MetricSources       = 4 // named metric sources, POST requests and time placeholders
+	History             = 4 // Revert, and records of restores and of override changes, which earlier releases cannot read in an archive
+	NotificationTargets = 4 // notification targets
+	UnhashedErrors      = 4 // the text of errors is in no hash; see "Message text" in fsm/DESIGN.md
+)
+
+// State version 5.
+const (
+	Undo               = 5 // an undo restores origins, respects the dependents of kills and is exempt from the default guard
+	BatchOfKills       = 5 // a batch of kills needs only the permission to kill
+	GuardExposure      = 5 // guards have baselines, and track whether their write is served
+	HeldChanges        = 5 // apply itself rejects a due change request that a freeze holds
+	ChangeOrigins      = 5 // a request stores its editors and the comments of its writes, and a version stores the request that wrote it
+	TeamEffects        = 5 // team approval follows the effect of a write and the owners of its items
+	Dependencies       = 5 // a promotion or a revert is stale only if its diff, its dependencies or the affected flags have changed
+	SuspendedSchedules = 5 // a suspended file-defined schedule blocks a permanent one
+	WeightTests        = 5 // a rollout also tests each weight alone, and the intake counts late outcomes by metric
+	RemovalFindings    = 5 // the validation of a promotion warns about removed schemas, owners, attributes, exclusions and rules
+	StartGrace         = 5 // missing data pauses a rollout only after the first interval of a metric
+	UndecidedHolds     = 5 // an undecided measurement withdraws the earlier successes of a hold
+	RestoreOptions     = 5 // servers know the options of a restore, which earlier ones ignore
+	MinDuration        = 5 // the minimum duration of an experiment
+	TargetAuthors      = 5 // a notification target records who set its URL and secret
+)
+
+// State version 6.
+const (
+	GuardMarks      = 6 // a failed guard marks its definitions, stores baselines with their values, and announces what they excuse
+	ProtectedKills  = 6 // a kill stores what it serves, and outlasts the deletion of its flag
+	ExposureLabels  = 6 // the label of a rollout that compares outcomes names its attempt and its weight step
+	ExplicitSwitch  = 6 // an enable, a disable or a permanent run ends the occurrences of schedules that would hide it
+	RingReferences  = 6 // the segments of a rollout's rings count as references of its flag for cycles and limits
+	CompletionEdits = 6 // edits in the batch that completes a rollout or an experiment are checked like any others
+	RenamedVariants = 6 // a renamed variant keeps its bucket ranges
+	KeptMitigations = 6 // servers know the option of a restore that keeps mitigations
+	EditorKills     = 6 // the policy setting "editorsMayKill"
+
+	UnverifiedWrites = 6 // a guard ends as NOT_MEASURED if users cannot get its write yet; ResolveGuard
+	RepeatedStarts   = 6 // starting the plan of a live rollout again is a no-op, and one for its stable variant is a conflict
+	EmergencyUndo    = 6 // an emergency write may restore the previous value of a config
+	HaltedSchedules  = 6 // stopping schedules enables no flag, and outlasts reverts and earlier requests; a kill stops those of a config
+
+	OrderedChanges = 6 // a request has a footprint: edits of its dependencies reset its approvals, and scheduled requests apply in order
+	StartTimes     = 6 // a start time is proposed and reviewed with a request
+	RevertRequests = 6 // the rollback of a promotion that needs approval opens a change request
+	KeptSegments   = 6 // a promotion can keep the segments that its target already has
+	RecreatedItems = 6 // the hash covers the history of an item that one write evicts from the deleted items and creates again
+
+	Workloads = 6 // workload bindings, and the sign-in of pipelines and pods
+)
+
+// State version 7.
+const (
+	UniformHalts     = 7 // kills pause every schedule and rollout that keeps users off, and KillRollouts also keeps such experiments
+	MergedEdits      = 7 // a change request is merged with later writes, by the verdict in the entry that applies it
+	ShownEffects     = 7 // an approval stores the effect that was shown, and lasts while the leader finds the effect covered
+	ScheduledReviews = 7 // an approver can reject or return a scheduled change request
+
+	GuardVerdicts     = 7 // the leader decides how a guard ends, and its revert is merged with later writes
+	ExposureToOff     = 7 // for guards, a write only reduces exposure if it only moves users to the off variant
+	Rescues           = 7 // a rescue clears the approvals and the scheduling of requests, and an overtaken step does not run
+	ProtectedEnds     = 7 // an approved request that only reduces exposure runs at its time even if its author has lost the permission
+	ProtectedApproval = 7 // a protected environment needs one approval by default, even if it is the first
+
+	KeptRollbacks  = 7 // requests that ended without being applied do not make a promotion too old for a rollback
+	DisabledRules  = 7 // Rule.Disabled
+	TargetEnds     = 7 // a schedule can remove an individual target
+	ReviewComments = 7 // a request can be commented on without a verdict
+	OffAsControl   = 7 // the control of a draft experiment on a disabled flag may be the off variant
+	RouteTargets   = 7 // a flag's default cannot come to serve a variant for which one of its routes has no target
+)

@@ -1,0 +1,71 @@
+package operations
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/sentence"
+	"github.com/hoistflags/hoist/internal/verdict"
+	"github.com/hoistflags/hoist/transport/internal/problem"
+)
+
+// maxFailureWarnings limits how many objects the warnings of one write name.
+const maxFailureWarnings = 5
+
+// failureWarnings reports what a write, or the request or promotion that it leaves open, serves again after it has failed.
+func (*writer) failureWarnings(_ context.Context, w *checkedWrite) problem.List {
+	after, readable := w.readableEnvironment()
+	before, existed := w.environmentIn(w.builtFrom)
+	if !readable || !existed || !w.receipt.GetChanged() || w.before == nil && w.target.Object == model.ObjectChange {
+		return nil
+	}
+	if c, ok := w.changeRequest(after, w.receipt); ok && isPending(c) {
+		return w.preview.of(w.after, after, c).failureWarnings()
+	}
+	return repeatedFailureWarnings(before.RepeatedFailures(after, w.after.Now()))
+}
+
+// failureWarnings reports what a pending request would serve again after it has failed.
+func (p *changePreview) failureWarnings() problem.List {
+	if p.after == nil {
+		return nil
+	}
+	return repeatedFailureWarnings(p.before.RepeatedFailures(p.after, p.state.Now()))
+}
+
+func repeatedFailureWarnings(failures []verdict.Failure) (warnings problem.List) {
+	for _, f := range failures {
+		warnings = append(warnings, failureWarning(f))
+	}
+	return warnings.Limit(maxFailureWarnings, "%d more flags and segments have failed before")
+}
+
+func failureWarning(f verdict.Failure) problem.Problem {
+	return problem.New(problem.FailedBefore, "%s", describeFailure(f)).About(f.Object, f.Key).WithTime(f.At)
+}
+
+func describeFailure(f verdict.Failure) string {
+	object, at := string(f.Object)+" "+f.Key, problem.TimeText(f.At)
+	if r := f.Rollout; r != nil {
+		candidate := r.Candidate
+		if value := r.Plan().Target.Value; value != nil {
+			candidate = fmt.Sprintf("%.60s", value.AppendJSON(nil))
+		}
+		return fmt.Sprintf("%s serves %s again, which rollout %s rolled back at %s: %s", object, candidate, r.ID, at,
+			strings.TrimSuffix(sentence.RollbackCause(r, f.Rollback), "."))
+	}
+	cause := strings.TrimSuffix(cmp.Or(sentence.GuardFailure(f.Guard), fsm.Reword(f.Guard.Reason)), ".")
+	if f.Candidate != "" {
+		return fmt.Sprintf("%s gives %.60s to more users, like the write that failed guard %s at %s: %s",
+			object, f.Candidate, f.Guard.ID, at, cause)
+	}
+	if f.IsPartial {
+		return fmt.Sprintf("%s repeats a part of the write that failed guard %s at %s, although another part may have been the cause: %s",
+			object, f.Guard.ID, at, cause)
+	}
+	return fmt.Sprintf("%s serves again what failed guard %s at %s: %s", object, f.Guard.ID, at, cause)
+}

@@ -1,0 +1,63 @@
+package operations_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/operations"
+)
+
+// The route lists the newest version first, and the flag has no off variant.
+func TestWithOffTarget_KillAvoidsCandidate(t *testing.T) {
+	t.Parallel()
+	const split = `{"split":{"weights":[{"variant":"v3","weight":90000},{"variant":"v2","weight":10000}]}}`
+	targets := []model.RouteTarget{{Variant: "v3", Target: "pool-3"}, {Variant: "v1", Target: "pool-1"}, {Variant: "v2", Target: "pool-2"}}
+	for steps, want := range map[string]string{
+		"v2 kill":               "pool-2",
+		"v1 v2 rollout kill":    "pool-2",
+		"v1 v2 rollout disable": "pool-2",
+		"v1 v2 rollout kill v3": "pool-2",
+		"v1 v2 split kill":      "pool-2",
+		"v2 v3 kill":            "pool-2",
+		"v2 v3 v2 kill":         "pool-2",
+		"v1 v2 kill":            "pool-1",
+	} {
+		t.Run(steps, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			serve := func(serve string) {
+				f.putFlags(dev, decodeFlag(t, `{"key":"shop","type":"number","enabled":true,"default":`+serve+
+					`,"variants":[{"key":"v1","value":1},{"key":"v2","value":2},{"key":"v3","value":3}]}`))
+			}
+			for step := range strings.FieldsSeq(steps) {
+				switch step {
+				case "kill":
+					f.apply(fsm.Kill{Scope: dev, Key: "shop"})
+				case "disable":
+					f.apply(fsm.SetEnabled{Scope: dev, Key: "shop"})
+				case "split":
+					serve(split)
+				case "rollout":
+					plan, _, err := parsedPlans{}.Parse([]byte(
+						`{"name":"p","flag":"shop","target":{"variant":"v3"},"analysis":"none","steps":[{"setWeight":60},{"hold":{}}]}`))
+					require.NoError(t, err)
+					f.apply(fsm.StartRollout{Scope: dev, Plan: plan})
+				default:
+					serve(`{"variant":"` + step + `"}`)
+				}
+				f.apply(fsm.PutRoute{Scope: dev, Plan: &model.RoutePlan{Key: "web", Flag: "shop", User: "X-User", Targets: targets}})
+			}
+			env := f.env(dev)
+			route, _ := env.Route("web")
+			applied, err := operations.WithOffTarget(env, route).Split(env.Snapshot())
+			require.NoError(t, err)
+			require.Equal(t, []model.RouteShare{{Target: want, Share: model.All}}, applied.Shares())
+			require.Equal(t, []string{"flag shop of route web has no off variant, so a kill or a disable sends all traffic to " + want +
+				"; to choose one: hoist flag set shop --off VARIANT"}, operations.RouteWarnings(env, route).Strings())
+		})
+	}
+}

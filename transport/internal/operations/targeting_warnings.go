@@ -1,0 +1,112 @@
+package operations
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/routetarget"
+	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/wire"
+)
+
+// targetingWarning reports that a write has enabled a flag for no users, or that the flag's targets and rules make no difference. It
+// reports the latter when an edit of the rules causes it and when the flag is enabled, now or by a new schedule, but not when
+// a pilot ends with a new default.
+func targetingWarning(before, after *fsm.Environment, key string) problem.List {
+	record, exists := after.Flag(key)
+	decidesResult := func(x model.Override) bool { return x.Seat != model.TargetEnabled }
+	if !exists || slices.ContainsFunc(after.Overrides(key), decidesResult) {
+		return nil
+	}
+	f := record.Flag().WithoutDisabledRules()
+	variant, isUniform := uniformVariant(f)
+	if !isUniform || f.Archived || len(f.Variants) < 2 {
+		return nil
+	}
+	old, enables := &evaluator.Flag{}, false
+	if earlier, existed := before.Flag(key); existed {
+		old = earlier.Flag().WithoutDisabledRules()
+		enables = f.Enabled && !old.Enabled
+	}
+	plansEnable := !f.Enabled && countEnables(after, key) > countEnables(before, key)
+	_, wasUniform := uniformVariant(old)
+	editsRules := !(wasUniform && len(old.Rules) > 0) && !reflect.DeepEqual(old.Rules, f.Rules)
+	var warning problem.Problem
+	switch {
+	case enables && variant == f.Off:
+		warning = problem.New(problem.ServesNobody, "flag %s is enabled, but all users still get its off variant %s", key, variant).
+			WithRemedy("add a target or a rule, start a rollout, or change the default")
+	case len(f.Rules) > 0 && (enables || plansEnable || editsRules):
+		warning = problem.New(problem.NoDifference,
+			"the targets and rules of flag %s make no difference, because its default also serves %s", key, variant)
+		if command := "hoist flag set " + key; f.Off != "" && f.Off != variant {
+			if !f.Enabled && countEnables(after, key) == 0 {
+				command += " --enabled"
+			}
+			warning = warning.WithCommand("to serve "+variant+" only to their users", command+" --default "+f.Off)
+		}
+	default:
+		return nil
+	}
+	return problem.List{warning.About(model.ObjectFlag, key)}
+}
+
+// lostLaunchWarning reports that a write has enabled a flag with its off variant as the new default, while a schedule waits to release the
+// earlier default by enabling the flag. startTime is when the write takes effect, in unix ms, or 0 for now.
+func lostLaunchWarning(before, after *fsm.Environment, key string, startTime int64) problem.List {
+	earlier, existed := before.Flag(key)
+	record, exists := after.Flag(key)
+	if !existed || !exists || countEnables(after, key) == 0 {
+		return nil
+	}
+	defaultsToOff := func(f *evaluator.Flag) bool { return f.Off != "" && f.Default != nil && f.Default.Variant == f.Off }
+	if old, f := earlier.Flag(), record.Flag(); old.Enabled || !f.Enabled || defaultsToOff(old) || !defaultsToOff(f) {
+		return nil
+	}
+	precedesWrite := func(instant string) bool { return instant != "" && instant <= model.Instant(startTime) }
+	for _, x := range after.Overrides(key) {
+		if x.Schedule == nil || x.Schedule.Action != model.ActionEnable || x.ScheduleStatus() != "waiting" {
+			continue
+		}
+		switch id, off := wire.ScheduleID(x.Schedule), record.Flag().Off; {
+		case !precedesWrite(x.Next()):
+			return problem.List{scheduleWarning(x.Schedule,
+				"schedule %s will no longer release flag %s: it only enables the flag, whose default is now %s", id, key, off)}
+		case x.Schedule.Cron != "" || !precedesWrite(x.Schedule.End):
+			return problem.List{scheduleWarning(x.Schedule,
+				"schedule %s releases flag %s before this request starts, so the request will fail or return users to %s", id, key, off).
+				WithRemedy("delete the schedule, or start earlier")}
+		}
+	}
+	return nil
+}
+
+// countEnables returns the number of schedules that enable a flag.
+func countEnables(env *fsm.Environment, key string) (n int) {
+	for _, x := range env.Overrides(key) {
+		if x.Schedule != nil && x.Schedule.Action == model.ActionEnable {
+			n++
+		}
+	}
+	return n
+}
+
+// uniformVariant returns the variant that the default and all rules of a flag serve, if they serve only one.
+func uniformVariant(f *evaluator.Flag) (variant string, ok bool) {
+	if f.Default == nil {
+		return "", false
+	}
+	served := routetarget.Weights(f.Default)
+	for i := range f.Rules {
+		maps.Copy(served, routetarget.Weights(&f.Rules[i].Then))
+	}
+	delete(served, "") // these users continue with the next rule
+	if len(served) != 1 {
+		return "", false
+	}
+	return slices.Collect(maps.Keys(served))[0], true
+}

@@ -18,11 +18,13 @@ const page = {
   target: "es2022",
   jsx: "automatic",
   jsxImportSource: "preact",
+  loader: { ".woff2": "file" },
+  assetNames: "[name]",
   legalComments: "none",
   logLevel: "warning",
 };
 
-/** licenses returns the names and licences of the bundled libraries. */
+/** licenses returns the names and licences of the bundled libraries and the typeface. */
 function licenses() {
   const { dependencies } = JSON.parse(readFileSync("package.json", "utf8"));
   const names = [...Object.keys(dependencies), "@preact/signals-core"].sort();

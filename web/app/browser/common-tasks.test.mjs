@@ -148,7 +148,8 @@ test("session: survives a reload until sign-out", async (t) => {
   const second = await page.context().newPage(); // opens a shared link in a new tab
   await second.goto(`${url}/ui/?flag=checkout`);
   await second.getByRole("heading", { name: "checkout", level: 1 }).waitFor();
-  assert.equal(await page.evaluate("JSON.stringify([localStorage, sessionStorage]) + document.cookie"), "[{},{}]");
+  const stored = await page.evaluate("JSON.stringify([localStorage, sessionStorage]) + document.cookie");
+  assert.equal(stored, '[{"hoist-checklist/default":"closed"},{}]'); // the harness sets that entry
   await page.getByRole("button", { name: "Sign out" }).click();
   await page.getByLabel("Token").waitFor();
   await page.reload();
@@ -202,13 +203,15 @@ testInEachMode("individual targets: target one user in 3 steps", async (_, { hoi
   assert.deepEqual([await hoist.evaluateVariant("search", { targetingKey: "acme" }), await hoist.evaluateVariant("search")], ["on", "off"]);
 });
 
-testInEachMode("schedules: schedule a change in 4 steps", async (_, { hoist, mode, visit, waitUntilApplied }) => {
+testInEachMode("schedules: schedule a temporary change in 4 steps", async (_, { hoist, mode, visit, waitUntilApplied }) => {
   const { page, click, fill, steps } = await visit("flag=search");
   const friday = new Date();
   friday.setDate(friday.getDate() + 1 + ((11 - friday.getDay()) % 7));
   await click(page.getByRole("button", { name: "Schedule a change" }));
   await fill(page.getByLabel("From"), `${friday.toLocaleDateString("sv")}T18:00`);
-  await click(page.getByRole("button", { name: mode.label("Create schedule") }));
+  assert.equal(await page.locator("#plan-end:invalid").count(), 1, "a single permanent change is a draft");
+  await fill(page.getByLabel("Until"), `${friday.toLocaleDateString("sv")}T22:00`);
+  await click(page.getByRole("button", { name: mode.releaseLabel }));
   await waitUntilApplied(page, "The default serves on");
   await page.getByRole("cell", { name: "The default serves on" }).waitFor();
   assert.ok(steps() <= 4);
@@ -330,7 +333,8 @@ test("flag list: compare environments in 1 step", async (t) => {
     flag: { ...flags.flags.find((f) => f.key === "search"), default: { variant: "on" } },
   });
   await click(page.getByRole("link", { name: "Differs 1" }));
-  await page.getByRole("row", { name: "search" }).getByText("differs:").waitFor({ state: "attached" });
+  await page.getByText("differs between staging and dev").waitFor();
+  await page.getByRole("row", { name: "search" }).waitFor();
   assert.equal(await page.locator("tr.flag").count(), 1);
   assert.ok(steps() <= 1);
   for (const key of ["banner", "search"]) {
@@ -389,7 +393,8 @@ testInEachMode("history: revert a change in 3 steps", async (_, { hoist, mode, v
   assert.equal(await hoist.evaluateVariant("undone"), "off");
   const { page, click, steps } = await visit("flag=undone&tab=history");
   await click(page.getByRole("button", { name: "Restore" }).first());
-  await click(page.getByRole("dialog").getByRole("button", { name: mode.label("Restore") }));
+  await page.locator(".dialog .risky .effect").waitFor();
+  await click(page.getByRole("dialog").getByRole("button", { name: mode.releaseLabel }));
   await waitUntilApplied(page, "undone is restored");
   assert.ok(steps() <= 3);
   assert.equal(await hoist.evaluateVariant("undone"), "on");
@@ -429,7 +434,7 @@ test("review: approve a change request in 3 steps", async (t) => {
   assert.ok(steps() <= 3);
   await page.locator(".badge", { hasText: /^Applied$/ }).waitFor();
   await page.getByRole("link", { name: "gift-cards" }).click();
-  await page.getByText("All users get on.").waitFor();
+  await page.getByRole("button", { name: "Serve on by default", pressed: true }).waitFor();
 });
 
 test("promotions: promote ten flags in 4 steps, then revert", async (t) => {

@@ -109,10 +109,6 @@ test("Usage shows evaluations by variant, changes and applications, also without
       "off 1",
     ]);
     assert.match(await page.getByRole("row", { name: /shop/ }).innerText(), /^<b>shop<\/b>\s+4\s+off 1, on 3/);
-    await page
-      .getByText(/Last evaluated \d+\s(s|min) ago/)
-      .first()
-      .waitFor();
     assert.equal(await page.getByText("cannot read the audit log").count(), token === hoist.admin ? 0 : 1);
     await assertAccessible(page);
 
@@ -120,6 +116,10 @@ test("Usage shows evaluations by variant, changes and applications, also without
     await page.getByLabel("Period", { exact: true }).selectOption("Last 7 days");
     await page.getByText("Usage could not be loaded.").waitFor();
     assert.equal(await page.getByText("No application has reported").count(), 0);
+
+    await page.unroute("**/hoist.v1.UsageService/Get");
+    await page.getByRole("link", { name: "Targeting", exact: true }).click();
+    await page.getByText(/Last evaluated \d+\s(s|min) ago/).waitFor();
   }
 });
 

@@ -125,6 +125,7 @@ test("new segment: derives its key, is created or proposed in every environment,
   await page.keyboard.press("Enter");
   await page.getByText("Segment testers already exists in dev.").waitFor();
   assert.ok(!(await segmentKeysIn("staging")).includes("testers"));
+  await page.getByLabel("All environments").check();
   await typeInto(page.getByLabel("Name", { exact: true }), "Shop staff");
   await page.keyboard.press("Enter");
   await page.getByRole("heading", { level: 1, name: "shop-staff" }).waitFor();

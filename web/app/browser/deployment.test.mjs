@@ -84,10 +84,11 @@ test("quorum loss: the UI shows a banner and still shows flags", async (t) => {
   await Promise.all(others.map((server) => server.stop()));
   await page.getByText("Nothing can be changed right now.").waitFor();
   await page.getByRole("link", { name: "checkout" }).click();
-  await page.getByText("All users get on.").waitFor();
+  const servesOn = page.getByRole("button", { name: "Serve on by default", pressed: true });
+  await servesOn.waitFor();
   await page.reload();
   await page.getByText("Nothing can be changed right now.").waitFor();
-  await page.getByText("All users get on.").waitFor();
+  await servesOn.waitFor();
 });
 
 test("upgrade: the UI reports an older cluster version and can still kill", async (t) => {

@@ -119,7 +119,11 @@ test("review: the author cannot approve, requests a reviewer, and schedules the 
   await button(page, "Schedule").click();
   await typeInto(page.getByLabel("Apply at (Asia/Tokyo)"), "2040-01-01T18:00");
   await button(page.getByRole("dialog"), "Schedule").click();
-  await page.getByRole("main").getByText("Scheduled for 1 January 2040, 18:00 +09:00").waitFor();
+  await page.locator(".start-time", { hasText: /^Scheduled for/ }).waitFor();
+  assert.equal(
+    await page.getByRole("region", { name: "Changes" }).getByText("1 January 2040, 18:00 +09:00").filter({ visible: true }).count(),
+    1,
+  );
   assert.equal((await hoist.call("ChangeService/Get", { id })).change.scheduledAt, "2040-01-01T09:00:00Z");
 });
 

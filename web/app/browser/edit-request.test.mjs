@@ -33,7 +33,7 @@ async function approveAndApply(id) {
 }
 
 async function submitRequestUpdate(page, id) {
-  await button(page, "Propose").click();
+  await button(page, /^Propose( to release to everyone)?$/).click();
   await page.getByText("Change request updated").waitFor();
   assert.equal(new URL(page.url()).searchParams.get("review"), id);
 }
@@ -269,7 +269,8 @@ test("edit: a revert offers its start time, and says what to do instead", async 
   await button(page, "Reschedule").click();
   await typeInto(page.getByLabel("Apply at"), "2040-02-01T09:00");
   await button(page.getByRole("dialog"), "Schedule").click();
-  await page.locator(".start-time", { hasText: "1 February 2040" }).waitFor();
+  await page.locator(".effect", { hasText: "1 February 2040" }).waitFor();
+  await page.locator(".start-time", { hasText: "that time" }).waitFor();
   await hoist.call("ChangeService/Move", { id, move: "cancel" }, ann);
 });
 
@@ -284,7 +285,7 @@ test("edit: cannot make a request skip its rollout", async (t) => {
   await button(page, "Edit guarded").click();
   await button(page, "Serve on by default").click();
   await page.locator(".draft-bar .effect", { hasText: "Everyone gets on" }).waitFor();
-  await button(page, "Propose").click();
+  await button(page, "Propose to release to everyone").click();
   await page.getByRole("alert").getByText("skip the steps").waitFor();
   await hoist.call("ChangeService/Move", { id, move: "approve" }, bob);
   await hoist.call("ChangeService/Move", { id, move: "schedule", scheduledAt: "2040-01-01T00:00:00Z" }, bob);

@@ -1,7 +1,7 @@
 // Experiments. Users are counted only minutes after their exposure, so tests of results use mocked responses.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { chooseAction, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { chooseAction, eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -96,6 +96,40 @@ testInEachMode("experiment lifecycle: create, pause, resume and ship", async (_,
   assert.deepEqual(await variantsOfSampleUsers(hoist), new Set(["blue"]));
   const { experiment } = await hoist.call("ExperimentService/Get", { environment: "dev", key: "button" });
   assert.deepEqual([experiment.metric, experiment.guardrails, experiment.winner], ["orders", ["returns"], "blue"]);
+});
+
+testInEachMode("experiment start: turns targeting on, with the off variant as the control", async (_, { hoist, mode, visit }) => {
+  const flag = { ...button, key: "button", enabled: false, off: "red", default: { variant: "blue" } };
+  await hoist.call("FlagService/Put", { environment: "dev", flag });
+  const { page } = await visit("compare=button");
+  await page.getByRole("row", { name: /red\s*control/ }).waitFor();
+  await page.getByRole("button", { name: "Review and start" }).click();
+  await page.getByRole("dialog").locator(".effect", { hasText: /50\s%/ }).waitFor();
+  assert.deepEqual(await variantsOfSampleUsers(hoist), new Set(["red"]));
+  await page
+    .getByRole("dialog")
+    .getByRole("button", { name: mode.label("Start"), exact: true })
+    .click();
+  await applyRequestAndReturn(page, { mode, hoist });
+  await page.getByText("No users counted yet").waitFor();
+  assert.deepEqual(await variantsOfSampleUsers(hoist), new Set(["red", "blue"]));
+  await page.getByRole("button", { name: "Pause", exact: true }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Pause", exact: true }).click();
+  await page.getByRole("button", { name: "Resume" }).waitFor();
+  assert.deepEqual(await variantsOfSampleUsers(hoist), new Set(["red"]));
+});
+
+test("experiment form: the control is what users get while a schedule enables the flag", async (t) => {
+  const own = await startDevServer({ flags: [{ ...button, key: "button", enabled: false, off: "red", default: { variant: "blue" } }] });
+  t.after(own.stop);
+  await eventually("a schedule for the next second", () => {
+    const schedule = { environment: "dev", flag: "button", action: "ENABLE", start: new Date(Date.now() + 1000).toISOString() };
+    return own.call("ScheduleService/Create", { schedule }).catch(() => false); // a slow machine may miss the time
+  });
+  await eventually("the launch", async () => (await own.evaluateVariant("button")) === "blue");
+  const { page } = await visit(t, browser, own.url, own.admin, "?env=dev&compare=button");
+  await page.getByRole("row", { name: /blue\s*control/ }).waitFor();
+  await page.getByText("Only a schedule keeps targeting on").waitFor();
 });
 
 /** mockResults returns mock results for two arms. */

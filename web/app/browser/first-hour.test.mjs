@@ -46,7 +46,7 @@ async function approve(page, title) {
 
 test("first hour: a team of two gets from an empty server to an archived flag without the CLI", async (t) => {
   const [{ url, token, mocks, post }, browser] = await Promise.all([startEmptyServer(t), launchBrowser()]);
-  const { page: admin } = await visit(t, browser, url, token, "", { permissions: ["clipboard-read", "clipboard-write"] });
+  const { page: admin } = await visit(t, browser, url, token, "", { checklist: true, permissions: ["clipboard-read", "clipboard-write"] });
   t.after(() => browser.close());
   const dialog = admin.getByRole("dialog");
   const checklist = admin.getByRole("region", { name: "Get started" });
@@ -74,17 +74,17 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     assert.ok(passed, `step failed: ${name}`);
   };
 
-  await step("create a flag in all environments", async () => {
+  await step("create a flag, which opens no request", async () => {
     await checklist.getByText("1 of 5 done").waitFor();
     await checklist.getByText("You have dev, staging, production (protected).").waitFor();
     await assertAccessible(admin);
     await button(checklist, "Create a flag").click();
     await typeInto(field(dialog, "Name"), "New checkout");
     await dialog.getByText("Advanced").click();
-    await field(dialog, "Default, while targeting is on").selectOption("off");
     await field(dialog, "Available to client-side SDKs").check();
     await confirmDialog(admin, "Create");
-    await admin.getByText(`Created ${flag} in dev, staging. Change request opened in production.`).waitFor();
+    await admin.getByText(`Created ${flag} in dev, staging.`, { exact: true }).waitFor();
+    assert.equal((await read("ChangeService/List", {})).changes, undefined);
     assert.deepEqual(
       (await read("EnvironmentService/List", {})).environments.map((e) => e.flags ?? 0),
       [1, 1, 0],
@@ -162,7 +162,7 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await link(checklist, "Add a colleague").click();
     await button(admin, "Add member").click();
     await typeInto(dialog.getByLabel(/^User name/), "colleague");
-    await dialog.getByRole("radio", { name: /^Approver/ }).check();
+    assert.ok(await dialog.getByRole("radio", { name: /^Approver/ }).isChecked(), "the first colleague can approve");
     await button(dialog, "Add").click();
     const secret = await dialog.locator(".secret").innerText();
     await confirmDialog(admin, "Done");
@@ -192,6 +192,13 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
   });
 
   await step("approve each other's changes", async () => {
+    await goTo(admin, "Flags");
+    await button(admin, "New flag").click();
+    await typeInto(field(dialog, "Name"), "New checkout");
+    for (const env of ["dev", "staging", "production"]) {
+      await field(dialog, env).click();
+    }
+    await confirmDialog(admin, "Create");
     await approve(colleague, `New flag ${flag}`);
     await openFlag(colleague);
     await colleague.getByRole("switch", { name: "Targeting" }).click();

@@ -52,11 +52,11 @@ for (const viewport of [
   });
 }
 
-test("warning: stands beside its rule before and after the save, and not in the toast", async (t) => {
+test("warning: stands beside its field before and after the save, and not in the toast", async (t) => {
   const page = await open(t, "?env=dev&flag=warned");
   const warning = page.locator(".rule .field-warning", { hasText: /is not a wildcard here/ });
-  await button(page, "Add a rule").click();
-  await typeInto(page.getByLabel("Add to Values"), "*acme");
+  await button(page, "Add targets").click();
+  await typeInto(page.getByLabel("Add to Targets of off"), "*acme");
   await warning.waitFor();
   await button(page, "Save").click();
   await page.locator(".toast:not(.harm)").waitFor();
@@ -99,9 +99,9 @@ test("timeline: shows a scheduled launch, and View as user evaluates after it", 
   await entries.nth(1).waitFor();
   assert.deepEqual(
     (await entries.allInnerTexts()).map((text) => text.replace(/\s+/g, " ")),
-    ["Now Everyone gets off.", "1 March 2099, 06:00 UTC · schedule Everyone gets on."],
+    ["Now Everyone gets off.", "1 March 2099, 06:00 UTC · schedule Will run Everyone gets on."],
   );
-  await page.getByText("In an emergency, ask an operator or an admin to kill this flag.").waitFor();
+  await button(page, "Kill needs operator").waitFor();
   assert.equal(await page.getByText("overrides the definition").count(), 0);
   await typeInto(page.getByLabel("Targeting key"), "ann");
   await page.locator("output", { hasText: "off" }).waitFor();
@@ -116,6 +116,7 @@ test("new flag: stays in a protected environment, and reaches a rollout with one
   const page = await open(t, "?env=production");
   await button(page, "New flag").first().click();
   await typeInto(page.getByLabel("Name", { exact: true }), "Wallet");
+  await page.getByLabel("production", { exact: true }).check();
   await page.getByLabel("Prepare for a rollout in production").check();
   await button(page, "Create").click();
   await page.locator(".toast:not(.harm)").waitFor();

@@ -81,6 +81,7 @@ test("new flag: is created in all environments, retries a failure, and is archiv
   await button(page, "Split at commas").click();
   await field(page, "Available to client-side SDKs").check();
   await field(page, "Temporary").check();
+  await field(page, "production").check();
   await page.route(/FlagService\/Put$/, (route) =>
     route.request().postDataJSON().environment === "staging"
       ? route.fulfill({ status: 500, json: { message: "disk is full" } })
@@ -89,7 +90,7 @@ test("new flag: is created in all environments, retries a failure, and is archiv
   await confirmDialog(page, "Create");
   await page.getByText("Failed in staging.").waitFor();
   assert.match(
-    await page.getByRole("group", { name: "Environments" }).innerText(),
+    await page.getByRole("group", { name: "Create in" }).innerText(),
     /dev\s+Created\s+staging\s+disk is full\s+production\s+Change request opened/,
   );
   await assertAccessible(page);
@@ -124,6 +125,7 @@ test("new flag: is created in all environments, retries a failure, and is archiv
   await hoist.call("ChangeService/Move", { id: change.id, move: "apply" });
   await button(page, "Schedule a change").click();
   await typeInto(field(page, "From"), "2040-12-31T18:05");
+  await page.getByLabel("Repeat").selectOption("Every day");
   await confirmDialog(page, "Propose");
   await page.getByRole("list", { name: "Pending change requests" }).getByText("targeting is on from 31 December 2040, 18:05").waitFor();
 
@@ -154,7 +156,6 @@ test("new flag: is created in all environments, retries a failure, and is archiv
     await typeInto(field(page, "Key"), "pool.size");
     await openAdvanced(page);
     await field(page, "Kind").selectOption("config");
-    await field(page, "production").press("Space");
     await typeInto(field(page, "Value"), "true");
     await page.keyboard.press("Enter");
     await page.getByText("Created pool.size in dev, staging.", { exact: true }).waitFor();
@@ -254,7 +255,7 @@ testInEachMode(
     await confirmDialog(page, "Done");
     await button(page, "Remove the variant v3").click();
     assert.equal(await button(page, "Remove the variant patient").getAttribute("aria-disabled"), "true");
-    await openTab(page, "Targeting");
+    await openTab(page, "Settings");
     await page.getByLabel("Off variant").selectOption("patient");
     await save(page, "limits");
     const is = await storedFlag("limits");

@@ -12,6 +12,9 @@ import { pasteInto, installPollControl, typeInto } from "./typing.mjs";
 
 export const binary = process.env.HOIST_BINARY ?? "../../bin/hoist";
 
+/** How long a test waits before it fails. HOIST_TEST_TIMEOUT_MS shortens that while tests are being written. */
+const patienceMs = Number(process.env.HOIST_TEST_TIMEOUT_MS ?? 120_000);
+
 /**
  * findBrowser returns the path of Chromium. It prefers the headless shell, which needs half the CPU time. CHROMIUM overrides the search.
  */
@@ -28,7 +31,7 @@ function findBrowser() {
 
 /** eventually polls until check returns a truthy value, and returns that value. */
 export async function eventually(what, check) {
-  for (const deadline = Date.now() + 120_000; Date.now() < deadline; await setTimeout(100)) {
+  for (const deadline = Date.now() + patienceMs; Date.now() < deadline; await setTimeout(100)) {
     const result = await check();
     if (result) {
       return result;
@@ -127,14 +130,20 @@ export async function startDevServer(definitions, args = []) {
   return { url, link, admin, backend, call, evaluateVariant, stop: () => server.stdin.end() };
 }
 
-/** newContext returns a fresh browser context. Its timeout exceeds the longest poll interval of the UI, and delays only failing tests. */
-export async function newContext(browser, options) {
+/**
+ * newContext returns a fresh browser context. Its timeout exceeds the longest poll interval of the UI, and delays only failing tests.
+ * The first-run checklist is hidden unless the option checklist is set.
+ */
+export async function newContext(browser, { checklist, ...options } = {}) {
   const context = await browser.newContext(options);
-  context.setDefaultTimeout(120_000);
+  context.setDefaultTimeout(patienceMs);
+  if (!checklist) {
+    await context.addInitScript('try { localStorage.setItem("hoist-checklist/default", "closed") } catch {}');
+  }
   await context.addInitScript(installPollControl);
   const build = process.env.HOIST_UI_DIR;
   if (build) {
-    await context.route(/\/ui\/[^/?]+\.(js|css)$/, (route) => route.fulfill({ path: join(build, basename(route.request().url())) }));
+    await context.route(/\/ui\/[^/?]+\.(js|css|woff2)$/, (route) => route.fulfill({ path: join(build, basename(route.request().url())) }));
   }
   return context;
 }

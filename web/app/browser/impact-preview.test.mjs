@@ -100,10 +100,10 @@ for (const mode of modes) {
     const { page } = await visit(t, browser, own.url, await mode.configure(own), "?env=dev&flag=pilot", { timezoneId: "Asia/Tokyo" });
     const dialog = page.getByRole("dialog");
     const button = (scope, name) => scope.getByRole("button", { name, exact: true });
-    const submit = async (scope, name, effect) => {
+    const submit = async (scope, label, effect) => {
       await scope.locator("[aria-busy=false] .effect", { hasText: effect }).waitFor();
       await assertAccessible(page);
-      await button(scope, mode.label(name)).click();
+      await button(scope, label).click();
       await page.locator(".toast").waitFor();
       await button(page, "Hide").click();
       await mode.applyIfProposed(own);
@@ -112,22 +112,23 @@ for (const mode of modes) {
     await typeInto(page.getByLabel("Add to Values"), "acme");
     await button(page, "Turn it on too").click();
     await page.getByRole("switch", { name: "Targeting", checked: true }).waitFor();
-    await submit(page, "Save", /acme.* on instead of off/);
+    await submit(page, mode.label("Save"), /acme.* on instead of off/);
     assert.deepEqual([await own.evaluateVariant("pilot", { targetingKey: "acme" }), await own.evaluateVariant("pilot")], ["on", "off"]);
 
     await page.getByRole("link", { name: "History" }).click();
     await button(page, "Restore").click();
-    await submit(dialog, "Restore", /acme.* off instead of on|Everyone gets off/);
+    await submit(dialog, mode.label("Restore"), /acme.* off instead of on|Everyone gets off/);
     assert.equal(await own.evaluateVariant("pilot", { targetingKey: "acme" }), "off");
 
     await page.getByRole("link", { name: "Targeting" }).click();
     await page.getByRole("switch", { name: "Targeting", checked: false }).waitFor();
     await button(page, "Schedule a change").click();
     await typeInto(dialog.getByLabel("From"), "2099-03-01T06:00");
-    await submit(dialog, "Create schedule", "From 1 March 2099, 06:00 +09:00: everyone gets on instead of off.");
+    await typeInto(dialog.getByLabel("Until"), "2099-03-08T06:00");
+    await submit(dialog, mode.releaseLabel, /1 March 2099, 06:00 \+09:00.*everyone gets on instead of off/i);
     await button(page, "Remove").click();
-    await submit(dialog, "Remove", "2099");
-    await page.getByText("This flag has no schedules").waitFor();
+    await submit(dialog, mode.label("Remove"), "2099");
+    await page.getByRole("region", { name: "Schedules" }).getByRole("table").waitFor({ state: "detached" });
   });
 }
 

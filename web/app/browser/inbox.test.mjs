@@ -48,7 +48,7 @@ test("inbox: a new segment is returned, edited and applied", async (t) => {
   const id = await propose("SegmentService/Put", { segment: { key: "vip", name: "VIP", include: ["a"] } }, "New segment vip");
   const approver = await open(t, bob, `env=production&review=${id}`, phone);
   await button(approver, "Approve and apply").waitFor();
-  assert.deepEqual(await approver.locator(".action-bar .btn").allInnerTexts(), ["Approve and apply", "Request changes", "More"]);
+  assert.deepEqual(await approver.locator(".action-bar .btn").allInnerTexts(), ["Approve and apply", "Request changes", ""]);
   for (const part of [approver.locator("p.effect"), button(approver, "Approve and apply")]) {
     const { y, height } = await part.boundingBox();
     assert.ok(y + height < phone.viewport.height, "visible without scrolling");
@@ -94,11 +94,16 @@ test("review: an edit of a scheduled request keeps its time", async (t) => {
     await move(id, "approve");
     await move(id, "schedule", bob, { scheduledAt: startAt });
     await page.goto(`${hoist.url}/ui/?env=production&review=${id}`);
-    await page.locator(".start-time", { hasText: /^Scheduled for .*2040, 09:00/ }).waitFor();
+    await page.getByRole("region", { name: "Changes" }).filter({ hasText: "Scheduled for" }).getByText("2040, 09:00").first().waitFor();
     await button(page, "Edit").click();
     await pasteInto(page.getByLabel("Definition"), JSON.stringify(flag(key, { description: "Edited" })));
     await button(page, "Propose").click();
-    await page.locator(".start-time", { hasText: /^Starts on .*2040, 09:00/ }).waitFor();
+    await page
+      .getByRole("region", { name: "Changes" })
+      .filter({ hasText: "once it is approved" })
+      .getByText("2040, 09:00")
+      .first()
+      .waitFor();
     const { change } = await move(id, "approve");
     assert.deepEqual([change.status, change.scheduledAt], ["SCHEDULED", startAt]);
     assert.match(atob((await storedChange(id)).items[0].after), /Edited/);
@@ -123,7 +128,7 @@ test("review: the draft of a flag and the form of a rollout keep the start time"
     await move(id, "approve");
     await page.goto(`${hoist.url}/ui/?env=dev&review=${id}`);
     await button(page, "Edit").click();
-    await button(page, "Propose").click();
+    await page.getByRole("button", { name: /^Propose/ }).click();
     await page.getByText("ann edited it").waitFor();
     const { change } = await move(id, "approve");
     assert.deepEqual([change.status, change.scheduledAt], ["SCHEDULED", startAt]);
@@ -291,13 +296,14 @@ test("inbox: lists a paused rollout and an unverified guard for those who can ac
   const viewer = await open(t, await createToken("vera", "viewer"), "env=dev&at=reviews");
   await viewer.getByText("No open reviews").waitFor();
 
-  await inbox(page).getByRole("link", { name: "Guarded change of watched" }).click();
+  await inbox(page).getByRole("link", { name: "Guarded write of watched" }).click();
   await button(page, "Measure again").click();
   await button(page, "Start measuring").click();
   await page.getByText("The guard is running again.").waitFor();
   await eventually("the second end of the guard", async () => (await guardStatus()) !== "RUNNING");
   await button(page, "Accept").click();
   await button(page, "Accept change").click();
-  await page.getByRole("heading", { name: "Accepted" }).waitFor();
+  await page.getByText("An operator accepted the change, so it stays without having passed.").waitFor();
+  await page.getByRole("heading", { name: "Unverified" }).waitFor();
   await inboxCount(page).getByText("1").waitFor();
 });

@@ -115,7 +115,7 @@ test("text fields: every field of every screen keeps its text and focus across r
       "rule-editor clause-editor split-editor chips draft-bar try",
       "flag=fields",
       ["Add targets", "Edit rule 1", openAdvanced, "And …", "Edit the percentages for all other users"],
-      13,
+      12,
     ],
     ["value-dialogs", "flag=layout&tab=variants", ["Add a variant"], 2, "dialog"],
     ["prerequisites", "flag=layout", ["Add a prerequisite"], 1, "dialog"],
@@ -137,7 +137,7 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["template-editor", "template=", [], 3],
     ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "quantile")], 6, "dialog"],
     ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "prometheus")], 5, "dialog"],
-    ["review-actions", `review=${receipt.changeId}`, [], 1],
+    ["review-actions review-comment", `review=${receipt.changeId}`, [], 2],
     ["new-item", `review=${newSegment.changeId}`, ["More actions", "Edit"], 2, "dialog"],
     ["promotion-edit", `review=${promotion.id}`, ["Edit"], 3, "dialog"],
     ["promotions promote", "at=pipeline", [], 2],
@@ -152,7 +152,7 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["keys", "at=keys", ["New SDK key"], 4, "dialog"],
     ["integration-form", "at=settings&section=integrations", ["Add integration"], 6, "dialog"],
   ];
-  const textFields = ":is(textarea, input:not([type=checkbox], [type=radio])):visible";
+  const textFields = ":is(textarea, input:not([type=checkbox], [type=radio], [type=range])):visible";
   // The default text has a space that trimming would drop, and a dot that number formatting would drop, at the halfway refresh.
   const samples = { number: "10", "datetime-local": "2040-12-31T18:05" };
   for (const [files, address, steps, count, scope = "main"] of forms) {
@@ -173,7 +173,8 @@ test("text fields: every field of every screen keeps its text and focus across r
   await button(page, "Sign out").click();
   await typeInto(page.getByLabel("Token", { exact: true }), "1. x0");
 
-  const covered = new Set(["sign-in", "segment-keys", ...forms.flatMap(([files]) => files.split(" "))]);
+  const typedInPlanningTests = ["when-field", "target-ends", "flag-duplicate"];
+  const covered = new Set(["sign-in", "segment-keys", ...typedInPlanningTests, ...forms.flatMap(([files]) => files.split(" "))]);
   const hasTextField = /<(textarea|TextField|ListField|input(?!\s+type="(checkbox|radio)"))\b/;
   for (const folder of ["src/parts", "src/screens"]) {
     const missing = readdirSync(folder).filter(
@@ -294,6 +295,7 @@ testInEachMode("merge: contradicting edits show both values and need a choice", 
   await page.getByLabel("Saved: country is none of AT DE").waitFor();
   await page.getByLabel("Yours: country is one of AT DE Grand-Duchy-of-Luxembourg").check();
   await button(page, "Merge").click();
+  await button(page, "Merge").waitFor({ state: "detached" });
   assert.equal(await page.getByLabel("Percentage of on").inputValue(), "100");
   await save(page, "contested");
   const flag = await storedFlag("contested");

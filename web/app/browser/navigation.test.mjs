@@ -127,7 +127,11 @@ test("flag screen: the default cannot be edited while a rollout controls it", as
   };
   await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) });
   const page = await open(t, "flag=rolling");
-  await page.getByRole("button", { name: "Serve on by default", disabled: true }).waitFor();
+  await page
+    .locator(".rule.default")
+    .getByRole("img", { name: /^on 10\s%, off 90\s%$/ })
+    .waitFor();
+  assert.equal(await page.locator(".rule.default").getByRole("button").count(), 0);
   await navigateTo(page, "at=activity");
   await button(page.getByRole("complementary", { name: "Upcoming" }), "Pause rolling").click();
   await page.getByRole("dialog").waitFor();

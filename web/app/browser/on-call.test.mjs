@@ -171,7 +171,7 @@ test("flag screen: shows what an active schedule serves", async (t) => {
       .catch((e) => (lead < 30_000 ? createSchedule(2 * lead) : Promise.reject(e)));
   await createSchedule(250);
   const { page } = await open(t, "?env=dev&flag=night-sale");
-  await page.locator(".envs .here").getByText("Everyone", { exact: true }).waitFor();
+  await page.locator(".flag-title").getByText("Everyone", { exact: true }).waitFor();
   await page.getByRole("region", { name: "Timeline" }).getByRole("listitem").first().getByText("Everyone gets on.").waitFor();
   await page.getByText("A schedule overrides the definition of this flag until").waitFor();
   assert.equal(await hoist.evaluateVariant("night-sale"), "on");

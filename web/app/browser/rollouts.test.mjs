@@ -1,4 +1,4 @@
-// Starting and operating rollouts, templates and guarded changes, against a mock Prometheus that is a named metric source.
+// Starting and operating rollouts, templates and guarded writes, against a mock Prometheus that is a named metric source.
 import assert from "node:assert/strict";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -146,7 +146,7 @@ test("start form: an event metric, rings, and a later start", async (t) => {
   await field(page, "Segment of step 1").selectOption("staff");
   await page.locator("#blocker", { hasText: "cannot be used with rings" }).waitFor();
   await field(page, "Watch crash").uncheck();
-  await field(page, "Start later").check();
+  await field(page, "Later").check();
   await typeInto(page.getByLabel("Start time"), "2040-12-31T18:05");
   await button(page, "Schedule").click();
   await page.waitForURL(/review=/);
@@ -249,7 +249,7 @@ test("templates: create, use, edit beside a colleague, propose and delete", asyn
   assert.equal((await hoist.call("TemplateService/List", { environment: "production" })).templates, undefined);
 });
 
-test("guarded changes: cancel one on the flag, and see another reverted in the list", async (t) => {
+test("guarded writes: cancel one on the flag, and see another reverted in the list", async (t) => {
   const metrics = [
     {
       name: "errors",
@@ -310,6 +310,84 @@ test("guarded changes: cancel one on the flag, and see another reverted in the l
   await navigateTo(page, `env=dev&review=${review}`);
   await page.locator(".badge", { hasText: "Reverted by a guard" }).waitFor();
   await page.getByText("Guard: Reverted.").waitFor();
+});
+
+const planWithMetric = (fields) => ({
+  steps: [{ setWeight: 10 }, { hold: "1h" }],
+  analysis: { background: { metrics: [{ name: "errors", interval: "1s", failureCondition: "result[0] > 0.05", ...fields }] } },
+});
+
+test("guarded writes: only a change that is failing and still live is critical, and it has one command", async (t) => {
+  results.set("conflict", 0);
+  await hoist.call("TemplateService/Put", {
+    ...dev,
+    key: "conflict",
+    plan: JSON.stringify(planWithMetric({ scope: "global", prometheus: { source: "prom", query: "conflict" } })),
+  });
+  const put = async (key, more, write) =>
+    (await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key, default: { variant: "on" }, ...more }, write })).receipt;
+  const write = { guard: "1h", guardTemplate: "conflict" };
+  await put("undone", { default: { variant: "off" } });
+  await put("undone", {}, write);
+  const split = (on) => ({
+    default: {
+      split: {
+        weights: [
+          { variant: "on", weight: on * 1000 },
+          { variant: "off", weight: (100 - on) * 1000 },
+        ],
+      },
+    },
+  });
+  await put("stuck", split(10));
+  await put("stuck", split(50), write);
+  await put("stuck", split(40));
+  results.set("conflict", 0.5);
+
+  const page = await open(t, "flag=undone");
+  await page.locator(".guard-note:not(.harm)", { hasText: "so the change was reverted" }).waitFor();
+  await navigateTo(page, "env=dev&flag=stuck");
+  const note = page.locator(".guard-note.harm", { hasText: "Failing and still live" });
+  await note.getByText(/hoist flag restore stuck --revision \d+ -e dev/).waitFor();
+  assert.deepEqual(await note.getByRole("button").allInnerTexts(), ["Copy"]);
+  await assertAccessible(page);
+  await note.getByRole("link", { name: "View its metrics" }).click();
+  await page.getByRole("heading", { name: "Failing and still live" }).waitFor();
+  await page.getByText("Next, to revert the write:").waitFor();
+  await clickAndConfirm(page, "Accept", "Accept change");
+  await page.getByRole("heading", { name: "Unverified" }).waitFor();
+});
+
+test("promotions: a flag that was rolled back in the target is marked, left out of Select all, and warned of first", async (t) => {
+  const flags = (variant) => ["tax", "banner"].map((key) => ({ ...boolean, key, default: { variant } }));
+  const server = await startDevServer({ flags: flags("on") });
+  t.after(server.stop);
+  const staging = { environment: "staging" };
+  for (const flag of flags("off")) {
+    await server.call("FlagService/Put", { ...staging, flag });
+  }
+  results.set('tax{v="on"}', 0.5);
+  const source = { address: `http://127.0.0.1:${prometheus.address().port}`, query: 'tax{v="{{args.cohort}}"}' };
+  const plan = { name: "tax", flag: "tax", target: { variant: "on" }, ...planWithMetric({ prometheus: source }) };
+  await server.call("RolloutService/Start", { ...staging, plan: JSON.stringify(plan) });
+  await server.call("EnvironmentService/SetPolicy", {
+    ...staging,
+    policy: { protected: true, requiredApprovals: 1 },
+    fields: ["protected", "requiredApprovals"],
+  });
+
+  const { page } = await visit(t, browser, server.url, server.admin, "?env=staging&at=pipeline");
+  const cause = /rolled back at .*errors was 0\.5, above its limit of 0\.05/;
+  await page.locator(".candidates > li", { hasText: "Failed before in staging" }).getByText(cause).waitFor();
+  await page.getByLabel("Select all 1").check();
+  assert.deepEqual([await page.getByLabel("Promote banner").isChecked(), await page.getByLabel("Promote tax").isChecked()], [true, false]);
+  await page.getByLabel("Promote tax").check();
+  await page.locator(".promote-form .previewed > :first-child", { hasText: cause }).waitFor();
+  await assertAccessible(page);
+  await button(page, "Propose").click();
+  await page.getByRole("table", { name: "Recent promotions" }).getByRole("link").click();
+  await page.locator("section[aria-labelledby=what] > :first-child", { hasText: cause }).waitFor();
+  assert.equal(await page.getByText(cause).count(), 1);
 });
 
 test("rollout form: shows the effect above the button at 375 px", async (t) => {

@@ -125,7 +125,7 @@ test("screenshot: flag list", (t) =>
       await page.getByRole("row", { name: "size-advice" }).locator(".status-label.is-on").first().waitFor();
       await page.getByText("The server is healthy").first().waitFor();
     },
-    { viewport: { width: 1280, height: 620 } },
+    { viewport: { width: 1280, height: 700 } },
   ));
 
 test("screenshot: flag editor", async (t) => {
@@ -139,7 +139,7 @@ test("screenshot: flag editor", async (t) => {
       .getByText(/20\s%\sof .*\(before: 0\s%\)/)
       .first()
       .waitFor();
-    await page.getByText(/^Affects \d+ of \d+ recent users$/).waitFor();
+    await page.getByText(/^Affects [\d,]+ of [\d,]+ recent users$/).waitFor();
   });
 });
 
@@ -168,7 +168,7 @@ test("screenshot: Activity on a phone in dark mode", (t) =>
       await page.getByText("killed by admin").first().waitFor();
       await page
         .getByRole("heading", { name: "Recent changes" })
-        .evaluate((heading) => globalThis.scrollBy(0, heading.getBoundingClientRect().top - 72));
+        .evaluate((heading) => globalThis.scrollBy(0, heading.getBoundingClientRect().top - 96));
     },
     { viewport: { width: 375, height: 720 }, colorScheme: "dark" },
   ));

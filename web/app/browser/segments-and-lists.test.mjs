@@ -74,6 +74,7 @@ test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) =>
   await assertAccessible(page);
   await button(dialog, "Add keys").click();
   await page.getByText("1 to 20 of 100,001 keys").waitFor();
+  await dialog.waitFor({ state: "detached" });
   assert.deepEqual(
     [
       await hoist.evaluateVariant("invoices", { targetingKey: "099999" }),
@@ -88,6 +89,7 @@ test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) =>
   await button(page, "Remove 099999").click();
   await button(dialog, "Remove").click();
   await page.getByText("99,999 keys included").waitFor();
+  await dialog.waitFor({ state: "detached" });
   await typeInto(page.getByLabel("Find a key"), "000007");
   await page.getByText("000007 is not in the segment. It is excluded").waitFor();
   await assertAccessible(page);

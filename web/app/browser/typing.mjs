@@ -50,16 +50,17 @@ async function replaceText(field, text, write) {
   );
 }
 
-/** dateKeys returns the keys for a date and time such as 2030-12-31T18:00, in the browser's en-US layout. */
+/** dateKeys returns the keys for a date, or a date and time such as 2030-12-31T18:00, in the browser's en-US layout. */
 function dateKeys(text) {
   const [year, month, day, hour, minute] = text.split(/\D/);
-  return [...month, ...day, ...year, "ArrowRight", ...String(hour % 12 || 12).padStart(2, "0"), ...minute, hour < 12 ? "A" : "P"];
+  const time = hour ? ["ArrowRight", ...String(hour % 12 || 12).padStart(2, "0"), ...minute, hour < 12 ? "A" : "P"] : [];
+  return [...month, ...day, ...year, ...time];
 }
 
 /** typeInto replaces the text of a field key by key, with a refresh halfway. */
 export const typeInto = (field, text) =>
   replaceText(field, text, async (page, { type, value }) => {
-    const date = type === "datetime-local";
+    const date = type === "datetime-local" || type === "date";
     const keys = date ? dateKeys(text) : [...text];
     if (value && !date) {
       await page.keyboard.press("Delete");

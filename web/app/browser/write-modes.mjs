@@ -20,6 +20,9 @@ function createMode(name, policy, { authorScope, approverScope } = {}) {
     /** label returns the name of the button that sends a write. */
     label: (direct) => (fullPolicy.protected ? "Propose" : direct),
 
+    /** The label of a button that releases a flag to everyone. */
+    releaseLabel: fullPolicy.protected ? "Propose to release to everyone" : "Release to everyone",
+
     /**
      * applyIfProposed makes a write take effect. Call it once the UI has reported the write. If the write needs approval, it asserts that
      * exactly one change request is open, and lets "bob" approve and apply it. Otherwise it asserts that none is open.

@@ -30,6 +30,9 @@ export class ApiError extends Error {
 /** isNotFound reports whether e is the API's error for an object that does not exist. */
 export const isNotFound = (e: unknown): e is ApiError => e instanceof ApiError && e.code.endsWith("NOT_FOUND");
 
+/** isUnauthenticated reports whether e is the API's error for a missing or invalid token. */
+export const isUnauthenticated = (e: unknown): e is ApiError => e instanceof ApiError && e.code.startsWith("AUTH");
+
 interface ConnectError {
   code?: string;
   message?: string;
@@ -41,6 +44,7 @@ const retryableCodes = new Set(["", "NOT_READY", "UNKNOWN_OUTCOME", "NOT_LEADER"
 
 async function send<Response>(procedure: string, request: object, signal?: AbortSignal, bearer = token.value): Promise<Response> {
   const headers: Record<string, string> = { "Content-Type": "application/json", "Connect-Protocol-Version": "1" };
+  headers["Hoist-Known-Fields"] = "rules.disabled"; // without it, the server rejects a write that enables a rule
   if (bearer) {
     headers.Authorization = `Bearer ${bearer}`;
   }

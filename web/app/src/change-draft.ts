@@ -7,6 +7,7 @@ import type { SegmentJson } from "./api/hoist/v1/segment_pb";
 import { routeOf, scheduleOf } from "./change-forms";
 import { decodeRecord } from "./diff";
 import { draftOf, type EditedRequest, keepDraft, keepSegment, segmentDraftOf } from "./draft";
+import { toLocalInput } from "./local-time";
 import { mergeFlag, mergeSegment } from "./merge";
 import { toast } from "./parts/dialog";
 import { allows, isRevert } from "./review-status";
@@ -25,11 +26,23 @@ export function requestOf(change: ChangeJson, whole: boolean): EditedRequest | u
   return allows(change, "edit") ? { id, title, diffHash, startAt, whole } : undefined;
 }
 
+/** targetEndsIn returns the end dates that a request sets, by targeting key, if it does nothing else than that and edit their flag. */
+function targetEndsIn({ items = [] }: ChangeJson): Map<string, string | undefined> | undefined {
+  const [flag, ...otherFlags] = items.filter((item) => item.kind === "flag");
+  const ends = items.map(scheduleOf).filter((s) => s?.action === "REMOVE_TARGET" && s.flag === flag?.key);
+  return flag?.before && otherFlags.length === 0 && ends.length === items.length - 1
+    ? new Map(ends.map((s) => [s?.targetValue as string, s?.start]))
+    : undefined;
+}
+
+/** isOneDraft reports whether a single draft can hold the whole request. */
+const isOneDraft = (change: ChangeJson) => change.items?.length === 1 || Boolean(targetEndsIn(change));
+
 /** editableItems returns the items that can be edited on their own: an existing flag or segment as a draft, and the others in a dialog. */
 export function editableItems(change: ChangeJson): ChangedItemJson[] {
   const items = change.items ?? [];
   // A draft would drop the other items if it opens a new request, or replaces the whole content to resolve a conflict.
-  const keepsOtherItems = items.length === 1 || (allows(change, "edit") && !change.blockers?.some((b) => b.code === "CONFLICT"));
+  const keepsOtherItems = isOneDraft(change) || (allows(change, "edit") && !change.blockers?.some((b) => b.code === "CONFLICT"));
   if (!isEditable(change) || !keepsOtherItems) {
     return [];
   }
@@ -46,7 +59,7 @@ export function editableItems(change: ChangeJson): ChangedItemJson[] {
 /** editItem merges an item with the current version, and goes to the draft. If they conflict, the draft's merge notice shows both sides. */
 export async function editItem(change: ChangeJson, { kind, key = "", ...item }: ChangedItemJson): Promise<void> {
   const { id = "", environment: env = "", baseRevision } = change;
-  const request = requestOf(change, change.items?.length === 1);
+  const request = requestOf(change, isOneDraft(change));
   const existing = kind === "segment" ? segmentDraftOf(env, key) : draftOf(env, key);
   if (existing) {
     toast.value =
@@ -73,6 +86,8 @@ export async function editItem(change: ChangeJson, { kind, key = "", ...item }: 
       ...(conflicts.length === 0 ? { flag: merged, base: state } : { flag: after, base: { flag: before, revision: baseRevision } }),
       problems: [],
       request,
+      later: request?.startAt && toLocalInput(request.startAt),
+      ends: targetEndsIn(change),
     });
   }
   navigate(screen(kind === "segment" ? { env, at: "segments", segment: key } : { env, flag: key }));

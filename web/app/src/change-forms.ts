@@ -46,7 +46,22 @@ export function scheduleOf(item: ChangedItemJson): ScheduleJson | undefined {
   if (!stored?.action) {
     return undefined;
   }
-  const { name, flag, rule, action, variant, value = variant, weight = 0, cron, zone, start, end, land, metadata } = stored;
+  const {
+    name,
+    flag,
+    rule,
+    action,
+    variant,
+    targetingKey,
+    value = variant ?? targetingKey,
+    weight = 0,
+    cron,
+    zone,
+    start,
+    end,
+    land,
+    metadata,
+  } = stored;
   const target = {
     targetValue: value as ScheduleJson["targetValue"],
     targetPercentage: action === "SET_PERCENTAGE" ? weight / 1000 : undefined,

@@ -7,6 +7,8 @@ type Value = NonNullable<ClauseJson["values"]>[number];
 
 export const numericOperators = new Set(["lt", "lte", "gt", "gte"]);
 
+export const timeOperators = new Set(["before", "after"]);
+
 const stringOperators = new Set(["starts-with", "ends-with", "contains", "matches"]);
 
 /** isNumberText excludes 007, 0x10 and an ID that would be rounded. */
@@ -32,6 +34,9 @@ export function asReported(text: string, types: string[]): Value | undefined {
 export function needsCoercion({ operator = "", values = [], as, scalar }: ClauseJson, types: string[]): boolean {
   if (as || scalar) {
     return false; // the clause specifies how to read its attribute
+  }
+  if (timeOperators.has(operator)) {
+    return true; // a plain date, such as 2026-12-31, is a time only with coerce
   }
   if (operator === "in") {
     return values.some((v) => (typeof v === "string" ? ambiguous.test(v) && types.join() !== "string" : types.includes("string")));

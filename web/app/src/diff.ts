@@ -5,6 +5,8 @@ import { isObject, jsonLines, type Line, lineText, literal, markSides, type Toke
 import { counted } from "./format";
 import { describeClause } from "./sentence";
 import { givenName, percent, ruleName, shareName, shares } from "./served";
+import { ruleLabel } from "./flag-edits";
+import { capitalized } from "./format";
 
 export type DefinitionKind = "flag" | "segment";
 export type Definition = FlagJson | SegmentJson;
@@ -146,7 +148,7 @@ function serveLines({ variant, split, ...rest }: ServeJson = {}): Line[] {
             1,
             "Buckets:",
             ...ranges.map((r) =>
-              valueToken(`${r.variant ?? "next rule"} ${bucket(r.from)} to ${bucket(r.to)} %${r.down ? " from the top" : ""}`),
+              valueToken(`${r.variant ?? "next rule"} ${bucket(r.from)} to ${bucket(r.to)} %${r.down ? " (grows downwards)" : ""}`),
             ),
           ),
         ]
@@ -216,10 +218,11 @@ function compareRules(before: RuleJson[] = [], after: RuleJson[] = []): Differen
   const changed = unionOfKeys(is, was).flatMap((id) => {
     const [old, now] = [was.get(id), is.get(id)];
     const comparable = (rule?: RuleJson, other?: RuleJson) => rule && { ...rule, then: comparableServe(rule.then, other?.then) };
-    const position = (now ? after.indexOf(now) : before.indexOf(old ?? {})) + 1;
-    const summary = `${!old ? "New rule" : !now ? "Rule removed" : "Rule changed"}: ${ruleName(now ?? old ?? {})}`;
+    const place = now ? capitalized(ruleLabel(after, after.indexOf(now))) : `Removed ${ruleLabel(before, before.indexOf(old ?? {}))}`;
+    const edit = old?.disabled === now?.disabled ? "changed" : now?.disabled ? "disabled" : "enabled";
+    const summary = `${!old ? "New rule" : `Rule ${now ? edit : "removed"}`}: ${ruleName(now ?? old ?? {})}`;
     const name = givenName(now ?? old ?? {});
-    const label = `${now ? "Rule" : "Removed rule"} ${position}${name && `: ${name}`}`;
+    const label = `${place}${name && `: ${name}`}`;
     return compare(label, summary, comparable(old, now), comparable(now, old), describe).map((d): Difference => ({
       ...d,
       serves: [old?.then, now?.then],

@@ -1,10 +1,10 @@
 // Unsaved edits of flags and segments. A draft survives navigation and concurrent saves by other users, but not a reload.
 import { signal } from "@preact/signals";
-import type { ClauseJson, FlagJson, FlagStateJson, RuleJson, ServeJson, WeightJson } from "./api/hoist/v1/flag_pb";
+import type { ClauseJson, FlagJson, FlagStateJson, RuleJson, ServeJson, TargetEndJson, WeightJson } from "./api/hoist/v1/flag_pb";
 import type { ProblemJson } from "./api/hoist/v1/common_pb";
 import type { SegmentJson, SegmentStateJson } from "./api/hoist/v1/segment_pb";
-import { isNumberText, numericOperators } from "./clause-types";
-import { targetKeys, targetRules, uniqueName } from "./flag-edits";
+import { isNumberText, numericOperators, timeOperators } from "./clause-types";
+import { asPilot, isTargetRule, ruleNumber, targetKeys, uniqueName } from "./flag-edits";
 import { shares, valueText } from "./served";
 
 /** The change request that a draft updates. It carries over to the next version of the draft. */
@@ -28,6 +28,10 @@ export interface Draft {
   /** The audit comment. It carries over to the next version of the draft. */
   comment?: string;
   request?: EditedRequest;
+  /** The start time as it is typed, or undefined for "Now". It carries over, like ends. */
+  later?: string;
+  /** The edited end dates of targets, by targeting key. The value undefined deletes a date. */
+  ends?: ReadonlyMap<string, string | undefined>;
 }
 
 /** A rule keeps its ID while it is in a draft, because merges and the editor identify it by that ID. newId replaces the ID on saving. */
@@ -48,9 +52,9 @@ export const draftOf = (env: string, key: string) => drafts.value.get(draftKey(e
 
 export function keepDraft(env: string, key: string, draft: Draft | undefined): void {
   const all = new Map(drafts.value);
-  const { comment, request = draft?.request } = all.get(draftKey(env, key)) ?? {};
-  if (draft && (request || !same(draft.flag, draft.base.flag))) {
-    all.set(draftKey(env, key), { comment, request, ...draft });
+  const { comment, later, ends, request = draft?.request } = all.get(draftKey(env, key)) ?? {};
+  if (draft && (request || (draft.ends ?? ends)?.size || !same(draft.flag, draft.base.flag))) {
+    all.set(draftKey(env, key), { comment, later, ends, request, ...draft });
   } else {
     all.delete(draftKey(env, key));
   }
@@ -108,16 +112,11 @@ export function addRule(flag: FlagJson): RuleJson {
   return { id: `new:${++newRuleCount}`, if: [{ attribute: "targetingKey", operator: "in", values: [] }], then: { variant } };
 }
 
-/**
- * withNewRule appends a rule. The first rule of an unreleased flag is a pilot: it takes over the default's variant, and all other users get
- * the off variant.
- */
+/** withNewRule appends a rule. A pilot's rule takes over the variant of the default. */
 export function withNewRule(flag: FlagJson, unreleased: boolean): FlagJson {
-  const { rules = [], off, default: serve } = flag;
-  if (unreleased && rules.length === 0 && off && serve?.variant && serve.variant !== off) {
-    return { ...flag, rules: [{ ...addRule(flag), then: { variant: serve.variant } }], default: { ...serve, variant: off } };
-  }
-  return { ...flag, rules: [...rules, addRule(flag)] };
+  const variant = flag.default?.variant;
+  const pilot = asPilot(flag, variant, unreleased);
+  return { ...pilot, rules: [...(flag.rules ?? []), pilot === flag ? addRule(flag) : { ...addRule(flag), then: { variant } }] };
 }
 
 /** deriveRuleId names a rule after its first clause, such as "age-gte-18". A targeting key or segment needs no attribute. */
@@ -156,6 +155,12 @@ export function finalizeDraft({ flag, base }: Draft): FlagJson {
   return { ...flag, rules };
 }
 
+/** editedEnds returns the end dates to save. Those of removed targets need no edit, because the server deletes them with the targets. */
+export function editedEnds({ flag, ends = new Map() }: Draft): TargetEndJson[] {
+  const targeted = new Set(flag.rules?.filter(isTargetRule).flatMap(targetKeys));
+  return [...ends].flatMap(([key, at]) => (targeted.has(key) ? { key, at } : []));
+}
+
 /** withSavedRuleIds returns a flag in which the rules of the draft sent have the IDs under which they were saved. */
 export function withSavedRuleIds(sent: Draft, flag: FlagJson): FlagJson {
   const finalRules = finalizeDraft(sent).rules;
@@ -182,7 +187,7 @@ export function withValue(clause: ClauseJson, text: string): ClauseJson {
     (numericOperators.has(clause.operator ?? "") || (known.length > 0 && known.every((v) => typeof v === "number")))
   ) {
     value = Number(text);
-  } else if ((clause.operator === "before" || clause.operator === "after") && /^\d{4}-\d\d-\d\d$/.test(text)) {
+  } else if (timeOperators.has(clause.operator ?? "") && /^\d{4}-\d\d-\d\d$/.test(text)) {
     value = `${text}T00:00:00Z`;
   }
   return { ...clause, values: known.some((v) => same(v, value)) ? known : [...known, value] };
@@ -226,8 +231,9 @@ export function splitError(serve: ServeJson | undefined): string {
  */
 function duplicateTargets(flag: FlagJson): ProblemJson[] {
   const variants = new Map<string, string | undefined>();
-  return targetRules(flag).flatMap((rule, i) => {
-    const key = targetKeys(rule).find((k) => variants.has(k));
+  return (flag.rules ?? []).flatMap((rule, i) => {
+    const keys = isTargetRule(rule) ? targetKeys(rule) : [];
+    const key = keys.find((k) => variants.has(k) && variants.get(k) !== rule.then?.variant);
     const problems =
       key === undefined
         ? []
@@ -237,7 +243,7 @@ function duplicateTargets(flag: FlagJson): ProblemJson[] {
               message: `${key} is a target of both ${variants.get(key)} and ${rule.then?.variant}. Remove it from one of them.`,
             },
           ];
-    targetKeys(rule).forEach((k) => variants.set(k, rule.then?.variant));
+    keys.forEach((k) => variants.set(k, rule.then?.variant));
     return problems;
   });
 }
@@ -268,7 +274,7 @@ export function incompleteClauses(rules: Pick<RuleJson, "if">[] = [], before: Pi
   return rules.flatMap((r, i) =>
     (r.if ?? []).flatMap((c, j) =>
       !c.clauses?.length && lack(c) && !stored(c)
-        ? [{ field: `/rules/${i}/if/${j}`, message: `Rule ${i + 1} has a clause without ${lack(c)} or remove the clause.` }]
+        ? [{ field: `/rules/${i}/if/${j}`, message: `Rule ${ruleNumber(rules, i)} has a clause without ${lack(c)} or remove the clause.` }]
         : [],
     ),
   );

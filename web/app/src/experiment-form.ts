@@ -1,6 +1,6 @@
 // The state of the experiment form, and its conversion to and from an experiment.
 import type { ExperimentArmJson, ExperimentJson } from "./api/hoist/v1/experiment_pb";
-import type { FlagJson, ServeJson } from "./api/hoist/v1/flag_pb";
+import type { FlagJson, FlagStateJson, ServeJson } from "./api/hoist/v1/flag_pb";
 import { compactDuration } from "./policy";
 import { percent, ruleName } from "./served";
 import { parsePercent } from "./values";
@@ -12,10 +12,15 @@ export interface Audience {
   serve: ServeJson;
 }
 
-export const audiencesOf = (flag: FlagJson): Audience[] => [
-  { controls: "default", label: flag.rules?.length ? "Users who match no rule" : "All users", serve: flag.default ?? {} },
-  ...(flag.rules ?? []).map((r) => ({ controls: `rule:${r.id}`, label: `Users who match rule ${ruleName(r)}`, serve: r.then ?? {} })),
-];
+/** audiencesOf returns the audiences with what they get today. While targeting is off, that is the off variant. */
+export function audiencesOf({ flag = {}, status }: FlagStateJson): Audience[] {
+  const isOn = flag.enabled || status === "on"; // a schedule can turn a disabled flag on
+  const served = (declared: ServeJson = {}) => (!isOn && flag.off ? { variant: flag.off } : declared);
+  return [
+    { controls: "default", label: flag.rules?.length ? "Users who match no rule" : "All users", serve: served(flag.default) },
+    ...(flag.rules ?? []).map((r) => ({ controls: `rule:${r.id}`, label: `Users who match rule ${ruleName(r)}`, serve: served(r.then) })),
+  ];
+}
 
 export const isComparable = (flag: FlagJson | undefined): boolean =>
   flag?.kind !== "config" && !flag?.archived && (flag?.variants?.length ?? 0) > 1;

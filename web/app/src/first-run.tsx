@@ -1,12 +1,19 @@
-// Decides whether the first-run checklist is shown. It opens on a server without flags, and stays until it is complete or hidden.
+// Decides whether the first-run checklist is shown. Once it has opened, it stays until it is complete or hidden.
 import { useState } from "preact/hooks";
 import { checklistStatus } from "./checklist-status";
 import { lazy } from "./parts/lazy";
+import { missingRole } from "./permissions";
 import { environments } from "./store";
 
 const Checklist = lazy(async () => (await import("./screens/first-run")).Checklist);
 
+/** isNew reports whether there are no flags. For an admin, the setup lasts until a flag has reached a protected environment. */
+function isNew(): boolean {
+  const guarded = environments.value.filter((e) => e.policy?.protected);
+  return !(guarded.length > 0 && !missingRole("token.read") ? guarded : environments.value).some((e) => e.flags);
+}
+
 export function FirstRun() {
-  const [shown] = useState(() => (checklistStatus() ?? (environments.value.some((e) => e.flags) ? "closed" : "open")) === "open");
+  const [shown] = useState(() => (checklistStatus() ?? (isNew() ? "open" : "closed")) === "open");
   return shown ? <Checklist /> : null;
 }

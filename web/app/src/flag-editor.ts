@@ -3,6 +3,7 @@ import { ApiError } from "./api";
 import type { ProblemJson } from "./api/hoist/v1/common_pb";
 import type { FlagJson, FlagStateJson } from "./api/hoist/v1/flag_pb";
 import { draftOf, keepDraft } from "./draft";
+import { mistakesIn } from "./mistakes";
 import { whyNotAllowed } from "./permissions";
 import { dryRun } from "./write";
 
@@ -15,6 +16,8 @@ export interface FlagEditor {
   /** The version that the draft started from. */
   before: FlagJson;
   edited: boolean;
+  /** The saved flag is off and has no rules, so that its first rule or target makes a pilot. */
+  unreleased: boolean;
   problems: ProblemJson[];
   /** The lint findings of flag. */
   warnings: ProblemJson[];
@@ -30,14 +33,16 @@ export function editorOf(env: string, state: FlagStateJson, draftWarnings: Probl
   const draft = draftOf(env, key);
   const base = draft?.base ?? state;
   const flag = draft?.flag ?? state.flag ?? {};
+  const mistakes = mistakesIn(draftWarnings, flag.rules, base.flag?.rules);
   return {
     env,
     state,
     flag,
     before: base.flag ?? {},
     edited: Boolean(draft),
-    problems: draft?.problems ?? [],
-    warnings: draft ? draftWarnings : (state.findings ?? []),
+    unreleased: state.status === "off" && !base.flag?.rules?.length,
+    problems: [...(draft?.problems ?? []), ...mistakes],
+    warnings: draft ? draftWarnings.filter((w) => !mistakes.includes(w)) : (state.findings ?? []),
     readOnly: whyNotAllowed("flag.put", env, state.flag),
     change: (fields) => keepDraft(env, key, { flag: { ...flag, ...fields }, base, problems: [] }),
   };

@@ -3,12 +3,15 @@ import type { ClauseJson, FlagJson, RuleJson, ServeJson } from "./api/hoist/v1/f
 import { typeClause } from "./clause-types";
 import { targetPrefix } from "./served";
 
-function isTargetRule({ id = "", if: [clause, ...others] = [], then, description }: RuleJson): boolean {
-  const { attribute, operator, values = [], ...options }: ClauseJson = clause ?? {};
-  const plain = Object.keys(options).every((name) => name === "coerce") && values.every((v) => typeof v === "string");
+/**
+ * isTargetRule reports whether a rule is a list of individual targets. It allows what a file may add: a description, and numbers as keys. A
+ * disabled list counts as an ordinary rule, whose card has a switch.
+ */
+export function isTargetRule({ id = "", if: [clause, ...others] = [], then, disabled }: RuleJson): boolean {
+  const { attribute, operator, values, ...options }: ClauseJson = clause ?? {};
+  const plain = !disabled && Object.keys(options).every((name) => name === "coerce");
   return (
     id.startsWith(targetPrefix) &&
-    !description &&
     others.length === 0 &&
     attribute === "targetingKey" &&
     operator === "in" &&
@@ -17,11 +20,15 @@ function isTargetRule({ id = "", if: [clause, ...others] = [], then, description
   );
 }
 
-/** targetRules returns the leading rules that list the targeting keys of one variant each. Any other rule ends the list. */
-export function targetRules({ rules = [] }: FlagJson): RuleJson[] {
-  const end = rules.findIndex((rule, i) => !isTargetRule(rule) || rules.slice(0, i).some((r) => r.then?.variant === rule.then?.variant));
-  return end < 0 ? rules : rules.slice(0, end);
-}
+/** targetRules returns the lists of individual targets, wherever they stand among the rules. */
+export const targetRules = ({ rules = [] }: FlagJson): RuleJson[] => rules.filter(isTargetRule);
+
+/** ruleNumber returns the number under which the UI shows the rule at an index. Lists of targets are not counted. */
+export const ruleNumber = (rules: RuleJson[], index: number): number => rules.slice(0, index + 1).filter((r) => !isTargetRule(r)).length;
+
+/** ruleLabel names the rule at an index in lower case, such as "rule 2". */
+export const ruleLabel = (rules: RuleJson[], index: number): string =>
+  isTargetRule(rules[index] ?? {}) ? `individual targets of ${rules[index]?.then?.variant}` : `rule ${ruleNumber(rules, index)}`;
 
 export const targetKeys = (rule: RuleJson | undefined): string[] => (rule?.if?.[0]?.values ?? []).map(String);
 
@@ -37,16 +44,31 @@ export function uniqueName(stem: string, taken: ReadonlySet<string | undefined>)
 /** orAbsent returns undefined for an empty list, as the API does, so that adding and removing an item leaves no difference. */
 export const orAbsent = <T>(list: T[]): T[] | undefined => (list.length > 0 ? list : undefined);
 
-/** withTargets returns the flag with these individual targets for a variant. They precede all other rules. */
-export function withTargets(flag: FlagJson, variant: string, keys: string[]): FlagJson {
+/** withTargets returns the flag with these keys in a list of targets, by default the variant's first. A new list precedes all other rules. */
+export function withTargets(
+  flag: FlagJson,
+  variant: string,
+  keys: string[],
+  old = targetRules(flag).find((r) => r.then?.variant === variant),
+): FlagJson {
   const rules = [...(flag.rules ?? [])];
-  const targets = targetRules(flag);
-  const old = targets.find((r) => r.then?.variant === variant);
   const id = old?.id ?? uniqueName(`${targetPrefix}${variant}`.slice(0, 100), new Set(rules.map((r) => r.id)));
   const clause = { attribute: "targetingKey", operator: "in", ...old?.if?.[0] };
   const rule = { ...old, id, if: [typeClause({ ...clause, values: [...new Set(keys)] }, clause, [])], then: old?.then ?? { variant } };
-  rules.splice(old ? targets.indexOf(old) : targets.length, old ? 1 : 0, ...(keys.length > 0 ? [rule] : []));
+  const index = old ? rules.indexOf(old) : [...rules, {}].findIndex((r) => !isTargetRule(r));
+  rules.splice(index, old ? 1 : 0, ...(keys.length > 0 ? [rule] : []));
   return { ...flag, rules: orAbsent(rules) };
+}
+
+/**
+ * asPilot prepares a flag for a rule or a target that serves a variant. If that is the first of an unreleased flag, the default becomes the
+ * off variant, so that turning targeting on reaches only the pilot. A rule or target that serves the off variant is no pilot.
+ */
+export function asPilot(flag: FlagJson, variant: string | undefined, unreleased: boolean): FlagJson {
+  const { rules = [], off, default: serve } = flag;
+  return unreleased && rules.length === 0 && off && variant !== off && serve?.variant
+    ? { ...flag, default: { ...serve, variant: off } }
+    : flag;
 }
 
 /** renameVariant renames a variant wherever the flag names it. Bucket ranges are renamed too, so no user changes sides. */
@@ -78,10 +100,9 @@ export function renameVariant(flag: FlagJson, from: string, to: string): FlagJso
 export function variantUses(flag: FlagJson, variant: string): string[] {
   const serves = (serve: ServeJson = {}) =>
     serve.variant === variant || serve.split?.missing === variant || serve.split?.weights?.some((w) => w.variant === variant);
-  const targets = targetRules(flag).length;
   return [
     ...(flag.off === variant ? ["off variant"] : []),
-    ...(flag.rules ?? []).flatMap((r, i) => (serves(r.then) ? [i < targets ? "individual targets" : `rule ${i + 1}`] : [])),
+    ...(flag.rules ?? []).flatMap((r, i, rules) => (serves(r.then) ? [ruleLabel(rules, i)] : [])),
     ...(serves(flag.default) ? ["default"] : []),
   ];
 }
@@ -116,3 +137,11 @@ export const keyFromName = (name: string): string =>
     .replace(/^[^a-z0-9]+/, "")
     .slice(0, 128)
     .replace(/[^a-z0-9]+$/, "");
+
+/** copyOf returns a flag under a new key, with its targeting off. Its splits lose their salts, so that it reaches other users first. */
+export function copyOf({ enabled, archived, ...flag }: FlagJson, key: string, name: string): FlagJson {
+  const unsalted = (serve: ServeJson | undefined) =>
+    serve?.split ? { ...serve, split: { ...serve.split, salt: undefined, ranges: undefined } } : serve;
+  const rules = flag.rules?.map((r) => ({ ...r, then: unsalted(r.then) }));
+  return { ...flag, key, name: name || undefined, rules, default: unsalted(flag.default) };
+}

@@ -71,7 +71,8 @@ export function countValues(rows: Row[], valuesOf: (flag: FlagJson) => string[])
 }
 
 export interface Status {
-  kind: "on" | "off" | "killed" | "archived" | "config";
+  /** "on" means that some user gets the feature, and "off" that none does, whether or not targeting is on. */
+  kind: "on" | "off" | "killed" | "rolled-back" | "archived" | "config";
   text: string;
   /** Who killed the flag, or that it is off. */
   detail?: string;
@@ -80,6 +81,14 @@ export interface Status {
 /** servesOf returns the server's phrase for what a flag serves, with the day of a launch in the browser's time zone. */
 function servesOf({ serves, servesFrom }: FlagStateJson): string | undefined {
   return servesFrom ? `From ${formatLocalDay(servesFrom)}` : serves;
+}
+
+/** kindOfEnabled reads from the server's phrase whether a flag whose targeting is on reaches any user. */
+function kindOfEnabled({ serves = "", servesFrom }: FlagStateJson): Status["kind"] {
+  if (serves === "Rolled back") {
+    return "rolled-back";
+  }
+  return servesFrom || /^Nobody($| \()/.test(serves) ? "off" : "on";
 }
 
 /** statusOf labels what the server reports. A server of an earlier release sends no phrase, so its status stands in. */
@@ -94,9 +103,9 @@ export function statusOf(state: FlagStateJson): Status {
       return { kind: "killed", text: "Killed", detail: by?.kind === "system" ? "automatically" : by?.id && `by ${by.id}` };
     }
     case "off":
-      return { kind: "off", text: text ?? "Off", detail: text && "(off)" };
+      return { kind: "off", text: text ?? "Off", detail: state.servesFrom ? undefined : text && "(off)" };
     default:
-      return flag.kind === "config" ? { kind: "config", text: text ?? "Config" } : { kind: "on", text: text ?? "On" };
+      return flag.kind === "config" ? { kind: "config", text: text ?? "Config" } : { kind: kindOfEnabled(state), text: text ?? "On" };
   }
 }
 
@@ -123,7 +132,9 @@ const targetings = new WeakMap<FlagJson, string>();
 export function targetingOf(flag: FlagJson): string {
   let text = targetings.get(flag);
   if (text === undefined) {
-    const rules = flag.rules?.map((r) => [r.if, r.then?.variant, r.then?.split?.by, r.then?.split?.weights]);
+    const rules = (flag.rules ?? [])
+      .filter((r) => !r.disabled)
+      .map((r) => [r.if, r.then?.variant, r.then?.split?.by, r.then?.split?.weights]);
     text = JSON.stringify([
       flag.value,
       flag.variants,

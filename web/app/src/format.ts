@@ -16,5 +16,7 @@ export function reasonOf({ verb = "", reason = "", actor }: { verb?: string; rea
 /** counted returns a number with its noun, such as "1 client" or "1,200 clients". */
 export const counted = (count: number, noun: string): string => `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
 
+export const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+
 /** valueText returns a string unchanged and any other value as JSON. */
 export const valueText = (value: unknown): string => (typeof value === "string" ? value : JSON.stringify(value ?? null));

@@ -1,4 +1,4 @@
-// The requests, rollouts and guards that wait for the signed-in user, and the notification about new requests.
+// The requests, rollouts, schedules and guards that wait for the signed-in user, and the notification about new requests.
 import { computed, effect, signal } from "@preact/signals";
 import { query } from "./address";
 import { api } from "./api";
@@ -12,7 +12,7 @@ import { withStorage } from "./preferences";
 import { rejectedPromotions } from "./rejected-promotions";
 import { awaitsApprovalBy, awaitsAuthor, isRequestedReviewer, promotionAsChange, samePerson } from "./review-status";
 import { awaitsApproval } from "./rollout-steps";
-import { environments, flags, latestRevision, reviews, rollouts, self, state } from "./store";
+import { environments, flags, latestRevision, reviews, rollouts, schedules, self, state } from "./store";
 import { unresolvedGuards } from "./unresolved-guards";
 
 export const policyOf = (env: string | undefined) => environments.value.find((e) => e.key === env)?.policy;
@@ -59,13 +59,25 @@ function canContinue(r: RolloutJson): boolean {
 /** The paused rollouts that do not continue by themselves, and that the caller can approve or resume. */
 export const waitingRollouts = computed(() => [...rollouts.value.values()].flat().filter(canContinue));
 
+/** The schedules that a kill has suspended, and that the caller can resume. createdBy may be an approver instead of the author. */
+export const waitingSchedules = computed(() =>
+  [...schedules.value.values()]
+    .flat()
+    .filter(
+      ({ status, environment = "", flag = "" }) =>
+        status === "suspended" && !whyNotAllowed("schedule.resume", environment, flags.value.get(environment)?.get(flag)?.flag),
+    ),
+);
+
 /** The unresolved guards of the environments in which the caller can resolve them. */
 export const waitingGuards = signal<GuardJson[]>([]);
 
 /** Why the guards and the rejected promotions may be out of date, or "". */
 export const inboxError = signal("");
 
-export const inboxCount = computed(() => waitingRequests.value.length + waitingRollouts.value.length + waitingGuards.value.length);
+export const inboxCount = computed(() =>
+  [waitingRequests, waitingRollouts, waitingSchedules, waitingGuards].reduce((sum, list) => sum + list.value.length, 0),
+);
 
 /** The lists of guards and promotions can be long, so they are loaded at most once in this many milliseconds. */
 const loadIntervalMs = 5000;

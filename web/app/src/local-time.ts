@@ -3,7 +3,7 @@ import type { NamedTimeJson } from "./api/hoist/v1/common_pb";
 
 export const localZone = (): string => Intl.DateTimeFormat().resolvedOptions().timeZone;
 
-function formatParts(time: Date, timeZone: string | undefined): Record<string, string | undefined> {
+function formatParts(time: Date): Record<string, string | undefined> {
   const format = new Intl.DateTimeFormat("en-GB", {
     year: "numeric",
     month: "long",
@@ -13,7 +13,6 @@ function formatParts(time: Date, timeZone: string | undefined): Record<string, s
     second: "2-digit",
     hourCycle: "h23",
     timeZoneName: "longOffset",
-    timeZone,
   });
   return Object.fromEntries(format.formatToParts(time).map((part) => [part.type, part.value]));
 }
@@ -26,31 +25,37 @@ function dateText(time: Date, { day, month, year }: Record<string, string | unde
 }
 
 /** formatLocalDay returns the day of an instant in the browser's time zone, such as "1 March". */
-export const formatLocalDay = (at: string): string => dateText(new Date(at), formatParts(new Date(at), undefined));
+export const formatLocalDay = (at: string): string => dateText(new Date(at), formatParts(new Date(at)));
+
+/** zoneAbbreviation returns the name of the browser's time zone, such as "CET", if any. Each locale names only its region's zones. */
+const zoneAbbreviation = (time: Date): string | undefined =>
+  ["en-GB", "en-US"].map((locale) => / ([A-Z]+)$/.exec(time.toLocaleDateString(locale, { timeZoneName: "short" }))?.[1]).find(Boolean);
 
 /**
- * formatInstant formats a time as the server's effects do, such as "1 March 2099, 06:00 +01:00". It has the year unless it lies in the next
- * eleven months. The time zone defaults to the browser's.
+ * formatInstant formats a time such as "1 March 2099, 06:00 CET". It has the year unless it lies in the next eleven months. The time zone
+ * is always the browser's, and is an offset if it has no abbreviation.
  */
-export function formatInstant(at: string, timeZone?: string): string {
+export function formatInstant(at: string): string {
   const time = new Date(at);
   if (Number.isNaN(time.getTime())) {
     return at;
   }
-  let parts;
-  try {
-    parts = formatParts(time, timeZone || undefined);
-  } catch {
-    parts = formatParts(time, undefined); // the browser does not know the zone; the result has the offset that it uses
-  }
+  const parts = formatParts(time);
   const { hour, minute, second, timeZoneName = "" } = parts;
   const date = dateText(time, parts);
-  return `${date}, ${hour}:${minute}${second === "00" ? "" : `:${second}`} ${timeZoneName.replace(/^GMT(\+00:00)?/, "") || "UTC"}`;
+  const zone = zoneAbbreviation(time) ?? (timeZoneName.replace(/^GMT(\+00:00)?/, "") || "UTC");
+  return `${date}, ${hour}:${minute}${second === "00" ? "" : `:${second}`} ${zone}`;
 }
 
 /** formatDay formats a date without a time, such as 2099-03-01, as "1 March 2099". */
 export const formatDay = (day: string): string =>
   new Date(day).toLocaleDateString("en-GB", { day: "numeric", month: "long", year: "numeric", timeZone: "UTC" });
+
+/** splitUtc returns the day and the time of day of a whole minute in UTC, as rules store it. The time is "" at midnight. */
+export function splitUtc(value: unknown): { day: string; time: string } | undefined {
+  const [, day, time = ""] = /^(\d{4}-\d\d-\d\d)T(\d\d:\d\d):00Z$/.exec(String(value)) ?? [];
+  return day && !Number.isNaN(Date.parse(day)) ? { day, time: time === "00:00" ? "" : time } : undefined;
+}
 
 /** withLocalTimes replaces the times that the server has listed for a message by their formatInstant. */
 export const withLocalTimes = (message: string, times: NamedTimeJson[] = []): string =>

@@ -1,8 +1,8 @@
 import { render } from "preact";
 import { useEffect } from "preact/hooks";
 import { href, navigate, query } from "./address";
-import { Patterns } from "./parts/basics";
 import { Overlays } from "./parts/dialog";
+import { Skeleton } from "./parts/skeleton";
 import { currentDetail, currentScreen, currentScreenName } from "./screen-table";
 import { Flags } from "./screens/flags";
 import { Frame, More } from "./screens/frame";
@@ -27,7 +27,7 @@ function App() {
     return <SignIn />;
   }
   if (state.value === "starting") {
-    return <main id="main">{pollError.value && <p class="note loud">{pollError.value}</p>}</main>;
+    return <main id="main">{pollError.value ? <p class="note loud">{pollError.value}</p> : <Skeleton />}</main>;
   }
   return (
     <Frame>
@@ -41,7 +41,6 @@ addEventListener("keydown", handleShortcut);
 document.body.replaceChildren();
 render(
   <>
-    <Patterns />
     <App />
     <Overlays />
   </>,

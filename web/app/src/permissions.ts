@@ -29,6 +29,7 @@ export const roles = {
   "change.request-changes": "approver",
   "change.reject": "approver",
   "change.edit": "editor",
+  "change.comment": "editor",
   "change.apply": "editor",
   "change.request-review": "editor",
   "change.schedule": "editor",

@@ -56,7 +56,7 @@ const parseSteps = (text: string): StepForm[] =>
   });
 
 export const presets = [
-  { name: "Standard", about: "For most changes", steps: parseSteps("1 10m, 5 20m, 10 20m, 25 30m, 50 1h, 100 10m") },
+  { name: "Gradual", about: "For most changes", steps: parseSteps("1 10m, 5 20m, 10 20m, 25 30m, 50 1h, 100 10m") },
   { name: "Careful", about: "Needs approval before 50\u00a0%", steps: parseSteps("1 4h, 2 4h, 5 8h, 10 8h, 25, 50 1d, 75 1d, 100 1h") },
   { name: "Quick", about: "For low-risk changes", steps: parseSteps("10 10m, 50 10m, 100 5m") },
   { name: "Rings", about: "Segments first, then all users", steps: parseSteps("ring 1d, 50 1d, 100 1h") },

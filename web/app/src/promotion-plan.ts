@@ -1,10 +1,13 @@
 // Works out the paths between environments, and what a promotion along one of them would change.
 import type { ChangedItemJson } from "./api/hoist/v1/change_pb";
+import type { ProblemJson } from "./api/hoist/v1/common_pb";
 import type { EnvironmentJson } from "./api/hoist/v1/environment_pb";
 import type { FlagJson } from "./api/hoist/v1/flag_pb";
 import type { SegmentJson } from "./api/hoist/v1/segment_pb";
 import { clausesOf } from "./context";
 import { counted } from "./format";
+import { objectOf } from "./problems";
+import { failedBefore } from "./risk";
 
 /** sourcesOf returns the environments from which the policy of target allows promotions. The default is the preceding one. */
 export function sourcesOf(all: EnvironmentJson[], target: string): string[] {
@@ -84,4 +87,26 @@ export function groupItems(
   }
   const assigned = new Set([...candidates.values()].flatMap((c) => c.items));
   return { candidates: [...candidates.values()].sort((a, b) => a.key.localeCompare(b.key)), rest: items.filter((i) => !assigned.has(i)) };
+}
+
+/**
+ * findRepeatedFailures returns, by key, the warning for each candidate whose promotion would serve what has failed in the target. dryRun
+ * returns the warnings of a promotion. The server names only the first few failures, so it is asked again about the other candidates.
+ */
+export async function findRepeatedFailures(
+  candidates: Candidate[],
+  dryRun: (picked: Candidate[]) => Promise<ProblemJson[]>,
+): Promise<Map<string, ProblemJson>> {
+  const failures = new Map<string, ProblemJson>();
+  for (let picked = candidates; picked.length > 0;) {
+    const warnings = failedBefore(await dryRun(picked));
+    for (const warning of warnings) {
+      const { kind, key } = objectOf(warning);
+      const isNamed = (item: ChangedItemJson) => item.key === key && (item.kind === "segment") === (kind === "segment");
+      picked.filter((c) => c.items.some(isNamed)).forEach((c) => failures.set(c.key, warning));
+    }
+    const others = picked.filter((c) => !failures.has(c.key));
+    picked = warnings.some((w) => !w.object) && others.length < picked.length ? others : [];
+  }
+  return failures;
 }

@@ -2,6 +2,7 @@
 import type { ChangeJson } from "./api/hoist/v1/change_pb";
 import type { ActorJson } from "./api/hoist/v1/common_pb";
 import type { EnvironmentPolicyJson } from "./api/hoist/v1/environment_pb";
+import type { TenantMemberJson } from "./api/hoist/v1/member_pb";
 import type { PromotionJson } from "./api/hoist/v1/promotion_pb";
 import type { SelfResponseJson } from "./api/hoist/v1/token_pb";
 
@@ -21,7 +22,9 @@ const statusLabels: Record<string, string> = {
   CANCELLED: "Cancelled",
 };
 
-const failedGuardLabels: Record<string, string> = { REVERTED: "Reverted by a guard", CONFLICT: "Guard failed, not reverted" };
+export const failingAndLive = "Failing and still live";
+
+const failedGuardLabels: Record<string, string> = { REVERTED: "Reverted by a guard", CONFLICT: failingAndLive };
 
 export const validApprovals = (c: ChangeJson) => (c.approvals ?? []).filter((a) => !a.lapsed);
 
@@ -76,6 +79,10 @@ export function approvalObstacle(c: ChangeJson, me: SelfResponseJson | undefined
   return eligible ? "" : `Only members of ${groups.join(", ")} can approve in ${c.environment}.`;
 }
 
+/** hasOtherApprover reports whether a member other than the caller has a role that can approve. */
+export const hasOtherApprover = (members: TenantMemberJson[], me: SelfResponseJson | undefined): boolean =>
+  members.some((m) => !samePerson({ id: m.user }, me?.actor) && m.roles?.some((role) => role !== "viewer" && role !== "editor"));
+
 export const hasApproved = (c: ChangeJson, me: SelfResponseJson | undefined): boolean =>
   Boolean(me?.actor) && validApprovals(c).some((a) => samePerson(a.by, me?.actor));
 
@@ -113,7 +120,8 @@ export function isRequestedReviewer(c: ChangeJson, me: SelfResponseJson | undefi
 
 /** promotionAsChange returns a promotion in the form in which ChangeService returns it. */
 export function promotionAsChange(p: PromotionJson): ChangeJson {
-  const { id, status, revision, createdAt, blockers, allowed, approvals, requiredApprovals, reviewers, guard } = p;
+  const { id, status, revision, createdAt, blockers, allowed, approvals, requiredApprovals, reviewers, guard, scheduledAt, writtenFlags } =
+    p;
   const keys = [...(p.flagIds ?? []), ...(p.configIds ?? []), ...(p.keyPatterns ?? [])];
   const what = nameKeys(keys) || "everything";
   const title = p.notes || `Promote ${what} from ${p.sourceEnvironment}`;
@@ -128,6 +136,8 @@ export function promotionAsChange(p: PromotionJson): ChangeJson {
     requiredApprovals,
     reviewers,
     guard,
+    scheduledAt,
+    writtenFlags,
     kind: "promotion",
     title,
     environment: p.targetEnvironment,

@@ -19,15 +19,18 @@ export interface StoredSchedule {
   cron?: string;
   zone?: string;
   land?: boolean;
+  targetingKey?: string;
 }
 
 export function describeStoredSchedule(s: StoredSchedule): string[] {
   const subject = s.rule ? `Rule ${s.rule}` : "The default";
   const serves = (weight = 0) => `${subject} serves ${s.variant} to ${percent(weight / 1000)} of users`;
-  const time = (at: string) => formatInstant(at, s.zone);
+  if (s.action === "REMOVE_TARGET") {
+    return [`The target ${s.targetingKey} ends on ${formatInstant(s.start ?? "")}`];
+  }
   if (!s.action) {
     return [
-      ...(s.levels ?? []).map((level) => `From ${time(level.at)}: ${serves(level.weight)}`),
+      ...(s.levels ?? []).map((level) => `From ${formatInstant(level.at)}: ${serves(level.weight)}`),
       ...(s.base ? [`All other users get ${s.base}`] : []),
     ];
   }
@@ -41,8 +44,8 @@ export function describeStoredSchedule(s: StoredSchedule): string[] {
     s.name && `Name: ${s.name}`,
     actions[s.action] ?? s.action,
     s.cron && `Repeats on the cron schedule “${s.cron}” (${s.zone ?? "UTC"})`,
-    s.start && `Starts ${time(s.start)}`,
-    s.end && `Ends ${time(s.end)}`,
+    s.start && `Starts ${formatInstant(s.start)}`,
+    s.end && `Ends ${formatInstant(s.end)}`,
     s.land ? "Edits the flag permanently" : "Overrides the flag without editing it",
   ].filter((line): line is string => Boolean(line));
 }

@@ -1,6 +1,8 @@
 // Renders the clauses of rules as sentences.
 import type { ClauseJson, RuleJson, SplitJson } from "./api/hoist/v1/flag_pb";
+import { timeOperators } from "./clause-types";
 import { valueText as text } from "./format";
+import { formatDay, splitUtc } from "./local-time";
 
 /** A part of a sentence: plain text, an attribute name, a value, or a link to a segment or flag. */
 export type Piece = string | { attribute: string } | { value: string } | { segment: string } | { flag: string };
@@ -99,7 +101,14 @@ function comparison(clause: ClauseJson, max: number): Piece[] {
   const many = list.length > 1;
   const verb = clause.negate ? (many && words.manyNot) || words.not : (many && words.many) || words.holds;
   const tail = clause.operator === "semver-lte" && !clause.negate ? " or older" : "";
-  return [attribute, ` ${verb} `, ...values(list, (value) => ({ value })), tail].filter((p) => p !== "");
+  const wrap = (value: string) => ({ value: timeOperators.has(clause.operator ?? "") ? describeTime(value) : value });
+  return [attribute, ` ${verb} `, ...values(list, wrap), tail].filter((p) => p !== "");
+}
+
+/** describeTime spells out the time of a clause, such as "1 March 2099". It returns any other format unchanged. */
+function describeTime(value: string): string {
+  const at = splitUtc(value);
+  return at ? `${formatDay(at.day)}${at.time && ` ${at.time} UTC`}` : value;
 }
 
 /** A choice of the clause editor: an operator, and whether it is negated. */

@@ -17,14 +17,16 @@ export interface Sdk {
   /** The kind of token that it needs. */
   kind: "srv" | "cli";
   requires: string;
+  /** How far a provider of another project was tested. The SDKs of hoist have none. */
+  caveat?: string;
   install?: string;
   file?: string;
   run?: string;
   code: (input: SnippetInput) => string;
 }
 
-/** quote returns a string literal for Go, JavaScript, Python and Java. */
-const quote = (text: string) => JSON.stringify(text);
+/** quote returns a string literal for Go, JavaScript, Python, Java and similar languages. */
+export const quote = (text: string) => JSON.stringify(text);
 
 const shellQuote = (text: string) => `'${text.replaceAll("'", `'\\''`)}'`;
 
@@ -32,7 +34,7 @@ const shellQuote = (text: string) => `'${text.replaceAll("'", `'\\''`)}'`;
 type Getters = Record<"boolean" | "string" | "number" | "object", [getter: string, fallback: string]>;
 
 /** call returns the getter for the flag's type, with the flag's key and a default as its arguments. */
-function call(getters: Getters, { flag, type }: SnippetInput, context = ""): string {
+export function call(getters: Getters, { flag, type }: SnippetInput, context = ""): string {
   const [getter, fallback] = getters[type === "boolean" || type === "string" || type === "number" ? type : "object"];
   return `${getter}(${[quote(flag), fallback, context].filter(Boolean).join(", ")})`;
 }
@@ -244,7 +246,7 @@ export const sdks: [Sdk, ...Sdk[]] = [
     name: "curl",
     label: "curl",
     kind: "srv",
-    requires: "The server evaluates the flag. OpenFeature's OFREP providers for other languages send the same request.",
+    requires: "The server evaluates the flag. OpenFeature's OFREP providers send the same request.",
     code: curl,
   },
 ];

@@ -1,6 +1,6 @@
 // The client-side cache of all flags in all environments. It polls the server for changes once a second.
 import { computed, signal } from "@preact/signals";
-import { api, ApiError, token, isNotFound } from "./api";
+import { api, ApiError, token, isNotFound, isUnauthenticated } from "./api";
 import type { AuditRowJson } from "./api/hoist/v1/audit_pb";
 import type { ChangeJson } from "./api/hoist/v1/change_pb";
 import type { ClusterStatusResponseJson } from "./api/hoist/v1/cluster_pb";
@@ -12,7 +12,7 @@ import type { SelfResponseJson } from "./api/hoist/v1/token_pb";
 import { query } from "./address";
 import { withDependents } from "./flag-rows";
 import { promotionAsChange, withTitle } from "./review-status";
-import { takeSignOnError, signInByLink } from "./session";
+import { takeSignOnError, signInByLink, signOut } from "./session";
 
 type Load = "starting" | "sign-in" | "ready";
 
@@ -22,8 +22,8 @@ export const environments = signal<EnvironmentJson[]>([]);
 export const flags = signal<ReadonlyMap<string, ReadonlyMap<string, FlagStateJson>>>(new Map());
 /** The running rollouts, by environment. */
 export const rollouts = signal<ReadonlyMap<string, RolloutJson[]>>(new Map());
-/** The active schedules, by environment. */
-const schedules = signal<ReadonlyMap<string, ScheduleJson[]>>(new Map());
+/** The schedules that have not ended, by environment. */
+export const schedules = signal<ReadonlyMap<string, ScheduleJson[]>>(new Map());
 export const cluster = signal<ClusterStatusResponseJson | undefined>(undefined);
 /** The open change requests and promotions of all environments. */
 export const reviews = signal<ChangeJson[]>([]);
@@ -31,6 +31,8 @@ export const reviews = signal<ChangeJson[]>([]);
 export const latestRevision = signal("");
 /** The signed-in actor and its permissions. */
 export const self = signal<SelfResponseJson | undefined>(undefined);
+/** The session has ended while the UI was open, and not because the user signed out. */
+export const sessionEnded = signal(false);
 /** The error of the last poll, or "" if it succeeded. */
 export const pollError = signal("");
 
@@ -62,7 +64,13 @@ export const currentEnv = () => environment.value?.key ?? "";
 
 export const rolloutsOf = (env: string, key: string | undefined) => rollouts.value.get(env)?.filter((r) => r.flag === key) ?? [];
 
-export const activeSchedulesOf = (env: string, key: string | undefined) => schedules.value.get(env)?.filter((s) => s.flag === key) ?? [];
+export const schedulesOf = (env: string, key: string | undefined) => schedules.value.get(env)?.filter((s) => s.flag === key) ?? [];
+
+export const activeSchedulesOf = (env: string, key: string | undefined) => schedulesOf(env, key).filter((s) => s.status === "active");
+
+/** targetEndsOf returns the end dates of a flag's individual targets, by targeting key. */
+export const targetEndsOf = (env: string, key: string | undefined): ReadonlyMap<string, string> =>
+  new Map(schedulesOf(env, key).flatMap((s) => (s.action === "REMOVE_TARGET" && s.start ? [[s.targetValue as string, s.start]] : [])));
 
 let epoch = "";
 let lastAuditSeq = 0; // sequence number of the last processed audit event
@@ -83,13 +91,13 @@ async function loadFlags(env: string): Promise<void> {
   flags.value = new Map(flags.value).set(env, all);
 }
 
-/** loadOverrides fetches the running rollouts and active schedules of an environment. */
+/** loadOverrides fetches the running rollouts and the schedules of an environment. */
 async function loadOverrides(env: string): Promise<void> {
   const [{ rollouts: running }, { schedules: planned }] = await Promise.all([
     api.read("RolloutService/List", { environment: env, live: true }),
     api.read("ScheduleService/List", { environment: env }),
   ]);
-  schedules.value = new Map(schedules.value).set(env, planned?.filter((s) => s.status === "active") ?? []);
+  schedules.value = new Map(schedules.value).set(env, planned?.filter((s) => s.status !== "ended") ?? []);
   rollouts.value = new Map(rollouts.value).set(env, running ?? []);
 }
 
@@ -221,12 +229,14 @@ export async function poll(): Promise<void> {
       throw e;
     });
     pollError.value = "";
+    sessionEnded.value = false;
     state.value = "ready";
   } catch (e) {
-    if (e instanceof ApiError && (e.code.startsWith("AUTH") || state.value === "sign-in")) {
+    if (isUnauthenticated(e) || (e instanceof ApiError && state.value === "sign-in")) {
       epoch = "";
       cluster.value = undefined;
       self.value = undefined;
+      sessionEnded.value ||= state.value === "ready";
       state.value = "sign-in";
       if (token.value) {
         token.value = "";
@@ -238,11 +248,21 @@ export async function poll(): Promise<void> {
   }
 }
 
+/** leave signs out and shows the sign-in screen. */
+export async function leave(): Promise<void> {
+  await signOut();
+  await poll();
+  sessionEnded.value = false;
+}
+
 async function pollCluster(): Promise<void> {
+  if (self.value?.actor && !self.value.verbs?.includes("cluster.read")) {
+    return;
+  }
   try {
     cluster.value = await api.read("ClusterService/Status", {});
   } catch {
-    cluster.value = undefined; // permission denied, or a connection error, which the banner reports
+    cluster.value = undefined; // the banner reports a connection error
   }
 }
 

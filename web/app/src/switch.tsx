@@ -1,11 +1,16 @@
 // The kill and unkill dialogs that all screens use.
 import { signal } from "@preact/signals";
-import type { ReceiptJson } from "./api/hoist/v1/common_pb";
+import type { ProblemJson, ReceiptJson } from "./api/hoist/v1/common_pb";
 import type { FlagStateJson } from "./api/hoist/v1/flag_pb";
-import { actorName, When } from "./parts/basics";
+import { actorName, Icon, When } from "./parts/basics";
 import { openDialog } from "./parts/dialog";
+import { LoadState } from "./parts/load-state";
+import { plannedChangesOf, PlannedList } from "./parts/planned";
+import { warningsOf } from "./problems";
+import { actionLabel, riskOf } from "./risk";
 import { WriteEffect } from "./screens/effect";
-import { cacheFlag } from "./store";
+import { useTimeline } from "./screens/timeline";
+import { cacheFlag, flags, schedulesOf } from "./store";
 import { dryRun, isProtected, reportWrite, write } from "./write";
 
 /** Write identifies a write whose delivery is followed. keys are the flags that it changed. */
@@ -40,12 +45,27 @@ export function KilledBy({ kill: { by, at, reason } }: { kill: NonNullable<FlagS
   );
 }
 
+/** DuringKill lists the planned changes that a kill does not cancel. Its effect names those that it blocks. */
+function DuringKill({ env, flag }: { env: string; flag: string }) {
+  const requests = plannedChangesOf(env, flag).filter((change) => change.review && !change.obstacle);
+  return requests.length === 0 ? null : (
+    <>
+      <p class="small">
+        These requests stay scheduled. An edit still applies, and users get its result after the unkill. A rollout cannot start during the
+        kill.
+      </p>
+      <PlannedList changes={requests} withOutlook={false} />
+    </>
+  );
+}
+
 /** kill never waits for the effect, and works if the effect cannot be computed. */
 export function kill(env: string, key: string): void {
   openDialog({
     title: `Kill ${key}?`,
     effect: () => <WriteEffect dryRun={() => dryRun("FlagService/Kill", { environment: env, key })} />,
     text: `This takes effect in ${env} immediately, and needs no approval. It aborts the flag's rollouts and stops its schedules.`,
+    more: () => <DuringKill env={env} flag={key} />,
     field: { label: "Reason" },
     action: "Kill now",
     icon: "stop",
@@ -58,16 +78,69 @@ export function kill(env: string, key: string): void {
   });
 }
 
+/** editedDuringKill returns the state of a killed flag if its definition is newer than its kill. */
+function editedDuringKill(env: string, key: string): FlagStateJson | undefined {
+  const state = flags.value.get(env)?.get(key);
+  const killedAt = state?.exposures?.find((x) => x.owner === "kill")?.revision;
+  return killedAt && Number(state.revision) > Number(killedAt) ? state : undefined;
+}
+
+/** PlannedAfterUnkill lists the planned changes. The kill itself may be what blocks a request; the server's timeline then includes it. */
+function PlannedAfterUnkill({ env, state }: { env: string; state: FlagStateJson }) {
+  const timeline = useTimeline(env, state);
+  const upcoming = new Set(timeline.data?.upcoming?.map((change) => change.cause));
+  const changes = plannedChangesOf(env, state.flag?.key ?? "").map((c) =>
+    c.review && upcoming.has(c.cause) ? { ...c, obstacle: undefined } : c,
+  );
+  return timeline.data || changes.length === 0 ? <PlannedList changes={changes} /> : <LoadState of={timeline} what="the planned changes" />;
+}
+
+/** AfterUnkill shows how users will not return to what they had: an edit during the kill, and the fate of each planned change. */
+export function AfterUnkill({ env, flag }: { env: string; flag: string }) {
+  const isSuspended = schedulesOf(env, flag).some((s) => s.status === "suspended" || s.status === "paused");
+  const state = flags.value.get(env)?.get(flag);
+  const edited = editedDuringKill(env, flag);
+  const risk = riskOf({ status: "off" }, edited?.flag ?? {});
+  return (
+    <>
+      {edited && (
+        <p class="note loud">
+          <Icon name="warn" />
+          <span>
+            The flag was changed during the kill, at <When at={edited.updatedAt} />. {risk && <b>The unkill will {risk.toLowerCase()}.</b>}
+          </span>
+        </p>
+      )}
+      {state && <PlannedAfterUnkill env={env} state={state} />}
+      <p class="small muted">
+        A rollout that the kill aborted does not restart.{isSuspended && " To run a stopped schedule, resume it on the flag's screen."}
+      </p>
+    </>
+  );
+}
+
 export function unkill(env: string, key: string): void {
+  const warnings = signal<ProblemJson[]>([]);
+  const preview = async () => {
+    const written = await dryRun("FlagService/Unkill", { environment: env, key });
+    warnings.value = warningsOf(written.receipt);
+    return written;
+  };
+  const risk = () => riskOf({ status: "off" }, editedDuringKill(env, key)?.flag ?? {}, warnings.value);
   openDialog({
     title: `Unkill ${key}?`,
-    effect: () => <WriteEffect dryRun={() => dryRun("FlagService/Unkill", { environment: env, key })} />,
+    effect: () => <WriteEffect dryRun={preview} inputs={[flags.value.get(env)?.get(key)?.revision]} />,
     text: isProtected(env)
       ? `This opens a change request. The flag stays killed in ${env} until the request is approved and applied.`
       : `This takes effect in ${env} immediately.`,
-    more: () => <p class="small muted">Rollouts and schedules that the kill stopped do not restart. Retry or resume them afterwards.</p>,
+    more: () => <AfterUnkill env={env} flag={key} />,
     field: { label: "Reason" },
-    action: isProtected(env) ? "Propose" : "Unkill",
+    get action() {
+      return actionLabel("Unkill", risk(), isProtected(env));
+    },
+    get risky() {
+      return Boolean(risk());
+    },
     act: async (comment) => {
       const { state, receipt } = await write("FlagService/Unkill", { environment: env, key, write: { comment } }, `Unkill ${key}`);
       cacheFlag(env, state);

@@ -1,4 +1,4 @@
-// Finds the guards that wait for a decision.
+// Finds the guards that wait for a decision, and the next step of each.
 import type { GuardJson } from "./api/hoist/v1/guard_pb";
 
 /**
@@ -7,9 +7,15 @@ import type { GuardJson } from "./api/hoist/v1/guard_pb";
  */
 export function unresolvedGuards(guards: GuardJson[]): GuardJson[] {
   const guardedLater = new Set<string>();
-  return guards.filter(({ objects = [], objectCount = 0, status, unverified }) => {
+  return guards.filter(({ objects = [], objectCount = 0, status, nextCommand }) => {
     const isReplaced = objects.length > 0 && objects.length >= objectCount && objects.every((name) => guardedLater.has(name));
     objects.forEach((name) => guardedLater.add(name));
-    return !isReplaced && (status === "CONFLICT" || (unverified && status !== "CANCELLED"));
+    return !isReplaced && Boolean(nextCommand) && status !== "CANCELLED";
   });
+}
+
+/** nextAction returns the button that carries out a guard's next command, "command" if there is no such button, or "" if none is needed. */
+export function nextAction({ nextCommand = "" }: GuardJson): "measure" | "accept" | "command" | "" {
+  const action = (["measure", "accept"] as const).find((verb) => nextCommand.startsWith(`hoist guard ${verb} `));
+  return action ?? (nextCommand ? "command" : "");
 }

@@ -3,6 +3,7 @@ import { ApiError, sendWrite } from "./api";
 import type { ReceiptJson, WriteOptionsJson } from "./api/hoist/v1/common_pb";
 import type { EnvironmentPolicyJson } from "./api/hoist/v1/environment_pb";
 import { navigate, screen } from "./address";
+import { formatInstant } from "./local-time";
 import { toast } from "./parts/dialog";
 import type { Procedures, WriteProcedure } from "./procedures";
 import { environments } from "./store";
@@ -52,9 +53,10 @@ export interface Written {
  * server would accept it as an emergency change if it has a reason and only reduces exposure.
  */
 function editsEnvironment(procedure: WriteProcedure, { move, enable }: { move?: string; enable?: boolean }): boolean {
-  return procedure === "ExperimentService/Move"
-    ? move === "ship" || move === "keep"
-    : !procedure.startsWith("RolloutService/") || Boolean(enable);
+  return (
+    Boolean(enable) ||
+    (procedure === "ExperimentService/Move" ? move === "ship" || move === "keep" : !procedure.startsWith("RolloutService/"))
+  );
 }
 
 const maxTitleLength = 120;
@@ -108,6 +110,39 @@ export async function write<P extends WriteProcedure>(
     }
   }
   return send({ changeTitle });
+}
+
+/**
+ * writeAt is write for a request with a start time, which is scheduled at once or by its last approval. Without a time it is write, except
+ * that it removes the time of a request that it replaces.
+ */
+export function writeAt<P extends Proposable>(
+  startAt: string | undefined,
+  procedure: P,
+  request: Procedures[P]["request"],
+  proposal: Proposal,
+): Promise<Procedures[P]["response"] & Written> {
+  const wanted = typeof proposal === "string" ? { title: proposal } : proposal;
+  const options = { ...request.write, startAt: startAt ?? ("replaces" in wanted ? "none" : undefined) };
+  const timed = [startAt ? { ...wanted, always: true } : wanted] as P extends Proposable ? [Proposal] : [];
+  return write(procedure, { ...request, write: options }, ...timed);
+}
+
+/** dryRunAt is dryRun for writeAt. */
+export const dryRunAt = <P extends Proposable>(startAt: string | undefined, procedure: P, request: Procedures[P]["request"]) =>
+  writeAt(startAt, procedure, { ...request, write: { dryRun: true } }, "Dry run");
+
+/** reportWriteAt is reportWrite for writeAt. */
+export function reportWriteAt(startAt: string | undefined, env: string, receipt: ReceiptJson | undefined, done: string): void {
+  if (!startAt) {
+    reportWrite(receipt, done);
+    return;
+  }
+  const needsApproval = policyOf(env)?.requiredApprovals || policyOf(env)?.teamApproval;
+  const time = formatInstant(startAt);
+  toast.value = {
+    text: needsApproval ? `Change request opened. With its approvals, it takes effect on ${time}.` : `Scheduled for ${time}.`,
+  };
 }
 
 /** dryRun checks a write as write would send it, without applying or proposing it. The receipt has the write's effect. */

@@ -3,7 +3,17 @@ import { test } from "node:test";
 import type { FlagJson, RuleJson } from "../src/api/hoist/v1/flag_pb";
 import { parseContext } from "../src/context";
 import { deriveRuleId, draftProblems, type DraftRule, finalizeDraft } from "../src/draft";
-import { dependentsOf, keyFromName, renameVariant, targetRules, variantUses, withTargets } from "../src/flag-edits";
+import {
+  asPilot,
+  dependentsOf,
+  keyFromName,
+  renameVariant,
+  ruleLabel,
+  targetKeys,
+  targetRules,
+  variantUses,
+  withTargets,
+} from "../src/flag-edits";
 import { describeClause } from "../src/sentence";
 
 const weights = [
@@ -28,14 +38,49 @@ test("withTargets: puts targets before the rules, and leaves no trace when they 
   );
 });
 
-test("targetRules: ignores rules that are not plain lists of keys at the top", () => {
+test("targetRules: ignores rules that are not plain lists of keys", () => {
   const target = withTargets(flag, "on", ["a"]).rules?.[0] ?? {};
   const negated = { ...target, if: [{ ...target.if?.[0], negate: true }] };
   assert.deepEqual(
-    [[rule, target], [negated], [{ ...target, id: "vip" }]].flatMap((rules) => targetRules({ rules })),
+    [[rule], [negated], [{ ...target, id: "vip" }]].flatMap((rules) => targetRules({ rules })),
     [],
   );
   assert.deepEqual(ruleIds(withTargets({ rules: [negated] }, "on", ["b"]).rules), ["targets-on-2", "targets-on"]);
+});
+
+test("withTargets: edits a list that stands after a rule, which keeps its number", () => {
+  const list = { ...withTargets({}, "on", ["a"]).rules?.[0], description: "From a file" };
+  const edited = withTargets({ ...flag, rules: [rule, list] }, "on", ["a", "b"]);
+  assert.deepEqual(
+    [ruleIds(edited.rules), targetKeys(targetRules(edited)[0])],
+    [
+      ["r", "targets-on"],
+      ["a", "b"],
+    ],
+  );
+  assert.deepEqual(withTargets(edited, "on", []), flag);
+  assert.deepEqual(
+    draftProblems(withTargets(edited, "off", ["b"]), flag).map((p) => p.field),
+    ["/rules/2"],
+  );
+  assert.deepEqual(
+    [0, 1].map((i) => ruleLabel([list, rule], i)),
+    ["individual targets of on", "rule 1"],
+  );
+});
+
+test("asPilot: turns the default off only for the first rule or target of an unreleased flag", () => {
+  const fresh = { ...flag, rules: undefined, default: { variant: "on" } };
+  const flags = [
+    asPilot(fresh, "on", true),
+    asPilot(fresh, "off", true),
+    asPilot(fresh, "on", false),
+    asPilot({ ...fresh, rules: [rule] }, "on", true),
+  ];
+  assert.deepEqual(
+    flags.map((f) => f.default?.variant),
+    ["off", "on", "on", "on"],
+  );
 });
 
 test("renameVariant: renames every use, including bucket ranges", () => {

@@ -21,6 +21,12 @@ test("statusOf: shows the server's phrase, and the day of a launch in the browse
   assert.deepEqual(statusOf({ flag: flag({ enabled: false }), status: "on", serves: "Staff" }), { kind: "on", text: "Staff" });
   const servesFrom = new Date(2099, 0, 5, 0, 30).toISOString();
   assert.equal(statusOf({ flag: flag({}), status: "off", serves: "From 4 January 2099", servesFrom }).text, "From 5 January 2099");
+  assert.deepEqual(
+    ["Nobody", "Nobody (needs payments)", "Rolled back", "Staff (rolled back)"].map(
+      (serves) => statusOf({ flag: flag({}), status: "on", serves }).kind,
+    ),
+    ["off", "off", "rolled-back", "on"],
+  );
   assert.equal(statusOf({ flag: flag({}), status: "off" }).text, "Off");
 });
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rejectedPromotions } from "../src/rejected-promotions";
 import { awaitsAuthor } from "../src/review-status";
-import { unresolvedGuards } from "../src/unresolved-guards";
+import { nextAction, unresolvedGuards } from "../src/unresolved-guards";
 
 test("awaitsAuthor: covers returned, blocked and approved requests", () => {
   const requests = [
@@ -22,7 +22,7 @@ test("unresolvedGuards: omits guards that were cancelled or replaced by a newer 
     status,
     objects,
     objectCount: objects.length,
-    unverified: status === "NO_DATA" || status === "CANCELLED",
+    nextCommand: status === "PASSED" ? undefined : `hoist guard accept ${id}`,
   });
   const guards = [
     guard("passed", "PASSED", "flag/a"),
@@ -34,6 +34,14 @@ test("unresolvedGuards: omits guards that were cancelled or replaced by a newer 
   assert.deepEqual(
     unresolvedGuards(guards).map((g) => g.id),
     ["partly replaced", "failed"],
+  );
+});
+
+test("nextAction: has a button for measuring and accepting, and shows any other command", () => {
+  const commands = ["hoist guard measure 7 --wait", "hoist guard accept 7", "hoist flag kill a -e dev", undefined];
+  assert.deepEqual(
+    commands.map((nextCommand) => nextAction({ nextCommand })),
+    ["measure", "accept", "command", ""],
   );
 });
 

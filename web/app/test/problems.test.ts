@@ -42,7 +42,9 @@ test("withLocalTimes: formats only the times that the server lists", () => {
 });
 
 test("formatInstant: has the format of the server's effects", () => {
-  assert.equal(formatInstant("2099-02-28T21:00:00Z", "Asia/Tokyo"), "1 March 2099, 06:00 +09:00");
-  assert.equal(formatInstant("2020-03-01T06:00:07Z", "UTC"), "1 March 2020, 06:00:07 UTC");
+  process.env.TZ = "Asia/Tokyo";
+  assert.equal(formatInstant("2099-02-28T21:00:00Z"), "1 March 2099, 06:00 +09:00");
+  process.env.TZ = "UTC";
+  assert.equal(formatInstant("2020-03-01T06:00:07Z"), "1 March 2020, 06:00:07 UTC");
   assert.doesNotMatch(formatInstant(new Date(Date.now() + 86_400_000).toISOString()), /\d{4}/);
 });

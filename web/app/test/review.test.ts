@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { formatInstant } from "../src/local-time";
 import type { ChangeJson } from "../src/api/hoist/v1/change_pb";
 import { auditCsv } from "../src/audit-export";
 import { describeEvent } from "../src/changes";
@@ -85,7 +86,7 @@ test("describeStoredSchedule: shows times in the schedule's zone", () => {
     land: true,
   });
   assert.deepEqual([action, effect], ["The default serves on", "Edits the flag permanently"]);
-  assert.match(start ?? "", /02:00 \+09:00/);
+  assert.equal(start, `Starts ${formatInstant("2027-01-01T17:00:00.000Z")}`, "in the viewer's zone");
 });
 
 test("choosePair: follows the policies", () => {

@@ -66,6 +66,7 @@ export function ActionButton({
       class={kind}
       type={type}
       aria-label={label}
+      title={kind.includes("square") ? label : undefined}
       aria-busy={busy}
       aria-disabled={disabled}
       aria-describedby={describedBy}

@@ -1,6 +1,7 @@
 // One main action, one secondary action, and a menu with the rest.
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { Icon } from "./basics";
 
 export interface BarAction {
   label: string;
@@ -42,14 +43,15 @@ export function ActionMenu({ busy, children }: { busy?: boolean; children: Compo
     <div class="action-menu" onKeyDown={closeOnEscape}>
       <button
         ref={trigger}
-        class="btn"
+        class="btn square"
         type="button"
         aria-label="More actions"
+        title="More actions"
         aria-expanded={open}
         aria-busy={busy}
         onClick={() => setOpen(!open)}
       >
-        More
+        <Icon name="more" />
       </button>
       {open && (
         // The menu closes after a click. The focus moves first, so that a dialog returns it to the trigger.

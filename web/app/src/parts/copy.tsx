@@ -1,6 +1,7 @@
 // Copying text to the clipboard.
 import { useState } from "preact/hooks";
 import { Icon } from "./basics";
+import { Highlighted } from "./highlight";
 
 /** copyText reports whether the text was copied. The Clipboard API is unavailable on plain HTTP, where the copy command still works. */
 export async function copyText(text: string): Promise<boolean> {
@@ -51,7 +52,9 @@ export function CopyButton({ text, label }: Props) {
 export function CodeBlock({ text, label }: Props) {
   return (
     <div class="code-block">
-      <pre>{text}</pre>
+      <pre>
+        <Highlighted code={text} />
+      </pre>
       <CopyButton text={text} label={label} />
     </div>
   );

@@ -7,6 +7,7 @@ import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import { counted } from "../format";
 import { withLocalTimes } from "../local-time";
 import { describeProblem, describeWarning, objectOf } from "../problems";
+import { failedBefore } from "../risk";
 import { Icon, type IconName } from "./basics";
 import { ErrorMessage } from "./fields";
 
@@ -23,6 +24,8 @@ export interface DialogOptions {
   icon?: IconName;
   /** Styles the action as destructive. */
   danger?: boolean;
+  /** Makes the effect and the button amber, for an action that gives many users something new. */
+  risky?: boolean;
   /** Makes room for a diff, a table or a long form. */
   wide?: boolean;
   /** A name that the user must type to confirm an action that cannot be undone. */
@@ -156,7 +159,7 @@ function Dialog({ question }: { question: DialogOptions }) {
       onClose={() => (currentDialog.value = dialogQueue.shift())}
     >
       <form onSubmit={submit} onInput={() => (unsaved.current = true)}>
-        <div class="stack">
+        <div class={question.risky ? "stack risky" : "stack"}>
           <h3 id="question">{question.title}</h3>
           {question.effect?.()}
           {question.text && <p>{question.text}</p>}
@@ -194,7 +197,7 @@ function Dialog({ question }: { question: DialogOptions }) {
             </button>
           )}
           <button
-            class={question.danger ? "btn danger now" : "btn primary"}
+            class={question.danger ? "btn danger now" : question.risky ? "btn risky" : "btn primary"}
             aria-busy={busy}
             autofocus={!question.field && !question.more && question.confirm === undefined}
           >
@@ -219,7 +222,7 @@ function WriteWarnings({ warnings, alone }: { warnings: ProblemJson[]; alone: bo
   return (
     <div class="write-warnings">
       <Icon name="warn" />
-      <details>
+      <details open={failedBefore(warnings).length > 0}>
         <summary>Your change has {counted(warnings.length, "warning")}</summary>
         <ul>
           {warnings.map((warning) => (

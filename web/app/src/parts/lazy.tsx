@@ -2,6 +2,7 @@
 import { signal } from "@preact/signals";
 import type { ComponentType } from "preact";
 import { Icon } from "./basics";
+import { Skeleton } from "./skeleton";
 
 /** lazy returns a component that shows the loaded one. Call it once, at module level. */
 export function lazy<Props extends object>(load: () => Promise<ComponentType<Props>>): ComponentType<Props> {
@@ -16,7 +17,7 @@ export function lazy<Props extends object>(load: () => Promise<ComponentType<Pro
       );
     }
     const Loaded = loaded.value;
-    return Loaded === "failed" ? <LoadFailure /> : Loaded ? <Loaded {...props} /> : <p class="hide">Loading…</p>;
+    return Loaded === "failed" ? <LoadFailure /> : Loaded ? <Loaded {...props} /> : <Skeleton />;
   };
 }
 

@@ -1,5 +1,6 @@
 import type { Loaded } from "../loaded";
 import { Icon } from "./basics";
+import { Skeleton } from "./skeleton";
 
 /** LoadState shows that a request is pending or has failed, and nothing otherwise. what completes "Loading …". */
 export function LoadState({ of, what }: { of: Loaded<unknown>; what: string }) {
@@ -16,9 +17,5 @@ export function LoadState({ of, what }: { of: Loaded<unknown>; what: string }) {
       </div>
     );
   }
-  return of.data === undefined ? (
-    <p class="muted" aria-busy="true">
-      Loading {what}…
-    </p>
-  ) : null;
+  return of.data === undefined ? <Skeleton what={what} /> : null;
 }

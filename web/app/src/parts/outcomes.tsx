@@ -45,7 +45,12 @@ export function summarizeOutcomes(done: string, outcomes: Outcomes): string {
   return [envs(false) && `${done} in ${envs(false)}.`, envs(true) && `Change request opened in ${envs(true)}.`].filter(Boolean).join(" ");
 }
 
+/** unprotectedAndCurrent returns the environments to preselect so that a request opens only where the user is working. */
+export const unprotectedAndCurrent = (available: string[], current: string): string[] =>
+  available.filter((env) => env === current || !isProtected(env));
+
 interface EnvironmentChoiceProps {
+  label?: string;
   /** unavailable is the reason why an environment cannot be selected. */
   options: { env: string; unavailable?: string }[];
   selected: string[];
@@ -55,15 +60,20 @@ interface EnvironmentChoiceProps {
   done: string;
 }
 
-export function EnvironmentChoice({ options, selected, change, outcomes, done }: EnvironmentChoiceProps) {
+export function EnvironmentChoice({ label = "Environments", options, selected, change, outcomes, done }: EnvironmentChoiceProps) {
   const available = options.filter((o) => !o.unavailable && !succeeded(outcomes.get(o.env))).map((o) => o.env);
   const all = available.every((env) => selected.includes(env));
   return (
     <fieldset class="outcomes">
-      <legend class="label">Environments</legend>
+      <legend class="label">{label}</legend>
       {available.length > 1 && (
         <label class="check">
-          <input type="checkbox" checked={all} onChange={() => change(all ? [] : available)} />
+          <input
+            type="checkbox"
+            checked={all}
+            indeterminate={!all && available.some((env) => selected.includes(env))}
+            onChange={() => change(all ? [] : available)}
+          />
           <b>All environments</b>
         </label>
       )}

@@ -44,15 +44,15 @@ function colours(parent: HTMLElement) {
     return getComputedStyle(probe).color;
   };
   const found = {
-    new: read("accent"),
+    new: read("v1"),
     old: read("ink-2"),
     text: read("ink-2"),
     line: read("line"),
     raise: read("line-strong"),
     limit: read("danger"),
     harm: read("danger-soft"),
-    band: read("accent-soft"),
-    edge: read("accent-2"),
+    band: read("v1-soft"),
+    edge: read("v1-faint"),
   };
   probe.remove();
   return found;

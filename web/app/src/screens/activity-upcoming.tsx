@@ -14,7 +14,7 @@ import { LoadState } from "../parts/load-state";
 import { reviewStatus } from "../review-status";
 import { environment, reviews, rollouts } from "../store";
 import { reportWrite, write } from "../write";
-import { describeSchedule } from "./schedules";
+import { describeSchedule } from "../planned";
 import { confirmMove } from "./rollout-actions";
 
 interface Entry {
@@ -102,7 +102,7 @@ export function Upcoming({ env }: { env: string }) {
   );
   const entries = upcomingChanges(env, rollouts.value.get(env) ?? [], schedules.data ?? [], schedules.reload);
   return (
-    <aside class="stack" aria-labelledby="upcoming">
+    <aside class="panel stack start" aria-labelledby="upcoming">
       <h2 id="upcoming">Upcoming</h2>
       <LoadState of={schedules} what="the schedules" />
       {entries.length === 0 && schedules.data && rollouts.value.has(env) && <p class="muted">No changes are scheduled.</p>}

@@ -62,7 +62,7 @@ function Changes({ env, since }: { env: string; since: string }) {
   };
   return (
     <div class="split">
-      <div class="stack">
+      <div class="panel stack">
         {gap && !created && (
           <p class="note loud" role="alert">
             <Icon name="warn" />
@@ -130,13 +130,6 @@ export function Activity() {
   ];
   return (
     <>
-      <nav class="tabs" aria-label="Tabs of Activity">
-        {views.map(({ name, label, parameters }) => (
-          <a key={name} href={href({ ...noView, ...parameters })} aria-current={name === view ? "page" : undefined}>
-            {label}
-          </a>
-        ))}
-      </nav>
       <div class="title">
         <div>
           <h1>Activity</h1>
@@ -146,6 +139,13 @@ export function Activity() {
         </div>
         <FreezeButton env={env} freezes={freezes} />
       </div>
+      <nav class="tabs" aria-label="Tabs of Activity">
+        {views.map(({ name, label, parameters }) => (
+          <a key={name} href={href({ ...noView, ...parameters })} aria-current={name === view ? "page" : undefined}>
+            {label}
+          </a>
+        ))}
+      </nav>
       <div class={filtersOpen ? "stack" : "stack filters-collapsed"}>
         <Frozen env={env} freezes={freezes} />
         <div class="activity-filters">

@@ -1,9 +1,11 @@
 // The editor of one clause, for the rules of flags and segments.
-import { useId, useState } from "preact/hooks";
+import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { ClauseJson } from "../api/hoist/v1/flag_pb";
-import { needsCoercion, typeClause } from "../clause-types";
+import { needsCoercion, numericOperators, timeOperators, typeClause } from "../clause-types";
 import { withValue } from "../draft";
+import { splitUtc } from "../local-time";
+import { IconButton } from "../parts/basics";
 import { Chips } from "../parts/chips";
 import { ErrorMessage } from "../parts/fields";
 import { type Comparison, comparisonGroups, describeClauseOptions } from "../sentence";
@@ -11,7 +13,7 @@ import { valueText as text } from "../served";
 import { type Suggestion, useAttributeSuggestions, useIsUnreported, useReportedTypes, useValueSuggestions } from "../suggestions";
 
 export const FieldProblems = ({ id, problems }: { id?: string; problems: ProblemJson[] }) => (
-  <ErrorMessage id={id} text={problems.map((p) => p.message).join(" ")} />
+  <ErrorMessage id={id} text={[...new Set(problems.map((p) => p.message))].join(" ")} />
 );
 
 interface ClauseEditorProps {
@@ -42,11 +44,7 @@ function Group({ clause, word, before, problems, change, remove }: ClauseEditorP
         <span class="heading">
           <b>{clause.attribute}</b> {groups[clause.operator ?? ""]?.[clause.negate ? 1 : 0]}:
         </span>
-        {remove && (
-          <button class="btn quiet" type="button" aria-label="Remove this group of clauses" onClick={remove}>
-            ×
-          </button>
-        )}
+        {remove && <IconButton icon="close" label="Remove this group of clauses" onClick={remove} />}
       </div>
       <div class="conds">
         {inner.map((c, i) => (
@@ -88,18 +86,27 @@ export function AttributeInput({
   label,
   attribute,
   placeholder,
+  focus,
   change,
 }: {
   label: string;
   attribute: string;
   placeholder?: string;
+  focus?: boolean;
   change: (attribute: string) => void;
 }) {
   const [typed, setTyped] = useState(attribute);
   const list = useId();
+  const field = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => {
+    if (focus) {
+      field.current?.focus();
+    }
+  }, []);
   return (
     <>
       <input
+        ref={field}
         aria-label={label}
         list={list}
         autocomplete="off"
@@ -130,7 +137,8 @@ function withComparison(clause: ClauseJson, { operator, negate }: Comparison): C
   if (operator !== "segment") {
     next.attribute = attribute ?? "targetingKey";
   }
-  const typed = operator === "exists" || operator === "segment" || clause.operator === "segment" ? [] : (values ?? []).map(text);
+  const kept = operator === "exists" || operator === "segment" || clause.operator === "segment" ? [] : (values ?? []).map(text);
+  const typed = timeOperators.has(operator) ? kept.filter((value) => /^\d/.test(value)) : kept; // words would hide the date picker
   return alike ? { ...next, values } : typed.reduce<ClauseJson>(withValue, { ...next, values: [] });
 }
 
@@ -157,12 +165,40 @@ function OperatorSelect({ clause, change }: Pick<ClauseEditorProps, "clause" | "
   );
 }
 
+/** TimePicker edits the only value of a clause. It uses UTC, in which plain dates in a context are read too. */
+function TimePicker({ clause, wrong, change }: Pick<ClauseEditorProps, "clause" | "change"> & { wrong: boolean }) {
+  const stored = splitUtc(clause.values?.[0]);
+  // The clause cannot hold a time without a day, nor tell a typed 00:00 from an empty field.
+  const [typedTime, setTypedTime] = useState("");
+  const time = stored?.time || (!stored || typedTime === "00:00" ? typedTime : "");
+  const put = (day: string | undefined, at: string) => {
+    setTypedTime(at);
+    change({ ...clause, values: day ? [`${day}T${at || "00:00"}:00Z`] : [] });
+  };
+  return (
+    // As in the other value fields, Enter does not save the draft.
+    <div class="time-picker wide" onKeyPress={(e) => e.key === "Enter" && e.preventDefault()}>
+      <input
+        type="date"
+        max="9999-12-31"
+        aria-label={`Date of ${clause.attribute}`}
+        aria-invalid={wrong}
+        value={stored?.day ?? ""}
+        onInput={(e) => put(e.currentTarget.value, time)}
+      />
+      <input type="time" aria-label="Time in UTC (optional)" value={time} onInput={(e) => put(stored?.day, e.currentTarget.value)} />
+      <span class="muted small">UTC</span>
+    </div>
+  );
+}
+
 function ComparisonEditor({ clause, word, before, fresh, problems, change: store, remove }: ClauseEditorProps) {
   const { attribute = "", operator = "" } = clause;
   const typesOf = useReportedTypes();
   const change = (edited: ClauseJson) => store(typeClause(edited, clause, typesOf(edited.attribute ?? "")));
   const types = typesOf(attribute);
-  const mismatch = !clause.coerce && types.some((type) => type !== "list" && type !== "object") && needsCoercion(clause, types);
+  const isTime = timeOperators.has(operator);
+  const mismatch = !clause.coerce && (isTime || types.some((type) => type !== "list" && type !== "object")) && needsCoercion(clause, types);
   const segment = operator === "segment";
   const id = useId();
   const values = (clause.values ?? []).map(text);
@@ -181,11 +217,19 @@ function ComparisonEditor({ clause, word, before, fresh, problems, change: store
         {segment ? (
           <b class="they">they</b>
         ) : (
-          <AttributeInput label="Attribute" attribute={attribute} change={(typed) => change({ ...clause, attribute: typed })} />
+          <AttributeInput
+            label="Attribute"
+            placeholder="Attribute"
+            attribute={attribute}
+            focus={fresh && !attribute}
+            change={(typed) => change({ ...clause, attribute: typed })}
+          />
         )}
         <OperatorSelect clause={clause} change={change} />
         {operator === "exists" ? (
           <span />
+        ) : isTime && values.length <= 1 && values.every(splitUtc) ? (
+          <TimePicker clause={clause} wrong={problems.length > 0} change={change} />
         ) : (
           <Chips
             label={segment ? "Segments" : `Values of ${attribute}`}
@@ -194,17 +238,19 @@ function ComparisonEditor({ clause, word, before, fresh, problems, change: store
             list={`${id}-values`}
             put={(kept, texts) => change(texts.reduce(withValue, { ...clause, values: clause.values?.slice(0, kept) }))}
             remove={(i) => change({ ...clause, values: clause.values?.filter((_, j) => j !== i) })}
-            commas={operator === "matches"}
+            commas={operator === "matches" || numericOperators.has(operator)}
             wrong={problems.length > 0}
             describedBy={problems.length > 0 ? id : undefined}
-            focus={fresh}
+            focus={fresh && (segment || Boolean(attribute))}
           />
         )}
         <Suggestions id={`${id}-values`} items={suggestions} />
         {remove && (
-          <button class="btn quiet" type="button" aria-label={`Remove the clause on ${attribute || "segments"}`} onClick={remove}>
-            ×
-          </button>
+          <IconButton
+            icon="close"
+            label={`Remove the clause on ${segment ? "segments" : attribute || "a new attribute"}`}
+            onClick={remove}
+          />
         )}
       </div>
       {(caseOperators.has(operator) || notes) && (
@@ -224,9 +270,11 @@ function ComparisonEditor({ clause, word, before, fresh, problems, change: store
       )}
       {mismatch && (
         <p class="small dialect">
-          Applications send {attribute} as a {types.join(" or ")}, but this clause compares another type.{" "}
+          {isTime
+            ? "This clause does not match plain dates, such as 2026-12-31."
+            : `Applications send ${attribute} as a ${types.join(" or ")}, but this clause compares another type.`}{" "}
           <button class="link" type="button" onClick={() => change(clause)}>
-            Match what they send
+            {isTime ? "Match plain dates" : "Match what they send"}
           </button>
         </p>
       )}

@@ -7,6 +7,8 @@ import { totalClients } from "../delivery";
 import { counted } from "../format";
 import { Ago, formatSpan, Icon, type IconName } from "../parts/basics";
 import { ErrorMessage, TextField } from "../parts/fields";
+import { ScreenTabs } from "../parts/screen-tabs";
+import { Skeleton } from "../parts/skeleton";
 import { usePolled } from "../polled";
 import { currentEnv, environment } from "../store";
 import { CurrentEpochDelivery } from "./delivery";
@@ -263,7 +265,7 @@ export function Clients() {
     if (known) {
       return <ClientList list={known} loadMore={() => setLimit(limit + pageSize)} />;
     }
-    return <p class="muted">Loading…</p>;
+    return <Skeleton />;
   };
   return (
     <>
@@ -277,6 +279,7 @@ export function Clients() {
           Connect an application
         </a>
       </div>
+      <ScreenTabs />
       <div class="stack wide">
         {renderList()}
         <RevisionCheck key={env} env={env} />

@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { ApiError } from "../api";
 import type { ExperimentJson } from "../api/hoist/v1/experiment_pb";
+import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { navigate, query, screen } from "../address";
 import { audiencesOf, type ExperimentForm, formOf, isComparable, readForm, weightsOf } from "../experiment-form";
 import { ActionButton } from "../parts/act";
@@ -33,6 +34,27 @@ function Step({ number, title, children }: { number: number; title: string; chil
         {children}
       </section>
     </li>
+  );
+}
+
+/** EnableFact explains the start of an experiment on a flag whose definition has targeting off. */
+function EnableFact({ env, state, controls }: { env: string; state: FlagStateJson; controls: string }) {
+  const { flag = {}, status } = state;
+  if (status === "on" && audiencesOf(state).some((a) => ["default", controls].includes(a.controls) && a.serve.variant !== flag.off)) {
+    return (
+      <Fact icon="warn">
+        Only a schedule keeps targeting on. Before you start, run <code>{`hoist flag enable ${flag.key} -e ${env}`}</code>.
+      </Fact>
+    );
+  }
+  if (!flag.off) {
+    return <Fact icon="warn">{flag.key} has no off variant to serve as the control. Save a draft, and choose one before you start.</Fact>;
+  }
+  const hasOtherRules = flag.rules?.some((r) => `rule:${r.id}` !== controls);
+  return (
+    <Fact icon={hasOtherRules ? "warn" : "flag"}>
+      Targeting is turned on with the start. {hasOtherRules && "The flag's other targets and rules apply at once, even after a pause."}
+    </Fact>
   );
 }
 
@@ -86,7 +108,7 @@ function Form({
   const update = (change: Partial<ExperimentForm>) => input.update({ ...form, ...change });
   const field = (name: TextName) => ({ id: `experiment-${name}`, value: form[name], change: (text: string) => update({ [name]: text }) });
 
-  const audience = state?.flag && audiencesOf(state.flag).find((a) => a.controls === (form.controls || "default"));
+  const audience = state && audiencesOf(state).find((a) => a.controls === (form.controls || "default"));
   const control = audience?.serve.variant;
   const weights = state?.flag && control ? weightsOf(form, state.flag, control) : new Map<string, string>();
   const derivedKey = freeKey(flagKey, new Set(experiments.map((x) => x.key ?? "")), "experiment");
@@ -240,9 +262,7 @@ function Form({
           <form class="panel stack" onSubmit={submit}>
             <h2 id="go">4&ensp;Start</h2>
             <ul class="facts">
-              {state && !state.flag?.enabled && (
-                <Fact icon="warn">Targeting of {flagKey} is off. Save a draft, and turn targeting on before you start.</Fact>
-              )}
+              {state?.flag && !state.flag.enabled && <EnableFact env={env} state={state} controls={form.controls} />}
               {state?.killed && <Fact icon="warn">{flagKey} is killed. Save a draft, and unkill the flag before you start.</Fact>}
               {weights.size > 1 && !errors.weights && !errors.traffic && (
                 <Fact icon="people">

@@ -2,7 +2,7 @@
 import { effect, signal } from "@preact/signals";
 import { useState } from "preact/hooks";
 import { screen } from "../address";
-import { api, ApiError } from "../api";
+import { api, isUnauthenticated } from "../api";
 import type { TokenJson } from "../api/hoist/v1/token_pb";
 import { ActionButton } from "../parts/act";
 import { CodeBlock } from "../parts/copy";
@@ -44,9 +44,7 @@ async function verifyKey(secret: string, env: string, kind: Kind): Promise<Token
     throw new Error(`${problem} Paste a ${kindNames[kind]} SDK key, which starts with hst_${kind}_.`);
   }
   const { token } = await api.readAs(secret, "TokenService/Self", {}).catch((e: unknown) => {
-    throw e instanceof ApiError && e.code.startsWith("AUTH")
-      ? new Error("The server rejected this key. It is incomplete, revoked or expired.")
-      : e;
+    throw isUnauthenticated(e) ? new Error("The server rejected this key. It is incomplete, revoked or expired.") : e;
   });
   if (!token) {
     throw new Error("This server runs without authentication, so it cannot verify the key.");
@@ -62,9 +60,11 @@ interface Props {
   kind: Kind;
   /** The name of a new key, or undefined while the application's name is invalid. */
   name: string | undefined;
+  /** The key is for web pages, which need allowed origins. */
+  forBrowser: boolean;
 }
 
-function KeyForm({ env, kind, name }: Props) {
+function KeyForm({ env, kind, name, forBrowser }: Props) {
   const [origins, setOrigins] = useState(["http://localhost:*"]);
   const [pasted, setPasted] = useState("");
   const [busy, setBusy] = useState("");
@@ -87,7 +87,7 @@ function KeyForm({ env, kind, name }: Props) {
     if (!name) {
       throw new Error("Enter a valid application name first.");
     }
-    if (kind === "cli" && origins.length === 0) {
+    if (forBrowser && origins.length === 0) {
       throw new Error("Allowed origins: enter the origin of your page, such as https://app.example.com.");
     }
     const seed = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(32)))); // a retry then returns the same secret
@@ -95,7 +95,7 @@ function KeyForm({ env, kind, name }: Props) {
       kind,
       name,
       environments: [env],
-      origins: kind === "cli" ? origins : [],
+      origins: forBrowser ? origins : [],
       seed,
     });
     return { secret, token, created: true };
@@ -104,10 +104,14 @@ function KeyForm({ env, kind, name }: Props) {
   return (
     <div class="connect-pair">
       <form class="stack" onSubmit={create}>
-        {kind === "cli" ? (
+        {forBrowser ? (
           <ListField id="connect-origins" label="Allowed origins, one per line" rows={2} items={origins} change={setOrigins} />
         ) : (
-          <p class="small muted">A server-side key reads all flags and rules of {env}. Keep it secret.</p>
+          <p class="small muted">
+            {kind === "srv"
+              ? `A server-side key reads all flags and rules of ${env}. Keep it secret.`
+              : "A client-side key is public. It gets only the results of flags that are available to client-side SDKs."}
+          </p>
         )}
         <div class="btns">
           <ActionButton verb="token.create" type="submit" class="btn primary" busy={busy === "create"}>
@@ -137,7 +141,7 @@ function KeyForm({ env, kind, name }: Props) {
 }
 
 export function KeyStep(props: Props) {
-  const { env, kind } = props;
+  const { env, kind, forBrowser } = props;
   const key = sdkKeyOf(env, kind);
   if (!key) {
     return <KeyForm key={`${env}/${kind}`} {...props} />;
@@ -148,7 +152,7 @@ export function KeyStep(props: Props) {
       <CodeBlock label="the SDK key" text={key.secret} />
       <p class="small muted">
         <b>{name || id}</b> is a {kindNames[kind]} key for {env}. {key.created && "It cannot be shown again after a reload. "}
-        {kind === "cli" &&
+        {forBrowser &&
           (origins?.length ? `It works on pages from ${origins.join(", ")}. ` : <b>It allows no origin, so browsers cannot use it. </b>)}
         {scope?.length ? <b>It receives only the flags that match {scope.join(", ")}. </b> : null}
         <button class="link" type="button" onClick={() => setKey(env, kind, undefined)}>

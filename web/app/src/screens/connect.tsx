@@ -7,8 +7,10 @@ import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { Ago, Icon } from "../parts/basics";
 import { CodeBlock } from "../parts/copy";
 import { ErrorMessage, TextField } from "../parts/fields";
+import { Skeleton } from "../parts/skeleton";
 import { usePolled } from "../polled";
 import { clonePath, isApplicationName, parseServerUrl, type Sdk, sdks } from "../snippets";
+import { ofrepPlatforms } from "../snippets-ofrep";
 import { currentEnv, flags } from "../store";
 import { KeyStep, sdkKeyOf } from "./connect-key";
 import { NewFlagButton } from "./first-run";
@@ -63,7 +65,7 @@ function FirstEvaluation({ env, flag, sdk, application }: { env: string; flag: F
     return (
       <>
         <b>Waiting for the first evaluation from {application}…</b>
-        {!clientSide && sdk.install && " An SDK reports when it is closed, and otherwise within 25 s."}
+        {!clientSide && sdk.install && !sdk.caveat && " An SDK reports when it is closed, and otherwise within 25 s."}
       </>
     );
   };
@@ -95,8 +97,50 @@ function FirstEvaluation({ env, flag, sdk, application }: { env: string; flag: F
   );
 }
 
+const platforms = [...sdks, ...ofrepPlatforms];
+
+const platformGroups: [title: string, members: Sdk[]][] = [
+  ["Server-side SDKs", platforms.filter((s) => s.kind === "srv" && s.install && !s.caveat)],
+  ["Other servers", platforms.filter((s) => s.kind === "srv" && (!s.install || s.caveat))],
+  ["Browsers and apps", platforms.filter((s) => s.kind === "cli")],
+];
+
+/** The text of each platform's mark. Most logos have licences of their own. */
+const monograms: Record<string, string> = {
+  go: "Go",
+  node: "JS",
+  python: "Py",
+  java: "Jv",
+  browser: "</>",
+  curl: ">_",
+  dotnet: "C#",
+  ruby: "Rb",
+  php: "<?",
+  rust: "Rs",
+  android: "Kt",
+  ios: "Sw",
+};
+
+function PlatformChoice({ selected }: { selected: Sdk }) {
+  return (
+    <nav class="platforms" aria-label="SDK">
+      {platformGroups.map(([title, members]) => (
+        <div key={title}>
+          <h3 class="label">{title}</h3>
+          {members.map((s) => (
+            <a key={s.name} href={href({ sdk: s.name })} aria-current={s === selected ? "true" : undefined}>
+              <span class={`v${(platforms.indexOf(s) % 4) + 1}`} data-monogram={monograms[s.name]} aria-hidden="true" />
+              {s.label}
+            </a>
+          ))}
+        </div>
+      ))}
+    </nav>
+  );
+}
+
 function Steps({ env, flag, flagKeys }: { env: string; flag: FlagJson; flagKeys: string[] }) {
-  const sdk = sdks.find((s) => s.name === query.value.get("sdk")) ?? sdks[0];
+  const sdk = platforms.find((s) => s.name === query.value.get("sdk")) ?? sdks[0];
   const [typedName, setName] = useState<string>();
   const [typedUrl, setUrl] = useState(new URL("..", location.href).href.replace(/\/$/, ""));
   const [sampleContexts, setSampleContexts] = useState(false);
@@ -108,13 +152,16 @@ function Steps({ env, flag, flagKeys }: { env: string; flag: FlagJson; flagKeys:
   return (
     <ol class="connect stack wide">
       <Step id="sdk" title="Choose an SDK and a flag">
-        <nav class="seg" aria-label="SDK">
-          {sdks.map((s) => (
-            <a key={s.name} href={href({ sdk: s.name })} aria-current={s === sdk ? "true" : undefined}>
-              {s.label}
-            </a>
-          ))}
-        </nav>
+        <PlatformChoice selected={sdk} />
+        {sdk.caveat && (
+          <p class="note">
+            <Icon name="warn" />
+            <span>
+              hoist has no SDK for {sdk.label}, so this uses a provider of OpenFeature, for which the server evaluates the flag.{" "}
+              {sdk.caveat}
+            </span>
+          </p>
+        )}
         <div class="connect-fields">
           <div class="field">
             <label for="connect-flag">Flag</label>
@@ -141,18 +188,9 @@ function Steps({ env, flag, flagKeys }: { env: string; flag: FlagJson; flagKeys:
             error={url ? undefined : "Enter one URL, such as https://flags.example.com."}
           />
         </div>
-        {sdk.kind === "srv" && sdk.install && (
-          <label class="plan-check">
-            <input type="checkbox" checked={sampleContexts} onChange={(e) => setSampleContexts(e.currentTarget.checked)} />
-            <span>
-              Send sampled contexts, so that previews include this application's users. Their keys and attribute values leave the
-              application.
-            </span>
-          </label>
-        )}
       </Step>
       <Step id="sdk-key" title="Get an SDK key">
-        <KeyStep env={env} kind={sdk.kind} name={application} />
+        <KeyStep env={env} kind={sdk.kind} name={application} forBrowser={sdk.name === "browser"} />
       </Step>
       {sdk.install && (
         <Step id="install" title="Install the SDK">
@@ -167,17 +205,27 @@ function Steps({ env, flag, flagKeys }: { env: string; flag: FlagJson; flagKeys:
           <p class="note harm" role="alert">
             <Icon name="warn" />
             <span>
-              <b>{flag.key} is not available to client-side SDKs.</b> In {env}, browsers get the default in your code. Turn on “Available to
-              client-side SDKs” in <a href={screen({ flag: flag.key, tab: "settings" })}>the flag's settings</a>.
+              <b>{flag.key} is not available to client-side SDKs.</b> In {env}, browsers and apps get the default in your code. Turn on
+              “Available to client-side SDKs” in <a href={screen({ flag: flag.key, tab: "settings" })}>the flag's settings</a>.
             </span>
           </p>
         )}
         {key && url && application ? (
           <>
             <p class="small muted">
-              {sdk.file ? `Save this as ${sdk.file}${sdk.run ? "" : ", and load it as a module in your page"}.` : sdk.requires}{" "}
+              {sdk.file
+                ? `Save this as ${sdk.file}${sdk.run ? "" : ", and load it as a module in your page"}.`
+                : !sdk.install && sdk.requires}{" "}
               {sdk.kind === "srv" && sdk.file && "Move the key to your secret store before you commit the code."}
             </p>
+            {sdk.kind === "srv" && sdk.install && !sdk.caveat && (
+              <label class="plan-check">
+                <input type="checkbox" checked={sampleContexts} onChange={(e) => setSampleContexts(e.currentTarget.checked)} />
+                <span>
+                  Send hoist a sample of users, so that previews can count them. Their keys and attribute values leave the application.
+                </span>
+              </label>
+            )}
             <CodeBlock
               label="the code"
               text={sdk.code({ url, key: key.secret, flag: flag.key ?? "", type: flag.type ?? "", application, sampleContexts })}
@@ -210,7 +258,7 @@ export function Connect() {
       return <Steps env={env} flag={flag} flagKeys={flagKeys} />;
     }
     if (!all) {
-      return <p class="muted">Loading…</p>;
+      return <Skeleton />;
     }
     return (
       <div class="empty">
@@ -231,7 +279,9 @@ export function Connect() {
       <div class="title">
         <div>
           <h1>Connect an application</h1>
-          <p>Evaluate a flag of {env} from your code. Each environment has its own SDK keys.</p>
+          <p>
+            Read flags from your code. These steps connect it to <b>{env}</b>.
+          </p>
         </div>
       </div>
       {renderContent()}

@@ -2,10 +2,12 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { counted } from "../format";
-import { Fact } from "../parts/basics";
+import { Fact, Icon } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import { describeWarning } from "../problems";
+import { failedBefore } from "../risk";
+import { FailedBefore } from "./effect";
 
 /** usePublishedHeight sets a CSS variable to the element's height, so that the page and the toasts can keep clear of it. */
 function usePublishedHeight(variable: string) {
@@ -26,6 +28,31 @@ function usePublishedHeight(variable: string) {
   return element;
 }
 
+/** useFocusReturn gives the focus back to where it came from when the bar disappears, so that it does not fall to the page. */
+function useFocusReturn() {
+  const bar = useRef<HTMLElement>(null);
+  useLayoutEffect(() => {
+    const element = bar.current;
+    let origin = document.activeElement;
+    const remember = ({ relatedTarget: from }: FocusEvent) => {
+      if (from instanceof Element && !element?.contains(from)) {
+        origin = from;
+      }
+    };
+    element?.addEventListener("focusin", remember);
+    return () => {
+      if (element?.contains(document.activeElement)) {
+        // Wait for the render, which may remove the origin too.
+        queueMicrotask(() => {
+          const target = origin?.isConnected && origin.closest("main") ? origin : document.getElementById("main");
+          (target as HTMLElement | null)?.focus({ preventScroll: true });
+        });
+      }
+    };
+  }, []);
+  return bar;
+}
+
 interface Props {
   /** The server's effect, or why the draft has none yet. */
   effect: ComponentChildren;
@@ -33,10 +60,14 @@ interface Props {
   affected?: string;
   /** The warnings of a dry run. Those of a field are shown beside that field instead. */
   warnings?: ProblemJson[];
+  /** The draft gives many users something new, so the bar is loud. */
+  risky?: boolean;
   /** Renders the diff, while it is open. */
   details: () => ComponentChildren;
   /** What the user must see before saving, such as a concurrent edit. */
   notices?: ComponentChildren;
+  /** The choice of a start time. */
+  when?: ComponentChildren;
   reason: string;
   setReason: (reason: string) => void;
   error?: string;
@@ -45,12 +76,28 @@ interface Props {
   children: ComponentChildren;
 }
 
-export function DraftBar({ effect, affected, warnings = [], details, notices, reason, setReason, error, discard, children }: Props) {
+export function DraftBar({
+  effect,
+  affected,
+  warnings = [],
+  risky,
+  details,
+  notices,
+  when,
+  reason,
+  setReason,
+  error,
+  discard,
+  children,
+}: Props) {
   const [open, setOpen] = useState(false);
   const summary = usePublishedHeight("--draft-bar-height");
-  const general = warnings.filter((w) => !w.field);
+  const bar = useFocusReturn();
+  const failures = failedBefore(warnings);
+  const general = warnings.filter((w) => !w.field && !failures.includes(w));
+  const loud = risky || failures.length > 0;
   return (
-    <section class={open ? "draft-bar open" : "draft-bar"} aria-labelledby="unsaved">
+    <section class={`draft-bar${open ? " open" : ""}${loud ? " risky" : ""}`} aria-labelledby="unsaved" ref={bar}>
       {open && (
         <div class="draft-details stack" role="group" aria-label="Changes" tabIndex={0}>
           {general.length > 0 && (
@@ -69,7 +116,11 @@ export function DraftBar({ effect, affected, warnings = [], details, notices, re
         <div class="draft-effect">
           {effect}
           <div class="inline small muted">
-            <h2 id="unsaved">Not saved yet</h2>
+            <h2 id="unsaved">
+              <Icon name={loud ? "warn" : "edit"} />
+              Not saved yet
+            </h2>
+            {when}
             {affected && <span>{affected}</span>}
             <button class="link" type="button" aria-expanded={open} onClick={() => setOpen(!open)}>
               {open ? "Hide" : "Show"} changes{general.length > 0 && ` and ${counted(general.length, "warning")}`}
@@ -77,6 +128,7 @@ export function DraftBar({ effect, affected, warnings = [], details, notices, re
           </div>
         </div>
         <div class="draft-notices">
+          <FailedBefore warnings={failures} />
           {notices}
           <ErrorMessage text={error} reveal />
         </div>

@@ -1,9 +1,11 @@
 // The server's rows about what a write does to users. Every draft, review and confirmation begins with it.
 import { useEffect, useState } from "preact/hooks";
-import type { EffectJson } from "../api/hoist/v1/common_pb";
+import type { EffectJson, ProblemJson } from "../api/hoist/v1/common_pb";
 import { arrangeEffect, type EffectLayout } from "../effect-text";
-import { CodeText } from "../parts/basics";
+import { CodeText, Icon } from "../parts/basics";
 import { errorText } from "../parts/dialog";
+import { describeWarning } from "../problems";
+import { failedBefore } from "../risk";
 import type { Written } from "../write";
 
 /** The debounce delay of preview requests, in milliseconds. */
@@ -90,10 +92,31 @@ export function Effect({ effect }: { effect: EffectJson }) {
   );
 }
 
+/** FailedBefore shows the warnings that a write would serve what has failed a guard or a rollout. They precede the effect. */
+export const FailedBefore = ({ warnings }: { warnings: ProblemJson[] | undefined }) => (
+  <>
+    {failedBefore(warnings).map((warning) => (
+      <p key={warning.message} class="note harm failed-before">
+        <Icon name="back" />
+        <b>
+          <CodeText text={describeWarning(warning)} />
+        </b>
+      </p>
+    ))}
+  </>
+);
+
+/** The effect of a write that has not been sent yet, and the warnings of its dry run. */
+interface Outcome {
+  effect?: EffectJson;
+  warningDetails?: ProblemJson[];
+}
+
 /** PreviewedEffect shows the effect of a write that has not been sent yet, or why there is none. */
-export function PreviewedEffect({ of: { data, error, pending } }: { of: Preview<{ effect?: EffectJson } | undefined> }) {
+export function PreviewedEffect({ of: { data, error, pending } }: { of: Preview<Outcome | undefined> }) {
   return (
     <div class="previewed" aria-live="polite" aria-busy={pending}>
+      <FailedBefore warnings={data?.warningDetails} />
       {data?.effect ? (
         <Effect effect={data.effect} />
       ) : (
@@ -106,8 +129,7 @@ export function PreviewedEffect({ of: { data, error, pending } }: { of: Preview<
 }
 
 /** effectOf returns the effect that a dry run reports. */
-export const effectOf = ({ receipt }: Written): { effect?: EffectJson } =>
-  receipt?.changed ? receipt : { effect: { summary: "Nothing changes." } };
+export const effectOf = ({ receipt }: Written): Outcome => (receipt?.changed ? receipt : { effect: { summary: "Nothing changes." } });
 
 /** WriteEffect shows the effect that a dry run reports. It repeats the dry run whenever one of the inputs changes. */
 export function WriteEffect({ dryRun, inputs = [] }: { dryRun: () => Promise<Written>; inputs?: unknown[] }) {

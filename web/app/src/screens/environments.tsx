@@ -7,10 +7,11 @@ import { counted } from "../format";
 import { ActionButton } from "../parts/act";
 import { actorName, Icon, When } from "../parts/basics";
 import { type Policy, policyLabels, policyValue } from "../policy";
-import { environments } from "../store";
+import { currentEnv, environments } from "../store";
 import { policyGaps } from "../protection";
 import { rolloutsNeedApproval } from "../write";
 import { Budget, BudgetBadge } from "./budget";
+import { completeProtection } from "./complete-protection";
 import { cloneEnvironment, createEnvironment, deleteEnvironment, orderEnvironments } from "./environment-dialogs";
 import { freeze, freezeChanges, freezeSubject, manualFreezes, unfreeze } from "./freeze";
 import { editPolicy, resetPolicy } from "./policy-form";
@@ -96,6 +97,11 @@ function EnvironmentList() {
   const statusOf = ({ key = "" }: EnvironmentJson) => statuses.data?.get(key);
   const actions = (
     <>
+      {environments.value.some((e) => policyGaps(e.policy).some((gap) => gap.field !== "requiredApprovals")) && (
+        <ActionButton verb="environment.policy" env={currentEnv()} onClick={completeProtection}>
+          Complete protection
+        </ActionButton>
+      )}
       {keys.length > 1 && (
         <ActionButton verb="environment.order" onClick={orderEnvironments}>
           Reorder

@@ -5,8 +5,9 @@ import { navigate, screen } from "../address";
 import { ActionButton } from "../parts/act";
 import { Fact, Variant } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
+import { needsEnabling } from "../plan";
 import { blockersOf, control, displayName, treatments } from "../results";
-import { currentEnv } from "../store";
+import { currentEnv, flags } from "../store";
 import { dryRun, isProtected, launchesNeedApproval, showProposal, write } from "../write";
 import { MoveEffect } from "./move-effect";
 
@@ -66,16 +67,19 @@ export function confirmMove(x: ExperimentJson, name: Move, then?: (x: Experiment
   };
   const q = questions[name];
   const approvalNote = launchesNeedApproval(env) && name === "resume" ? " If this needs approval, a change request is opened instead." : "";
-  const proposes = name === "start" ? launchesNeedApproval(env) : finalMoves.has(name) && isProtected(env);
-  const request = () => ({ environment: env, key: x.key, move: name, ...(name === "ship" ? { variant: best.value } : {}) });
+  const flag = flags.value.get(env)?.get(x.flag ?? "")?.flag;
+  const enable = name === "start" && flag !== undefined && needsEnabling(flag);
+  const proposes = (name === "start" && launchesNeedApproval(env)) || ((enable || finalMoves.has(name)) && isProtected(env));
+  const request = () => ({ environment: env, key: x.key, move: name, enable, ...(name === "ship" ? { variant: best.value } : {}) });
+  const text =
+    name === "start" && proposes
+      ? "This opens a change request. The experiment starts when it is approved and applied."
+      : `${q.text}${approvalNote}`;
   openDialog({
     title: `${q.action}: ${questionName(x)}?`,
     effect: () =>
       (name !== "ship" || best.value) && <MoveEffect dryRun={() => dryRun("ExperimentService/Move", request())} inputs={[best.value]} />,
-    text:
-      name === "start" && proposes
-        ? "This opens a change request. The experiment starts when it is approved and applied."
-        : `${q.text}${approvalNote}`,
+    text: enable ? `${text} Targeting is turned on with the start.` : text,
     field: q.reason ? { label: "Reason" } : undefined,
     more: name === "ship" ? () => <ShipChoice x={x} chosen={best} /> : undefined,
     action: proposes ? "Propose" : q.action,

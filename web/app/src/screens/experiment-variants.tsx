@@ -92,7 +92,7 @@ interface Props extends StepProps {
 
 export function VariantsStep({ env, state, audience, weights, error, form, update }: Props) {
   const flag = state.flag ?? {};
-  const audiences = audiencesOf(flag);
+  const audiences = audiencesOf(state);
   const control = audience?.serve.variant;
   const others = (flag.variants ?? []).map((v) => v.key ?? "").filter((v) => v !== control);
   return (

@@ -6,6 +6,7 @@ import { useLoaded } from "../loaded";
 import { actorName, CodeText, Fact, Variant, When } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
+import { Skeleton } from "../parts/skeleton";
 import { usePolled } from "../polled";
 import { blockersOf, csv, describeWeights, displayName, sampleRatio, splitRule, splitVerdict, treatments } from "../results";
 import { currentEnv, environment, flags } from "../store";
@@ -94,9 +95,7 @@ export function Experiment() {
         </a>
       </div>
     ) : (
-      <p class="muted" aria-busy="true">
-        Loading the experiment…
-      </p>
+      <Skeleton what="the experiment" />
     );
   }
   const { says, why } = splitVerdict(x);

@@ -11,7 +11,8 @@ import { ErrorMessage } from "../parts/fields";
 import { missingRole } from "../permissions";
 import { usePolled } from "../polled";
 import { policyGaps } from "../protection";
-import { currentEnv, environments } from "../store";
+import { hasOtherApprover } from "../review-status";
+import { currentEnv, environments, self } from "../store";
 
 export function NewFlagButton() {
   return (
@@ -35,9 +36,9 @@ async function hasUsage(): Promise<boolean> {
   return lists.some((usage) => usage.flags?.some((f) => f.lastUsed) || usage.bulkReaders?.some((r) => Number(r.requests ?? 0) > 0));
 }
 
-/** hasColleague returns undefined if the caller may not list members. */
+/** hasColleague reports whether another member can approve. It returns undefined if the caller may not list members. */
 const hasColleague = async () =>
-  missingRole("token.read") ? undefined : ((await api.read("MemberService/List", {})).members?.length ?? 0) > 1;
+  missingRole("token.read") ? undefined : hasOtherApprover((await api.read("MemberService/List", {})).members ?? [], self.value);
 
 interface Item {
   title: string;
@@ -53,7 +54,10 @@ function protectionItems(): Item[] {
   const gaps = new Set(policies.flatMap(policyGaps).filter((gap) => gap.field !== "requiredApprovals"));
   const item = {
     title: "Protection",
-    text: [...gaps].map((gap) => `${gap.label}.`).join(" ") || "Rollouts need approval, and editors can kill.",
+    text:
+      gaps.size > 0
+        ? "Require approval for rollouts, and let editors use the kill switch."
+        : "Rollouts need approval, and editors can kill.",
     done: gaps.size === 0,
     action: gaps.size > 0 && (
       <ActionButton
@@ -79,6 +83,12 @@ export function Checklist() {
       {text}
     </a>
   );
+  const colleagueItem = {
+    title: "Colleague",
+    text: "Edits in a protected environment need a second member who can approve.",
+    done: colleague.known,
+    action: link("Add a colleague", { at: "settings", section: "members" }),
+  };
   const items: Item[] = [
     {
       title: "Environments",
@@ -86,22 +96,22 @@ export function Checklist() {
       done: all.length > 0,
       action: link("Manage environments", { at: "settings", section: "environments" }),
     },
-    { title: "Flag", text: "A flag controls which users get a feature.", done: all.some((e) => e.flags), action: <NewFlagButton /> },
+    {
+      title: "Flag",
+      text: "Create a flag for a feature that you want to release.",
+      done: all.some((e) => e.flags),
+      action: <NewFlagButton />,
+    },
     {
       title: "Application",
-      text: "Copy a working program for Go, Node, Python, Java, a browser or curl.",
+      text: "Get a key and the code that reads flags in your application.",
       done: connected.known,
       action: link("Connect an application", { connect: "" }),
     },
-    {
-      title: "Colleague",
-      text: "Edits in a protected environment need the approval of a second member.",
-      done: colleague.known,
-      action: link("Add a colleague", { at: "settings", section: "members" }),
-    },
-    ...protectionItems(),
+    ...(missingRole("token.read") ? [] : [colleagueItem, ...protectionItems()]), // only an admin can take these steps
   ];
   const done = items.filter((item) => item.done).length;
+  const next = items.find((item) => !item.done);
   useLayoutEffect(() => {
     if (done === items.length) {
       setChecklistStatus("closed");
@@ -125,7 +135,7 @@ export function Checklist() {
       </div>
       <ol>
         {items.map((item, i) => (
-          <li key={item.title} class={item.done ? "done" : undefined}>
+          <li key={item.title} class={item.done ? "done" : undefined} aria-current={item === next ? "step" : undefined}>
             <h3>
               <span class="mark" aria-hidden="true">
                 {item.done ? <Icon name="check" /> : i + 1}

@@ -1,21 +1,67 @@
-// The dialogs that tag and promote the selected flags of the flag list.
+// The dialogs that switch, tag and promote the selected flags of the flag list.
 import { signal } from "@preact/signals";
+import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import { counted } from "../format";
 import { policyOf } from "../inbox";
 import { Fact } from "../parts/basics";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { ErrorMessage, ListField } from "../parts/fields";
 import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeInEach } from "../parts/outcomes";
+import { type Later, startOf, WhenField } from "../parts/when-field";
 import { whyNotAllowed } from "../permissions";
 import { laterTargets, promotedItems, targetsOf } from "../promotion-plan";
+import { warningsOf } from "../problems";
+import { actionLabel, riskOf } from "../risk";
 import { environments, flags } from "../store";
-import { write } from "../write";
+import { dryRunAt, isProtected, reportWriteAt, write, writeAt } from "../write";
 import { ItemList } from "./differences";
+import { WriteEffect } from "./effect";
 import { type Comparison, loadComparison, promote, PromotionEffect, SegmentChoice } from "./promote";
 
 const flagsIn = (env: string, keys: string[]) => keys.flatMap((key) => flags.value.get(env)?.get(key)?.flag ?? []);
 
 const listKeys = (keys: string[]) => `${keys.slice(0, 5).join(", ")}${keys.length > 5 ? ` and ${keys.length - 5} more` : ""}`;
+
+/** switchFlags turns the targeting of the flags on or off, in one atomic write or one change request. It skips configs, which have none. */
+export function switchFlags(env: string, selected: string[], enabled: boolean, done: () => void): void {
+  const keys = flagsIn(env, selected).flatMap((f) => (f.kind === "config" ? [] : (f.key ?? [])));
+  const [word, subject] = [enabled ? "on" : "off", counted(keys.length, "flag")];
+  const request = { environment: env, keys, enabled };
+  const later = signal<Later>(undefined);
+  if (keys.length === 0) {
+    toast.value = { harm: true, text: `Select at least one flag of ${env}. A config has no targeting.` };
+    return;
+  }
+  const warnings = signal<ProblemJson[]>([]);
+  const preview = async () => {
+    const written = await dryRunAt(startOf(later.value), "FlagService/SetEnabled", request);
+    warnings.value = warningsOf(written.receipt);
+    return written;
+  };
+  const states = keys.flatMap((key) => flags.value.get(env)?.get(key) ?? []);
+  const risk = () => states.map((state) => riskOf(state, { ...state.flag, enabled }, warnings.value)).find(Boolean);
+  openDialog({
+    title: `Turn targeting ${word} for ${subject}?`,
+    effect: () => <WriteEffect dryRun={preview} inputs={[later.value]} />,
+    text: `This is one write in ${env}: ${listKeys(keys)}.${keys.length < selected.length ? " Configs, and flags that it lacks, are skipped." : ""}`,
+    field: { label: "Reason" },
+    wide: true,
+    more: () => <WhenField id="switch-at" later={later.value} change={(time) => (later.value = time)} />,
+    get action() {
+      return actionLabel(later.value === undefined ? `Turn ${word}` : "Schedule", risk(), isProtected(env));
+    },
+    get risky() {
+      return Boolean(risk());
+    },
+    act: async (comment) => {
+      const startAt = startOf(later.value);
+      const title = `Turn targeting ${word}: ${listKeys(keys)}`;
+      const { receipt } = await writeAt(startAt, "FlagService/SetEnabled", { ...request, write: { comment } }, title);
+      done();
+      reportWriteAt(startAt, env, receipt, `Targeting of ${subject} is ${word} in ${env}.`);
+    },
+  });
+}
 
 /** editTags adds and removes tags. Each environment gets one atomic write, or one change request. */
 export function editTags(current: string, keys: string[], done: () => void): void {
@@ -89,9 +135,9 @@ export function editTags(current: string, keys: string[], done: () => void): voi
 }
 
 /** promoteFlags shows what a promotion of the flags would change in a target environment, and then promotes them. */
-export function promoteFlags(source: string, keys: string[], done: () => void): void {
+export function promoteFlags(source: string, keys: string[], done: () => void, preselected?: string): void {
   const targets = targetsOf(environments.value, source);
-  const target = signal(targets[0] ?? "");
+  const target = signal(preselected ?? targets[0] ?? "");
   const result = signal<{ comparison?: Comparison; error?: string }>({});
   const replaced = signal<string[]>([]);
   const wanted = new Set(keys);

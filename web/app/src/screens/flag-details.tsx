@@ -1,10 +1,8 @@
 // The descriptive fields of a flag, shared by the New flag dialog and the Settings tab.
-import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { orAbsent } from "../flag-edits";
-import { Advanced } from "../parts/basics";
 import { Chips } from "../parts/chips";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { messageAt } from "../problems";
@@ -40,12 +38,10 @@ const defaultExpiry = (): string => new Date(Date.now() + 90 * 86_400_000).toISO
 
 interface DetailFieldsProps extends DetailProps {
   savedTags?: string[];
-  /** Further rarely needed fields. With them, the owner, the tags and the expiry are under "Advanced" too. */
-  advanced?: { fields: ComponentChildren; open: boolean };
 }
 
 /** DetailFields edits the description, client visibility, owner, tags and expiry. */
-export function DetailFields({ flag, problems, change, savedTags, advanced }: DetailFieldsProps) {
+export function DetailFields({ flag, problems, change, savedTags }: DetailFieldsProps) {
   const tags = flag.tags ?? [];
   const [editingDate, setEditingDate] = useState(false); // the date is empty while a part of it is retyped
   const expiryError = messageAt(problems, "/expires");
@@ -125,14 +121,7 @@ export function DetailFields({ flag, problems, change, savedTags, advanced }: De
           Browsers and mobile apps get only flags with this setting. Anyone with a client-side key can read the result.
         </p>
       </div>
-      {advanced ? (
-        <Advanced open={advanced.open || ["/owner", "/tags", "/expires"].some((field) => messageAt(problems, field))}>
-          {advanced.fields}
-          {bookkeeping}
-        </Advanced>
-      ) : (
-        bookkeeping
-      )}
+      {bookkeeping}
     </>
   );
 }

@@ -47,7 +47,7 @@ export function FlagSettings({ editor, save }: { editor: FlagEditor; save: () =>
   return (
     <>
       <form
-        class="stack"
+        class="panel stack"
         aria-labelledby="details"
         onSubmit={(e) => {
           e.preventDefault();
@@ -67,6 +67,25 @@ export function FlagSettings({ editor, save }: { editor: FlagEditor; save: () =>
             error={messageAt(problems, "/name")}
           />
           <DetailFields flag={flag} savedTags={before.tags} problems={problems} change={change} />
+          {flag.kind !== "config" && (
+            <div class="field">
+              <label for="off-variant">Off variant</label>
+              <select
+                id="off-variant"
+                aria-describedby="off-variant-hint"
+                value={flag.off ?? ""}
+                onChange={(e) => change({ off: e.currentTarget.value || undefined })}
+              >
+                {flag.variants?.map((v) => (
+                  <option key={v.key}>{v.key}</option>
+                ))}
+                <option value="">default in code</option>
+              </select>
+              <p class="small muted" id="off-variant-hint">
+                Users get it while targeting is off, the flag is killed, or a prerequisite is not met.
+              </p>
+            </div>
+          )}
         </fieldset>
         <button class="hide" tabIndex={-1} aria-hidden="true" />
       </form>

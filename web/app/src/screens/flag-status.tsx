@@ -20,21 +20,31 @@ import { type LoadedTimeline, ServedNow } from "./timeline";
 export const experimentOf = (state: FlagStateJson) =>
   state.exposures?.find((e) => e.owner?.startsWith("experiment/"))?.owner?.slice("experiment/".length);
 
-/** EnvironmentSummaries shows the server's status of the flag in each environment. A draft takes the place of the saved status. */
-export function EnvironmentSummaries({ env, flag, drafting }: { env: string; flag: string; drafting: boolean }) {
-  const all = environments.value.map(({ key = "" }) => key);
-  const absent = all.filter((key) => flags.value.get(key)?.has(flag) === false);
+/** EnvironmentSummaries shows who gets the flag in the environments other than env. */
+export function EnvironmentSummaries({ env, flag }: { env: string; flag: string }) {
+  const others = environments.value.map(({ key = "" }) => key).filter((key) => key !== env);
+  const requestIn = (key: string) => reviews.value.find((c) => c.environment === key && c.writtenFlags?.includes(flag));
+  const lacks = (key: string) => flags.value.get(key)?.has(flag) === false;
+  const absent = others.filter((key) => lacks(key) && !requestIn(key));
   return (
     <dl class="envs">
-      {all
+      {others
         .filter((key) => !absent.includes(key))
         .map((key) => {
           const there = flags.value.get(key)?.get(flag);
           return (
-            <div key={key} class={key === env ? "here" : undefined}>
-              <dt>{key === env ? key : <a href={href({ env: key })}>{key}</a>}</dt>
+            <div key={key}>
+              <dt>
+                <a href={href({ env: key })}>{key}</a>
+              </dt>
               <dd>
-                {key === env && drafting ? <span class="badge live">Draft</span> : there ? <StatusLabel state={there} /> : "loading…"}
+                {there ? (
+                  <StatusLabel state={there} />
+                ) : lacks(key) ? (
+                  <a href={screen({ env: key, review: requestIn(key)?.id })}>request open</a>
+                ) : (
+                  "loading…"
+                )}
               </dd>
             </div>
           );
@@ -75,15 +85,10 @@ function RecentRollback({ env, flag }: { env: string; flag: string }) {
   ) : null;
 }
 
-/** targetRuleName returns the name of the rule that a rollout target such as "rule:beta" refers to. */
-const targetRuleName = (state: FlagStateJson, target: string) =>
-  ruleName(state.flag?.rules?.find((rule) => `rule:${rule.id}` === target) ?? { id: target.slice("rule:".length) });
-
-/** Overrides shows why the flag serves something other than its rules: archival, a kill, a rollout, a schedule or an experiment. */
+/** Overrides shows why the flag serves something other than its rules: archival, a kill, a rollback or a schedule. */
 export function Overrides({ env, state, timeline }: { env: string; state: FlagStateJson; timeline: LoadedTimeline }) {
   const { key = "", archived } = state.flag ?? {};
   const killed = state.exposures?.find((e) => e.owner === "kill");
-  const experiment = experimentOf(state);
   if (archived) {
     return (
       <div class="note">
@@ -108,16 +113,6 @@ export function Overrides({ env, state, timeline }: { env: string; state: FlagSt
           </span>
         </p>
       )}
-      {rolloutsOf(env, key).map((r) => (
-        <p class="note" key={r.id}>
-          <Icon name="rollout" />
-          <span>
-            <b>Rollout{r.seat?.startsWith("rule:") && ` in the rule ${targetRuleName(state, r.seat)}`}:</b> {rolloutStatus(r)}.{" "}
-            {r.phase === "paused" && `${r.summary} `}
-            <a href={screen({ rollout: r.id })}>View rollout</a>
-          </span>
-        </p>
-      ))}
       <RecentRollback env={env} flag={key} />
       {activeSchedulesOf(env, key).map((s) => (
         <p class="note" key={s.id}>
@@ -131,6 +126,29 @@ export function Overrides({ env, state, timeline }: { env: string; state: FlagSt
               </>
             )}
             .
+          </span>
+        </p>
+      ))}
+    </>
+  );
+}
+
+/** targetRuleName returns the name of the rule that a rollout target such as "rule:beta" refers to. */
+const targetRuleName = (state: FlagStateJson, target: string) =>
+  ruleName(state.flag?.rules?.find((rule) => `rule:${rule.id}` === target) ?? { id: target.slice("rule:".length) });
+
+/** Releases names the rollouts and the experiment of a flag on the tabs that have no cards to draw them in. */
+export function Releases({ env, state }: { env: string; state: FlagStateJson }) {
+  const experiment = experimentOf(state);
+  return (
+    <>
+      {rolloutsOf(env, state.flag?.key).map((r) => (
+        <p class="note" key={r.id}>
+          <Icon name="rollout" />
+          <span>
+            <b>Rollout{r.seat?.startsWith("rule:") && ` in the rule ${targetRuleName(state, r.seat)}`}:</b> {rolloutStatus(r)}.{" "}
+            {r.phase === "paused" && `${r.summary} `}
+            <a href={screen({ rollout: r.id })}>View rollout</a>
           </span>
         </p>
       ))}

@@ -7,7 +7,8 @@ import { draftOf } from "../draft";
 import { type Row, statusOf, targetingOf } from "../flag-rows";
 import { ActionButton } from "../parts/act";
 import { attributionText, authorNames } from "../parts/attribution";
-import { Ago, Icon } from "../parts/basics";
+import { Ago, Avatar, Icon } from "../parts/basics";
+import { PlannedMark } from "../parts/planned";
 import { StatusLabel } from "../parts/status-label";
 import { currentEnv, flags, rollouts } from "../store";
 import { kill, unkill } from "../switch";
@@ -29,10 +30,10 @@ const overscan = 6;
 /** useVisible virtualizes the list: only visible lines are rendered, and spacer rows replace the others. */
 function useVisible(lines: Row[]) {
   const body = useRef<HTMLTableSectionElement>(null);
-  const [at, setAt] = useState({ first: 0, count: 40, height: 36 });
+  const [at, setAt] = useState({ first: 0, count: 40, height: 56 });
   const measure = () => {
     const top = body.current?.getBoundingClientRect().top ?? 0;
-    const height = body.current?.querySelector("tr.flag")?.getBoundingClientRect().height ?? 36;
+    const height = body.current?.querySelector("tr.flag")?.getBoundingClientRect().height ?? 56;
     const next = {
       first: Math.max(0, Math.floor(-top / height) - overscan),
       count: Math.ceil(innerHeight / height) + 2 * overscan,
@@ -75,7 +76,7 @@ function Progress({ flag }: { flag: string }) {
   return r ? (
     <a class={r.needsHuman ? "badge wait" : "badge live"} href={screen({ rollout: r.id })} title={r.summary}>
       <Icon name={r.phase === "paused" ? "pause" : "rollout"} />
-      {r.phase === "paused" ? "paused" : "rollout"}
+      <span class={r.phase === "paused" ? undefined : "hide"}>{r.phase === "paused" ? "paused" : "rollout"}</span>
     </a>
   ) : null;
 }
@@ -96,21 +97,11 @@ function KeyLink({ flag }: { flag: string }) {
   );
 }
 
-function StatusCell({ flag, env, previous }: { flag: string; env: string; previous: string | undefined }) {
+function StatusCell({ flag, env }: { flag: string; env: string }) {
   const state = flags.value.get(env)?.get(flag);
   return (
     <td class={env === currentEnv() ? "env here" : "env"}>
       <span class="gets">
-        <span class="differs">
-          {differsBetween(flag, env, previous) && (
-            <>
-              <span aria-hidden="true" title={`Differs from ${previous}`}>
-                ≠
-              </span>
-              <span class="hide">differs: </span>
-            </>
-          )}
-        </span>
         {state ? (
           <StatusLabel state={state} />
         ) : (
@@ -120,6 +111,7 @@ function StatusCell({ flag, env, previous }: { flag: string; env: string; previo
           </span>
         )}
         {env === currentEnv() && <Progress flag={flag} />}
+        {env === currentEnv() && <PlannedMark env={env} flag={flag} />}
       </span>
     </td>
   );
@@ -137,6 +129,7 @@ function KillButton({ flag: key }: { flag: string }) {
   }
   return !flag || flag.archived || flag.kind === "config" ? null : (
     <ActionButton verb="flag.kill" env={env} of={flag} class="btn quiet row-kill" label={`Kill ${key}`} onClick={() => kill(env, key)}>
+      <Icon name="stop" />
       Kill
     </ActionButton>
   );
@@ -172,32 +165,39 @@ function FlagRow({ row: { key, state }, columns, selected, select, notes }: Prop
               onChange={(e) => select([key], e.currentTarget.checked)}
             />
           </label>
-          <KeyLink flag={key} />
-          {draftOf(currentEnv(), key) && <span class="badge wait">unsaved</span>}
-          <span class="muted" title={note}>
-            {note}
-          </span>
-          {tags.length > 0 && (
-            <span class="row-tags" title={tags.join(", ")}>
-              {tags.slice(0, maxTags).map((tag) => (
-                <span key={tag} class="tag">
-                  {tag}
-                </span>
-              ))}
-              {tags.length > maxTags && <span class="tag more">+{tags.length - maxTags}</span>}
+          <div class="flag-key">
+            <KeyLink flag={key} />
+            {draftOf(currentEnv(), key) && <span class="badge wait">unsaved</span>}
+            {tags.length > 0 && (
+              <span class="row-tags" title={tags.join(", ")}>
+                {tags.slice(0, maxTags).map((tag) => (
+                  <span key={tag} class="tag">
+                    {tag}
+                  </span>
+                ))}
+                {tags.length > maxTags && <span class="tag more">+{tags.length - maxTags}</span>}
+              </span>
+            )}
+          </div>
+          {note && (
+            <span class="muted" title={note}>
+              {note}
             </span>
           )}
         </div>
       </th>
-      {columns.map((env, i) => (
-        <StatusCell key={env} flag={key} env={env} previous={columns[i - 1]} />
+      {columns.map((env) => (
+        <StatusCell key={env} flag={key} env={env} />
       ))}
       <td class="owner" title={owner}>
+        {owner && <Avatar name={owner} />}
         {owner}
       </td>
       <td class="last">
         <div class="when">
-          <Ago at={state.updatedAt} />
+          <div>
+            <Ago at={state.updatedAt} /> {state.updatedAt && "ago"}
+          </div>
           <span title={write && attributionText(write)}>
             {write && (write.origin ? <a href={screen({ review: write.origin.changeId })}>{authorNames(write)}</a> : authorNames(write))}
           </span>

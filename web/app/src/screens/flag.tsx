@@ -7,14 +7,16 @@ import { editorOf } from "../flag-editor";
 import { formatDay } from "../local-time";
 import { ActionButton } from "../parts/act";
 import { ActionMenu } from "../parts/action-bar";
-import { Icon } from "../parts/basics";
+import { Avatar, Icon, ShownFlag } from "../parts/basics";
 import { onDemand } from "../parts/dialog";
-import { targetsOf } from "../promotion-plan";
+import { Skeleton } from "../parts/skeleton";
+import { StatusLabel } from "../parts/status-label";
+import { sourcesOf, targetsOf } from "../promotion-plan";
 import { currentEnv, environments, flags, rolloutsOf } from "../store";
 import { kill, unkill } from "../switch";
 import { KillDelivery } from "./delivery";
 import { FlagSettings } from "./flag-settings";
-import { EnvironmentSummaries, experimentOf, Overrides, PendingChanges } from "./flag-status";
+import { EnvironmentSummaries, experimentOf, Overrides, PendingChanges, Releases } from "./flag-status";
 import { FlagGuards } from "./guards";
 import { History } from "./history";
 import { Dependents } from "./prerequisites";
@@ -55,7 +57,7 @@ function Actions({ env, state }: Props) {
   const flag = state.flag ?? {};
   const { key = "" } = flag;
   const config = flag.kind === "config";
-  const comparable = !state.killed && flag.enabled && (flag.variants?.length ?? 0) > 1 && !experimentOf(state);
+  const comparable = !state.killed && !flag.archived && (flag.variants?.length ?? 0) > 1 && !experimentOf(state);
   const promotable = targetsOf(environments.value, env).length > 0;
   // A draft, a kill, a rollout and an experiment each have a main action of their own.
   const idle = !draftOf(env, key) && !state.killed && rolloutsOf(env, key).length === 0 && !experimentOf(state);
@@ -76,11 +78,21 @@ function Actions({ env, state }: Props) {
           Kill
         </ActionButton>
       )}
-      {(comparable || promotable) && (
+      {(!config || promotable) && (
         <ActionMenu>
           {comparable && (
             <ActionButton verb="experiment.put" env={env} of={flag} class="btn quiet" href={screen({ compare: key })}>
               Create experiment
+            </ActionButton>
+          )}
+          {!config && (
+            <ActionButton
+              verb="flag.put"
+              env={env}
+              class="btn quiet"
+              onClick={() => onDemand(async () => (await import("./flag-duplicate")).duplicateFlag(env, key))}
+            >
+              Duplicate
             </ActionButton>
           )}
           {promotable && (
@@ -99,38 +111,59 @@ function Actions({ env, state }: Props) {
 }
 
 function Heading({ env, state }: Props) {
-  const { key, name, description, owner, tags, clientVisible, expires, archived } = state.flag ?? {};
+  const { key = "", name, description, expires, archived } = state.flag ?? {};
   const expired = expires && expires < new Date().toISOString().slice(0, 10);
   return (
     <div class="title flag-title">
       <div>
-        <h1>{key}</h1>
-        {(name || description) && <p>{[name, description].filter(Boolean).join(": ")}</p>}
-        <p class="inline small">
-          {owner && <span>Owner: {owner}</span>}
-          <a class="badge" href={href({ tab: "settings" })}>
-            {clientVisible ? "Available to client-side SDKs" : "Server-side SDKs only"}
-          </a>
+        <div class="head">
+          <h1>{key}</h1>
+          {draftOf(env, key) ? <span class="badge live">Draft</span> : <StatusLabel state={state} />}
           {expires && (
             <span class={expired ? "badge harm" : "badge"}>
               {expired ? "Expired" : "Expires"} {formatDay(expires)}
             </span>
           )}
-          <LastEvaluated env={env} state={state} />
-          {tags?.map((t) => (
-            <span key={t} class="tag">
-              {t}
-            </span>
-          ))}
-        </p>
+        </div>
+        {(name || description) && <p>{[name, description].filter(Boolean).join(": ")}</p>}
       </div>
       {!archived && <Actions env={env} state={state} />}
     </div>
   );
 }
 
+function About({ env, state }: Props) {
+  const { owner, tags } = state.flag ?? {};
+  return (
+    <dl class="panel pairs about">
+      <dt>Owner</dt>
+      <dd>
+        {owner && <Avatar name={owner} />}
+        {owner || "none"}
+      </dd>
+      {tags && (
+        <>
+          <dt>Tags</dt>
+          <dd>
+            {tags.map((tag) => (
+              <span key={tag} class="tag">
+                {tag}
+              </span>
+            ))}
+          </dd>
+        </>
+      )}
+      <dt>Usage</dt>
+      <dd>
+        <LastEvaluated env={env} state={state} />
+      </dd>
+    </dl>
+  );
+}
+
 function FlagNotFound({ env, flag }: { env: string; flag: string }) {
   const elsewhere = environments.value.filter((e) => flags.value.get(e.key ?? "")?.has(flag));
+  const source = sourcesOf(environments.value, env).find((key) => elsewhere.some((e) => e.key === key));
   const allLoaded = environments.value.every((e) => flags.value.has(e.key ?? ""));
   return (
     <div class="empty">
@@ -150,9 +183,21 @@ function FlagNotFound({ env, flag }: { env: string; flag: string }) {
       ) : (
         allLoaded && <p class="muted">It does not exist in any other environment either.</p>
       )}
-      <a class="btn" href={screen({})}>
-        All flags
-      </a>
+      <div class="btns">
+        {source && (
+          <ActionButton
+            verb="promotion.open"
+            env={env}
+            class="btn primary"
+            onClick={() => onDemand(async () => (await import("./flag-bulk")).promoteFlags(source, [flag], () => undefined, env))}
+          >
+            Promote from {source}
+          </ActionButton>
+        )}
+        <a class="btn" href={screen({})}>
+          All flags
+        </a>
+      </div>
     </div>
   );
 }
@@ -184,20 +229,23 @@ function FlagScreen({ env, state }: Props) {
   const steps = draft || tried.answer?.forecast ? [] : (tried.answer?.steps ?? []);
   const fullWidth = tab === "usage" || tab === "history";
   return (
-    <>
+    <ShownFlag.Provider value={editor.flag}>
       <Heading env={env} state={state} />
-      <EnvironmentSummaries env={env} flag={key} drafting={editor.edited} />
       <Overrides env={env} state={state} timeline={timeline} />
       <FlagGuards env={env} state={state} />
       <KillDelivery env={env} state={state} />
       <PendingChanges env={env} flag={key} />
-      <nav class="tabs" aria-label="Flag">
-        {tabs.map(([name, label]) => (
-          <a key={name} href={screen({ flag: key, tab: name || undefined })} aria-current={name === tab ? "page" : undefined}>
-            {label}
-          </a>
-        ))}
-      </nav>
+      <div class="flag-tabs">
+        <nav class="tabs" aria-label="Flag">
+          {tabs.map(([name, label]) => (
+            <a key={name} href={screen({ flag: key, tab: name || undefined })} aria-current={name === tab ? "page" : undefined}>
+              {label}
+            </a>
+          ))}
+        </nav>
+        <EnvironmentSummaries env={env} flag={key} />
+      </div>
+      {!targeting && <Releases env={env} state={state} />}
       <div class={fullWidth ? undefined : "split flag-body"}>
         <div class="stack wide">
           {targeting && <Targeting editor={editor} timeline={timeline} steps={steps} save={submit} />}
@@ -211,15 +259,16 @@ function FlagScreen({ env, state }: Props) {
         </div>
         {!fullWidth && (
           <aside class="stack" aria-label="Saved flag">
-            {tab === "" && !draft && <Timeline timeline={timeline} />}
+            {tab === "" && !draft && <Timeline env={env} flag={key} timeline={timeline} rolloutsDrawn={targeting} />}
             {targeting && <TryPanel flag={flag} edited={editor.edited} tried={tried} />}
+            <About env={env} state={state} />
             <Dependents env={env} flag={key} />
             {tab === "" && <Routes env={env} flag={key} />}
           </aside>
         )}
       </div>
       {draft && <Unsaved env={env} state={state} draft={draft} warnings={warnings} busy={busy} save={submit} />}
-    </>
+    </ShownFlag.Provider>
   );
 }
 
@@ -229,11 +278,7 @@ export function Flag() {
   const loaded = flags.value.get(env);
   const state = loaded?.get(key);
   if (!loaded) {
-    return (
-      <p class="muted" aria-busy="true">
-        Loading {key}…
-      </p>
-    );
+    return <Skeleton what={key} />;
   }
   return state ? <FlagScreen key={`${env}/${key}`} env={env} state={state} /> : <FlagNotFound env={env} flag={key} />;
 }

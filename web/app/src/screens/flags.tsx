@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import { useMemo, useState } from "preact/hooks";
 import { api } from "../api";
-import { navigate, href, query } from "../address";
+import { navigate, href, query, screen } from "../address";
 import { FirstRun } from "../first-run";
 import { columnsOf, countValues, matcher, type Row, rowsOf, sortRows, statusOf } from "../flag-rows";
 import { counted } from "../format";
@@ -11,6 +11,8 @@ import { ActionButton } from "../parts/act";
 import { Icon } from "../parts/basics";
 import { onDemand } from "../parts/dialog";
 import { LoadState } from "../parts/load-state";
+import { ScreenTabs } from "../parts/screen-tabs";
+import { Skeleton } from "../parts/skeleton";
 import { withStorage } from "../preferences";
 import { targetsOf } from "../promotion-plan";
 import { environment, environments, flags, currentEnv, rollouts } from "../store";
@@ -106,6 +108,17 @@ function BulkActions({ env, keys, archived, clear }: { env: string; keys: string
   return (
     <div class="bulk-actions" role="group" aria-label="Selected flags">
       <b role="status">{keys.length.toLocaleString("en")} selected</b>
+      {!archived &&
+        [true, false].map((on) => (
+          <ActionButton
+            key={String(on)}
+            verb={on ? "flag.enable" : "flag.disable"}
+            env={env}
+            onClick={() => onDemand(async () => (await bulk()).switchFlags(env, keys, on, clear))}
+          >
+            Turn {on ? "on" : "off"}
+          </ActionButton>
+        ))}
       <ActionButton verb="flag.put" env={env} onClick={() => onDemand(async () => (await bulk()).editTags(env, keys, clear))}>
         Edit tags
       </ActionButton>
@@ -154,6 +167,7 @@ function NoFlags({ none, elsewhere }: { none: boolean; elsewhere: number }) {
   }
   return (
     <div class="empty">
+      <Icon name={none ? "flag" : "search"} />
       <h3>{none ? "No flags yet" : `No flags match ${query.value.has("find") ? `“${query.value.get("find")}”` : "this filter"}`}</h3>
       <p class="muted">{none ? "A flag controls which users get a feature." : "Try another environment or fewer filters."}</p>
       {!none && (
@@ -203,15 +217,15 @@ export function Flags() {
   };
   const picked = keys.filter((key) => selected.has(key));
   const loading = !view?.rows || (keys.length === 0 && names.some((name) => !flags.value.has(name)));
+  const openOnlyMatch = (e: Event) => {
+    e.preventDefault();
+    if (keys.length === 1) {
+      navigate(screen({ flag: keys[0] }));
+    }
+  };
   const renderList = () => {
     if (loading) {
-      return (
-        !(view?.name === "stale" && stale.error) && (
-          <p class="muted" aria-busy="true">
-            Loading flags…
-          </p>
-        )
-      );
+      return !(view?.name === "stale" && stale.error) && <Skeleton what="flags" />;
     }
     if (keys.length === 0) {
       return <NoFlags none={all.length === 0} elsewhere={matchesElsewhere} />;
@@ -242,63 +256,65 @@ export function Flags() {
           New flag
         </ActionButton>
       </div>
+      <ScreenTabs />
       <FirstRun />
-      <div class="filters flag-filters">
-        <form class="find" role="search" aria-label="Flags" onSubmit={(e) => e.preventDefault()}>
-          <Icon name="search" />
-          <input
-            id="filter"
-            type="search"
-            aria-label="Filter flags"
-            placeholder="Key, name, description or tag"
-            value={text}
-            onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)}
-          />
-          <kbd>/</kbd>
-        </form>
-        <Picker name="tag" options={tags} />
-        <Picker name="owner" options={owners} />
-        {names.length > 1 && (
-          <button
-            class="btn choose-columns"
-            type="button"
-            onClick={() => onDemand(async () => (await import("./flag-columns")).openColumns(columns, chooseColumns))}
-          >
-            Columns{" "}
-            <span class="muted">
-              {columns.length} of {names.length}
+      <div class="panel flag-list">
+        <div class="filters flag-filters" hidden={all.length === 0}>
+          <form class="find" role="search" aria-label="Flags" onSubmit={openOnlyMatch}>
+            <Icon name="search" />
+            <input
+              id="filter"
+              type="search"
+              aria-label="Filter flags"
+              placeholder="Key, name, description or tag"
+              value={text}
+              onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)}
+            />
+            <kbd>/</kbd>
+          </form>
+          <Picker name="tag" options={tags} />
+          <Picker name="owner" options={owners} />
+          {names.length > 1 && (
+            <button
+              class="btn square choose-columns"
+              type="button"
+              aria-label={`Columns ${columns.length} of ${names.length}`}
+              title={`Columns: ${columns.length} of ${names.length} environments`}
+              onClick={() => onDemand(async () => (await import("./flag-columns")).openColumns(columns, chooseColumns))}
+            >
+              <Icon name="columns" />
+            </button>
+          )}
+        </div>
+        <div class="filters" hidden={all.length === 0}>
+          <nav class="seg" aria-label="Filters">
+            {views
+              .filter((v) => v.name !== "elsewhere" || v === view || v.rows?.length)
+              .map((v) => (
+                <a key={v.label} href={href({ only: v.name })} aria-current={v === view ? "true" : undefined}>
+                  {v.label}{" "}
+                  <span class="muted">{v.rows?.length.toLocaleString("en") ?? (v.name === "stale" && stale.error ? "?" : "…")}</span>
+                </a>
+              ))}
+          </nav>
+          {view?.name === "differs" && neighbor && (
+            <span class="muted small">
+              Flags whose targeting or status differs between {env} and {neighbor}
             </span>
-          </button>
+          )}
+        </div>
+        {picked.length > 0 && (
+          <BulkActions env={env} keys={picked} archived={view?.name === "archived"} clear={() => setSelection({ env, keys: new Set() })} />
         )}
+        {view?.name === "stale" && stale.error && <LoadState of={stale} what="stale flags" />}
+        {view?.name === "stale" &&
+          stale.data?.warnings.map((warning) => (
+            <p key={warning} class="small muted">
+              Note: {warning}.
+            </p>
+          ))}
+        {renderList()}
       </div>
-      <div class="filters">
-        <nav class="seg" aria-label="Filters">
-          {views
-            .filter((v) => v.name !== "elsewhere" || v === view || v.rows?.length)
-            .map((v) => (
-              <a key={v.label} href={href({ only: v.name })} aria-current={v === view ? "true" : undefined}>
-                {v.label}{" "}
-                <span class="muted">{v.rows?.length.toLocaleString("en") ?? (v.name === "stale" && stale.error ? "?" : "…")}</span>
-              </a>
-            ))}
-        </nav>
-        {view?.name === "differs" && neighbor && (
-          <span class="muted small">
-            Flags whose targeting or status differs between {env} and {neighbor}
-          </span>
-        )}
-      </div>
-      {picked.length > 0 && (
-        <BulkActions env={env} keys={picked} archived={view?.name === "archived"} clear={() => setSelection({ env, keys: new Set() })} />
-      )}
-      {view?.name === "stale" && stale.error && <LoadState of={stale} what="stale flags" />}
-      {view?.name === "stale" &&
-        stale.data?.warnings.map((warning) => (
-          <p key={warning} class="small muted">
-            Note: {warning}.
-          </p>
-        ))}
-      {renderList()}
     </>
   );
 }

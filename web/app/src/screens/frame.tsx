@@ -4,12 +4,12 @@ import { useEffect, useRef } from "preact/hooks";
 import { navigate, href, query, screen } from "../address";
 import { token } from "../api";
 import { inboxCount } from "../inbox";
-import { Icon, type IconName, actorName, formatSpan } from "../parts/basics";
+import { actorName, Avatar, formatSpan, Icon, IconButton, type IconName } from "../parts/basics";
+import { TabsOfEntry } from "../parts/screen-tabs";
 import { policyGaps } from "../protection";
 import { currentDetail, currentEntry, currentScreenName, navigation } from "../screen-table";
-import { signOut } from "../session";
 import { showHelp } from "../shortcuts";
-import { cluster, staleSeconds, environment, environments, currentEnv, poll, rollouts, self, pollError } from "../store";
+import { cluster, staleSeconds, environment, environments, currentEnv, leave, rollouts, self, pollError } from "../store";
 import { KillBanner } from "./delivery";
 import { Search } from "./search";
 
@@ -90,9 +90,9 @@ function Exceptions() {
 
 function HealthLink({ fine, text }: { fine: boolean; text: string }) {
   return (
-    <a class="health" href={screen({ at: "settings", section: "servers" })} aria-label={text}>
-      <Icon name={fine ? "check" : "warn"} />
-      <span>{text}</span>
+    <a class={fine ? "health" : "health failing"} href={screen({ at: "settings", section: "servers" })} aria-label={text} title={text}>
+      <Icon name={fine ? "server" : "warn"} />
+      <span class={fine ? "hide" : undefined}>{text}</span>
     </a>
   );
 }
@@ -160,16 +160,15 @@ function CurrentUser() {
     .join(", ");
   return (
     <div class="me">
-      <span class="muted who-am-i" title={text}>
-        {mine || token.value ? text : ""}
-      </span>
-      <button class="btn quiet" onClick={showHelp}>
-        Help
-      </button>
+      <IconButton icon="help" label="Help" onClick={showHelp} />
       {(mine || token.value) && (
-        <button class="btn quiet" onClick={() => void signOut().then(poll)}>
-          Sign out
-        </button>
+        <>
+          <Avatar name={actorName(actor)} />
+          <span class="who-am-i" title={text}>
+            {text}
+          </span>
+          <IconButton icon="exit" label="Sign out" onClick={() => void leave()} />
+        </>
       )}
     </div>
   );
@@ -251,8 +250,9 @@ export function Frame({ children }: { children: ComponentChildren }) {
       <main id="main" tabIndex={-1}>
         <Banner />
         <KillBanner />
-        <Tabs />
-        {missing && !globalScreens.includes(currentScreenName()) ? <MissingEnvironment name={missing} /> : children}
+        <TabsOfEntry.Provider value={<Tabs />}>
+          {missing && !globalScreens.includes(currentScreenName()) ? <MissingEnvironment name={missing} /> : children}
+        </TabsOfEntry.Provider>
       </main>
     </>
   );

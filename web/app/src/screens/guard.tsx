@@ -1,10 +1,11 @@
-// The screen of one guarded change.
+// The screen of one guarded write.
 import { api } from "../api";
 import { query, screen } from "../address";
 import { actorName, When } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
+import { Skeleton } from "../parts/skeleton";
 import { usePolled } from "../polled";
-import { CancelGuard, guardStatus, guardSubject, ResolveGuard } from "./guards";
+import { CancelGuard, guardOutcome, guardSubject, isCritical, NextStep, ResolveGuard } from "./guards";
 import { Metric } from "./metric";
 
 function ChangedObject({ env, name }: { env: string; name: string }) {
@@ -26,11 +27,11 @@ export function Guard() {
         <h1>Could not load the guard</h1>
         <p class="muted">{error}</p>
         <a class="btn" href={screen({ at: "rollouts" })}>
-          All guarded changes
+          All guarded writes
         </a>
       </div>
     ) : (
-      <p class="muted">Loading the guard…</p>
+      <Skeleton what="the guard" />
     );
   }
   const { environment: env = "", objects = [], objectCount = 0 } = g;
@@ -38,7 +39,7 @@ export function Guard() {
     <>
       <div class="title">
         <div>
-          <h1>Guarded change of {guardSubject(g)}</h1>
+          <h1>Guarded write of {guardSubject(g)}</h1>
           <p>
             Made by {actorName(g.author)} in {env} and guarded from <When at={g.startedAt} />
             {g.comment ? `: “${g.comment}”.` : "."} The metrics come from the template{" "}
@@ -54,12 +55,12 @@ export function Guard() {
         <section class="status" aria-labelledby="result">
           <div>
             <h2 id="result" class="big">
-              {guardStatus(g)}
+              <span class={isCritical(g) ? "killed" : undefined}>{guardOutcome(g)}</span>
             </h2>
             <p>{g.summary}</p>
-            {g.conflict && <p>The conflict: {g.conflict}. To undo the change, restore an earlier version from the history.</p>}
+            <NextStep guard={g} />
           </div>
-          <ResolveGuard guard={g} primary />
+          <ResolveGuard guard={g} onOwnScreen />
         </section>
         <section class="stack" aria-labelledby="metrics">
           <h2 id="metrics">Guardrail metrics</h2>

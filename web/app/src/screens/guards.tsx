@@ -1,4 +1,4 @@
-// Guarded changes: writes that hoist watches for a while, and reverts if a metric fails.
+// Guarded writes: writes that hoist watches for a while, and reverts if a metric fails.
 import { useState } from "preact/hooks";
 import { api } from "../api";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
@@ -6,33 +6,34 @@ import type { GuardJson } from "../api/hoist/v1/guard_pb";
 import { screen } from "../address";
 import { loadInbox, policyOf } from "../inbox";
 import { ActionButton } from "../parts/act";
-import { actorName, Icon, When } from "../parts/basics";
+import { actorName, Fact, Icon, When } from "../parts/basics";
+import { CodeBlock } from "../parts/copy";
 import { openDialog, toast } from "../parts/dialog";
 import { ErrorMessage } from "../parts/fields";
 import { missingRole } from "../permissions";
 import { usePolled } from "../polled";
 import { samePerson } from "../review-status";
 import { latestRevision, self } from "../store";
-import { unresolvedGuards } from "../unresolved-guards";
+import { nextAction, unresolvedGuards } from "../unresolved-guards";
 import { write } from "../write";
 
-const labels: Record<string, string> = {
-  RUNNING: "Watching",
-  PASSED: "Passed",
-  REVERTED: "Reverted",
-  CONFLICT: "Not reverted",
-  NO_DATA: "No data",
-  INCONCLUSIVE: "Inconclusive",
-  CANCELLED: "Cancelled",
-  NOT_MEASURED: "Not measured",
-  ACCEPTED: "Accepted",
+const outcomeLabels: Record<string, string> = {
+  running: "Watching",
+  passed: "Passed",
+  reverted: "Reverted",
+  unverified: "Unverified",
+  "failing-and-live": "Failing and still live",
 };
 
-const isRunning = (g: GuardJson) => g.status === "RUNNING";
+const isRunning = (g: GuardJson) => g.outcome === "running";
 
-const hasFailed = (g: GuardJson) => g.status === "REVERTED" || g.status === "CONFLICT";
+/** isCritical reports whether users still get a write that has failed. No other outcome is shown as an alarm. */
+export const isCritical = (g: GuardJson) => g.outcome === "failing-and-live";
 
-export const guardStatus = (g: GuardJson) => labels[g.status ?? ""] ?? "Ended";
+export const guardOutcome = (g: GuardJson) => outcomeLabels[g.outcome ?? ""] ?? "Ended";
+
+const outcomeIcon = (g: GuardJson) =>
+  isRunning(g) ? "clock" : g.outcome === "passed" ? "check" : g.outcome === "reverted" ? "back" : "warn";
 
 /** guardSubject names the first objects that a guarded write changed. */
 export function guardSubject({ objects = [], objectCount = 0 }: GuardJson): string {
@@ -72,8 +73,8 @@ function needsOtherApprover(g: GuardJson): boolean {
   return isReviewed && (Boolean(missingRole("change.approve", g.environment)) || samePerson(g.author, self.value?.actor));
 }
 
-/** ResolveGuard offers to measure an unverified change again, or to accept it. */
-export function ResolveGuard({ guard: g, primary }: { guard: GuardJson; primary?: boolean }) {
+/** ResolveGuard offers the next step of a guard if that is a button. The guard's own screen can also accept the change instead. */
+export function ResolveGuard({ guard: g, onOwnScreen }: { guard: GuardJson; onOwnScreen?: boolean }) {
   const measure = () =>
     openDialog({
       title: `Measure the change of ${guardSubject(g)} again?`,
@@ -98,22 +99,62 @@ export function ResolveGuard({ guard: g, primary }: { guard: GuardJson; primary?
         void loadInbox();
       },
     });
-  return g.unverified || g.status === "CONFLICT" ? (
+  const action = nextAction(g);
+  const style = onOwnScreen ? "btn primary" : "btn";
+  return action === "measure" || action === "accept" || (action && onOwnScreen) ? (
     <div class="btns">
-      {g.unverified && (
-        <ActionButton verb="guard.measure" env={g.environment} class={primary ? "btn primary" : "btn"} onClick={measure}>
+      {action === "measure" && (
+        <ActionButton verb="guard.measure" env={g.environment} class={style} onClick={measure}>
           Measure again
         </ActionButton>
       )}
-      {needsOtherApprover(g) ? (
-        <span class="small">An approver other than the author can accept it.</span>
-      ) : (
-        <ActionButton verb="guard.accept" env={g.environment} class="btn" onClick={accept}>
-          Accept
-        </ActionButton>
-      )}
+      {(action === "accept" || onOwnScreen) &&
+        (needsOtherApprover(g) ? (
+          <span class="small">An approver other than the author can accept it.</span>
+        ) : (
+          <ActionButton verb="guard.accept" env={g.environment} class={action === "accept" ? style : "btn quiet"} onClick={accept}>
+            Accept
+          </ActionButton>
+        ))}
     </div>
   ) : null;
+}
+
+/** NextStep states the step that the server recommends, with its command unless ResolveGuard has a button for it. */
+export function NextStep({ guard: g }: { guard: GuardJson }) {
+  switch (nextAction(g)) {
+    case "command":
+      return (
+        <div class="stack">
+          <p>Next, {g.nextPurpose}:</p>
+          <CodeBlock text={g.nextCommand ?? ""} label="the command" />
+        </div>
+      );
+    case "measure":
+      return g.nextPurpose?.startsWith("when ") ? <p>Measure it again {g.nextPurpose}.</p> : null;
+    default:
+      return null;
+  }
+}
+
+/** GuardResult shows the outcome of a guard with its reason, and links to the guard's screen. */
+export function GuardResult({ id }: { id: string }) {
+  const { known: g, error } = usePolled(async () => (await api.read("GuardService/Get", { id })).guard, id, {
+    intervalMs: 5000,
+    version: Number(latestRevision.value),
+  });
+  return (
+    <Fact icon={g ? outcomeIcon(g) : error ? "warn" : "clock"}>
+      {g ? (
+        <>
+          <span class={isCritical(g) ? "killed" : undefined}>Guard: {guardOutcome(g)}.</span> {g.summary}
+        </>
+      ) : (
+        error && `Could not load the guard: ${error}`
+      )}{" "}
+      <a href={screen({ guard: id })}>View its metrics</a>
+    </Fact>
+  );
 }
 
 /** useGuards polls slowly, because the list can be long. A new revision polls at once. */
@@ -129,8 +170,8 @@ export function GuardedChanges({ env }: { env: string }) {
   const ended = known.filter((g) => !isRunning(g));
   return known.length === 0 && !error ? null : (
     <section class="stack" aria-labelledby="guarded">
-      <h2 id="guarded">Guarded changes</h2>
-      <ErrorMessage text={error && `Could not load the guarded changes: ${error}`} />
+      <h2 id="guarded">Guarded writes</h2>
+      <ErrorMessage text={error && `Could not load the guarded writes: ${error}`} />
       <table class="table wraps rollout-table" hidden={known.length === 0}>
         <thead>
           <tr>
@@ -149,7 +190,7 @@ export function GuardedChanges({ env }: { env: string }) {
               <th scope="row">
                 <a href={screen({ guard: g.id })}>{guardSubject(g)}</a>
               </th>
-              <td class={hasFailed(g) ? "killed" : undefined}>{guardStatus(g)}</td>
+              <td class={isCritical(g) ? "killed" : undefined}>{guardOutcome(g)}</td>
               <td class="muted">{g.summary}</td>
               <td class="who">
                 <When at={g.startedAt} /> <span class="muted">{actorName(g.author)}</span>
@@ -164,7 +205,7 @@ export function GuardedChanges({ env }: { env: string }) {
       {ended.length > shown && (
         <div class="btns">
           <button class="btn" type="button" onClick={() => setShown(shown + 50)}>
-            Show more guarded changes
+            Show more guarded writes
           </button>
         </div>
       )}
@@ -172,7 +213,7 @@ export function GuardedChanges({ env }: { env: string }) {
   );
 }
 
-/** FlagGuards shows the running and the unresolved guards of a flag, and for a day the newest guard if it ended with a problem. */
+/** FlagGuards shows the running and the unresolved guards of a flag, and for a day the newest guard if it has reverted its write. */
 export function FlagGuards({ env, state }: { env: string; state: FlagStateJson }) {
   const { known = [], error } = useGuards(env);
   const names = [`flag/${state.flag?.key}`, `config/${state.flag?.key}`];
@@ -184,23 +225,20 @@ export function FlagGuards({ env, state }: { env: string; state: FlagStateJson }
       (g.status === "REVERTED" && g.endRevision === state.revision),
   );
   const unresolved = unresolvedGuards(known);
-  const shown = own.filter(
-    (g, i) =>
-      isRunning(g) ||
-      unresolved.includes(g) ||
-      (i === 0 && !["PASSED", "CANCELLED", "ACCEPTED"].includes(g.status ?? "") && Date.now() - Date.parse(g.endedAt ?? "") < 86_400_000),
-  );
+  const isRecentRevert = (g: GuardJson) => g.status === "REVERTED" && Date.now() - Date.parse(g.endedAt ?? "") < 86_400_000;
+  const shown = own.filter((g, i) => isRunning(g) || unresolved.includes(g) || (i === 0 && isRecentRevert(g)));
   return (
     <>
       <ErrorMessage text={error && `Could not check whether a change of this flag is guarded: ${error}`} />
       {shown.map((g) => (
-        <div key={g.id} class={hasFailed(g) ? "note harm guard-note" : "note guard-note"}>
-          <Icon name={isRunning(g) ? "clock" : "warn"} />
+        <div key={g.id} class={isCritical(g) ? "note harm guard-note" : "note guard-note"}>
+          <Icon name={outcomeIcon(g)} />
           <div>
             <b>
-              Guarded change by {actorName(g.author)} at <When at={g.startedAt} />.
+              Guarded write by {actorName(g.author)} at <When at={g.startedAt} />.
             </b>{" "}
             {g.summary} <a href={screen({ guard: g.id })}>View its metrics</a>
+            <NextStep guard={g} />
           </div>
           <CancelGuard guard={g} />
           <ResolveGuard guard={g} />

@@ -5,6 +5,7 @@ import { actorName, When } from "../parts/basics";
 import { CheckField, formState, SelectField, TermsField } from "../parts/choices";
 import { openDialog } from "../parts/dialog";
 import { TextField } from "../parts/fields";
+import { ScreenTabs } from "../parts/screen-tabs";
 import { currentEnv, self } from "../store";
 import { type Column, Detail, environmentKeys, SettingsState, Section, SettingsTable } from "./settings-section";
 import {
@@ -249,6 +250,7 @@ export function SdkKeys() {
           New SDK key
         </ActionButton>
       </div>
+      <ScreenTabs />
       <div class="stack">
         <SettingsState of={tokens} noun="SDK keys" />
         <SettingsTable

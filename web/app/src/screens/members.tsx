@@ -8,6 +8,7 @@ import { Ago } from "../parts/basics";
 import { CheckField, formState, TermsField } from "../parts/choices";
 import { openDialog } from "../parts/dialog";
 import { TextField } from "../parts/fields";
+import { hasOtherApprover } from "../review-status";
 import { environments, self } from "../store";
 import { offboard } from "./offboard";
 import { Detail, SettingsState, Section, SettingsTable, useSettings } from "./settings-section";
@@ -52,7 +53,7 @@ function addMember(members: TenantMemberJson[], member?: TenantMemberJson): void
   const form = formState({
     user: member?.user ?? "",
     email: last?.email ?? member?.emails?.[0] ?? "",
-    role: last?.role ?? "editor",
+    role: last?.role ?? (hasOtherApprover(members, self.value) ? "editor" : "approver"),
     environments: last?.environments,
     scope: last?.scope ?? callerScope(),
     groups: last?.groups ?? [],

@@ -2,13 +2,13 @@
 import { type Signal, signal } from "@preact/signals";
 import { ApiError } from "../api";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
-import type { FlagJson } from "../api/hoist/v1/flag_pb";
+import type { FlagJson, TargetEndJson } from "../api/hoist/v1/flag_pb";
 import { navigate, screen } from "../address";
 import { proposalFor } from "../change-draft";
 import type { EditedRequest } from "../draft";
 import { validateFlag } from "../flag-editor";
 import { keyFromName, uniqueName } from "../flag-edits";
-import { Icon } from "../parts/basics";
+import { Advanced, Icon } from "../parts/basics";
 import { SelectField } from "../parts/choices";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
@@ -30,8 +30,8 @@ interface Form {
   type: string;
   value: string;
   variants: { key: string; text: string }[];
-  /** Indexes into variants. */
-  on: number;
+  /** Indexes into variants. Unless on is chosen, the default is the off variant. */
+  on?: number;
   off: number;
   envs: string[];
   problems: ProblemJson[];
@@ -40,7 +40,7 @@ interface Form {
 type Change = (fields: Partial<Form>) => void;
 
 const kinds = { flag: "Flag: variants and targeting", config: "Config: one value for all users" };
-const types = { boolean: "boolean", string: "string", number: "number", object: "JSON" };
+const types = { boolean: "boolean (on or off)", string: "string", number: "number", object: "JSON" };
 
 const keyOf = (form: Form) => form.key?.trim() ?? keyFromName(form.details.name ?? "");
 
@@ -52,7 +52,7 @@ const initialVariants = (type: string): Pick<Form, "variants" | "on" | "off"> =>
           { key: "on", text: "true" },
           { key: "off", text: "false" },
         ],
-        on: 0,
+        on: undefined,
         off: 1,
       }
     : {
@@ -60,7 +60,7 @@ const initialVariants = (type: string): Pick<Form, "variants" | "on" | "off"> =>
           { key: "control", text: "" },
           { key: "treatment", text: "" },
         ],
-        on: 0,
+        on: undefined,
         off: 0,
       };
 
@@ -84,7 +84,10 @@ function parseForm(form: Form): { flag: FlagJson; problems: ProblemJson[] } {
     attempt(`/variants/${i}/key`, () => checkKey(v.key.trim()));
     return { ...v, key: v.key.trim(), value: attempt(`/variants/${i}/value`, () => parseValue(form.type, text)) };
   });
-  return { flag: { ...common, variants, off: variants[form.off]?.key, default: { variant: variants[form.on]?.key } }, problems };
+  return {
+    flag: { ...common, variants, off: variants[form.off]?.key, default: { variant: variants[form.on ?? form.off]?.key } },
+    problems,
+  };
 }
 
 function VariantRows({ form, change }: { form: Form; change: Change }) {
@@ -93,7 +96,11 @@ function VariantRows({ form, change }: { form: Form; change: Change }) {
     change({ variants: variants.map((v, j) => (j === i ? { ...v, ...fields } : v)) });
   const remove = (i: number) => {
     const shift = (index: number) => (index === i ? 0 : index > i ? index - 1 : index);
-    change({ variants: variants.filter((_, j) => j !== i), on: shift(form.on), off: shift(form.off) });
+    change({
+      variants: variants.filter((_, j) => j !== i),
+      on: form.on === undefined || form.on === i ? undefined : shift(form.on),
+      off: shift(form.off),
+    });
   };
   const Value = form.type === "object" ? "textarea" : "input";
   return (
@@ -157,7 +164,7 @@ function Definition({ form, change }: { form: Form; change: Change }) {
           value={form.key ?? keyOf(form)}
           change={(key) => change({ key })}
           error={messageAt(form.problems, "/key")}
-          hint="Used in code. It cannot be changed later."
+          hint="Used in code. It cannot be changed."
         />
         <SelectField id="flag-type" label="Type" value={form.type} options={Object.entries(types)} change={setType} />
       </div>
@@ -201,7 +208,7 @@ function AdvancedDefinition({ form, change }: { form: Form; change: Change }) {
           <SelectField
             id="flag-on"
             label="Default, while targeting is on"
-            value={String(form.on)}
+            value={String(form.on ?? form.off)}
             options={keys}
             change={(i) => change({ on: Number(i) })}
           />
@@ -238,11 +245,22 @@ function defaultOwner(): string | undefined {
   return terms.find((term) => term.startsWith("owner:"))?.slice("owner:".length) ?? actor?.id;
 }
 
-async function create(env: string, flag: FlagJson, request?: EditedRequest) {
+/** defaultEnvironments returns the environments in which a creation opens no request. If there are none, it returns the current one. */
+function defaultEnvironments(available: string[], current: string): string[] {
+  const direct = available.filter((env) => !isProtected(env));
+  return direct.length > 0 ? direct : available.filter((env) => env === current);
+}
+
+/** createFlag creates a flag in one environment, or proposes it. */
+export async function createFlag(
+  env: string,
+  flag: FlagJson,
+  { request, targetEnds }: { request?: EditedRequest; targetEnds?: TargetEndJson[] } = {},
+) {
   try {
     const { state, receipt } = await write(
       "FlagService/Put",
-      { environment: env, flag, write: { expectedRevision: "0" } },
+      { environment: env, flag, targetEnds, write: { expectedRevision: "0" } },
       await proposalFor(request, `New ${flag.kind ?? "flag"} ${flag.key}`, true),
     );
     cacheFlag(env, state);
@@ -279,12 +297,14 @@ function Fields({ form, change, disabled }: { form: Form; change: Change; disabl
   return (
     <fieldset class="flag-form" disabled={disabled}>
       <Definition form={form} change={change} />
-      <DetailFields
-        advanced={{ fields: <AdvancedDefinition form={form} change={change} />, open: form.config }}
-        flag={form.details}
-        problems={form.problems}
-        change={(fields) => change({ details: { ...form.details, ...fields } })}
-      />
+      <Advanced open={form.config || ["/description", "/owner", "/tags", "/expires"].some((field) => messageAt(form.problems, field))}>
+        <AdvancedDefinition form={form} change={change} />
+        <DetailFields
+          flag={form.details}
+          problems={form.problems}
+          change={(fields) => change({ details: { ...form.details, ...fields } })}
+        />
+      </Advanced>
     </fieldset>
   );
 }
@@ -305,7 +325,6 @@ export function editNewFlag(
   const change: Change = (fields) => (form.value = { ...form.value, problems: [], ...fields });
   openDialog({
     title: `New flag in ${env}`,
-    text: "A flag starts with targeting off and serves its off variant.",
     wide: true,
     more: () => (
       <>
@@ -318,7 +337,7 @@ export function editNewFlag(
       const sent = form.value;
       await checkForm(sent, [env], change);
       const { flag } = parseForm(sent);
-      if (!showProposal(await create(env, flag, request), Boolean(request))) {
+      if (!showProposal(await createFlag(env, flag, { request }), Boolean(request))) {
         navigate(screen({ env, flag: flag.key }));
       }
       done();
@@ -339,7 +358,7 @@ export function newFlag(current: string): void {
     type: "boolean",
     value: "",
     ...initialVariants("boolean"),
-    envs: available(),
+    envs: defaultEnvironments(available(), current),
     problems: [],
   });
   const outcomes: Signal<Outcomes> = signal(new Map());
@@ -349,13 +368,13 @@ export function newFlag(current: string): void {
   const started = () => [...outcomes.value.values()].some(succeeded);
   openDialog({
     title: "New flag",
-    text: "A flag starts with targeting off and serves its off variant.",
     wide: true,
     more: () => (
       <>
         {/* A retry must create the same flag as in the environments that succeeded. */}
         <Fields form={form.value} change={change} disabled={started()} />
         <EnvironmentChoice
+          label="Create in"
           options={options()}
           selected={form.value.envs}
           change={(envs) => change({ envs })}
@@ -380,7 +399,9 @@ export function newFlag(current: string): void {
         await checkForm(sent, envs, change);
       }
       const { flag } = parseForm(sent);
-      await writeInEach(envs, outcomes, (env) => create(env, prepare.value && preparable().includes(env) ? readyForRollout(flag) : flag));
+      await writeInEach(envs, outcomes, (env) =>
+        createFlag(env, prepare.value && preparable().includes(env) ? readyForRollout(flag) : flag),
+      );
       await loadReviews().catch(() => undefined); // the next poll loads them again and reports a failure
       const done = [...outcomes.value].filter(([, outcome]) => succeeded(outcome));
       const [env, outcome] = done.find(([other]) => other === current) ?? done[0] ?? [];

@@ -1,7 +1,7 @@
 // The prerequisites of a flag, and the flags that depend on it.
 import { signal } from "@preact/signals";
 import type { ExplainStepJson } from "../api/hoist/v1/evaluation_pb";
-import type { FlagStateJson, PrerequisiteJson } from "../api/hoist/v1/flag_pb";
+import type { PrerequisiteJson } from "../api/hoist/v1/flag_pb";
 import { screen } from "../address";
 import type { FlagEditor } from "../flag-editor";
 import { dependentsOf, orAbsent } from "../flag-edits";
@@ -9,10 +9,11 @@ import { ActionButton } from "../parts/act";
 import { Fact, Icon } from "../parts/basics";
 import { openDialog } from "../parts/dialog";
 import { ErrorMessage } from "../parts/fields";
+import { StatusLabel } from "../parts/status-label";
 import { messageAt } from "../problems";
 import { flags } from "../store";
 import { Suggestions } from "./clause-editor";
-import { ServedNow, useTimeline } from "./timeline";
+import { Sentence } from "./rules";
 
 const flagsIn = (env: string) => [...(flags.value.get(env)?.values() ?? [])].flatMap((f) => f.flag ?? []);
 
@@ -66,14 +67,6 @@ export function addPrerequisite({ env, flag, change }: FlagEditor): void {
   });
 }
 
-function RequiredFlagStatus({ env, state }: { env: string; state: FlagStateJson }) {
-  return (
-    <p class="small muted">
-      {state.flag?.key} is {state.status}. <ServedNow timeline={useTimeline(env, state)} />
-    </p>
-  );
-}
-
 export function Prerequisites({ editor, steps }: { editor: FlagEditor; steps: ExplainStepJson[] }) {
   const { env, state, flag, problems, readOnly, change } = editor;
   const list = flag.prerequisites ?? [];
@@ -89,11 +82,13 @@ export function Prerequisites({ editor, steps }: { editor: FlagEditor; steps: Ex
       });
     return (
       <li key={p.flag} class={step?.outcome === "no-match" ? "rule prerequisite decides" : "rule prerequisite"}>
-        <Icon name="link" />
-        <div class="body">
+        <span class="n">
+          <Icon name="link" />
+        </span>
+        <div class="says">
           <fieldset class="inline" aria-label={`Required variants of ${p.flag}`} disabled={Boolean(readOnly)}>
             <span>
-              <a href={screen({ flag: p.flag })}>{p.flag}</a> must serve
+              <span class="word">Only if</span> <Sentence pieces={[{ flag: p.flag ?? "" }]} /> serves
             </span>
             {[...new Set([...(required?.flag?.variants ?? []).map((v) => v.key ?? ""), ...chosen])].map((variant) => (
               <label key={variant} class="check">
@@ -102,33 +97,35 @@ export function Prerequisites({ editor, steps }: { editor: FlagEditor; steps: Ex
               </label>
             ))}
           </fieldset>
-          {required && <RequiredFlagStatus env={env} state={required} />}
-          {step?.outcome === "no-match" && <p class="verdict">Not met: {step.why}</p>}
-          <ErrorMessage text={messageAt(problems, `/prerequisites/${i}`)} />
+          {required && (
+            <span class="required-status">
+              That flag: <StatusLabel state={required} />
+            </span>
+          )}
         </div>
         <div class="btns">
           <ActionButton
             verb="flag.put"
             env={env}
             of={state.flag}
-            class="btn quiet"
+            class="btn quiet square"
             label={`Remove the prerequisite ${p.flag}`}
             onClick={() => change({ prerequisites: orAbsent(list.filter((old) => old !== p)) })}
           >
-            Remove
+            <Icon name="trash" />
           </ActionButton>
+        </div>
+        <div class="body">
+          {step?.outcome === "no-match" && <p class="verdict">Not met: {step.why}</p>}
+          <ErrorMessage text={messageAt(problems, `/prerequisites/${i}`)} />
         </div>
       </li>
     );
   };
   return list.length === 0 ? null : (
-    <section class="stack" aria-labelledby="prerequisites">
-      <div class="head">
-        <h3 id="prerequisites">Prerequisites</h3>
-        <span class="muted small long">If one is not met, the off variant is served</span>
-      </div>
-      <ul class="rules">{list.map(row)}</ul>
-    </section>
+    <ul class="rules" aria-label="Prerequisites">
+      {list.map(row)}
+    </ul>
   );
 }
 

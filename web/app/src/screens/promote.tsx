@@ -4,6 +4,7 @@ import { useMemo, useState } from "preact/hooks";
 import { navigate, screen } from "../address";
 import { api, ApiError } from "../api";
 import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
+import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson, ListFlagsResponseJson } from "../api/hoist/v1/flag_pb";
 import type { CreatePromotionRequestJson, PromotionJson } from "../api/hoist/v1/promotion_pb";
 import type { ListSegmentsResponseJson, SegmentJson } from "../api/hoist/v1/segment_pb";
@@ -17,7 +18,16 @@ import { errorText, openDialog, toast } from "../parts/dialog";
 import { ErrorMessage } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
 import { missingRole } from "../permissions";
-import { type Candidate, describeMembers, differingSegments, groupItems, promotedItems, targetsOf } from "../promotion-plan";
+import { warningsOf } from "../problems";
+import {
+  type Candidate,
+  describeMembers,
+  differingSegments,
+  findRepeatedFailures,
+  groupItems,
+  promotedItems,
+  targetsOf,
+} from "../promotion-plan";
 import { environments } from "../store";
 import { write } from "../write";
 import { ItemList } from "./differences";
@@ -80,6 +90,17 @@ async function createPromotion({ comparison, picked, replaced }: Selection, more
     }
     throw e;
   });
+}
+
+/** useRepeatedFailures loads findRepeatedFailures. It finds none for a caller who cannot promote, because that needs a dry run. */
+export function useRepeatedFailures(comparison: Comparison | undefined, candidates: Candidate[]) {
+  const load = async () =>
+    comparison && !missingRole("promotion.open", comparison.target)
+      ? findRepeatedFailures(candidates, async (picked) =>
+          warningsOf((await createPromotion({ comparison, picked, replaced: [] }, { write: { dryRun: true } })).receipt),
+        )
+      : new Map<string, ProblemJson>();
+  return useLoaded(load, candidates.map((c) => c.key).join(), `${comparison?.sourceRevision} ${comparison?.targetRevision}`);
 }
 
 /** PromotionEffect shows what a promotion does to the users of the target. */

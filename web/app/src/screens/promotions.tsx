@@ -11,11 +11,13 @@ import { useLoaded } from "../loaded";
 import { Icon } from "../parts/basics";
 import { Disclosure } from "../parts/disclosure";
 import { LoadState } from "../parts/load-state";
+import { ScreenTabs } from "../parts/screen-tabs";
+import { describeWarning } from "../problems";
 import { type Candidate, choosePair, sourcesOf, targetsOf } from "../promotion-plan";
 import { promotionAsChange } from "../review-status";
 import { currentEnv, environments, flags, latestRevision, rolloutsOf } from "../store";
 import { ItemList } from "./differences";
-import { loadComparison, PromoteForm } from "./promote";
+import { loadComparison, PromoteForm, useRepeatedFailures } from "./promote";
 import { ReviewTable } from "./reviews";
 
 const environmentOf = (key: string) => environments.value.find((e) => e.key === key);
@@ -117,7 +119,8 @@ function Comparison({ source, target, edited }: { source: string; target: string
   const { candidates = [], rest = [] } = comparison.data ?? {};
   const allowed = sourcesOf(environments.value, target).includes(source);
   const matching = candidates.filter((c) => c.key.toLowerCase().includes(filter.trim().toLowerCase()));
-  const selectable = matching.filter((c) => !blockReason(target, c.key));
+  const failures = useRepeatedFailures(comparison.data, allowed ? candidates.filter((c) => !blockReason(target, c.key)) : []);
+  const selectable = matching.filter((c) => !blockReason(target, c.key) && !failures.data?.has(c.key));
   const allSelected = selectable.length > 0 && selectable.every((c) => selected.has(c.key));
   const select = (keys: string[], on: boolean) => {
     const next = new Set(selected);
@@ -142,6 +145,7 @@ function Comparison({ source, target, edited }: { source: string; target: string
                   <input
                     type="checkbox"
                     checked={allSelected}
+                    disabled={!failures.data && !failures.error}
                     onChange={() =>
                       select(
                         selectable.map((c) => c.key),
@@ -164,9 +168,15 @@ function Comparison({ source, target, edited }: { source: string; target: string
                 />
               </div>
             </div>
+            {failures.error && (
+              <p class="small muted">
+                Could not check which of these flags have failed in {target} before: {failures.error}
+              </p>
+            )}
             <ul class="timeline candidates">
               {matching.slice(0, limit).map((c) => {
                 const blocked = blockReason(target, c.key);
+                const failure = failures.data?.get(c.key);
                 return (
                   <li key={c.key}>
                     <input
@@ -178,8 +188,24 @@ function Comparison({ source, target, edited }: { source: string; target: string
                     />
                     <Disclosure
                       summary={<b>{c.key}</b>}
-                      note={<Summary candidate={c} />}
-                      actions={blocked && <span class="muted">{blocked}</span>}
+                      note={
+                        <>
+                          <Summary candidate={c} />
+                          {failure && (
+                            <>
+                              <br />
+                              {describeWarning(failure)}
+                            </>
+                          )}
+                        </>
+                      }
+                      actions={
+                        blocked ? (
+                          <span class="muted">{blocked}</span>
+                        ) : (
+                          failure && <span class="badge wait">Failed before in {target}</span>
+                        )
+                      }
                       details={() => <ItemList items={c.items} env={source} compared />}
                     />
                   </li>
@@ -284,6 +310,7 @@ export function Promotions() {
           <EnvironmentSelect label="Target" value={target} change={(key) => compare(key === source ? target : source, key)} />
         </div>
       </div>
+      <ScreenTabs />
       <Paths source={source} target={target} />
       {request ? (
         <EditedComparison key={`${source} ${target} ${request}`} source={source} target={target} id={request} />

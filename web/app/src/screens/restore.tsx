@@ -1,9 +1,13 @@
 // The dialog that restores an earlier version of a flag or segment, after showing the diff.
-import type { FlagReceiptJson, VersionJson } from "../api/hoist/v1/flag_pb";
+import { signal } from "@preact/signals";
+import type { ProblemJson } from "../api/hoist/v1/common_pb";
+import type { FlagJson, FlagReceiptJson, VersionJson } from "../api/hoist/v1/flag_pb";
 import { decodeRecord } from "../diff";
 import { formatInstant } from "../local-time";
 import { openDialog } from "../parts/dialog";
 import { Diff } from "../parts/diff";
+import { warningsOf } from "../problems";
+import { actionLabel, riskOf } from "../risk";
 import { cacheFlag, flags, rolloutsOf } from "../store";
 import type { ObjectRef } from "../versions";
 import { dryRun, isProtected, reportWrite, write } from "../write";
@@ -25,14 +29,31 @@ export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJs
   };
   const override = describeOverride();
   const version = { environment: env, key, revision: earlier.revision };
+  const warnings = signal<ProblemJson[]>([]);
+  const preview = async () => {
+    const written = await dryRun(kind === "segment" ? "SegmentService/Restore" : "FlagService/Restore", version);
+    warnings.value = warningsOf(written.receipt);
+    return written;
+  };
+  const restored = kind === "segment" ? undefined : decodeRecord<FlagJson>(earlier.record);
+  const risk = () => {
+    const state = flags.value.get(env)?.get(key);
+    const from = state && state.status !== "archived" ? state : { status: "off" }; // no user gets a deleted or archived flag
+    return riskOf(from, restored && !restored.archived ? restored : {}, warnings.value);
+  };
   openDialog({
     title: `Restore this version of ${key}?`,
-    effect: () => <WriteEffect dryRun={() => dryRun(kind === "segment" ? "SegmentService/Restore" : "FlagService/Restore", version)} />,
+    effect: () => <WriteEffect dryRun={preview} />,
     text: `${proposal ? "This opens a change request to restore" : "This restores"} the version of ${saved} in ${env}.${override}`,
     wide: true,
     field: { label: "Reason" },
     more: () => <Diff kind={kind} before={before} after={after} />,
-    action: proposal ? "Propose" : "Restore",
+    get action() {
+      return actionLabel("Restore", risk(), proposal);
+    },
+    get risky() {
+      return Boolean(risk());
+    },
     act: async (comment) => {
       const request = { ...version, write: { expectedRevision: before ? current.revision : "0", comment } };
       const title = `${key}: restore an earlier version`;

@@ -28,7 +28,7 @@ import {
 import { self } from "../store";
 import { dryRun, write } from "../write";
 import { WriteEffect } from "./effect";
-import { guardStatus } from "./guards";
+import { GuardResult } from "./guards";
 import { confirmPromotionRevert } from "./revert";
 import { editActions, editAlternative, type RequestAction, unblockActions } from "./review-remedies";
 
@@ -212,11 +212,7 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
           flags off, are exempt.
         </Fact>
       )}
-      {guard?.id && (
-        <Fact icon={guard.status === "RUNNING" ? "clock" : guard.status === "PASSED" ? "check" : "warn"}>
-          Guard: {guardStatus(guard)}. <a href={screen({ guard: guard.id })}>View its metrics</a>
-        </Fact>
-      )}
+      {guard?.id && <GuardResult id={guard.id} />}
       {promotion?.rollbackChangeId && <Fact icon="back">A revert is requested, and the effect shown is that of the revert.</Fact>}
       {change.status === "COMPLETED" && !promotion?.rollbackChangeId && Boolean(promotion?.rollbackRequests?.length) && (
         <Fact icon="back">
@@ -316,6 +312,7 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
   const isPermitted = ({ verb }: RequestAction) => !verb || !missingRole(verb, env);
   const forOthers = needsApproval(change) ? undefined : possible.find((action) => action.isNextStep && !isPermitted(action))?.verb;
   const alternative = edits.length === 0 && isMine(change) && editAlternative(change);
+  const roleObstacle = missingRole("change.approve", env) ? `You cannot approve: that needs the approver role in ${env}.` : "";
   const reviewsNow = canApprove && !missingRole("change.approve", env);
   return (
     <form class="panel stack" aria-labelledby="decide" onSubmit={(e) => e.preventDefault()}>
@@ -327,7 +324,7 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
           </span>
         )}
       </div>
-      <Approvals change={change} promotion={promotion} obstacle={obstacle} />
+      <Approvals change={change} promotion={promotion} obstacle={obstacle || roleObstacle} />
       {isBlocked(change) &&
         [...new Set(change.blockers?.map((b) => describeFailure(b.detail ?? b)))].map((text) => <ErrorMessage key={text} text={text} />)}
       {forOthers && (

@@ -1,7 +1,7 @@
 // The screen of one change request or promotion: its diff, its impact and its activity.
 import { useEffect, useState } from "preact/hooks";
 import { api } from "../api";
-import type { ChangeJson } from "../api/hoist/v1/change_pb";
+import type { ChangeEventJson, ChangeJson } from "../api/hoist/v1/change_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
 import { href, navigate, query, screen } from "../address";
@@ -12,14 +12,18 @@ import { useLoaded } from "../loaded";
 import { formatInstant } from "../local-time";
 import { actorName, Icon, When } from "../parts/basics";
 import { LoadState } from "../parts/load-state";
+import { missingRole } from "../permissions";
 import { describeWarning, warningsOf } from "../problems";
 import { allows, promotionAsChange, samePerson, startsLater, withTitle } from "../review-status";
+import { failedBefore } from "../risk";
 import { currentEnv, latestRevision, loadReviews, self } from "../store";
+import { AfterUnkill } from "../switch";
 import { ItemList } from "./differences";
-import { Effect } from "./effect";
+import { Effect, FailedBefore } from "./effect";
 import { Impact, useImpact } from "./impact";
 import { KeptSegments } from "./promote";
 import { ReviewActions } from "./review-actions";
+import { CommentForm } from "./review-comment";
 import { StatusBadge } from "./reviews";
 
 function AffectedUsers({ change }: { change: ChangeJson }) {
@@ -36,15 +40,14 @@ function AffectedUsers({ change }: { change: ChangeJson }) {
   ) : null;
 }
 
-/** ChangedItems begins with the rollout that a request starts, because the write that turns its flag on seems to contradict it. */
+/** ChangedItems shows the write that prepares a flag for its rollout as one line, because its diff seems to contradict the launch. */
 function ChangedItems({ change }: { change: ChangeJson }) {
   const { items = [], environment: env } = change;
   const rollout = proposedRollout(change)?.item;
   return rollout && items.length > 1 ? (
     <>
       <ItemList items={[rollout]} env={env} />
-      <p class="muted">A rollout needs targeting to be on, and starts from the off variant. The flag is changed accordingly:</p>
-      <ItemList items={items.filter((item) => item !== rollout)} env={env} />
+      <p class="muted">The flag's targeting is turned on, and the rollout starts from the off variant.</p>
     </>
   ) : (
     <ItemList items={items} env={env} />
@@ -56,6 +59,7 @@ const activities: Record<string, string> = {
   edit: "edited it",
   validate: "validated it",
   "request-review": "requested a review",
+  comment: "commented",
   approve: "approved",
   "request-changes": "requested changes",
   reject: "rejected it",
@@ -68,7 +72,15 @@ const activities: Record<string, string> = {
   block: "blocked it",
 };
 
-function Activity({ change }: { change: ChangeJson }) {
+/** describeAction words an event. The server stores the reviewers of a request-review in its comment, as "reviewers: NAMES; COMMENT". */
+function describeAction({ move = "", to, comment }: ChangeEventJson): string {
+  const [, reviewers, rest] = (move === "request-review" && /^reviewers: (.*?)(?:; (.*))?$/s.exec(comment ?? "")) || [];
+  const requested = reviewers === "none" ? "removed the requested reviewers" : reviewers && `requested a review from ${reviewers}`;
+  const text = reviewers ? rest : move !== "open" && comment;
+  return `${to === "ROLLED_BACK" ? "reverted it" : requested || (activities[move] ?? move)}${text ? `: “${text}”` : ""}`;
+}
+
+function Activity({ change, reload }: { change: ChangeJson; reload: () => void }) {
   return (
     <section class="stack" aria-labelledby="activity">
       <h2 id="activity">Activity</h2>
@@ -81,14 +93,16 @@ function Activity({ change }: { change: ChangeJson }) {
                 `${e.to === "FAILED" ? "Failed" : "Applied"} at the scheduled time`
               ) : (
                 <>
-                  <b>{actorName(e.actor)}</b> {e.to === "ROLLED_BACK" ? "reverted it" : (activities[e.move ?? ""] ?? e.move)}
-                  {e.comment && e.move !== "open" && <>: “{e.comment}”</>}
+                  <b>{actorName(e.actor)}</b> {describeAction(e)}
                 </>
               )}
             </p>
           </li>
         ))}
       </ol>
+      {(allows(change, "cancel") || allows(change, "approve")) && !missingRole("change.comment", change.environment) && (
+        <CommentForm change={change} done={reload} />
+      )}
     </section>
   );
 }
@@ -102,20 +116,22 @@ async function loadReview(id: string): Promise<{ change: ChangeJson; promotion?:
   return { change: { ...change, title: promotionAsChange(promotion).title, notes: "" }, promotion };
 }
 
+/** StartTime names the time only if the effect above it does not. */
 function StartTime({ change }: { change: ChangeJson }) {
   const isScheduled = change.status === "SCHEDULED";
   const at = isScheduled ? change.scheduledAt : change.startAt;
   if (!at) {
     return null;
   }
-  const time = <b>{formatInstant(at, change.timezone)}</b>;
+  const isInEffect = change.effect?.rows?.some((row) => !row.folded && Date.parse(row.start ?? "") === Date.parse(at));
+  const time = <b>{formatInstant(at)}</b>;
   return (
     <p class="start-time">
       <Icon name="clock" />
       {isScheduled ? (
-        <span>Scheduled for {time}.</span>
+        <span>Scheduled for {isInEffect ? "that time" : time}.</span>
       ) : startsLater(change) ? (
-        <span>Starts on {time}, once it is approved.</span>
+        <span>Starts {isInEffect ? "at that time" : <>on {time}</>}, once it is approved.</span>
       ) : (
         <span>Its start time, {time}, has passed. It does not start by itself.</span>
       )}
@@ -136,10 +152,13 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
     change.kind === "review"
       ? "used emergency access to change"
       : `${open ? "proposes" : "proposed"} to ${promotion ? "promote" : "change"}`;
+  const failures = open ? failedBefore(warningsOf(change)) : [];
   const warnings = open
     ? [
         ...(promotion?.validation?.findings ?? []).map(({ message, severity }) => ({ text: describeWarning({ message }), severity })),
-        ...warningsOf(change).map((w) => ({ text: describeWarning(w), severity: "warning" })),
+        ...warningsOf(change)
+          .filter((w) => !failures.includes(w))
+          .map((w) => ({ text: describeWarning(w), severity: "warning" })),
       ]
     : [];
   const direction = promotion ? `from ${promotion.sourceEnvironment} to` : "in";
@@ -158,8 +177,13 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
       </div>
       <div class="split">
         <section class="stack" aria-labelledby="what">
+          <FailedBefore warnings={failures} />
           {change.effect && <Effect effect={change.effect} />}
           {open && <StartTime change={change} />}
+          {open &&
+            items.map(
+              (item) => item.verb === "flag.unkill" && <AfterUnkill key={item.key} env={change.environment ?? ""} flag={item.key ?? ""} />,
+            )}
           <h2 id="what">Changes</h2>
           {warnings.map((w) => (
             <p key={w.text} class={w.severity === "error" ? "note harm" : "note"}>
@@ -182,7 +206,7 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
             done={reload}
           />
         </aside>
-        <Activity change={change} />
+        <Activity change={change} reload={reload} />
       </div>
     </>
   );

@@ -6,14 +6,18 @@ import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import type { ActorJson } from "../api/hoist/v1/common_pb";
 import type { GuardJson } from "../api/hoist/v1/guard_pb";
 import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
+import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
 import { href, query, screen } from "../address";
-import { inboxError, isMine, waitingGuards, waitingRequests, waitingRollouts } from "../inbox";
+import { inboxError, isMine, waitingGuards, waitingRequests, waitingRollouts, waitingSchedules } from "../inbox";
 import { useLoaded } from "../loaded";
 import { actorName, When } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
+import { ScreenTabs } from "../parts/screen-tabs";
+import { describeSchedule } from "../planned";
 import {
   allows,
+  failingAndLive,
   isBlocked,
   isRequestedReviewer,
   needsApproval,
@@ -24,15 +28,16 @@ import {
 } from "../review-status";
 import { awaitsApproval } from "../rollout-steps";
 import { latestRevision, reviews, self } from "../store";
-import { guardSubject } from "./guards";
+import { guardOutcome, guardSubject, isCritical } from "./guards";
 
 export function StatusBadge({ change }: { change: ChangeJson }) {
   const waits = waitingRequests.value.some((c) => c.id === change.id);
-  const kind = isBlocked(change) || change.status === "FAILED" ? "harm" : waits ? "wait" : allows(change, "apply") ? "live" : "";
+  const hasFailed = change.status === "FAILED" || reviewStatus(change) === failingAndLive;
+  const kind = isBlocked(change) || hasFailed ? "harm" : waits ? "wait" : allows(change, "apply") ? "live" : "";
   return <span class={`badge ${kind}`}>{reviewStatus(change)}</span>;
 }
 
-/** Row is a request, a rollout or a guard in a list. */
+/** Row is a request, a rollout, a schedule or a guard in a list. */
 interface Row {
   href: string;
   title: string;
@@ -71,13 +76,22 @@ const rolloutRow = (r: RolloutJson): Row => ({
   status: <span class="badge wait">{awaitsApproval(r) ? "Awaiting approval" : "Paused"}</span>,
 });
 
+const scheduleRow = (s: ScheduleJson): Row => ({
+  href: screen({ flag: s.flag, env: s.environment }),
+  title: `Schedule of ${s.flag}: ${describeSchedule(s)}`,
+  env: s.environment,
+  author: s.createdBy,
+  at: s.start,
+  status: <span class="badge wait">Suspended by a kill</span>,
+});
+
 const guardRow = (g: GuardJson): Row => ({
   href: screen({ guard: g.id, env: g.environment }),
-  title: `Guarded change of ${guardSubject(g)}`,
+  title: `Guarded write of ${guardSubject(g)}`,
   env: g.environment,
   author: g.author,
   at: g.endedAt,
-  status: g.unverified ? <span class="badge wait">Not verified</span> : <span class="badge harm">Failed, not reverted</span>,
+  status: <span class={isCritical(g) ? "badge harm" : "badge wait"}>{guardOutcome(g)}</span>,
 });
 
 const pageSize = 20;
@@ -101,7 +115,7 @@ function Table({ rows, label }: { rows: Row[]; label: string }) {
         </thead>
         <tbody>
           {rows.slice(0, limit).map((row) => (
-            <tr key={row.href}>
+            <tr key={`${row.href} ${row.title} ${row.at}`}>
               <th scope="row" class="why">
                 <a href={row.href}>{row.title}</a> {row.tag && <span class="tag">{row.tag}</span>}
                 <span class="by muted">
@@ -168,6 +182,7 @@ function Open() {
   const waiting = [
     ...waitingRequests.value.map(requestRow),
     ...waitingRollouts.value.map(rolloutRow),
+    ...waitingSchedules.value.map(scheduleRow),
     ...waitingGuards.value.map(guardRow),
   ];
   const others = reviews.value.filter((c) => !waitingRequests.value.includes(c)).map(requestRow);
@@ -212,6 +227,7 @@ export function Reviews() {
           <p>Requests, paused rollouts and unverified changes in all environments.</p>
         </div>
       </div>
+      <ScreenTabs />
       <div class="stack">
         <div class="filters">
           <nav class="seg" aria-label="Filter">

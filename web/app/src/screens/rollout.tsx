@@ -5,10 +5,12 @@ import { query, screen } from "../address";
 import { actorName, Fact, Icon, Variant, When } from "../parts/basics";
 import { Estimate } from "../parts/estimate";
 import { Ladder } from "../parts/ladder";
+import { Skeleton } from "../parts/skeleton";
 import { usePolled } from "../polled";
 import { awaitsApproval, isLive, stagesOf, stepTimes } from "../rollout-steps";
 import { candidateLabel, overallHealth, rolloutStatus } from "../rollout-text";
-import { currentEnv } from "../store";
+import { ruleName } from "../served";
+import { currentEnv, flags } from "../store";
 import { Frozen } from "./freeze";
 import { healthIcon } from "./health";
 import { EmergencyActions } from "./kill";
@@ -128,7 +130,7 @@ function Details({ rollout: r, error, put }: { rollout: RolloutJson; error: stri
                 from the template <a href={screen({ template: r.template })}>{r.template}</a>
               </>
             )}
-            .{r.seat?.startsWith("rule:") && ` It applies to the users who match rule ${r.seat.slice("rule:".length)}.`}
+            .{r.seat?.startsWith("rule:") && ` It applies to the users who match rule ${seatName(env, r)}.`}
           </p>
         </div>
         {mainMoves(r).length > 0 && (
@@ -253,6 +255,16 @@ export function Rollout() {
       </a>
     </div>
   ) : (
-    <p class="muted">Loading the rollout…</p>
+    <Skeleton what="the rollout" />
   );
+}
+
+/** seatName names the rule of a rollout. A rule that no longer exists has only its ID. */
+function seatName(env: string, { flag = "", seat = "" }: RolloutJson): string {
+  const id = seat.slice("rule:".length);
+  const rule = flags.value
+    .get(env)
+    ?.get(flag)
+    ?.flag?.rules?.find((r) => r.id === id);
+  return rule ? ruleName(rule) : id;
 }

@@ -1,4 +1,4 @@
-// The rollout list: first the rollouts that need attention, then those in progress, guarded changes, and finished rollouts.
+// The rollout list: first the rollouts that need attention, then those in progress, guarded writes, and finished rollouts.
 import { useState } from "preact/hooks";
 import { api } from "../api";
 import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
@@ -9,6 +9,7 @@ import { actorName, Icon, Variant, When } from "../parts/basics";
 import { Estimate } from "../parts/estimate";
 import { ErrorMessage } from "../parts/fields";
 import { Ladder, Thumbnail } from "../parts/ladder";
+import { ScreenTabs } from "../parts/screen-tabs";
 import { usePolled } from "../polled";
 import { audience, awaitsApproval, formatSeconds, isLive, nextStage, stageAt, stagesOf, stepTimes } from "../rollout-steps";
 import { candidateLabel, overallHealth, rolloutStatus } from "../rollout-text";
@@ -164,6 +165,7 @@ export function Rollouts() {
           New rollout
         </ActionButton>
       </div>
+      <ScreenTabs />
       <ErrorMessage text={error && `Could not ${all ? "refresh" : "load"} the rollouts: ${error}`} />
       {attention.map((r) => (
         <Case key={r.id} rollout={r} />

@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { ClauseJson, FlagJson, RuleJson } from "../api/hoist/v1/flag_pb";
 import { type DraftRule, unsavedRuleId } from "../draft";
+import { ruleNumber } from "../flag-edits";
 import { Advanced, Icon } from "../parts/basics";
 import { TextField } from "../parts/fields";
 import { messageAt, problemsAt } from "../problems";
@@ -15,6 +16,7 @@ const split = "a percentage split";
 interface RuleFieldsProps {
   flag: FlagJson;
   rule: DraftRule;
+  /** The rule's index in the flag. */
   n: number;
   before: RuleJson | undefined;
   /** Why the result cannot be edited, or "". */
@@ -40,13 +42,21 @@ export function RuleFields({ flag, rule, n, before, lock, problems, change, remo
           clause={clause}
           word={i === 0 ? "If" : "and"}
           before={before?.if?.[i]}
-          fresh={!before && i === 0 && clause.values?.length === 0}
+          fresh={(!before && i === 0 && clause.values?.length === 0) || clause.attribute === ""}
           problems={problemsAt(problems, `/rules/${n}/if/${i}`)}
           change={(c) => put(i, c)}
           remove={clauses.length > 1 ? () => change({ ...rule, if: clauses.filter((_, j) => j !== i) }) : undefined}
         />
       ))}
-      <div class="cond">
+      <button
+        class="btn quiet add-clause"
+        type="button"
+        onClick={() => change({ ...rule, if: [...clauses, { attribute: "", operator: "in", values: [] }] })}
+      >
+        <Icon name="plus" />
+        And …
+      </button>
+      <div class="cond serves">
         <span>{clauses.length > 0 ? "they get" : "All get"}</span>
         <select
           aria-label="Variant to serve"
@@ -76,43 +86,37 @@ export function RuleFields({ flag, rule, n, before, lock, problems, change, remo
           focus={!before?.then?.split}
         />
       )}
-      <Advanced open={Boolean(messageAt(problems, `/rules/${n}/id`))}>
-        <div class="field-pair">
-          <TextField
-            id={`rule-${n}-name`}
-            label="Rule name"
-            spellcheck={false}
-            hint="Appears in evaluation results. It is generated if you leave it empty."
-            value={rule.newId ?? savedId}
-            change={(typed) => change({ ...rule, newId: typed === savedId ? undefined : typed })}
-            error={messageAt(problems, `/rules/${n}/id`)}
-          />
-          <TextField
-            id={`rule-${n}-description`}
-            label="Rule description"
-            value={rule.description ?? ""}
-            change={(typed) => change({ ...rule, description: typed || undefined })}
-          />
-        </div>
-      </Advanced>
+      <div class="rule-foot">
+        <Advanced open={Boolean(messageAt(problems, `/rules/${n}/id`))}>
+          <div class="field-pair">
+            <TextField
+              id={`rule-${n}-name`}
+              label="Rule name"
+              spellcheck={false}
+              hint="Appears in evaluation results. It is generated if you leave it empty."
+              value={rule.newId ?? savedId}
+              change={(typed) => change({ ...rule, newId: typed === savedId ? undefined : typed })}
+              error={messageAt(problems, `/rules/${n}/id`)}
+            />
+            <TextField
+              id={`rule-${n}-description`}
+              label="Rule description"
+              value={rule.description ?? ""}
+              change={(typed) => change({ ...rule, description: typed || undefined })}
+            />
+          </div>
+        </Advanced>
+        <span class="small muted">Edits stay in a draft until you submit it.</span>
+        <button class="btn quiet" type="button" onClick={remove}>
+          <Icon name="trash" />
+          Remove rule {ruleNumber(flag.rules ?? [], n)}
+        </button>
+      </div>
       <FieldProblems
         problems={problemsAt(problems, `/rules/${n}`).filter(
           (p) => !ownFields.some((field) => problemsAt([p], `/rules/${n}/${field}`).length > 0),
         )}
       />
-      <div class="btns">
-        <button
-          class="btn quiet"
-          type="button"
-          onClick={() => change({ ...rule, if: [...clauses, { attribute: "", operator: "in", values: [] }] })}
-        >
-          <Icon name="plus" />
-          And …
-        </button>
-        <button class="btn quiet" type="button" onClick={remove}>
-          Remove rule {n + 1}
-        </button>
-      </div>
     </>
   );
 }

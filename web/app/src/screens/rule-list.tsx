@@ -1,74 +1,63 @@
-// The rules and the default of a flag, as sentences that can be edited in place.
+// The rules and the default of a flag, as cards that can be edited in place.
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { api } from "../api";
 import type { ExplainStepJson } from "../api/hoist/v1/evaluation_pb";
 import type { RuleJson, ServeJson } from "../api/hoist/v1/flag_pb";
-import { type DraftRule, moveRule, same, withNewRule } from "../draft";
+import { type DraftRule, moveRule, same } from "../draft";
 import type { FlagEditor } from "../flag-editor";
-import { orAbsent, targetRules } from "../flag-edits";
+import { isTargetRule, orAbsent } from "../flag-edits";
+import { useLoaded } from "../loaded";
 import { ActionButton } from "../parts/act";
-import { Icon } from "../parts/basics";
+import { Icon, variantClass } from "../parts/basics";
 import { FieldWarnings } from "../parts/fields";
+import { LoadState } from "../parts/load-state";
+import { Switch } from "../parts/switch";
 import { problemsAt } from "../problems";
 import { givenName } from "../served";
-import { rolloutsOf } from "../store";
+import { environment } from "../store";
 import { FieldProblems } from "./clause-editor";
 import { RuleFields } from "./rule-editor";
-import { describeServe, RuleSentence, Shares } from "./rules";
+import { type Override, useOverrides } from "./rule-override";
+import { Conditions, Result, Shares } from "./rules";
 import { Split } from "./split-editor";
 import { describeOutcome } from "./try";
 
-interface RowProps {
-  n?: number;
-  says: ComponentChildren;
-  /** The rule's name and description. */
-  about?: string;
-  serve?: ServeJson;
-  /** A rollout controls the result, so users do not get serve. */
-  overridden: boolean;
-  warnings: ComponentChildren;
-  off?: string;
-  step?: ExplainStepJson;
-  /** The editor, which replaces the sentence while the rule is open. */
-  fields?: ComponentChildren;
-  changed?: boolean;
-  action?: ComponentChildren;
-}
+const classes = (conditions: Record<string, unknown>) =>
+  Object.keys(conditions)
+    .filter((name) => conditions[name])
+    .join(" ");
 
-function Row({ n, says, about, serve, overridden, warnings, off, step, fields, changed, action }: RowProps) {
+/** Served draws the percentages of a card, or what overrides them, and how the user under View as user fares. */
+function Served({ serve, off, override, step }: { serve?: ServeJson; off?: string; override?: Override; step?: ExplainStepJson }) {
   const found = describeOutcome(step);
   const hash = step?.bucket?.hash;
   return (
     <>
-      <span class="n">{n}</span>
-      {fields ? (
-        <div class="body">
-          {fields}
-          {warnings}
-        </div>
-      ) : (
-        <div class="body">
-          <p class="says">{changed ? <ins>{says}</ins> : says}</p>
-          {about && <p class="small muted">{about}</p>}
-          <Shares serve={serve} off={off} at={found?.decides && hash !== undefined && !overridden ? (100 * hash) / 2 ** 32 : undefined} />
-          {overridden && (
-            <p class="verdict">
-              <Icon name="rollout" />A rollout overrides this result.
-            </p>
-          )}
-          {warnings}
-          {found && (
-            <p class="verdict">
-              <Icon name={found.decides ? "check" : "minus"} />
-              {found.text}
-            </p>
-          )}
-        </div>
+      {override?.view ?? <Shares serve={serve} off={off} at={found?.decides && hash !== undefined ? (100 * hash) / 2 ** 32 : undefined} />}
+      {found && (
+        <p class="verdict">
+          <Icon name={found.decides ? "check" : "minus"} />
+          {found.text}
+        </p>
       )}
-      <div class="btns">{action}</div>
     </>
   );
 }
+
+/** Card lays out a rule or the default: its mark, what it says, its actions, and below them its details. */
+function Card({ mark, says, actions, children }: Record<"mark" | "says" | "actions" | "children", ComponentChildren>) {
+  return (
+    <>
+      <span class="n">{mark}</span>
+      <div class="says">{says}</div>
+      <div class="btns">{actions}</div>
+      <div class="body">{children}</div>
+    </>
+  );
+}
+
+const Edited = () => <span class="badge live">Edited</span>;
 
 /** DefaultChoice selects the variant that the default serves, or opens the editor of its percentages. */
 function DefaultChoice({
@@ -90,16 +79,30 @@ function DefaultChoice({
       toggle();
     }
   };
-  return variants.length < 2 ? null : (
+  return variants.length < 2 ? (
+    <Result serve={flag.default} />
+  ) : (
     <fieldset class="choice" aria-label="Default" disabled={Boolean(readOnly)} title={readOnly}>
       {flag.type === "boolean" && variants.length === 2 ? (
         variants.map((v) => (
-          <button key={v} type="button" aria-label={`Serve ${v} by default`} aria-pressed={v === current} onClick={() => choose(v)}>
+          <button
+            key={v}
+            class={variantClass(v, variants, flag.off)}
+            type="button"
+            aria-label={`Serve ${v} by default`}
+            aria-pressed={v === current}
+            onClick={() => choose(v)}
+          >
             {v}
           </button>
         ))
       ) : (
-        <select aria-label="Default variant" value={current ?? ""} onChange={(e) => choose(e.currentTarget.value)}>
+        <select
+          class={current && variantClass(current, variants, flag.off)}
+          aria-label="Default variant"
+          value={current ?? ""}
+          onChange={(e) => choose(e.currentTarget.value)}
+        >
           {!current && (
             <option value="" disabled>
               One variant…
@@ -123,56 +126,95 @@ function DefaultChoice({
   );
 }
 
-/** Rules shows its children, which add other kinds of targeting, beside the button that adds a rule. */
-export function Rules({ editor, steps, children }: { editor: FlagEditor; steps: ExplainStepJson[]; children: ComponentChildren }) {
-  const { env, state, flag, before, problems, warnings, change } = editor;
-  const key = flag.key ?? "";
-  const first = targetRules(flag).length; // individual targets have their own section
-  const rules = flag.rules ?? [];
+interface Props {
+  editor: FlagEditor;
+  steps: ExplainStepJson[];
   /** The IDs of the rules being edited. "" stands for the default. */
-  const [open, setOpen] = useState<ReadonlySet<string>>(new Set());
+  open: ReadonlySet<string>;
+  toggle: (id: string) => void;
+}
+
+function DefaultCard({ editor, steps, open, toggle, override }: Props & { override?: Override }) {
+  const { state, flag, before, problems, warnings, change } = editor;
+  const audience = flag.rules?.length ? "All other users" : "All users";
+  const step = state.killed ? undefined : steps.find((s) => s.kind === "default");
+  const splitting = open.has("") && !override;
+  const enabled = editor.edited || state.killed ? flag.enabled : state.status === "on";
+  const waitsFor = [state.killed && "the flag is unkilled", !enabled && "targeting is on"].filter(Boolean).join(" and ");
+  return (
+    <li class={classes({ "rule default": true, open: splitting, decides: describeOutcome(step)?.decides })}>
+      <Card
+        mark={<Icon name="people" />}
+        says={
+          <p>
+            <b>{audience}</b> {waitsFor && <span class="muted">once {waitsFor}</span>} {!same(before.default, flag.default) && <Edited />}
+          </p>
+        }
+        actions={!override && <DefaultChoice editor={editor} audience={audience} splitting={splitting} toggle={() => toggle("")} />}
+      >
+        {splitting ? (
+          <Split flag={flag} serve={flag.default} before={before.default} change={(serve) => change({ default: serve })} focus />
+        ) : (
+          <Served serve={flag.default} off={flag.off} override={override} step={step} />
+        )}
+        <FieldProblems problems={problemsAt(problems, "/default")} />
+        <FieldWarnings warnings={warnings} at="/default" />
+      </Card>
+    </li>
+  );
+}
+
+/** Rules shows the rules, without the individual targets, and then the default. */
+export function Rules(props: Props) {
+  const { editor, steps, open, toggle } = props;
+  const { env, state, flag, before, problems, warnings, change } = editor;
+  const rules = flag.rules ?? [];
+  const shown = rules.filter((rule) => !isTargetRule(rule));
+  const { loaded, overrideOf } = useOverrides(env, state);
+  const schedules = useLoaded(
+    () => api.read("ScheduleService/List", { environment: env, flag: flag.key }),
+    `${env}/${flag.key}`,
+    environment.value?.revision,
+  );
   const [dragged, setDragged] = useState("");
   const focused = useRef<Element | null>(null);
   useLayoutEffect(() => {
     (focused.current as HTMLElement | null)?.focus(); // restore the focus, which a moved element loses
     focused.current = null;
   });
-  const isRolledOut = (seat: string) => rolloutsOf(env, key).some((r) => r.seat === seat);
-  /** lockOf returns why the default or a rule's result cannot be edited, or "". */
-  const lockOf = (seat: string) => (isRolledOut(seat) ? "A rollout controls this. Complete or abort it first." : "");
-  const toggle = (id: string) => {
-    const next = new Set(open);
-    if (!next.delete(id)) {
-      next.add(id);
-    }
-    setOpen(next);
-  };
-  const move = (from: number, to: number) => {
-    if (from !== to && !editor.readOnly && from >= first && to >= first && to < rules.length) {
-      change(moveRule(flag, from, to));
+  const move = (rule: RuleJson | undefined, onto: RuleJson | undefined) => {
+    if (rule && onto && rule !== onto && !editor.readOnly) {
+      change(moveRule(flag, rules.indexOf(rule), rules.indexOf(onto)));
     }
   };
-  const add = () => {
-    const next = withNewRule(flag, state.status === "off" && !before.rules?.length);
-    change(next);
-    setOpen(new Set([...open, next.rules?.at(-1)?.id ?? ""]));
-  };
-  const row = (rule: RuleJson, i: number) => {
-    const id = rule.id ?? "";
+  const card = (rule: DraftRule, position: number) => {
+    const { id = "" } = rule;
+    const [index, name] = [rules.indexOf(rule), `rule ${position + 1}`];
     const editing = open.has(id);
     const was = before.rules?.find((r) => r.id === id);
     const step = steps.find((s) => s.kind === "rule" && s.id === id);
-    const wrong = problemsAt(problems, `/rules/${i}`).length > 0;
+    const override = overrideOf(`rule:${id}`);
+    const scheduleLock = schedules.data?.schedules?.some((s) => s.rule === id && s.status !== "ended")
+      ? "A schedule controls this. Remove it first."
+      : "";
+    const title = [rule.newId?.trim() || givenName(rule), rule.description].filter(Boolean).join(": ");
+    const put = (next: DraftRule) => change({ rules: rules.map((r) => (r === rule ? next : r)) });
     return (
       <li
         key={id}
-        class={editing ? "rule open" : describeOutcome(step)?.decides ? "rule decides" : id === dragged ? "rule dragged" : "rule"}
+        class={classes({
+          rule: true,
+          open: editing,
+          disabled: rule.disabled,
+          decides: describeOutcome(step)?.decides,
+          dragged: id === dragged,
+        })}
         onDragOver={(e) => {
           if (dragged) {
             e.preventDefault();
             move(
-              rules.findIndex((r) => r.id === dragged),
-              i,
+              shown.find((r) => r.id === dragged),
+              rule,
             );
           }
         }}
@@ -181,52 +223,52 @@ export function Rules({ editor, steps, children }: { editor: FlagEditor; steps: 
           if (e.altKey && (e.key === "ArrowUp" || e.key === "ArrowDown")) {
             e.preventDefault();
             focused.current = document.activeElement;
-            move(i, i + (e.key === "ArrowUp" ? -1 : 1));
+            move(rule, shown[position + (e.key === "ArrowUp" ? -1 : 1)]);
           }
         }}
       >
-        <Row
-          n={i + 1}
-          off={flag.off}
-          serve={rule.then}
-          overridden={isRolledOut(`rule:${id}`)}
-          warnings={<FieldWarnings warnings={warnings} at={`/rules/${i}`} />}
-          step={step}
-          changed={!same(was, rule)}
-          says={<RuleSentence rule={rule} />}
-          about={[(rule as DraftRule).newId?.trim() || givenName(rule), rule.description].filter(Boolean).join(": ")}
-          fields={
-            editing && (
-              <RuleFields
-                flag={flag}
-                rule={rule}
-                n={i}
-                before={was}
-                lock={lockOf(`rule:${id}`)}
-                problems={problems}
-                change={(next) => change({ rules: rules.map((r, j) => (j === i ? next : r)) })}
-                remove={() => change({ rules: orAbsent(rules.filter((_, j) => j !== i)) })}
-              />
+        <Card
+          mark={position + 1}
+          says={
+            editing ? (
+              <b>{title || (was ? "Edit the rule" : "New rule")}</b>
+            ) : (
+              <>
+                <p>
+                  {title && <span class="rule-title">{title}</span>}
+                  <Conditions rule={rule} />
+                </p>
+                {!same(was, rule) && <Edited />}
+                {rule.disabled && <span class="badge">Disabled</span>}
+                {!override && <Result serve={rule.then} />}
+              </>
             )
           }
-          action={
+          actions={
             <>
+              <Switch
+                label={`Enable ${name}`}
+                on={!rule.disabled}
+                denied={editor.readOnly || (rule.disabled ? "" : (override?.lock ?? scheduleLock))}
+                toggle={() => put({ ...rule, disabled: !rule.disabled || undefined })}
+              />
               <ActionButton
                 verb="flag.put"
                 env={env}
                 of={state.flag}
-                class="btn quiet"
-                label={`${editing ? "Close" : "Edit"} rule ${i + 1}`}
+                class={editing ? "btn" : "btn quiet square"}
+                label={`${editing ? "Close" : "Edit"} ${name}`}
                 onClick={() => toggle(id)}
               >
-                {editing ? "Close" : wrong ? "Correct" : "Edit"}
+                {editing ? "Close" : <Icon name="edit" />}
               </ActionButton>
-              {rules.length > first + 1 && !editor.readOnly && (
+              {shown.length > 1 && !editor.readOnly && (
                 <button
-                  class="btn quiet grip"
+                  class="btn quiet square grip"
                   type="button"
                   draggable
-                  aria-label={`Move rule ${i + 1}, Alt and arrow keys`}
+                  aria-label={`Move ${name}, Alt and arrow keys`}
+                  title="Drag, or press Alt and an arrow key"
                   onDragStart={() => setDragged(id)}
                   onDragEnd={() => setDragged("")}
                 >
@@ -235,62 +277,36 @@ export function Rules({ editor, steps, children }: { editor: FlagEditor; steps: 
               )}
             </>
           }
-        />
+        >
+          {editing ? (
+            <RuleFields
+              flag={flag}
+              rule={rule}
+              n={index}
+              before={was}
+              lock={override?.lock ?? ""}
+              problems={problems}
+              change={put}
+              remove={() => change({ rules: orAbsent(rules.filter((r) => r !== rule)) })}
+            />
+          ) : (
+            <>
+              <Served serve={rule.then} off={flag.off} override={override} step={step} />
+              <FieldProblems problems={problemsAt(problems, `/rules/${index}`)} />
+            </>
+          )}
+          <FieldWarnings warnings={warnings} at={`/rules/${index}`} />
+        </Card>
       </li>
     );
   };
-  const defaultAudience = rules.length > 0 ? "All other users" : "All users";
-  const byDefault = state.killed ? undefined : steps.find((s) => s.kind === "default");
-  const splitting = open.has("");
   return (
-    <section class="stack" aria-labelledby="rules">
-      <div class="head">
-        <h3 id="rules">Rules</h3>
-        <span class="muted small long">The first matching rule wins</span>
-        <div class="btns">
-          {children}
-          <ActionButton verb="flag.put" env={env} of={state.flag} onClick={add}>
-            <Icon name="plus" />
-            Add a rule
-          </ActionButton>
-        </div>
-      </div>
-      <ol class="rules">
-        {rules.map(row).slice(first)}
-        <li key="" class={splitting ? "rule default open" : describeOutcome(byDefault)?.decides ? "rule default decides" : "rule default"}>
-          <Row
-            off={flag.off}
-            serve={flag.default}
-            overridden={isRolledOut("default")}
-            warnings={<FieldWarnings warnings={warnings} at="/default" />}
-            step={byDefault}
-            changed={!same(before.default, flag.default)}
-            says={describeServe(flag.default, defaultAudience)}
-            about={
-              (editor.edited ? flag.enabled : state.status === "on") && !state.killed
-                ? "Default"
-                : `Default, once ${state.killed ? "the flag is unkilled" : "targeting is on"}`
-            }
-            fields={
-              splitting && (
-                <>
-                  <p class="says">{defaultAudience} get</p>
-                  <Split flag={flag} serve={flag.default} before={before.default} change={(serve) => change({ default: serve })} focus />
-                  <FieldProblems problems={problemsAt(problems, "/default")} />
-                </>
-              )
-            }
-            action={
-              <DefaultChoice
-                editor={{ ...editor, readOnly: editor.readOnly || lockOf("default") }}
-                audience={defaultAudience}
-                splitting={splitting}
-                toggle={() => toggle("")}
-              />
-            }
-          />
-        </li>
+    <>
+      {loaded.error && <LoadState of={loaded} what="the experiment" />}
+      <ol class="rules" aria-label="Rules; the first that matches decides">
+        {shown.map(card)}
+        <DefaultCard key="" {...props} override={overrideOf("default")} />
       </ol>
-    </section>
+    </>
   );
 }

@@ -1,10 +1,9 @@
 // Rules and splits as sentences and bars.
-import type { ComponentChildren } from "preact";
 import type { RuleJson, ServeJson } from "../api/hoist/v1/flag_pb";
 import { screen } from "../address";
 import { shareName, shares } from "../served";
-import { Bar, type Piece, Variant } from "../parts/basics";
-import { describeClauses, describeBucketing, type Piece as Words } from "../sentence";
+import { Bar, Icon, type Piece, Variant } from "../parts/basics";
+import { describeClause, describeBucketing, type Piece as Words } from "../sentence";
 
 export function Sentence({ pieces }: { pieces: Words[] }) {
   return (
@@ -17,10 +16,11 @@ export function Sentence({ pieces }: { pieces: Words[] }) {
           return <b>{p.attribute}</b>;
         }
         if ("value" in p) {
-          return <code>{p.value}</code>;
+          return <code class="literal">{p.value}</code>;
         }
         return (
-          <a href={"flag" in p ? screen({ flag: p.flag }) : screen({ at: "segments", segment: p.segment })}>
+          <a class="reference" href={"flag" in p ? screen({ flag: p.flag }) : screen({ at: "segments", segment: p.segment })}>
+            <Icon name={"flag" in p ? "flag" : "people"} />
             {"flag" in p ? p.flag : p.segment}
           </a>
         );
@@ -50,27 +50,30 @@ function piecesOf(serve: ServeJson | undefined): Piece[] {
   });
 }
 
-export function describeServe(serve: ServeJson | undefined, who: string): ComponentChildren {
-  const [first, ...rest] = shares(serve);
-  if (rest.length > 0) {
-    return `${who} are split.`;
-  }
-  return (
+/** Conditions renders the clauses of a rule, one per line. */
+export function Conditions({ rule }: { rule: RuleJson }) {
+  return rule.if?.length ? (
     <>
-      {who} get {first && !first.variant ? shareName("") : <Variant name={first?.variant} />}.
+      {rule.if.map((clause, i) => (
+        <span key={i} class="clause">
+          <span class="word">{i === 0 ? "If" : "and"}</span> <Sentence pieces={describeClause(clause)} />{" "}
+        </span>
+      ))}
     </>
+  ) : (
+    <>Always</>
   );
 }
 
-/** RuleSentence renders a rule as one sentence. */
-export function RuleSentence({ rule }: { rule: RuleJson }) {
-  return (
-    <>
-      {rule.if?.length ? "If " : "Always: "}
-      <Sentence pieces={describeClauses(rule)} />
-      {rule.if?.length ? ", " : ""}
-      {describeServe(rule.then, "they")}
-    </>
+/** Result shows the variant that a rule or the default serves. It shows nothing for a split, which Shares draws. */
+export function Result({ serve }: { serve: ServeJson | undefined }) {
+  const [first, ...rest] = shares(serve);
+  return rest.length > 0 ? null : (
+    <p class="result">
+      <Icon name="arrow" />
+      <span class="hide">They get </span>
+      {first && !first.variant ? shareName("") : <Variant name={first?.variant} />}
+    </p>
   );
 }
 

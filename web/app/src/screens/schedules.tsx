@@ -1,6 +1,7 @@
 // The schedules of a flag.
 import { signal } from "@preact/signals";
 import { api } from "../api";
+import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
 import { proposalFor } from "../change-draft";
@@ -8,41 +9,45 @@ import type { EditedRequest } from "../draft";
 import { useLoaded } from "../loaded";
 import { formatInstant, localZone, toLocalInput } from "../local-time";
 import type { StoredSchedule } from "../schedule-text";
-import { percent, ruleName, shares, valueText as text } from "../served";
+import { shares } from "../served";
 import { ActionButton } from "../parts/act";
-import { CodeText, When } from "../parts/basics";
-import { openDialog } from "../parts/dialog";
+import { CodeText, Icon, When } from "../parts/basics";
+import { SelectField } from "../parts/choices";
+import { errorText, openDialog } from "../parts/dialog";
 import { ErrorMessage } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
+import { describeSchedule } from "../planned";
+import { warningsOf } from "../problems";
+import { actionLabel, riskOf } from "../risk";
 import { environment } from "../store";
-import { dryRun, isProtected, reportWrite, showProposal, write } from "../write";
+import { dryRun, isProtected, reportWrite, showProposal, write, type Written } from "../write";
 import { EditedRequestNote } from "./edited-request";
 import { WriteEffect } from "./effect";
 
-/** describeSchedule describes the action of a schedule. quote marks a variant; flag supplies the name of a rule. */
-export function describeSchedule(s: ScheduleJson, flag?: FlagJson, quote = ""): string {
-  const who = s.rule ? `The rule ${ruleName(flag?.rules?.find((r) => r.id === s.rule) ?? { id: s.rule })} serves` : "The default serves";
-  const variant = s.targetValue === undefined ? "the feature" : `${quote}${text(s.targetValue)}${quote}`;
-  switch (s.action) {
-    case "ENABLE":
-      return "Targeting is on";
-    case "DISABLE":
-      return "Targeting is off";
-    case "SET_PERCENTAGE":
-      return `${who} ${variant} to ${percent(Number(s.targetPercentage ?? 0))}`;
-    default:
-      return `${who} ${variant}`;
-  }
+/** The recurrences that the dialog offers, by the weekdays of their cron expression. */
+const recurrences = { "": "Never", "*": "Every day", "1-5": "Monday to Friday" };
+
+/** cronOf returns the cron expression that repeats a local time on some weekdays. */
+const cronOf = (local: string, weekdays: string) => `${Number(local.slice(14, 16))} ${Number(local.slice(11, 13))} * * ${weekdays}`;
+
+/** asForm returns an existing schedule for the dialog, or undefined unless it waits and the dialog has a field for each of its settings. */
+function asForm(s: ScheduleJson): StoredSchedule | undefined {
+  const { action = "", targetValue, start, end, cron } = s;
+  const keepsTimes = cron
+    ? s.timezone === localZone() && ["*", "1-5"].some((weekdays) => cron === cronOf(toLocalInput(start), weekdays))
+    : Boolean(s.land) === !end;
+  const isPlain = ["ENABLE", "DISABLE", "SET_VALUE"].includes(action) && !s.rule && !s.name && !s.metadata;
+  return s.status === "waiting" && isPlain && keepsTimes ? { action, variant: targetValue as string, start, end, cron } : undefined;
 }
 
-/** newSchedule opens the dialog. With proposed, it starts from the schedule of a change request. */
+/** newSchedule opens the dialog. With edited, it starts from the schedule of a change request, or from the one that it replaces. */
 export function newSchedule(
   env: string,
   flag: FlagJson,
   then: () => void,
-  proposed?: { schedule: StoredSchedule; request?: EditedRequest },
+  edited?: { schedule: StoredSchedule; request?: EditedRequest; replaces?: string },
 ): void {
-  const { schedule: given, request } = proposed ?? {};
+  const { schedule: given, request, replaces } = edited ?? {};
   const defaultShares = shares(flag.default);
   const variants = (flag.variants ?? [])
     .map((v) => v.key ?? "")
@@ -64,29 +69,54 @@ export function newSchedule(
   );
   const start = signal(toLocalInput(given?.start));
   const end = signal(toLocalInput(given?.end));
+  const weekdays = signal(given?.cron?.split(" ").at(-1) ?? "");
+  // A single permanent change is a draft with a date. The dialog only edits those that already exist as schedules.
+  const isPermanent = given && !given.end && !given.cron;
+  const needsEnd = () => !weekdays.value && !isPermanent;
   const chosen = () => choices[Number(what.value)] ?? ["", {}];
   const buildSchedule = (): ScheduleJson => ({
     ...chosen()[1],
     environment: env,
     flag: flag.key,
     start: new Date(start.value).toISOString(),
-    timezone: localZone() === "UTC" ? undefined : localZone(),
-    ...(end.value ? { end: new Date(end.value).toISOString() } : { land: true }), // a permanent change is written into the flag
+    timezone: localZone() === "UTC" && !weekdays.value ? undefined : localZone(),
+    end: end.value ? new Date(end.value).toISOString() : undefined,
+    cron: weekdays.value ? cronOf(start.value, weekdays.value) : undefined,
+    land: !end.value && !weekdays.value, // a permanent change is written into the flag
   });
+  const warnings = signal<ProblemJson[]>([]);
+  const preview = async () => {
+    const written = await dryRun("ScheduleService/Create", { schedule: buildSchedule() });
+    warnings.value = warningsOf(written.receipt);
+    return written;
+  };
+  const risk = () => {
+    const { action, targetValue } = chosen()[1];
+    const edit = action === "SET_VALUE" ? { default: { variant: targetValue as string } } : { enabled: action === "ENABLE" };
+    return riskOf({ flag, status: flag.enabled ? "on" : "off" }, { ...flag, ...edit }, warnings.value);
+  };
+  const needsTwoEdits = flag.kind !== "config" && !flag.enabled && !flag.rules?.length && flag.default?.variant === flag.off;
+  let created: Written | undefined;
   openDialog({
-    title: `Schedule a change to ${flag.key}`,
+    title: replaces ? `Edit a schedule of ${flag.key}` : `Schedule a change to ${flag.key}`,
     effect: () =>
-      start.value ? (
-        <WriteEffect
-          dryRun={async () => dryRun("ScheduleService/Create", { schedule: buildSchedule() })}
-          inputs={[what.value, start.value, end.value]}
-        />
+      replaces ? null : start.value && (end.value || !needsEnd()) ? (
+        <WriteEffect dryRun={preview} inputs={[what.value, start.value, end.value, weekdays.value]} />
       ) : (
-        <p class="previewed muted">Choose a time to see the effect.</p>
+        <p class="previewed muted">Choose {needsEnd() ? "a start and an end" : "a time"} to see the effect.</p>
       ),
-    text: `Times are in ${localZone()}.`,
+    text: `${isPermanent ? "" : "A schedule repeats or ends. For a single change, edit the flag and choose Later. "}Times are in ${localZone()}.`,
     more: () => (
       <>
+        {needsTwoEdits && (
+          <p class="note loud">
+            <Icon name="warn" />
+            <span>
+              A launch needs both targeting on and another default, but a schedule changes only one. Make both edits on the Targeting tab,
+              and choose Later.
+            </span>
+          </p>
+        )}
         <div class="field">
           <label for="plan-start">From</label>
           <input
@@ -109,11 +139,19 @@ export function newSchedule(
             ))}
           </select>
         </div>
+        <SelectField
+          id="plan-repeat"
+          label="Repeat"
+          value={weekdays.value}
+          options={Object.entries(recurrences)}
+          change={(days) => (weekdays.value = days)}
+        />
         <div class="field">
-          <label for="plan-end">Until (leave empty for a permanent change)</label>
+          <label for="plan-end">Until{!needsEnd() && ` (leave empty for ${weekdays.value ? "no end" : "a permanent change"})`}</label>
           <input
             id="plan-end"
             type="datetime-local"
+            required={needsEnd()}
             min={start.value}
             value={end.value}
             onInput={(e) => (end.value = e.currentTarget.value)}
@@ -122,12 +160,24 @@ export function newSchedule(
         <EditedRequestNote request={request} />
       </>
     ),
-    action: request || isProtected(env) ? "Propose" : "Create schedule",
+    get action() {
+      return actionLabel(replaces ? "Save" : "Create schedule", risk(), Boolean(request) || isProtected(env));
+    },
+    get risky() {
+      return Boolean(risk());
+    },
     act: async () => {
       const [[words], schedule] = [chosen(), buildSchedule()];
       const title = `${flag.key}: ${words} from ${formatInstant(schedule.start ?? "")}`;
-      const { receipt } = await write("ScheduleService/Create", { schedule }, await proposalFor(request, title, true));
-      if (!(proposed && showProposal(receipt, Boolean(request)))) {
+      created ??= await write("ScheduleService/Create", { schedule }, await proposalFor(request, title, true));
+      const { receipt } = created;
+      if (replaces) {
+        const proposal = receipt?.changeId ? { replaces: receipt.changeId } : title;
+        await write("ScheduleService/Delete", { environment: env, id: replaces }, proposal).catch((e: unknown) => {
+          throw new Error(`The new schedule was saved, but the earlier one was not removed. Submit again to retry. ${errorText(e)}`);
+        });
+      }
+      if (!(edited && !replaces && showProposal(receipt, Boolean(request)))) {
         reportWrite(receipt, `Scheduled: ${words}.`);
       }
       then();
@@ -135,27 +185,20 @@ export function newSchedule(
   });
 }
 
-function renderNextRun(s: ScheduleJson) {
-  if (s.status === "active") {
-    return (
-      <>
-        now
-        {s.end && (
-          <>
-            , until <When at={s.end} />
-          </>
-        )}
-      </>
-    );
-  }
-  if (s.status === "paused" || s.status === "suspended") {
-    return (
-      <>
-        {!s.cron && <When at={s.start} />} <span class="badge">{s.status === "paused" ? "paused" : "suspended by a kill"}</span>
-      </>
-    );
-  }
-  return <When at={s.next ?? s.start} />;
+function ScheduleTimes({ of: s }: { of: ScheduleJson }) {
+  const isStopped = s.status === "paused" || s.status === "suspended";
+  return (
+    <>
+      {s.status === "active" && !s.cron ? "now" : <When at={s.next ?? (s.cron ? undefined : s.start)} />}
+      {s.cron && " (recurring)"}
+      {s.end && (
+        <>
+          , until <When at={s.end} />
+        </>
+      )}{" "}
+      {isStopped && <span class="badge wait">{s.status === "paused" ? "paused" : "suspended by a kill"}</span>}
+    </>
+  );
 }
 
 export function Schedules({ env, flag }: { env: string; flag: FlagJson }) {
@@ -190,13 +233,7 @@ export function Schedules({ env, flag }: { env: string; flag: FlagJson }) {
         </div>
       </div>
       <LoadState of={loaded} what="the schedules" />
-      {list.length === 0 ? (
-        loaded.data && (
-          <p class="muted">
-            This flag has no schedules.{isProtected(env) && " A proposed schedule appears here once its change request is applied."}
-          </p>
-        )
-      ) : (
+      {list.length > 0 && (
         <table class="table">
           <thead>
             <tr>
@@ -210,12 +247,25 @@ export function Schedules({ env, flag }: { env: string; flag: FlagJson }) {
           <tbody>
             {list.map((s) => (
               <tr key={s.id}>
-                <td>{renderNextRun(s)}</td>
+                <td>
+                  <ScheduleTimes of={s} />
+                </td>
                 <td>
                   <CodeText text={describeSchedule(s, flag, "`")} />
                   <ErrorMessage text={s.blocker && `The next run will be skipped: ${s.blocker}`} />
                 </td>
                 <td class="num">
+                  {asForm(s) && (
+                    <ActionButton
+                      verb="schedule.put"
+                      env={env}
+                      of={flag}
+                      class="btn quiet"
+                      onClick={() => newSchedule(env, flag, loaded.reload, { schedule: asForm(s) ?? {}, replaces: s.id })}
+                    >
+                      Edit
+                    </ActionButton>
+                  )}
                   {s.status === "paused" || s.status === "suspended" ? (
                     <ActionButton
                       verb="schedule.resume"

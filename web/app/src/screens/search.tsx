@@ -1,10 +1,10 @@
-// The search in the top bar. It finds screens, flags, segments and experiments of the selected environment.
+// The search in the top bar. It finds screens, flags, segments and experiments of the selected environment, and what lists a customer's key.
 import { useEffect, useState } from "preact/hooks";
 import { navigate, screen } from "../address";
 import { api } from "../api";
 import { Icon } from "../parts/basics";
 import { screens } from "../screen-table";
-import { currentEnv, flags } from "../store";
+import { currentEnv, environments, flags } from "../store";
 
 interface Result {
   kind: string;
@@ -67,6 +67,44 @@ function useRemote(env: string, wanted: string): { results: Result[]; failed: bo
   return found.env === env ? found : { results: [], failed: false };
 }
 
+async function findMentions(env: string, key: string, signal: AbortSignal): Promise<Result[]> {
+  const filter = { environment: env, mentions: key, pageSize: 1000 };
+  const [{ flags = [] }, { segments = [] }] = await Promise.all([
+    api.read("FlagService/List", filter, signal),
+    api.read("SegmentService/List", filter, signal),
+  ]);
+  const result = (kind: string, label = "") => ({
+    kind: `${kind} that lists ${key} in ${env}`,
+    label,
+    href: screen({ env, [kind]: label }),
+  });
+  return [...flags.map((f) => result("flag", f.flag?.key)), ...segments.map((s) => result("segment", s.state?.segment?.key))];
+}
+
+/**
+ * useMentions returns the flags and segments of all environments that list a key, those of env first. It waits for a pause in typing,
+ * because the server reads every segment.
+ */
+function useMentions(env: string, key: string): { results: Result[]; failed: boolean } {
+  const [found, setFound] = useState({ env, key, results: [] as Result[], failed: false });
+  useEffect(() => {
+    const request = new AbortController();
+    const put = (results: Result[], failed: boolean) => request.signal.aborted || setFound({ env, key, results, failed });
+    const all = new Set([env, ...environments.value.map((e) => e.key ?? "")]);
+    const load = () =>
+      Promise.all([...all].map((environment) => findMentions(environment, key, request.signal))).then(
+        (results) => put(results.flat(), false),
+        () => put([], true),
+      );
+    const timer = key ? setTimeout(() => void load(), 200) : undefined;
+    return () => {
+      request.abort();
+      clearTimeout(timer);
+    };
+  }, [env, key]);
+  return found.env === env && found.key === key ? found : { results: [], failed: false };
+}
+
 function localResults(env: string): Result[] {
   return [
     ...[...(flags.value.get(env) ?? [])].map(([key, state]) => ({
@@ -85,10 +123,12 @@ export function Search() {
   const [chosen, setChosen] = useState(""); // by URL, so that results that arrive later do not move the selection
   const wanted = text.trim().toLowerCase();
   const remote = useRemote(currentEnv(), wanted);
+  const mentions = useMentions(currentEnv(), text.trim());
+  const named = () => best([...localResults(currentEnv()), ...remote.results], wanted);
   const results =
     wanted && open
       ? [
-          ...best([...localResults(currentEnv()), ...remote.results], wanted),
+          ...new Map([...named(), ...mentions.results].map((r) => [r.href, r])).values(),
           { kind: "list", label: `Filter flags by “${text.trim()}”`, href: screen({ find: text.trim() }) },
         ]
       : [];
@@ -96,6 +136,7 @@ export function Search() {
     results.findIndex((r) => r.href === chosen),
     0,
   );
+  useEffect(() => document.getElementById(`search-result-${active}`)?.scrollIntoView({ block: "nearest" }), [chosen]);
   const go = (result: Result | undefined) => {
     if (result) {
       setText("");
@@ -143,7 +184,7 @@ export function Search() {
             </li>
           ))}
         </ul>
-        {remote.failed && <p class="muted small">Segments and experiments could not be searched.</p>}
+        {(remote.failed || mentions.failed) && <p class="muted small">Segments, experiments and targets could not be searched.</p>}
       </div>
     </div>
   );

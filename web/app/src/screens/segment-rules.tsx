@@ -34,7 +34,7 @@ export function SegmentRules({ rules, saved, problems, warnings, setRules }: Pro
             const put = (next: typeof clauses) =>
               setRules(next.length > 0 ? rules.map((r, j) => (j === i ? { ...r, if: next } : r)) : rules.filter((_, j) => j !== i));
             return (
-              <li class="rule" key={i}>
+              <li class="rule segment-rule" key={i}>
                 <span class="n">{i + 1}</span>
                 <div class="body">
                   {clauses.map((c, j) => (
@@ -49,17 +49,16 @@ export function SegmentRules({ rules, saved, problems, warnings, setRules }: Pro
                       remove={() => put(clauses.filter((_, n) => n !== j))}
                     />
                   ))}
-                  <FieldWarnings warnings={warnings} at={`/rules/${i}`} />
-                </div>
-                <div class="btns">
                   <button
-                    class="btn quiet"
+                    class="btn quiet add-clause"
                     type="button"
                     aria-label={`Add a clause to rule ${i + 1}`}
                     onClick={() => put([...clauses, clause])}
                   >
+                    <Icon name="plus" />
                     Add a clause
                   </button>
+                  <FieldWarnings warnings={warnings} at={`/rules/${i}`} />
                 </div>
               </li>
             );

@@ -9,6 +9,7 @@ import { summarizeDiff } from "../diff";
 import { incompleteClauses, keepSegment, segmentDraftOf } from "../draft";
 import { counted } from "../format";
 import { mergeSegment } from "../merge";
+import { describeProblems, mistakesIn, rejectMistakes } from "../mistakes";
 import { ActionButton } from "../parts/act";
 import { authorNames } from "../parts/attribution";
 import { When } from "../parts/basics";
@@ -79,7 +80,7 @@ function useDraftEffect(env: string, segment: SegmentJson | undefined) {
   const waits = requested !== segment && (segment?.include?.length ?? 0) + (segment?.exclude?.length ?? 0) > maxPreviewedKeys;
   const preview = usePreview(async () => {
     const written = segment && !waits ? await dryRun("SegmentService/Put", { environment: env, segment }) : undefined;
-    return written && { ...effectOf(written), warnings: warningsOf(written.receipt) };
+    return written && { effect: effectOf(written).effect, warnings: warningsOf(written.receipt) };
   }, [segment, waits]);
   return { preview, request: waits ? () => setRequested(segment) : undefined };
 }
@@ -122,8 +123,11 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const base = stored?.base ?? state;
   const saved = base.segment ?? {};
   const draft = stored?.segment ?? saved;
-  const problems = failure?.problems ?? [];
-  const warnings = (stored && preview.data?.warnings) ?? [];
+  const findings = (stored && preview.data?.warnings) ?? [];
+  const mistakes = mistakesIn(findings, draft.rules, saved.rules);
+  const problems = [...(failure?.problems ?? []), ...mistakes];
+  const warnings = findings.filter((w) => !mistakes.includes(w));
+  const obstacle = incomplete?.message ?? describeProblems(mistakes, draft.rules);
   const setDraft = (segment: SegmentJson | undefined, from = base) => {
     keepSegment(env, key, segment && { segment, base: from });
     setFailure(undefined);
@@ -145,6 +149,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
     setBusy(true);
     setFailure(undefined);
     try {
+      await rejectMistakes(() => dryRun("SegmentService/Put", { environment: env, segment: draft }), draft.rules, saved.rules);
       const comment = reason.trim();
       const { receipt } = await write(
         "SegmentService/Put",
@@ -248,7 +253,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
             </div>
           )}
         </div>
-        <aside class="stack sticky" aria-labelledby="used">
+        <aside class="panel stack sticky" aria-labelledby="used">
           <h2 id="used">Used by</h2>
           <p>
             {state.referrers?.length ? (
@@ -272,9 +277,9 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
       {stored && (
         <DraftBar
           effect={
-            incomplete ? (
+            obstacle ? (
               <p class="previewed" id="mend">
-                {incomplete.message}
+                {obstacle}
               </p>
             ) : requestPreview ? (
               <p class="previewed">
@@ -315,8 +320,8 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
             class="btn primary"
             type="submit"
             busy={busy}
-            disabled={blocked}
-            describedBy={overtaken ? "merge" : incomplete && "mend"}
+            disabled={overtaken || Boolean(obstacle)}
+            describedBy={overtaken ? "merge" : obstacle ? "mend" : undefined}
           >
             {stored.request || isProtected(env) ? "Propose" : "Save"}
           </ActionButton>

@@ -2,7 +2,7 @@ import { useEffect, useState } from "preact/hooks";
 import { Icon } from "../parts/basics";
 import { errorText } from "../parts/dialog";
 import { loadSignInOptions, signIn, type SignInOptions } from "../session";
-import { signInError, poll } from "../store";
+import { signInError, poll, sessionEnded } from "../store";
 import { Logo } from "./frame";
 
 export function SignIn() {
@@ -11,6 +11,12 @@ export function SignIn() {
   const [busy, setBusy] = useState(false);
   const [{ signOn: issuer, noTokens }, setOptions] = useState<SignInOptions>({});
   useEffect(() => void loadSignInOptions().then(setOptions), []);
+  // Single sign-on leaves the page, which would lose the drafts. After a session has ended, it therefore runs in another tab.
+  useEffect(() => {
+    const resume = () => sessionEnded.value && void poll();
+    addEventListener("focus", resume);
+    return () => removeEventListener("focus", resume);
+  }, []);
   const submit = async (e: Event) => {
     e.preventDefault();
     setBusy(true);
@@ -34,6 +40,13 @@ export function SignIn() {
           <h1 id="in">Sign in</h1>
           <p class="muted">{location.host}</p>
         </div>
+        {sessionEnded.value && (
+          <div class="note" role="status">
+            <div>
+              <b>Your session has ended.</b> It expired or was revoked. Your drafts are kept, unless you reload this tab.
+            </div>
+          </div>
+        )}
         {noTokens && (
           <div class="note">
             <div>
@@ -42,7 +55,7 @@ export function SignIn() {
           </div>
         )}
         {issuer && (
-          <a class="btn primary" href={`login${location.search}`}>
+          <a class="btn primary" href={`login${location.search}`} target={sessionEnded.value ? "_blank" : undefined}>
             Sign in with {issuer}
           </a>
         )}

@@ -96,7 +96,7 @@ export function Split({ flag, serve, before, change, focus }: SplitProps) {
           </tr>
         </thead>
         <tbody>
-          {[rest, ...typed].map((variant, i) => (
+          {[...typed, rest].map((variant, i) => (
             <tr key={variant}>
               <th scope="row">
                 <span class="inline">
@@ -112,7 +112,15 @@ export function Split({ flag, serve, before, change, focus }: SplitProps) {
                 ) : (
                   <span class="inline">
                     <input
-                      ref={i === 1 ? first : undefined}
+                      type="range"
+                      class={variantClass(variant, variants, flag.off)}
+                      style={{ "--filled": `${parse(textOf(variant)) || 0}%` }}
+                      aria-label={`Slider for ${variant}`}
+                      value={parse(textOf(variant)) || 0}
+                      onInput={(e) => type(variant, e.currentTarget.value)}
+                    />
+                    <input
+                      ref={i === 0 ? first : undefined}
                       inputMode="decimal"
                       autocomplete="off"
                       aria-label={`Percentage of ${variant}`}

@@ -5,11 +5,12 @@ import type { StartRolloutRequestJson } from "../api/hoist/v1/rollout_pb";
 import { navigate, screen } from "../address";
 import { proposalFor } from "../change-draft";
 import type { EditedRequest } from "../draft";
-import { formatInstant, fromLocalInput, localZone, toLocalInput } from "../local-time";
+import { formatInstant, fromLocalInput, localZone } from "../local-time";
 import { ActionButton } from "../parts/act";
 import { Fact } from "../parts/basics";
 import { errorText, toast } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
+import { whenError, WhenField } from "../parts/when-field";
 import type { Owned } from "../scope";
 import { environment } from "../store";
 import { showProposal, write } from "../write";
@@ -102,7 +103,7 @@ export function StartPanel({
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
   const at = fromLocalInput(later ?? "") ?? "";
-  const blocker = given || (later === undefined || Date.parse(at) > Date.now() ? "" : "Enter a start time in the future.");
+  const blocker = given || whenError(later);
   const policy = environment.value?.policy;
   const reviewed = later !== undefined && Boolean(policy?.requiredApprovals);
   const submit = async (e: Event) => {
@@ -141,20 +142,7 @@ export function StartPanel({
       )}
       <EditedRequestNote request={edited} />
       <TextField id="why" label="Reason" value={comment} change={setComment} />
-      <label class="plan-check">
-        <input
-          type="checkbox"
-          checked={later !== undefined}
-          onChange={(e) => setLater(e.currentTarget.checked ? toLocalInput(new Date(Date.now() + 3_600_000).toISOString()) : undefined)}
-        />
-        <span>Start later</span>
-      </label>
-      {later !== undefined && (
-        <div class="field">
-          <label for="start-time">Start time ({localZone()})</label>
-          <input id="start-time" type="datetime-local" value={later} onInput={(e) => setLater(e.currentTarget.value)} />
-        </div>
-      )}
+      <WhenField id="start-time" later={later} change={setLater} />
       <ErrorMessage text={error} reveal />
       <div class="act">
         {effect}

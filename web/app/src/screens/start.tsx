@@ -232,7 +232,7 @@ function StartForm({
     chosen ? "" : planError(form),
     watched.length === 0 && policy?.protected && `${env} is protected, so a rollout needs at least one guardrail metric.`,
     running && !supersede && "Another rollout controls this audience. Supersede it, or abort it first.",
-    freezes.length > 0 && later === undefined && !proposes && !edited && "No rollout starts during a freeze. Select “Start later”.",
+    freezes.length > 0 && later === undefined && !proposes && !edited && "No rollout starts during a freeze. Select “Later”.",
   ];
   const finishedPlan = async () => planOf(await createOutcomeMetrics(env, custom));
   // Metrics do not change the effect, but a protected environment requires one, and a dry run sends its query. So the preview has none
@@ -417,7 +417,8 @@ function StartForm({
                   Guardrail {watched.length === 1 ? "metric" : "metrics"}: {watched.join(", ")}.
                 </Fact>
               ) : (
-                !planError(form) && <Fact icon="warn">There are no guardrail metrics, so nothing rolls back automatically.</Fact>
+                !planError(form) &&
+                !policy?.protected && <Fact icon="warn">There are no guardrail metrics, so nothing rolls back automatically.</Fact>
               )}
               {steps.some((s) => s.kind === "approval") && <Fact icon="person">A step waits for an approver other than you.</Fact>}
               <Fact icon="back">You can abort the rollout until it completes.</Fact>

@@ -1,11 +1,16 @@
 // The switch that turns targeting on and off, and its confirmation.
+import { signal } from "@preact/signals";
 import { ApiError } from "../api";
 import type { FlagJson, FlagStateJson } from "../api/hoist/v1/flag_pb";
 import type { FlagEditor } from "../flag-editor";
-import { openDialog, toast } from "../parts/dialog";
-import { missingRole, whyNotAllowed } from "../permissions";
+import { Icon } from "../parts/basics";
+import { openDialog } from "../parts/dialog";
+import { Switch } from "../parts/switch";
+import { type Later, startOf, WhenField } from "../parts/when-field";
+import { whyNotAllowed } from "../permissions";
+import { actionLabel, riskOf } from "../risk";
 import { cacheFlag, flags, refresh } from "../store";
-import { dryRun, isProtected, reportWrite, write } from "../write";
+import { dryRunAt, isProtected, reportWriteAt, writeAt } from "../write";
 import { WriteEffect } from "./effect";
 import { Impact, useImpact } from "./impact";
 import { type LoadedTimeline, ServedNow } from "./timeline";
@@ -23,18 +28,36 @@ function confirmToggle({ env, state: opened }: FlagEditor): void {
   const was = isSwitchedOn(opened);
   const [enabled, word] = [!was, was ? "off" : "on"];
   const shown = () => flags.value.get(env)?.get(key) ?? opened; // the dialog follows concurrent saves
+  const risk = riskOf(opened, { ...opened.flag, enabled });
+  const later = signal<Later>(undefined);
   openDialog({
     title: `Turn targeting ${word} for ${key}?`,
     effect: () => (
-      <WriteEffect dryRun={() => dryRun("FlagService/SetEnabled", { environment: env, key, enabled })} inputs={[shown().revision]} />
+      <WriteEffect
+        dryRun={async () => dryRunAt(startOf(later.value), "FlagService/SetEnabled", { environment: env, key, enabled })}
+        inputs={[shown().revision, later.value]}
+      />
     ),
-    text: `This ${isProtected(env) ? "needs approval" : "takes effect immediately"} in ${env}.${enabled ? "" : " The rules are kept."}`,
+    get text() {
+      const timing = later.value === undefined ? "takes effect immediately" : "is applied at that time";
+      return `This ${isProtected(env) ? "needs approval" : timing} in ${env}.${enabled ? "" : " The rules are kept."}`;
+    },
     field: { label: "Reason" },
-    more: () => <AffectedUsers env={env} flag={{ ...shown().flag, enabled }} />,
-    action: isProtected(env) ? "Propose" : `Turn ${word}`,
+    more: () => (
+      <>
+        <WhenField id="switch-at" later={later.value} change={(time) => (later.value = time)} />
+        <AffectedUsers env={env} flag={{ ...shown().flag, enabled }} />
+      </>
+    ),
+    get action() {
+      return actionLabel(later.value === undefined ? `Turn ${word}` : "Schedule", risk, isProtected(env));
+    },
+    risky: Boolean(risk),
     act: async (comment) => {
       const expectedRevision = shown().revision;
-      const send = write(
+      const startAt = startOf(later.value);
+      const send = writeAt(
+        startAt,
         "FlagService/SetEnabled",
         { environment: env, key, enabled, write: { expectedRevision, comment } },
         `${key}: turn targeting ${word}`,
@@ -48,68 +71,43 @@ function confirmToggle({ env, state: opened }: FlagEditor): void {
           : new Error("Another user has just changed this flag. Check the preview, then confirm again.");
       });
       cacheFlag(env, state);
-      reportWrite(receipt, `Targeting of ${key} is ${word} in ${env}.`);
+      reportWriteAt(startAt, env, receipt, `Targeting of ${key} is ${word} in ${env}.`);
     },
   });
 }
 
-/** emergencyAdvice names Kill only to a user who may use it, and otherwise says who can. */
-function emergencyAdvice(env: string, flag: FlagJson | undefined): string {
-  if (!whyNotAllowed("flag.kill", env, flag)) {
-    return "In an emergency use Kill. It needs no approval, and also stops rollouts and schedules.";
-  }
-  const role = missingRole("flag.kill", env);
-  const who = role ? `an ${role}` : flag?.owner || "its team";
-  return `In an emergency, ask ${who} or an admin to kill this flag.`;
-}
-
 /** TargetingToggle shows the saved flag, and the switch asks for confirmation. While there is a draft, it shows and edits the draft. */
 export function TargetingToggle({ editor, timeline }: { editor: FlagEditor; timeline: LoadedTimeline }) {
-  const { env, state, flag, edited, readOnly, change } = editor;
+  const { env, state, flag, edited, change } = editor;
   const enabled = edited ? Boolean(flag.enabled) : isSwitchedOn(state);
   const denied = whyNotAllowed(enabled ? "flag.disable" : "flag.enable", env, state.flag);
   const toggle = () => (edited ? change({ enabled: !enabled || undefined }) : confirmToggle(editor));
-  const prefix = { killed: "The flag is killed. ", archived: "The flag is archived. " }[state.status ?? ""];
-  return (
-    <section class="toggle" aria-labelledby="targeting">
-      <button
-        class="switch"
-        type="button"
-        role="switch"
-        aria-label="Targeting"
-        aria-checked={enabled}
-        aria-disabled={Boolean(denied)}
-        title={denied}
-        onClick={() => (denied ? (toast.value = { harm: true, text: denied }) : toggle())}
-      />
-      <div>
-        <h2 id="targeting">Targeting is {enabled ? "on" : "off"}</h2>
-        {edited ? (
-          <p>
-            <span class="badge live">Draft</span> Nothing changes for users yet.
+  const control = <Switch label="Targeting" on={enabled} denied={denied} toggle={toggle} />;
+  if (state.status === "killed" || state.status === "archived") {
+    return (
+      <div class={state.killed ? "toggle suspended harm" : "toggle suspended"}>
+        <Icon name={state.killed ? "stop" : "minus"} />
+        <div>
+          <h2>The flag is {state.status}</h2>
+          <p class="inline">
+            Targeting will be {enabled ? "on" : "off"} afterwards {control}
           </p>
-        ) : (
+        </div>
+      </div>
+    );
+  }
+  return (
+    <div class="toggle">
+      {control}
+      <div>
+        <h2>Targeting is {enabled ? "on" : "off"}</h2>
+        {/* The cards show what users get if that differs between them. */}
+        {!edited && (!enabled || timeline.error || timeline.data?.onlyVariant) && (
           <p>
-            {prefix}
-            {/* The timeline has the sentence for users who get different variants. It can be as long as the rules. */}
-            {enabled && !prefix && timeline.data && !timeline.data.onlyVariant ? (
-              "Users get different variants; see the timeline."
-            ) : (
-              <ServedNow timeline={timeline} />
-            )}
+            <ServedNow timeline={timeline} />
           </p>
         )}
       </div>
-      <label class="inline small muted">
-        Off variant
-        <select disabled={Boolean(readOnly)} value={flag.off ?? ""} onChange={(e) => change({ off: e.currentTarget.value || undefined })}>
-          {flag.variants?.map((v) => (
-            <option key={v.key}>{v.key}</option>
-          ))}
-          <option value="">default in code</option>
-        </select>
-      </label>
-      {!prefix && <p class="small muted">{emergencyAdvice(env, state.flag)}</p>}
-    </section>
+    </div>
   );
 }

@@ -1,13 +1,16 @@
 // Individual targets: targeting keys that get a variant before any rule applies.
 import { useState } from "preact/hooks";
 import type { ExplainStepJson } from "../api/hoist/v1/evaluation_pb";
-import { draftProblems } from "../draft";
+import type { RuleJson } from "../api/hoist/v1/flag_pb";
+import { draftProblems, moveRule } from "../draft";
 import type { FlagEditor } from "../flag-editor";
-import { targetKeys, targetRules, withTargets } from "../flag-edits";
+import { asPilot, ruleNumber, targetKeys, targetRules, withTargets } from "../flag-edits";
 import { Icon } from "../parts/basics";
 import { Chips } from "../parts/chips";
 import { ErrorMessage, FieldWarnings } from "../parts/fields";
 import { messageAt } from "../problems";
+import { TargetEnds } from "./target-ends";
+import { Result } from "./rules";
 
 /** A flag with more variants gets an empty row only for the first, and offers the others in a menu. */
 const maxEmptyRows = 4;
@@ -16,24 +19,69 @@ const maxEmptyRows = 4;
 export function Targets({ editor, steps, adding }: { editor: FlagEditor; steps: ExplainStepJson[]; adding: boolean }) {
   const { flag, before, readOnly, change } = editor;
   const [touched, setTouched] = useState<string[]>([]);
-  const rules = targetRules(flag);
+  const rules = flag.rules ?? [];
+  const listsOf = (variant: string, of = flag) => targetRules(of).filter((r) => r.then?.variant === variant);
   const variants = (flag.variants ?? []).map((v) => v.key ?? "");
   const shown = variants.filter(
-    (v, i) => (adding && (i === 0 || variants.length <= maxEmptyRows)) || touched.includes(v) || rules.some((r) => r.then?.variant === v),
+    (v, i) => (adding && (i === 0 || variants.length <= maxEmptyRows)) || touched.includes(v) || listsOf(v).length > 0,
   );
+  const focused = shown.find((v) => listsOf(v, before).length === 0) ?? shown[0];
   const problems = [...editor.problems, ...draftProblems(flag, before)];
   const show = (variant: string) => setTouched([...new Set([...touched, variant])]);
-  const put = (variant: string, keys: string[]) => {
-    show(variant); // the row must not vanish while its last key is retyped
-    change(withTargets(flag, variant, keys));
+  const row = (variant: string, list: RuleJson | undefined, nth: number) => {
+    const index = list ? rules.indexOf(list) : -1;
+    const keys = targetKeys(list);
+    const error = messageAt(problems, `/rules/${index}`);
+    const rulesBefore = ruleNumber(rules, index);
+    const put = (next: string[]) => {
+      show(variant); // the row must not vanish while its last key is retyped
+      change(withTargets(asPilot(flag, variant, editor.unreleased && next.length > 0), variant, next, list));
+    };
+    return (
+      <div key={`${variant} ${nth}`} class="target">
+        <Chips
+          label={`Targets of ${variant}${nth > 0 ? `, list ${nth + 1}` : ""}`}
+          placeholder="Add a targeting key"
+          values={keys}
+          known={listsOf(variant, before).flatMap(targetKeys)}
+          put={(kept, texts) => put([...keys.slice(0, kept), ...texts])}
+          remove={(removed) => put(keys.filter((_, i) => i !== removed))}
+          wrong={Boolean(error)}
+          focus={adding && variant === focused}
+        />
+        <Result serve={{ variant }} />
+        <TargetEnds editor={editor} keys={keys} />
+        {list?.description && <p class="small muted">{list.description}</p>}
+        {rulesBefore > 0 && (
+          <p class="small muted">
+            {rulesBefore === 1 ? "Rule 1 comes" : `Rules 1 to ${rulesBefore} come`} before these targets.{" "}
+            <button class="link" type="button" onClick={() => change(moveRule(flag, index, 0))}>
+              Move the targets first
+            </button>
+          </p>
+        )}
+        <ErrorMessage text={error} />
+        <FieldWarnings warnings={editor.warnings} at={`/rules/${index}`} />
+        {steps.some((s) => s.kind === "rule" && s.id === list?.id && s.outcome === "match") && (
+          <p class="verdict matches">
+            <Icon name="check" />
+            Matches
+          </p>
+        )}
+      </div>
+    );
   };
   return shown.length === 0 ? null : (
-    <fieldset class="stack" aria-labelledby="targets" disabled={Boolean(readOnly)} title={readOnly}>
-      <div class="head">
-        <h3 id="targets">Individual targets</h3>
-        <span class="muted small long">They take precedence over the rules below</span>
+    <fieldset class="rule targets" aria-labelledby="targets" disabled={Boolean(readOnly)} title={readOnly}>
+      <span class="n">
+        <Icon name="person" />
+      </span>
+      <h3 class="says" id="targets">
+        Individual targets
+      </h3>
+      <div class="btns">
         {adding && shown.length < variants.length && (
-          <select class="end add" aria-label="Add targets for a variant" value="" onChange={(e) => show(e.currentTarget.value)}>
+          <select aria-label="Add targets for a variant" value="" onChange={(e) => show(e.currentTarget.value)}>
             <option value="">Add targets for…</option>
             {variants
               .filter((v) => !shown.includes(v))
@@ -43,45 +91,12 @@ export function Targets({ editor, steps, adding }: { editor: FlagEditor; steps: 
           </select>
         )}
       </div>
-      {shown.map((variant) => {
-        const i = rules.findIndex((r) => r.then?.variant === variant);
-        const keys = targetKeys(rules[i]);
-        const error = messageAt(problems, `/rules/${i}`);
-        const matches = steps.some((s) => s.kind === "rule" && s.id === rules[i]?.id && s.outcome === "match");
-        return (
-          <div key={variant} class="target">
-            <div>
-              <b>{variant}</b> {i >= 0 && <span class="small muted">rule {i + 1}</span>}
-            </div>
-            <Chips
-              label={`Targets of ${variant}`}
-              placeholder="Add a targeting key"
-              values={keys}
-              known={targetKeys(targetRules(before).find((r) => r.then?.variant === variant))}
-              put={(kept, texts) => put(variant, [...keys.slice(0, kept), ...texts])}
-              remove={(index) =>
-                put(
-                  variant,
-                  keys.filter((_, j) => j !== index),
-                )
-              }
-              wrong={Boolean(error)}
-              focus={
-                adding &&
-                variant === (variants.find((v) => shown.includes(v) && !targetRules(before).some((r) => r.then?.variant === v)) ?? shown[0])
-              }
-            />
-            <ErrorMessage text={error} />
-            <FieldWarnings warnings={editor.warnings} at={`/rules/${i}`} />
-            {matches && (
-              <p class="verdict matches">
-                <Icon name="check" />
-                Matches
-              </p>
-            )}
-          </div>
-        );
-      })}
+      <div class="body">
+        {shown.flatMap((variant) => {
+          const [first, ...others] = listsOf(variant);
+          return [first, ...others].map((list, nth) => row(variant, list, nth));
+        })}
+      </div>
     </fieldset>
   );
 }

@@ -9,6 +9,7 @@ import { actorName, Fact, When } from "../parts/basics";
 import { CodeBlock } from "../parts/copy";
 import { ErrorMessage } from "../parts/fields";
 import { Ladder } from "../parts/ladder";
+import { Skeleton } from "../parts/skeleton";
 import { planFormOf } from "../plan";
 import { planDuration } from "../rollout-steps";
 import { rolloutStatus } from "../rollout-text";
@@ -110,7 +111,7 @@ function StoredTemplate({ env, templateKey }: { env: string; templateKey: string
   return (
     <>
       <ErrorMessage text={error && `Could not ${known ? "refresh" : "load"} the template: ${error}`} />
-      {!known && !error && <p class="muted">Loading the template…</p>}
+      {!known && !error && <Skeleton what="the template" />}
       {known && template && <View env={env} template={template} rollouts={known.rollouts} />}
       {known && !template && (
         <div class="empty">

@@ -8,6 +8,8 @@ import { ActionButton } from "../parts/act";
 import { actorName, Icon, When } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
 import { Thumbnail } from "../parts/ladder";
+import { ScreenTabs } from "../parts/screen-tabs";
+import { Skeleton } from "../parts/skeleton";
 import { usePolled } from "../polled";
 import { isLive, planDuration } from "../rollout-steps";
 import { currentEnv, environment } from "../store";
@@ -43,7 +45,7 @@ export function Templates() {
   const { known, error } = useTemplates(env);
   const renderList = () => {
     if (!known) {
-      return !error && <p class="muted">Loading the templates…</p>;
+      return !error && <Skeleton what="the templates" />;
     }
     if (known.templates.length === 0) {
       return (
@@ -102,6 +104,7 @@ export function Templates() {
           New template
         </ActionButton>
       </div>
+      <ScreenTabs />
       <ErrorMessage text={error && `Could not ${known ? "refresh" : "load"} the templates: ${error}`} />
       {renderList()}
     </>

@@ -5,6 +5,7 @@ import { screen } from "../address";
 import { type Loaded, useLoaded } from "../loaded";
 import { formatInstant } from "../local-time";
 import { CodeText } from "../parts/basics";
+import { Outlook, plannedChangesOf, PlannedList } from "../parts/planned";
 import { asSentence } from "../problems";
 import { environments, reviews } from "../store";
 
@@ -44,18 +45,18 @@ export function Cause({ of: { cause = "", causeFlag, cron } }: { of: UpcomingCha
 }
 
 /** describeTime returns when a change happens, or its condition. The time of a rollout's step is an estimate, so it has no seconds. */
-function describeTime({ at, zone, cause = "", condition = "" }: UpcomingChangeJson): string {
+function describeTime({ at, cause = "", condition = "" }: UpcomingChangeJson, plannedAt?: string): string {
   if (!at) {
-    return asSentence(condition).slice(0, -1);
+    return plannedAt ? `${formatInstant(plannedAt)}, ${condition}` : asSentence(condition).slice(0, -1);
   }
-  return cause.startsWith("rollout/") ? `About ${formatInstant(`${at.slice(0, 16)}Z`, zone)}` : formatInstant(at, zone);
+  return cause.startsWith("rollout/") ? `About ${formatInstant(`${at.slice(0, 16)}Z`)}` : formatInstant(at);
 }
 
-function Upcoming({ change }: { change: UpcomingChangeJson }) {
+function Upcoming({ change, plannedAt }: { change: UpcomingChangeJson; plannedAt?: string }) {
   return (
     <li>
       <p class="small muted">
-        <b>{describeTime(change)}</b> · <Cause of={change} />
+        <b>{describeTime(change, plannedAt)}</b> · <Cause of={change} /> {change.at && !change.cause?.startsWith("rollout/") && <Outlook />}
       </p>
       <p>
         <CodeText text={change.serves ?? ""} />
@@ -67,8 +68,30 @@ function Upcoming({ change }: { change: UpcomingChangeJson }) {
 /** The number of upcoming changes that are shown without a click. */
 const maxUpcoming = 2;
 
-export function Timeline({ timeline }: { timeline: LoadedTimeline }) {
-  const { upcoming = [], partial } = timeline.data ?? {};
+/** Timeline appears only if a change is planned. With rolloutsDrawn, the steps of the flag's own rollouts do not count as planned. */
+export function Timeline({
+  env,
+  flag,
+  timeline,
+  rolloutsDrawn,
+}: {
+  env: string;
+  flag: string;
+  timeline: LoadedTimeline;
+  rolloutsDrawn: boolean;
+}) {
+  const { upcoming = [], partial, onlyVariant } = timeline.data ?? {};
+  const planned = plannedChangesOf(env, flag);
+  // The server gives a conditional change no time. The first one of each cause has the time of its plan.
+  const plannedAt = (change: UpcomingChangeJson) =>
+    !change.cron && upcoming.find((u) => u.cause === change.cause) === change
+      ? planned.find((c) => c.cause === change.cause)?.at
+      : undefined;
+  // The server lists only what changes a result, so it omits a change that will not run, or that a kill hides.
+  const others = timeline.data && !partial ? planned.filter((c) => !upcoming.some((u) => u.cause === c.cause)) : [];
+  if (others.length === 0 && upcoming.every(({ cause, causeFlag }) => rolloutsDrawn && cause?.startsWith("rollout/") && !causeFlag)) {
+    return null;
+  }
   const [first, later] = [upcoming.slice(0, maxUpcoming), upcoming.slice(maxUpcoming)];
   return (
     <section class="panel stack" aria-labelledby="flag-timeline">
@@ -78,12 +101,14 @@ export function Timeline({ timeline }: { timeline: LoadedTimeline }) {
           <p class="small muted">
             <b>Now</b>
           </p>
-          <p>
-            <ServedNow timeline={timeline} />
-          </p>
+          {onlyVariant && (
+            <p>
+              <ServedNow timeline={timeline} />
+            </p>
+          )}
         </li>
         {first.map((change, i) => (
-          <Upcoming key={i} change={change} />
+          <Upcoming key={i} change={change} plannedAt={plannedAt(change)} />
         ))}
       </ol>
       {later.length > 0 && (
@@ -91,14 +116,13 @@ export function Timeline({ timeline }: { timeline: LoadedTimeline }) {
           <summary>Show {later.length} more</summary>
           <ol class="flag-timeline">
             {later.map((change, i) => (
-              <Upcoming key={i} change={change} />
+              <Upcoming key={i} change={change} plannedAt={plannedAt(change)} />
             ))}
           </ol>
         </details>
       )}
-      {timeline.data && (partial || upcoming.length === 0) && (
-        <p class="small muted">{partial ? "Further changes may follow." : "No change is planned."}</p>
-      )}
+      <PlannedList changes={others} />
+      {partial && <p class="small muted">Further changes may follow.</p>}
     </section>
   );
 }

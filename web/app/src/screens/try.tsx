@@ -13,6 +13,7 @@ import { formatInstant } from "../local-time";
 import { CodeText, Variant } from "../parts/basics";
 import { errorText } from "../parts/dialog";
 import { TextField } from "../parts/fields";
+import { ScreenTabs } from "../parts/screen-tabs";
 import { TimeField } from "../parts/time-field";
 import { environment, flags, currentEnv } from "../store";
 import { useReportedTypes } from "../suggestions";
@@ -130,6 +131,15 @@ export function describeOutcome(step: ExplainStepJson | undefined): { text: stri
   };
 }
 
+/** What a comparison reads, by its operators. */
+const expectedTypes: [operators: RegExp, type: string][] = [
+  [/^(before|after)$/, "a time, such as 2026-12-31T00:00:00Z"],
+  [/^([lg]te?|modulo)$/, "a number"],
+  [/^semver-/, "a version, such as 1.2.3"],
+  [/^cidr$/, "an IP address"],
+  [/-with$|^(contains|matches)$/, "a string"],
+];
+
 /** describeMismatch describes why a clause did not match. */
 function describeMismatch(c: ExplainClauseJson): string {
   switch (c.operator) {
@@ -146,6 +156,10 @@ function describeMismatch(c: ExplainClauseJson): string {
   }
   if (c.state === "missing") {
     return `${c.attribute} is missing`;
+  }
+  if (c.state === "unusable") {
+    const expected = expectedTypes.find(([operators]) => operators.test(c.operator ?? ""))?.[1] ?? "the type that the clause compares";
+    return `${c.attribute} is ${c.seen}, which cannot be read as ${expected}`;
   }
   return c.operator === "share" ? `${c.seen} is ${c.negate ? "" : "not "}in the bucket range` : `${c.attribute} is ${c.seen}`;
 }
@@ -189,6 +203,7 @@ function Attributes({ names }: { names: string[] }) {
           <input
             id={`attribute-${i}`}
             autocomplete="off"
+            placeholder={name === "targetingKey" ? "user-42" : undefined}
             value={typedContext.value[name] ?? ""}
             onInput={(e) => (typedContext.value = { ...typedContext.value, [name]: e.currentTarget.value })}
           />
@@ -205,7 +220,7 @@ function Forecast({ of: { decidingChanges = [], assumptions = [] } }: { of: Fore
       {decidingChanges.map((change) => (
         <span key={change.key} class="small">
           after the <Cause of={change} />
-          {change.at && ` on ${formatInstant(change.at, change.zone)}`}
+          {change.at && ` on ${formatInstant(change.at)}`}
         </span>
       ))}
       {assumptions.length > 0 && (
@@ -231,6 +246,7 @@ export function TryPanel({
   return (
     <div class="panel stack">
       <h2 id="try">View as user</h2>
+      <ContextForm clauses={clauses} />
       <div class="answer" aria-live="polite">
         {result ? (
           <>
@@ -238,7 +254,9 @@ export function TryPanel({
               {answer.at && `On ${formatInstant(answer.at)}, `}
               {evaluatedKey.value} gets
             </span>
-            <output>{result.variant || "the default in your code"}</output>
+            <output>
+              <Variant name={result.variant} />
+            </output>
             {unmet ? (
               <span class="small">
                 because the prerequisite <a href={screen({ flag: unmet.id })}>{unmet.id}</a> is not met: {unmet.why}
@@ -250,11 +268,12 @@ export function TryPanel({
             {edited && <span class="small muted">This is the saved flag, without your draft.</span>}
           </>
         ) : (
-          <span class="muted">{error || "Enter a targeting key to see which variant that user gets, and why."}</span>
+          error && <span class="muted">{error}</span>
         )}
       </div>
-      <ContextForm clauses={clauses} />
-      <TimeField id="future-time" label="At a future time (optional)" value={futureTime} change={setFutureTime} />
+      {(result || futureTime) && (
+        <TimeField id="future-time" label="At a future time (optional)" value={futureTime} change={setFutureTime} />
+      )}
       {result && (
         <a class="small" href={screen({ at: "try" })}>
           All flags for this user
@@ -285,6 +304,7 @@ export function Try() {
           <p>Evaluate all flags in {env} for one user. This changes nothing.</p>
         </div>
       </div>
+      <ScreenTabs />
       <div class="split">
         <aside class="panel stack start" aria-labelledby="context">
           <h2 id="context">Context</h2>

@@ -1,44 +1,62 @@
 // The bar that shows and saves the draft of a flag.
 import { useEffect, useState } from "preact/hooks";
-import { api, ApiError } from "../api";
+import { api, ApiError, isUnauthenticated } from "../api";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import { warningsOf } from "../problems";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { proposalFor } from "../change-draft";
 import { summarizeDiff } from "../diff";
-import { type Draft, draftOf, finalizeDraft, keepDraft, draftProblems, same, withSavedRuleIds } from "../draft";
+import { type Draft, draftOf, editedEnds, finalizeDraft, keepDraft, draftProblems, same, withSavedRuleIds } from "../draft";
+import { counted } from "../format";
+import { formatInstant } from "../local-time";
 import { mergeFlag } from "../merge";
+import { describeProblems, mistakesIn, rejectMistakes } from "../mistakes";
 import { authorNames } from "../parts/attribution";
 import { Fact } from "../parts/basics";
 import { errorText } from "../parts/dialog";
 import { Diff } from "../parts/diff";
+import { startOf, whenError, WhenField } from "../parts/when-field";
+import { actionLabel, riskOf } from "../risk";
 import { flags, refresh, cacheFlag } from "../store";
-import { dryRun, isProtected, reportWrite, showProposal, write } from "../write";
+import { dryRun, dryRunAt, isProtected, reportWriteAt, showProposal, writeAt } from "../write";
 import { MergeNotice } from "./merge-notice";
 import { DraftBar } from "./draft-bar";
-import { PreviewedEffect, usePreview } from "./effect";
+import { PreviewedEffect, usePreview, WriteEffect } from "./effect";
 import { Impact, useImpactPreview } from "./impact";
 import { EditedRequestNote } from "./edited-request";
+
+/** timeProblem returns why the start time or an end date of a draft cannot be used, or "". */
+function timeProblem(draft: Draft): string {
+  const start = draft.later ? Date.parse(draft.later) : Date.now();
+  const early = editedEnds(draft).find(({ at }) => at && Date.parse(at) <= start);
+  return whenError(draft.later) || (early ? `The target ${early.key} would end before this change starts. Choose a later end date.` : "");
+}
+
+const describeEnds = (draft: Draft) =>
+  editedEnds(draft).map(({ key, at }) => (at ? `${key} ends on ${formatInstant(at)}` : `${key} has no end date`));
 
 /** save writes the draft, or proposes it if it needs approval. A failure is stored in the draft. Edits made during the request are kept. */
 export async function save(env: string, key: string): Promise<void> {
   const draft = draftOf(env, key);
-  if (!draft || draftProblems(draft.flag, draft.base.flag).length > 0) {
+  if (!draft || draftProblems(draft.flag, draft.base.flag).length > 0 || timeProblem(draft)) {
     return;
   }
   const flag = finalizeDraft(draft);
   const comment = draft.comment?.trim() ?? "";
   const hasGeneratedTitle = draft.request?.whole && draft.request.title.startsWith(`${key}: `); // it lists the earlier changes
-  const generated = `${key}: ${summarizeDiff("flag", draft.base.flag, flag).join("; ")}`;
+  const generated = `${key}: ${[...summarizeDiff("flag", draft.base.flag, flag), ...describeEnds(draft)].join("; ")}`;
   keepDraft(env, key, { ...draft, problems: [], error: undefined });
   try {
-    const { state, receipt } = await write(
+    await rejectMistakes(() => dryRun("FlagService/Put", { environment: env, flag }), flag.rules, draft.base.flag?.rules);
+    const startAt = startOf(draft.later);
+    const { state, receipt } = await writeAt(
+      startAt,
       "FlagService/Put",
-      { environment: env, flag, write: { expectedRevision: draft.base.revision, comment } },
+      { environment: env, flag, targetEnds: editedEnds(draft), write: { expectedRevision: draft.base.revision, comment } },
       await proposalFor(draft.request, draft.request ? generated : comment || generated, hasGeneratedTitle),
     );
     const current = draftOf(env, key);
-    if (!current || current.flag === draft.flag) {
+    if (!current || (current.flag === draft.flag && current.ends === draft.ends)) {
       keepDraft(env, key, undefined);
     } else if (state?.flag && !receipt?.changeId) {
       // The edits that were made while the request was in flight stay in the draft.
@@ -46,7 +64,7 @@ export async function save(env: string, key: string): Promise<void> {
     }
     cacheFlag(env, state);
     if (!(draft.request && showProposal(receipt, true))) {
-      reportWrite(receipt, `Saved: ${key}`);
+      reportWriteAt(startAt, env, receipt, `Saved: ${key}`);
     }
   } catch (e) {
     if (e instanceof ApiError && e.code === "CONFLICT") {
@@ -56,11 +74,9 @@ export async function save(env: string, key: string): Promise<void> {
       }
     }
     const current = draftOf(env, key);
-    keepDraft(
-      env,
-      key,
-      current && { ...current, problems: e instanceof ApiError && current.flag === draft.flag ? e.problems : [], error: errorText(e) },
-    );
+    const problems = e instanceof ApiError ? e.problems : [];
+    const error = isUnauthenticated(e) ? undefined : describeProblems(problems, flag.rules) || errorText(e); // sign-in reports that
+    keepDraft(env, key, current && { ...current, problems: current.flag === draft.flag ? problems : [], error });
   }
 }
 
@@ -116,8 +132,23 @@ export function Unsaved({ env, state, draft, warnings, busy, save }: UnsavedProp
   const overtaken = state.revision !== draft.base.revision;
   const [incomplete] = draftProblems(draft.flag, draft.base.flag);
   const flag = finalizeDraft(draft);
+  const obstacle =
+    incomplete?.message ?? (timeProblem(draft) || describeProblems(mistakesIn(warnings, flag.rules, draft.base.flag?.rules), flag.rules));
+  const risk = obstacle ? undefined : riskOf(state, flag, warnings);
   const preview = useImpactPreview(env, { flag }, !incomplete && !overtaken);
   const impact = preview.data;
+  // The preview compares the draft with the present, so the effect of a draft with times comes from a dry run.
+  // So does the reason why a preview has no effect.
+  const timed = { environment: env, flag, targetEnds: editedEnds(draft) };
+  const draftEffect =
+    draft.later === undefined && timed.targetEnds.length === 0 && (!impact || impact.effect) ? (
+      <PreviewedEffect of={preview} />
+    ) : (
+      <WriteEffect
+        dryRun={async () => dryRunAt(startOf(draft.later), "FlagService/Put", timed)}
+        inputs={[draft.later, JSON.stringify(timed)]}
+      />
+    );
   const rulesEdited = !(same(flag.rules, draft.base.flag?.rules) && same(flag.default, draft.base.flag?.default));
   return (
     <form
@@ -128,23 +159,27 @@ export function Unsaved({ env, state, draft, warnings, busy, save }: UnsavedProp
     >
       <DraftBar
         effect={
-          incomplete ? (
+          obstacle ? (
             <p class="previewed" id="mend">
-              {incomplete.message}
+              {obstacle}
             </p>
           ) : (
-            !overtaken && <PreviewedEffect of={preview} />
+            !overtaken && draftEffect
           )
         }
         affected={
           impact?.people && impact.changedLater === undefined
-            ? `Affects ${impact.changed ?? 0} of ${impact.people} recent users`
+            ? `Affects ${(impact.changed ?? 0).toLocaleString("en")} of ${counted(impact.people, "recent user")}`
             : undefined
         }
         warnings={warnings}
+        risky={Boolean(risk)}
         details={() => (
           <>
             <Diff kind="flag" before={draft.base.flag} after={flag} />
+            {describeEnds(draft).map((line) => (
+              <p key={line}>The target {line}.</p>
+            ))}
             {impact && <Impact flag={flag} answer={impact} />}
           </>
         )}
@@ -171,18 +206,21 @@ export function Unsaved({ env, state, draft, warnings, busy, save }: UnsavedProp
             <EditedRequestNote request={draft.request} />
           </>
         }
+        when={
+          <WhenField id="draft-start" later={draft.later} change={(later) => keepDraft(env, key, { ...draft, later, error: undefined })} />
+        }
         reason={draft.comment ?? ""}
         setReason={(comment) => keepDraft(env, key, { ...draft, comment })}
         error={draft.error}
         discard={() => keepDraft(env, key, undefined)}
       >
         <button
-          class="btn primary"
+          class={risk ? "btn risky" : "btn primary"}
           aria-busy={busy}
-          aria-disabled={overtaken || Boolean(incomplete)}
-          aria-describedby={overtaken ? "merge" : incomplete && "mend"}
+          aria-disabled={overtaken || Boolean(obstacle)}
+          aria-describedby={overtaken ? "merge" : obstacle ? "mend" : undefined}
         >
-          {draft.request || isProtected(env) ? "Propose" : "Save"}
+          {actionLabel(draft.later === undefined ? "Save" : "Schedule", risk, Boolean(draft.request) || isProtected(env))}
         </button>
       </DraftBar>
     </form>

@@ -1,7 +1,8 @@
 // The changes that are marked in a flag's usage graph.
 import { api } from "../api";
-import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
+import type { FlagStateJson, VersionJson } from "../api/hoist/v1/flag_pb";
 import { describeVerb } from "../changes";
+import { decodeRecord, summarizeDiff } from "../diff";
 import type { Write } from "../parts/attribution";
 import { missingRole } from "../permissions";
 import { describeStepEvent } from "../rollout-audit";
@@ -44,12 +45,25 @@ const toChange = (at: string | undefined, verb: string | undefined, who: Write):
 
 const byTime = (list: Change[]) => list.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
 
+/** loadEdits returns what each kept version of a flag changed, by its revision. */
+async function loadEdits(environment: string, key: string | undefined) {
+  const { versions = [] } = await api.read("FlagService/History", { environment, key, limit: maxEvents });
+  const describe = (v: VersionJson, earlier: VersionJson | undefined) =>
+    v.verb === "flag.put" && earlier?.record ? summarizeDiff("flag", decodeRecord(earlier.record), decodeRecord(v.record)) : [];
+  return { versions, edits: new Map(versions.map((v, i) => [v.revision, describe(v, versions[i + 1])])) };
+}
+
+/** withEdits adds the first edits of a version to its label, such as "Changed: targeting on". */
+const withEdits = (label: string, edits: string[] = []) =>
+  edits.length === 0 ? label : `${label}: ${edits.slice(0, 2).join("; ")}${edits.length > 2 ? "; …" : ""}`;
+
 /** loadVersions is the fallback for callers who cannot read the audit log. */
 async function loadVersions(environment: string, state: FlagStateJson): Promise<Changes> {
-  const { versions = [] } = await api.read("FlagService/History", { environment, key: state.flag?.key, limit: maxEvents });
+  const { versions, edits } = await loadEdits(environment, state.flag?.key);
+  const describe = (v: VersionJson) => ({ ...toChange(v.at, v.verb, v), what: withEdits(describeVerb(v.verb), edits.get(v.revision)) });
   const kills = state.exposures?.filter((e) => e.owner === "kill").map((e) => toChange(e.at, "flag.kill", { actor: e.by })) ?? [];
   return {
-    list: byTime([...versions.reverse().map((v) => toChange(v.at, v.verb, v)), ...kills]),
+    list: byTime([...versions.reverse().map(describe), ...kills]),
     missing: "Rollouts, experiments, schedules and earlier kills are not marked, because your token cannot read the audit log.",
   };
 }
@@ -60,9 +74,10 @@ export async function loadChanges(environment: string, state: FlagStateJson, sin
     return loadVersions(environment, state);
   }
   const flag = state.flag?.key;
-  const [{ rollouts = [] }, { experiments = [] }] = await Promise.all([
+  const [{ rollouts = [] }, { experiments = [] }, { edits }] = await Promise.all([
     api.read("RolloutService/List", { environment, flag }),
     api.read("ExperimentService/List", { environment }),
+    loadEdits(environment, flag),
   ]);
   const targets = [
     `flag/${flag}`,
@@ -81,7 +96,9 @@ export async function loadChanges(environment: string, state: FlagStateJson, sin
     rows.map(async (row) => {
       const { label, sameAudience } = describeStepEvent(row, await loadRolloutOf(row));
       const duplicate = row.verb === "rollout.land" && row.target === `flag/${flag}` && rolloutRevisions.has(row.revision);
-      return sameAudience || duplicate ? [] : [{ ...toChange(row.at, row.verb, row), what: label }];
+      return sameAudience || duplicate
+        ? []
+        : [{ ...toChange(row.at, row.verb, row), what: withEdits(label, row.verb === "flag.put" ? edits.get(row.revision) : []) }];
     }),
   );
   return {

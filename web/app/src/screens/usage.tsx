@@ -7,6 +7,7 @@ import type { BulkReaderJson, FlagUserJson, GetUsageResponseJson } from "../api/
 import { counted, duration } from "../format";
 import { Ago } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
+import { Skeleton } from "../parts/skeleton";
 import { usePolled } from "../polled";
 import { environments } from "../store";
 import { columnsOf, variantLabel } from "../usage";
@@ -222,7 +223,7 @@ export function Usage({ env, state }: Props) {
         </div>
         <ErrorMessage text={error && `Usage could not be ${known ? "updated" : "loaded"}. ${error}`} />
         <Gaps coverage={known?.usage.coverage} />
-        {known ? <Graph env={env} state={state} {...known} /> : !error && <p class="muted">Loading…</p>}
+        {known ? <Graph env={env} state={state} {...known} /> : !error && <Skeleton />}
       </section>
       <section class="stack" aria-labelledby="applications">
         <div class="head">

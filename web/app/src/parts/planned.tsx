@@ -1,0 +1,53 @@
+// How a planned change looks in the flag list, the timeline and the unkill dialog.
+import { screen } from "../address";
+import { formatInstant, formatLocalDay } from "../local-time";
+import { type PlannedChange, plannedChanges } from "../planned";
+import { flags, reviews, schedulesOf } from "../store";
+import { CodeText, Icon } from "./basics";
+
+export const plannedChangesOf = (env: string, key: string): PlannedChange[] =>
+  plannedChanges(
+    flags.value.get(env)?.get(key)?.flag,
+    schedulesOf(env, key),
+    reviews.value.filter((c) => c.environment === env && c.writtenFlags?.includes(key)),
+  );
+
+const outlook = (obstacle?: string) => (obstacle ? `Will not run: ${obstacle}` : "Will run");
+
+/** Outlook reports whether a planned change will happen. */
+export const Outlook = ({ obstacle }: { obstacle?: string }) => <span class={obstacle ? "badge wait" : "badge"}>{outlook(obstacle)}</span>;
+
+/** PlannedList shows the time of each change, what it does, and by default whether it will happen. */
+export function PlannedList({ changes, withOutlook = true }: { changes: PlannedChange[]; withOutlook?: boolean }) {
+  return changes.length === 0 ? null : (
+    <ul class="planned" aria-label="Planned changes">
+      {changes.map((change) => (
+        <li key={change.cause}>
+          <p class="small">
+            <b>{change.at ? formatInstant(change.at) : "Recurring"}</b> {withOutlook && <Outlook obstacle={change.obstacle} />}
+          </p>
+          <p>{change.review ? <a href={screen({ review: change.review })}>{change.what}</a> : <CodeText text={change.what} />}</p>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+/** PlannedMark shows the day of a flag's next planned change. A change that will not run takes precedence, because it needs attention. */
+export function PlannedMark({ env, flag }: { env: string; flag: string }) {
+  const changes = plannedChangesOf(env, flag);
+  const change = changes.find((c) => c.obstacle) ?? changes[0];
+  const launch = flags.value.get(env)?.get(flag)?.servesFrom;
+  // The status label beside the mark already has the day of a launch.
+  const repeatsStatus = launch && change?.at && !change.obstacle && formatLocalDay(launch) === formatLocalDay(change.at);
+  return change && !repeatsStatus ? (
+    <span
+      class={change.obstacle ? "planned-mark badge wait" : "planned-mark badge"}
+      title={`${change.what.replaceAll("`", "")}. ${outlook(change.obstacle)}.`}
+    >
+      <Icon name={change.obstacle ? "warn" : "clock"} />
+      {change.at ? formatLocalDay(change.at) : "Recurring"}
+      <span class="hide">: planned change. {outlook(change.obstacle)}.</span>
+    </span>
+  ) : null;
+}

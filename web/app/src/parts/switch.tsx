@@ -1,0 +1,22 @@
+import { toast } from "./dialog";
+
+interface Props {
+  label: string;
+  on: boolean;
+  /** Why the switch cannot be used, if that is the case. A click then shows the reason. */
+  denied?: string;
+  toggle: () => void;
+}
+
+export const Switch = ({ label, on, denied, toggle }: Props) => (
+  <button
+    class="switch"
+    type="button"
+    role="switch"
+    aria-label={label}
+    aria-checked={on}
+    aria-disabled={Boolean(denied)}
+    title={denied || label}
+    onClick={() => (denied ? (toast.value = { harm: true, text: denied }) : toggle())}
+  />
+);

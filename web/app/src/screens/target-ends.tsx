@@ -1,0 +1,97 @@
+// The end dates of individual targets. They belong to the draft, so that one write and one approval cover a target and its end.
+import { draftOf, keepDraft } from "../draft";
+import type { FlagEditor } from "../flag-editor";
+import { formatInstant, localZone, toLocalInput } from "../local-time";
+import { Icon } from "../parts/basics";
+import { formState, SelectField } from "../parts/choices";
+import { openDialog } from "../parts/dialog";
+import { futureInstant, tomorrowMorning } from "../parts/when-field";
+import { targetEndsOf } from "../store";
+
+/** endsOf returns the end dates with the edits of the draft. An edit that deletes a date has the value undefined. */
+function endsOf({ env, flag }: FlagEditor): ReadonlyMap<string, string | undefined> {
+  return new Map([...targetEndsOf(env, flag.key), ...(draftOf(env, flag.key ?? "")?.ends ?? [])]);
+}
+
+function setEnd({ env, state }: FlagEditor, target: string, at: string | undefined): void {
+  const key = state.flag?.key ?? "";
+  const draft = draftOf(env, key) ?? { flag: state.flag ?? {}, base: state };
+  const ends = new Map(draftOf(env, key)?.ends).set(target, at);
+  if (at === targetEndsOf(env, key).get(target)) {
+    ends.delete(target);
+  }
+  keepDraft(env, key, { ...draft, ends, problems: [], error: undefined });
+}
+
+function editEnd(editor: FlagEditor, keys: string[], initial: string): void {
+  const form = formState({ target: initial, time: toLocalInput(endsOf(editor).get(initial)) || tomorrowMorning() });
+  openDialog({
+    title: "End date of a target",
+    text: "The target is removed at that time. The date is saved with the draft.",
+    more: () => (
+      <>
+        <SelectField
+          id="end-target"
+          label="Target"
+          value={form.value.target}
+          options={keys.map((key) => [key, key] as const)}
+          change={(target) => form.set({ target })}
+        />
+        <div class="field">
+          <label for="end-time">Ends at ({localZone()})</label>
+          <input
+            id="end-time"
+            type="datetime-local"
+            required
+            autofocus
+            value={form.value.time}
+            onInput={(e) => form.set({ time: e.currentTarget.value })}
+          />
+        </div>
+      </>
+    ),
+    action: "Set end date",
+    act: () => {
+      const at = futureInstant(form.value.time);
+      if (!at) {
+        return Promise.reject(new Error("Enter a time in the future."));
+      }
+      setEnd(editor, form.value.target, at);
+      return Promise.resolve();
+    },
+  });
+}
+
+/** TargetEnds shows and edits the end dates of the keys of one list of targets. */
+export function TargetEnds({ editor, keys }: { editor: FlagEditor; keys: string[] }) {
+  const ends = endsOf(editor);
+  const endless = keys.filter((key) => !ends.get(key));
+  return keys.length === 0 ? null : (
+    <div class="target-ends small">
+      {keys
+        .filter((key) => ends.get(key))
+        .map((key) => (
+          <span key={key} class="inline">
+            <Icon name="clock" />
+            <button class="link" type="button" onClick={() => editEnd(editor, keys, key)}>
+              <bdi>{key}</bdi> ends on {formatInstant(ends.get(key) ?? "")}
+            </button>
+            <button
+              class="btn quiet"
+              type="button"
+              aria-label={`Delete the end date of ${key}`}
+              onClick={() => setEnd(editor, key, undefined)}
+            >
+              ×
+            </button>
+          </span>
+        ))}
+      {endless.length > 0 && (
+        <button class="btn quiet" type="button" onClick={() => editEnd(editor, keys, endless.at(-1) ?? "")}>
+          <Icon name="clock" />
+          End date
+        </button>
+      )}
+    </div>
+  );
+}

@@ -1,1 +1,0 @@
-import{c as o,e as n,f as r}from"./chunk-VVQTPXPL.js";import{L as t}from"./chunk-QRKUZQBG.js";function m({dryRun:f,inputs:i=[]}){return t(n,{of:o(async()=>{let e=await f(),{changed:c,effect:s,items:a}=e.receipt??{};return c&&!s&&!a&&!e.proposed?{effect:{summary:"What users get does not change now."}}:r(e)},i)})}export{m as a};

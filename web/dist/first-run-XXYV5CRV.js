@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-JW3GYSL2.js";import"./chunk-CXQAFREH.js";import"./chunk-DFMX5FK7.js";import"./chunk-UVYZHRAU.js";import"./chunk-SEPCPVRQ.js";import"./chunk-SRYBIKMU.js";import"./chunk-J45FRNUD.js";import"./chunk-QRKUZQBG.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-454ZQKKQ.js";import"./chunk-MBMHGRPP.js";import"./chunk-VVQTPXPL.js";import"./chunk-AGX7ZRMX.js";import"./chunk-X63BQUVF.js";import"./chunk-W7NFXJ2C.js";import"./chunk-73TXPVTY.js";import"./chunk-SRYBIKMU.js";import"./chunk-J45FRNUD.js";import"./chunk-QRKUZQBG.js";export{a as removeFlags};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-WP2F2FYT.js";import"./chunk-DFMX5FK7.js";import"./chunk-B74W32DM.js";import"./chunk-Q5O7RACX.js";import"./chunk-SEPCPVRQ.js";import"./chunk-SRYBIKMU.js";import"./chunk-J45FRNUD.js";import"./chunk-QRKUZQBG.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

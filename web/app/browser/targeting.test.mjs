@@ -127,6 +127,19 @@ test("rule switch: disables a rule and enables it again, but not one that a sche
   }
 });
 
+test("schedule: a partly typed start survives the next minute", async (t) => {
+  const page = await open(t, "flag=dated");
+  await button(page, "Schedule a change").click();
+  const start = page.getByRole("dialog").getByLabel("From");
+  await start.pressSequentially("03012099");
+  await page.clock.setFixedTime(Date.now() + 120_000);
+  await waitForPolls(page);
+  for (const key of ["ArrowRight", ..."0600A"]) {
+    await page.keyboard.press(key);
+  }
+  assert.equal(await start.inputValue(), "2099-03-01T06:00");
+});
+
 test("draft: is loud if it releases to everyone, and quiet for a percentage", async (t) => {
   const page = await open(t, "find=releas");
   await page.getByLabel("Filter flags").press("Enter");

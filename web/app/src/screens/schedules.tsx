@@ -68,6 +68,7 @@ export function newSchedule(
     ),
   );
   const start = signal(toLocalInput(given?.start));
+  const earliest = toLocalInput(new Date().toISOString()); // fixed, because Chromium clears a partly typed time when min changes
   const end = signal(toLocalInput(given?.end));
   const weekdays = signal(given?.cron?.split(" ").at(-1) ?? "");
   // A single permanent change is a draft with a date. The dialog only edits those that already exist as schedules.
@@ -124,7 +125,7 @@ export function newSchedule(
             type="datetime-local"
             required
             autofocus
-            min={toLocalInput(new Date().toISOString())}
+            min={earliest}
             value={start.value}
             onInput={(e) => (start.value = e.currentTarget.value)}
           />

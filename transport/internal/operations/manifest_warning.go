@@ -57,9 +57,12 @@ func describeServed(o fsm.OutOfBandWrite) string {
 	return fmt.Sprintf("flag %s serves %s", o.Flag, o.Serve)
 }
 
-// describeWriter describes what wrote a value that is newer than the manifest: a shipped experiment, a completed rollout, or else a
-// schedule.
+// describeWriter describes what wrote a value that is newer than the manifest: a start, a shipped experiment, a completed rollout, or else
+// a schedule.
 func describeWriter(env *fsm.Environment, o fsm.OutOfBandWrite) string {
+	if o.Verb == (fsm.StartRollout{}).Verb() || o.Verb == (fsm.TransitionExperiment{Move: model.ExperimentStart}).Verb() {
+		return "a rollout or an experiment started"
+	}
 	if o.Verb == (fsm.TransitionExperiment{Move: model.ExperimentShip}).Verb() {
 		// Archiving moves an experiment's revision, so the match is the one that ran last before the write.
 		var shipped *model.Experiment

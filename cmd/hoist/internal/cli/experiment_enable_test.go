@@ -133,3 +133,51 @@ func TestExperimentStart_RequestKeepsLaterScheduledLaunch(t *testing.T) {
 	mustFail(t, failure.ExitConflict, "a schedule has enabled flag", "change", "apply", id)
 	require.Equal(t, 40, countOf40UsersServedBetaOn(t))
 }
+
+func TestApply_KeepsStartThatEnabledFlag(t *testing.T) {
+	t.Parallel()
+	for name, start := range map[string]func(*testing.T){
+		"running rollout": func(t *testing.T) {
+			mustRun(t, "rollout", "start", "--enable", "-f", writeBetaPlanFile(t, tenPercentPlan))
+		},
+		"completed rollout": func(t *testing.T) {
+			mustRun(t, "rollout", "start", "--enable", "-f", writeBetaPlanFile(t, tenPercentPlan))
+			mustRun(t, "rollout", "promote", "beta", "--full", "--reason", "healthy")
+		},
+		"experiment": func(t *testing.T) {
+			mustRun(t, "metric", "put", "orders", "--event", "purchase")
+			mustRun(t, "experiment", "create", "price", "--flag", "beta", "--metric", "orders", "--split", "off,on")
+			mustRun(t, "experiment", "start", "price", "--enable")
+		},
+	} {
+		for _, variant := range []string{"off", "on"} {
+			t.Run(name+" with the default "+variant, func(t *testing.T) {
+				t.Parallel()
+				startDevServer(t)
+				file := func(fields string) string {
+					return writeTempFile(t, "flags.yaml", `flags: [{key: beta, type: boolean, default: "`+variant+`"`+fields+`}]`)
+				}
+				mustRun(t, "apply", file(""))
+				start(t)
+				served := countOf40UsersServedBetaOn(t)
+				require.NotZero(t, served)
+
+				for _, fields := range []string{"", ", description: Beta", ", description: Beta"} {
+					mustRunWithStderr(t, "is enabled since a rollout or an experiment started", "apply", file(fields))
+					require.Equal(t, served, countOf40UsersServedBetaOn(t))
+				}
+				if variant == "on" && name != "completed rollout" {
+					return // the file's default conflicts with the running release
+				}
+				// The file has the flag disabled, so its new rule must not reach users.
+				other := map[string]string{"off": "on", "on": "off"}[variant]
+				mustRun(
+					t,
+					"apply",
+					file(`, rules: [{id: r, if: [{attribute: targetingKey, operator: in, values: [user-1]}], then: "`+other+`"}]`),
+				)
+				require.Zero(t, countOf40UsersServedBetaOn(t))
+			})
+		}
+	}
+}

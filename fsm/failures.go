@@ -30,7 +30,7 @@ func (e *Environment) RepeatedFailures(after *Environment, now int64) (failures 
 		change.after, _ = after.itemByNode(node)
 		for _, o := range change.overrides {
 			id, _ := rolloutOf(o)
-			if _, existed := e.Rollout(id); !existed {
+			if earlier, existed := e.Rollout(id); !existed || earlier.Phase == model.PhaseRolledBack {
 				if r, started := after.Rollout(id); started {
 					change.started = append(change.started, candidateOf(r))
 				}
@@ -74,7 +74,7 @@ type objectChange struct {
 	key, node               string
 	before, after           *item // nil if it does not exist
 	oldOverrides, overrides []model.Override
-	started                 []string // the candidates of new rollouts; only for warnings, because a rollout is its own guard
+	started                 []string // the candidates of new and retried rollouts; only for warnings, because a rollout is its own guard
 }
 
 func (ie *itemEdit) change() objectChange {

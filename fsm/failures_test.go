@@ -43,6 +43,7 @@ func TestRepeatedFailures_KnowsRollbacks(t *testing.T) {
 		"a description": {[]fsm.Command{release}, editDescriptionCommand(t, "f", "text"), false},
 		"a disable":     {[]fsm.Command{release}, fsm.SetEnabled{Scope: dev, Key: "f"}, false},
 		"a new rollout": {nil, fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, holdAtTenPercent)}, true},
+		"a retry":       {nil, nil, true},
 		"a schedule": {nil, fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{
 			Flag: "f", Variant: "on", Base: "off", Levels: []model.Level{{At: instantAfterMinutes(10), Weight: 100_000}},
 		}}, true},
@@ -51,6 +52,9 @@ func TestRepeatedFailures_KnowsRollbacks(t *testing.T) {
 			n, rollout := nodeWithRolledBackF(t)
 			for _, command := range c.setup {
 				n.mustApply(command)
+			}
+			if name == "a retry" {
+				c.write = fsm.TransitionRollout{Scope: dev, ID: rollout, Move: model.RolloutActionRetry}
 			}
 			failures := n.repeatedFailures(c.write)
 			require.Equal(t, c.want, len(failures) == 1)

@@ -182,3 +182,27 @@ func TestGuard_DoesNotPassFlappingMetric(t *testing.T) {
 		assert.Equal(t, model.GuardInconclusive, w.guards()[0].Status)
 	})
 }
+
+func TestGuard_DoesNotRememberWriteJustAfterRescue(t *testing.T) {
+	withController(t, func(w *world) {
+		w.createFlagServingOff("unrelated")
+		w.guardAllWritesForOneMinute()
+		plan := guardPlan()
+		plan.Analysis.Background.Metrics[0].Prometheus.Query = "rate(errors[1m])"
+		w.mustApply(fsm.PutTemplate{Scope: dev, Template: &model.PlanTemplate{Key: "standard", Default: true, Plan: plan}})
+		w.writeTimeout("30s", "", 0)
+		w.holdRatio(0)
+		w.holdRatio(0.4)
+		w.mustApply(fsm.Kill{Scope: dev, Key: "unrelated"})
+
+		w.writeTimeout("20s", "", 0.2)
+		w.advanceTime(time.Minute)
+		require.Equal(t, model.GuardReverted, w.guards()[0].Status, "the kill may have ended the earlier failure")
+		assert.Contains(t, w.guards()[0].Reason, "if it has continued, repeat the write")
+
+		w.holdRatio(0.4)
+		w.writeTimeout("20s", "", 0.2)
+		w.advanceTime(time.Minute)
+		assert.Equal(t, model.GuardInconclusive, w.guards()[0].Status, "the partial repair stays")
+	})
+}

@@ -104,9 +104,15 @@ func replacesFailedWrite(env *fsm.Environment, g *model.Guard) bool {
 	})
 }
 
-// hasEvidence reports whether a reverted write is remembered as having failed. It is not if nothing is known of the time before it.
+// hasEvidence reports whether a reverted write is remembered as having failed. It is not if nothing is known of the time before it, or if
+// it may have been a partial repair of a failure that outlasted a rescue.
 func hasEvidence(g *model.Guard, m *model.GuardMetric) bool {
-	return m.Before != nil || !g.ByPolicy || m.State.Successful > 0
+	return m.State.Successful > 0 || (m.Before != nil || !g.ByPolicy) && !(hasPresumedRecovery(m) && hasImproved(m))
+}
+
+// hasPresumedRecovery reports whether a metric was failing before the write, and no later measurement shows whether a rescue ended that.
+func hasPresumedRecovery(m *model.GuardMetric) bool {
+	return m.Before != nil && m.Before.Verdict == model.VerdictUndecided
 }
 
 // HasWorsened reports whether a metric that was already failing has become clearly worse, although that does not revert the write.
@@ -131,9 +137,11 @@ func reasonOf(row Row, g *model.Guard, m *model.GuardMetric) string {
 	}
 	switch row {
 	case NewFailure:
-		if m.Before != nil && m.Before.Verdict == model.VerdictUndecided {
-			return fmt.Sprintf("%s; its earlier failure (%s) was presumed to have ended with the last kill, disable or revert",
-				reason, baselineText(m))
+		if hasPresumedRecovery(m) {
+			reason += "; its earlier failure (" + baselineText(m) + ") was presumed to have ended with the last kill, disable or revert"
+		}
+		if !hasEvidence(g, m) && hasPresumedRecovery(m) {
+			reason += "; if it has continued, repeat the write in a minute"
 		}
 	case MitigationStays:
 		return reason + "; " + before + ", and a write that turns something off or undoes a change is then not reverted"
@@ -149,6 +157,9 @@ func reasonOf(row Row, g *model.Guard, m *model.GuardMetric) string {
 		}
 		if HasWorsened(g, m) {
 			return reason + "; " + before + " and may still have been rising, so the write was not reverted"
+		}
+		if hasFailingBaseline(m) && IsNoticeablyWorse(&m.Spec, m.Before, last) {
+			return reason + "; " + before + " and is worse now, but not twice as bad, so the write was not reverted"
 		}
 		return reason + "; " + before + " and has not recovered, so the write was not reverted"
 	}

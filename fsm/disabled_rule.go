@@ -52,7 +52,7 @@ func (d *draft) checkDisabledRules(t *itemEdit) error {
 			return d.checkRuleEnabled(t, rule)
 		}
 		return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t)},
-			textf("%s controls rule %q, so the rule cannot be disabled; end that first, or kill the flag",
+			textf("%s controls rule %q, so the rule cannot be disabled; end that first",
 				strings.Replace(owner, "/", " ", 1), strings.TrimPrefix(rule, model.TargetRule)))
 	}
 	return nil

@@ -69,6 +69,10 @@ var stringMistakes = []struct {
 		why: "has a wildcard that is compared literally; use starts-with, ends-with, contains, matches or exists without it",
 	},
 	{
+		operators: patternOperators, pattern: anyOf(`%[\pL@.][^%]*%`, `%@.+`),
+		why: "has the wildcard %, which a regular expression compares literally; use ends-with or contains without it",
+	},
+	{
 		operators: anchoredOperators, pattern: anyOf(`\^\w.*`, `.*[a-z]{2}\$`, `.*\\\..*`),
 		why: "is compared literally; for a regular expression, use matches",
 	},

@@ -112,6 +112,8 @@ func parseValues(clause evaluator.Clause, text string) ([]conditionValue, error)
 		return nil, errors.New("expected an attribute, an operator and values, separated by spaces")
 	case slices.Contains(fileOnlyOperators, operator):
 		return nil, fmt.Errorf("operator %s needs further fields; use hoist flag edit", operator)
+	case strings.EqualFold(operator, "is") && strings.HasPrefix(strings.ToLower(text), "not "):
+		return nil, errors.New(`unknown operator "is not"; use != or not in`)
 	case !slices.Contains(evaluator.Operators(), operator):
 		return nil, checkClause(clause)
 	case text == "" && operator == evaluator.OpExists:
@@ -182,7 +184,8 @@ func describeAmbiguity(clause evaluator.Clause, values []conditionValue, typed s
 			return fmt.Sprintf("%.80q is read as one %s; to confirm that, put it in double quotes", v.text, kind)
 		}
 	}
-	if object, field, _ := strings.Cut(clause.Attribute, "."); field != "" && (object == "user" || object == "context") {
+	if _, field, _ := strings.Cut(clause.Attribute, "."); field != "" && clause.Operator != evaluator.OpPrerequisite &&
+		!strings.HasPrefix(clause.Attribute, "/") {
 		return fmt.Sprintf("%s is the name of one attribute here; for a top-level attribute write %s, and for a nested attribute /%s",
 			clause.Attribute, field, strings.ReplaceAll(clause.Attribute, ".", "/"))
 	}
@@ -224,7 +227,7 @@ func cutOperator(text string) (clause evaluator.Clause, rest string) {
 func adaptComparison(clause *evaluator.Clause, value string) {
 	switch operator := clause.Operator; {
 	case !slices.Contains(thresholdOperators, operator):
-	case versionPattern.MatchString(value) && (namesVersion(clause.Attribute) || strings.ContainsAny(value[:1], "vV")):
+	case isTaggedVersion(value), versionPattern.MatchString(value) && namesVersion(clause.Attribute):
 		clause.Operator = "semver-" + operator
 	case datePattern.MatchString(value) && operator == evaluator.OpLess:
 		clause.Operator = evaluator.OpBefore
@@ -250,6 +253,11 @@ func checkThreshold(clause evaluator.Clause, value string) error {
 			strings.TrimSuffix(strings.TrimRight(value, "0"), "."))
 	}
 	return nil
+}
+
+// isTaggedVersion reports whether text is a version with a leading v.
+func isTaggedVersion(text string) bool {
+	return versionPattern.MatchString(text) && strings.ContainsAny(text[:1], "vV")
 }
 
 func namesVersion(attribute string) bool {
@@ -278,7 +286,8 @@ func splitValues(list string) (values []conditionValue, err error) {
 		case plain == "":
 			return nil, errors.New("a value is empty; remove the extra comma")
 		case connectivePattern.MatchString(plain), len(values) > 0 && isComparison(plain) && !isComparison(values[0].text):
-			return nil, fmt.Errorf("use one --if for each condition; if %q is one value, put it in double quotes", plain)
+			return nil, fmt.Errorf("separate the values of one attribute with commas, and use one --if for each condition that must hold; "+
+				"if %q is one value, put it in double quotes", plain)
 		case strings.ContainsAny(plain[:1], "[({'"):
 			return nil, errors.New("separate values with commas, without brackets or single quotes; double quotes enclose a literal value")
 		default:
@@ -310,12 +319,15 @@ func setClauseValues(clause *evaluator.Clause, values []conditionValue) {
 			if m := wholeNumberPattern.FindStringSubmatch(text); m != nil && !v.isQuoted {
 				clause.Values, text = append(clause.Values, evaluator.String(text)), m[1]
 			}
+			if isTaggedVersion(text) && strings.Count(text, ".") > 1 && !v.isQuoted {
+				clause.Values, text = append(clause.Values, evaluator.String(text)), text[1:]
+			}
 			clause.Coerce = clause.Coerce || ambiguousPattern.MatchString(text)
 		case operator == evaluator.OpBefore || operator == evaluator.OpAfter:
 			if clause.Coerce = true; datePattern.MatchString(text) {
 				text += "T00:00:00Z"
 			}
-		case strings.HasPrefix(operator, "semver-") && versionPattern.MatchString(text) && strings.ContainsAny(text[:1], "vV"):
+		case strings.HasPrefix(operator, "semver-") && isTaggedVersion(text):
 			text, clause.As = text[1:], evaluator.AsTaggedVersion
 		case clause.Attribute == merge.TargetAttribute && slices.Contains(numberOperators, operator): // a targeting key is a string
 			clause.As = evaluator.AsNumber

@@ -111,7 +111,9 @@ func TestParseCondition_RejectsProbableMistakes(t *testing.T) {
 		`id in 1;2;3`:                           "not a list",
 		`email in ann@a.example bob@a.example`:  "not a list",
 		`email ends-with @a.example|@b.example`: "not a list",
-		`plan in pro or team`:                   "one --if for each",
+		`plan in pro or team`:                   "separate the values of one attribute with commas",
+		`plan is not free`:                      "use != or not in",
+		`email matches %@shop.example`:          "wildcard",
 		`plan in (pro,team)`:                    "without brackets",
 		`plan in {pro,team}`:                    "without brackets",
 		`plan = 'pro'`:                          "single quotes",
@@ -122,7 +124,6 @@ func TestParseCondition_RejectsProbableMistakes(t *testing.T) {
 		`!beta = true`:                          "begins with punctuation",
 		`plan in not free`:                      "including its operator",
 		`plan = !free`:                          "including its operator",
-		`plan is not free`:                      "is unknown",
 		`user in segment staff`:                 "use the operator segment",
 		`plan in pro, country in DE`:            "not a condition",
 		`plan=pro,country=DE`:                   "one --if for each",
@@ -160,6 +161,7 @@ func TestParseCondition_NotesPlausibleMistakes(t *testing.T) {
 		`total = 1,500`, `signup = 2024-01-01`, `email matches /acme/`, `app_version >= 3.2`, `country in DE，AT`,
 		`ios >= 17.10`, `total = 9,99`, `company = Smith, Inc.`, `plan = None`, `plan = $PLAN`, `plan = ${PLAN}`, `user in 10%`,
 		`beta = yes`, `email matches admin*`, `id matches test-*-eu`, `ios >= 17.9`, `macOS lt 10.9`, `user.plan = pro`,
+		`account.plan = pro`,
 	} {
 		t.Run(text, func(t *testing.T) {
 			_, note, err := parseCondition(text)
@@ -204,7 +206,8 @@ func TestParseCondition_SelectsIntendedUsers(t *testing.T) {
 		`plan != nil`:                             {`"pro"`, `null`},
 		`android >= 14`:                           {`14`, `9`},
 		`ratios > 1.5`:                            {`2`, `1`},
-		`service.name = cart`:                     {`"cart"`, `"shop"`},
+		`app = v3.2.0`:                            {`"3.2.0"`, `"v3.2.1"`},
+		`app != v3.2.0`:                           {`"3.2.1"`, `"3.2.0"`},
 		`beta = true`:                             {`true`, `false`},
 		`beta in True`:                            {`true`, `false`},
 		`beta = FALSE`:                            {`"FALSE"`, `true`},

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/phrase"
+	"github.com/hoistflags/hoist/internal/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/measurement"
@@ -68,7 +69,8 @@ func (rollouts Rollouts) addProbes(ctx context.Context, req Request, c rolloutSt
 				fmt.Sprintf("%s has no data: %s; check the query, unless it selects users of %s and there are none yet",
 					names[i], m.Detail, r.Candidate))
 		default:
-			out.Warnings = append(out.Warnings, fmt.Sprintf("%s does not pass now: its value is %s", names[i], m.Value))
+			out.Warnings = append(out.Warnings,
+				fmt.Sprintf("%s does not pass now: its value is %s", names[i], sentence.FormatResult(m.Value, metrics[i])))
 		}
 	}
 }

@@ -122,9 +122,10 @@ func killSwitchCommand(a *command.App, c *cobra.Command, stateCommand fsm.Comman
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 		if len(args) == 1 {
 			return writeFlag(ctx, a, n, w, args[0], flagWrite{
-				pastTense:   pastTense,
-				hidesFlag:   pastTense == "killed",
-				togglesKill: true,
+				pastTense:     pastTense,
+				hidesFlag:     pastTense == "killed",
+				togglesKill:   true,
+				singleVariant: true,
 				call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
 					return call(ctx, n, flagSelection{key: key}, o)
 				},

@@ -80,7 +80,7 @@ func undoChange(ctx context.Context, a *command.App, n *remote.Node, w *command.
 		if err := checkKillBeganAt(ctx, n, key, last.GetRevision()); err != nil {
 			return err
 		}
-		return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: "unkilled: reverted " + by, togglesKill: true,
+		return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: "unkilled: reverted " + by, togglesKill: true, singleVariant: true,
 			call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
 				return n.Flags.Unkill(ctx, &hoistv1.UnkillRequest{Environment: n.Environment, Key: key, Write: o})
 			}})
@@ -175,16 +175,23 @@ func restoreFlag(
 	if err := showRestoreDiff(a, current, target, "flag"); err != nil {
 		return err
 	}
-	return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: fmt.Sprintf("restored as of revision %d", target.GetRevision()),
-		call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
-			requireShownRevision(o, current)
-			return n.Flags.Restore(ctx, &hoistv1.RestoreRequest{
-				Environment: n.Environment,
-				Key:         key,
-				Revision:    target.GetRevision(),
-				Write:       o,
-			})
-		}})
+	return writeFlag(
+		ctx,
+		a,
+		n,
+		w,
+		key,
+		flagWrite{pastTense: fmt.Sprintf("restored as of revision %d", target.GetRevision()), singleVariant: true,
+			call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
+				requireShownRevision(o, current)
+				return n.Flags.Restore(ctx, &hoistv1.RestoreRequest{
+					Environment: n.Environment,
+					Key:         key,
+					Revision:    target.GetRevision(),
+					Write:       o,
+				})
+			}},
+	)
 }
 
 // requireShownRevision makes a restore conditional on the version whose diff was just shown, unless --if-revision names another.

@@ -31,7 +31,7 @@ func checkUndoIsIntended(
 	isKill := last.GetVerb() == (fsm.Kill{}).Verb()
 	switch {
 	case last.GetVerb() == verbGuardRevert:
-		return failure.New(anyway+", to restore the change that failed",
+		return failure.New(anyway+"  # to restore the change that failed",
 			"a guard already reverted the last change of flag %s at %s (revision %d); nothing to undo", key, at, last.GetRevision())
 	case isKill && (actor.GetKind() == model.ActorTrigger || actor.GetKind() == model.ActorSystem && last.GetOrigin() == nil):
 		if actor.GetKind() == model.ActorSystem {

@@ -60,7 +60,7 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 				before = got.GetRollout()
 			}
 		}
-		restart := fmt.Sprintf("hoist rollout abort %s -e %s%s, then retry, to start again", args[0], n.Environment, a.Target.Options)
+		restart := fmt.Sprintf("hoist rollout abort %s -e %s%s  # then retry, to start again", args[0], n.Environment, a.Target.Options)
 		response, err := command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.MoveRolloutResponse, error) {
 			return n.Rollouts.Move(ctx, &hoistv1.MoveRolloutRequest{
 				Environment: n.Environment,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -192,14 +193,30 @@ func wrapAtSemicolons(indent, text string) (lines []string) {
 }
 
 func measurementText(m *hoistv1.RolloutMeasurement) string {
-	text := m.GetValue()
+	return cmp.Or(resultsText(m), m.GetDetail()) + " " + m.GetVerdict()
+}
+
+// queryResults is a measurement or a probe.
+type queryResults interface {
+	GetValue() string
+	GetStable() string
+	GetResult() *hoistv1.MetricResult
+	GetStableResult() *hoistv1.MetricResult
+}
+
+// resultsText returns the rounded results of both cohorts. A result without a single number is shown as the provider returned it.
+func resultsText(m queryResults) string {
+	rounded := func(result *hoistv1.MetricResult, raw string) string {
+		if result == nil || result.Number == nil {
+			return raw
+		}
+		return strconv.FormatFloat(result.GetNumber(), 'g', 8, 64)
+	}
+	text := rounded(m.GetResult(), m.GetValue())
 	if m.GetStable() != "" {
-		text += " (stable " + m.GetStable() + ")"
+		text += " (stable " + rounded(m.GetStableResult(), m.GetStable()) + ")"
 	}
-	if text == "" {
-		text = m.GetDetail()
-	}
-	return text + " " + m.GetVerdict()
+	return text
 }
 
 func rolloutHistoryCommand(a *command.App) *cobra.Command {

@@ -13,7 +13,9 @@ import (
 func TestMetricLines_ShowsOnlyTheNewestDetail(t *testing.T) {
 	reason, remedy := strings.Repeat("r", 100), strings.Repeat("m", 100)
 	m := &hoistv1.RolloutMetric{Name: "errors", Phase: "Running", Successful: 1, NoData: 2, Measurements: []*hoistv1.RolloutMeasurement{
-		{Verdict: "Successful", Value: "0.1", Stable: "0.2", Detail: "first"}, {Verdict: "NoData", Detail: "second"},
+		{Verdict: "Successful", Value: "[0.09999999999999993]", Result: &hoistv1.MetricResult{Number: new(0.09999999999999993)},
+			Stable: "0.2", Detail: "first"},
+		{Verdict: "NoData", Detail: "second"},
 		{Verdict: "NoData", Detail: reason + "; " + remedy + "; end"}}}
 	require.Equal(t, []string{
 		"errors: Running, 1 successful, 0 failed, 0 inconclusive, 0 errors, 2 without data  0.1 (stable 0.2) Successful  NoData",

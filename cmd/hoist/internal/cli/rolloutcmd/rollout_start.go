@@ -168,11 +168,7 @@ func reportDryRun(a *command.App, started *hoistv1.StartRolloutResponse) error {
 	if a.Output == "table" && len(started.GetProbes()) > 0 {
 		var rows [][]string
 		for _, p := range started.GetProbes() {
-			value := cmp.Or(p.GetValue(), "-")
-			if p.GetStable() != "" {
-				value += " (stable " + p.GetStable() + ")"
-			}
-			rows = append(rows, []string{p.GetName(), p.GetVerdict(), value, p.GetQuery()})
+			rows = append(rows, []string{p.GetName(), p.GetVerdict(), cmp.Or(resultsText(p), "-"), p.GetQuery()})
 		}
 		output.Table(a.Stdout, []string{"NAME", "VERDICT", "VALUE", "QUERY"}, rows)
 	}

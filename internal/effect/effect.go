@@ -127,8 +127,7 @@ func Describe(state *fsm.State, write *fsm.WriteEffect, options Options) *Effect
 			f.Events = write.Events(a.Key)
 		}
 		if len(f.Routes) > 0 {
-			f.notes = append(f.notes, fmt.Sprintf("This also applies to the traffic of %s %s.",
-				plural(len(f.Routes), "route", "routes"), quoteList(f.Routes, "and")))
+			f.notes = append(f.notes, routeNote(write, a.Key, f.Routes))
 		}
 		f.Sentence = joinSentences(slices.Concat([]string{format.sentences(f.Rows)}, f.notes, found.notes, found.gaps))
 		e.Flags, shared, gaps = append(e.Flags, f), append(shared, found.notes...), append(gaps, found.gaps...)
@@ -223,3 +222,14 @@ func (f *Flag) fold() {
 func (f *Flag) Line() string { return flagSubject(f.Key) + f.Sentence }
 
 func flagSubject(key string) string { return phrase.FlagSubject + quote(key) + ": " }
+
+// routeNote states how the effect on a flag concerns the routes that follow it.
+func routeNote(write *fsm.WriteEffect, key string, routes []string) string {
+	traffic := fmt.Sprintf("traffic of %s %s", plural(len(routes), "route", "routes"), quoteList(routes, "and"))
+	for _, view := range []*fsm.EnvironmentView{write.Before, write.After} {
+		if f := view.Flag(key).Definition; f != nil && f.Enabled && len(f.Rules) > 0 {
+			return "The " + traffic + " follows the flag, but ignores its targets and rules."
+		}
+	}
+	return "This also applies to the " + traffic + "."
+}

@@ -24,6 +24,9 @@ func TestDescribe_NamesRoutes(t *testing.T) {
 		newCase("a route is added", rerouted, putF("off"), putRouteCommand("shop", "f")),
 		newCase("a route follows the flag", "Everyone gets `on` instead of `off`. This also applies to the traffic of route `shop`.",
 			putF("off"), putRouteCommand("shop", "f"), putF("on")),
+		newCase("a route ignores a rule", "Users whose `plan` is `pro` get `on` instead of `off`. "+
+			"The traffic of route `shop` follows the flag, but ignores its targets and rules.",
+			putF("off"), putRouteCommand("shop", "f"), putF("off", ruleJSON("pro", "on", isPro))),
 		newCase(
 			"two routes follow the flag",
 			"Everyone gets `on` instead of `off`. This also applies to the traffic of routes `cart` and `shop`.",

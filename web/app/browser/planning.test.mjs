@@ -4,6 +4,7 @@ import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
 import { chooseAction, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
+import { modes } from "./write-modes.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
 const targets = (...values) => [{ id: "targets-on", if: [{ attribute: "targetingKey", operator: "in", values }], then: { variant: "on" } }];
@@ -71,6 +72,41 @@ testInEachMode("targets: one write covers a target and its end date", async (_, 
   await button(page, "Delete the end date of acme").click();
   await save(page, "trial");
   assert.deepEqual(await served("acme"), ["on", "on"]);
+});
+
+test("list: the effect on a selection names the only flag that changes", async (t) => {
+  const page = await open(t, "");
+  for (const key of ["trial", "banner"]) {
+    await page.getByRole("checkbox", { name: `Select ${key}` }).check();
+  }
+  await button(page, "Turn on").click();
+  await page.locator(".dialog .effect", { hasText: /^Flag banner: Everyone gets on/ }).waitFor();
+});
+
+test("review: is loud if the request releases to everyone, and quiet for a target", async (t) => {
+  for (const [edit, isLoud] of [
+    [{ default: { variant: "on" } }, true],
+    [{ rules: targets("globex", "acme") }, false],
+  ]) {
+    const own = await startDevServer(definitions);
+    t.after(own.stop);
+    const author = await modes.find((mode) => mode.protected).configure(own);
+    const request = { environment: "dev", flag: { ...definitions.flags.at(-1), ...edit }, write: { changeTitle: "Edit trial" } };
+    const { receipt } = await own.call("FlagService/Put", request, author);
+    const { page } = await visit(t, browser, own.url, own.admin, `?env=dev&review=${receipt.changeId}`);
+    assert.equal(await button(page, "Approve and apply").getAttribute("class"), isLoud ? "btn risky" : "btn primary");
+    assert.equal(await page.getByText("This request will release to everyone.").count(), Number(isLoud));
+    await assertAccessible(page);
+  }
+});
+
+test("restore: warns that a target returns without an end date", async (t) => {
+  const own = await startDevServer(definitions);
+  t.after(own.stop);
+  await own.call("FlagService/Put", { environment: "dev", flag: { ...definitions.flags.at(-1), rules: [] } });
+  const { page } = await visit(t, browser, own.url, own.admin, "?env=dev&flag=trial&tab=history");
+  await button(page, "Restore").click();
+  await page.getByText("This adds 1 target without an end date.").waitFor();
 });
 
 testInEachMode("list: turns a selection on in one write", async (_, { hoist, mode, open, waitUntilApplied }) => {

@@ -131,7 +131,10 @@ test("schedule: a partly typed start survives the next minute", async (t) => {
   const page = await open(t, "flag=dated");
   await button(page, "Schedule a change").click();
   const start = page.getByRole("dialog").getByLabel("From");
-  await start.pressSequentially("03012099");
+  await start.focus();
+  for (const key of "03012099") {
+    await page.keyboard.press(key);
+  }
   await page.clock.setFixedTime(Date.now() + 120_000);
   await waitForPolls(page);
   for (const key of ["ArrowRight", ..."0600A"]) {

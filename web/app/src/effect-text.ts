@@ -26,6 +26,9 @@ export function rowSentence(row: EffectRowJson, namesFlag: boolean): string {
 export const namesFlag = ({ flags = [] }: EffectJson, rows: EffectRowJson[]): boolean =>
   !flags[0]?.events?.length || rows.some((row) => row.flag !== flags[0]?.key);
 
+/** withFlagNames returns an effect whose rows all name their flag, for a write of several flags of which only one may change a result. */
+export const withFlagNames = (effect: EffectJson): EffectJson => ({ ...effect, flags: [] });
+
 /** rowTable returns rows as a table. It leaves out the columns that would be empty. */
 export function rowTable(rows: EffectRowJson[], withFlag: boolean, withDetails: boolean): string[][] {
   const all: [header: string, empty: string, cell: (row: EffectRowJson) => string | undefined][] = [

@@ -79,7 +79,7 @@ export function kill(env: string, key: string): void {
 }
 
 /** editedDuringKill returns the state of a killed flag if its definition is newer than its kill. */
-function editedDuringKill(env: string, key: string): FlagStateJson | undefined {
+export function editedDuringKill(env: string, key: string): FlagStateJson | undefined {
   const state = flags.value.get(env)?.get(key);
   const killedAt = state?.exposures?.find((x) => x.owner === "kill")?.revision;
   return killedAt && Number(state.revision) > Number(killedAt) ? state : undefined;

@@ -1,6 +1,7 @@
 // The dialogs that switch, tag and promote the selected flags of the flag list.
 import { signal } from "@preact/signals";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
+import { withFlagNames } from "../effect-text";
 import { counted } from "../format";
 import { policyOf } from "../inbox";
 import { Fact } from "../parts/basics";
@@ -35,8 +36,9 @@ export function switchFlags(env: string, selected: string[], enabled: boolean, d
   const warnings = signal<ProblemJson[]>([]);
   const preview = async () => {
     const written = await dryRunAt(startOf(later.value), "FlagService/SetEnabled", request);
-    warnings.value = warningsOf(written.receipt);
-    return written;
+    const { receipt } = written;
+    warnings.value = warningsOf(receipt);
+    return receipt?.effect && keys.length > 1 ? { ...written, receipt: { ...receipt, effect: withFlagNames(receipt.effect) } } : written;
   };
   const states = keys.flatMap((key) => flags.value.get(env)?.get(key) ?? []);
   const risk = () => states.map((state) => riskOf(state, { ...state.flag, enabled }, warnings.value)).find(Boolean);

@@ -115,7 +115,7 @@ export function Impact({ flag, answer, proposed }: Props) {
         <span>
           {people === 1 ? "of 1 recent user" : `of the last ${count(people)} users`} {shown === 1 && people === 1 ? "gets" : "get"} a
           different result
-          {changedLater !== undefined && ` later, and ${count(changed)} at once`}
+          {shown !== changed && ` later, and ${count(changed)} at once`}
         </span>
       </div>
       <Coverage flag={flag} answer={answer} />

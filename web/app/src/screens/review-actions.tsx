@@ -235,12 +235,14 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
 interface Props {
   change: ChangeJson;
   promotion?: PromotionJson;
+  /** The request gives many users something new, so approving and applying are loud. */
+  risky: boolean;
   /** Set if the diff has changed since the screen was opened. Approving and applying are not offered until it is called. */
   acknowledge?: () => void;
   done: () => void;
 }
 
-export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
+export function ReviewActions({ change, promotion, risky, acknowledge, done }: Props) {
   const [comment, setComment] = useState("");
   const [error, setError] = useState("");
   const [busy, setBusy] = useState("");
@@ -263,7 +265,7 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
       setBusy("");
       done();
     };
-    return { verb: `change.${move}`, label, isNextStep: true, run: () => busy || void run() };
+    return { verb: `change.${move}`, label, isNextStep: true, isRisky: risky && move !== "validate", run: () => busy || void run() };
   };
   const objection = (move: "request-changes" | "reject", label: string) =>
     allows(change, move) &&

@@ -7,6 +7,7 @@ import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
 import { href, navigate, query, screen } from "../address";
 import { proposedRollout } from "../change-forms";
 import { decodeRecord } from "../diff";
+import { withFlagNames } from "../effect-text";
 import { counted } from "../format";
 import { useLoaded } from "../loaded";
 import { formatInstant } from "../local-time";
@@ -15,9 +16,9 @@ import { LoadState } from "../parts/load-state";
 import { missingRole } from "../permissions";
 import { describeWarning, warningsOf } from "../problems";
 import { allows, promotionAsChange, samePerson, startsLater, withTitle } from "../review-status";
-import { failedBefore } from "../risk";
-import { currentEnv, latestRevision, loadReviews, self } from "../store";
-import { AfterUnkill } from "../switch";
+import { failedBefore, riskOf } from "../risk";
+import { currentEnv, flags, latestRevision, loadReviews, self } from "../store";
+import { AfterUnkill, editedDuringKill } from "../switch";
 import { ItemList } from "./differences";
 import { Effect, FailedBefore } from "./effect";
 import { Impact, useImpact } from "./impact";
@@ -139,6 +140,22 @@ function StartTime({ change }: { change: ChangeJson }) {
   );
 }
 
+/** releaseRisk returns riskOf for the first flag that a request releases by an edit or an unkill. */
+function releaseRisk({ items = [], environment: env = "" }: ChangeJson): string | undefined {
+  const risks = items.map(({ kind, key = "", verb, before, after }) => {
+    const state = flags.value.get(env)?.get(key);
+    if (verb === "flag.unkill") {
+      return riskOf({ status: "off" }, editedDuringKill(env, key)?.flag ?? {});
+    }
+    if (kind !== "flag" || state?.killed) {
+      return undefined;
+    }
+    const flag = decodeRecord<FlagJson>(before);
+    return riskOf({ flag, status: flag?.enabled ? "on" : "off" }, decodeRecord<FlagJson>(after) ?? {});
+  });
+  return risks.find(Boolean);
+}
+
 function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; promotion?: PromotionJson; reload: () => void }) {
   // The screen follows edits by the author. An approver must notice that before approving the new diff.
   const [readHash, setReadHash] = useState(change.diffHash);
@@ -161,6 +178,8 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
           .map((w) => ({ text: describeWarning(w), severity: "warning" })),
       ]
     : [];
+  const risk = open && change.kind !== "review" ? releaseRisk(change) : undefined;
+  const endsKill = items.some((item) => item.verb === "flag.unkill"); // AfterUnkill then states the risk
   const direction = promotion ? `from ${promotion.sourceEnvironment} to` : "in";
   return (
     <>
@@ -178,7 +197,15 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
       <div class="split">
         <section class="stack" aria-labelledby="what">
           <FailedBefore warnings={failures} />
-          {change.effect && <Effect effect={change.effect} />}
+          {change.effect && (
+            <Effect effect={items.filter((item) => item.kind === "flag").length > 1 ? withFlagNames(change.effect) : change.effect} />
+          )}
+          {risk && !endsKill && (
+            <p class="note loud">
+              <Icon name="warn" />
+              <b>This request will {risk.toLowerCase()}.</b>
+            </p>
+          )}
           {open && <StartTime change={change} />}
           {open &&
             items.map(
@@ -196,12 +223,13 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
           )}
           {open && promotion?.keepSegments && <KeptSegments promotion={promotion} />}
           <ChangedItems change={change} />
-          <AffectedUsers key={change.diffHash} change={change} />
+          <AffectedUsers key={`${change.diffHash} ${change.effect?.summary}`} change={change} />
         </section>
         <aside class="stack sticky" aria-labelledby="decide">
           <ReviewActions
             change={change}
             promotion={promotion}
+            risky={Boolean(risk) || failures.length > 0}
             acknowledge={edited ? () => setReadHash(change.diffHash) : undefined}
             done={reload}
           />

@@ -7,7 +7,7 @@ import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
 import { proposalFor } from "../change-draft";
 import type { EditedRequest } from "../draft";
 import { useLoaded } from "../loaded";
-import { formatInstant, localZone, toLocalInput } from "../local-time";
+import { localZone, toLocalInput } from "../local-time";
 import type { StoredSchedule } from "../schedule-text";
 import { shares } from "../served";
 import { ActionButton } from "../parts/act";
@@ -169,7 +169,7 @@ export function newSchedule(
     },
     act: async () => {
       const [[words], schedule] = [chosen(), buildSchedule()];
-      const title = `${flag.key}: ${words} from ${formatInstant(schedule.start ?? "")}`;
+      const title = `${flag.key}: ${words} on a schedule`;
       created ??= await write("ScheduleService/Create", { schedule }, await proposalFor(request, title, true));
       const { receipt } = created;
       if (replaces) {

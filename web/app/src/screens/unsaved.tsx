@@ -44,7 +44,9 @@ export async function save(env: string, key: string): Promise<void> {
   const flag = finalizeDraft(draft);
   const comment = draft.comment?.trim() ?? "";
   const hasGeneratedTitle = draft.request?.whole && draft.request.title.startsWith(`${key}: `); // it lists the earlier changes
-  const generated = `${key}: ${[...summarizeDiff("flag", draft.base.flag, flag), ...describeEnds(draft)].join("; ")}`;
+  // A title is stored, so it has no time, which would be in the author's zone.
+  const ends = editedEnds(draft).map((end) => `${end.key} has ${end.at ? "an" : "no"} end date`);
+  const generated = `${key}: ${[...summarizeDiff("flag", draft.base.flag, flag), ...ends].join("; ")}`;
   keepDraft(env, key, { ...draft, problems: [], error: undefined });
   try {
     await rejectMistakes(() => dryRun("FlagService/Put", { environment: env, flag }), flag.rules, draft.base.flag?.rules);

@@ -392,7 +392,7 @@ bench: build ## Run the benchmarks (BENCH=pattern, PKG=./folder), then the serve
 	$(BIN) bench apply
 	$(BIN) bench promote
 
-benchdocs: build ## Measure and write the tables of docs/reference/benchmarks.md (ONLY=ofrep,baselines,baselines/grpc,… for some of them)
+benchdocs: build ## Measure and write the tables of docs/reference/benchmarks.md and bench/README.md (ONLY=ofrep,baselines,baselines/grpc,… for some of them)
 	cd bench && $(GO) run ./tables -hoist ../$(BIN) -doc ../docs/reference/benchmarks.md -only '$(ONLY)'
 
 .PHONY: bench-pauses
@@ -422,7 +422,7 @@ sizing: build ## Measure large installations and write the table of docs/operati
 	cd bench && $(GO) run ./tables -hoist ../$(BIN) -doc ../docs/operations/sizing.md
 
 .PHONY: stats-sim
-stats-sim: ## Simulate experiments and rollouts with irregular arrivals; write false alarms, coverage and power into docs/reference/benchmarks.md
+stats-sim: ## Simulate experiments and rollouts with irregular arrivals; write false alarms, coverage and power into the benchmark pages
 	cd bench && $(GO) run ./tables -doc ../docs/reference/benchmarks.md -only verdicts
 	@sed -n '/begin verdicts/,/end verdicts/p' docs/reference/benchmarks.md | grep '^|'
 

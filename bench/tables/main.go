@@ -1,5 +1,6 @@
 // Command tables measures and writes the tables of docs/reference/benchmarks.md and docs/operations/sizing.md: what stands between <!--
-// begin NAME --> and <!-- end NAME --> is replaced by what this machine gives now.
+// begin NAME --> and <!-- end NAME --> is replaced by what this machine gives now. The tables of bench/README.md are written together with
+// those of benchmarks.md.
 //
 //	cd bench && go run ./tables -hoist ../bin/hoist -doc ../docs/reference/benchmarks.md
 //	cd bench && go run ./tables -hoist ../bin/hoist -doc ../docs/reference/benchmarks.md -only evaluators,bulk,baselines/grpc
@@ -12,6 +13,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"slices"
@@ -75,7 +77,7 @@ func run(hoist, doc, only string) error {
 		if only != "" && !slices.Contains(names, s.name) {
 			continue
 		}
-		if only == "" && !bytes.Contains(page, []byte("<!-- begin "+s.name+" -->")) { // it belongs to another page
+		if _, err := findPage(doc, s.name); only == "" && errors.Is(err, errNoMarks) { // it belongs to another page
 			continue
 		}
 		fmt.Fprintln(os.Stderr, s.name, "…")
@@ -83,15 +85,58 @@ func run(hoist, doc, only string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
-		if page, err = replace(page, s.name, text+"\n"+measuredOn()+"\n"); err != nil {
-			return err
-		}
-		if err := os.WriteFile(doc, page, 0o644); err != nil {
+		if err := writeSection(doc, s.name, text); err != nil {
 			return err
 		}
 	}
 	allGoals := slices.Contains(names, "baselines") || only == "" && bytes.Contains(page, []byte("<!-- begin baselines -->"))
 	return writeGoals(hoist, doc, func(group string) bool { return allGoals || slices.Contains(names, "baselines/"+group) })
+}
+
+// furtherFigures is the page with the tables that benchmarks.md omits, relative to that file's folder.
+const furtherFigures = "../../bench/README.md"
+
+var errNoMarks = errors.New("marks not found")
+
+// findPage returns the path of the page that has the marks of a section: doc, or for benchmarks.md also furtherFigures.
+func findPage(doc, name string) (string, error) {
+	paths := []string{doc}
+	if filepath.Base(doc) == "benchmarks.md" {
+		paths = append(paths, filepath.Join(filepath.Dir(doc), furtherFigures))
+	}
+	for _, path := range paths {
+		page, err := os.ReadFile(path)
+		if err != nil {
+			return "", err
+		}
+		if bytes.Contains(page, []byte("<!-- begin "+name+" -->")) {
+			return path, nil
+		}
+	}
+	return "", fmt.Errorf("section %q: %w in %s", name, errNoMarks, strings.Join(paths, " or "))
+}
+
+// writeSection writes the text of a section, with the date and the hardware, to the page that has its marks. Of the section "verdicts",
+// all tables but the first go between the marks "power".
+func writeSection(doc, name, text string) error {
+	if first, others, ok := strings.Cut(text, "\n\n"); ok && name == "verdicts" {
+		if err := writeSection(doc, "power", others); err != nil {
+			return err
+		}
+		text = first + "\n"
+	}
+	path, err := findPage(doc, name)
+	if err != nil {
+		return err
+	}
+	page, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	if page, err = replace(page, name, text+"\n"+measuredOn()+"\n"); err != nil {
+		return err
+	}
+	return os.WriteFile(path, page, 0o644)
 }
 
 // checkNames rejects a name that selects nothing.

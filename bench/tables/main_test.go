@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -27,6 +29,43 @@ func TestReplace_ChangesOnlyMarkedBlocks(t *testing.T) {
 	}
 	if _, err := replace([]byte("a"), "x", ""); err == nil {
 		t.Fatal("a page without marks was taken")
+	}
+}
+
+func TestFindPage_FindsEverySectionOnOnePage(t *testing.T) {
+	for _, s := range append(sections(), section{name: "power"}) {
+		_, benchmarksErr := findPage("../../docs/reference/benchmarks.md", s.name)
+		_, sizingErr := findPage("../../docs/operations/sizing.md", s.name)
+		if (benchmarksErr == nil) == (sizingErr == nil) {
+			t.Errorf("%s: benchmarks: %v; sizing: %v", s.name, benchmarksErr, sizingErr)
+		}
+	}
+}
+
+func TestWriteSection_DividesVerdictsBetweenPages(t *testing.T) {
+	doc := filepath.Join(t.TempDir(), "docs/reference/benchmarks.md")
+	pages := []struct{ path, name, want string }{
+		{doc, "verdicts", "| a |\n"},
+		{filepath.Join(filepath.Dir(doc), furtherFigures), "power", "| b |\n\n| c |\n"},
+	}
+	marked := func(name, text string) string {
+		return "<!-- begin " + name + " -->\n" + text + "<!-- end " + name + " -->\n"
+	}
+	for _, p := range pages {
+		if err := os.MkdirAll(filepath.Dir(p.path), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(p.path, []byte(marked(p.name, "old\n")), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := writeSection(doc, "verdicts", "| a |\n\n| b |\n\n| c |\n"); err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range pages {
+		if got, err := os.ReadFile(p.path); err != nil || string(got) != marked(p.name, p.want+"\n"+measuredOn()+"\n") {
+			t.Errorf("%s: %v, got\n%s", p.name, err, got)
+		}
 	}
 }
 

@@ -83,21 +83,34 @@ test("list: the effect on a selection names the only flag that changes", async (
   await page.locator(".dialog .effect", { hasText: /^Flag banner: Everyone gets on/ }).waitFor();
 });
 
-test("review: is loud if the request releases to everyone, and quiet for a target", async (t) => {
-  for (const [edit, isLoud] of [
-    [{ default: { variant: "on" } }, true],
-    [{ rules: targets("globex", "acme") }, false],
-  ]) {
-    const own = await startDevServer(definitions);
-    t.after(own.stop);
-    const author = await modes.find((mode) => mode.protected).configure(own);
-    const request = { environment: "dev", flag: { ...definitions.flags.at(-1), ...edit }, write: { changeTitle: "Edit trial" } };
-    const { receipt } = await own.call("FlagService/Put", request, author);
-    const { page } = await visit(t, browser, own.url, own.admin, `?env=dev&review=${receipt.changeId}`);
-    assert.equal(await button(page, "Approve and apply").getAttribute("class"), isLoud ? "btn risky" : "btn primary");
+test("review: is loud if the request releases to everyone, also after a merge or on a schedule", async (t) => {
+  const own = await startDevServer(definitions);
+  t.after(own.stop);
+  const trial = definitions.flags.at(-1);
+  await own.call("FlagService/Put", { environment: "dev", flag: { ...trial, key: "pilot", enabled: false } });
+  const author = await modes.find((mode) => mode.protected).configure(own);
+  const propose = async (procedure, request) =>
+    (await own.call(procedure, { ...request, write: { changeTitle: "A request" } }, author)).receipt.changeId;
+  const edit = (fields) => propose("FlagService/Put", { environment: "dev", flag: { ...trial, ...fields } });
+  const { page } = await visit(t, browser, own.url, own.admin, "?env=dev");
+  const assertLoud = async (id, isLoud) => {
+    await page.goto(`${own.url}/ui/?env=dev&review=${id}`);
+    await page.locator(isLoud ? ".btn.risky" : ".btn.primary", { hasText: "Approve and apply" }).waitFor();
     assert.equal(await page.getByText("This request will release to everyone.").count(), Number(isLoud));
     await assertAccessible(page);
+  };
+  await assertLoud(await edit({ default: { variant: "on" } }), true);
+  await assertLoud(await edit({ rules: targets("globex", "acme") }), false);
+  const schedule = { environment: "dev", flag: "sale", action: "ENABLE", start: "2099-01-05T00:00:00Z", end: "2099-01-12T00:00:00Z" };
+  await assertLoud(await propose("ScheduleService/Create", { schedule }), true);
+
+  const enable = await edit({ key: "pilot" });
+  await assertLoud(enable, false);
+  const id = await edit({ key: "pilot", enabled: false, default: { variant: "on" } });
+  for (const move of ["approve", "apply"]) {
+    await own.call("ChangeService/Move", { id, move });
   }
+  await assertLoud(enable, true);
 });
 
 test("restore: warns that a target returns without an end date", async (t) => {

@@ -1,6 +1,7 @@
 // Decides whether a write is dangerous. Its bar or dialog is then loud, and its button names the result.
 import type { ProblemJson } from "./api/hoist/v1/common_pb";
 import type { FlagJson, FlagStateJson } from "./api/hoist/v1/flag_pb";
+import type { ScheduleJson } from "./api/hoist/v1/schedule_pb";
 
 /** failedBefore returns the warnings that a write would serve a result that has failed a guard or a rollout. */
 export const failedBefore = (warnings: ProblemJson[] = []): ProblemJson[] => warnings.filter((w) => w.code === "failed-before");
@@ -25,6 +26,12 @@ export function riskOf(state: FlagStateJson, flag: FlagJson, warnings?: ProblemJ
   }
   const hasExceptions = flag.prerequisites?.length || flag.rules?.some((r) => !r.disabled && r.then?.variant !== flag.default?.variant);
   return hasExceptions ? "Release to all other users" : "Release to everyone";
+}
+
+/** scheduleRisk is riskOf for the edit that a schedule makes to a flag. */
+export function scheduleRisk(flag: FlagJson, { action, targetValue, rule }: ScheduleJson, warnings?: ProblemJson[]): string | undefined {
+  const edit = action === "SET_VALUE" && !rule ? { default: { variant: targetValue as string } } : { enabled: action === "ENABLE" };
+  return riskOf({ flag, status: flag.enabled ? "on" : "off" }, { ...flag, ...edit }, warnings);
 }
 
 /** actionLabel returns the label of the button that applies or proposes a write. harmless is its label if there is no risk. */

@@ -1,12 +1,13 @@
 // The screen of one change request or promotion: its diff, its impact and its activity.
 import { useEffect, useState } from "preact/hooks";
 import { api } from "../api";
-import type { ChangeEventJson, ChangeJson } from "../api/hoist/v1/change_pb";
+import type { ChangedItemJson, ChangeEventJson, ChangeJson } from "../api/hoist/v1/change_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
 import { href, navigate, query, screen } from "../address";
-import { proposedRollout } from "../change-forms";
+import { proposedRollout, scheduleOf } from "../change-forms";
 import { decodeRecord } from "../diff";
+import { same } from "../draft";
 import { withFlagNames } from "../effect-text";
 import { counted } from "../format";
 import { useLoaded } from "../loaded";
@@ -16,7 +17,7 @@ import { LoadState } from "../parts/load-state";
 import { missingRole } from "../permissions";
 import { describeWarning, warningsOf } from "../problems";
 import { allows, promotionAsChange, samePerson, startsLater, withTitle } from "../review-status";
-import { failedBefore, riskOf } from "../risk";
+import { failedBefore, riskOf, scheduleRisk } from "../risk";
 import { currentEnv, flags, latestRevision, loadReviews, self } from "../store";
 import { AfterUnkill, editedDuringKill } from "../switch";
 import { ItemList } from "./differences";
@@ -140,20 +141,24 @@ function StartTime({ change }: { change: ChangeJson }) {
   );
 }
 
-/** releaseRisk returns riskOf for the first flag that a request releases by an edit or an unkill. */
-function releaseRisk({ items = [], environment: env = "" }: ChangeJson): string | undefined {
-  const risks = items.map(({ kind, key = "", verb, before, after }) => {
-    const state = flags.value.get(env)?.get(key);
-    if (verb === "flag.unkill") {
-      return riskOf({ status: "off" }, editedDuringKill(env, key)?.flag ?? {});
-    }
-    if (kind !== "flag" || state?.killed) {
-      return undefined;
-    }
-    const flag = decodeRecord<FlagJson>(before);
-    return riskOf({ flag, status: flag?.enabled ? "on" : "off" }, decodeRecord<FlagJson>(after) ?? {});
-  });
-  return risks.find(Boolean);
+/** itemRisk returns riskOf for one item of a request. An edit is applied to the flag as it is now, because the server merges it too. */
+function itemRisk(env: string, item: ChangedItemJson): string | undefined {
+  const schedule = scheduleOf(item);
+  const key = schedule?.flag ?? item.key ?? "";
+  const state = flags.value.get(env)?.get(key);
+  if (item.verb === "flag.unkill") {
+    return riskOf({ status: "off" }, editedDuringKill(env, key)?.flag ?? {});
+  }
+  if (schedule) {
+    return scheduleRisk(state?.flag ?? {}, schedule);
+  }
+  const [before = {}, after] = [item.before, item.after].map((record) => decodeRecord<FlagJson>(record));
+  if (item.kind !== "flag" || !after) {
+    return undefined;
+  }
+  const fields = Object.keys({ ...before, ...after }) as (keyof FlagJson)[];
+  const edited = fields.filter((field) => !same(before[field], after[field])).map((field) => [field, after[field]] as const);
+  return riskOf(state ?? { status: "off" }, { ...state?.flag, ...Object.fromEntries(edited) });
 }
 
 function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; promotion?: PromotionJson; reload: () => void }) {
@@ -178,7 +183,7 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
           .map((w) => ({ text: describeWarning(w), severity: "warning" })),
       ]
     : [];
-  const risk = open && change.kind !== "review" ? releaseRisk(change) : undefined;
+  const risk = open && change.kind !== "review" ? items.map((item) => itemRisk(change.environment ?? "", item)).find(Boolean) : undefined;
   const endsKill = items.some((item) => item.verb === "flag.unkill"); // AfterUnkill then states the risk
   const direction = promotion ? `from ${promotion.sourceEnvironment} to` : "in";
   return (

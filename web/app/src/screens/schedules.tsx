@@ -7,7 +7,7 @@ import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
 import { proposalFor } from "../change-draft";
 import type { EditedRequest } from "../draft";
 import { useLoaded } from "../loaded";
-import { localZone, toLocalInput } from "../local-time";
+import { formatInstant, localZone, toLocalInput } from "../local-time";
 import type { StoredSchedule } from "../schedule-text";
 import { shares } from "../served";
 import { ActionButton } from "../parts/act";
@@ -18,7 +18,7 @@ import { ErrorMessage } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
 import { describeSchedule } from "../planned";
 import { warningsOf } from "../problems";
-import { actionLabel, riskOf } from "../risk";
+import { actionLabel, scheduleRisk } from "../risk";
 import { environment } from "../store";
 import { dryRun, isProtected, reportWrite, showProposal, write, type Written } from "../write";
 import { EditedRequestNote } from "./edited-request";
@@ -91,11 +91,7 @@ export function newSchedule(
     warnings.value = warningsOf(written.receipt);
     return written;
   };
-  const risk = () => {
-    const { action, targetValue } = chosen()[1];
-    const edit = action === "SET_VALUE" ? { default: { variant: targetValue as string } } : { enabled: action === "ENABLE" };
-    return riskOf({ flag, status: flag.enabled ? "on" : "off" }, { ...flag, ...edit }, warnings.value);
-  };
+  const risk = () => scheduleRisk(flag, chosen()[1], warnings.value);
   const needsTwoEdits = flag.kind !== "config" && !flag.enabled && !flag.rules?.length && flag.default?.variant === flag.off;
   let created: Written | undefined;
   openDialog({
@@ -169,7 +165,7 @@ export function newSchedule(
     },
     act: async () => {
       const [[words], schedule] = [chosen(), buildSchedule()];
-      const title = `${flag.key}: ${words} on a schedule`;
+      const title = `${flag.key}: ${words} from ${formatInstant(schedule.start ?? "")}`;
       created ??= await write("ScheduleService/Create", { schedule }, await proposalFor(request, title, true));
       const { receipt } = created;
       if (replaces) {

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-BWLH7IPV.js";import"./chunk-VOMQJJIK.js";import"./chunk-X4WEJ3Z7.js";import"./chunk-UVYZHRAU.js";import"./chunk-BXGJXAZQ.js";import"./chunk-V5C4VRDI.js";import"./chunk-AFEYQDYV.js";import"./chunk-47TBAIGC.js";export{b as Checklist,a as NewFlagButton};

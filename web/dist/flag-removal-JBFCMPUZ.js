@@ -1,1 +1,0 @@
-import{a}from"./chunk-HDXOXM5C.js";import"./chunk-I6WPCWW3.js";import"./chunk-KPXGEEOG.js";import"./chunk-XL6W6LIW.js";import"./chunk-NZ6CD7WM.js";import"./chunk-KY5AE3SU.js";import"./chunk-V5C4VRDI.js";import"./chunk-AFEYQDYV.js";import"./chunk-47TBAIGC.js";export{a as removeFlags};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-5GNV37SY.js";import"./chunk-CZZ447XD.js";import"./chunk-X4WEJ3Z7.js";import"./chunk-WK32ORJE.js";import"./chunk-URFLXZ44.js";import"./chunk-U6Z2MLS3.js";import"./chunk-BXGJXAZQ.js";import"./chunk-V5C4VRDI.js";import"./chunk-AFEYQDYV.js";import"./chunk-47TBAIGC.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

@@ -195,10 +195,14 @@ func TestGuard_DoesNotRememberWriteJustAfterRescue(t *testing.T) {
 		w.holdRatio(0.4)
 		w.mustApply(fsm.Kill{Scope: dev, Key: "unrelated"})
 
-		w.writeTimeout("20s", "", 0.2)
-		w.advanceTime(time.Minute)
-		require.Equal(t, model.GuardReverted, w.guards()[0].Status, "the kill may have ended the earlier failure")
-		assert.Contains(t, w.guards()[0].Reason, "if it has continued, repeat the write")
+		for attempt := range 2 { // the second follows the revert of the first
+			w.writeTimeout("20s", "", 0.2)
+			for w.guards()[0].Status == model.GuardRunning {
+				w.advanceTime(time.Second)
+			}
+			require.Equal(t, model.GuardReverted, w.guards()[0].Status, "a rescue may have ended the failure before attempt %d", attempt)
+			assert.Contains(t, w.guards()[0].Reason, "if it has continued, repeat the write")
+		}
 
 		w.holdRatio(0.4)
 		w.writeTimeout("20s", "", 0.2)

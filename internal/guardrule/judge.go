@@ -107,7 +107,8 @@ func replacesFailedWrite(env *fsm.Environment, g *model.Guard) bool {
 // hasEvidence reports whether a reverted write is remembered as having failed. It is not if nothing is known of the time before it, or if
 // it may have been a partial repair of a failure that outlasted a rescue.
 func hasEvidence(g *model.Guard, m *model.GuardMetric) bool {
-	return m.State.Successful > 0 || (m.Before != nil || !g.ByPolicy) && !(hasPresumedRecovery(m) && hasImproved(m))
+	mayBeRepair := hasPresumedRecovery(m) && g.Suspect == "" && !IsNoticeablyWorse(&m.Spec, m.Before, m.State.Newest())
+	return m.State.Successful > 0 || (m.Before != nil || !g.ByPolicy) && !mayBeRepair
 }
 
 // hasPresumedRecovery reports whether a metric was failing before the write, and no later measurement shows whether a rescue ended that.

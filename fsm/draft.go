@@ -282,7 +282,6 @@ type itemEdit struct {
 	oldOverrides    []model.Override   // overrides before the command
 	overrides       []model.Override   // overrides after the command
 	verb            string             // audit verb of the last definition change
-	startVerb       string             // verb of the command that has started a rollout or an experiment of the flag
 	overrideVerb    string             // audit verb of the last override change
 	reason          string             // reason given for that override change
 	flag            *evaluator.Flag    // now, decoded lazily

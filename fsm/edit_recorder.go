@@ -231,7 +231,7 @@ func (r editRecorder) extendHistory(t *itemEdit) []*itemVersion {
 			Revision: r.state.index,
 			At:       r.state.now,
 			Actor:    r.proposal.Actor,
-			Verb:     r.versionVerb(t),
+			Verb:     t.verb,
 			Files:    r.fromFiles && !r.appliedChange.hasMerged(t.node),
 			Origin:   r.changeOrigin,
 		},

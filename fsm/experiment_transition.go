@@ -257,7 +257,6 @@ func (d experimentDraft) prepareStart(c Command, x *model.Experiment) error {
 		})
 	}
 	x.BeginRound(d.state.now)
-	d.editOf(model.ObjectFlag, x.Flag).startVerb = c.Verb()
 	return nil
 }
 

@@ -78,35 +78,11 @@ func (it *item) lastApplied() int {
 	return slices.IndexFunc(it.versions, func(v *itemVersion) bool { return v.isAutomatic() }) - 1
 }
 
-// isAutomatic reports whether the version was written by a rollout, an experiment or a schedule. Files cannot know such a write in advance.
+// isAutomatic reports whether the version is the result of a rollout, an experiment or a schedule. Files cannot know such a result in
+// advance.
 func (v *itemVersion) isAutomatic() bool {
 	return v.Verb == "rollout."+string(model.RolloutActionComplete) ||
-		v.Verb == experimentVerb(model.ExperimentShip) || v.Verb == verbAdvanceSchedule || isStartVerb(v.Verb)
-}
-
-func isStartVerb(verb string) bool {
-	return verb == verbStartRollout || verb == experimentVerb(model.ExperimentStart)
-}
-
-// versionVerb returns the verb of an item edit's new version. An edit that enables a flag for a rollout or an experiment belongs to that
-// start.
-func (d *draft) versionVerb(t *itemEdit) string {
-	if d.state.version < stateversion.KeptStarts {
-		return t.verb
-	}
-	if t.startVerb == "" || d.fromFiles || t.completed != nil || t.before == nil || t.after == nil || t.before.Flag().Enabled {
-		return t.verb
-	}
-	return t.startVerb
-}
-
-// hasSameTargeting reports whether two definitions are both enabled or both disabled, and serve the same results once they are enabled.
-func hasSameTargeting(a, b *evaluator.Flag) bool {
-	enabledResults := func(f evaluator.Flag) string {
-		f.Enabled = true
-		return resultsDigest(model.ObjectFlag, f.Canonical())
-	}
-	return a.Enabled == b.Enabled && enabledResults(*a) == enabledResults(*b)
+		v.Verb == experimentVerb(model.ExperimentShip) || v.Verb == verbAdvanceSchedule
 }
 
 // OutOfBandWrite describes a write that was made after the files were last applied, and that the files do not contain.
@@ -191,8 +167,7 @@ func editSinceApply(versions []*itemVersion) *itemVersion {
 //
 // An automatic write to the on/off switch, the default or a rule is copied into the flag from the files, unless the files changed the same
 // part or can no longer serve it. If the result still differs from the current version, the newest manual version is reported as
-// overwritten. The edit of a start is copied only while the files have the same targeting, because their other edits were written for a
-// disabled flag.
+// overwritten.
 //
 // For example, the files serve off, and a rollout has since completed with on. The next apply keeps on. If the files were changed to beta
 // in the meantime, it writes beta.
@@ -205,10 +180,9 @@ func mergeFlag(f *evaluator.Flag, it *item, force bool) (*evaluator.Flag, []OutO
 	now := it.Flag()
 	if len(o.automaticWrites) > 0 && !force {
 		base := mustDecode(evaluator.FlagOf(o.appliedDefinition))
-		keepsStart := hasSameTargeting(f, base)
 		for _, rolloutTarget := range rolloutTargets(now) {
 			at := slices.IndexFunc(o.automaticWrites, func(w automaticWrite) bool { return w.rolloutTarget == rolloutTarget })
-			if at < 0 || isStartVerb(o.automaticWrites[at].verb) && !keepsStart {
+			if at < 0 {
 				continue
 			}
 			w := o.automaticWrites[at]
@@ -226,7 +200,7 @@ func mergeFlag(f *evaluator.Flag, it *item, force bool) (*evaluator.Flag, []OutO
 		return f, out
 	}
 	for _, v := range slices.Backward(it.versions[max(lastApplied+1, 0):]) {
-		if !v.isAutomatic() || isStartVerb(v.Verb) && len(o.automaticWrites) > len(out) {
+		if !v.isAutomatic() {
 			return f, append(out, OutOfBandWrite{Flag: f.Key, Version: v.Version})
 		}
 	}

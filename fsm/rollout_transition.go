@@ -55,7 +55,6 @@ func (d rolloutDraft) start(c StartRollout) error {
 	if err != nil {
 		return err
 	}
-	d.editOf(model.ObjectFlag, c.Plan.Flag).startVerb = c.Verb()
 	r := model.NewRollout(c.Plan, rolloutTarget, stable)
 	r.Compares(compared)
 	keepsTotals := d.state.version >= stateversion.Totals

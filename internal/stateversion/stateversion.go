@@ -119,6 +119,5 @@ const (
 	TargetEnds     = 7 // a schedule can remove an individual target
 	ReviewComments = 7 // a request can be commented on without a verdict
 	OffAsControl   = 7 // the control of a draft experiment on a disabled flag may be the off variant
-	KeptStarts     = 7 // flag files keep the edit with which the start of a rollout or an experiment has enabled a flag
 	RouteTargets   = 7 // a flag's default cannot come to serve a variant for which one of its routes has no target
 )

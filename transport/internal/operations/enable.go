@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
+	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
@@ -48,6 +51,35 @@ func enableFlag(state *fsm.State, env *fsm.Environment, key, controls, code stri
 	}
 	flag.Enabled = true
 	return flagEnabling{enabled: flag, since: state.Index()}, nil
+}
+
+// disabledInFilesWarning reports that a write has enabled a flag for a rollout or an experiment, while its flag files have it disabled. An
+// apply does not keep that edit, because a file must always be able to disable its flag.
+func disabledInFilesWarning(before, after *fsm.Environment, key string) problem.List {
+	isRelease := func(x model.Override) bool {
+		return strings.HasPrefix(x.Owner, model.OwnerRollout) || strings.HasPrefix(x.Owner, model.OwnerExperiment)
+	}
+	earlier, existed := before.Flag(key)
+	record, exists := after.Flag(key)
+	if !existed || !exists || !slices.ContainsFunc(after.Overrides(key), isRelease) ||
+		slices.ContainsFunc(before.Overrides(key), isRelease) ||
+		earlier.Flag().Enabled {
+		return nil
+	}
+	for _, v := range before.History(model.ObjectFlag, key) {
+		if !v.Files {
+			continue
+		}
+		if applied, err := evaluator.FlagOf(v.Record); err != nil || applied.Enabled { // a deletion has no record
+			return nil
+		}
+		return problem.List{
+			problem.New(problem.DisabledInFiles, "the flag files have flag %s disabled, so the next apply turns it off", key).
+				WithRemedy(fmt.Sprintf("in its file, set enabled: true and the default %q", record.Flag().Off)).
+				About(model.ObjectFlag, key),
+		}
+	}
+	return nil
 }
 
 // holdingSchedule returns the ID of the schedule that keeps a flag in this enabled state, whatever its definition specifies, or "".

@@ -48,7 +48,7 @@ func (m Manifests) Apply(ctx context.Context, req Request, r *hoistv1.ApplyReque
 			return nil, err
 		}
 		commands, unpruned := limitPruning(state, env, req.Caller.Actor, commands)
-		out.Changes, out.Warnings = describeCommands(env, commands), append(manifestWarnings(env, overtaken), unpruned...)
+		out.Changes, out.Warnings = describeCommands(env, commands), append(manifestWarnings(env, merged, overtaken), unpruned...)
 		out.Warnings = append(out.Warnings, manifestScheduleWarnings(env, merged)...)
 		comparison := filesComparison{state: state, env: env, actor: req.Caller.Actor, files: merged, prune: r.GetPrune()}
 		out.Warnings = append(out.Warnings, comparison.divergingRequestWarnings(req.Options.GetChangeId())...)
@@ -91,7 +91,7 @@ func (m Manifests) Diff(ctx context.Context, state *fsm.State, caller auth.Calle
 	}
 	commands, unpruned := limitPruning(state, env, caller.Actor, commands)
 	out := &hoistv1.DiffResponse{
-		Changes: describeCommands(env, commands), Warnings: append(manifestWarnings(env, overtaken), unpruned...),
+		Changes: describeCommands(env, commands), Warnings: append(manifestWarnings(env, merged, overtaken), unpruned...),
 		EnvironmentRevision: env.Revision(), Position: m.Position(state),
 	}
 	comparison := filesComparison{state: state, env: env, actor: caller.Actor, files: merged, prune: r.GetPrune()}

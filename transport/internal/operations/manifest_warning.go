@@ -3,25 +3,33 @@ package operations
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // manifestWarnings describes the changes made since the manifest was last applied, and whether each is kept or overwritten.
-func manifestWarnings(env *fsm.Environment, overtaken []fsm.OutOfBandWrite) (out []*hoistv1.ManifestWarning) {
+func manifestWarnings(env *fsm.Environment, files fsm.Content, overtaken []fsm.OutOfBandWrite) (out []*hoistv1.ManifestWarning) {
 	for _, o := range overtaken {
 		day := time.UnixMilli(o.At).UTC().Format(time.DateOnly)
 		w := &hoistv1.ManifestWarning{Flag: o.Flag, Kind: "overwritten"}
 		if o.Kept {
 			w.Kind = "kept"
+			unserved := ""
+			if o.Seat != model.TargetEnabled && slices.ContainsFunc(files.Flags, func(f *evaluator.Flag) bool {
+				return f.Key == o.Flag && !f.Enabled && f.Kind != evaluator.KindConfig
+			}) {
+				unserved = ", but no user gets it, because the files disable the flag"
+			}
 			w.Message = fmt.Sprintf(
-				"%s since %s on %s; this is newer than the files and is kept. "+
+				"%s since %s on %s; this is newer than the files and is kept%s. "+
 					"Run \"hoist export -f FOLDER -e %s\" to update the files, or use --force to overwrite it",
-				describeServed(o), describeWriter(env, o), day, env.Key(),
+				describeServed(o), describeWriter(env, o), day, unserved, env.Key(),
 			)
 		} else {
 			object, did := "flag "+o.Flag, "changed"
@@ -57,12 +65,9 @@ func describeServed(o fsm.OutOfBandWrite) string {
 	return fmt.Sprintf("flag %s serves %s", o.Flag, o.Serve)
 }
 
-// describeWriter describes what wrote a value that is newer than the manifest: a start, a shipped experiment, a completed rollout, or else
-// a schedule.
+// describeWriter describes what wrote a value that is newer than the manifest: a shipped experiment, a completed rollout, or else a
+// schedule.
 func describeWriter(env *fsm.Environment, o fsm.OutOfBandWrite) string {
-	if o.Verb == (fsm.StartRollout{}).Verb() || o.Verb == (fsm.TransitionExperiment{Move: model.ExperimentStart}).Verb() {
-		return "a rollout or an experiment started"
-	}
 	if o.Verb == (fsm.TransitionExperiment{Move: model.ExperimentShip}).Verb() {
 		// Archiving moves an experiment's revision, so the match is the one that ran last before the write.
 		var shipped *model.Experiment

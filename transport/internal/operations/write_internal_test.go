@@ -93,7 +93,7 @@ func TestManifestWarnings_NameWriteAndWriter(t *testing.T) {
 		"rule staff of flag pay serves on since an experiment was shipped": {Flag: "pay", Kept: true, Seat: model.TargetRule + "staff",
 			Serve: "on", Version: fsm.Version{Verb: ship}},
 	} {
-		require.Contains(t, manifestWarnings(&fsm.Environment{}, []fsm.OutOfBandWrite{write})[0].GetMessage(), want)
+		require.Contains(t, manifestWarnings(&fsm.Environment{}, fsm.Content{}, []fsm.OutOfBandWrite{write})[0].GetMessage(), want)
 	}
 }
 

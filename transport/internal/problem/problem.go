@@ -60,6 +60,8 @@ const (
 	ServesNobody Code = phrase.CodeServesNobody // an enabled flag serves its off variant to all users
 	OtherControl Code = "other-control"         // users do not get the control of a draft experiment
 	NoTarget     Code = "no-target"             // a route has no target for a variant
+
+	DisabledInFiles Code = "disabled-in-files" // the next apply would disable a flag that a start has enabled
 )
 
 // The codes of errors that are more specific than their model.Kind.

@@ -134,50 +134,34 @@ func TestExperimentStart_RequestKeepsLaterScheduledLaunch(t *testing.T) {
 	require.Equal(t, 40, countOf40UsersServedBetaOn(t))
 }
 
-func TestApply_KeepsStartThatEnabledFlag(t *testing.T) {
+func TestStart_WarnsThatFilesWouldDisableFlag(t *testing.T) {
 	t.Parallel()
-	for name, start := range map[string]func(*testing.T){
-		"running rollout": func(t *testing.T) {
-			mustRun(t, "rollout", "start", "--enable", "-f", writeBetaPlanFile(t, tenPercentPlan))
-		},
-		"completed rollout": func(t *testing.T) {
-			mustRun(t, "rollout", "start", "--enable", "-f", writeBetaPlanFile(t, tenPercentPlan))
-			mustRun(t, "rollout", "promote", "beta", "--full", "--reason", "healthy")
-		},
-		"experiment": func(t *testing.T) {
-			mustRun(t, "metric", "put", "orders", "--event", "purchase")
-			mustRun(t, "experiment", "create", "price", "--flag", "beta", "--metric", "orders", "--split", "off,on")
-			mustRun(t, "experiment", "start", "price", "--enable")
-		},
-	} {
-		for _, variant := range []string{"off", "on"} {
-			t.Run(name+" with the default "+variant, func(t *testing.T) {
-				t.Parallel()
-				startDevServer(t)
-				file := func(fields string) string {
-					return writeTempFile(t, "flags.yaml", `flags: [{key: beta, type: boolean, default: "`+variant+`"`+fields+`}]`)
-				}
-				mustRun(t, "apply", file(""))
-				start(t)
-				served := countOf40UsersServedBetaOn(t)
-				require.NotZero(t, served)
-
-				for _, fields := range []string{"", ", description: Beta", ", description: Beta"} {
-					mustRunWithStderr(t, "is enabled since a rollout or an experiment started", "apply", file(fields))
-					require.Equal(t, served, countOf40UsersServedBetaOn(t))
-				}
-				if variant == "on" && name != "completed rollout" {
-					return // the file's default conflicts with the running release
-				}
-				// The file has the flag disabled, so its new rule must not reach users.
-				other := map[string]string{"off": "on", "on": "off"}[variant]
-				mustRun(
-					t,
-					"apply",
-					file(`, rules: [{id: r, if: [{attribute: targetingKey, operator: in, values: [user-1]}], then: "`+other+`"}]`),
-				)
-				require.Zero(t, countOf40UsersServedBetaOn(t))
-			})
-		}
+	for _, kind := range []string{"rollout", "experiment"} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			startDevServer(t)
+			file := func(enabled string) string {
+				return writeTempFile(t, "flags.yaml", `flags: [{key: beta, type: boolean, default: "off", enabled: `+enabled+`}]`)
+			}
+			mustRun(t, "apply", file("false"))
+			start := []string{"rollout", "start", "--enable", "-f", writeBetaPlanFile(t, tenPercentPlan)}
+			if kind == "experiment" {
+				mustRun(t, "metric", "put", "orders", "--event", "purchase")
+				mustRun(t, "experiment", "create", "price", "--flag", "beta", "--metric", "orders", "--split", "off,on")
+				start = []string{"experiment", "start", "price", "--enable"}
+			}
+			mustRunWithStderr(t, `set enabled: true and the default "off"`, start...)
+			served := countOf40UsersServedBetaOn(t)
+			require.NotZero(t, served)
+			mustRun(t, "apply", file("true"))
+			require.Equal(t, served, countOf40UsersServedBetaOn(t), "the advice keeps the release")
+			if kind == "rollout" {
+				mustRun(t, "rollout", "promote", "beta", "--full", "--reason", "healthy")
+				mustRunWithStderr(t, "is kept. Run", "apply", file("true"))
+				mustRunWithStderr(t, "but no user gets it, because the files disable the flag", "apply", file("false"), "--dry-run")
+			}
+			mustRun(t, "apply", file("false"))
+			require.Zero(t, countOf40UsersServedBetaOn(t), "a file can always disable its flag")
+		})
 	}
 }

@@ -60,8 +60,7 @@ func disabledInFilesWarning(before, after *fsm.Environment, key string) problem.
 		return strings.HasPrefix(x.Owner, model.OwnerRollout) || strings.HasPrefix(x.Owner, model.OwnerExperiment)
 	}
 	earlier, existed := before.Flag(key)
-	record, exists := after.Flag(key)
-	if !existed || !exists || !slices.ContainsFunc(after.Overrides(key), isRelease) ||
+	if !existed || !slices.ContainsFunc(after.Overrides(key), isRelease) ||
 		slices.ContainsFunc(before.Overrides(key), isRelease) ||
 		earlier.Flag().Enabled {
 		return nil
@@ -73,11 +72,9 @@ func disabledInFilesWarning(before, after *fsm.Environment, key string) problem.
 		if applied, err := evaluator.FlagOf(v.Record); err != nil || applied.Enabled { // a deletion has no record
 			return nil
 		}
-		return problem.List{
-			problem.New(problem.DisabledInFiles, "the flag files have flag %s disabled, so the next apply turns it off", key).
-				WithRemedy(fmt.Sprintf("in its file, set enabled: true and the default %q", record.Flag().Off)).
-				About(model.ObjectFlag, key),
-		}
+		warning := problem.New(problem.DisabledInFiles, "the flag files have flag %s disabled, so the next apply turns it off or fails", key).
+			WithCommand("update the files now, and again when the rollout or experiment ends", "hoist export -f FOLDER -e "+after.Key())
+		return problem.List{warning.About(model.ObjectFlag, key)}
 	}
 	return nil
 }

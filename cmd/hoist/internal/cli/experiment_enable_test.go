@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -143,17 +144,19 @@ func TestStart_WarnsThatFilesWouldDisableFlag(t *testing.T) {
 			file := func(enabled string) string {
 				return writeTempFile(t, "flags.yaml", `flags: [{key: beta, type: boolean, default: "off", enabled: `+enabled+`}]`)
 			}
-			mustRun(t, "apply", file("false"))
+			files := file("false")
+			mustRun(t, "apply", files)
 			start := []string{"rollout", "start", "--enable", "-f", writeBetaPlanFile(t, tenPercentPlan)}
 			if kind == "experiment" {
 				mustRun(t, "metric", "put", "orders", "--event", "purchase")
 				mustRun(t, "experiment", "create", "price", "--flag", "beta", "--metric", "orders", "--split", "off,on")
 				start = []string{"experiment", "start", "price", "--enable"}
 			}
-			mustRunWithStderr(t, `set enabled: true and the default "off"`, start...)
+			mustRunWithStderr(t, "hoist export -f FOLDER -e dev", start...)
 			served := countOf40UsersServedBetaOn(t)
 			require.NotZero(t, served)
-			mustRun(t, "apply", file("true"))
+			mustRun(t, "export", "-f", filepath.Dir(files))
+			mustRun(t, "apply", files)
 			require.Equal(t, served, countOf40UsersServedBetaOn(t), "the advice keeps the release")
 			if kind == "rollout" {
 				mustRun(t, "rollout", "promote", "beta", "--full", "--reason", "healthy")

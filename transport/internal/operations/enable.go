@@ -73,7 +73,7 @@ func disabledInFilesWarning(before, after *fsm.Environment, key string) problem.
 			return nil
 		}
 		warning := problem.New(problem.DisabledInFiles, "the flag files have flag %s disabled, so the next apply turns it off or fails", key).
-			WithCommand("update the files now, and again when the rollout or experiment ends", "hoist export -f FOLDER -e "+after.Key())
+			WithCommand("update the files now, and again when the rollout or experiment ends", "hoist export -f FOLDER")
 		return problem.List{warning.About(model.ObjectFlag, key)}
 	}
 	return nil

@@ -152,7 +152,7 @@ func TestStart_WarnsThatFilesWouldDisableFlag(t *testing.T) {
 				mustRun(t, "experiment", "create", "price", "--flag", "beta", "--metric", "orders", "--split", "off,on")
 				start = []string{"experiment", "start", "price", "--enable"}
 			}
-			mustRunWithStderr(t, "hoist export -f FOLDER -e dev", start...)
+			mustRunWithStderr(t, "hoist export -f FOLDER -e dev\n", start...)
 			served := countOf40UsersServedBetaOn(t)
 			require.NotZero(t, served)
 			mustRun(t, "export", "-f", filepath.Dir(files))

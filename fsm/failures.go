@@ -30,10 +30,9 @@ func (e *Environment) RepeatedFailures(after *Environment, now int64) (failures 
 		change.after, _ = after.itemByNode(node)
 		for _, o := range change.overrides {
 			id, _ := rolloutOf(o)
-			if earlier, existed := e.Rollout(id); !existed || earlier.Phase == model.PhaseRolledBack {
-				if r, started := after.Rollout(id); started {
-					change.started = append(change.started, candidateOf(r))
-				}
+			earlier, existed := e.Rollout(id)
+			if r, ok := after.Rollout(id); ok && r.Phase.Live() && (!existed || !earlier.Phase.Live()) {
+				change.started = append(change.started, candidateOf(r))
 			}
 		}
 		if failure, ok := f.find(change); ok {

@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -148,4 +149,15 @@ func TestRepeatedFailures_KnowsFailedUnkill(t *testing.T) {
 	assert.Equal(t, model.GuardPassed, n.passGuard(model.GuardID(n.mustApply(unkill).Revision)).Status, "the next unkill is guarded")
 	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
 	assert.Empty(t, n.repeatedFailures(unkill))
+}
+
+func TestRepeatedFailures_KeptPreviewIsNoRetry(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOff("f"))
+	n.mustApply(putSegmentCommand(t, `{"key":"staff","include":["user-1"]}`))
+	id := n.startRollout(decodePlan(t, `{"name":"blue","flag":"f","target":{"variant":"on"},"analysis":"none","strategy":"blueGreen",
+		"blueGreen":{"preview":{"segments":["staff"]},"previewOnAbort":"keep"}}`))
+	n.transitionAsController(id, model.RolloutActionRollback)
+	require.True(t, n.rollout(id).Previewed)
+	assert.Empty(t, n.repeatedFailures(putFlagCommand(t, strings.Replace(flagServingOff("f"), "{", `{"description":"text",`, 1))))
 }

@@ -175,23 +175,17 @@ func restoreFlag(
 	if err := showRestoreDiff(a, current, target, "flag"); err != nil {
 		return err
 	}
-	return writeFlag(
-		ctx,
-		a,
-		n,
-		w,
-		key,
-		flagWrite{pastTense: fmt.Sprintf("restored as of revision %d", target.GetRevision()), singleVariant: true,
-			call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
-				requireShownRevision(o, current)
-				return n.Flags.Restore(ctx, &hoistv1.RestoreRequest{
-					Environment: n.Environment,
-					Key:         key,
-					Revision:    target.GetRevision(),
-					Write:       o,
-				})
-			}},
-	)
+	pastTense := fmt.Sprintf("restored as of revision %d", target.GetRevision())
+	return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: pastTense, singleVariant: true,
+		call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
+			requireShownRevision(o, current)
+			return n.Flags.Restore(ctx, &hoistv1.RestoreRequest{
+				Environment: n.Environment,
+				Key:         key,
+				Revision:    target.GetRevision(),
+				Write:       o,
+			})
+		}})
 }
 
 // requireShownRevision makes a restore conditional on the version whose diff was just shown, unless --if-revision names another.

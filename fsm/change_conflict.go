@@ -63,15 +63,12 @@ func (e *Environment) isConflictFreeKill(stateVersion int, change *Change) bool 
 
 // laterWrites returns a conflict for each write to an object of the request that the request has not accepted.
 func (e *Environment) laterWrites(stateVersion int, change *Change) (found []conflict) {
-	checksLaunches := stateVersion >= stateversion.LaunchApproval
-	checksDeletions := stateVersion >= stateversion.ProtectedKills
-	checksResumes := stateVersion >= stateversion.HaltedSchedules
 	for i, inner := range change.Commands() {
 		t := inner.target()
 		if k := e.killedAfter(t.Key, change.Base); k != nil && inner.Verb() == verbUnkill {
 			found = append(found, conflict{command: i, revision: k.Revision,
 				summary: textf("flag %q was killed again at revision %d: %s", t.Key, k.Revision, killReason(k.Reason))})
-		} else if k != nil && inner.Verb() == verbDeleteFlag && checksDeletions && change.Dependencies == nil { // a revert reports this itself
+		} else if k != nil && deletionConflictsWithKill(stateVersion, change, inner) {
 			found = append(found, conflict{command: i, revision: k.Revision,
 				summary: textf("flag %q was killed at revision %d, and the request would delete it", t.Key, k.Revision)})
 		}
@@ -82,13 +79,13 @@ func (e *Environment) laterWrites(stateVersion int, change *Change) (found []con
 					summary: textf("%s %q was changed by %s at revision %d", t.Object, t.Key, o.updatedBy, o.revision)})
 			}
 		}
-		if revision, what := e.launchConflict(inner, change.Base); revision > 0 && checksLaunches {
+		if revision, what := e.launchConflict(stateVersion, inner, change.Base); revision > 0 {
 			found = append(found, conflict{command: i, revision: revision, summary: what})
 		}
 		if kind.conflicts != conflictByHistory {
 			continue
 		}
-		if x := e.ResumedSchedule(inner); x != nil && x.Revision > change.Base && checksResumes {
+		if x := e.resumeConflict(stateVersion, inner, change.Base); x != nil {
 			found = append(found, conflict{command: i, revision: x.Revision,
 				summary: textf("the request would resume a schedule of flag %q that was %s at revision %d",
 					t.Key, string(x.Progress.State), x.Revision)})
@@ -104,6 +101,25 @@ func (e *Environment) laterWrites(stateVersion int, change *Change) (found []con
 		found = append(found, e.versionConflict(stateVersion, change, i))
 	}
 	return found
+}
+
+// deletionConflictsWithKill reports whether a command of a request is a deletion that a later kill of its flag blocks.
+func deletionConflictsWithKill(stateVersion int, change *Change, c Command) bool {
+	if stateVersion < stateversion.ProtectedKills {
+		return false
+	}
+	return c.Verb() == verbDeleteFlag && change.Dependencies == nil // a revert reports this itself
+}
+
+// resumeConflict returns the schedule that c would resume although it was stopped after revision base, or nil.
+func (e *Environment) resumeConflict(stateVersion int, c Command, base uint64) *model.Override {
+	if stateVersion < stateversion.HaltedSchedules {
+		return nil
+	}
+	if x := e.ResumedSchedule(c); x != nil && x.Revision > base {
+		return x
+	}
+	return nil
 }
 
 // versionConflict returns the conflict of a command with the newest version of its item.

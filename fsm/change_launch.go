@@ -155,7 +155,10 @@ func (e *Environment) launchUsesMetric(c Command, metric string) bool {
 
 // launchConflict describes what changed after revision base in the rollout or experiment that c acts on, or in its flag. The
 // approvers did not see that change. The revision is 0 if there is none.
-func (e *Environment) launchConflict(c Command, base uint64) (revision uint64, what messageText) {
+func (e *Environment) launchConflict(stateVersion int, c Command, base uint64) (revision uint64, what messageText) {
+	if stateVersion < stateversion.LaunchApproval {
+		return 0, messageText{}
+	}
 	var flag string
 	switch c := c.(type) {
 	case TransitionRollout:

@@ -91,8 +91,12 @@ const maxEarlierChanges = 50
 // earlierChanges returns the scheduled requests and promotions that run before c if c runs at a time, and that write what c writes or
 // uses, or use what c writes. They are in the order in which they run: at one time, reductions of exposure come first.
 func (e *Environment) earlierChanges(stateVersion int, c *Change, at int64) []*Change {
-	reductionsFirst := stateVersion >= stateversion.Rescues
-	rank := func(x *Change) int { return ifElse(reductionsFirst && x.OnlyReducesExposure(e), 0, 1) }
+	rank := func(x *Change) int {
+		if stateVersion < stateversion.Rescues {
+			return 0
+		}
+		return ifElse(x.OnlyReducesExposure(e), 0, 1)
+	}
 	compare := func(a, b *Change, timeOfB int64) int {
 		if a.NotBefore != timeOfB {
 			return cmp.Compare(a.NotBefore, timeOfB)

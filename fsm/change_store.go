@@ -232,10 +232,10 @@ func storeChange(s *State, e *Environment, old, c *Change) {
 	}
 	c.trimShown()
 	e.reindex(c.ID, indexed, c.Footprint)
-	if c.errorTextUnhashed = s.version >= stateversion.UnhashedErrors; c.errorTextUnhashed {
-		c.digest = digestOf(mustEncode(c.withoutErrorText()))
+	if s.version >= stateversion.UnhashedErrors {
+		c.errorTextUnhashed, c.digest = true, digestOf(mustEncode(c.withoutErrorText()))
 	} else {
-		c.digest = digestOf(mustEncode(c))
+		c.errorTextUnhashed, c.digest = false, digestOf(mustEncode(c))
 	}
 	s.restSum.add(changeLeaf(e, c))
 	e.changes.put(c.ID, c, c.Open(), c.Revision)

@@ -293,12 +293,11 @@ func (l *freezeList) NextUnfreeze() (at int64) {
 func (ft freezeTable) removeFreeze(e *Environment, f *model.Frozen, end int64, p *Proposal) {
 	ft.domainSum.remove(freezeLeaf(e, f))
 	e.freezes = slices.DeleteFunc(slices.Clone(e.freezes), func(other *model.Frozen) bool { return other == f })
-	onlyHolds := ft.version < stateversion.Waits
 	for _, old := range e.LiveRollouts() {
 		holds := old.HoldEnd > f.Since
 		// A paused rollout gets this time back on resume, together with the pause. The timer of a rollout that waits for data keeps
 		// running.
-		if !f.Covers(old.Flag) || old.Phase == model.PhasePaused && old.Reason != model.ReasonNoData || onlyHolds && !holds {
+		if !f.Covers(old.Flag) || old.Phase == model.PhasePaused && old.Reason != model.ReasonNoData {
 			continue
 		}
 		// Leave the time that another freeze also covers to that freeze.
@@ -315,6 +314,8 @@ func (ft freezeTable) removeFreeze(e *Environment, f *model.Frozen, end int64, p
 		r := *old
 		if ft.version >= stateversion.Waits { // the progress deadline restarts here
 			r.ClockFrom = upTo
+		} else if !holds {
+			continue
 		}
 		if !holds {
 			ft.rolloutTable().put(e, old, &r)

@@ -110,8 +110,10 @@ func (d guardDraft) canBeResolved(g *model.Guard) bool {
 func (d guardDraft) storeEnded(old *storedGuard, g *model.Guard, undo *guardUndo) {
 	g.Ended, g.EndRevision = d.state.now, d.state.index
 	if d.canBeResolved(g) {
-		canBeMeasured := g.StartVersion >= stateversion.Undo
-		g.Written, g.Retained = g.Definitions, g.Retained || g.Unverified() && canBeMeasured
+		g.Written = g.Definitions
+		if g.StartVersion >= stateversion.Undo { // its write can be measured later
+			g.Retained = g.Retained || g.Unverified()
+		}
 	}
 	d.settleMarks(g, undo)
 	if !g.Retained {

@@ -12,11 +12,11 @@ import (
 
 // endWithoutVerdict ends a running guard that has its result.
 func (d guardDraft) endWithoutVerdict(c EndGuard, old *storedGuard) error {
-	detectsUndo := old.StartVersion >= stateversion.Undo
 	switch {
 	case !d.env.GuardCanEnd(c.ID, d.state.now):
 		return noResultError(c, old)
-	case detectsUndo && d.env.isUndone(old):
+	case old.StartVersion < stateversion.Undo: // such a guard does not detect an undo
+	case d.env.isUndone(old):
 		return d.storeResult(c, old, undoneGuard(old))
 	}
 	return d.storeResult(c, old, d.env.concludeGuard(old))

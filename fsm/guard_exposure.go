@@ -26,8 +26,7 @@ func (e *Environment) GuardMask(id string) string {
 
 // maskOf implements GuardMask. It ignores the masks that the guard had from its start, and with onlyKills all causes but kills.
 func (e *Environment) maskOf(g *storedGuard, onlyKills bool) string {
-	laterWritesMask := g.StartVersion >= stateversion.GuardMarks
-	if laterWritesMask && !onlyKills && e.revision != g.Revision {
+	if !onlyKills && e.hasLaterWrites(g) {
 		for i := range g.undo.images {
 			if mask := e.laterWriteMask(&g.undo.images[i], g); mask != "" {
 				return mask
@@ -45,6 +44,14 @@ func (e *Environment) maskOf(g *storedGuard, onlyKills bool) string {
 		}
 	}
 	return ""
+}
+
+// hasLaterWrites reports whether the environment has writes after the guard's own that may mask it.
+func (e *Environment) hasLaterWrites(g *storedGuard) bool {
+	if g.StartVersion < stateversion.GuardMarks {
+		return false
+	}
+	return e.revision != g.Revision
 }
 
 // objectMask returns why kills or overrides keep users from getting the write to one object, or "".

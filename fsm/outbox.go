@@ -100,15 +100,18 @@ func (s *State) enqueueNotification(n Notification, receivers []string) {
 			continue
 		}
 		r, ok := s.Receiver(to)
-		countsLosses := s.version >= stateversion.ChangeNotifications
-		crowded := countsLosses && s.outbox.queuesFull()
 		if !ok {
-			if countsLosses {
-				s.outbox.evictIdle(crowded, &s.restSum)
-			} else if !s.outbox.evictIdleLegacy(&s.restSum) {
-				continue
-			}
 			r = &Receiver{Name: to}
+		}
+		if s.version < stateversion.ChangeNotifications {
+			if ok || s.outbox.evictIdleLegacy(&s.restSum) {
+				s.appendNotification(r, &one)
+			}
+			continue
+		}
+		crowded := s.outbox.queuesFull()
+		if !ok {
+			s.outbox.evictIdle(crowded, &s.restSum)
 		}
 		// Other receivers use all queues, so drop the notification and count the loss.
 		if crowded && len(r.queue) == 0 {

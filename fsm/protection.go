@@ -45,9 +45,11 @@ func (d policyDraft) checkProtection(c Command) error {
 	}
 	if d.emergency || d.proposal.Comment != "" && Can(d.state, d.proposal.Actor, verbBreakGlass, c.target()) == nil {
 		d.emergency, d.reduceOnly = true, true
+		if d.state.version < stateversion.EmergencySchedules {
+			return nil
+		}
 		// checkEmergency accepts any override on a killed flag, but these commands take effect after the unkill.
-		checksSchedules := d.state.version >= stateversion.EmergencySchedules
-		if checksSchedules && (exposesAfterUnkill(c) || slices.ContainsFunc(nested, exposesAfterUnkill)) {
+		if exposesAfterUnkill(c) || slices.ContainsFunc(nested, exposesAfterUnkill) {
 			return d.reduceOnlyError(c)
 		}
 		return nil

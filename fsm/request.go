@@ -306,8 +306,10 @@ func (s *State) storeOutcome(p *Proposal, key string, body [requestHash]byte, ou
 		row.code = codeChanged
 	}
 	if e := (*model.Error)(nil); errors.As(out.Err, &e) {
-		row.objectRevision, row.errorTextUnhashed = e.Revision, s.version >= stateversion.UnhashedErrors
-		if !row.errorTextUnhashed {
+		row.objectRevision = e.Revision
+		if s.version >= stateversion.UnhashedErrors {
+			row.errorTextUnhashed = true
+		} else {
 			e = storedError(e)
 		}
 		for _, failed := range storedFailures() {

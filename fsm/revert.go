@@ -41,8 +41,9 @@ func (Revert) minStateVersion() int                    { return stateversion.His
 
 func (revert Revert) apply(d *draft) error {
 	conflict := &model.Error{Kind: model.KindConflict, Op: revert.Verb(), Target: revert.target().String(), Revision: d.before.revision}
-	storesDependencies := d.state.version >= stateversion.Dependencies
-	if storesDependencies && d.proposedChange != nil {
+	switch {
+	case d.state.version < stateversion.Dependencies: // its requests store no dependencies
+	case d.proposedChange != nil:
 		d.proposedChange.Dependencies = d.before.dependenciesOf(d.edits)
 	}
 	if request := d.appliedChange; request != nil && request.Dependencies != nil { // its conflict check covers the items that it writes
@@ -74,10 +75,9 @@ func (revert Revert) apply(d *draft) error {
 		Tenant:      d.env.tenant,
 		Environment: d.env.key,
 		Verb:        verbRevert,
-		Target: nodeName(model.ObjectEnvironment,
-			d.env.key),
-		Reason:    reason,
-		Approvals: d.approverNames,
+		Target:      nodeName(model.ObjectEnvironment, d.env.key),
+		Reason:      reason,
+		Approvals:   d.approverNames,
 	})
 	return nil
 }

@@ -166,8 +166,7 @@ func (d policyDraft) isExemptCompletion(t *itemEdit) bool {
 // checkFlagEdit rejects an edit that would break a rollout or an experiment: changing what its default or rule serves, removing a variant
 // in use, or archiving the flag. Other edits are allowed.
 func (d rolloutDraft) checkFlagEdit(t *itemEdit) error {
-	exemptsCompletions := d.state.version < stateversion.CompletionEdits
-	if t.before == nil || t.before == t.after || exemptsCompletions && t.completed != nil {
+	if t.before == nil || t.before == t.after || d.isExemptCompletion(t) {
 		return nil
 	}
 	for _, x := range t.oldOverrides {
@@ -199,6 +198,14 @@ func (d rolloutDraft) checkFlagEdit(t *itemEdit) error {
 		}
 	}
 	return nil
+}
+
+// isExemptCompletion reports whether an edit is not checked because its batch completes a rollout or an experiment of the flag.
+func (d rolloutDraft) isExemptCompletion(t *itemEdit) bool {
+	if d.state.version >= stateversion.CompletionEdits {
+		return false
+	}
+	return t.completed != nil
 }
 
 // checkFlagDeletion rejects deleting a flag with a rollout or an experiment, or a segment that a rollout uses now or in a later step.

@@ -57,8 +57,9 @@ func (d rolloutDraft) start(c StartRollout) error {
 	}
 	r := model.NewRollout(c.Plan, rolloutTarget, stable)
 	r.Compares(compared)
-	keepsTotals := d.state.version >= stateversion.Totals
-	if keepsTotals && len(compared) > 0 {
+	switch {
+	case d.state.version < stateversion.Totals: // its rollouts store no start version
+	case len(compared) > 0:
 		r.StartVersion = d.state.version
 	}
 	r.ID, r.By, r.Created, r.CreatedAt = model.RolloutID(c.Plan.Name, d.state.index), d.requester(), d.state.index, d.state.now
@@ -132,11 +133,8 @@ func (d rolloutDraft) performAction(c TransitionRollout) error {
 	if f := d.env.FrozenFor(old.Flag); f != nil && c.Move.BlockedByFreeze() {
 		return frozenError(c, f)
 	}
-	checksRetries := d.state.version >= stateversion.RetryPolicy // the policy may be stricter than at the first start
-	if checksRetries && c.Move == model.RolloutActionRetry {
-		if err := d.checkPlanPolicy(c, old.Plan()); err != nil {
-			return err
-		}
+	if err := d.checkRetryPolicy(c, old); err != nil {
+		return err
 	}
 	// Run the transition first, because only its result shows the weight increase. Nothing is stored before commit.
 	m, err := d.transition(c, model.ActionRequest{Move: c.Move, Pause: c.Pause, Rule: c.Rule, Reason: c.Reason}, old)
@@ -153,6 +151,17 @@ func (d rolloutDraft) performAction(c TransitionRollout) error {
 	m.Rollout.ApprovedBy = d.approvedBy(c, old.ApprovedBy)
 	d.commit(m)
 	return nil
+}
+
+// checkRetryPolicy checks the plan of a retried rollout against the policy, which may be stricter than at the first start.
+func (d rolloutDraft) checkRetryPolicy(c TransitionRollout, r *model.Rollout) error {
+	if d.state.version < stateversion.RetryPolicy {
+		return nil
+	}
+	if c.Move != model.RolloutActionRetry {
+		return nil
+	}
+	return d.checkPlanPolicy(c, r.Plan())
 }
 
 // evaluateGates stores the current verdicts of the gates of a rollout's step.

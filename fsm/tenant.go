@@ -415,8 +415,10 @@ func (s State) Governance(tenant, env string) (model.Governance, bool) {
 	}
 	policy := order[i].Policy()
 	g := policy.InForce(env, before)
-	exemptsFirst := s.version < stateversion.ProtectedApproval
-	if exemptsFirst && i == 0 && policy.RequiredApprovals == nil {
+	if s.version >= stateversion.ProtectedApproval {
+		return g, true
+	}
+	if i == 0 && policy.RequiredApprovals == nil {
 		g.RequiredApprovals = 0
 	}
 	return g, true

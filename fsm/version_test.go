@@ -77,6 +77,8 @@ func TestStateVersions_AreNamedInTheCode(t *testing.T) {
 				(isVersion(types.ExprString(n.X)) && isNumber(n.Y) || isNumber(n.X) && isVersion(types.ExprString(n.Y)))
 			hidden := (n.Op == token.LAND || n.Op == token.LOR) && (comparesWithGate(n.X) || comparesWithGate(n.Y))
 			assert.False(t, hidden, "%s: move the gate out of this condition, to the first line of a predicate", position)
+		case *ast.AssignStmt:
+			assert.False(t, slices.ContainsFunc(n.Rhs, comparesWithGate), "%s: branch on the gate instead of storing the comparison", position)
 		case *ast.ValueSpec:
 			bare = len(n.Values) == 1 && isNumber(n.Values[0]) && namesGate(n.Names[0].Name)
 		case *ast.FuncDecl:
@@ -98,19 +100,22 @@ func comparesWithGate(e ast.Expr) bool {
 	return ok && (isGate(comparison.X) || isGate(comparison.Y))
 }
 
-// modulePatterns returns a pattern for the Go files of each package that can see the state version.
+// modulePatterns returns a pattern for the Go files of each package of the module.
 func modulePatterns(t *testing.T) (patterns []string) {
-	for _, root := range []string{".", "../cluster", "../cmd", "../internal", "../rollout", "../transport"} {
-		require.NoError(t, filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
-			if err == nil && entry.Name() == "testdata" {
+	require.NoError(t, filepath.WalkDir("..", func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || path == ".." {
+			return err
+		}
+		if entry.IsDir() {
+			_, err := os.Stat(filepath.Join(path, "go.mod"))
+			if err == nil || slices.Contains([]string{".git", "bin", "node_modules", "testdata"}, entry.Name()) {
 				return fs.SkipDir
 			}
-			if filepath.Ext(path) == ".go" {
-				patterns = append(patterns, filepath.Join(filepath.Dir(path), "*.go"))
-			}
-			return err
-		}))
-	}
+		} else if filepath.Ext(path) == ".go" {
+			patterns = append(patterns, filepath.Join(filepath.Dir(path), "*.go"))
+		}
+		return nil
+	}))
 	slices.Sort(patterns)
 	return slices.Compact(patterns)
 }

@@ -319,7 +319,7 @@ func (dec *decider) checkInconclusive() (Decision, bool) {
 // taken when the run starts, before the candidate's cohort can have data. The second must be due within the progress deadline, which only a
 // pause stops.
 func (dec *decider) describeMissingData(silent []string) (why string, starting bool) {
-	why, starting = "no data for "+strings.Join(silent, ", "), dec.gates.Version >= stateversion.StartGrace
+	why, starting = "no data for "+strings.Join(silent, ", "), true
 	details := ""
 	for _, run := range dec.r.OpenRuns() {
 		for i := range run.Metrics {
@@ -334,7 +334,9 @@ func (dec *decider) describeMissingData(silent []string) (why string, starting b
 			}
 		}
 	}
-	if starting {
+	switch {
+	case dec.gates.Version < stateversion.StartGrace:
+	case starting:
 		return why, true
 	}
 	return why + details, false

@@ -127,14 +127,16 @@ func (s Sources) ProbeBaselines(
 		return s.measureBaseline(ctx, state, env, g, index, time.Now())
 	})
 	baselines = map[string]model.Measurement{}
-	stored := state.ClusterVersion() >= stateversion.GuardVerdicts
+	warnings, err = describeProbe(g, results)
+	if state.ClusterVersion() < stateversion.GuardVerdicts {
+		return baselines, warnings, err
+	}
 	for i, x := range results {
 		hasValue := x.Verdict != model.VerdictError && x.Verdict != model.VerdictNoData
-		if stored && hasValue && !g.Metrics[i].State.DryRun {
+		if hasValue && !g.Metrics[i].State.DryRun {
 			baselines[g.Metrics[i].Spec.Name] = x
 		}
 	}
-	warnings, err = describeProbe(g, results)
 	return baselines, warnings, err
 }
 

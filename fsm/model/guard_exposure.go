@@ -57,8 +57,7 @@ func (g *Guard) ObservedAt(revision uint64, mask string, delivery GuardDelivery,
 		}
 	}
 	x, now := &next.Exposure, min(now, g.Until)
-	reconfirms := g.StartVersion >= stateversion.GuardMarks
-	if reconfirms && x.Mask != "" && mask == "" {
+	if g.needsNewDelivery(mask) {
 		if x.Revision, delivery = revision, ""; x.Delivery == GuardDelivered {
 			x.Delivery, x.Unmasked = "", now
 		}
@@ -85,6 +84,14 @@ func (g *Guard) ObservedAt(revision uint64, mask string, delivery GuardDelivery,
 		return nil
 	}
 	return &next
+}
+
+// needsNewDelivery reports whether the guard's mask ends with this observation, so that clients must confirm the revision that ended it.
+func (g *Guard) needsNewDelivery(mask string) bool {
+	if g.StartVersion < stateversion.GuardMarks {
+		return false
+	}
+	return g.Exposure.Mask != "" && mask == ""
 }
 
 // mayStillServeMask reports whether a mask has ended, and a check of the clients has not found that they know it.

@@ -68,8 +68,9 @@ func (c *Comparison) RoundOf(until int64) int {
 func (c *Comparison) Before(metric int, block *OutcomeBlock) MetricOutcomes {
 	m := c.Compared[metric]
 	if c.RoundOf(m.Until) != c.RoundOf(block.Until) {
-		keepsRounds := c.StartVersion >= stateversion.Totals
-		if keepsRounds && m.Seq > 0 {
+		switch {
+		case c.StartVersion < stateversion.Totals: // it keeps only the current round
+		case m.Seq > 0:
 			m.Strata = append(slices.Clip(m.Strata), m.Arms)
 		}
 		m.Arms = make([]OutcomeCount, len(m.Arms))

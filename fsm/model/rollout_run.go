@@ -351,7 +351,6 @@ func (r *Rollout) Measured(list []MetricMeasured, now int64, version int) (*Roll
 
 // addMeasurements adds the measurements of open metrics in open runs, drops the others, and updates the phases of the runs.
 func (r *Rollout) addMeasurements(list []MetricMeasured, now int64, version int) (taken []MeasuredRecord) {
-	countsErrors := version >= stateversion.Waits
 	for _, x := range list {
 		at := slices.IndexFunc(r.Runs, func(run Run) bool { return run.ID == x.Run && run.Phase.isOpen() })
 		if at < 0 || x.Index < 0 || x.Index >= len(r.Runs[at].Metrics) || !r.Runs[at].Metrics[x.Index].Phase.isOpen() {
@@ -363,7 +362,9 @@ func (r *Rollout) addMeasurements(list []MetricMeasured, now int64, version int)
 		}
 		x.Measurement.At = now // time of the log entry, which is the same on every server
 		m.Add(x.Measurement)
-		if countsErrors && x.Measurement.Verdict == VerdictError {
+		switch {
+		case version < stateversion.Waits: // it does not count errors
+		case x.Measurement.Verdict == VerdictError:
 			m.ErrorsSinceRaise++
 		}
 		run := &r.Runs[at]

@@ -205,8 +205,7 @@ func (c *Collector) intakeReport(s *subject, now time.Time, leads bool) *model.I
 	urgent := report.Halvings > 0 || report.UsersLostAt > 0
 	due := urgent || s.reportDue(in.reportedAt, now)
 	version := c.cfg.Store.State().ClusterVersion()
-	stored := version >= stateversion.Totals
-	if !due || !stored || !countsUsers(s.metrics) {
+	if !due || !storesIntake(version, s) {
 		c.mu.Unlock()
 		return nil
 	}
@@ -245,6 +244,14 @@ func (c *Collector) intakeReport(s *subject, now time.Time, leads bool) *model.I
 		return nil
 	}
 	return report
+}
+
+// storesIntake reports whether the state machine stores the intake of a subject.
+func storesIntake(version int, s *subject) bool {
+	if version < stateversion.Totals {
+		return false
+	}
+	return countsUsers(s.metrics)
 }
 
 // lostUsers reports whether the state has counted users although this server knows none of them, and does not record that yet. Backups

@@ -147,10 +147,9 @@ func (rr *RolloutResult) applyGaps(r *model.Rollout, gaps []evidenceGap) {
 	if i := slices.IndexFunc(gaps, func(gap evidenceGap) bool { return gap.kind == gapReturningUsers }); i >= 0 {
 		rr.Verdict, rr.Words = Undecided, rr.Words+"; "+gaps[i].text // the wait is bounded and expected, so it is not missing data
 	}
-	countsIntake := r.StartVersion >= stateversion.Totals
 	gaps = slices.DeleteFunc(gaps, func(gap evidenceGap) bool {
 		return gap.kind == gapNoResult || gap.kind == gapReturningUsers ||
-			gap.kind != gapSampleRatio && (!countsIntake || !rr.Enough && !rr.Alone)
+			gap.kind != gapSampleRatio && !rr.checksIntake(r)
 	})
 	switch {
 	case len(gaps) == 0:
@@ -161,6 +160,14 @@ func (rr *RolloutResult) applyGaps(r *model.Rollout, gaps []evidenceGap) {
 		rr.NoData, rr.Verdict, rr.Words = true, Undecided, "no data: "+joinGaps(gaps)+
 			"; if that is expected, set noData: pass; if no new users arrive, abort and retry the rollout to count its users again"
 	}
+}
+
+// checksIntake reports whether gaps in the intake of outcomes count against the result.
+func (rr *RolloutResult) checksIntake(r *model.Rollout) bool {
+	if r.StartVersion < stateversion.Totals {
+		return false
+	}
+	return rr.Enough || rr.Alone
 }
 
 // withoutComparison explains why the users of the current weight cannot be compared.

@@ -45,10 +45,11 @@ func toggleCommand(state *fsm.State, item ItemRef) (fsm.SetEnabled, error) {
 		return fsm.SetEnabled{}, err
 	}
 	enabled := record.Flag().Enabled
-	endsOccurrences := state.ClusterVersion() >= stateversion.ExplicitSwitch
-	for _, x := range env.Overrides(item.Key) {
-		if endsOccurrences && x.Effect != nil && x.Effect.Enabled != nil {
-			enabled = *x.Effect.Enabled
+	if state.ClusterVersion() >= stateversion.ExplicitSwitch { // the switch ends the occurrences of schedules that would hide it
+		for _, x := range env.Overrides(item.Key) {
+			if x.Effect != nil && x.Effect.Enabled != nil {
+				enabled = *x.Effect.Enabled
+			}
 		}
 	}
 	return fsm.SetEnabled{Scope: item.Scope, Key: item.Key, Enabled: !enabled}, nil

@@ -61,12 +61,12 @@ Before it asks, the command lists the kills, freezes and tokens that would end, 
 // checkSupported rejects options that a server would ignore.
 func (o restoreOptions) checkSupported(status *hoistv1.ClusterStatusResponse) error {
 	version := max(status.GetClusterVersion(), status.GetNextVersion())
-	knowsOptions, knowsMitigations := version >= stateversion.RestoreOptions, version >= stateversion.KeptMitigations
 	switch {
-	case o.Options != (restore.Options{}) && !knowsOptions:
+	case o.Options == (restore.Options{}), version >= stateversion.KeptMitigations:
+	case version < stateversion.RestoreOptions:
 		return failure.New("finish the upgrade, or restore without these options",
 			"--keep-kills, --keep-mitigations and --freeze need this release on all servers; nothing was changed")
-	case o.KeepMitigations && !knowsMitigations:
+	case o.KeepMitigations:
 		return failure.New("finish the upgrade, or use --keep-kills",
 			"--keep-mitigations needs this release on all servers; nothing was changed")
 	}

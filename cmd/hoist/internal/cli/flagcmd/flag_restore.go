@@ -48,7 +48,7 @@ func flagUndoCommand(a *command.App) *cobra.Command {
 		Long: `Revert the last change of a flag: an edit, a kill, an unkill or a deletion. The command shows the diff; --dry-run
 only shows it. A second undo reverts the first.
 
-If the last change was an automatic rescue, such as a guard's revert or a trigger's kill, the command stops unless --if-revision
+If the last change was automatic, such as a guard's revert or a trigger's kill, the command stops unless --if-revision
 names the revision of that change. At a terminal, it asks before it ends any kill or reverts an undo, and names the
 "hoist flag restore" that reverts the last edit instead. A restore keeps the kill.`,
 		Example: "  hoist flag undo new-checkout --dry-run\n  hoist flag undo new-checkout --comment \"wrong environment\"",

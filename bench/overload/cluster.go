@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -13,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hoistflags/hoist/bench/internal/harness"
 	"github.com/hoistflags/hoist/cluster/freeport"
 	"github.com/hoistflags/hoist/internal/launcher"
 )
@@ -92,7 +92,7 @@ func (c *cluster) start(s *server) error {
 func (c *cluster) run(args ...string) (string, error) {
 	cmd := exec.Command(c.binary, args...)
 	cmd.Env = []string{"HOME=" + c.dir, "HOIST_ADDR=" + c.servers[0].HTTP, "HOIST_TOKEN=" + c.token}
-	return output(cmd)
+	return harness.Output(cmd)
 }
 
 // awaitLeader waits until all servers are current and know a leader, and returns the index of the leader.
@@ -146,19 +146,5 @@ func (c *cluster) toggleKill(timeout time.Duration, s *server) error {
 func (c *cluster) request(timeout time.Duration, method string, s *server, path, body string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+s.HTTP+path, strings.NewReader(body))
-	if err != nil {
-		return "", err
-	}
-	request.Header.Set("Authorization", "Bearer "+c.token)
-	request.Header.Set("Content-Type", "application/json")
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return "", err
-	}
-	result, err := io.ReadAll(response.Body)
-	if response.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s: %s: %s", path, response.Status, result)
-	}
-	return string(result), errors.Join(err, response.Body.Close())
+	return harness.Request(ctx, method, "http://"+s.HTTP+path, c.token, body)
 }

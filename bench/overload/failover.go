@@ -7,6 +7,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/hoistflags/hoist/bench/internal/harness"
 )
 
 func (b *benchmark) measureKilledLeader() ([]row, error) {
@@ -45,11 +47,11 @@ func (b *benchmark) measureFailover(
 		if err != nil {
 			return err
 		}
-		ratio := median(samples[0]) / median(samples[1])
+		ratio := harness.Median(samples[0]) / harness.Median(samples[1])
 		r := row{what: what + ", until the next acknowledged write: median, slowest", met: ratio <= maxRatio,
 			goal: fmt.Sprintf("at most %g ×; is %.2f ×", maxRatio, ratio)}
 		for i, s := range samples {
-			r.figures[i] = fmt.Sprintf("%.2f s, %.2f s", median(s), slices.Max(s))
+			r.figures[i] = fmt.Sprintf("%.2f s, %.2f s", harness.Median(s), slices.Max(s))
 		}
 		rows = []row{r}
 		return nil

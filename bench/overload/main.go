@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/hoistflags/hoist/bench/internal/harness"
 )
 
 // benchmark holds the options of a run.
@@ -77,19 +79,14 @@ func main() {
 
 // run prints the selected rows as they are measured. A measurement that fails does not prevent the others.
 func (b *benchmark) run(baseline, rows string, known []string) (err error) {
-	selected := known
-	if rows != "" {
-		selected = strings.Split(rows, ",")
-	}
-	for _, name := range selected {
-		if !slices.Contains(known, name) {
-			return fmt.Errorf("invalid row %q: expected one of %s", name, strings.Join(known, ", "))
-		}
+	selected, err := harness.Choose("row", rows, known)
+	if err != nil {
+		return err
 	}
 	if b.rounds < 1 || b.loops < 0 || b.duration <= 0 {
 		return errors.New("invalid options: -rounds and -duration must be positive, and -loops must not be negative")
 	}
-	if b.binaries[1], err = output(exec.Command("../tools/released.sh", baseline)); err != nil {
+	if b.binaries[1], err = harness.Output(exec.Command("../tools/released.sh", baseline)); err != nil {
 		return err
 	}
 	fmt.Printf("| what | checkout | `%s` | goal | met |\n|---|---|---|---|---|\n", baseline)
@@ -129,17 +126,4 @@ func interleave(rounds int, sample func(binary int) (float64, error)) (samples [
 		}
 	}
 	return samples, nil
-}
-
-func median(samples []float64) float64 { return slices.Sorted(slices.Values(samples))[len(samples)/2] }
-
-// output runs a command and returns its trimmed output. An error includes its standard error.
-func output(cmd *exec.Cmd) (string, error) {
-	var stderr strings.Builder
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		return "", fmt.Errorf("%s: %w: %s", cmd, err, strings.TrimSpace(stderr.String()))
-	}
-	return strings.TrimSpace(string(out)), nil
 }

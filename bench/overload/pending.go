@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/hoistflags/hoist/bench/internal/harness"
 )
 
 // This file measures what pending changes cost: writes that have nothing to do with them, and forecasts.
@@ -43,7 +45,7 @@ func (b *benchmark) measurePending() ([]row, error) {
 					if err != nil {
 						return err
 					}
-					with, without := median(samples[0])/2, median(samples[1])/2 // a run makes two writes
+					with, without := harness.Median(samples[0])/2, harness.Median(samples[1])/2 // a run makes two writes
 					rows[i].figures[binary] = fmt.Sprintf("%.1f × (%.2f ms, %.2f ms)", with/without, 1000*with, 1000*without)
 					if binary == 0 {
 						rows[i].what, rows[i].goal = "CPU time of "+w.name+where, fmt.Sprintf("at most %d ×", maxRatio)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os/exec"
 	"strings"
+
+	"github.com/hoistflags/hoist/bench/internal/harness"
 )
 
 // benchResult is one result of "hoist bench".
@@ -41,7 +43,7 @@ func (b *benchmark) measureWrites() ([]row, error) {
 // measureThroughput runs a command of "hoist bench" with both binaries. The sample is the first positive rate among its results.
 func (b *benchmark) measureThroughput(what, command string, rate func(benchResult) float64) ([]row, error) {
 	samples, err := interleave(b.rounds, func(binary int) (float64, error) {
-		text, err := output(exec.Command(b.binaries[binary], strings.Fields("bench "+command+" -o json")...))
+		text, err := harness.Output(exec.Command(b.binaries[binary], strings.Fields("bench "+command+" -o json")...))
 		if err != nil {
 			return 0, err
 		}
@@ -64,7 +66,7 @@ func (b *benchmark) measureThroughput(what, command string, rate func(benchResul
 		ratios[i] = samples[0][i] / samples[1][i]
 	}
 	const minRatio = 0.95
-	return []row{{what: what + ", per second", goal: fmt.Sprintf("at least %g ×; is %.2f ×", minRatio, median(ratios)),
-		figures: [2]string{fmt.Sprintf("%.0f", median(samples[0])), fmt.Sprintf("%.0f", median(samples[1]))},
-		met:     median(ratios) >= minRatio}}, nil
+	return []row{{what: what + ", per second", goal: fmt.Sprintf("at least %g ×; is %.2f ×", minRatio, harness.Median(ratios)),
+		figures: [2]string{fmt.Sprintf("%.0f", harness.Median(samples[0])), fmt.Sprintf("%.0f", harness.Median(samples[1]))},
+		met:     harness.Median(ratios) >= minRatio}}, nil
 }

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/hoistflags/hoist/bench/internal/harness"
 )
 
 // program is an application in apps/, built with one version of its SDK.
@@ -18,14 +20,14 @@ type program struct {
 
 // buildPairs builds each language's application with the checkout and with the baseline, whose source it keeps in bin/releases.
 func buildPairs(hoist, commit string, languages []string) (pairs [][2]program, err error) {
-	root, err := output(".", "git", "rev-parse", "--show-toplevel")
+	root, err := runIn(".", "git", "rev-parse", "--show-toplevel")
 	if err != nil {
 		return nil, err
 	}
 	source := filepath.Join(root, "bin", "releases", commit, "source")
 	if _, err := os.Stat(source); err != nil {
 		const extract = `mkdir -p "$1.tmp" && git archive -o "$1.tar" "$2" && tar -xf "$1.tar" -C "$1.tmp" && rm "$1.tar" && mv "$1.tmp" "$1"`
-		if _, err := output(root, "sh", "-c", extract, "sh", source, commit); err != nil {
+		if _, err := runIn(root, "sh", "-c", extract, "sh", source, commit); err != nil {
 			return nil, err
 		}
 	}
@@ -40,7 +42,7 @@ func buildPairs(hoist, commit string, languages []string) (pairs [][2]program, e
 			pair[i] = program{language, tree == source, command}
 		}
 		if language == "edge" {
-			released, err := output(root, "tools/released.sh", commit)
+			released, err := runIn(root, "tools/released.sh", commit)
 			if err != nil {
 				return nil, err
 			}
@@ -56,23 +58,23 @@ func build(language, root, tree string) ([]string, error) {
 	apps := filepath.Join(root, "bench", "pauses", "apps")
 	switch language {
 	case "node":
-		_, err := output(tree, "make", "contract-service-node")
+		_, err := runIn(tree, "make", "contract-service-node")
 		return []string{"node", filepath.Join(apps, "app.mjs"), filepath.Join(tree, "sdk/node/dist/src/index.js")}, err
 	case "python":
-		_, err := output(root, "make", "bin/sdk-python3")
+		_, err := runIn(root, "make", "bin/sdk-python3")
 		python := filepath.Join(root, "bin/sdk-python3/bin/python")
 		return []string{"env", "PYTHONPATH=" + filepath.Join(tree, "sdk/python/src"), python, filepath.Join(apps, "app.py")}, err
 	case "java":
 		return buildJava(filepath.Join(apps, "App.java"), tree)
 	default:
 		binary := filepath.Join(tree, "bin", "pauses-go")
-		_, err := output(tree, "go", "build", "-buildvcs=false", "-o", binary, filepath.Join(apps, "app.go"))
+		_, err := runIn(tree, "go", "build", "-buildvcs=false", "-o", binary, filepath.Join(apps, "app.go"))
 		return []string{binary}, err
 	}
 }
 
 func buildJava(source, tree string) ([]string, error) {
-	if _, err := output(tree, "make", "contract-service-java"); err != nil {
+	if _, err := runIn(tree, "make", "contract-service-java"); err != nil {
 		return nil, err
 	}
 	jars, err := filepath.Glob(filepath.Join(tree, "sdk/java/target/hoistflags-*.jar"))
@@ -83,18 +85,13 @@ func buildJava(source, tree string) ([]string, error) {
 		return nil, fmt.Errorf("expected one jar in %s/sdk/java/target, found %d: remove that folder", tree, len(jars))
 	}
 	classes := filepath.Join(tree, "bin", "pauses-java")
-	_, err = output(tree, "javac", "-cp", jars[0], "-d", classes, source)
+	_, err = runIn(tree, "javac", "-cp", jars[0], "-d", classes, source)
 	return []string{"java", "-cp", jars[0] + ":" + classes, "App"}, err
 }
 
-// output runs a command in a folder and returns its trimmed output. An error includes everything that the command wrote.
-func output(dir string, command ...string) (string, error) {
-	var stderr strings.Builder
+// runIn runs a command in a folder and returns its output.
+func runIn(dir string, command ...string) (string, error) {
 	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Dir, cmd.Stderr = dir, &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		return "", fmt.Errorf("%s: %w\n%s%s", strings.Join(command, " "), err, out, &stderr)
-	}
-	return strings.TrimSpace(string(out)), nil
+	cmd.Dir = dir
+	return harness.Output(cmd)
 }

@@ -10,6 +10,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/hoistflags/hoist/bench/internal/harness"
 )
 
 var (
@@ -31,11 +33,11 @@ func main() {
 }
 
 func run(hoist, baseline, languageList, rowList string, rounds int) error {
-	languages, err := choose("language", languageList, allLanguages)
+	languages, err := harness.Choose("language", languageList, allLanguages)
 	if err != nil {
 		return err
 	}
-	rows, err := choose("row", rowList, allRows)
+	rows, err := harness.Choose("row", rowList, allRows)
 	if err != nil {
 		return err
 	}
@@ -55,20 +57,6 @@ func run(hoist, baseline, languageList, rowList string, rounds int) error {
 	}
 	fmt.Print(results.markdown(languages))
 	return nil
-}
-
-// choose splits a comma-separated list of known names. An empty list selects all.
-func choose(what, list string, known []string) ([]string, error) {
-	if list == "" {
-		return known, nil
-	}
-	names := strings.Split(list, ",")
-	for _, name := range names {
-		if !slices.Contains(known, name) {
-			return nil, fmt.Errorf("invalid %s %q: expected one of %s", what, name, strings.Join(known, ", "))
-		}
-	}
-	return names, nil
 }
 
 // row is one line of the table.
@@ -100,12 +88,10 @@ func (t *table) markdown(languages []string) string {
 	for _, r := range t.rows {
 		fmt.Fprintf(&b, "| %s, %s |", r.what, r.unit)
 		for _, language := range languages {
-			now, before := median(t.samples[cell{r, language, false}]), median(t.samples[cell{r, language, true}])
+			now, before := harness.Median(t.samples[cell{r, language, false}]), harness.Median(t.samples[cell{r, language, true}])
 			fmt.Fprintf(&b, " %.0f / %.0f (%.2f) |", now, before, now/before)
 		}
 		b.WriteString("\n")
 	}
 	return b.String()
 }
-
-func median(samples []float64) float64 { return slices.Sorted(slices.Values(samples))[len(samples)/2] }

@@ -141,7 +141,7 @@ func (a *application) await(name string, nth int) (float64, error) {
 
 // request sends a command, and returns the nth number of this name.
 func (a *application) request(command, name string, nth int) (float64, error) {
-	if _, err := fmt.Fprintln(a.stdin, command); err != nil {
+	if _, err := fmt.Fprintln(a.Stdin(), command); err != nil {
 		return 0, err
 	}
 	return a.await(name, nth)

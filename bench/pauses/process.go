@@ -2,9 +2,9 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -12,6 +12,9 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/hoistflags/hoist/bench/internal/harness"
+	"github.com/hoistflags/hoist/internal/launcher"
 )
 
 // timeout limits each wait for an application.
@@ -19,8 +22,8 @@ const timeout = 2 * time.Minute
 
 // process is a server or an application. It ends when its standard input is closed.
 type process struct {
+	*launcher.Process
 	cmd    *exec.Cmd
-	stdin  io.WriteCloser
 	lines  chan string
 	stderr *strings.Builder
 }
@@ -28,13 +31,16 @@ type process struct {
 func start(env []string, command ...string) (*process, error) {
 	cmd := exec.Command(command[0], command[1:]...)
 	stderr := &strings.Builder{}
-	cmd.Env, cmd.Stderr, cmd.WaitDelay = append(os.Environ(), env...), stderr, time.Second
-	stdin, stdinErr := cmd.StdinPipe()
-	stdout, stdoutErr := cmd.StdoutPipe()
-	if err := errors.Join(stdinErr, stdoutErr, cmd.Start()); err != nil {
+	cmd.Env, cmd.Stderr, cmd.WaitDelay = env, stderr, time.Second
+	stdout, err := cmd.StdoutPipe()
+	if err != nil {
 		return nil, err
 	}
-	p := &process{cmd, stdin, make(chan string, 1<<16), stderr} // the buffer keeps an application from blocking on its output
+	child, err := launcher.Start(cmd, "")
+	if err != nil {
+		return nil, err
+	}
+	p := &process{child, cmd, make(chan string, 1<<16), stderr} // the buffer keeps an application from blocking on its output
 	go func() {
 		defer close(p.lines)
 		for lines := bufio.NewScanner(stdout); lines.Scan(); {
@@ -58,8 +64,7 @@ func (p *process) readLine() (string, error) {
 
 // stop ends the process, by force after 30 s. An error includes its standard error.
 func (p *process) stop() error {
-	defer time.AfterFunc(30*time.Second, func() { _ = p.cmd.Process.Kill() }).Stop() // Wait reports the signal
-	if err := errors.Join(p.stdin.Close(), p.cmd.Wait()); err != nil {
+	if err := errors.Join(p.Stop(30*time.Second), p.Wait()); err != nil {
 		return fmt.Errorf("%s: %w\n%s", p.cmd, err, p.stderr)
 	}
 	return nil
@@ -101,25 +106,12 @@ func startServer(hoist, dir string) (*server, error) {
 
 // run runs a command of the CLI as the administrator.
 func (s *server) run(args ...string) (string, error) {
-	command := []string{"env", "-i", "HOME=" + s.dir, "HOIST_ADDR=" + s.addr, "HOIST_TOKEN=" + s.adminToken, s.hoist, "--timeout", "2m"}
-	return output(".", append(command, args...)...)
+	cmd := exec.Command(s.hoist, append([]string{"--timeout", "2m"}, args...)...)
+	cmd.Env = []string{"HOME=" + s.dir, "HOIST_ADDR=" + s.addr, "HOIST_TOKEN=" + s.adminToken}
+	return harness.Output(cmd)
 }
 
 // post sends a request to the HTTP API, and returns the response. Starting the CLI would take longer than a kill.
 func (s *server) post(token, path, body string) (string, error) {
-	request, err := http.NewRequest(http.MethodPost, "http://"+s.addr+path, strings.NewReader(body))
-	if err != nil {
-		return "", err
-	}
-	request.Header.Set("Authorization", "Bearer "+token)
-	request.Header.Set("Content-Type", "application/json")
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return "", err
-	}
-	result, err := io.ReadAll(response.Body)
-	if response.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s: %s: %s", path, response.Status, result)
-	}
-	return string(result), errors.Join(err, response.Body.Close())
+	return harness.Request(context.Background(), http.MethodPost, "http://"+s.addr+path, token, body)
 }

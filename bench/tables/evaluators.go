@@ -7,15 +7,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/hoistflags/hoist/bench/internal/harness"
 )
 
 // times are the ns of one evaluator on one question.
 type times []float64
 
-func (t times) median() float64 { return t[len(t)/2] }
-
 func (t times) String() string {
-	return fmt.Sprintf("%.0f (%.0f–%.0f)", t.median(), t[0], t[len(t)-1])
+	return fmt.Sprintf("%.0f (%.0f–%.0f)", harness.Median(t), t[0], t[len(t)-1])
 }
 
 // passes is how often every benchmark runs. They run one after the other in each pass, so that a slow minute hits all alike.
@@ -29,11 +29,11 @@ func evaluators() (string, error) {
 	var questions []string
 	found := map[string]times{}
 	for range passes {
-		out, err := exec.Command("go", append([]string{"test"}, strings.Fields(arguments)...)...).Output()
+		out, err := harness.Output(exec.Command("go", append([]string{"test"}, strings.Fields(arguments)...)...))
 		if err != nil {
-			return "", said(err)
+			return "", err
 		}
-		for line := range strings.Lines(string(out)) {
+		for line := range strings.Lines(out) {
 			m := result.FindStringSubmatch(line)
 			if m == nil {
 				continue

@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+
+	"github.com/hoistflags/hoist/bench/internal/harness"
 )
 
 // goalGroup is the rows of the table of baselines that one run of a command measures.
@@ -80,14 +82,15 @@ func writeGoals(hoist, doc string, selected func(group string) bool) error {
 			continue
 		}
 		fmt.Fprintln(os.Stderr, "baselines/"+g.name, "…")
-		var output []byte
+		var output string
 		if g.args != nil {
 			var err error
-			if output, err = exec.Command(hoist, slices.Concat([]string{"bench"}, g.args, []string{"-o", "json"})...).Output(); err != nil {
-				return fmt.Errorf("baselines/%s: %w", g.name, said(err))
+			args := slices.Concat([]string{"bench"}, g.args, []string{"-o", "json"})
+			if output, err = harness.Output(exec.Command(hoist, args...)); err != nil {
+				return fmt.Errorf("baselines/%s: %w", g.name, err)
 			}
 		}
-		rows, err := g.rows(output)
+		rows, err := g.rows([]byte(output))
 		if err != nil {
 			return fmt.Errorf("baselines/%s: %w", g.name, err)
 		}

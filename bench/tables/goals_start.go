@@ -8,10 +8,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/hoistflags/hoist/bench/internal/harness"
 )
 
 const (
@@ -88,7 +89,8 @@ func measureStart(hoist string) (rows []goalRow, err error) {
 			ratios[i] = samples[0][i] / samples[1][i]
 		}
 		return goalRow{
-			work, fmt.Sprintf(unit, middle(samples[0])), fmt.Sprintf(unit, middle(samples[1])), middle(ratios), atMost(1.1, "%.2f ×"),
+			work, fmt.Sprintf(unit, harness.Median(samples[0])), fmt.Sprintf(unit, harness.Median(samples[1])),
+			harness.Median(ratios), atMost(1.1, "%.2f ×"),
 		}
 	}
 	return []goalRow{
@@ -96,8 +98,6 @@ func measureStart(hoist string) (rows []goalRow, err error) {
 		row("its peak resident memory", "%.0f MB", mb),
 	}, nil
 }
-
-func middle(samples []float64) float64 { return slices.Sorted(slices.Values(samples))[len(samples)/2] }
 
 var peakMemory = regexp.MustCompile(`VmHWM:\s*(\d+) kB`)
 

@@ -20,6 +20,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/hoistflags/hoist/bench/internal/harness"
 )
 
 // section is one table: how it is made.
@@ -45,8 +47,8 @@ func sections() []section {
 		{"reconnect", bench("reconnect")},
 		{"reconnectkilled", bench("reconnect", "--kill")},
 		{"kill", bench("growth", "--rows", "kill")},
-		{"pauses", pauses},
-		{"overload", overload},
+		{"pauses", program("pauses")},
+		{"overload", program("overload")},
 		{"quota", bench("growth", "--rows", "quota")},
 		{"growth", bench("growth", "--rows", "apply,start,segment,evaluation,memory,environments")},
 	}
@@ -69,12 +71,12 @@ func run(hoist, doc, only string) error {
 	if err != nil {
 		return err
 	}
-	names := strings.Split(only, ",")
-	if err := checkNames(names); only != "" && err != nil {
+	names, err := harness.Choose("section", only, sectionNames())
+	if err != nil {
 		return err
 	}
 	for _, s := range sections() {
-		if only != "" && !slices.Contains(names, s.name) {
+		if !slices.Contains(names, s.name) {
 			continue
 		}
 		if _, err := findPage(doc, s.name); only == "" && errors.Is(err, errNoMarks) { // it belongs to another page
@@ -89,7 +91,10 @@ func run(hoist, doc, only string) error {
 			return err
 		}
 	}
-	allGoals := slices.Contains(names, "baselines") || only == "" && bytes.Contains(page, []byte("<!-- begin baselines -->"))
+	if only == "" && !bytes.Contains(page, []byte("<!-- begin baselines -->")) { // they belong to another page
+		return nil
+	}
+	allGoals := slices.Contains(names, "baselines")
 	return writeGoals(hoist, doc, func(group string) bool { return allGoals || slices.Contains(names, "baselines/"+group) })
 }
 
@@ -139,8 +144,8 @@ func writeSection(doc, name, text string) error {
 	return os.WriteFile(path, page, 0o644)
 }
 
-// checkNames rejects a name that selects nothing.
-func checkNames(names []string) error {
+// sectionNames returns the names that -only accepts.
+func sectionNames() []string {
 	known := []string{"baselines"}
 	for _, g := range goalGroups("") {
 		known = append(known, "baselines/"+g.name)
@@ -148,12 +153,7 @@ func checkNames(names []string) error {
 	for _, s := range sections() {
 		known = append(known, s.name)
 	}
-	for _, name := range names {
-		if !slices.Contains(known, name) {
-			return fmt.Errorf("invalid section %q: expected one of %s", name, strings.Join(known, ", "))
-		}
-	}
-	return nil
+	return known
 }
 
 // replace puts text between the marks of a section.
@@ -169,11 +169,11 @@ func replace(page []byte, name, text string) ([]byte, error) {
 // bench is the table that `hoist bench` prints, as Markdown, under its command.
 func bench(args ...string) func(string) (string, error) {
 	return func(hoist string) (string, error) {
-		out, err := exec.Command(hoist, append([]string{"bench"}, args...)...).Output()
+		out, err := harness.Output(exec.Command(hoist, append([]string{"bench"}, args...)...))
 		if err != nil {
-			return "", said(err)
+			return "", err
 		}
-		return "```sh\nhoist bench " + strings.Join(args, " ") + "\n```\n\n" + markdown(string(out)), nil
+		return "```sh\nhoist bench " + strings.Join(args, " ") + "\n```\n\n" + markdown(out), nil
 	}
 }
 
@@ -196,24 +196,12 @@ func withoutRelease(table string) string {
 	return table
 }
 
-// overload is the table of the command in ../overload, under its make target.
-func overload(hoist string) (string, error) {
-	out, err := exec.Command("go", "run", "./overload", "-hoist", hoist).Output()
-	return "```sh\nmake bench-overload\n```\n\n" + withoutRelease(string(out)), said(err)
-}
-
-// pauses is the table of the command in ../pauses, under its make target.
-func pauses(hoist string) (string, error) {
-	out, err := exec.Command("go", "run", "./pauses", "-hoist", hoist).Output()
-	return "```sh\nmake bench-pauses\n```\n\n" + withoutRelease(string(out)), said(err)
-}
-
-// said adds what a failed command wrote.
-func said(err error) error {
-	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-		return fmt.Errorf("%w: %s", err, exit.Stderr)
+// program is the table that the program in a sibling folder prints, under its make target.
+func program(folder string) func(string) (string, error) {
+	return func(hoist string) (string, error) {
+		out, err := harness.Output(exec.Command("go", "run", "./"+folder, "-hoist", hoist))
+		return "```sh\nmake bench-" + folder + "\n```\n\n" + withoutRelease(out) + "\n", err
 	}
-	return err
 }
 
 // heading is the name of a column: words with single spaces between.

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/hoistflags/hoist/bench/internal/harness"
 )
 
 func TestTable_CountsColumnWidthInCharacters(t *testing.T) {
@@ -92,8 +94,8 @@ func TestGoals_RejectOutputWithoutMeasurements(t *testing.T) {
 	}
 }
 
-func TestCheckNames_RejectsUnknownName(t *testing.T) {
-	err := checkNames([]string{"ofrep", "baselines", "baselines/grpc", "baselines/nope"})
+func TestSectionNames_RejectUnknownName(t *testing.T) {
+	_, err := harness.Choose("section", "ofrep,baselines,baselines/grpc,baselines/nope", sectionNames())
 	if err == nil || !strings.Contains(err.Error(), `"baselines/nope"`) {
 		t.Fatalf("got %v", err)
 	}

@@ -44,7 +44,7 @@ func Environment() []string {
 // Process is a child process in its own process group. Its methods are safe for concurrent use.
 type Process struct {
 	process *os.Process
-	stdin   io.Closer
+	stdin   io.WriteCloser
 	exited  chan struct{}
 	status  error // valid once exited is closed
 }
@@ -78,6 +78,9 @@ func Start(cmd *exec.Cmd, logPath string) (*Process, error) {
 
 // Pid returns the process ID.
 func (p *Process) Pid() int { return p.process.Pid }
+
+// Stdin returns the standard input of the process.
+func (p *Process) Stdin() io.Writer { return p.stdin }
 
 // Exited reports whether the process has exited.
 func (p *Process) Exited() bool {

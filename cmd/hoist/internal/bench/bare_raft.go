@@ -24,6 +24,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
+	"github.com/hoistflags/hoist/internal/launcher"
 )
 
 // bareElectionTimeout is how long the three baseline processes may take to elect a leader.
@@ -36,7 +37,7 @@ type bareNode struct {
 }
 
 // bareNodeCommand is hidden because only `bench writes` and `bench fanout` run it.
-func bareNodeCommand(a *command.App) *cobra.Command {
+func bareNodeCommand() *cobra.Command {
 	b, helper := &bareNode{}, &fanoutHelper{}
 	c := &cobra.Command{
 		Use: "bare-node", Short: "Run one baseline process for bench writes or bench fanout", Hidden: true,
@@ -179,18 +180,10 @@ func startBareNode(httpAddr, peer, dir string, peers []string) (func(), error) {
 	if err != nil {
 		return nil, fmt.Errorf("locating the hoist executable: %w", err)
 	}
-	process := exec.Command(self, "bench", "bare-node", "--http", httpAddr, "--peer", peer,
-		"--data-dir", dir, "--peers", strings.Join(peers, ","))
-	stdin, err := process.StdinPipe()
+	process, err := launcher.Start(exec.Command(self, "bench", "bare-node", "--http", httpAddr, "--peer", peer,
+		"--data-dir", dir, "--peers", strings.Join(peers, ",")), "")
 	if err != nil {
 		return nil, fmt.Errorf("starting a baseline server: %w", err)
 	}
-	if err := process.Start(); err != nil {
-		return nil, fmt.Errorf("starting a baseline server: %w", err)
-	}
-	return func() {
-		_ = stdin.Close()          // the process exits on EOF
-		_ = process.Process.Kill() // no need to wait for a graceful shutdown
-		_ = process.Wait()
-	}, nil
+	return func() { _ = process.Kill() }, nil // no need to wait for a graceful shutdown
 }

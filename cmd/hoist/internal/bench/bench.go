@@ -46,7 +46,7 @@ func Command(a *command.App) *cobra.Command {
 		benchOFREPCommand(a), benchBulkCommand(a), benchConnectCommand(a), benchFanoutCommand(a),
 		benchReconnectCommand(a), benchFailoverCommand(a), benchPropagationCommand(a),
 		benchWritesCommand(a), benchApplyCommand(a), benchPromoteCommand(a), benchGrowthCommand(a),
-		benchEventsCommand(a), bareNodeCommand(a))
+		benchEventsCommand(a), bareNodeCommand())
 }
 
 // measurement is one row of a benchmark report. Times are in milliseconds.

@@ -113,7 +113,7 @@ var restrictions = []restriction{
 	// Formats and sentences describe definitions and need no state.
 	{
 		folder:  "internal/sentence",
-		imports: []string{"evaluator", "fsm/model", "internal/message", "internal/phrase", "internal/rolloutrule"},
+		imports: []string{"evaluator", "fsm/model", "internal/message", "internal/percent", "internal/phrase", "internal/rolloutrule"},
 		modules: noImports,
 	},
 	{folder: "internal/lint", imports: []string{"evaluator"}, modules: noImports, pure: true},

@@ -43,8 +43,6 @@ func actorName(a model.Actor) string {
 	return cmp.Or(a.ID, a.Owner, "An unknown caller")
 }
 
-func formatPercent(p model.Percent) string { return strings.TrimSuffix(p.String(), "%") + " %" }
-
 // FormatDuration formats a duration in its two largest units, such as "2 h 30 min".
 func FormatDuration(d time.Duration) string {
 	var parts []string

@@ -1,6 +1,9 @@
 package sentence
 
-import "github.com/hoistflags/hoist/fsm/model"
+import (
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/percent"
+)
 
 // stage is a step that changes the audience of a rollout, with the waiting steps that follow it.
 type stage struct {
@@ -14,7 +17,7 @@ func (s stage) audience() string {
 	if s.ring != "" {
 		return "ring " + s.ring
 	}
-	return formatPercent(s.weight)
+	return percent.Text(percent.OfWeight(int(s.weight)))
 }
 
 // stagesOf ends with a stage for all users even if no step sets that weight, because every rollout completes at 100 %.

@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"time"
 
 	"connectrpc.com/connect"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/source"
@@ -97,55 +97,27 @@ func (s experimentService) List(ctx context.Context, r *hoistv1.ListExperimentsR
 func (s experimentService) Watch(
 	ctx context.Context, r *hoistv1.WatchExperimentRequest, out *connect.ServerStream[hoistv1.GetExperimentResponse],
 ) error {
-	caller, err := s.callerFrom(ctx)
-	if err != nil {
-		return err
-	}
-	leave, err := s.streams.Open("experiment", false)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	ctx, cancel := s.streams.Bound(ctx)
-	defer cancel()
-	scope, beat := caller.Scope(r.GetEnvironment()), time.NewTicker(watchHeartbeat)
-	defer beat.Stop()
-	for sent, idle := (*model.Experiment)(nil), false; ; {
-		changed := s.store.Changed() // subscribe before reading the state, so that no change is missed
+	var sent *model.Experiment
+	return s.watchState(ctx, s.streams, "experiment", func(ctx context.Context, caller auth.Caller, heartbeat bool) (bool, error) {
 		state := s.store.State()
-		env, err := source.FindEnvironment(state, scope)
+		env, err := source.FindEnvironment(state, caller.Scope(r.GetEnvironment()))
 		if err != nil {
-			return err
+			return false, err
 		}
 		x, err := operations.FindExperiment(env, r.GetKey())
 		if err != nil {
-			return err
+			return false, err
 		}
-		// Stored experiments are immutable, so a different pointer means a change. When idle, the experiment is resent as a heartbeat.
-		if x != sent || idle {
+		// Stored experiments are immutable, so a different pointer means a change.
+		if x != sent || heartbeat {
 			response := &hoistv1.GetExperimentResponse{Experiment: s.message(state, env, x, true), Position: s.position(state)}
 			if err := out.Send(response); err != nil {
-				return apierror.SlowConsumer(ctx, err)
+				return false, apierror.SlowConsumer(ctx, err)
 			}
 			sent = x
 		}
-		if x.State == model.ExperimentCompleted || x.State == model.ExperimentArchived {
-			return nil
-		}
-		select {
-		case <-changed:
-			idle = false
-		case <-beat.C:
-			idle = true
-		case <-ctx.Done():
-		}
-		if ctx.Err() != nil { // select may have chosen another ready case
-			if s.streams.Planned(ctx) {
-				return nil
-			}
-			return ctx.Err()
-		}
-	}
+		return x.State == model.ExperimentCompleted || x.State == model.ExperimentArchived, nil
+	})
 }
 
 // PutMetric creates or replaces a metric.

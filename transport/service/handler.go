@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"time"
 
 	"connectrpc.com/connect"
 
@@ -10,6 +11,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/source"
 )
 
@@ -81,4 +83,47 @@ func callWrite[M WriteRequest, R any](
 		return nil, err
 	}
 	return operation(ctx, req, r)
+}
+
+// watchHeartbeat is the interval at which an idle watch repeats its last message.
+const watchHeartbeat = 15 * time.Second
+
+// watchState serves the stream of one object, such as a rollout. It calls update at the start, after each change of the state, and at each
+// heartbeat, until update fails or reports that the object has ended.
+func (h handler) watchState(
+	ctx context.Context, streams *limit.Streams, kind string,
+	update func(ctx context.Context, caller auth.Caller, heartbeat bool) (ended bool, err error),
+) error {
+	caller, err := h.callerFrom(ctx)
+	if err != nil {
+		return err
+	}
+	leave, err := streams.Open(kind, false)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	ctx, cancel := streams.Bound(ctx)
+	defer cancel()
+	ticker := time.NewTicker(watchHeartbeat)
+	defer ticker.Stop()
+	for heartbeat := false; ; {
+		changed := h.store.Changed() // subscribe before update reads the state, so that no change is missed
+		if ended, err := update(ctx, caller, heartbeat); ended || err != nil {
+			return err
+		}
+		select {
+		case <-changed:
+			heartbeat = false
+		case <-ticker.C:
+			heartbeat = true
+		case <-ctx.Done():
+		}
+		if ctx.Err() != nil { // select may have chosen another ready case
+			if streams.Planned(ctx) {
+				return nil
+			}
+			return ctx.Err()
+		}
+	}
 }

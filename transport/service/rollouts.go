@@ -3,16 +3,15 @@ package service
 import (
 	"context"
 	"slices"
-	"time"
 
 	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/limit"
-	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
@@ -51,67 +50,31 @@ func (s rolloutService) List(ctx context.Context, r *hoistv1.ListRolloutsRequest
 
 // Move performs an operator action such as pause, promote or abort. fsm checks that the current phase permits it.
 func (s rolloutService) Move(ctx context.Context, r *hoistv1.MoveRolloutRequest) (*hoistv1.MoveRolloutResponse, error) {
-	req, err := s.request(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	return s.ops.Move(ctx, req, r)
+	return callWrite(ctx, s.handler, r, s.ops.Move)
 }
-
-// watchHeartbeat is the interval at which an idle watch repeats its last message.
-const watchHeartbeat = 15 * time.Second
 
 // Watch sends the rollout whenever its revision or the environment's freezes change. Transitions in quick succession can be coalesced. The
 // stream ends when the rollout does.
 func (s rolloutService) Watch(
 	ctx context.Context, r *hoistv1.WatchRolloutRequest, out *connect.ServerStream[hoistv1.WatchRolloutResponse],
 ) error {
-	caller, err := s.callerFrom(ctx)
-	if err != nil {
-		return err
-	}
-	leave, err := s.streams.Open("rollout", false)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	ctx, cancel := s.streams.Bound(ctx)
-	defer cancel()
-	scope, sent := caller.Scope(r.GetEnvironment()), uint64(0)
-	frozen, beat := []*model.Frozen(nil), time.NewTicker(watchHeartbeat)
-	defer beat.Stop()
-	for idle := false; ; { // idle: the next message is a heartbeat
-		// Subscribe before reading the state, so that no change is missed.
-		changed := s.store.Changed()
-		state := s.store.State()
+	var sent uint64
+	var frozen []*model.Frozen
+	return s.watchState(ctx, s.streams, "rollout", func(ctx context.Context, caller auth.Caller, heartbeat bool) (bool, error) {
+		state, scope := s.store.State(), caller.Scope(r.GetEnvironment())
 		m, err := s.ops.Get(scope, r.GetId())
 		if err != nil {
-			return err
+			return false, err
 		}
 		env, _ := state.Environment(scope.Tenant, scope.Environment)
-		if m.GetRevision() != sent || !slices.Equal(env.Freezes(), frozen) || idle {
+		if m.GetRevision() != sent || !slices.Equal(env.Freezes(), frozen) || heartbeat {
 			if err := out.Send(&hoistv1.WatchRolloutResponse{Rollout: m, Position: s.position(state)}); err != nil {
-				return apierror.SlowConsumer(ctx, err)
+				return false, apierror.SlowConsumer(ctx, err)
 			}
 			sent, frozen = m.GetRevision(), env.Freezes()
 		}
-		if m.GetEndedAt() != nil {
-			return nil
-		}
-		select {
-		case <-changed:
-			idle = false
-		case <-beat.C:
-			idle = true
-		case <-ctx.Done():
-		}
-		if ctx.Err() != nil { // select may have chosen another ready case
-			if s.streams.Planned(ctx) {
-				return nil
-			}
-			return ctx.Err()
-		}
-	}
+		return m.GetEndedAt() != nil, nil
+	})
 }
 
 func (s rolloutService) KillAll(ctx context.Context, r *hoistv1.KillRolloutsRequest) (*hoistv1.KillRolloutsResponse, error) {
@@ -145,12 +108,7 @@ func (s rolloutService) SetBudget(ctx context.Context, r *hoistv1.SetBudgetReque
 
 // GetBudget returns the error budget and the active freezes, which include any that the budget caused.
 func (s rolloutService) GetBudget(ctx context.Context, r *hoistv1.GetBudgetRequest) (*hoistv1.GetBudgetResponse, error) {
-	caller, err := s.beginRead(ctx, r.GetRead())
-	if err != nil {
-		return nil, err
-	}
-	state := s.store.State()
-	env, err := source.FindEnvironment(state, caller.Scope(r.GetEnvironment()))
+	state, env, err := s.readEnvironment(ctx, r.GetEnvironment(), r.GetRead())
 	if err != nil {
 		return nil, err
 	}

@@ -67,20 +67,10 @@ pipeline keeps at most one open request: other content replaces it, the same con
 		if len(content.GetFlags()) >= 500 { // a large apply takes noticeable time
 			a.Notef("applying %s …", l.Summary)
 		}
-		response, err := command.Send(cmd.Context(), a, w,
-			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
-				return n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{
-					Environment: n.Environment,
-					Manifest:    content,
-					Prune:       prune,
-					Force:       force,
-					Write:       o,
-				})
-			})
+		response, err := sendManifest(cmd.Context(), a, n, w, &hoistv1.ApplyRequest{Manifest: content, Prune: prune, Force: force})
 		if err != nil {
 			return err
 		}
-		flagfiles.ShowChanges(a, response.GetChanges())
 		var notSuperseded error
 		if supersede {
 			notSuperseded = supersedeRequests(cmd.Context(), a, n, w, response)
@@ -90,6 +80,20 @@ pipeline keeps at most one open request: other content replaces it, the same con
 	}
 	c, w = a.Changing(c, fsm.Batch{})
 	return command.Required(a.Confirming(c, w, func() bool { return prune && !*history }), "file")
+}
+
+// sendManifest sends an apply to the environment of n, and prints what it changes.
+func sendManifest(
+	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, r *hoistv1.ApplyRequest,
+) (*hoistv1.ApplyResponse, error) {
+	response, err := command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
+		r.Environment, r.Write = n.Environment, o
+		return n.Manifest.Apply(ctx, r)
+	})
+	if err == nil {
+		flagfiles.ShowChanges(a, response.GetChanges())
+	}
+	return response, err
 }
 
 func addPruneFlag(c *cobra.Command, prune *bool) {

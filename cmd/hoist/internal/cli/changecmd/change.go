@@ -94,21 +94,11 @@ func applyAsChangeRequest(a *command.App, c *cobra.Command, selectRequest func(w
 		if err != nil {
 			return err
 		}
-		prune := flagfiles.ShouldPrune(a, prune, l.Findings)
-		response, err := command.Send(cmd.Context(), a, w,
-			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
-				return n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{
-					Environment: n.Environment,
-					Manifest:    flagfiles.Manifest(l.Content),
-					Prune:       prune,
-					Force:       force,
-					Write:       o,
-				})
-			})
+		content, prune := flagfiles.Manifest(l.Content), flagfiles.ShouldPrune(a, prune, l.Findings)
+		response, err := sendManifest(cmd.Context(), a, n, w, &hoistv1.ApplyRequest{Manifest: content, Prune: prune, Force: force})
 		if err != nil {
 			return err
 		}
-		flagfiles.ShowChanges(a, response.GetChanges())
 		showApplyWarnings(a, response.GetWarnings())
 		return a.Report(cmd.Context(), n, w, response, flagfiles.Applied(response))
 	}
@@ -194,18 +184,10 @@ func showReviewers(a *command.App, reviewers []string) {
 }
 
 func changeGetCommand(a *command.App) *cobra.Command {
-	return reviewCommand(a, &cobra.Command{
+	return reviewCommand(a, changeWorkflow, &cobra.Command{
 		Use: "get ID", Short: "Show a change request with its diff, approvals, blockers, warnings and impact",
 		Example: "  hoist change get 0192f000-0000-7000-8000-000000000001",
-	}, func(ctx context.Context, n *remote.Node, id string) (reviewSubject, func(), error) {
-		c, err := getChange(ctx, a, n, id)
-		return changeSubject(c), func() { showChangeRequest(a, c) }, err
 	})
-}
-
-func getChange(ctx context.Context, a *command.App, n *remote.Node, id string) (*hoistv1.Change, error) {
-	response, err := n.Changes.Get(ctx, &hoistv1.GetChangeRequest{Id: id})
-	return response.GetChange(), err
 }
 
 func showChangeRequest(a *command.App, c *hoistv1.Change) {
@@ -351,13 +333,9 @@ func showAllowedActions(a *command.App, noun, id string, actions []string) {
 // changeWorkflow adapts change requests to the shared commands in workflow.go.
 var changeWorkflow = workflow{
 	noun: "change",
-	fetchDiff: func(ctx context.Context, a *command.App, n *remote.Node, id string) (string, reviewSubject, error) {
-		c, err := getChange(ctx, a, n, id)
-		return c.GetDiffHash(), changeSubject(c), err
-	},
-	fetchRequest: func(ctx context.Context, n *remote.Node, id string) (appliedRequest, *hoistv1.Position, error) {
+	fetch: func(ctx context.Context, n *remote.Node, id string) (reviewSubject, *hoistv1.Position, error) {
 		response, err := n.Changes.Get(ctx, &hoistv1.GetChangeRequest{Id: id})
-		return response.GetChange(), response.GetPosition(), err
+		return changeSubject(response.GetChange()), response.GetPosition(), err
 	},
 	execute: func(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, m transitionRequest) error {
 		return transitionChange(ctx, a, n, w, &hoistv1.MoveChangeRequest{

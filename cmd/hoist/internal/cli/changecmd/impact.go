@@ -175,24 +175,25 @@ func showImpact(a *command.App, p *hoistv1.PreviewResponse) {
 type reviewSubject struct {
 	noun, id, environment, status string
 	effect                        *hoistv1.Effect
-	message                       proto.Message
+	message                       reviewMessage
 	items                         []*hoistv1.ChangedItem
 	blockers                      []*hoistv1.ChangeBlocker
 	warnings                      []string
-	pending                       bool // it has content that can still be applied
+	pending                       bool   // it has content that can still be applied
+	diffHash                      string // identifies the diff that an approval applies to
 }
 
 func changeSubject(c *hoistv1.Change) reviewSubject {
 	return reviewSubject{
 		"Change request", c.GetId(), c.GetEnvironment(), c.GetStatus(), c.GetEffect(), c, c.GetItems(), c.GetBlockers(), c.GetWarnings(),
-		c.GetKind() != "review" && slices.Contains(c.GetAllowed(), "cancel"),
+		c.GetKind() != "review" && slices.Contains(c.GetAllowed(), "cancel"), c.GetDiffHash(),
 	}
 }
 
 func promotionSubject(p *hoistv1.Promotion) reviewSubject {
 	return reviewSubject{
 		"Promotion", p.GetId(), p.GetTargetEnvironment(), p.GetStatus(), p.GetEffect(), p, p.GetItems(), p.GetBlockers(), p.GetWarnings(),
-		remote.IsPendingPromotion(p),
+		remote.IsPendingPromotion(p), p.GetValidation().GetDiffHash(),
 	}
 }
 
@@ -224,15 +225,23 @@ func (r reviewSubject) showImpactInTable(ctx context.Context, a *command.App, n 
 	}
 }
 
-// reviewCommand completes a "get ID" command. fetch returns the review and a function that prints its details in table output.
-func reviewCommand(
-	a *command.App, c *cobra.Command, fetch func(ctx context.Context, n *remote.Node, id string) (reviewSubject, func(), error),
-) *cobra.Command {
+// showDetails prints the status, the review and the diff in table output.
+func (r reviewSubject) showDetails(a *command.App) {
+	switch m := r.message.(type) {
+	case *hoistv1.Change:
+		showChangeRequest(a, m)
+	case *hoistv1.Promotion:
+		showPromotion(a, m)
+	}
+}
+
+// reviewCommand completes a "get ID" command.
+func reviewCommand(a *command.App, kind workflow, c *cobra.Command) *cobra.Command {
 	withImpact := c.Flags().Bool("impact", false,
 		"report which recent contexts would get another result (default: true for table and markdown output)")
 	c.Args = command.Takes("ID")
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-		r, showDetails, err := fetch(ctx, n, args[0])
+		r, _, err := kind.fetch(ctx, n, args[0])
 		if err != nil {
 			return err
 		}
@@ -252,7 +261,7 @@ func reviewCommand(
 			})
 		case a.Output == "table":
 			a.ShowEffect(r.effect)
-			showDetails()
+			r.showDetails(a)
 			for _, warning := range r.warnings {
 				a.Print("warning: %s\n", warning)
 			}

@@ -273,18 +273,10 @@ func promotionListCommand(a *command.App) *cobra.Command {
 }
 
 func promotionGetCommand(a *command.App) *cobra.Command {
-	return reviewCommand(a, &cobra.Command{
+	return reviewCommand(a, promotionWorkflow, &cobra.Command{
 		Use: "get ID", Short: "Show a promotion with its diff, findings, approvals, events, warnings and impact",
 		Example: "  hoist promotion get 0192f000-0000-7000-8000-000000000001",
-	}, func(ctx context.Context, n *remote.Node, id string) (reviewSubject, func(), error) {
-		p, err := getPromotion(ctx, a, n, id)
-		return promotionSubject(p), func() { showPromotion(a, p) }, err
 	})
-}
-
-func getPromotion(ctx context.Context, a *command.App, n *remote.Node, id string) (*hoistv1.Promotion, error) {
-	response, err := n.Promotes.Get(ctx, &hoistv1.GetPromotionRequest{Id: id})
-	return response.GetPromotion(), err
 }
 
 // awaitsRollback reports whether the rollback of a promotion was requested and needs approval.
@@ -325,13 +317,9 @@ func showPromotion(a *command.App, p *hoistv1.Promotion) {
 // promotionWorkflow adapts promotions to the shared commands in workflow.go.
 var promotionWorkflow = workflow{
 	noun: "promotion",
-	fetchDiff: func(ctx context.Context, a *command.App, n *remote.Node, id string) (string, reviewSubject, error) {
-		p, err := getPromotion(ctx, a, n, id)
-		return p.GetValidation().GetDiffHash(), promotionSubject(p), err
-	},
-	fetchRequest: func(ctx context.Context, n *remote.Node, id string) (appliedRequest, *hoistv1.Position, error) {
+	fetch: func(ctx context.Context, n *remote.Node, id string) (reviewSubject, *hoistv1.Position, error) {
 		response, err := n.Promotes.Get(ctx, &hoistv1.GetPromotionRequest{Id: id})
-		return response.GetPromotion(), response.GetPosition(), err
+		return promotionSubject(response.GetPromotion()), response.GetPosition(), err
 	},
 	execute: func(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, m transitionRequest) error {
 		return transitionPromotion(ctx, a, n, w, &hoistv1.MovePromotionRequest{

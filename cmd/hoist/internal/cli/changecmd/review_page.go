@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -14,7 +16,9 @@ import (
 
 // reviewMessage is a change request or a promotion.
 type reviewMessage interface {
+	proto.Message
 	timedRequest
+	GetExecutedRevision() uint64
 	GetNotes() string
 	GetCause() string
 	GetAllowed() []string
@@ -30,19 +34,19 @@ type reviewMessage interface {
 func (r reviewSubject) addReview(p *output.Page, a *command.App, now time.Time) {
 	options := a.Target.Options
 	status := output.StatusStyle(r.status).Of(output.StatusWords(r.status))
-	var m reviewMessage
+	m := r.message
 	var opened string
 	var findings, events []string
 	switch subject := r.message.(type) {
 	case *hoistv1.Change:
-		m, opened = subject, output.Ago(subject.GetCreatedAt(), now)+" "+output.ByActor(subject.GetAuthor())
+		opened = output.Ago(subject.GetCreatedAt(), now) + " " + output.ByActor(subject.GetAuthor())
 		p.Title(subject.GetTitle(), status, output.Plain.Of("change request in "+r.environment))
 		r.addNextStep(p, m, "change", options)
 		if id := subject.GetRevertedPromotionId(); id != "" {
 			p.Field("Rolls back", "promotion "+id)
 		}
 	case *hoistv1.Promotion:
-		m, opened = subject, output.Ago(subject.GetCreatedAt(), now)+" "+output.ByActor(subject.GetCreatedBy())
+		opened = output.Ago(subject.GetCreatedAt(), now) + " " + output.ByActor(subject.GetCreatedBy())
 		p.Title("Promotion from "+subject.GetSourceEnvironment()+" to "+r.environment,
 			status, output.Plain.Of(output.StatusWords(subject.GetPromotionType())))
 		if subject.GetStale() {

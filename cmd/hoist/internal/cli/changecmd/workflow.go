@@ -22,10 +22,8 @@ import (
 // workflow adapts change requests and promotions to the commands that they share, such as approve, reject and schedule.
 type workflow struct {
 	noun string // name of the parent command
-	// fetchDiff returns the current diff and its hash.
-	fetchDiff func(ctx context.Context, a *command.App, n *remote.Node, id string) (hash string, diff reviewSubject, err error)
-	// fetchRequest returns the request, and the position at which it was read.
-	fetchRequest func(ctx context.Context, n *remote.Node, id string) (appliedRequest, *hoistv1.Position, error)
+	// fetch returns the request with its current diff, and the position at which it was read.
+	fetch func(ctx context.Context, n *remote.Node, id string) (reviewSubject, *hoistv1.Position, error)
 	// execute performs one transition and reports it.
 	execute func(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, m transitionRequest) error
 }
@@ -48,22 +46,18 @@ func transitionCommand(a *command.App, kind workflow, action, short, pastTense s
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 		m := transitionRequest{id: args[0], action: action, pastTense: pastTense}
 		if action == "approve" {
-			hash, diff, err := kind.fetchDiff(ctx, a, n, m.id)
+			r, _, err := kind.fetch(ctx, n, m.id)
 			if err != nil {
 				return err
 			}
-			m.hash = hash
+			m.hash = r.diffHash
 			if w.EffectShown = a.Output == "table"; w.EffectShown {
-				a.ShowEffect(diff.effect)
+				a.ShowEffect(r.effect)
+				showNotes(a, r.message.GetNotes())
+				showItems(a, r.items)
+				showChangeGuard(a, r.message.GetGuard())
 			}
-			if noted, ok := diff.message.(interface{ GetNotes() string }); ok && a.Output == "table" {
-				showNotes(a, noted.GetNotes())
-			}
-			showItemsInTable(a, diff.items)
-			if guarded, ok := diff.message.(interface{ GetGuard() *hoistv1.ChangeGuard }); ok && a.Output == "table" {
-				showChangeGuard(a, guarded.GetGuard())
-			}
-			diff.showImpactInTable(ctx, a, n) // the approval returns the warnings
+			r.showImpactInTable(ctx, a, n) // the approval returns the warnings
 		}
 		err := kind.execute(ctx, a, n, w, m)
 		if (action == "apply" || action == "execute") && client.Info(err).GetCode() == string(model.KindState) {
@@ -82,23 +76,16 @@ func transitionCommand(a *command.App, kind workflow, action, short, pastTense s
 	return c
 }
 
-// appliedRequest is a change request or a promotion.
-type appliedRequest interface {
-	proto.Message
-	GetStatus() string
-	GetExecutedRevision() uint64
-	GetGuard() *hoistv1.ChangeGuard
-}
-
 // reportEarlierApply returns the result of the first apply of a request, so that a job can be repeated. It returns rejection if the request
 // was not applied, or if an operator has rolled it back.
 func reportEarlierApply(
 	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, kind workflow, id string, rejection error,
 ) error {
-	request, position, err := kind.fetchRequest(ctx, n, id)
+	subject, position, err := kind.fetch(ctx, n, id)
 	if err != nil {
 		return rejection
 	}
+	request := subject.message
 	status := fsm.ChangeStatus(request.GetStatus())
 	reverted := request.GetGuard().GetStatus() == string(model.GuardReverted)
 	if status != fsm.ChangeApplied && status != fsm.ChangeCompleted && !reverted {
@@ -116,7 +103,7 @@ func reportEarlierApply(
 }
 
 // response returns the response that the API gives to a transition.
-func (workflow) response(request appliedRequest, receipt *hoistv1.Receipt) interface {
+func (workflow) response(request reviewMessage, receipt *hoistv1.Receipt) interface {
 	proto.Message
 	GetReceipt() *hoistv1.Receipt
 } {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -129,12 +128,12 @@ func changedPointers(from, to []byte) []string {
 }
 
 // appendChangedPointers walks both values and appends the pointer of each difference to out. It stops shortly after maxPointers.
-func appendChangedPointers(out []string, at string, from, to jsontext.Value) []string {
+func appendChangedPointers(out []string, at jsontext.Pointer, from, to jsontext.Value) []string {
 	if bytes.Equal(from, to) || len(out) > maxPointers {
 		return out
 	}
 	if len(from) == 0 || len(to) == 0 || from[0] != to[0] || from[0] != '{' && from[0] != '[' {
-		return append(out, at)
+		return append(out, string(at))
 	}
 	was, is := splitJSON(from), splitJSON(to)
 	values := make(map[string]jsontext.Value, len(was))
@@ -142,18 +141,13 @@ func appendChangedPointers(out []string, at string, from, to jsontext.Value) []s
 		values[m.name] = m.value
 	}
 	for _, m := range is {
-		out = appendChangedPointers(out, at+"/"+escapePointerToken(m.name), values[m.name], m.value)
+		out = appendChangedPointers(out, at.AppendToken(m.name), values[m.name], m.value)
 		delete(values, m.name)
 	}
 	for _, m := range was {
 		if _, gone := values[m.name]; gone {
-			out = append(out, at+"/"+escapePointerToken(m.name))
+			out = append(out, string(at.AppendToken(m.name)))
 		}
 	}
 	return out
-}
-
-// escapePointerToken escapes a field name for a JSON pointer (RFC 6901).
-func escapePointerToken(name string) string {
-	return strings.NewReplacer("~", "~0", "/", "~1").Replace(name)
 }

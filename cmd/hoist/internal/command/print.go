@@ -36,15 +36,7 @@ func (a *App) ShowMessage(m proto.Message) error {
 	if err != nil {
 		return err
 	}
-	if a.Output == "yaml" {
-		return output.YAML(a.Stdout, data)
-	}
-	var indented bytes.Buffer
-	if err := json.Indent(&indented, data, "", "  "); err != nil {
-		return fmt.Errorf("encoding the output: %w", err)
-	}
-	fmt.Fprintln(a.Stdout, indented.String())
-	return nil
+	return a.showEncoded(data)
 }
 
 // ShowJSON prints a Go value as JSON or YAML, for results that have no API message.
@@ -53,6 +45,11 @@ func (a *App) ShowJSON(value any) error {
 	if err != nil {
 		return fmt.Errorf("encoding the output: %w", err)
 	}
+	return a.showEncoded(data)
+}
+
+// showEncoded prints a JSON document indented, or as YAML.
+func (a *App) showEncoded(data []byte) error {
 	if a.Output == "yaml" {
 		return output.YAML(a.Stdout, data)
 	}

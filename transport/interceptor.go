@@ -81,7 +81,7 @@ func (i interceptor) WrapStreamingHandler(next connect.StreamingHandlerFunc) con
 		case err != nil:
 		case conn.Spec().StreamType == connect.StreamTypeServer:
 			bounded, leave := i.auth.Streams.Guard(ctx, caller.Token)
-			err = streamError(bounded, next(bounded, &guardedConn{conn, i.Server, caller, permission}))
+			err = streamError(bounded, next(bounded, &guardedConn{conn, caller, permission}))
 			leave()
 		default:
 			if err = caller.May(permission, ""); err == nil {
@@ -101,7 +101,6 @@ func (i interceptor) WrapStreamingHandler(next connect.StreamingHandlerFunc) con
 // guardedConn authorizes a server stream when its request arrives, before any response is sent.
 type guardedConn struct {
 	connect.StreamingHandlerConn
-	server     *Server
 	caller     auth.Caller
 	permission auth.Permission
 }

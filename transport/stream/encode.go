@@ -68,7 +68,7 @@ func encodeSnapshot(s *view, epoch string) ([]*Frame, error) {
 			Last: last, Records: records, Owners: s.owners,
 			ScopeRevision: s.ScopeRevision(false), ClientRevision: s.ScopeRevision(true), SegmentRevision: s.SegmentRevision(),
 		}
-		frame, err := encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Snapshot{Snapshot: part}}, 0, s.Revision(), last)
+		frame, err := encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Snapshot{Snapshot: part}}, s.Revision(), last)
 		failed = firstError(failed, err)
 		frames = append(frames, frame)
 	}}
@@ -94,7 +94,7 @@ func encodeDifference(s *view, d evaluator.Difference, memberEdits bool) ([]*Fra
 		if last {
 			m.Removals, m.MemberEdits = gone, edits
 		}
-		frame, err := encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Difference{Difference: m}}, d.From, d.To, last)
+		frame, err := encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Difference{Difference: m}}, d.To, last)
 		failed = firstError(failed, err)
 		frames = append(frames, frame)
 	}}
@@ -146,30 +146,30 @@ func (f *feed) encodeProgress(epoch string, revision uint64, owners bool) (*Fram
 		Owners:          owners,
 		AcceptsContexts: cfg.AcceptsContexts != nil && cfg.AcceptsContexts(tenant, environment),
 	}
-	return encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Progress{Progress: m}}, 0, revision, true)
+	return encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Progress{Progress: m}}, revision, true)
 }
 
 func encodeConfirm(revision uint64) (*Frame, error) {
 	return encode(&hoistv1.FollowResponse{
 		Frame: &hoistv1.FollowResponse_Confirm{Confirm: &hoistv1.ConfirmRequest{Revision: revision}},
-	}, 0, 0, true)
+	}, 0, true)
 }
 
 func encodeReset(head uint64) (*Frame, error) {
-	return encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Reset_{Reset_: &hoistv1.Reset{HeadRevision: head}}}, 0, 0, true)
+	return encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Reset_{Reset_: &hoistv1.Reset{HeadRevision: head}}}, 0, true)
 }
 
 func encodeGoAway(reason string, retryMs int64) (*Frame, error) {
 	m := &hoistv1.GoAway{Reason: reason, RetryWithinMs: retryMs}
-	return encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_GoAway{GoAway: m}}, 0, 0, true)
+	return encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_GoAway{GoAway: m}}, 0, true)
 }
 
 // encode marshals a message into a frame. It reserves space for the Connect envelope header, so that one buffer serves both the enveloped
 // and the bare message.
-func encode(m *hoistv1.FollowResponse, from, to uint64, last bool) (*Frame, error) {
+func encode(m *hoistv1.FollowResponse, to uint64, last bool) (*Frame, error) {
 	envelope, err := proto.MarshalOptions{}.MarshalAppend(make([]byte, envelopeHead, 512), m)
 	binary.BigEndian.PutUint32(envelope[1:envelopeHead], uint32(len(envelope)-envelopeHead))
-	return &Frame{envelope: envelope, bytes: envelope[envelopeHead:], from: from, to: to, last: last}, err
+	return &Frame{envelope: envelope, bytes: envelope[envelopeHead:], to: to, last: last}, err
 }
 
 func firstError(a, b error) error {

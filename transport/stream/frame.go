@@ -14,7 +14,6 @@ import (
 type Frame struct {
 	envelope []byte // the Connect envelope: a zero flags byte, a four-byte length, and bytes
 	bytes    []byte // the protobuf encoding
-	from     uint64 // a difference applies to subscribers at from ≤ own < to; 0 for snapshots and marks
 	to       uint64 // the subscriber's revision afterwards, if last is true
 	last     bool   // the frame completes its snapshot or difference
 

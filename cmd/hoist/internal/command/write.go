@@ -322,7 +322,7 @@ func (a *App) NoteWaitSkipped() {
 
 // awaitAllMembers waits until every member that serves an API has applied the receipt's revision. If the token may not list the members,
 // the successful write is the result.
-func (a *App) awaitAllMembers(ctx context.Context, n *remote.Node, w *Writing, receipt *hoistv1.Receipt) error {
+func (a *App) awaitAllMembers(ctx context.Context, n *remote.Node, receipt *hoistv1.Receipt) error {
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
 	defer a.Progress("waiting for all servers")()
@@ -388,7 +388,7 @@ func (a *App) Await(ctx context.Context, n *remote.Node, w *Writing, receipt *ho
 	if !w.Wait || receipt.GetDryRun() || receipt.GetGuardId() != "" || repeatsGuarded { // ReportGuard waits for guards instead
 		return nil
 	}
-	return a.awaitAllMembers(ctx, n, w, receipt)
+	return a.awaitAllMembers(ctx, n, receipt)
 }
 
 // AwaitRevision polls one server until it has applied the receipt's revision. The server blocks each request for up to two seconds.

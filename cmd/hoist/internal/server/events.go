@@ -24,7 +24,6 @@ import (
 // events adapts the collector to the API.
 type events struct {
 	*collector.Collector
-	node     *cluster.Node
 	store    *fsm.Store
 	journal  *journal.Journal // nil for an in-memory server
 	exporter *export.Exporter // nil: export is off
@@ -37,7 +36,7 @@ func startEvents(c *Config, node *cluster.Node, store *fsm.Store) (*events, erro
 	if err != nil {
 		return nil, err
 	}
-	e := &events{node: node, store: store}
+	e := &events{store: store}
 	cfg := collector.Config{
 		Store:        store,
 		Cluster:      node,

@@ -139,7 +139,7 @@ func auditListCommand(a *command.App) *cobra.Command {
 // forEachAuditEvent calls each for every matching event after the given sequence number, oldest first. It returns the last sequence number
 // that the server scanned, which may be past the last match and is where the next call resumes.
 func forEachAuditEvent(
-	ctx context.Context, a *command.App, n *remote.Node, filter *hoistv1.AuditFilter, after uint64, handle func(*hoistv1.AuditRow) error,
+	ctx context.Context, n *remote.Node, filter *hoistv1.AuditFilter, after uint64, handle func(*hoistv1.AuditRow) error,
 ) (uint64, error) {
 	for {
 		response, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Filter: filter, After: after, Limit: 1000})
@@ -182,7 +182,7 @@ func auditTailCommand(a *command.App) *cobra.Command {
 			for {
 				pause := time.Second
 				printEvent := func(r *hoistv1.AuditRow) error { return printAuditEvent(a, r) }
-				if after, err = forEachAuditEvent(cmd.Context(), a, n, filter, after, printEvent); err == nil {
+				if after, err = forEachAuditEvent(cmd.Context(), n, filter, after, printEvent); err == nil {
 					outage.Reset()
 				} else if err, pause = outage.Wait(cmd.Context(), err), 0; err != nil {
 					return command.Uninterrupted(cmd.Context(), err)
@@ -263,7 +263,7 @@ export them with --tenant '*' and a token created with --everywhere.`,
 				defer a.Progress("exporting the audit log")()
 			}
 			out := bufio.NewWriter(a.Stdout)
-			_, err = forEachAuditEvent(cmd.Context(), a, n, filter, after, func(r *hoistv1.AuditRow) error {
+			_, err = forEachAuditEvent(cmd.Context(), n, filter, after, func(r *hoistv1.AuditRow) error {
 				return writeAuditEvent(out, r)
 			})
 			return errors.Join(err, out.Flush())

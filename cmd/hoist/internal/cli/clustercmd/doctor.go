@@ -50,7 +50,7 @@ The checklist does not apply to hoist dev.`,
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), a.Timeout)
 			defer cancel()
-			found, err := diagnose(ctx, a, n)
+			found, err := diagnose(ctx, n)
 			if err != nil {
 				return err
 			}
@@ -104,7 +104,7 @@ func (d *diagnosis) add(severity, fix, format string, args ...any) {
 }
 
 // diagnose checks the cluster as seen by the addressed server and by each member.
-func diagnose(ctx context.Context, a *command.App, n *remote.Node) ([]cluster.Finding, error) {
+func diagnose(ctx context.Context, n *remote.Node) ([]cluster.Finding, error) {
 	s, err := n.Cluster.Status(ctx, &hoistv1.ClusterStatusRequest{})
 	if client.Info(err).GetCode() == string(apierror.KindNotReady) {
 		return []cluster.Finding{notReadyFinding(err)}, nil

@@ -136,7 +136,7 @@ func (s *editSession) load(ctx context.Context) (fsm.Content, error) {
 			return fsm.Content{Segments: []*evaluator.Segment{segment}}, err
 		}
 	}
-	response, err := getSegment(ctx, s.app, s.node, s.key)
+	response, err := getSegment(ctx, s.node, s.key)
 	if err != nil {
 		return fsm.Content{}, err
 	}

@@ -55,7 +55,7 @@ names the revision of that change. At a terminal, it asks before it ends any kil
 		Args:    command.Takes("KEY"),
 	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-		last, err := fetchLastChange(ctx, a, n, args[0])
+		last, err := fetchLastChange(ctx, n, args[0])
 		if err != nil {
 			return err
 		}
@@ -122,7 +122,7 @@ func undoChange(ctx context.Context, a *command.App, n *remote.Node, w *command.
 	return restoreFlag(ctx, a, n, w, key, versions[0], versions[1])
 }
 
-func fetchLastChange(ctx context.Context, a *command.App, n *remote.Node, key string) (*hoistv1.AuditRow, error) {
+func fetchLastChange(ctx context.Context, n *remote.Node, key string) (*hoistv1.AuditRow, error) {
 	response, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Newest: true, Limit: 2,
 		Filter: &hoistv1.AuditFilter{Environment: n.Environment, Target: "flag/" + key}})
 	if err != nil {

@@ -169,7 +169,7 @@ func suggestSegment(ctx context.Context, a *command.App, rule evaluator.Rule, re
 	if err != nil {
 		return rejection
 	}
-	all, _ := listSegments(ctx, a, n, &hoistv1.ListSegmentsRequest{Environment: n.Environment}) // the suggestion is optional
+	all, _ := listSegments(ctx, n, &hoistv1.ListSegmentsRequest{Environment: n.Environment}) // the suggestion is optional
 	var keys []string
 	for _, segment := range all.GetSegments() {
 		keys = append(keys, segment.GetState().GetSegment().GetKey())

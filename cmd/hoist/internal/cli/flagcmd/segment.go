@@ -41,7 +41,7 @@ func segmentListCommand(a *command.App) *cobra.Command {
 		Args:    command.Takes(),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
 			request.Environment = n.Environment
-			all, err := listSegments(ctx, a, n, request)
+			all, err := listSegments(ctx, n, request)
 			if err != nil {
 				return err
 			}
@@ -66,9 +66,7 @@ func segmentListCommand(a *command.App) *cobra.Command {
 	return a.Printing(a.Scoped(c), output.ListFormats...)
 }
 
-func listSegments(
-	ctx context.Context, a *command.App, n *remote.Node, request *hoistv1.ListSegmentsRequest,
-) (*hoistv1.ListSegmentsResponse, error) {
+func listSegments(ctx context.Context, n *remote.Node, request *hoistv1.ListSegmentsRequest) (*hoistv1.ListSegmentsResponse, error) {
 	all := &hoistv1.ListSegmentsResponse{}
 	request.PageSize = 1000
 	for {
@@ -92,7 +90,7 @@ func segmentGetCommand(a *command.App) *cobra.Command {
 		Example: "  hoist segment get beta-users\n  hoist segment get beta-users -o yaml",
 		Args:    command.Takes("KEY"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-			response, err := getSegment(ctx, a, n, args[0])
+			response, err := getSegment(ctx, n, args[0])
 			if err != nil {
 				return err
 			}
@@ -118,7 +116,7 @@ func segmentGetCommand(a *command.App) *cobra.Command {
 	return a.Printing(a.Scoped(c), output.ListFormats...)
 }
 
-func getSegment(ctx context.Context, a *command.App, n *remote.Node, key string) (*hoistv1.GetSegmentResponse, error) {
+func getSegment(ctx context.Context, n *remote.Node, key string) (*hoistv1.GetSegmentResponse, error) {
 	return n.Segments.Get(ctx, &hoistv1.GetSegmentRequest{Environment: n.Environment, Key: key})
 }
 
@@ -206,7 +204,7 @@ func segmentSetCommand(a *command.App) *cobra.Command {
 		return writeKeys(cmd, a, w, args[0], "set", count,
 			func(ctx context.Context, n *remote.Node, o *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error) {
 				if stored == nil && (keepOwner || keepBy) {
-					if stored, err = storedSegment(ctx, a, n, segment.GetKey(), membersOnly); err != nil {
+					if stored, err = storedSegment(ctx, n, segment.GetKey(), membersOnly); err != nil {
 						return nil, err
 					}
 				}
@@ -228,12 +226,12 @@ func segmentSetCommand(a *command.App) *cobra.Command {
 }
 
 // storedSegment returns a segment's current state. Unless whole is set, it omits the key lists, and is empty if the segment does not exist.
-func storedSegment(ctx context.Context, a *command.App, n *remote.Node, key string, whole bool) (*hoistv1.SegmentState, error) {
+func storedSegment(ctx context.Context, n *remote.Node, key string, whole bool) (*hoistv1.SegmentState, error) {
 	if whole {
-		response, err := getSegment(ctx, a, n, key)
+		response, err := getSegment(ctx, n, key)
 		return response.GetState(), err
 	}
-	all, err := listSegments(ctx, a, n, &hoistv1.ListSegmentsRequest{Environment: n.Environment, Query: key})
+	all, err := listSegments(ctx, n, &hoistv1.ListSegmentsRequest{Environment: n.Environment, Query: key})
 	if err != nil {
 		return nil, err
 	}
@@ -247,11 +245,7 @@ func storedSegment(ctx context.Context, a *command.App, n *remote.Node, key stri
 
 func writeSegment(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, key, pastTense string,
 	call func(context.Context, *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error)) error {
-	receipt, err := command.Send(ctx, a, w, call)
-	if err != nil {
-		return err
-	}
-	return a.Report(ctx, n, w, receipt, fmt.Sprintf("segment %s in %s %s", key, n.Environment, pastTense))
+	return command.Write(ctx, a, n, w, fmt.Sprintf("segment %s in %s %s", key, n.Environment, pastTense), call)
 }
 
 // segmentMembersCommand sends only the named members, so concurrent edits of other members do not conflict.

@@ -48,7 +48,7 @@ func rolloutStatusCommand(a *command.App) *cobra.Command {
 			if w.wait {
 				return awaitRollout(cmd.Context(), a, n, args[0], false, &w)
 			}
-			r, err := getRollout(cmd.Context(), a, n, args[0])
+			r, err := getRollout(cmd.Context(), n, args[0])
 			if err != nil {
 				return err
 			}
@@ -69,7 +69,7 @@ func rolloutStatusCommand(a *command.App) *cobra.Command {
 	return a.Printing(a.Scoped(c), "table", "wide", "json", "yaml")
 }
 
-func getRollout(ctx context.Context, a *command.App, n *remote.Node, id string) (*hoistv1.Rollout, error) {
+func getRollout(ctx context.Context, n *remote.Node, id string) (*hoistv1.Rollout, error) {
 	response, err := n.Rollouts.Get(ctx, &hoistv1.GetRolloutRequest{Environment: n.Environment, Id: id})
 	return response.GetRollout(), err
 }
@@ -106,7 +106,7 @@ func rolloutGetCommand(a *command.App) *cobra.Command {
 		Use: "get ID", Short: "Print a rollout in full: plan, metrics, measurements and events",
 		Example: "  hoist rollout get checkout-42 -o yaml", Args: command.Takes("ID"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-			r, err := getRollout(ctx, a, n, args[0])
+			r, err := getRollout(ctx, n, args[0])
 			if err != nil {
 				return err
 			}

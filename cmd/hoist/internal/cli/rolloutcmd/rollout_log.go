@@ -24,7 +24,7 @@ import (
 )
 
 // fetchRolloutLog returns all log entries that the server retains for a rollout, oldest first.
-func fetchRolloutLog(ctx context.Context, a *command.App, n *remote.Node, id string) (*hoistv1.RolloutHistoryResponse, error) {
+func fetchRolloutLog(ctx context.Context, n *remote.Node, id string) (*hoistv1.RolloutHistoryResponse, error) {
 	all := &hoistv1.RolloutHistoryResponse{}
 	for before := uint64(0); ; {
 		response, err := n.Rollouts.History(ctx,
@@ -54,7 +54,7 @@ func decodeRolloutRecord(row *hoistv1.RolloutHistoryRow) (*model.RolloutRecord, 
 
 // showRolloutLog lists every event and every measurement.
 func showRolloutLog(ctx context.Context, a *command.App, n *remote.Node, id string) error {
-	log, err := fetchRolloutLog(ctx, a, n, id)
+	log, err := fetchRolloutLog(ctx, n, id)
 	if err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ type logVerifier struct {
 
 // explainRolloutLog explains every decision of a rollout from the server's log: queries, responses, verdicts and rules.
 func explainRolloutLog(ctx context.Context, a *command.App, n *remote.Node, id string) error {
-	log, err := fetchRolloutLog(ctx, a, n, id)
+	log, err := fetchRolloutLog(ctx, n, id)
 	if err != nil {
 		return err
 	}

@@ -232,7 +232,7 @@ includes its record and the provider's response, in base64.`,
 			if all {
 				return showRolloutLog(ctx, a, n, args[0])
 			}
-			r, err := getRollout(ctx, a, n, args[0])
+			r, err := getRollout(ctx, n, args[0])
 			if err != nil {
 				return err
 			}
@@ -279,7 +279,7 @@ from the server's archive, and also works for old rollouts.`,
 			if all {
 				return explainRolloutLog(ctx, a, n, args[0])
 			}
-			r, err := getRollout(ctx, a, n, args[0])
+			r, err := getRollout(ctx, n, args[0])
 			if err != nil {
 				return err
 			}

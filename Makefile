@@ -26,7 +26,7 @@ export CGO_ENABLED = 0
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 
 .DEFAULT_GOAL := build
-.PHONY: check units openfeature test-long sim sim-bugs help help-all build install demo chaos test race conformance fuzz bench benchdocs sizing lint fmt generate checkgenerate report clean
+.PHONY: check units openfeature test-long sim sim-bugs help help-all build install demo chaos test race conformance bench benchdocs sizing lint fmt generate checkgenerate report clean
 
 ##@ Build and run
 
@@ -157,9 +157,6 @@ sim-bugs: ## Plant every known defect in turn and show which test catches it: DE
 chaos: build ## Inject faults into a cluster of real processes and check its history: make chaos DURATION=1h SEED=7 NEMESIS=kill-leader+halves
 	HOIST_BINARY=$(CURDIR)/$(BIN) HOIST_CHAOS_DURATION=$(DURATION) HOIST_CHAOS_SEED=$(SEED) HOIST_CHAOS_NEMESIS=$(NEMESIS) \
 		$(TEST) ./chaos -count=1 -timeout 72h -run '^TestProcesses' -v
-
-fuzz: ## Fuzz one target for a minute: make fuzz PKG=./evaluator FUZZ=FuzzParseContext
-	$(GO) test $(PKG) -run '^$$' -fuzz '$(FUZZ)' -fuzztime 60s
 
 .PHONY: mutate
 mutate: ## Disable a random sample of conditions, and list those that no test notices: make mutate PKG=./fsm COUNT=20 SEED=1

@@ -203,6 +203,25 @@ func TestAuditLog_PagesAreIndependentOfLedgerLag(t *testing.T) {
 	require.Equal(t, []uint64{n + 6, n + 5}, seqs)
 }
 
+func TestAuditLog_OmittedEventsDoNotCountTowardsLimit(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	n, _ := f.state().AuditHead()
+	for i := range 9 {
+		f.putFlags(dev, booleanFlag(t, fmt.Sprint("flag", i)))
+	}
+	isOmitted := func(row model.Audit) bool { return row.Seq <= n || row.Seq > n+4 }
+	for limit, want := range map[int][]uint64{2: {n + 4, n + 3}, 3: {n + 4, n + 3, n + 2}, 5: {n + 4, n + 3, n + 2, n + 1}} {
+		rows, err := f.Audit.NewestEventsExcept(t.Context(), f.state(), model.AuditFilter{Tenant: dev.Tenant}, 0, limit, isOmitted)
+		require.NoError(t, err)
+		var seqs []uint64
+		for _, row := range rows {
+			seqs = append(seqs, row.Seq)
+		}
+		require.Equal(t, want, seqs, "limit %d", limit)
+	}
+}
+
 // The scenarios share one state, because it takes more than 8,192 events until the state drops any.
 func TestAuditLog_WaitsForEventsThatStateHasDropped(t *testing.T) {
 	t.Parallel()

@@ -67,7 +67,7 @@ func TestProtectedEnd_OnlyAnApproverMayCancelRescheduleOrEditIt(t *testing.T) {
 				}
 			}
 			require.NoError(t, move(fsm.ChangeActionSchedule, hoursAhead(2).UnixMilli()), "a repetition changes nothing")
-			f.scheduleChangeAt(id, hoursAhead(3)) // by its author, who is an admin
+			f.scheduleChangeAt(id, hoursAhead(3)) // by an admin
 			f.moveChange(f.caller("other-lead", model.RoleApprover), id, fsm.ChangeActionCancel)
 		})
 	}
@@ -113,4 +113,38 @@ func TestProtectedEnd_EditorCannotBlockItWithARollout(t *testing.T) {
 	require.NoError(t, start(editor, "other", nil))
 	require.NoError(t, start(editor, "sale", &writeOptions{ChangeTitle: "for an approver"}))
 	require.NoError(t, start(f.caller("bob", model.RoleApprover), "sale", nil))
+}
+
+func TestProtectedEnd_AuthorMayCancelItOnlyAsApprover(t *testing.T) {
+	t.Parallel()
+	for _, role := range []model.Role{model.RoleApprover, model.RoleEditor} {
+		t.Run(string(role), func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			f.putFlags(dev, booleanFlag(t, "sale"))
+			f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
+			author := f.caller("author", role)
+			id := f.accepted(f.Items.PutFlag(t.Context(), f.request(author, startingIn("end", 1)), dev, flagServing(t, "sale", "off"))).
+				GetChangeId()
+			f.moveChange(f.admin, id, fsm.ChangeActionApprove)
+			_, err := f.Changes.Move(t.Context(), f.request(author), operations.FindChange,
+				fsm.TransitionChange{ID: id, Move: fsm.ChangeActionCancel})
+			if role == model.RoleApprover {
+				require.NoError(t, err)
+			} else {
+				requireRejected(t, err, model.KindDenied, "only an approver may")
+			}
+		})
+	}
+}
+
+func TestProtectedEnd_DoesNotPreventEmergencyChange(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, booleanFlag(t, "sale"))
+	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
+	f.scheduleApproved(2, fsm.PutFlag{Flag: flagServing(t, "sale", "off")})
+	onCall := f.callerWithGrant(model.Grant{Kind: model.TokenBreakGlass, Owner: "on-call"})
+	f.accepted(f.Items.SetEnabled(t.Context(), f.request(onCall, &writeOptions{Comment: "incident"}), flagRef(dev, "sale"), new(false)))
+	require.False(t, f.storedFlag(dev, "sale").Enabled)
 }

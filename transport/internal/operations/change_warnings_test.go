@@ -1,6 +1,7 @@
 package operations_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 func TestApproverWarnings_CountKnownApprovers(t *testing.T) {
@@ -101,12 +103,16 @@ func TestChangeWarnings_ReportCertainConflictOnce(t *testing.T) {
 		f.putFlags(scope, booleanFlag(t, "pay"))
 		first := f.mustPut(scope, booleanFlag(t, "pay", "web"), startingIn("first", 1)).GetChangeId()
 		f.moveChange(f.caller("approver", model.RoleApprover), first, fsm.ChangeActionApprove)
+		dryRun := startingIn("second", 2)
+		dryRun.DryRun = true
+		requireLines(t, 1, f.mustPut(scope, booleanFlag(t, "pay", "shop"), dryRun).GetWarnings(), "will fail at its")
 		options := startingIn("second", 2)
 		options.RequestId = "second"
 		opened, retry := f.racedRetry(func() *hoistv1.Receipt { return f.mustPut(scope, booleanFlag(t, "pay", "shop"), options) })
 		requireLines(t, 1, opened.GetWarnings(), "will fail at its")
 		require.Empty(t, retry.GetWarnings())
 		require.Nil(t, retry.GetEffect())
+		require.Empty(t, f.moveChange(f.admin, opened.GetChangeId(), fsm.ChangeActionCancel).GetWarnings())
 	}
 }
 
@@ -298,4 +304,78 @@ func TestOutdatedWarning_OmitsRequestThatRunsFirst(t *testing.T) {
 		receipt := f.accepted(f.Items.EditMembers(t.Context(), req, dev, "pilot", []string{"globex"}, nil))
 		requireLines(t, warnings, receipt.GetWarnings(), "open request:")
 	}
+}
+
+func TestChangeWarnings_OmitWritesThatEditKeeps(t *testing.T) {
+	t.Parallel()
+	putBeta := func(keys ...string) fsm.Command {
+		return fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", keys...)}
+	}
+	addToBeta := fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{"user-2"}}
+	for name, c := range map[string]struct {
+		held     fsm.Command
+		added    *evaluator.Segment
+		replaced int
+	}{
+		"edit of another segment":       {addToBeta, segmentOfKeys("staff", "user-9"), 0},
+		"segment that is merged":        {putBeta("user-1", "user-2"), segmentOfKeys("staff", "user-9"), 0},
+		"segment with the added key":    {addToBeta, segmentOfKeys("beta", "user-1", "user-2", "user-3"), 0},
+		"segment without the added key": {addToBeta, segmentOfKeys("beta", "user-1", "user-3"), 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			f.apply(putBeta("user-1"))
+			id := f.openChangeOf(dev, c.held)
+			f.apply(putBeta("user-1", "user-3"))
+			receipt := f.accepted(f.Items.PutSegment(t.Context(), f.request(f.admin, &writeOptions{ChangeId: id}), dev, c.added))
+			require.Len(t, warningsWithCode(receipt, problem.Replaced), c.replaced)
+		})
+	}
+}
+
+func TestBlockedWarning_NamesLaterRequestThatEditBlocks(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, booleanFlag(t, "pay"))
+	first := f.mustPut(dev, booleanFlag(t, "cart"), startingIn("first", 1)).GetChangeId()
+	second := f.mustPut(dev, booleanFlag(t, "pay", "web"), startingIn("second", 2)).GetChangeId()
+	edited := f.mustPut(dev, booleanFlag(t, "pay", "shop"), &writeOptions{ChangeId: first})
+	require.Equal(t, fsm.ChangeScheduled, f.storedChange(first).Status)
+	requireLines(t, 1, warningsWithCode(edited, problem.Blocked), second+` ("second") in dev will fail at its scheduled time`)
+}
+
+func TestOutdatedWarning_DependsOnGrowthOfEffect(t *testing.T) {
+	t.Parallel()
+	const grows = `this edit of segment beta changes the effect of change request ID ("pilot") by admin`
+	for name, c := range map[string]struct {
+		approved    bool
+		add, remove []string
+		want        string
+	}{
+		"more users after the approval":  {approved: true, add: []string{"user-3"}, want: grows + ", which must then be approved again"},
+		"more users before the approval": {add: []string{"user-3"}, want: grows},
+		"fewer users":                    {approved: true, remove: []string{"user-2"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			f.apply(fsm.PutSegment{Scope: staging, Segment: segmentOfKeys("beta", "user-1", "user-2")})
+			f.putFlags(staging, flagServing(t, "pay", "off"))
+			id := f.mustPut(staging, flagForSegment(t, "pay", "beta"), &writeOptions{ChangeTitle: "pilot"}).GetChangeId()
+			if c.approved {
+				f.moveChange(f.caller("bob", model.RoleApprover), id, fsm.ChangeActionApprove)
+			}
+			receipt := f.accepted(f.Items.EditMembers(t.Context(), f.request(f.admin), staging, "beta", c.add, c.remove))
+			requireWarning(t, strings.Replace(c.want, "ID", id, 1), receipt, problem.OpenRequest)
+		})
+	}
+}
+
+func TestOutdatedWarning_IsNotComputedForUrgentWrite(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(staging, booleanFlag(t, "base"), flagServing(t, "pay", "off"))
+	f.mustPut(staging, flagWithPrerequisite(t, "pay", "base"), &writeOptions{ChangeTitle: "pilot"})
+	require.Empty(t, f.mustSetEnabled(staging, "base", false).GetWarnings())
 }

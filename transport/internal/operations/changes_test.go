@@ -1,6 +1,7 @@
 package operations_test
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 )
@@ -179,9 +181,7 @@ func TestChangedItems_DescribeEachCommand(t *testing.T) {
 	f.putFlags(dev, flagServing(t, "pay", "off"), booleanFlag(t, "old"), flagServing(t, "cart", "off"))
 	f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", "user-1")})
 	running := model.RolloutID("cart", f.apply(canaryStart(t, dev, "cart")).Revision)
-	items := func(id string) []*hoistv1.ChangedItem {
-		return operations.ChangedItems(f.state(), f.env(dev), f.storedChange(id))
-	}
+	items := f.changedItems
 	for name, tc := range map[string]struct {
 		command      fsm.Command
 		change, line string
@@ -353,4 +353,167 @@ func TestChangeBlockers_AreEmptyForEndedRequestWhileValueIsScheduled(t *testing.
 	id := f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "pay")})
 	f.moveChange(f.admin, id, fsm.ChangeActionCancel)
 	require.Empty(t, f.viewChange(id, nil).Blockers())
+}
+
+func TestChangeView_ListsApprovalsOfRevokedTokens(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.apply(fsm.SetPolicy{Scope: staging, Policy: model.Policy{RequiredApprovals: new(3)}})
+	id := f.openChangeOf(staging, fsm.PutFlag{Scope: staging, Flag: booleanFlag(t, "pay")})
+	leaver := f.caller("leaver", model.RoleApprover)
+	f.moveChange(f.admin, id, fsm.ChangeActionApprove)
+	f.moveChange(leaver, id, fsm.ChangeActionApprove)
+	require.Empty(t, f.viewChange(id, nil).LapsedApprovals())
+	f.apply(fsm.RevokeToken{Tenant: staging.Tenant, ID: leaver.Actor.Token})
+	require.Equal(t, []int{1}, f.viewChange(id, nil).LapsedApprovals())
+	require.Nil(t, f.viewChange(id, nil).CauseDetail(), "the request has not failed")
+}
+
+func TestChangeView_RewordsOnlyBlockerOfInvalidAuthorToken(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	author := f.caller("author", model.RoleEditor)
+	req := f.request(author, &writeOptions{ChangeTitle: "launch"})
+	id := f.accepted(f.Items.PutFlag(t.Context(), req, staging, booleanFlag(t, "pay"))).GetChangeId()
+	f.putFlags(staging, flagServing(t, "pay", "off"))
+	conflict := changeBlockerLines(f.viewChange(id, nil))
+	require.Len(t, conflict, 1)
+	f.apply(fsm.RevokeToken{Tenant: staging.Tenant, ID: author.Actor.Token})
+	require.Contains(t, changeBlockerLines(f.viewChange(id, nil)), conflict[0])
+}
+
+func TestChangeView_ReportsAuthorWhosePermissionsWereReduced(t *testing.T) {
+	t.Parallel()
+	for cause, reduce := range map[string]func(*fsm.WorkloadBinding){
+		"the token has the role viewer": func(b *fsm.WorkloadBinding) { b.Role = model.RoleViewer },
+		"would be outside your scope":   func(b *fsm.WorkloadBinding) { b.Scope = model.Selector{"key:shop-*"} },
+	} {
+		t.Run(cause, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			binding := fsm.WorkloadBinding{ID: "deploy000000", Tenant: fsm.DefaultTenant, Name: "deploy", Issuer: "https://ci.example.com",
+				Role: model.RoleEditor}
+			f.applyAsSystem(fsm.SetWorkloads{Bindings: []fsm.WorkloadBinding{binding}})
+			f.applyAsSystem(fsm.SignInWorkload{Tenant: binding.Tenant, ID: binding.ID, For: 600_000,
+				Session: fsm.Session{ID: "run000000001", Digest: strings.Repeat("ab", 32), Name: "deploy (run 1)"}})
+			f.applyAs(model.Actor{Kind: model.ActorWorkload, ID: "deploy (run 1)", Token: binding.ID, Owner: "workload:deploy"},
+				fsm.OpenChange{Scope: staging, Title: "launch", Commands: []fsm.Command{fsm.PutFlag{Flag: booleanFlag(t, "pay")}}})
+			reduce(&binding)
+			f.applyAsSystem(fsm.SetWorkloads{Bindings: []fsm.WorkloadBinding{binding}})
+			blockers := changeBlockerLines(f.viewChange(f.env(staging).Changes()[0].ID, nil))
+			requireLines(t, 1, linesWith(blockers, cause), "PERM_DENIED: its author no longer has the permission: ")
+			requireLines(t, 0, blockers, "restore the binding")
+		})
+	}
+}
+
+func TestChangeView_ReportsSchemaThatValueOfRolloutViolates(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, stringConfig(t, "timeout", "5s"))
+	strict := decodeFlag(t, `{"key":"timeout","kind":"config","type":"string","value":"5s","schema":{"maxLength":2}}`)
+	id := f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: strict})
+	startRolloutFromPlan(f, f.admin, editedCheckoutPlan("checkout", "timeout", `"variant":"on"`, `"value":"100s"`))
+	requireLines(t, 1, changeBlockerLines(f.viewChange(id, nil)), "INVALID: ")
+}
+
+func TestChangeView_AllowsReviewOfScheduledRequestAfterUpgrade(t *testing.T) {
+	t.Parallel()
+	for _, version := range []int{stateversion.ScheduledReviews - 1, stateversion.ScheduledReviews} {
+		f := newFixtureAtVersion(t, version)
+		id := f.openChangeOf(staging, fsm.PutFlag{Scope: staging, Flag: booleanFlag(t, "pay")})
+		reviews := []string{string(fsm.ChangeActionReject), string(fsm.ChangeActionReturn)}
+		require.Subset(t, f.viewChange(id, nil).AllowedActions(), reviews)
+		f.moveChange(f.admin, id, fsm.ChangeActionApprove)
+		f.scheduleChangeAt(id, hoursAhead(1))
+		for _, action := range reviews {
+			require.Equal(t, version == stateversion.ScheduledReviews, slices.Contains(f.viewChange(id, nil).AllowedActions(), action))
+		}
+	}
+}
+
+func TestPageOfChanges_ContinuesAtCursor(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	var ids []string
+	for _, key := range []string{"a", "b", "c"} {
+		ids = append(ids, f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, key)}))
+	}
+	page := func(cursor string) (found []string, next string) {
+		views, next := operations.PageOfChanges(f.state(), f.admin, cursor, 2, func(*operations.ChangeView) bool { return true })
+		for _, v := range views {
+			found = append(found, v.Change.ID)
+		}
+		return found, next
+	}
+	found, next := page("")
+	require.Equal(t, []string{ids[2], ids[1]}, found)
+	found, next = page(next)
+	require.Equal(t, ids[:1], found)
+	require.Empty(t, next)
+}
+
+func TestChangedItems_CombineWritesToOneItem(t *testing.T) {
+	t.Parallel()
+	addKey := func(key string) fsm.Command { return fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{key}} }
+	disable, addsBoth := fsm.SetEnabled{Scope: dev, Key: "pay"}, []string{"included +2 −0: adds user-2, user-3"}
+	for name, c := range map[string]struct {
+		first, second fsm.Command
+		want          []string
+	}{
+		"definition and switch": {fsm.PutFlag{Scope: dev, Flag: flagServing(t, "pay", "off")}, disable,
+			[]string{"enabled true → false", "default: serves on → off"}},
+		"two switches": {disable, fsm.SetArchived{Scope: dev, Key: "pay", Archived: true},
+			[]string{"enabled true → false", "archived false → true"}},
+		"definition that undoes a switch": {disable, fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "pay")},
+			[]string{"no difference from the version that the author saw"}},
+		"segment and keys":  {fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", "user-1", "user-2")}, addKey("user-3"), addsBoth},
+		"two edits of keys": {addKey("user-2"), addKey("user-3"), addsBoth},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			f.putFlags(dev, booleanFlag(t, "pay"))
+			f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", "user-1")})
+			items := f.changedItems(f.openChangeOf(dev, c.first, c.second))
+			require.Len(t, items, 1)
+			require.Equal(t, c.want, items[0].GetLines())
+		})
+	}
+}
+
+func TestChangedItems_OmitPlanOnlyWhileOpenRequestWouldSkipRollout(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, flagServing(t, "pay", "off"))
+	id := f.openChangeOf(dev, canaryStart(t, dev, "pay"))
+	f.putFlags(dev, flagServing(t, "pay", "on"))
+	item := f.changedItems(id)[0]
+	require.Equal(t, []string{"no rollout starts, because the flag already serves its target"}, item.GetLines())
+	require.Empty(t, item.GetSteps())
+	f.moveChange(f.admin, id, fsm.ChangeActionCancel)
+	require.NotEmpty(t, f.changedItems(id)[0].GetSteps())
+}
+
+func TestChangedItems_ShowOnlyOwnEditAfterEarlierRequest(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, booleanFlag(t, "pay"))
+	first := f.mustPut(dev, withName(booleanFlag(t, "pay")), startingIn("rename", 1)).GetChangeId()
+	second := f.mustPut(dev, flagServing(t, "pay", "off"), startingIn("end", 2)).GetChangeId()
+	requireLines(t, 0, f.changedItems(first)[0].GetLines(), "after change request")
+	lines := f.changedItems(second)[0].GetLines()
+	require.Equal(t, []string{lines[0], "after change request " + first + ": " + lines[0]}, lines)
+}
+
+func TestChangedItems_NameKindAndTimes(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, booleanFlag(t, "pay"))
+	config := f.changedItems(f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: stringConfig(t, "deadline", "2099-01-05T09:00:00Z")}))[0]
+	require.Equal(t, "config", config.GetKind())
+	require.Empty(t, config.GetTimes(), "a time in a definition is a value")
+	schedule := f.changedItems(f.openChangeOf(dev, fsm.PutSchedule{Scope: dev,
+		Schedule: &model.Schedule{Flag: "pay", Action: model.ActionDisable, Start: "2099-01-05T09:00:00.000Z"}}))[0]
+	require.Len(t, schedule.GetTimes(), 1)
 }

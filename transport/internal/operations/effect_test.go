@@ -69,3 +69,35 @@ func TestReceiptEffect_IsHiddenFromTrigger(t *testing.T) {
 	require.Equal(t, []string{"pay"}, f.killedKeys(dev))
 	require.Nil(t, out.GetReceipt().GetEffect(), "a trigger token may not read definitions")
 }
+
+func TestReceiptEffect_OmitsTimesOfImmediateWrite(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, booleanFlag(t, "pay"))
+	rows := f.mustPut(dev, flagServing(t, "pay", "off")).GetEffect().GetRows()
+	require.Len(t, rows, 1)
+	require.Nil(t, rows[0].GetStart())
+	require.Nil(t, rows[0].GetEnd())
+}
+
+func TestReceiptEffect_DescribesCancellationOnlyOfScheduledRequest(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, flagServing(t, "pay", "off"))
+	launch := fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "pay")}
+	require.Nil(t, f.moveChange(f.admin, f.openChangeOf(dev, launch), fsm.ChangeActionCancel).GetEffect())
+	for _, action := range []fsm.ChangeAction{fsm.ChangeActionCancel, fsm.ChangeActionReject} {
+		effect := f.moveChange(f.admin, f.scheduleRequest(1, launch), action).GetEffect()
+		require.EqualValues(t, 1, effect.GetFlagCount(), action)
+		require.Equal(t, "pay", effect.GetFlags()[0].GetKey(), action)
+	}
+}
+
+func TestReceiptEffect_OmitsConcurrentDeletionOfEnvironment(t *testing.T) {
+	t.Parallel()
+	node := &nodeWithLaterWrite{}
+	f := newFixture(t, func(cfg *operations.Config) { node.Node, cfg.Node = cfg.Node, node })
+	f.putFlags(dev, booleanFlag(t, "pay"))
+	node.write = func() { f.apply(fsm.DeleteEnvironment{Tenant: dev.Tenant, Environment: dev.Environment}) }
+	require.Nil(t, f.accepted(f.Items.Delete(t.Context(), f.request(f.admin), flagRef(dev, "pay"))).GetEffect())
+}

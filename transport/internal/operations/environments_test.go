@@ -84,6 +84,10 @@ func TestSetBudget_ComparesExpectedDefinition(t *testing.T) {
 	removed, err := set("dev", " ", stored.GetBudget())
 	require.NoError(t, err)
 	require.Nil(t, removed.GetBudget())
+	for range 2 {
+		_, err = set("dev", budget, nil)
+		require.NoError(t, err, "a write without an expected budget is unconditional")
+	}
 
 	f = newFixture(t, func(cfg *operations.Config) { cfg.Plans = nil })
 	_, err = set("dev", budget, nil)

@@ -3,6 +3,7 @@ package operations_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,7 +12,9 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // fixedAnalyzer returns one verdict for every experiment, and may query no address.
@@ -112,4 +115,90 @@ func TestExperiments_AnalyzerChecksAddressesAndPlans(t *testing.T) {
 	require.NoError(t, err)
 	_, err = newFixture(t).Experiments.Plan(t.Context(), &hoistv1.PlanExperimentRequest{})
 	requireRejected(t, err, model.KindIllegal, "does not analyze experiments")
+}
+
+func TestExperimentPut_WarnsIfUsersDoNotGetControl(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ flag, schedule, want string }{
+		"enabled":                    {checkoutServingOn, "", ""},
+		"control is the off variant": {`"off":"on","default":{"variant":"on"}`, "", ""},
+		"disabled": {checkoutDisabled, "",
+			"flag checkout is disabled, so users get off and not the control on; list off first, and start the experiment with --enable"},
+		"no off variant": {`"default":{"variant":"on"}`, "",
+			"flag checkout is disabled and has no off variant, so users get the default in your code; " +
+				"if that equals the control, make the control the off variant and start with --enable: hoist flag set checkout --off on"},
+		"disabled by a schedule": {checkoutServingOn, "DISABLE",
+			"users do not get the control on while schedule ID keeps flag checkout disabled"},
+		"enabled by a schedule": {checkoutDisabled, "ENABLE",
+			"flag checkout is enabled only by schedule ID, so the experiment cannot start; " +
+				"to keep serving the control regardless of the schedule: hoist flag enable checkout"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			f.putFlags(dev, checkoutFlagWith(t, c.flag))
+			f.apply(salesMetricCommand())
+			if c.schedule != "" {
+				c.want = strings.Replace(c.want, "ID", runScheduleNow(f, operations.ScheduleRequest{Action: c.schedule}), 1)
+			}
+			put := func() *hoistv1.Receipt {
+				req := f.request(f.admin, &writeOptions{RequestId: "draft"})
+				return f.accepted(f.Experiments.Put(t.Context(), req, dev, salesExperimentPlan("checkout")))
+			}
+			requireWarning(t, c.want, put(), problem.OtherControl)
+			require.Empty(t, put().GetWarnings(), "a retry")
+
+			f.apply(fsm.DeleteExperiment{Scope: dev, Key: "checkout"})
+			f.apply(fsm.DeleteFlag{Scope: dev, Key: "checkout"})
+			require.True(t, put().GetReplayed(), "a retry after the flag was deleted")
+		})
+	}
+}
+
+func TestExperimentMove_EnablesFlagOnlyToStartDraft(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putButtonExperiment(dev)
+	f.apply(fsm.SetEnabled{Scope: dev, Key: "button"})
+	move := func(caller auth.Caller, key string, action model.ExperimentAction, enable bool) (*hoistv1.Receipt, error) {
+		c := fsm.TransitionExperiment{Scope: dev, Key: key, Move: action, Reason: "planned\nlaunch"}
+		return f.Experiments.Move(t.Context(), f.request(caller), c, enable)
+	}
+	_, err := move(f.admin, "button", model.ExperimentStart, false)
+	require.ErrorContains(t, err, "disabled")
+	_, err = move(f.admin, "button", model.ExperimentPause, true)
+	requireProblemAt(t, err, "/enable", "only the action start enables the flag")
+	_, err = move(f.admin, "unknown", model.ExperimentStart, true)
+	requireRejected(t, err, model.KindNotFound, "unknown")
+	require.False(t, f.storedFlag(dev, "button").Enabled)
+
+	started := f.accepted(move(f.admin, "button", model.ExperimentStart, true))
+	require.True(t, f.storedFlag(dev, "button").Enabled)
+	requireWarning(t, "line breaks or unprintable characters in the reason were replaced", started, problem.TextChanged)
+
+	f.accepted(move(f.admin, "button", model.ExperimentPause, false))
+	x, _ := f.env(dev).Experiment("button")
+	require.Equal(t, model.ExperimentPaused, x.State)
+
+	runScheduleNow(f, operations.ScheduleRequest{Flag: "button", Action: "DISABLE"})
+	_, err = move(f.admin, "button", model.ExperimentStart, true)
+	requireRejected(t, err, model.KindState, "it is PAUSED")
+}
+
+func TestExperimentMove_ExplainsFlagThatOnlyScheduleEnables(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, checkoutFlagWith(t, checkoutDisabled))
+	f.apply(salesMetricCommand())
+	f.apply(fsm.PutExperiment{Scope: dev, Plan: salesExperimentPlan("checkout")})
+	id := runScheduleNow(f, operations.ScheduleRequest{Action: "ENABLE"})
+	start := fsm.TransitionExperiment{Scope: dev, Key: "checkout", Move: model.ExperimentStart}
+	_, err := f.Experiments.Move(t.Context(), f.request(f.admin), start, false)
+	requireRejected(t, err, model.KindConflict,
+		"flag checkout is enabled only by schedule "+id+"; to keep what users get, first run: hoist flag enable checkout -e dev")
+
+	for _, enable := range []bool{false, true} {
+		_, err = f.Experiments.Move(t.Context(), f.request(f.editorOf("staging")), start, enable)
+		requireRejected(t, err, model.KindDenied, start.Verb())
+	}
 }

@@ -218,3 +218,15 @@ func TestRevert_FailsIfCancelled(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 	require.Equal(t, "off", f.storedFlag(dev, "pay").Default.Variant)
 }
+
+func TestRevert_AsChangeRequestHasFindingsInNotes(t *testing.T) {
+	t.Parallel()
+	f, _, _ := newFixtureWithLedgers(t, fsm.StateVersion)
+	then := f.mustPut(dev, booleanFlag(t, "pay")).GetRevision()
+	f.putFlags(dev, flagServing(t, "pay", "off"))
+	req := f.request(f.admin, &writeOptions{ChangeTitle: "undo", Comment: "wrong default"})
+	out, err := f.History.Revert(t.Context(), req, dev, fmt.Sprint(then))
+	require.NoError(t, err)
+	require.Equal(t, "wrong default\nThe revert had 0 findings when it was requested.",
+		f.storedChange(out.GetReceipt().GetChangeId()).Notes)
+}

@@ -264,3 +264,44 @@ func TestSetSplit_DoesNotOverwriteConcurrentEdit(t *testing.T) {
 	_, err = f.Items.SetSplit(t.Context(), stale, dev, "pay", map[string]model.Percent{"on": 100_000})
 	requireRejected(t, err, model.KindConflict, "expected at revision 1,")
 }
+
+func TestItemsPut_IgnoresOrderOfTargetsAndKeys(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, trialFlag(t, `"acme","globex"`))
+	reordered := trialFlag(t, `"globex","acme"`)
+	require.False(t, f.mustPut(dev, reordered).GetChanged())
+	withoutEnd := []*hoistv1.TargetEnd{{Key: "acme"}}
+	require.False(t, f.accepted(f.Items.PutFlagWithEnds(t.Context(), f.request(f.admin), dev, reordered, withoutEnd)).GetChanged())
+
+	f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", "user-1", "user-2")})
+	require.False(t, f.accepted(f.Items.PutSegment(t.Context(), f.request(f.admin), dev, segmentOfKeys("beta", "user-2", "user-1"))).
+		GetChanged())
+}
+
+func TestPutFlag_EnablesRuleOnlyForClientThatKnowsDisabledRules(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	stored, edited := flagWithPrerequisite(t, "pay", "base"), flagWithPrerequisite(t, "pay", "base")
+	stored.Rules[0].Disabled = true
+	f.putFlags(dev, booleanFlag(t, "base"), stored)
+	_, err := f.tryPut(dev, edited)
+	requireProblemAt(t, err, "/rules/0/disabled", `rule "members" is disabled, and this write would enable it`)
+	f.mustPut(dev, withName(stored))
+
+	req := f.request(f.admin)
+	req.KnowsDisabledRules = true
+	f.accepted(f.Items.PutFlag(t.Context(), req, dev, edited))
+	require.False(t, f.storedFlag(dev, "pay").Rules[0].Disabled)
+}
+
+func TestMergeSegment_LimitsRulesOfDraft(t *testing.T) {
+	t.Parallel()
+	merge := func(rules int) error {
+		draft := &hoistv1.Segment{Key: "beta", Rules: slices.Repeat([]*hoistv1.SegmentRule{{}}, rules)}
+		_, err := operations.MergeSegment(&hoistv1.MergeSegmentRequest{Base: &hoistv1.Segment{}, Edited: draft, Stored: &hoistv1.Segment{}})
+		return err
+	}
+	require.NoError(t, merge(2*evaluator.MaxRules))
+	requireProblemAt(t, merge(2*evaluator.MaxRules+1), "/edited/rules", "too many rules")
+}

@@ -220,6 +220,19 @@ func TestManifestApply_KeepsShippedVariant(t *testing.T) {
 	require.Equal(t, "on", f.storedFlag(dev, "button").Default.Variant)
 }
 
+func TestManifestApply_KeepsVariantOfCompletedRollout(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.mustApplyFiles(dev, manifestOfFlags(checkoutFlagWith(t, checkoutServingOff)))
+	id := startRolloutFromPlan(f, f.admin, checkoutPlan)
+	f.apply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromoteFull, Reason: "done"})
+	apply := func(fields string) []string {
+		return manifestWarningLines(f.mustApplyFiles(dev, manifestOfFlags(checkoutFlagWith(t, fields))).GetWarnings())
+	}
+	requireLines(t, 1, linesWith(apply(checkoutServingOff), "is kept. "), "kept: flag checkout serves on since rollout "+id+" completed")
+	requireLines(t, 1, apply(checkoutDisabledWithOff), "is kept, but no user gets it, because the files disable the flag. ")
+}
+
 func TestManifestDiff_ReviewsChangesWithoutWriting(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

@@ -247,3 +247,36 @@ func TestOffboard_ReportsWorkOfUser(t *testing.T) {
 	require.Contains(t, strings.Join(pending, "\n"), "promotion ")
 	require.ElementsMatch(t, []string{"change approved", "rollout gated"}, describePendingItems(report.GetVoidApprovals()))
 }
+
+func TestMembers_ExcludeWorkloadBindings(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.applyAsSystem(fsm.SetWorkloads{Bindings: []fsm.WorkloadBinding{
+		{ID: "deploy000001", Tenant: dev.Tenant, Name: "deploy", Issuer: "https://ci.example.com", Role: model.RoleAdmin}}})
+	create := func(r *hoistv1.CreateTokenRequest) error {
+		r.Owner = "workload:deploy"
+		_, err := f.Tokens.Create(t.Context(), f.request(f.admin), r)
+		return err
+	}
+	require.NoError(t, create(&hoistv1.CreateTokenRequest{Kind: "srv", Environments: []string{"dev"}}))
+	requireRejected(t, create(&hoistv1.CreateTokenRequest{Kind: "adm", Role: "viewer"}),
+		model.KindInvalid, "the prefix workload: is reserved")
+
+	out, err := f.Members.List(t.Context(), f.state(), dev.Tenant, true)
+	require.NoError(t, err)
+	require.Len(t, out.GetMembers(), 1)
+	require.Equal(t, "admin", out.GetMembers()[0].GetUser())
+
+	_, err = f.Members.Offboard(t.Context(), f.request(f.admin), "Workload:Deploy", "")
+	requireRejected(t, err, model.KindInvalid,
+		"remove binding deploy from workloads_file and reload the servers, or run hoist token revoke deploy000001")
+}
+
+func TestOffboard_ReportsOpenPromotion(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, booleanFlag(t, "pay"))
+	f.applyAs(f.caller("leaver", model.RoleEditor).Actor, fsm.OpenPromotion{Scope: staging, Source: "dev", Type: fsm.PromotionFull})
+	require.Equal(t, []string{"promotion full promotion from dev to staging"},
+		describePendingItems(offboardMember(f, f.admin, "leaver", nil).GetPending()))
+}

@@ -2,6 +2,7 @@ package operations_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -9,6 +10,8 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 func withName(f *evaluator.Flag) *evaluator.Flag {
@@ -56,6 +59,8 @@ func TestOverridingWarning_NamesThePlannedChange(t *testing.T) {
 				require.Empty(t, warnings)
 			} else {
 				requireLines(t, 1, warnings, c.want+id)
+				subject := "(promotion " + id + "|change request " + id + ` \("setup"\))`
+				require.Regexp(t, `^scheduled: `+subject+` (en|dis)ables flag sale at `, warnings[0])
 			}
 		})
 	}
@@ -108,4 +113,18 @@ func TestStoppedWarning_NamesTheRequestOfAnEmergencyChangeOnce(t *testing.T) {
 	warnings := f.mustSetEnabled(dev, "sale", false, &hoistv1.WriteOptions{Comment: "errors"}).GetWarnings()
 	require.Equal(t, []string{"approvals cleared: change request " + id + ` ("Rename") does not run until it is approved again, ` +
 		"because flag sale was changed in an emergency"}, warnings)
+}
+
+func TestOverridingWarning_IsOmittedForNewFlagAndScheduledRequest(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.scheduleRequest(3, fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "new")})
+	requireWarning(t, "", f.mustPut(dev, booleanFlag(t, "new")), problem.Scheduled)
+
+	f.putFlags(dev, checkoutFlagWith(t, checkoutServingOff))
+	createCheckoutSchedule(f,
+		operations.ScheduleRequest{Action: "SET_VALUE", Value: new(evaluator.String("off")), Start: hoursAhead(2).Format(time.RFC3339)})
+	launch := checkoutFlagWith(t, checkoutServingOn)
+	requireLines(t, 1, f.mustPut(dev, launch, &writeOptions{ChangeTitle: "any time"}).GetWarnings(), "changes the default")
+	requireLines(t, 0, f.mustPut(dev, launch, startingIn("launch", 1)).GetWarnings(), "changes the default")
 }

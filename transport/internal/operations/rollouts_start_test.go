@@ -249,3 +249,21 @@ func TestRolloutDryRun_QueriesOnlyForCallerWhoCouldStart(t *testing.T) {
 		})
 	}
 }
+
+func TestRolloutStart_WarnsIfScheduleHidesServedTarget(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, booleanFlag(t, "checkout"))
+	id := runScheduleNow(f, operations.ScheduleRequest{Action: "DISABLE"})
+	out, err := f.Rollouts.Start(t.Context(), f.request(f.admin), &hoistv1.StartRolloutRequest{Plan: checkoutPlan})
+	require.NoError(t, err)
+	require.False(t, out.GetReceipt().GetChanged())
+	require.Contains(t, out.GetWarnings(), "users do not get the target while schedule "+id+" keeps the flag disabled")
+}
+
+func TestRolloutStart_RejectsMissingEnvironment(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	_, err := f.Rollouts.Start(t.Context(), f.request(f.admin), &hoistv1.StartRolloutRequest{Plan: editedCheckoutPlan("dev", "missing")})
+	requireRejected(t, err, model.KindNotFound, "missing")
+}

@@ -209,3 +209,24 @@ func TestRolloutHistory_DependsOnLedger(t *testing.T) {
 		requireRejected(t, err, apierror.KindUnimplemented, "no data directory")
 	})
 }
+
+func TestRolloutHistory_DecodesMeasurements(t *testing.T) {
+	t.Parallel()
+	f, _, _ := newFixtureWithLedgers(t, fsm.StateVersion)
+	f.putFlags(dev, checkoutFlagWith(t, checkoutServingOff))
+	id := startRolloutFromPlan(f, f.admin, measuredCheckoutPlan)
+	measured := model.MetricMeasured{Run: f.env(dev).LiveRollouts()[0].Runs[0].ID,
+		Measurement: model.Measurement{Verdict: model.VerdictSuccessful, Value: "[0]"}}
+	f.applyAsController(fsm.Measured{Rollouts: []fsm.RolloutMeasured{{Scope: dev, ID: id, Metrics: []model.MetricMeasured{measured}}}})
+	out, err := f.Rollouts.History(t.Context(), f.admin, &hoistv1.RolloutHistoryRequest{Environment: "dev", Id: id})
+	require.NoError(t, err)
+	require.Len(t, out.GetRows()[0].GetMeasurements(), 1)
+	require.Equal(t, "errors", out.GetRows()[0].GetMeasurements()[0].GetMetric())
+}
+
+func TestTemplatePut_RequiresPlan(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	_, err := f.Templates.Put(t.Context(), f.request(f.admin), dev, &model.PlanTemplate{Key: "standard"})
+	requireProblemAt(t, err, "/plan", "")
+}

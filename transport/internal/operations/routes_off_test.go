@@ -8,7 +8,9 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // The route lists the newest version first, and the flag has no off variant.
@@ -60,4 +62,47 @@ func TestWithOffTarget_KillAvoidsCandidate(t *testing.T) {
 				"; to choose one: hoist flag set shop --off VARIANT"}, operations.RouteWarnings(env, route).Strings())
 		})
 	}
+}
+
+func TestRouteWarnings_FollowWriteOfRouteAndStopOfFlag(t *testing.T) {
+	t.Parallel()
+	const warning = "route web has no target for off, the off variant of flag pay, so a kill or a disable sends all traffic to blue; " +
+		"to add a target: hoist route create web --flag pay --user X-User --to on=blue,off=TARGET"
+	f := newFixture(t)
+	f.putFlags(dev, booleanFlag(t, "pay"), booleanFlag(t, "other"))
+	plan := payRoute("blue")
+	putRoute := func() *hoistv1.Receipt { return f.accepted(f.Routes.Put(t.Context(), f.request(f.admin), dev, plan)) }
+	require.Empty(t, putRoute().GetWarnings())
+	plan.Targets = plan.Targets[1:]
+	requireWarning(t, warning, putRoute(), problem.NoTarget)
+
+	requireWarning(t, "", f.mustPut(dev, withName(booleanFlag(t, "pay"))), problem.NoTarget)
+	requireWarning(t, "", f.mustSetEnabled(dev, "other", false), problem.NoTarget)
+	requireWarning(t, "", f.mustSetEnabled(dev, "pay", false, &writeOptions{ChangeTitle: "later"}), problem.NoTarget)
+	requireWarning(t, warning, f.mustSetEnabled(dev, "pay", false), problem.NoTarget)
+	requireWarning(t, "", f.mustSetEnabled(dev, "pay", false), problem.NoTarget)
+}
+
+func TestWithOffTarget_KeepsTargetThatHasServedOffVariant(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	serve := func(variant string) {
+		f.putFlags(dev, decodeFlag(t, `{"key":"shop","type":"number","enabled":true,"off":"v1","default":{"variant":"`+variant+`"},
+			"variants":[{"key":"v1","value":1},{"key":"v2","value":2},{"key":"v3","value":3}]}`))
+	}
+	serve("v2")
+	targets := []model.RouteTarget{{Variant: "v3", Target: "pool-3"}, {Variant: "v2", Target: "pool-2"}}
+	// The route is not stored, because the state machine would reject a default without a target.
+	route := &model.Route{RoutePlan: model.RoutePlan{Key: "web", Flag: "shop", User: "X-User", Targets: targets}}
+	route.Revision = f.state().Index()
+	require.Equal(t, "pool-2", operations.WithOffTarget(f.env(dev), route).Target("v1"))
+	serve("v1")
+	require.Equal(t, "pool-3", operations.WithOffTarget(f.env(dev), route).Target("v1"))
+}
+
+func TestWithOffTarget_LeavesRouteWithoutFlagUnchanged(t *testing.T) {
+	t.Parallel()
+	env, route := newFixture(t).env(dev), &model.Route{RoutePlan: *payRoute("blue")}
+	require.Same(t, route, operations.WithOffTarget(env, route))
+	require.Empty(t, operations.RouteWarnings(env, route))
 }

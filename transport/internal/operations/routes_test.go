@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/operations"
 )
 
 func payRoute(onTarget string) *model.RoutePlan {
@@ -43,4 +44,10 @@ func TestRoutesReport_WritesOnlyChangedStatus(t *testing.T) {
 		require.NoError(t, f.Routes.Report(t.Context(), edge, dev, reports))
 		require.Len(t, f.node.proposals, 1)
 	}
+}
+
+func TestFindRoute_NamesRemedyForUnknownKey(t *testing.T) {
+	t.Parallel()
+	_, err := operations.FindRoute(newFixture(t).env(dev), "web")
+	requireRejected(t, err, model.KindNotFound, "environment dev has no such route; `hoist route list` lists them")
 }

@@ -208,6 +208,8 @@ func TestScheduleWarnings_ForFlagFiles(t *testing.T) {
 	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
 	proposed, err := apply(&hoistv1.WriteOptions{ChangeTitle: "Raise"})
 	require.Equal(t, resumes, scheduledWarnings(f)(proposed, err))
+	_, reviewed := f.Changes.Review(t.Context(), f.viewChange(proposed.GetChangeId(), nil))
+	require.Contains(t, reviewed.Strings(), "scheduled: "+resumes[0])
 	change, _ := f.env(dev).Change(proposed.GetChangeId())
 	require.Equal(
 		t,

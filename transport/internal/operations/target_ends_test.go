@@ -74,11 +74,52 @@ func TestPutFlagWithEnds_SetsKeepsAndDeletesDates(t *testing.T) {
 		require.Equal(t, changes, receipt.GetChanged())
 		require.Len(t, f.env(dev).Scheduled(), 1)
 	}
+	stored, _ := f.env(dev).Flag("trial")
+	f.putFlags(dev, booleanFlag(t, "other"))
+	_, err = put(&hoistv1.WriteOptions{ExpectedRevision: new(stored.Revision)},
+		&hoistv1.TargetEnd{Key: "acme", At: timestamppb.New(hoursAhead(2))})
+	require.NoError(t, err, "the expected revision is that of the flag")
+	require.Len(t, f.env(dev).Scheduled(), 1)
+	require.Equal(t, model.Instant(hoursAhead(2).UnixMilli()), f.env(dev).Scheduled()[0].Next())
+
 	_, err = put(&hoistv1.WriteOptions{ExpectedRevision: new(uint64(1))}, &hoistv1.TargetEnd{Key: "acme"})
 	requireRejected(t, err, model.KindConflict, "expected at revision 1")
 	_, err = put(nil, &hoistv1.TargetEnd{Key: "acme"})
 	require.NoError(t, err)
 	require.Empty(t, f.env(dev).Scheduled())
+}
+
+func TestPutFlagWithEnds_RejectsInvalidRequests(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	flag, end := trialFlag(t, `"acme"`), &hoistv1.TargetEnd{Key: "acme", At: timestamppb.New(hoursAhead(1))}
+	put := func(options *writeOptions, ends ...*hoistv1.TargetEnd) error {
+		_, err := f.Items.PutFlagWithEnds(t.Context(), f.request(f.admin, options), dev, flag, ends)
+		return err
+	}
+	requireProblemAt(t, put(nil, end, end), "/targetEnds/1/key", `"acme" is listed twice`)
+	named := &writeOptions{ChangeTitle: "trial", NamedPaths: []string{"default"}}
+	requireProblemAt(t, put(named, end), "/write/namedPaths", "cannot be combined with targetEnds")
+	require.NoError(t, put(named))
+	flag.Off = "unknown"
+	requireProblemAt(t, put(nil, end), "/off", "unknown")
+}
+
+func TestScheduleCreate_RemovesOnlyIndividualTarget(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, trialFlag(t, `"acme"`))
+	create := func(key *evaluator.Value) error {
+		_, err := f.Schedules.Create(t.Context(), f.request(f.admin), dev,
+			&operations.ScheduleRequest{Flag: "trial", Action: "REMOVE_TARGET", Value: key, Start: hoursAhead(1).Format(time.RFC3339)})
+		return err
+	}
+	for _, key := range []*evaluator.Value{nil, new(evaluator.Number(7))} {
+		requireProblemAt(t, create(key), "/targetValue", "is required for REMOVE_TARGET: the targeting key, as a string")
+	}
+	requireProblemAt(t, create(new(evaluator.String("globex"))), "/targetValue", `"globex" is not an individual target`)
+	require.NoError(t, create(new(evaluator.String("acme"))))
+	require.Equal(t, "acme", f.env(dev).Scheduled()[0].Schedule.TargetingKey)
 }
 
 func TestMatchesFlagFilter_Mentions(t *testing.T) {
@@ -106,6 +147,8 @@ func TestSetAllEnabled_IsAtomic(t *testing.T) {
 	_, err := disable("a", "missing")
 	require.Error(t, err)
 	require.Equal(t, "on", variant("a"))
+	_, err = f.Items.SetAllEnabled(t.Context(), f.request(f.admin), &hoistv1.SetEnabledRequest{Key: "a", Keys: []string{"b"}})
+	requireRejected(t, err, model.KindMalformed, "exactly one of key and keys is required")
 	_, err = disable("b", "a")
 	require.NoError(t, err)
 	require.Equal(t, []string{"off", "off"}, []string{variant("a"), variant("b")})

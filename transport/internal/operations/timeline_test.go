@@ -76,6 +76,18 @@ func TestEvaluateFuture_SortsResultsAndStopsWhenCallerLeaves(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 }
 
+func TestEvaluateFuture_OmitsFlagThatWillBeDeleted(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, booleanFlag(t, "old"), booleanFlag(t, "pay"))
+	f.scheduleRequest(1, fsm.DeleteFlag{Scope: dev, Key: "old"})
+	variants, err := evaluatedVariantsAt(f, "", timeFromNow(2*time.Hour))
+	require.NoError(t, err)
+	require.Equal(t, map[string]string{"pay": "on"}, variants)
+	_, err = evaluatedVariantsAt(f, "old", timeFromNow(2*time.Hour))
+	requireRejected(t, err, model.KindNotFound, "it will not exist then")
+}
+
 func TestBlockedWarning_FollowsReferencesToScheduledRequests(t *testing.T) {
 	t.Parallel()
 	put := func(flag *evaluator.Flag) fsm.Command { return fsm.PutFlag{Scope: dev, Flag: flag} }

@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 func TestTokenCreate_ChoosesOwner(t *testing.T) {
@@ -75,4 +76,19 @@ func TestTokenBootstrap_SecondCallDoesNotReachLog(t *testing.T) {
 	_, err := f.Tokens.Bootstrap(t.Context(), f.request(caller), &hoistv1.BootstrapTokenRequest{})
 	require.ErrorContains(t, err, "token.bootstrap")
 	require.Empty(t, f.node.proposals)
+}
+
+func TestTokenCreate_WarnsOfScopeThatMatchesNothingInItsEnvironments(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, booleanFlag(t, "shop-cart"))
+	for environment, want := range map[string]string{
+		"dev":     "",
+		"staging": `scope term "key:shop-*" matches no flag or segment in staging; check its spelling and case`,
+	} {
+		out, err := f.Tokens.Create(t.Context(), f.request(f.admin),
+			&hoistv1.CreateTokenRequest{Kind: "adm", Role: "editor", Environments: []string{environment}, Scope: []string{"key:shop-*"}})
+		require.NoError(t, err)
+		requireWarning(t, want, out.GetReceipt(), problem.NoMatch)
+	}
 }

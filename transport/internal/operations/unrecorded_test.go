@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -66,5 +68,27 @@ func TestStatus_BeginsWithUnrecordedMeasurements(t *testing.T) {
 		f.apply(fsm.EndGuard{Scope: dev, ID: guardID, Cancel: true})
 		time.Sleep(time.Hour)
 		requireCurrent()
+	})
+}
+
+func TestRolloutStatus_ExpectsFirstMeasurementUnlessCandidateIsHidden(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.putFlags(dev, checkoutFlagWith(t, checkoutServingOff))
+		id, started := startRolloutFromPlan(f, f.admin, measuredCheckoutPlan), time.Now()
+		unrecordedSince := func() *timestamppb.Timestamp {
+			time.Sleep(time.Minute)
+			r, err := f.Rollouts.Get(dev, id)
+			require.NoError(t, err)
+			return r.GetUnrecordedSince()
+		}
+		require.Equal(t, started.UTC(), unrecordedSince().AsTime())
+
+		hidden := checkoutFlagWith(t, checkoutServingOff)
+		hidden.Rules = []evaluator.Rule{{ID: "all", Then: evaluator.Serve{Variant: "off"}}}
+		f.putFlags(dev, hidden)
+		require.True(t, f.env(dev).LiveRollouts()[0].WaitsFor(model.ReasonUnseen))
+		require.Nil(t, unrecordedSince())
 	})
 }

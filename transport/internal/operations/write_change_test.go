@@ -94,6 +94,7 @@ func TestRepeatedChange_ReturnsOnlyEqualOpenRequest(t *testing.T) {
 		"other content":              {func(_ *fixture, _ string, a *attempt) { a.flag.Enabled = false }, false},
 		"other start time":           {func(_ *fixture, _ string, a *attempt) { a.options = startingIn("launch", 1) }, false},
 		"other guard":                {func(_ *fixture, _ string, a *attempt) { a.options.Guard = "off" }, false},
+		"other named paths":          {func(_ *fixture, _ string, a *attempt) { a.options.NamedPaths = []string{"default"} }, false},
 		"other author":               {func(f *fixture, _ string, a *attempt) { a.caller = f.admin }, false},
 		"cancelled":                  {func(f *fixture, id string, _ *attempt) { f.moveChange(f.admin, id, fsm.ChangeActionCancel) }, false},
 		"returned to the author":     {func(f *fixture, id string, _ *attempt) { f.moveChange(f.admin, id, fsm.ChangeActionReturn) }, false},
@@ -204,4 +205,75 @@ func TestRepeatedChange_OpensRequestThatEnablesFlagForRollout(t *testing.T) {
 		&hoistv1.StartRolloutRequest{Environment: "staging", Plan: canaryDocument("pay"), Enable: true})
 	require.NoError(t, err)
 	require.Len(t, f.storedChange(out.GetReceipt().GetChangeId()).Commands(), 2)
+}
+
+func TestWriteAsChange_ChecksExpectedRevisionOfAddedWrite(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		expected string
+		replace  bool
+		accepted bool
+	}{
+		"revision of the flag": {"flag", false, true},
+		"outdated revision":    {"outdated", false, false},
+		"replacement":          {"flag", true, true},
+		"outdated replacement": {"outdated", true, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			revisions := map[string]uint64{"outdated": f.mustPut(dev, booleanFlag(t, "pay")).GetRevision()}
+			revisions["flag"] = f.mustPut(dev, booleanFlag(t, "pay", "web")).GetRevision()
+			id := f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "cart")})
+			_, err := f.tryPut(dev, flagServing(t, "pay", "off"),
+				&writeOptions{ChangeId: id, ReplaceChange: c.replace, ExpectedRevision: new(revisions[c.expected])})
+			if c.accepted {
+				require.NoError(t, err)
+			} else {
+				requireRejected(t, err, model.KindConflict, "expected at revision")
+			}
+		})
+	}
+}
+
+func TestWriteAsChange_ChecksEnvironmentBeforeRevision(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(staging, booleanFlag(t, "pay"))
+	id := f.openChangeOf(staging, fsm.PutFlag{Scope: staging, Flag: booleanFlag(t, "cart")})
+	options := &writeOptions{ChangeId: id, ExpectedRevision: new(uint64(1))}
+	_, err := f.Items.PutFlag(t.Context(), f.request(f.editorOf("dev"), options), staging, booleanFlag(t, "pay"))
+	requireRejected(t, err, model.KindDenied, "staging")
+	_, err = f.tryPut(dev, booleanFlag(t, "pay"), options)
+	requireRejected(t, err, model.KindInvalid, "targets a different environment")
+}
+
+func TestWriteAsChange_DryRunNamesNoRequest(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	id := f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "cart")})
+	require.Empty(t, f.mustPut(dev, booleanFlag(t, "pay"), &writeOptions{ChangeId: id, DryRun: true}).GetChangeId())
+	require.Len(t, f.storedChange(id).Commands(), 1)
+}
+
+func TestWriteAsChange_NamingValueAgainResolvesItsConflict(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, booleanFlag(t, "pay"))
+	id := f.mustPut(dev, booleanFlag(t, "pay", "web"), &writeOptions{ChangeTitle: "retag"}).GetChangeId()
+	f.putFlags(dev, booleanFlag(t, "pay", "shop"))
+	_, err := f.tryPut(dev, booleanFlag(t, "pay", "web"), &writeOptions{ChangeId: id})
+	requireRejected(t, err, model.KindConflict, "tags")
+	f.mustPut(dev, booleanFlag(t, "pay", "web"), &writeOptions{ChangeId: id, NamedPaths: []string{"tags"}})
+	f.moveChange(f.admin, id, fsm.ChangeActionApply)
+	require.Equal(t, []string{"web"}, f.storedFlag(dev, "pay").Tags)
+}
+
+func TestWriteAsChange_StoresNamedPathsOnceClusterSupportsThem(t *testing.T) {
+	t.Parallel()
+	for version, want := range map[int][]string{fsm.OldestStateVersion: nil, fsm.StateVersion: {"flag/pay/default"}} {
+		f := newFixtureAtVersion(t, version)
+		id := f.mustPut(dev, booleanFlag(t, "pay"), &writeOptions{ChangeTitle: "launch", NamedPaths: []string{"default"}}).GetChangeId()
+		require.Equal(t, want, f.storedChange(id).Named)
+	}
 }

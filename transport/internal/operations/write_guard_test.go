@@ -16,6 +16,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // guardProbingPlans returns a fixed result for each test of a guard's metrics.
@@ -184,6 +185,7 @@ func TestGuardedWrite_WarnsOfWriteThatUsersCannotGet(t *testing.T) {
 	partial := f.mustApplyFiles(dev, manifestOfFlags(booleanFlag(t, "cart"), booleanFlag(t, "search")), guardedWrite())
 	requireLines(t, 1, partial.GetReceipt().GetWarnings(), "a part of the write is not measured")
 	requireLines(t, 1, partial.GetReceipt().GetWarnings(), guardProbeWarning)
+	require.Equal(t, "guard/"+partial.GetReceipt().GetGuardId(), partial.GetReceipt().GetWarningDetails()[1].GetObject())
 }
 
 func TestGuardedWrite_WarnsThatFailingMetricRevertsUnkill(t *testing.T) {
@@ -267,7 +269,7 @@ func TestRepeatedWrite_LimitsGuardWarnings(t *testing.T) {
 	receipt := f.mustApplyFiles(dev, manifestOfFlags(flags...), guardedWrite()).GetReceipt()
 	require.Equal(t, ids, receipt.GetEarlierGuardIds())
 	requireLines(t, 5, receipt.GetWarnings(), "is still running")
-	requireLines(t, 1, receipt.GetWarnings(), "1 more guards")
+	requireLines(t, 1, receipt.GetWarnings(), "1 more guards of earlier writes have not passed; to list them: hoist guard list")
 	requireLines(t, 0, receipt.GetWarnings(), "no guard was started")
 	requireLines(t, 0, f.mustApplyFiles(dev, manifestOfFlags(flags[:5]...), guardedWrite()).GetReceipt().GetWarnings(), "more guards")
 }
@@ -390,20 +392,24 @@ func TestRepeatedWrite_ReportsNoGuardIfRequestNoLongerApplies(t *testing.T) {
 }
 
 func (f *fixture) failGuard(t *testing.T, id string) {
-	asController := func(c fsm.Command) {
-		encoded, err := fsm.EncodeCommand(c)
-		require.NoError(t, err)
-		_, err = f.node.Propose(
-			t.Context(),
-			&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: 1, Command: encoded},
-		)
-		require.NoError(t, err)
-	}
-	failure := []model.MetricMeasured{{Measurement: model.Measurement{Verdict: model.VerdictFailed, Value: "[0.5]"}}}
-	asController(fsm.Measured{Guards: []fsm.RolloutMeasured{{Scope: dev, ID: id, Metrics: failure}}})
+	t.Helper()
+	f.measureGuard(id, model.Measurement{Verdict: model.VerdictFailed, Value: "[0.5]"})
+	f.endGuard(id)
+}
+
+// measureGuard records a measurement for a guard in dev.
+func (f *fixture) measureGuard(id string, m model.Measurement) {
+	f.t.Helper()
+	measured := fsm.RolloutMeasured{Scope: dev, ID: id, Metrics: []model.MetricMeasured{{Measurement: m}}}
+	f.applyAsController(fsm.Measured{Guards: []fsm.RolloutMeasured{measured}})
+}
+
+// endGuard ends a guard in dev with the verdict that follows from its measurements.
+func (f *fixture) endGuard(id string) {
+	f.t.Helper()
 	env, g, _ := f.state().Guard(dev.Tenant, id)
 	v, _ := guardrule.Judge(env, g, f.state().Now())
-	asController(fsm.EndGuard{Scope: dev, ID: id, Verdict: v})
+	f.applyAsController(fsm.EndGuard{Scope: dev, ID: id, Verdict: v})
 }
 
 func TestRepeatedWrite_ReportsFailureThatIsServedAgain(t *testing.T) {
@@ -453,4 +459,66 @@ func TestWrite_WarnsFirstOfWhatHasFailedBefore(t *testing.T) {
 		require.Regexp(t, "^flag pay serves again what failed guard "+id+" at .*: errors was 0.5", first.GetMessage())
 	}
 	require.Empty(t, f.mustPut(dev, booleanFlag(t, "other")).GetWarnings())
+}
+
+func TestGuardedWrite_IsUnverifiedIfItRepeatsFailureBehindKill(t *testing.T) {
+	t.Parallel()
+	f, _ := newGuardedFixture(t)
+	f.putFlags(dev, flagServing(t, "pay", "off"))
+	f.failGuard(t, f.mustPut(dev, booleanFlag(t, "pay"), guardedWrite()).GetGuardId())
+	f.apply(fsm.Kill{Scope: dev, Key: "pay", Reason: "incident"})
+	receipt := f.mustPut(dev, booleanFlag(t, "pay"), guardedWrite())
+	requireWarning(t, "", receipt, problem.NotMeasured)
+	requireLines(t, 1, warningsWithCode(receipt, problem.Guard), "flag pay repeats what has failed before")
+}
+
+func TestRepeatedWrite_ReportsOnlyGuardThatMeasuresFailureAgain(t *testing.T) {
+	t.Parallel()
+	f, _ := newGuardedFixture(t)
+	put := func() *hoistv1.Receipt { return f.mustPut(dev, booleanFlag(t, "pay"), guardedWrite()) }
+	f.failGuard(t, put().GetGuardId())
+	second := put().GetGuardId()
+	require.Equal(t, []string{second}, put().GetEarlierGuardIds())
+}
+
+func TestFindGuard_ReportsThatFailingWriteHasChangedSince(t *testing.T) {
+	t.Parallel()
+	const note = "That was when the guard ended; what it guarded has been changed since."
+	f, _ := newGuardedFixture(t)
+	id := f.mustPut(dev, booleanFlag(t, "pay"), guardedWrite()).GetGuardId()
+	f.putFlags(dev, flagWithPrerequisite(t, "dependent", "pay")) // it prevents the revert
+	f.failGuard(t, id)
+	summary := func() string {
+		guard, err := operations.FindGuard(f.state(), f.admin, id)
+		require.NoError(t, err)
+		return guard.GetSummary()
+	}
+	require.NotContains(t, summary(), note)
+	f.apply(fsm.Kill{Scope: dev, Key: "pay", Reason: "incident"})
+	require.Contains(t, summary(), note)
+}
+
+func TestRepeatedWrite_OmitsGuardsThatLaterMeasurementsVerify(t *testing.T) {
+	t.Parallel()
+	f, _ := newGuardedFixture(t)
+	earlierGuards := func(key string) []string {
+		return f.mustPut(dev, booleanFlag(t, key), guardedWrite()).GetEarlierGuardIds()
+	}
+	cancelled := f.mustPut(dev, booleanFlag(t, "pay"), guardedWrite()).GetGuardId()
+	_, running, _ := f.state().Guard(dev.Tenant, cancelled)
+	f.applyAsController(fsm.Measured{Observations: []fsm.GuardObservation{
+		{Scope: dev, ID: cancelled, Revision: running.Exposure.Revision, Delivery: model.GuardDelivered}}})
+	f.apply(fsm.EndGuard{Scope: dev, ID: cancelled, Cancel: true})
+	passed := f.mustPut(dev, booleanFlag(t, "cart"), guardedWrite()).GetGuardId()
+	require.Equal(t, []string{cancelled}, earlierGuards("pay"))
+
+	for _, g, _ := f.state().Guard(dev.Tenant, passed); f.state().Now() < g.Until; {
+		f.node.now = time.UnixMilli(f.state().Now()).Add(10 * time.Second)
+		f.measureGuard(passed, model.Measurement{Verdict: model.VerdictSuccessful, Value: "[0]"})
+	}
+	f.endGuard(passed)
+	_, g, _ := f.state().Guard(dev.Tenant, passed)
+	require.Equal(t, model.GuardPassed, g.Status)
+	require.Empty(t, earlierGuards("cart"))
+	require.Empty(t, earlierGuards("pay"))
 }

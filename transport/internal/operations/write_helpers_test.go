@@ -17,6 +17,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 type writeOptions = hoistv1.WriteOptions
@@ -232,4 +233,34 @@ func (f *fixture) deleteStaging() {
 	}
 	f.apply(fsm.SetPolicy{Scope: production, Policy: model.Policy{AllowFrom: &[]string{"dev"}}})
 	f.apply(fsm.DeleteEnvironment{Tenant: fsm.DefaultTenant, Environment: "staging"})
+}
+
+// warningsWithCode returns the warnings of a receipt that have one of the codes, without their labels.
+func warningsWithCode(receipt *hoistv1.Receipt, codes ...problem.Code) (texts []string) {
+	for i, detail := range receipt.GetWarningDetails() {
+		if slices.Contains(codes, problem.Code(detail.GetCode())) {
+			texts = append(texts, strings.TrimPrefix(receipt.GetWarnings()[i], strings.ReplaceAll(detail.GetCode(), "-", " ")+": "))
+		}
+	}
+	return texts
+}
+
+// requireWarning checks that want is the only warning with one of the codes, or that there is none if want is empty.
+func requireWarning(t *testing.T, want string, receipt *hoistv1.Receipt, codes ...problem.Code) {
+	t.Helper()
+	require.Equal(t, want, strings.Join(warningsWithCode(receipt, codes...), "\n"))
+}
+
+// applyAsController applies a command that only the leader's controller may propose. The command must succeed.
+func (f *fixture) applyAsController(c fsm.Command) {
+	f.t.Helper()
+	encoded, err := fsm.EncodeCommand(c)
+	require.NoError(f.t, err)
+	_, err = f.node.commit(f.t.Context(), &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: 1, Command: encoded})
+	require.NoError(f.t, err)
+}
+
+// changedItems returns the diff of a change request in dev.
+func (f *fixture) changedItems(id string) []*hoistv1.ChangedItem {
+	return operations.ChangedItems(f.state(), f.env(dev), f.storedChange(id))
 }

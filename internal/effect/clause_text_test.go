@@ -232,5 +232,7 @@ func TestDescribe_OmitsRuleThatCannotMatch(t *testing.T) {
 		newCase("a split that passes all users on", "", putF("off"), putF("off", ruleJSON("r", "on=0 =100", isPro))),
 		newCase("two variants that the other flag does not serve", "", putAPI("off"), putF("off"),
 			putF("off", ruleJSON("r", "on", servesJSON("api", "on")), ruleJSON("s", "blue", servesJSON("api", "blue")))),
+		newCase("all with a number as the targeting key", "",
+			putF("off"), putFMatching(nested("all", clauseJSON(targetingKey, "in", "7"), isPro))),
 	)
 }

@@ -62,6 +62,19 @@ func TestForecastAt_HoldsNoMoreMemoryThanItReserves(t *testing.T) {
 	}
 }
 
+// Each step can decode and compile the flag again.
+func TestForecastAt_ReservesDefinitionForEachStep(t *testing.T) {
+	const steps, size = 20, 4 << 10
+	reservedFor := func(flag fsm.Command) (reserved int) {
+		n := newNode(t)
+		n.mustApply(flag, alternatingLevelsCommand(steps))
+		require.NoError(t, n.forecastAll(t.Context(), func(bytes int) error { reserved += bytes; return nil },
+			func(FlagForecast) error { return nil }))
+		return reserved
+	}
+	assert.Greater(t, reservedFor(putFMatching(keysJSON(paddingKeys(size))))-reservedFor(putF("off")), steps*size*recordCopies)
+}
+
 func TestForecastAt_StopsInsideTimeline(t *testing.T) {
 	n, full := nodeWithSchedules(t, 1, 256), errors.New("no memory")
 	for _, want := range []error{full, context.Canceled} {

@@ -222,6 +222,9 @@ func TestOutlookOf_NamesOnlyVariant(t *testing.T) {
 	)
 	assert.Equal(t, Outlook{Serves: proUsers + " get `on`. Users who match no rule get `off`.", Complete: true},
 		OutlookOf(n.store.State(), n.devEnv(), "api", today))
+	n.mustApply(putEnabled("f", `"archived":true,`, "on"))
+	assert.Equal(t, Outlook{Serves: "Everyone gets the caller's default.", Complete: true},
+		OutlookOf(n.store.State(), n.devEnv(), "f", today))
 }
 
 func TestOutlookOf_NamesTimeOrCondition(t *testing.T) {
@@ -327,6 +330,14 @@ func TestForecastAt_FollowsIndirectCauses(t *testing.T) {
 		request(n, march, putF("on"))
 		request(n, march.Add(-time.Hour), putEnabled("g", requiresField("f", "on"), "on"))
 		n.requireForecast("off", march)
+	})
+	t.Run("a schedule is due with the last step of a rollout", func(t *testing.T) {
+		n, end := newNode(t), today.Add(time.Hour)
+		n.mustApply(putAPI("off"), putEnabled("f", requiresField("api", "off blue"), "red"),
+			startRolloutOfFCommand(`"steps":[{"setWeight":0},{"hold":"1h"}]`),
+			scheduleOfAPICommand(model.Schedule{Action: model.ActionValue, Variant: "blue", Start: model.Instant(end.UnixMilli())}))
+		n.runUntil(today)
+		n.requireForecast("on", end)
 	})
 }
 

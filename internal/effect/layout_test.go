@@ -52,6 +52,10 @@ Also affects one-click, which requires f.`, layoutText(
 from 1 March, 14:00 +09:00 until 5 March, 14:00 +09:00 | in segment beta | off | on
 from 1 March, 14:00 +09:00 until 5 March, 14:00 +09:00 | users who match no rule | off | 10 % on`,
 		layoutText(t, Format{Zone: time.FixedZone("", 9*3600)}, putBeta(includeField("u0")), disabled, window))
+
+	assert.Equal(t, `Who | Before | After
+10 % of users whose plan is pro | no flag | on
+users who match no rule | no flag | off`, layoutText(t, Format{}, putFMatching(isPro, shareJSON("10"))))
 }
 
 func TestArrange_OnlyWideLayoutHasDetails(t *testing.T) {
@@ -64,6 +68,9 @@ func TestArrange_OnlyWideLayoutHasDetails(t *testing.T) {
 	wide := layoutText(t, Format{Wide: true}, commands...)
 	assert.Contains(t, wide, "f | plan is pro | off | 10 % on, unless age is at least 18 | If age is at least 18: red. "+
 		"Users without targetingKey get off. Users whose plan is a list can also match through its other elements.\ng | ")
+
+	assert.Equal(t, "10 % of all users get on (before: 0 %).\nUsers without targetingKey get the caller's default.",
+		layoutText(t, Format{Wide: true}, putF("off"), putF("on=10 off=90")), "the details of a single row follow its sentence")
 }
 
 func TestArrange_CountsOmittedRows(t *testing.T) {

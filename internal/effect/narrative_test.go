@@ -162,6 +162,16 @@ func TestDescribe_LaterStagesOfSchedules(t *testing.T) {
 	)
 }
 
+func TestDescribe_PrefersSingleRunToRecurringRunOfSameTime(t *testing.T) {
+	daily, onInMarch := cronOfFCommand(model.ActionEnable, "", "0 5 * * *"), valueOfFCommand("on", marchInstant, "")
+	const want = fromMarch + ": everyone gets `on` instead of `off`."
+	checkSummaries(t,
+		newCase("a schedule of the same flag", want, putF("off"), daily, onInMarch),
+		newCase("a schedule of a prerequisite", want, putAPI("on"), putEnabled("f", requiresField("api", "on"), "off"),
+			scheduleOfAPICommand(model.Schedule{Action: model.ActionEnable, Cron: "0 5 * * *"}), onInMarch),
+	)
+}
+
 func TestDescribe_LaterStagesOfRollouts(t *testing.T) {
 	off, beta, addMember := putF("off"), putBeta(includeField("u0")), fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{"u1"}}
 	const ringAdded = "Once the rollout has added ring `staff`: `u1` gets `on` instead of `off`."

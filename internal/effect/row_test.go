@@ -170,6 +170,18 @@ func TestDescribe_SplitInRule(t *testing.T) {
 			"Users whose `age` is at least `18` get `blue`, unless `targetingKey` is `u0`. "+
 			"Users who reach the default get `off`.",
 			putF("off", ruleJSON("r", "on=0.001 =99.999", keysJSON("u0")), adults)),
+		newCase("a split by the attribute that the rule lists", "50 % of users whose `plan` is `pro` get `on` by `plan` (before: 0 %).",
+			putF("off"), putF("off", pro("on=50 off=50 by=plan missing=on"))),
+		newCase("a split that passes users without its attribute on", "Users whose `plan` is `pro` get `on`.",
+			putF("off", adults), putF("off", pro("on=100 off=0 by=org"), adults)),
+		newCase("a constant begins to pass users without an attribute on",
+			"Users whose `plan` is `pro` and who have no `org` get the result of the later rules instead of `on`.",
+			putF("on", pro("on"), adults), putF("on", pro("on=100 off=0 by=org"), adults)),
+		newCase("a new split between two rules that serve users without a key",
+			"Users whose `plan` is `pro` and who have no `targetingKey` get the result of the later rules.",
+			putF("on", pro("on=50 off=50"), adults), putF("on", pro("on=50 off=50"), ruleJSON("r", "on=100 off=0 by=org", isPro), adults)),
+		newCase("a split that passes a listed user on is no result", "`u0` gets `blue` instead of `on` if `age` is at least `18`.",
+			putF("on", ruleJSON("r", "on", keysJSON("u0")), adults), putF("on", ruleJSON("r", "on=0.001 =99.999", keysJSON("u0")), adults)),
 	)
 }
 
@@ -237,6 +249,90 @@ func TestDescribe_NamesEarlierDecisions(t *testing.T) {
 	)
 }
 
+func TestDescribe_RelatesConditionsOfRules(t *testing.T) {
+	pro, team, paying := ruleJSON("pro", "on", isPro), ruleJSON("team", "blue", isTeam), clauseJSON("plan", "in", `"pro","team"`)
+	others, listed := ruleJSON("others", "blue", negatedJSON(keysJSON("u0"))), ruleJSON("listed", "on", keysJSON("u0"))
+	adults, byOrg := ruleJSON("adults", "on", isAdult), ruleJSON("org", "on=50 off=50 by=org missing=on", isPro)
+	checkSentences(
+		t,
+		newCase("the negation of an earlier rule", "Users whose `plan` is not `pro` get `red` instead of `off`.",
+			putF("off", pro), putF("off", pro, ruleJSON("r", "red", negatedJSON(isPro)))),
+		newCase("an earlier rule lists all values of the new rule", "",
+			putFMatching(paying), putF("off", ruleJSON("r", "on", paying), team)),
+		newCase("an earlier rule takes all users but one", "`u0` gets `on` instead of `off`.",
+			putF("off", others), putF("off", others, ruleJSON("r", "on", keysJSON("u0 u1")))),
+		newCase("the order matters only to users with both values", "Users whose `plan` is `team` get `blue`.",
+			putF("off", pro, team), putF("off", team, pro)),
+		newCase("a later rule needs the clause that the users now fail",
+			"Users whose `plan` is `pro` and `country` is not `de` get `off` instead of `on`.",
+			putF("off", pro, ruleJSON("r", "blue", isGerman, isAdult)),
+			putF("off", ruleJSON("pro", "on", isPro, isGerman), ruleJSON("r", "blue", isGerman, isAdult))),
+		newCase("a shadowed rule is no exception", "Users whose `country` is `de` get `off` instead of `red`, unless `plan` is `pro`.",
+			putF("off", ruleJSON("german", "red", isGerman), pro), putF("off", pro, ruleJSON("r", "blue", isPro, isAdult))),
+		newCase("a new rule has all users of a removed rule", "Users whose `plan` is `pro` or `team` get `blue`.",
+			putF("off", ruleJSON("r", "on", isPro, isAdult)), putF("off", ruleJSON("s", "blue", paying))),
+		newCase("a listed user moves to the first rule", "`u0` gets `on`.",
+			putF("off", adults, byOrg, listed), putF("off", listed, adults, byOrg)),
+		newCase("a segment grows as its rule gets another result", "Users in segment `beta` get `blue`.",
+			putBeta("", isPro), putFMatching(inBeta), batchOf(putBeta("", paying), putF("off", ruleJSON("r", "blue", inBeta)))),
+	)
+}
+
+func TestDescribe_RuleBehindPrerequisite(t *testing.T) {
+	api, required := putAPI("off", ruleJSON("r", "on", isAdult)), requiresField("api", "on")
+	listed := func(serve string) string { return ruleJSON("r", serve, keysJSON("u0")) }
+	checkSentences(
+		t,
+		newCase("a removed split served the default", "",
+			api, putEnabled("f", required, "on", ruleJSON("r", "on=50 =50", isGerman)), putEnabled("f", required, "on")),
+		newCase("a rule repeats the prerequisite",
+			"Users who get `on` from flag `api` get `blue` instead of `on`, unless prerequisite `api` fails.",
+			api, putEnabled("f", required, "on"), putEnabled("f", required, "on", ruleJSON("r", "blue", servesJSON("api", "on")))),
+		newCase("a rule that serves no user is edited as the prerequisite is added",
+			"Users who fail prerequisite `api` get `off` instead of `blue`.",
+			api, putF("blue", ruleJSON("r", "on=0 =100", isPro)), putEnabled("f", required, "blue", ruleJSON("r", "on=0 =100", isGerman))),
+		newCase("a rule with the result of the default is narrowed", "Users who match no rule get `on`, unless prerequisite `api` fails.",
+			api, putEnabled("f", required, "on=50 off=50", ruleJSON("r", "on", hasPlan)),
+			putEnabled("f", required, "on", ruleJSON("r", "on", hasPlan, isGerman))),
+		newCase("a rule of the required flag cannot match", "`u0` gets `blue` instead of `red`.",
+			putAPI("on", ruleJSON("empty", "off", clauseJSON("plan", "in", ""))),
+			putEnabled("f", required, "on", listed("red")), putEnabled("f", required, "on", listed("blue"))),
+		newCase("a split of the required flag passes the user on", "",
+			putAPI("off", ruleJSON("few", "on=0.001 =99.999", isPro)),
+			putEnabled("f", required, "on", listed("red")), putEnabled("f", required, "on", listed("blue"))),
+		newCase("a new split of the required flag can only admit users",
+			"Users whose `plan` is `pro` and who now meet prerequisite `api` get `blue` instead of `off`.",
+			putAPI("off"), putEnabled("f", required, "blue"), putAPI("off", ruleJSON("r", "on=50 =50", isPro))),
+		newCase("the prerequisite is replaced by a rule about an edited segment",
+			"Users in segment `beta` and who failed prerequisite `api` get `blue` instead of `off`. "+
+				"Users in segment `beta` get `blue` instead of `off`.",
+			api, putBeta("", isPro), putEnabled("f", required, "off"),
+			batchOf(putBeta("", isGerman), putF("off", ruleJSON("r", "blue", inBeta)))),
+	)
+}
+
+func TestDescribe_ShortensLongSentences(t *testing.T) {
+	var clauses, rules []string
+	var firstRows string
+	for _, attribute := range strings.Fields("a b c d e f") {
+		clauses, rules = append(clauses, clauseJSON(attribute, "in", "1")), append(rules, coercedRule(attribute, "1"))
+		firstRows += "Users whose `" + attribute + "` is `1`" + getOn + " "
+	}
+	long := func(id string) string {
+		return ruleJSON(id, "blue", clauseJSON(id, "in", `"`+strings.Repeat("x", 50)+`"`))
+	}
+	checkSentences(
+		t,
+		newCase("five conditions", "Users whose `a` is `1` and `b` is `1` and `c` is `1` and `d` is `1` and `e` is `1`"+getOn,
+			putF("off"), putFMatching(clauses[:5]...)),
+		newCase("six conditions", "Users whose `a` is `1` and `b` is `1` and `c` is `1` and `d` is `1` and 2 more conditions"+getOn,
+			putF("off"), putFMatching(clauses...)),
+		newCase("long exceptions", proUsers+" get `on` instead of `off`, unless an earlier rule gives them another result.",
+			putF("off", long("a"), long("b")), putF("off", long("a"), long("b"), ruleJSON("pro", "on", isPro))),
+		newCase("seven rows", firstRows+"The effect has 1 more row.", putF("off"), putF("off", append(rules, coercedRule("g", "1"))...)),
+	)
+}
+
 func TestDescribe_GroupsRules(t *testing.T) {
 	rules := func(variants string) (list []string) {
 		for i, variant := range strings.Fields(variants) {
@@ -245,6 +341,7 @@ func TestDescribe_GroupsRules(t *testing.T) {
 		}
 		return list
 	}
+	prefix := func(text string) string { return clauseJSON("plan", "starts-with", stringsJSON(text)) }
 	config := func(last string) fsm.Command {
 		return putFlagCommand(`{"key":"f","kind":"config","type":"string","value":"` + strings.Repeat("a", 60) + last + `"}`)
 	}
@@ -279,6 +376,12 @@ func TestDescribe_GroupsRules(t *testing.T) {
 			config("1"),
 			config("2"),
 		),
+		newCase("a rule with the result of the new default", "Everyone gets `on`.",
+			putFMatching(isPro), putF("on", ruleJSON("r", "on", isPro))),
+		newCase("a second prefix of the same attribute", "Users whose `plan` starts with `p` and `plan` does not start with `pr`"+getOff,
+			putFMatching(prefix("p")), putFMatching(prefix("p"), prefix("pr"))),
+		newCase("a clause is added to a condition without a short wording", "Users whose `country` is not `de` get `off`.",
+			putFMatching(hasPlan, isAdult), putFMatching(hasPlan, isAdult, isGerman)),
 	)
 }
 
@@ -441,6 +544,9 @@ func TestDescribe_UsersWhoLeaveRule(t *testing.T) {
 			putF("off", ruleJSON("r", "red", isPro), german, ruleJSON("adults", "on", isAdult)),
 			putF("off", german, ruleJSON("adults", "on", isAdult), ruleJSON("r", "red", isPro)),
 		),
+		remaining("a default with the same result after four rules",
+			"Users whose `plan` is `pro` get `red`, unless `age` is `10` or `age` is `20` or `age` is `30` or `age` is `40`.",
+			"red", "blue blue blue blue"),
 	)
 }
 
@@ -554,5 +660,11 @@ func TestDescribe_ListedUsers(t *testing.T) {
 			putF("off", ruleJSON("few", "blue=0.001 =99.999")),
 			putF("off", ruleJSON("few", "blue=0.001 =99.999"), listed("u0")),
 		),
+		newCase("a resolved user precedes a user with an exception",
+			"`u1` gets `on` instead of `off`. `u0` gets `on` instead of `off`, unless `targetingKey` is `u0` and `plan` is `pro`.",
+			putF("off", ruleJSON("blue", "blue", keysJSON("u0"), isPro)),
+			putF("off", ruleJSON("blue", "blue", keysJSON("u0"), isPro), listed("u0 u1"))),
+		newCase("a split passes the user on to a split", "`u0` gets the split 50 % `on` by `org` (before: `on`).",
+			putF("on=50 off=50 by=org", listed("u0")), putF("on=50 off=50 by=org", ruleJSON("r", "on=0.001 =99.999", keysJSON("u0")))),
 	)
 }

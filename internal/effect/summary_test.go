@@ -59,6 +59,10 @@ func TestDescribe_FoldsOnlyFlagsThatFollowPrerequisite(t *testing.T) {
 		"the flag is written too":         {[]fsm.Command{before, follower("on", "blue"), batchOf(after, follower("on", "on"))}, false},
 		"a rule refers to the other flag": {[]fsm.Command{before, putFMatching(servesJSON("api", "on")), after}, false},
 		"the flag has a schedule":         {[]fsm.Command{before, follower("on", "on"), valueOfFCommand("blue", marchInstant, ""), after}, false},
+		"a rule refers to a third flag": {[]fsm.Command{before, putEnabled("g", "", "on=50 off=50"),
+			follower("on", "on", ruleJSON("r", "blue", servesJSON("g", "on"))), after}, false},
+		"a rule refers to an edited segment": {[]fsm.Command{before, putBeta("", isAdult),
+			follower("on", "on", ruleJSON("r", "blue", inBeta)), batchOf(after, putBeta("", isGerman))}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
@@ -79,6 +83,14 @@ func TestDescribe_FoldsOnlyFlagsThatFollowPrerequisite(t *testing.T) {
 			"Flag `g`: Everyone gets `on` instead of `off`.\nFlag `f`: Users whose `plan` is `pro` get `on` instead of `off`.",
 			e.Summary,
 		)
+	})
+	t.Run("a token of the flag gains a dependency", func(t *testing.T) {
+		n := newNode(t)
+		n.mustApply(putEnabled("g", "", "on"), before, putEnabled("f", `"owner":"payments",`+requiresField("api", "on"), "on"),
+			createTokenCommand("shop", model.TokenServer, "owner:payments"))
+		const sentence = turnsOn + " Token `shop` (scope `owner:payments`) now gets flag `g`."
+		e := n.applyAndDescribe(putEnabled("api", requiresField("g", "on"), "on"))
+		assert.Equal(t, "Flag `api`: "+sentence+"\nFlag `f`: "+sentence, e.Summary)
 	})
 }
 

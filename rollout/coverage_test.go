@@ -68,6 +68,23 @@ func TestRecheckChanges_AnnouncesAConflictOnce(t *testing.T) {
 	})
 }
 
+func TestRecheckChanges_RetriesFailedProposal(t *testing.T) {
+	withObservedController(t, fsm.StateVersion, nil, func(w *observedWorld) {
+		w.failProposals(isCommand[fsm.TransitionChange], &model.Error{Kind: model.KindNoQuorum})
+		w.whileStopped(func() {
+			w.approveLaunch(w.Now().Add(time.Hour))
+			w.mustApply(fsm.SetEnabled{Scope: dev, Key: "base", Enabled: true})
+		})
+		w.advanceTime(900 * time.Millisecond)
+		require.Len(t, proposedCommands[fsm.TransitionChange](w), 5, "one attempt every 200 ms")
+		require.Regexp(t, "level=WARN .*could not be recorded.* change="+w.onlyChange().ID, w.logText())
+
+		w.failProposals(isCommand[fsm.TransitionChange], nil)
+		w.advanceTime(200 * time.Millisecond)
+		require.Equal(t, fsm.ChangePending, w.onlyChange().Status)
+	})
+}
+
 // The write arrives between two rounds of checks, just before the start time.
 func TestScheduledChange_RunsAfterItLostItsApprovalsAtItsTime(t *testing.T) {
 	withController(t, func(w *world) {

@@ -1,7 +1,9 @@
 package rollout_test
 
 import (
+	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -119,6 +121,115 @@ func TestDueSteps_RecurringScheduleHasTheTimeOfItsLatestMissedRun(t *testing.T) 
 		w.advanceTime(time.Second)
 		require.True(t, w.isEnabled("f"))
 	})
+}
+
+func TestDueSteps_BacklogDoesNotDelayOtherEnvironments(t *testing.T) {
+	const perPass = 64
+	withObservedController(t, fsm.StateVersion, nil, func(w *observedWorld) {
+		w.whileStopped(func() {
+			plan := func(scope model.Scope, key string) {
+				put, schedule := putBooleanCommand(t, key, ""), switchSchedule(key, true, model.Schedule{Start: instantIn(time.Second)})
+				put.Scope, schedule.Scope = scope, scope
+				w.mustApply(put)
+				w.mustApply(schedule)
+			}
+			for i := range perPass + 1 {
+				plan(dev, fmt.Sprint("f", i))
+			}
+			plan(w.createQAEnvironment(), "other")
+			w.advanceTime(time.Minute)
+		})
+		w.advanceTime(time.Second)
+		steps := proposedCommands[fsm.AdvanceSchedule](w)
+		require.Len(t, steps, perPass+2)
+		require.Equal(t, "other", steps[perPass].Flag)
+	})
+}
+
+func TestDueSteps_RejectedStepHoldsLaterRequestOfItsFlags(t *testing.T) {
+	for name, c := range map[string]struct {
+		version  int
+		rejected string // the flag of the schedule
+		enables  bool
+		isHeld   bool
+	}{
+		"the same flag":                    {fsm.StateVersion, "f", true, true},
+		"a prerequisite":                   {fsm.StateVersion, "base", true, true},
+		"an unrelated flag":                {fsm.StateVersion, "other", true, false},
+		"a disable overtakes":              {fsm.StateVersion, "f", false, false},
+		"a disable waits in version 6":     {6, "f", false, true},
+		"version 5 compares written flags": {5, "f", true, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withObservedController(t, c.version, nil, func(w *observedWorld) {
+				w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
+				w.createFlagServingOff("base")
+				w.createFlagServingOff("other")
+				fields := fmt.Sprintf(`,"enabled":%t,"prerequisites":[{"flag":"base","variants":["off"]}]`, !c.enables)
+				w.mustApply(putBooleanCommand(t, "f", fields))
+				w.mustApply(switchSchedule(c.rejected, true, model.Schedule{Start: instantIn(500 * time.Millisecond)}))
+				w.mustApply(fsm.OpenChange{Scope: dev, Title: "switch",
+					Commands: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "f", Enabled: c.enables}}})
+				w.approveAsBob(w.onlyChange().ID)
+				w.scheduleNewestChange()
+				w.failProposals(isCommand[fsm.AdvanceSchedule], &model.Error{Kind: model.KindNoQuorum})
+				w.advanceTime(2 * time.Second)
+				require.Equal(t, c.isHeld, w.onlyChange().Status == fsm.ChangeScheduled, w.onlyChange().Status)
+
+				w.failProposals(isCommand[fsm.AdvanceSchedule], nil)
+				w.advanceTime(time.Second)
+				require.Equal(t, fsm.ChangeApplied, w.onlyChange().Status)
+			})
+		})
+	}
+}
+
+// deposedLeader rejects the proposals of the first term. After the first of them, leading reports its role.
+type deposedLeader struct {
+	*world
+	leading  func(w *world) (term uint64, ok bool)
+	rejected atomic.Int32
+}
+
+func (c *deposedLeader) Leading() (uint64, bool) {
+	if c.rejected.Load() == 0 {
+		return c.world.Leading()
+	}
+	return c.leading(c.world)
+}
+
+func (c *deposedLeader) Propose(_ context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
+	if p.ControllerTerm == 1 {
+		c.rejected.Add(1)
+	}
+	return fsm.Receipt{}, &model.Error{Kind: model.KindNoQuorum}
+}
+
+func TestDueSteps_RejectionEndsPassOfFormerLeader(t *testing.T) {
+	for name, c := range map[string]struct {
+		leading func(w *world) (uint64, bool)
+		want    int32
+	}{
+		"it still leads":      {func(*world) (uint64, bool) { return 1, true }, 2},
+		"it no longer leads":  {func(*world) (uint64, bool) { return 1, false }, 1},
+		"it leads a new term": {func(*world) (uint64, bool) { return 2, true }, 1},
+		"it shuts down":       {func(w *world) (uint64, bool) { w.cancel(); return 1, true }, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withController(t, func(w *world) {
+				cluster := &deposedLeader{world: w, leading: c.leading}
+				w.whileStopped(func() {
+					for _, key := range []string{"f", "g"} {
+						w.mustApply(putBooleanCommand(t, key, ""))
+						switchPlans["schedule"](w, key, true, w.Now().Add(time.Second))
+					}
+					w.advanceTime(time.Minute)
+					w.controller.Cluster = cluster
+				})
+				require.Equal(t, c.want, cluster.rejected.Load())
+			})
+		})
+	}
 }
 
 // The full disk rejects the start of f, which then stays disabled, and that of the unrelated flag h, which starts late.

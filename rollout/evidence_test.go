@@ -63,6 +63,8 @@ func TestCondition_MissingValueIsNoData(t *testing.T) {
 		{`successCondition: '0 <= result[1] < 0.05'`, []float64{0.01, nan}, nil, noData, "result[1] is NaN"},
 		{`failureCondition: '!isNaN(result[0]) && result[1] > 0.05'`, []float64{0.01, nan}, nil, noData, "result[1] is NaN"},
 		{`successCondition: 'all(result, # < 0.05)'`, []float64{nan, 0.01}, nil, noData, "# is NaN"},
+		{`failureCondition: 'asFloat(result.a) > 1 || asFloat(result.b) > 1'`, decodeJSON(t, `{"a":"NaN","b":"many"}`),
+			nil, model.VerdictError, "many"},
 		// Another series decides, whatever the missing one is.
 		{`successCondition: 'all(result, # < 0.05)'`, []float64{nan, 0.9}, nil, failed, ""},
 		{`failureCondition: 'any(result, # > 0.05)'`, []float64{nan, 0.9}, nil, failed, ""},

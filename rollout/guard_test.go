@@ -1,6 +1,7 @@
 package rollout_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -157,6 +158,124 @@ func TestProbeGuard_RejectsOnlyForDecidingMetricOfUnsuspectedWrite(t *testing.T)
 			assert.Contains(t, strings.Join(warnings, ""), c.want)
 		})
 	}
+}
+
+// windowedGuardPlan is guardPlan with a query that looks back one minute.
+func windowedGuardPlan() *model.Plan {
+	plan := guardPlan()
+	plan.Analysis.Background.Metrics[0].Prometheus.Query = "rate(errors[60s])"
+	return plan
+}
+
+// ratioByWindow responds to the query of windowedGuardPlan with the ratio of its window, or else with a ratio for all other windows.
+func ratioByWindow(ratios map[string]float64, otherwise float64) sourceFunc {
+	return func(q rollout.Query) (rollout.Response, error) {
+		if ratio, ok := ratios[strings.TrimSuffix(strings.TrimPrefix(q.Text, "rate(errors["), "])")]; ok {
+			return rollout.Response{Value: []float64{ratio}}, nil
+		}
+		return rollout.Response{Value: []float64{otherwise}}, nil
+	}
+}
+
+func TestProbeBaselines_ReturnsValuesOfDecidingMetrics(t *testing.T) {
+	const metric, fails = `metric errors of template "standard" `, "; the guard cannot pass until it recovers"
+	for name, c := range map[string]struct {
+		version       int
+		source        sourceFunc
+		edit          func(m *model.GuardMetric)
+		afterKill     bool
+		want, warning string // want is the verdict and the value of the baseline
+	}{
+		"a healthy metric": {source: ratioByWindow(nil, 0.01), want: "Successful [0.01]"},
+		"version 6":        {version: 6, source: ratioByWindow(nil, 0.01)},
+		"a dry run":        {source: ratioByWindow(nil, 0.01), edit: func(m *model.GuardMetric) { m.State.DryRun = true }},
+		"no data":          {source: cohortSource(nil, nil), warning: "has no data; the guard cannot pass until it has"},
+		"a gap that fails": {source: cohortSource(nil, nil), edit: func(m *model.GuardMetric) { m.Spec.NoData = model.NoDataFail },
+			want: "Failed ", warning: "already fails with Failed (without data)" + fails},
+		"an incident that began within the window": {source: ratioByWindow(map[string]float64{"60s": 0.1, "30s": 0.2}, 0.21),
+			want: "Failed [0.2]", warning: "already fails with 0.2" + fails},
+		"a failure just after a kill": {source: ratioByWindow(nil, 0.5), afterKill: true, want: "Undecided [0.5]",
+			warning: "still shows an earlier failure (0.5); that does not count against this write, " +
+				"but the guard cannot pass until it is gone"},
+		"version 6 ignores the kill": {version: 6, source: ratioByWindow(nil, 0.5), afterKill: true,
+			warning: "already fails with 0.5" + fails},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withObservedController(t, cmp.Or(c.version, fsm.StateVersion), nil, func(w *observedWorld) {
+				w.createFlagServingOff("f")
+				if c.afterKill {
+					w.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+				}
+				g, problems := model.NewGuard("standard", windowedGuardPlan(), 60_000, 0)
+				require.Empty(t, problems)
+				if c.edit != nil {
+					c.edit(&g.Metrics[0])
+				}
+				sources := rollout.Sources{Prometheus: c.source}
+				baselines, warnings, err := sources.ProbeBaselines(w.t.Context(), w.store.State(), w.devEnvironment(), g)
+				require.NoError(t, err)
+				got := ""
+				if m, ok := baselines["errors"]; ok {
+					got = fmt.Sprint(m.Verdict, " ", m.Value)
+				}
+				assert.Equal(t, c.want, got)
+				assert.Equal(t, c.warning, strings.TrimPrefix(strings.Join(warnings, "\n"), metric))
+			})
+		})
+	}
+}
+
+func TestGuard_FailureCountsOnlySinceWrite(t *testing.T) {
+	earlier := ratioByWindow(map[string]float64{"60s": 0.5}, 0)
+	for name, c := range map[string]struct {
+		version int
+		sampled time.Duration // for how long the metric was healthy before the write
+		after   sourceFunc
+		want    model.GuardStatus // six seconds after the write
+	}{
+		"the errors continue":                 {fsm.StateVersion, time.Second, ratioByWindow(nil, 0.5), model.GuardReverted},
+		"the errors preceded the write":       {fsm.StateVersion, time.Second, earlier, model.GuardRunning},
+		"an incident may have to end first":   {fsm.StateVersion, 0, ratioByWindow(nil, 0.5), model.GuardRunning},
+		"version 6 measures the whole window": {6, time.Second, earlier, model.GuardReverted},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withObservedController(t, c.version, nil, func(w *observedWorld) {
+				w.guardAllWritesWith(windowedGuardPlan())
+				w.advanceTime(c.sampled)
+				w.setMetricProvider(c.after)
+				w.createFlagServingOff("f")
+				w.advanceTime(6 * time.Second)
+				assert.Equal(t, c.want, w.guards()[0].Status, w.guards()[0].Reason)
+			})
+		})
+	}
+}
+
+func TestGuard_RecordsValueOfWholeWindow(t *testing.T) {
+	withController(t, func(w *world) {
+		w.guardAllWritesWith(windowedGuardPlan())
+		w.advanceTime(time.Second)
+		w.setMetricProvider(ratioByWindow(map[string]float64{"60s": 0.2}, 0.9))
+		w.createFlagServingOff("f")
+		w.advanceTime(6 * time.Second)
+		require.Equal(t, model.GuardReverted, w.guards()[0].Status)
+		assert.Equal(t, "[0.2]", w.guards()[0].Metrics[0].State.Newest().Value)
+	})
+}
+
+func TestGuard_KeepsFailureUntilItIsCommitted(t *testing.T) {
+	withObservedController(t, fsm.StateVersion, nil, func(w *observedWorld) {
+		w.writeGuardedBy("errors")
+		w.advanceTime(2 * time.Second)
+		w.failProposals(isCommand[fsm.Measured], &model.Error{Kind: model.KindNoQuorum})
+		w.setMetricProvider(constantProvider(0.5))
+		w.advanceTime(4 * time.Second)
+		w.setMetricProvider(constantProvider(0))
+		w.advanceTime(12 * time.Second) // a success would expire after one interval
+		w.failProposals(isCommand[fsm.Measured], nil)
+		w.advanceTime(time.Second)
+		assert.Equal(t, model.GuardReverted, w.guards()[0].Status)
+	})
 }
 
 func TestGuard_LogsItsResult(t *testing.T) {

@@ -112,6 +112,24 @@ func TestGuard_CountsTimeWithLaggingClients(t *testing.T) {
 	})
 }
 
+// describedClients are slowClients that also name what lags.
+type describedClients struct{ *slowClients }
+
+func (describedClients) DescribeLag(context.Context, model.Scope, uint64, time.Duration) (string, error) {
+	return "not confirmed by edge eu-1", nil
+}
+
+func TestGuard_NamesWhatLacksWrite(t *testing.T) {
+	withController(t, func(w *world) {
+		w.whileStopped(func() { w.controller.Clients = describedClients{&slowClients{world: w}} })
+		w.guardAllWritesForOneMinute()
+		w.createFlagServingOff("f")
+		w.advanceTime(70 * time.Second)
+		assert.Equal(t, model.GuardInconclusive, w.guards()[0].Status)
+		assert.Contains(t, w.guards()[0].Reason, "not confirmed by edge eu-1")
+	})
+}
+
 // uncheckableClients fail every check until a time.
 type uncheckableClients struct {
 	*world
@@ -196,6 +214,133 @@ func TestGuard_SamplesBaselinesSinceVersion5(t *testing.T) {
 			w.guardAllWritesForOneMinute()
 			w.advanceTime(12 * time.Second)
 			assert.Equal(t, want, w.queryCount(), "version %d", version)
+		})
+	}
+}
+
+func TestGuard_StateMachineDecidesBeforeVersion7(t *testing.T) {
+	for name, c := range map[string]struct {
+		version       int
+		before, after float64
+		baseline      string // empty if none is stored
+		want          model.GuardStatus
+	}{
+		"version 5, healthy":              {5, 0, 0, "", model.GuardPassed},
+		"version 5, failing before":       {5, 0.5, 0.5, "", model.GuardInconclusive},
+		"version 6, healthy":              {6, 0, 0, "[0]", model.GuardPassed},
+		"version 6, fails with the write": {6, 0, 0.5, "[0]", model.GuardReverted},
+		"version 6, failing before":       {6, 0.5, 0.5, "[0.5]", model.GuardInconclusive},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withObservedController(t, c.version, nil, func(w *observedWorld) {
+				w.whileStopped(func() { w.providerDelay = time.Second })
+				w.setMetricProvider(constantProvider(c.before))
+				w.guardAllWritesForOneMinute()
+				w.advanceTime(7 * time.Second)
+				w.setMetricProvider(constantProvider(c.after))
+				w.createFlagServingOff("f")
+				w.advanceTime(500 * time.Millisecond)
+				assert.LessOrEqual(t, len(proposedCommands[fsm.Measured](w)), 1, "the baseline is proposed once")
+				w.advanceTime(70 * time.Second)
+				g, baseline := w.guards()[0], ""
+				if before := g.Metrics[0].Before; before != nil {
+					baseline = before.Value
+				}
+				assert.Equal(t, c.baseline, baseline)
+				assert.Equal(t, c.want, g.Status, g.Reason)
+			})
+		})
+	}
+}
+
+func TestGuard_SamplesCurrentVersionOfTemplate(t *testing.T) {
+	withController(t, func(w *world) {
+		w.setMetricProvider(cohortSource([]float64{0}, []float64{0.5}))
+		w.guardAllWritesForOneMinute()
+		w.advanceTime(time.Second)
+		plan := guardPlan()
+		plan.Analysis.Background.Metrics[0].Prometheus.Query = "errors{variant='off'}"
+		w.guardAllWritesWith(plan)
+		w.advanceTime(6 * time.Second)
+		assert.Equal(t, "[0.5]", w.writeTimeout("30s", "", 0).Metrics[0].Before.Value)
+	})
+}
+
+func TestGuard_SamplesForScheduledRequest(t *testing.T) {
+	for name, c := range map[string]struct {
+		version    int
+		hasDefault bool
+		guardFor   model.Duration
+		want       int
+	}{
+		"a guarded request":                 {fsm.StateVersion, false, 60_000, 1},
+		"the template of the default guard": {fsm.StateVersion, true, 60_000, 1},
+		"the guard is off":                  {fsm.StateVersion, false, 0, 0},
+		"version 6":                         {6, false, 60_000, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withObservedController(t, c.version, nil, func(w *observedWorld) {
+				w.whileStopped(func() {
+					template := &model.PlanTemplate{Key: "standard", Default: true, Plan: guardPlan()}
+					w.mustApply(fsm.PutTemplate{Scope: dev, Template: template})
+					if c.hasDefault {
+						w.guardAllWritesForOneMinute()
+					}
+					request := fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{ownedFlagCommand(t, "f", "team")}}
+					_, err := w.tryApplyGuarded(request, &model.GuardOptions{For: c.guardFor})
+					require.NoError(t, err)
+					w.scheduleNewestChange()
+				})
+				w.advanceTime(500 * time.Millisecond)
+				assert.Equal(t, c.want, w.queryCount())
+			})
+		})
+	}
+}
+
+func TestGuard_RecentFailureOfAnotherGuardIsBaseline(t *testing.T) {
+	// The first guard starts after 6 s, and its second query, which fails, lasts from 11 s to 12 s. A sample is taken every 5 s.
+	const failsAt, errorsBegin = 12 * time.Second, 11250 * time.Millisecond
+	for name, c := range map[string]struct {
+		isSampled bool
+		template  string
+		writeAt   time.Duration
+		want      model.Verdict // empty if there is no baseline
+	}{
+		"it is the only measurement":       {false, "standard", failsAt + time.Second, model.VerdictFailed},
+		"it is newer than the last sample": {true, "standard", failsAt + time.Second, model.VerdictFailed},
+		"it belongs to another template":   {false, "other", failsAt + time.Second, ""},
+		"it is too old":                    {false, "standard", failsAt + 16*time.Second, ""},
+		"it follows the write":             {false, "standard", failsAt - 500*time.Millisecond, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withController(t, func(w *world) {
+				write := func(key, template string) {
+					options := &model.GuardOptions{For: 60_000, Template: template}
+					_, err := w.tryApplyGuarded(putBooleanCommand(t, key, `,"enabled":true`), options)
+					require.NoError(t, err)
+				}
+				w.whileStopped(func() { w.providerDelay = time.Second })
+				for _, key := range []string{"standard", "other"} {
+					w.mustApply(fsm.PutTemplate{Scope: dev, Template: &model.PlanTemplate{Key: key, Plan: guardPlan()}})
+				}
+				if c.isSampled {
+					w.guardAllWritesForOneMinute()
+				}
+				w.advanceTime(6 * time.Second)
+				write("first", "standard")
+				w.advanceTime(errorsBegin - 6*time.Second)
+				w.setMetricProvider(constantProvider(0.5))
+				w.advanceTime(c.writeAt - errorsBegin)
+				write("second", c.template)
+				w.advanceTime(3 * time.Second)
+				require.Equal(t, model.GuardReverted, w.guards()[1].Status)
+				var got model.Verdict
+				if before := w.guards()[0].Metrics[0].Before; before != nil {
+					got = before.Verdict
+				}
+				assert.Equal(t, c.want, got)
+			})
 		})
 	}
 }

@@ -33,6 +33,7 @@ func TestGuardrail_NotifiesAndPausesOnce(t *testing.T) {
 				})
 				w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentStart})
 				w.advanceTime(2 * time.Second)
+				require.Equal(t, []string{"Experiment `x` tests flag `button`."}, c.newestNotification(t, "experiment.started").Notes)
 				earlier, _ := c.receivedKindsAndDuplicates()
 				record := func(metric string, seq uint64, worse bool) (notifications []string) {
 					w.mustApplyAsSystem(fsm.RecordOutcomes{

@@ -18,8 +18,9 @@ import (
 
 type notificationData struct {
 	rollout.ChangeNotification
-	URL  string
-	Rows []effect.Row
+	URL   string
+	Rows  []effect.Row
+	Notes []string
 }
 
 // newestNotification returns the data of the last notification of a kind.
@@ -76,6 +77,28 @@ func TestNotifier_DescribesGuards(t *testing.T) {
 		got := c.newestNotification(t, "guard.reverted")
 		require.Equal(t, "A metric failed, so the change was reverted. errors was 0.5, above its limit of 0.05.", got.Summary)
 		require.Empty(t, got.URL)
+	})
+}
+
+func TestNotifier_NamesCommandThatResolvesGuard(t *testing.T) {
+	withSubscriber(t, func(w *world, c *subscriber) {
+		w.setMetricProvider(constantProvider())
+		w.guardAllWritesForOneMinute()
+		w.createFlagServingOff("f")
+		w.advanceTime(65 * time.Second)
+		assert.Contains(t, c.newestNotification(t, "guard.no-data").Summary,
+			" Next, to measure the write again: `hoist guard measure "+w.guards()[0].ID+" --wait`")
+	})
+}
+
+func TestNotifier_DescribesFailureOfEndedGuardByItsResult(t *testing.T) {
+	withSubscriber(t, func(w *world, c *subscriber) {
+		w.guardAllWritesForOneMinute()
+		w.holdRatio(0.5)
+		w.writeTimeout("1ms", "", 0.5)
+		w.advanceTime(time.Minute)
+		require.True(t, w.guards()[0].FailingAndLive())
+		assert.Contains(t, c.newestNotification(t, "guard.failed").Summary, sentence.Guard(w.guards()[0]))
 	})
 }
 
@@ -143,6 +166,10 @@ func TestNotifier_LinksToScreenOfSubject(t *testing.T) {
 		w.createFlagServingOff("g")
 		w.advanceTime(2 * time.Second)
 		assert.Equal(t, "https://example.com/ui/?env=dev&flag=g&tenant=default", c.newestNotification(t, "flag.created").URL)
+		w.mustApply(switchSchedule("g", false, model.Schedule{Start: instantIn(time.Hour)}))
+		w.mustApply(fsm.DropSchedule{Scope: dev, Flag: "g", ID: w.devEnvironment().Overrides("g")[0].Schedule.ID})
+		w.advanceTime(2 * time.Second)
+		assert.Equal(t, "https://example.com/ui/?env=dev&flag=g&tenant=default", c.newestNotification(t, "schedule.dropped").URL)
 	})
 }
 

@@ -212,6 +212,28 @@ func TestVerifier_UsesOnlyCompleteRecords(t *testing.T) {
 	}
 }
 
+func TestVerifier_FindsMetricOfAnalysisStep(t *testing.T) {
+	metric := model.Metric{Name: "m", FailureCondition: "result[0] > 1", Prometheus: &model.Prometheus{}}
+	plan := &model.Plan{Steps: []model.Step{{SetWeight: new(model.All)}, {Analysis: &model.StepAnalysis{Metrics: []model.Metric{metric}}}}}
+	const unknown = "the plan has no metric m"
+	for step, want := range []rollout.Verified{{Doubt: unknown}, {Verdict: model.VerdictFailed}, {Doubt: unknown}} {
+		x := &model.MeasuredRecord{Run: 1, Kind: model.RunInline, Step: step, Metric: "m",
+			Measurement: model.Measurement{Verdict: model.VerdictFailed, Value: "[2]"}}
+		assert.Equal(t, want, (&rollout.Verifier{Plan: plan}).Measured(x), "step %d", step)
+	}
+}
+
+// Earlier releases recorded an error for each response that is not JSON.
+func TestVerifier_AcceptsEarlierErrorForPlainText(t *testing.T) {
+	verifier := &rollout.Verifier{Plan: rolloutWithMetric(t, `successCondition: 'result == "ok"', `+webSource).Plan(),
+		Read: func(*model.Metric, []byte) (any, error) { return "ok", nil }}
+	for raw, want := range map[string]model.Verdict{`ok`: model.VerdictError, `"ok"`: model.VerdictSuccessful} {
+		x := &model.MeasuredRecord{Run: 1, Kind: model.RunBackground, Metric: "m", Raw: model.NewRawResponse([]byte(raw)),
+			Measurement: model.Measurement{Verdict: model.VerdictError}}
+		assert.Equal(t, want, verifier.Measured(x).Verdict, raw)
+	}
+}
+
 // Earlier releases found NaN in each element that a condition indexes with a literal, even if its evaluation did not reach that element.
 func TestVerifier_AcceptsEarlierRuleForNaN(t *testing.T) {
 	for _, c := range []struct {

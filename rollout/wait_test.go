@@ -84,6 +84,23 @@ func TestPause_WhileCandidateIsNotServed(t *testing.T) {
 	})
 }
 
+func TestPause_RetriesRollbackWhileCandidateIsNotServed(t *testing.T) {
+	withObservedController(t, fsm.StateVersion, nil, func(w *observedWorld) {
+		w.createFlagServingOff("f")
+		id := w.startRollout(canaryPlan)
+		w.advanceTime(time.Second)
+		w.failProposals(isCommand[fsm.TransitionRollout], &model.Error{Kind: model.KindNoQuorum})
+		w.setMetricProvider(constantProvider(0.5))
+		w.advanceTime(45 * time.Second)
+		w.mustApply(fsm.SetEnabled{Scope: dev, Key: "f"})
+		w.advanceTime(2 * time.Second)
+		require.Contains(t, waitReasons(w.rollout(id)), model.ReasonUnseen)
+		w.failProposals(isCommand[fsm.TransitionRollout], nil)
+		w.advanceTime(time.Second)
+		require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)
+	})
+}
+
 // A hold that ends with more errors than successes pauses for an operator, who can restart the measurements.
 func TestPause_OnMoreErrorsThanSuccesses(t *testing.T) {
 	withController(t, func(w *world) {

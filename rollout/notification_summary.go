@@ -115,8 +115,7 @@ func linkTo(state *fsm.State, n *fsm.Notification, publicURL string) string {
 		query.Set("env", n.Environment)
 	}
 	kind, key, _ := strings.Cut(n.Subject, "/")
-	if parameter, ok := screenParameters[model.ObjectKind(kind)]; ok && !strings.HasSuffix(n.Kind, ".deleted") ||
-		ok && strings.HasPrefix(n.Kind, "schedule.") {
+	if parameter, ok := screenParameters[model.ObjectKind(kind)]; ok && !strings.HasSuffix(n.Kind, ".deleted") {
 		query.Set(parameter, key)
 	} else {
 		query.Set("at", "audit")

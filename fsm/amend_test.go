@@ -3,10 +3,12 @@ package fsm_test
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 )
@@ -122,6 +124,41 @@ func TestAmend_RepeatsOnlyTheRevertOfARunningGuard(t *testing.T) {
 			}
 			require.NoError(t, outcomes[0].Err)
 			require.Equal(t, reverted.DomainHash(), amended.DomainHash())
+		})
+	}
+}
+
+func TestAmend_DisableNeedsNoApprovalButEnableDoes(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "b"})
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
+	amended, outcomes := amendAs(t, "restore", n.store.State(), n.store.State(),
+		fsm.SetEnabled{Scope: dev, Key: "a"}, fsm.SetEnabled{Scope: dev, Key: "b", Enabled: true})
+	require.NoError(t, outcomes[0].Err)
+	require.Equal(t, model.KindProtected, errorKind(outcomes[1].Err))
+	env, _ := amended.Environment(dev.Tenant, dev.Environment)
+	for _, key := range []string{"a", "b"} {
+		record, _ := env.Flag(key)
+		require.False(t, record.Flag().Enabled, key)
+	}
+}
+
+// After the backup, the flag is created again with another off variant, and is killed.
+func TestAmend_KillServesWhatItServesInTheReplacedState(t *testing.T) {
+	for name, c := range map[string]struct{ replacement, want string }{
+		"same type":    {strings.Replace(flagServingOn("a", ""), `"off":"off"`, `"off":"on"`, 1), "on"},
+		"another type": {flagServingRed("a"), "off"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeOfVersion(t, fsm.StateVersion)
+			backup, kill := n.store.State(), fsm.Kill{Scope: dev, Key: "a"}
+			n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "a"})
+			n.putFlags(c.replacement)
+			n.mustApply(kill)
+			amended, outcomes := amendAs(t, "restore", backup, n.store.State(), kill)
+			require.NoError(t, outcomes[0].Err)
+			env, _ := amended.Environment(dev.Tenant, dev.Environment)
+			require.Equal(t, c.want, env.Snapshot().Evaluate("a", evaluator.NewContext("user-1")).Variant)
 		})
 	}
 }

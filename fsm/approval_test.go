@@ -377,3 +377,26 @@ func TestApproverShortage_GatewayCanApproveRequestsOfItsUsers(t *testing.T) {
 	_, missing, _ := n.store.State().ApproverShortage(n.devEnv(), n.changeRequest(dev, id), n.now)
 	require.Zero(t, missing)
 }
+
+func TestApproverShortage_IgnoresRevokedTokens(t *testing.T) {
+	n := nodeRequiringOneApproval(t)
+	approver := model.Grant{Role: model.RoleApprover}
+	for _, actor := range []model.Actor{n.createToken("bob", approver), n.createToken("cid", approver)} {
+		_, missing, _ := n.store.State().ApproverShortage(n.devEnv(), nil, n.now)
+		require.Zero(t, missing)
+		n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: actor.Token})
+	}
+	_, missing, _ := n.store.State().ApproverShortage(n.devEnv(), nil, n.now)
+	require.Equal(t, 1, missing)
+}
+
+func TestMissingTeams_IsEmptyForTheReviewOfAnEmergencyWrite(t *testing.T) {
+	n := teamApprovalNodeWithPaymentsFAndVIP(t)
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{TeamApproval: new(false)}})
+	n.putFlags(ownedBy("search", flagWithPrerequisites("rank", "f")))
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{TeamApproval: new(true)}})
+	n.mustApplyAs(n.createToken("brk", model.Grant{Kind: model.TokenBreakGlass}), fsm.Kill{Scope: dev, Key: "f", Reason: "errors"})
+	review := n.devEnv().Changes()[0]
+	require.Equal(t, fsm.ChangeReview, review.Kind)
+	require.Empty(t, n.store.State().MissingTeams(n.devEnv(), review))
+}

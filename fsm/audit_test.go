@@ -55,3 +55,27 @@ func TestWritten_WaitingScheduleChangesNoOverride(t *testing.T) {
 	n.mustApply(scheduleConfigCValueCommand(t, "45"))
 	require.Equal(t, "{}", string(n.store.State().NewEvents()[0].Overrides))
 }
+
+func TestWritten_TakesLargeDefinitionFromTheHistory(t *testing.T) {
+	n := newNode(t)
+	n.mustApply(fsm.PutSegment{Scope: dev, Segment: segmentOfKilobytes("s", 3)})
+	stored, _ := n.devEnv().Segment("s")
+	require.Equal(t, stored.Record, n.store.State().Written(0, 1)[0].Record)
+}
+
+func TestWritten_EditThatChangesAnOverrideHasAnEventForEach(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	id := n.createSchedule(
+		model.Schedule{Flag: "a", Action: model.ActionEnable, Start: instantAfterMinutes(10), End: instantAfterMinutes(60)})
+	n.advanceScheduleAtMinute(10, "a", id)
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a"})
+	events := n.store.State().NewEvents()
+	require.Len(t, events, 2)
+	require.NotEqual(t, events[0].Before, events[0].After)
+	require.Nil(t, events[0].Overrides)
+	var change model.OverrideChange
+	require.NoError(t, json.Unmarshal(events[1].Overrides, &change))
+	require.Equal(t, "a", change.Flag)
+	require.Len(t, change.Before, 1)
+	require.Empty(t, change.After)
+}

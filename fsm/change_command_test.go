@@ -1,6 +1,8 @@
 package fsm_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,23 +17,35 @@ func TestCheck_ChangeRequestCommands(t *testing.T) {
 	open := func(startAt int64) fsm.Command {
 		return fsm.OpenChange{Scope: dev, Title: "t", StartAt: startAt, Commands: commands}
 	}
+	naming := func(bytes int) fsm.Command {
+		return fsm.OpenChange{Scope: dev, Title: "t", Named: []string{strings.Repeat("a", bytes)}, Commands: commands}
+	}
+	showing := func(bytes int) fsm.Command {
+		return fsm.OpenChange{Scope: dev, Title: "t", Shown: new(strings.Repeat("a", bytes)), Commands: commands}
+	}
 	for name, c := range map[string]struct {
 		command fsm.Command
 		field   string // of the only problem; empty for a valid command
 	}{
-		"valid request":             {open(0), ""},
-		"no title":                  {fsm.OpenChange{Scope: dev, Commands: commands}, "/title"},
-		"no commands":               {fsm.OpenChange{Scope: dev, Title: "t"}, "/commands"},
-		"negative start time":       {open(-1), "/startAt"},
-		"latest start time":         {open(endOfYear9999), ""},
-		"start time after 9999":     {open(endOfYear9999 + 1), "/startAt"},
-		"edit without a title":      {fsm.EditChange{Scope: dev, ID: "c", Commands: commands}, ""},
-		"edit without commands":     {fsm.EditChange{Scope: dev, ID: "c"}, "/commands"},
-		"edit with a negative time": {fsm.EditChange{Scope: dev, ID: "c", StartAt: new(int64(-1)), Commands: commands}, "/startAt"},
-		"unknown action":            {changeTransition(dev, "c", "merge"), "/move"},
-		"action of another command": {changeTransition(dev, "c", fsm.ChangeActionEdit), "/move"},
-		"schedule without a time":   {changeTransition(dev, "c", fsm.ChangeActionSchedule), "/scheduledAt"},
-		"schedule with a time":      {fsm.TransitionChange{Scope: dev, ID: "c", Move: fsm.ChangeActionSchedule, At: 1}, ""},
+		"valid request":               {open(0), ""},
+		"no title":                    {fsm.OpenChange{Scope: dev, Commands: commands}, "/title"},
+		"no commands":                 {fsm.OpenChange{Scope: dev, Title: "t"}, "/commands"},
+		"negative start time":         {open(-1), "/startAt"},
+		"latest start time":           {open(endOfYear9999), ""},
+		"start time after 9999":       {open(endOfYear9999 + 1), "/startAt"},
+		"edit without a title":        {fsm.EditChange{Scope: dev, ID: "c", Commands: commands}, ""},
+		"edit without commands":       {fsm.EditChange{Scope: dev, ID: "c"}, "/commands"},
+		"edit with a negative time":   {fsm.EditChange{Scope: dev, ID: "c", StartAt: new(int64(-1)), Commands: commands}, "/startAt"},
+		"rejection without a comment": {fsm.TransitionChange{Scope: dev, ID: "c", Move: fsm.ChangeActionReject}, "/comment"},
+		"return without a comment":    {fsm.TransitionChange{Scope: dev, ID: "c", Move: fsm.ChangeActionReturn}, "/comment"},
+		"64 KiB of named values":      {naming(64<<10 - len(`""`)), ""},
+		"more named values":           {naming(64 << 10), "/named"},
+		"24 KiB of rows":              {showing(24 << 10), ""},
+		"more rows":                   {showing(24<<10 + 1), "/shown"},
+		"unknown action":              {changeTransition(dev, "c", "merge"), "/move"},
+		"action of another command":   {changeTransition(dev, "c", fsm.ChangeActionEdit), "/move"},
+		"schedule without a time":     {changeTransition(dev, "c", fsm.ChangeActionSchedule), "/scheduledAt"},
+		"schedule with a time":        {fsm.TransitionChange{Scope: dev, ID: "c", Move: fsm.ChangeActionSchedule, At: 1}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			err := fsm.Check(c.command)
@@ -43,6 +57,26 @@ func TestCheck_ChangeRequestCommands(t *testing.T) {
 			require.ErrorAs(t, err, &e)
 			require.Len(t, e.Problems, 1)
 			require.Equal(t, c.field, e.Problems[0].Field)
+		})
+	}
+}
+
+func TestCheckSupported_OptionalFieldsOfChangeRequests(t *testing.T) {
+	named := []string{"flag/a/default"}
+	for name, c := range map[string]struct {
+		command fsm.Command
+		version int
+	}{
+		"request from files":         {fsm.OpenChange{Scope: dev, Files: true}, 3},
+		"edit from files":            {fsm.EditChange{Scope: dev, Files: true}, 3},
+		"request that names a value": {fsm.OpenChange{Scope: dev, Named: named}, 7},
+		"edit that names a value":    {fsm.EditChange{Scope: dev, Named: named}, 7},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeOfVersion(t, c.version-1)
+			require.ErrorContains(t, n.store.State().CheckSupported(c.command), fmt.Sprint("needs cluster version ", c.version))
+			n.raiseStateVersion(c.version)
+			require.NoError(t, n.store.State().CheckSupported(c.command))
 		})
 	}
 }
@@ -121,4 +155,51 @@ func TestChangeWith_EditKeepsTheWinnerThatItsRequestShips(t *testing.T) {
 	record, _ := n.devEnv().Flag("button")
 	require.Equal(t, "new", record.Flag().Description)
 	require.Equal(t, "blue", n.evaluateForUser1("button").Variant)
+}
+
+func TestChangeWith_OtherWriteFollowsTheEndOfAnExperiment(t *testing.T) {
+	n := nodeWithDraftColorExperiment(t)
+	n.mustApply(colorExperimentTransition(model.ExperimentStart))
+	ship, disable := colorExperimentTransition(model.ExperimentShip), fsm.SetEnabled{Scope: dev, Key: "button"}
+	merged, err := n.changeRequest(dev, n.openEdit(0, ship)).With(n.devEnv(), disable)
+	require.NoError(t, err)
+	require.Equal(t, []fsm.Command{ship, disable}, merged.Commands)
+}
+
+func TestChangeWith_NewFlagIsCreatedBeforeItsOtherCommands(t *testing.T) {
+	n := newNode(t)
+	enable, described := fsm.SetEnabled{Scope: dev, Key: "new", Enabled: true}, editDescriptionCommand(t, "new", "second")
+	id := n.openEdit(0, editDescriptionCommand(t, "new", "first"), enable)
+	merged, err := n.changeRequest(dev, id).With(n.devEnv(), described)
+	require.NoError(t, err)
+	require.Equal(t, []fsm.Command{described, enable}, merged.Commands)
+}
+
+func TestChangeWith_NamedValueResolvesItsConflict(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	requested := editDescriptionCommand(t, "a", "requested")
+	id := n.openEdit(0, requested)
+	n.mustApply(editDescriptionCommand(t, "a", "direct"))
+	edit := fsm.EditChange{Scope: dev, Commands: []fsm.Command{requested}}
+	_, err := n.changeRequest(dev, id).With(n.devEnv(), edit)
+	require.Equal(t, model.KindConflict, errorKind(err))
+
+	edit.Named = []string{"flag/a/description"}
+	merged, err := n.changeRequest(dev, id).With(n.devEnv(), edit)
+	require.NoError(t, err)
+	n.mustApply(merged)
+	record, _ := n.devEnv().Flag("a")
+	require.Equal(t, "requested", record.Flag().Description)
+}
+
+func TestChangeWith_NewDefinitionKeepsTheUnarchiveOfItsRequest(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	id := n.openEdit(0, fsm.SetArchived{Key: "a"})
+	n.mustApply(fsm.SetArchived{Scope: dev, Key: "a", Archived: true})
+	merged, err := n.changeRequest(dev, id).With(n.devEnv(),
+		fsm.EditChange{Scope: dev, Named: []string{"flag/a/archived"}, Commands: []fsm.Command{editDescriptionCommand(t, "a", "new")}})
+	require.NoError(t, err)
+	n.mustApply(merged)
+	record, _ := n.devEnv().Flag("a")
+	require.False(t, record.Flag().Archived)
 }

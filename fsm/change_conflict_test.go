@@ -271,3 +271,31 @@ func TestScheduleBlocker_NamesTheOwnerOfTheTarget(t *testing.T) {
 		require.Empty(t, n.devEnv().ScheduleBlocker(x), name)
 	}
 }
+
+func TestConflict_LaterEditDoesNotStopAKillSinceStateVersion7(t *testing.T) {
+	for version, want := range map[int]string{6: "on", 7: "off"} {
+		n := nodeOfVersion(t, version)
+		id := n.openEdit(0, fsm.Kill{Key: "a"})
+		n.mustApply(editDescriptionCommand(t, "a", "later"))
+		if apply := changeTransition(dev, id, fsm.ChangeActionApply); version < 7 {
+			n.requireRejected(model.KindConflict, apply)
+		} else {
+			n.mustApply(apply)
+		}
+		require.Equal(t, want, n.evaluateForUser1("a").Variant)
+	}
+}
+
+func TestBlockers_RemedyDependsOnWhetherTheRequestMerges(t *testing.T) {
+	for version, want := range map[int]string{
+		6: "cancel the request and open a new one, or replace its content",
+		7: "set the value again in the request (--edit-change on the command line), or cancel the request",
+	} {
+		n := nodeOfVersion(t, version)
+		id := n.openEdit(0, editDescriptionCommand(t, "a", "requested"))
+		n.mustApply(editDescriptionCommand(t, "a", "direct"))
+		blockers := n.store.State().Blockers(n.devEnv(), n.changeRequest(dev, id), userActor("ann"))
+		require.Len(t, blockers, 1)
+		require.Equal(t, want, blockers[0].Hint)
+	}
+}

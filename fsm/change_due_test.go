@@ -62,3 +62,21 @@ func TestHoldingFreeze_HoldsOnlyScheduledEdits(t *testing.T) {
 	assert.Nil(t, n.envAt(staging).HoldingFreeze(n.changeRequest(staging, approved)))
 	assert.Nil(t, n.envAt(staging).HoldingFreeze(n.changeRequest(staging, promotion)), "a promotion fails instead")
 }
+
+// Before state version 5 only the leader holds a request, so a log can have an entry that applies one in a freeze.
+func TestScheduledChange_IsAppliedInAFreezeBeforeStateVersion5(t *testing.T) {
+	n := nodeOfVersion(t, 4)
+	id := n.openEdit(0, fsm.SetEnabled{Key: "a"})
+	n.mustApply(scheduleChangeInMillisCommand(n, dev, id, friday-n.now))
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
+	n.runDueChangeAt(friday, id, fsm.ChangeApplied)
+	require.Equal(t, "off", n.evaluateForUser1("a").Variant)
+}
+
+func TestScheduledChange_StopsTheOverdueRequestThatItOvertakes(t *testing.T) {
+	n := newNode(t)
+	n.mustApply(putPercentageCommand(t, true, 10))
+	overdue, later := n.openEdit(friday, putPercentageCommand(t, true, 25)), n.openEdit(monday, putPercentageCommand(t, true, 50))
+	n.runDueChangeAt(monday, later, fsm.ChangeApplied)
+	n.requireStopped(overdue, friday, "it was overdue, and a later change of flag sale has run")
+}

@@ -121,13 +121,7 @@ func TestMergedChange_ObeysMaximumStep(t *testing.T) {
 
 func TestMergedChange_LogsOnlyTheKeysOfALongSegment(t *testing.T) {
 	n := newNode(t)
-	put := func(more ...string) fsm.Command {
-		s := &evaluator.Segment{Key: "beta", Include: more}
-		for i := range 10_000 {
-			s.Include = append(s.Include, fmt.Sprint("u", i))
-		}
-		return fsm.PutSegment{Scope: dev, Segment: s}
-	}
+	put := func(more ...string) fsm.Command { return segmentBetaWithKeys("", 10_000, more...) }
 	n.mustApply(put())
 	id := n.openEdit(0, put("ann"))
 	n.mustApply(put("bob"))
@@ -135,6 +129,145 @@ func TestMergedChange_LogsOnlyTheKeysOfALongSegment(t *testing.T) {
 	require.Less(t, len(n.log[len(n.log)-1].Data), 1000)
 	record, _ := n.devEnv().Segment("beta")
 	require.Subset(t, record.Segment().Include, []string{"ann", "bob", "u9999"})
+}
+
+// segmentBetaWithKeys returns the write of a segment with a name, the keys u0 to u(count-1) and further keys.
+func segmentBetaWithKeys(name string, count int, more ...string) fsm.Command {
+	s := &evaluator.Segment{Key: "beta", Name: name, Include: more}
+	for i := range count {
+		s.Include = append(s.Include, fmt.Sprint("u", i))
+	}
+	return fsm.PutSegment{Scope: dev, Segment: s}
+}
+
+func TestMergedChange_KeepsBothEditsOfALongSegment(t *testing.T) {
+	const count = 1000
+	for name, c := range map[string]struct {
+		request  fsm.Command
+		wantName string
+	}{
+		"new name":                     {segmentBetaWithKeys("new", count), "new"},
+		"key that was added meanwhile": {segmentBetaWithKeys("old", count, "ann"), "old"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			n.mustApply(segmentBetaWithKeys("old", count))
+			id := n.openEdit(0, c.request)
+			n.mustApply(segmentBetaWithKeys("old", count, "ann", "bob"))
+			n.mustApply(changeTransition(dev, id, fsm.ChangeActionApply))
+			record, _ := n.devEnv().Segment("beta")
+			require.Equal(t, c.wantName, record.Segment().Name)
+			require.Len(t, record.Segment().Include, count+2)
+			require.Subset(t, record.Segment().Include, []string{"ann", "bob"})
+		})
+	}
+}
+
+func TestMergedChange_ExplainsItsConflict(t *testing.T) {
+	type commands = []fsm.Command
+	describe := func(key, text string) fsm.Command { return editDescriptionCommand(t, key, text) }
+	withVariants := func(more, byDefault string) fsm.Command {
+		return putFlagCommand(t, `{"key":"color","type":"string","enabled":true,"off":"red","default":{"variant":"`+byDefault+`"},
+			"variants":[{"key":"red","value":"red"},{"key":"green","value":"green"}`+more+`]}`)
+	}
+	const blue = `,{"key":"blue","value":"blue"}`
+	// want is empty if the request has no conflict.
+	for name, c := range map[string]struct {
+		initial, request fsm.Command
+		meanwhile        commands
+		want             string
+	}{
+		"created with another definition": {
+			describe("a", ""), describe("new", "mine"), commands{describe("new", "theirs")}, "the request creates it too",
+		},
+		"created with the same definition": {describe("a", ""), segmentBetaWithKeys("", 1), commands{segmentBetaWithKeys("", 1)}, ""},
+		"variant was removed": {
+			withVariants(blue, "red"), withVariants(blue, "blue"), commands{withVariants("", "red")},
+			"together, both edits are invalid at ",
+		},
+		"result above 64 KiB": {
+			segmentBetaWithKeys("old", 10_000), segmentBetaWithKeys("new", 10_000),
+			commands{fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{"ann"}}}, "too much has to be merged",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			n.mustApply(c.initial)
+			id := n.openEdit(0, c.request)
+			for _, write := range c.meanwhile {
+				n.mustApply(write)
+			}
+			if apply := changeTransition(dev, id, fsm.ChangeActionApply); c.want == "" {
+				n.mustApply(apply)
+			} else {
+				require.Contains(t, n.requireRejected(model.KindConflict, apply).Problems.Error(), c.want)
+			}
+		})
+	}
+}
+
+func TestMergedChange_ConflictsWithSwitchAgainstASchedule(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	schedule := n.createSchedule(
+		model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(10), End: instantAfterMinutes(60)})
+	n.advanceScheduleAtMinute(10, "a", schedule)
+	id := n.openEdit(0, editDescriptionCommand(t, "a", "new"))
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: true})
+	n.putFlags(ownedBy("search", flagServingOn("a", "")))
+	require.Contains(t, n.blockerTexts(dev, id, userActor("ann")), "it was switched against its schedule")
+}
+
+func TestMergedChange_KillAndUnkillNeedNoHistory(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	n.mustApply(fsm.Kill{Scope: dev, Key: "b"})
+	id := n.openEdit(0, fsm.Kill{Key: "a"}, fsm.Unkill{Key: "b"})
+	for i := range 20 {
+		n.mustApply(devBatch(editDescriptionCommand(t, "a", fmt.Sprint(i)), editDescriptionCommand(t, "b", fmt.Sprint(i))))
+	}
+	n.mustApply(changeTransition(dev, id, fsm.ChangeActionApply))
+	require.Equal(t, []string{"off", "on"}, []string{n.evaluateForUser1("a").Variant, n.evaluateForUser1("b").Variant})
+}
+
+// The request has a switch and a new description for a flag that is enabled and not archived. Another request switches the flag first.
+func TestMergedChange_SwitchAlsoHoldsForTheDefinitionInItsRequest(t *testing.T) {
+	type commands = []fsm.Command
+	describe := editDescriptionCommand(t, "a", "new")
+	disable, archive := fsm.SetEnabled{Key: "a"}, fsm.SetArchived{Key: "a", Archived: true}
+	for name, c := range map[string]struct {
+		earlier           fsm.Command
+		startAt           int64 // of the request; without a time, it is not a later stage of the earlier one
+		request           commands
+		enabled, archived bool
+	}{
+		"enable after a disable": {disable, monday, commands{fsm.SetEnabled{Key: "a", Enabled: true}, describe}, true, false},
+		"both disable":           {disable, 0, commands{describe, disable, fsm.SetEnabled{Key: "b", Enabled: true}}, false, false},
+		"both archive":           {archive, 0, commands{describe, archive}, true, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeOfVersion(t, fsm.StateVersion)
+			earlier, id := n.openEdit(friday, c.earlier), n.openEdit(c.startAt, c.request...)
+			n.runDueChangeAt(friday, earlier, fsm.ChangeApplied)
+			if c.startAt == 0 {
+				n.mustApply(changeTransition(dev, id, fsm.ChangeActionApply))
+			} else {
+				n.runDueChangeAt(c.startAt, id, fsm.ChangeApplied)
+			}
+			record, _ := n.devEnv().Flag("a")
+			require.Equal(t, "new", record.Flag().Description)
+			require.Equal(t, []bool{c.enabled, c.archived}, []bool{record.Flag().Enabled, record.Flag().Archived})
+		})
+	}
+}
+
+func TestMergedChange_IsMergedInAFork(t *testing.T) {
+	n := newNode(t)
+	n.mustApply(putSaleWithRules(t))
+	id := n.openEdit(friday, putSaleWithRules(t, "a country DE on"))
+	n.mustApply(putSaleWithRules(t, "b country FR on"))
+	f := n.forkOfDev("flag/sale")
+	f.Wait(friday)
+	require.NoError(t, f.Run(changeTransition(dev, id, fsm.ChangeActionDue)))
+	require.Len(t, f.View().Flag("sale").Definition.Rules, 2)
 }
 
 func TestVerdict_IsOutdatedByAWriteToWhatItRead(t *testing.T) {

@@ -294,3 +294,70 @@ func TestScheduleChange_OnlyWaitingPermanentSchedulesConflict(t *testing.T) {
 		})
 	}
 }
+
+// Before state version 7 the state machine tries the earlier requests itself, without a verdict.
+func TestScheduleChange_ReportsCertainConflictAtStateVersion6(t *testing.T) {
+	n := nodeOfVersion(t, 6)
+	n.openEdit(friday, fsm.SetEnabled{Key: "a"})
+	id := n.openEdit(0, editDescriptionCommand(t, "a", "new"))
+	require.Contains(t, n.requireRejected(model.KindConflict, scheduleChangeInMillisCommand(n, dev, id, monday-n.now)).Detail,
+		`writes flag "a" too, and this request would overwrite that`)
+}
+
+func TestScheduleChange_MergesTheEarlierRequestsThatItTries(t *testing.T) {
+	n := newNode(t)
+	n.mustApply(putSaleWithRules(t))
+	first := n.openEdit(friday, putSaleWithRules(t, "a country DE on"))
+	n.mustApply(putSaleWithRules(t, "b country FR on"))
+	second := n.openEdit(0, putSaleWithRules(t, "b country FR on", "c country CH on"))
+	n.mustApply(scheduleChangeInMillisCommand(n, dev, second, monday-n.now))
+	n.runDueChangeAt(friday, first, fsm.ChangeApplied)
+	n.runDueChangeAt(monday, second, fsm.ChangeApplied)
+	require.Equal(t, "DE=on FR=on CH=on US=off", n.variantsOfSale("DE FR CH US"))
+}
+
+func TestSchedulePromotion_ReportsEarlierRequestThatWillFail(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	n.openEdit(friday, editDescriptionCommand(t, "a", "requested"))
+	n.mustApply(editDescriptionCommand(t, "a", "direct"))
+	schedule := scheduleChangeInMillisCommand(n, dev, n.validatedPromotionIntoDev("a", 0), monday-n.now)
+	require.Contains(t, n.requireRejected(model.KindConflict, schedule).Detail, "will fail; cancel or repair that request first")
+}
+
+// The schedule runs on Friday, and the request on Monday.
+func TestScheduleChange_ConflictsOnlyWithPermanentScheduleOfTheSamePart(t *testing.T) {
+	disable := model.Schedule{Flag: "a", Action: model.ActionDisable}
+	serveOff := model.Schedule{Flag: "sale", Action: model.ActionValue, Rule: "a", Variant: "off"}
+	setValue := *scheduleConfigCValueCommand(t, "45").Schedule
+	config := func(value, more string) fsm.Command {
+		return putFlagCommand(t, configCWithTypeAndValue("number", value, more))
+	}
+	trial := func(keys string) fsm.Command { return putFlagCommand(t, flagTargeting("off", keys, "on")) }
+	for name, c := range map[string]struct {
+		schedule  model.Schedule
+		request   fsm.Command
+		conflicts bool
+	}{
+		"switch":                  {disable, fsm.SetEnabled{Key: "a", Enabled: true}, true},
+		"description of a flag":   {disable, editDescriptionCommand(t, "a", "new"), false},
+		"same rule":               {serveOff, putSaleWithRules(t, "a country DE off", "b country FR on"), true},
+		"another rule":            {serveOff, putSaleWithRules(t, "a country DE on", "b country FR on"), false},
+		"value":                   {setValue, config("60", ""), true},
+		"description of a config": {setValue, config("30", `,"description":"new"`), false},
+		"same target":             {targetEnd("ann", 0), trial(`"bob"`), true},
+		"another target":          {targetEnd("ann", 0), trial(`"ann"`), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeOfVersion(t, fsm.StateVersion)
+			n.mustApply(devBatch(putSaleWithRules(t, "a country DE on", "b country FR off"), config("30", ""), trial(`"ann","bob"`)))
+			c.schedule.Start, c.schedule.Land = model.Instant(friday), true
+			schedule := n.createSchedule(c.schedule)
+			blockers := n.blockerTexts(dev, n.openEdit(monday, c.request), userActor("ann"))
+			if c.conflicts {
+				require.Contains(t, blockers, "the permanent schedule "+schedule)
+			} else {
+				require.Empty(t, blockers)
+			}
+		})
+	}
+}

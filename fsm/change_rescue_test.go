@@ -166,23 +166,71 @@ func TestRescue_KillRolloutsStopsLaunchesButAKillDoesNot(t *testing.T) {
 	require.Equal(t, fsm.ChangeScheduled, n.changeRequest(dev, edit).Status)
 }
 
+func TestRescue_StopsNoRequestBeforeStateVersion7(t *testing.T) {
+	n := nodeOfVersion(t, 6)
+	n.putFlags(flagServingOff("f"), flagServingOff("g"))
+	edit := n.openAndApprove(friday, putFlagCommand(t, flagServingOn("f", "")))
+	plan := planForFlagF(t, holdAtTenPercent)
+	n.transitionAsController(n.startRollout(plan), model.RolloutActionRollback)
+	require.Equal(t, fsm.ChangeScheduled, n.changeRequest(dev, edit).Status)
+
+	plan.Flag = "g"
+	launch := n.openAndApprove(friday, fsm.StartRollout{Plan: plan})
+	n.mustApply(fsm.KillRollouts{Scope: dev})
+	require.Equal(t, fsm.ChangeScheduled, n.changeRequest(dev, launch).Status)
+}
+
+func TestRescue_ResetsApprovedRequestThatNeedsNoApproval(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOff("f"))
+	id := n.openAndApprove(0, putFlagCommand(t, flagServingOn("f", "")))
+	n.transitionAsController(n.startRollout(planForFlagF(t, holdAtTenPercent)), model.RolloutActionRollback)
+	n.requireStopped(id, 0, "was rolled back")
+}
+
+func TestRescue_KeepsHashOfRequestWithoutApprovals(t *testing.T) {
+	n := nodeRequiringOneApproval(t)
+	n.putFlags(flagServingOff("f"))
+	rollout := n.startRollout(planForFlagF(t, holdAtTenPercent))
+	id := n.openEdit(0, putFlagCommand(t, ownedBy("search", flagServingOff("f"))))
+	hash := n.changeRequest(dev, id).Hash
+	n.transitionAsController(rollout, model.RolloutActionRollback)
+	require.Equal(t, hash, n.changeRequest(dev, id).Hash)
+}
+
+func TestRescue_RestoreOfASegmentStopsNoRequest(t *testing.T) {
+	n := newNode(t)
+	created := n.mustApply(putSegmentCommand(t, segmentJSON("s"))).Revision
+	n.mustApply(fsm.EditMembers{Scope: dev, Key: "s", Add: []string{"x"}})
+	id := n.openAndApprove(friday, fsm.EditMembers{Key: "s", Add: []string{"y"}})
+	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectSegment, Key: "s", Revision: created})
+	n.runDueChangeAt(friday, id, fsm.ChangeApplied)
+}
+
 func TestScheduledEnd_OutlastsTheTokenOfItsAuthor(t *testing.T) {
-	for enabled, want := range map[bool]fsm.ChangeStatus{false: fsm.ChangeApplied, true: fsm.ChangeFailed} {
-		n := nodeRequiringOneApproval(t)
-		n.mustApply(putPercentageCommand(t, !enabled, 100))
-		author := n.createToken("ann", model.Grant{Role: model.RoleEditor, Owner: "ann"})
-		open := fsm.OpenChange{
-			Scope:    dev,
-			Title:    "t",
-			StartAt:  friday,
-			Commands: []fsm.Command{fsm.SetEnabled{Key: "sale", Enabled: enabled}},
-		}
-		require.NoError(t, n.apply(n.proposalFrom(author, open)).Err)
-		id := n.devEnv().Changes()[0].ID
-		n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
-		n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: author.Token})
-		n.runDueChangeAt(friday, id, want)
-		require.Equal(t, "off", n.evaluateForUser1("sale").Variant)
+	for name, c := range map[string]struct {
+		version int
+		enables bool
+		status  fsm.ChangeStatus
+		variant string
+	}{
+		"disable":                  {fsm.StateVersion, false, fsm.ChangeApplied, "off"},
+		"enable":                   {fsm.StateVersion, true, fsm.ChangeFailed, "off"},
+		"disable before version 7": {6, false, fsm.ChangeFailed, "on"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeOfVersion(t, c.version)
+			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
+			n.mustApply(putPercentageCommand(t, !c.enables, 100))
+			author := n.createToken("ann", model.Grant{Role: model.RoleEditor, Owner: "ann"})
+			open := changeRequestCommand(fsm.SetEnabled{Key: "sale", Enabled: c.enables})
+			open.StartAt = friday
+			id := n.openChangeAs(author, dev, open)
+			n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
+			n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: author.Token})
+			n.runDueChangeAt(friday, id, c.status)
+			require.Equal(t, c.variant, n.evaluateForUser1("sale").Variant)
+		})
 	}
 }
 

@@ -40,6 +40,7 @@ func TestScheduledChange_ApproverCanStopIt(t *testing.T) {
 		stop.Comment = "not ready"
 		n.mustApplyAsUser("cy", stop)
 		require.Equal(t, status, n.changeRequest(dev, id).Status)
+		require.Zero(t, n.changeRequest(dev, id).NotBefore)
 		_, isDue := n.devEnv().NextChange()
 		require.False(t, isDue)
 		n.now = monday

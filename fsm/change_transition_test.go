@@ -71,3 +71,17 @@ func TestTransitionChange_CommentChangesNothingElse(t *testing.T) {
 	p.mustApplyBy(p.ann, p.transitionCommand(fsm.ChangeActionApply))
 	p.requireProposalRejected(model.KindState, p.proposalFrom(p.ann, comment))
 }
+
+func TestTransitionChange_CommentCannotSetAGuard(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	comment := changeTransition(dev, n.openEdit(0, fsm.SetEnabled{Key: "a"}), fsm.ChangeActionComment)
+	e := n.requireProposalRejected(model.KindInvalid, n.guardedProposal(comment, model.GuardOptions{For: guardMinute}))
+	require.Contains(t, e.Problems.Error(), "/guard: change.comment cannot be guarded")
+}
+
+func TestChangeEvent_HasNoPreviousValuesIfNothingWasReplaced(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	events := n.changeRequest(dev, n.openAndApprove(0, fsm.SetEnabled{Key: "a"})).Events
+	require.Equal(t, fsm.ChangeActionApprove, events[1].Move)
+	require.Nil(t, events[1].Was)
+}

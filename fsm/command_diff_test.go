@@ -50,6 +50,7 @@ func TestDiffCommand_DescribesCommandInWords(t *testing.T) {
 			scheduleConfigCValueCommand(t, "45"), "create schedule c",
 			[]string{"serve 45 from " + instantAfterMinutes(600) + ", permanently"},
 		},
+		"deleted route": {fsm.DeleteRoute{Key: "shop"}, "delete route shop", nil},
 		"removed proxy": {fsm.DeleteRoute{Key: "shop", Output: "edge"}, "update route shop", []string{"removes the proxy edge"}},
 		"action":        {fsm.TransitionRollout{ID: "r", Move: model.RolloutActionSkip}, "update rollout r", []string{"skip"}},
 		"action with a reason": {

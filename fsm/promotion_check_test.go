@@ -128,6 +128,7 @@ func TestPromotionValidation_FailsWithoutTheSource(t *testing.T) {
 	fork, ok := n.store.State().Fork(n.envAt(staging).EffectAt(n.index()).After, n.now, nil, []*fsm.Change{draft})
 	require.True(t, ok)
 	require.ErrorContains(t, fork.Run(changeTransition(staging, id, fsm.ChangeActionValidate)), `environment "dev" no longer exists`)
+	require.ErrorContains(t, fork.Run(changeTransition(staging, id, fsm.ChangeActionApply)), `environment "dev" no longer exists`)
 }
 
 func TestPromotionExecution_IsBlockedByALaterRollout(t *testing.T) {
@@ -191,8 +192,14 @@ func TestPromotionDrift_NeedsAnExecutedPromotion(t *testing.T) {
 
 	id := n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
 	promoted, _ := n.envAt(staging).Flag("f")
+	n.putFlagsIn(staging, flagServingOff("f"))
+	edited, _ := n.envAt(staging).Flag("f")
+	drift, _ := n.envAt(staging).Drift(n.changeRequest(staging, id))
+	require.Equal(t,
+		[]fsm.ChangeItem{{Kind: fsm.ItemFlag, Key: "f", Change: fsm.ChangeModified, Before: promoted.Record, After: edited.Record}}, drift)
+
 	n.mustApply(fsm.DeleteFlag{Scope: staging, Key: "f"})
-	drift, kept := n.envAt(staging).Drift(n.changeRequest(staging, id))
+	drift, kept = n.envAt(staging).Drift(n.changeRequest(staging, id))
 	require.True(t, kept)
 	require.Equal(t, []fsm.ChangeItem{{Kind: fsm.ItemFlag, Key: "f", Change: fsm.ChangeRemoved, Before: promoted.Record}}, drift)
 }

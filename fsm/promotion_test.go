@@ -342,13 +342,17 @@ func TestOpenPromotion_ValidatesLists(t *testing.T) {
 		command fsm.Command
 		want    string
 	}{
-		"10,000 keys":     {flags(10_000), ""},
-		"10,001 keys":     {flags(10_001), "at most 10000 ids and 100 patterns"},
-		"100 patterns":    {patterns(slices.Repeat([]string{"a*"}, 100)...), ""},
-		"101 patterns":    {patterns(slices.Repeat([]string{"a*"}, 101)...), "at most 10000 ids and 100 patterns"},
-		"empty pattern":   {patterns(""), "invalid key or pattern"},
-		"longest pattern": {patterns(strings.Repeat("a", 256)), ""},
-		"longer pattern":  {patterns(strings.Repeat("a", 257)), "invalid key or pattern"},
+		"same environment": {promotionCommand(dev, dev, fsm.PromotionFull), "source and target are the same environment"},
+		"unknown type":     {promotionCommand(dev, staging, "SOME"), `invalid promotion type "SOME"`},
+		"no keys":          {flags(0), "SELECTIVE needs at least one key"},
+		"no patterns":      {patterns(), "PATTERN needs at least one pattern"},
+		"10,000 keys":      {flags(10_000), ""},
+		"10,001 keys":      {flags(10_001), "at most 10000 ids and 100 patterns"},
+		"100 patterns":     {patterns(slices.Repeat([]string{"a*"}, 100)...), ""},
+		"101 patterns":     {patterns(slices.Repeat([]string{"a*"}, 101)...), "at most 10000 ids and 100 patterns"},
+		"empty pattern":    {patterns(""), "invalid key or pattern"},
+		"longest pattern":  {patterns(strings.Repeat("a", 256)), ""},
+		"longer pattern":   {patterns(strings.Repeat("a", 257)), "invalid key or pattern"},
 	} {
 		var e *model.Error
 		if err := fsm.Check(c.command); c.want == "" {
@@ -357,6 +361,21 @@ func TestOpenPromotion_ValidatesLists(t *testing.T) {
 			assert.Contains(t, e.Problems[len(e.Problems)-1].Message, c.want, name)
 		}
 	}
+}
+
+func TestOpenPromotion_RejectsItemInTheListOfTheOtherKind(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOn("f", ""), configCWithTypeAndValue("number", "1", ""))
+	open := promotionCommand(dev, staging, fsm.PromotionSelective, "f", "c")
+	open.ConfigIDs = []string{"f", "c"}
+	var problems []string
+	for _, p := range n.requireRejected(model.KindInvalid, open).Problems {
+		problems = append(problems, p.Field+": "+p.Message)
+	}
+	require.Equal(t, []string{`/configIds/0: "f" is a flag in dev`, `/flagIds/1: "c" is a config in dev`}, problems)
+
+	open.Type = fsm.PromotionFull // which ignores the lists
+	n.mustApply(open)
 }
 
 func TestOpenPromotion_RejectsUnknownSource(t *testing.T) {

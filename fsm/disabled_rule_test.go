@@ -127,3 +127,38 @@ func TestDisabledRule_CannotBeControlled(t *testing.T) {
 		})
 	}
 }
+
+func TestDisabledRule_IsRejectedWhileControllerServesNoUser(t *testing.T) {
+	plan := planForFlagF(t, `[{"hold":{}},{"setWeight":100},{"hold":{}}]`)
+	plan.Seat = "rule:staff"
+	experiment := fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "colours", Flag: "f", Controls: "rule:staff",
+		Metric: "sales", Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}}
+	for owner, commands := range map[string][]fsm.Command{
+		"rollout": {fsm.StartRollout{Scope: dev, Plan: plan}},
+		"experiment": {
+			putRateMetricCommand("sales"), experiment,
+			colorExperimentTransition(model.ExperimentStart), colorExperimentTransition(model.ExperimentPause),
+		},
+	} {
+		t.Run(owner, func(t *testing.T) {
+			n := newNode(t)
+			n.putFlags(flagFWithStaffRule())
+			for _, c := range commands {
+				n.mustApply(c)
+			}
+			disable := putFlagCommand(t, withFirstRuleDisabled(flagFWithStaffRule()))
+			require.Regexp(t, owner+` \S+ controls rule "staff"`, n.requireRejected(model.KindConflict, disable).Error())
+		})
+	}
+}
+
+func TestDisabledRule_PreventsRevertThatRestoresItsSchedule(t *testing.T) {
+	n, schedule := nodeWithGuardTemplateAndFlagsAB(t), scheduleHalfOffAt10mAllAt20m("f")
+	schedule.Rule, schedule.Variant, schedule.Base = "staff", "on", "off"
+	n.putFlags(flagFWithStaffRule())
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: schedule})
+	id := n.applyWithOneMinuteGuard(devBatch(fsm.DropSchedule{Scope: dev, Flag: "f", Rule: "staff"}))
+	n.putFlags(withFirstRuleDisabled(flagFWithStaffRule()))
+	require.Contains(t, n.failGuard(id).Conflict, `rule "staff" is disabled`)
+	require.Empty(t, n.devEnv().Overrides("f"))
+}

@@ -72,3 +72,11 @@ func TestGuard_SnapshotDetectsDamagedEarlierDefinition(t *testing.T) {
 		part[len(part)-1] = 't'
 	}
 }
+
+func TestGuard_SnapshotDetectsDamagedWrittenDefinition(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.applyWithOneMinuteGuard(editDescriptionCommand(t, "a", "written text"))
+	saved := n.saveSnapshot()
+	saved[bytes.LastIndex(saved, []byte("written text"))] = 'W' // the guard's copy follows that of the flag
+	assert.Error(t, fsm.NewStore().Load(withChecksum(saved)))
+}

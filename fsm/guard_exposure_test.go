@@ -146,7 +146,8 @@ func TestGuard_FailureIsAnnouncedAndWaitIsBounded(t *testing.T) {
 	receiver, _ := n.store.State().Receiver("on-call")
 	require.Len(t, receiver.Waiting(), 3)
 	assert.Equal(t, "guard.failed", receiver.Waiting()[2].Kind)
-	assert.Contains(t, n.devEnv().GuardWait(first), "waits up to 35s for guard "+second)
+	assert.Equal(t, "metric errors failed: it was 0.5, above its limit of 0.05; the revert waits up to 35s for guard "+second+
+		" of a later write", n.devEnv().GuardWait(first))
 
 	n.now = failed + 34_000
 	assert.ErrorContains(t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: first}), "no result yet")
@@ -265,4 +266,11 @@ func TestGuard_CountsVariantForUsersWithoutKey(t *testing.T) {
 	g := n.passGuard(id)
 	assert.Empty(t, g.Suspect)
 	assert.Equal(t, model.GuardInconclusive, g.Status)
+}
+
+func TestGuard_NamesLaggingClients(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	id := n.applyWithOneMinuteGuard(putSplitOfFlagA(t, "r", "on", 50))
+	n.observeGuard(fsm.GuardObservation{ID: id, Delivery: model.GuardLagging, Lagging: "edge eu-1 lacked it"})
+	assert.Equal(t, "users did not get the write for most of the guard: edge eu-1 lacked it", n.passGuard(id).Reason)
 }

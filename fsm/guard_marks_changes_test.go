@@ -48,41 +48,50 @@ func TestGuardMarks_RecognizeWhatTheWriteChanged(t *testing.T) {
 	kill, unkill, disable := fsm.Kill{Scope: dev, Key: "f"}, fsm.Unkill{Scope: dev, Key: "f"}, fsm.SetEnabled{Scope: dev, Key: "f"}
 	rollout, reordered := fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, holdAtTenPercent)}, f("old", "fixed:v", "on:u,w")
 	enable := fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}
+	archived := f("on").(fsm.PutFlag)
+	archived.Flag.Archived = true
 	const manyKeys = "abcdefghijklmnopqrstuvwxyz0123456789"
 	for name, c := range map[string]struct {
 		writes writes // the second fails, and the last is evaluated
 		want   string
 	}{
-		"another target":            {writes{f("old"), f("on"), f("old", "fixed:u"), f("on", "fixed:u")}, whole},
-		"a target less":             {writes{f("old", "fixed:u"), f("on", "fixed:u"), f("on")}, whole},
-		"a longer list":             {writes{f("old"), f("old", "on:u"), f("old", "on:v,u")}, whole},
-		"a redundant rule":          {writes{f("old", "on:u"), f("on", "on:u"), f("on", "on:u", "fixed:v")}, whole},
-		"a removed rule":            {writes{f("on", "old:u"), f("on"), f("on", "fixed:v")}, whole},
-		"an unkill":                 {writes{f("old"), f("on"), kill, f("on", "fixed:u"), unkill}, whole},
-		"an added key":              {writes{s("a"), add("u"), add("v"), add("u")}, whole},
-		"a removed key":             {writes{s("au"), s("a"), s("av")}, whole},
-		"many keys":                 {writes{s("A"), s(manyKeys), s(manyKeys)}, whole},
-		"a split":                   {writes{f("old"), f("on"), f(99)}, partial},
-		"the unkill of a split":     {writes{f("old"), f("on"), kill, f(99), unkill}, partial},
-		"the unkill of a rule":      {writes{f("old"), f("on"), kill, f("old", "on:u"), unkill}, partial},
-		"enabling a rule":           {writes{f("old"), f("on"), f("old", "on:u"), disable, enable}, partial},
-		"the unkill of a pilot":     {writes{f("old", "on:u"), f("on", "on:u"), kill, unkill}, none},
-		"a schedule":                {writes{f("old"), f("on"), schedule("on")}, partial},
-		"a rollout":                 {writes{f("off"), f("on"), rollout}, partial},
-		"one of two parts":          {writes{f("old"), f("on", "fixed:u"), f("old", "fixed:u")}, partial},
-		"a repair":                  {writes{f("old"), f("on"), f("fixed", "old:u")}, none},
-		"a scheduled repair":        {writes{f("old"), f("on"), schedule("fixed")}, none},
-		"a repaired rule":           {writes{f("on", "old:u"), f("on"), f("on", "fixed:u")}, none},
-		"a repair below a removal":  {writes{f("on", "old:u"), f("on"), f("fixed")}, none},
-		"an exception while live":   {writes{f("old"), f("on"), f("on"), f("on", "old:u")}, none},
-		"fewer users":               {writes{f("old"), f("on"), f("on"), f(50)}, none},
-		"the earlier percentage":    {writes{f(10), f(50), f("old"), f(10)}, none},
-		"the unkill of the earlier": {writes{f(10), f(50), kill, unkill}, none},
-		"the off variant":           {writes{f("old"), f("on", "off:u"), f("off")}, none},
-		"a disabled flag":           {writes{f("on", "old:u"), f("on"), kill, disable, unkill}, none},
-		"the earlier order":         {writes{f("old", "on:u", "fixed:v"), reordered, f("old", "on:u,w", "fixed:v")}, none},
-		"another key":               {writes{s("a"), add("u"), add("v")}, none},
-		"all but one of many keys":  {writes{s("A"), s(manyKeys), s(manyKeys[1:])}, none},
+		"another target":              {writes{f("old"), f("on"), f("old", "fixed:u"), f("on", "fixed:u")}, whole},
+		"a target less":               {writes{f("old", "fixed:u"), f("on", "fixed:u"), f("on")}, whole},
+		"a longer list":               {writes{f("old"), f("old", "on:u"), f("old", "on:v,u")}, whole},
+		"a redundant rule":            {writes{f("old", "on:u"), f("on", "on:u"), f("on", "on:u", "fixed:v")}, whole},
+		"a removed rule":              {writes{f("on", "old:u"), f("on"), f("on", "fixed:v")}, whole},
+		"an unkill":                   {writes{f("old"), f("on"), kill, f("on", "fixed:u"), unkill}, whole},
+		"an added key":                {writes{s("a"), add("u"), add("v"), add("u")}, whole},
+		"a removed key":               {writes{s("au"), s("a"), s("av")}, whole},
+		"many keys":                   {writes{s("A"), s(manyKeys), s(manyKeys)}, whole},
+		"a split":                     {writes{f("old"), f("on"), f(99)}, partial},
+		"the unkill of a split":       {writes{f("old"), f("on"), kill, f(99), unkill}, partial},
+		"the unkill of a rule":        {writes{f("old"), f("on"), kill, f("old", "on:u"), unkill}, partial},
+		"enabling a rule":             {writes{f("old"), f("on"), f("old", "on:u"), disable, enable}, partial},
+		"the unkill of a pilot":       {writes{f("old", "on:u"), f("on", "on:u"), kill, unkill}, none},
+		"a schedule":                  {writes{f("old"), f("on"), schedule("on")}, partial},
+		"a rollout":                   {writes{f("off"), f("on"), rollout}, partial},
+		"one of two parts":            {writes{f("old"), f("on", "fixed:u"), f("old", "fixed:u")}, partial},
+		"a repair":                    {writes{f("old"), f("on"), f("fixed", "old:u")}, none},
+		"a scheduled repair":          {writes{f("old"), f("on"), schedule("fixed")}, none},
+		"a repaired rule":             {writes{f("on", "old:u"), f("on"), f("on", "fixed:u")}, none},
+		"a repair below a removal":    {writes{f("on", "old:u"), f("on"), f("fixed")}, none},
+		"an exception while live":     {writes{f("old"), f("on"), f("on"), f("on", "old:u")}, none},
+		"fewer users":                 {writes{f("old"), f("on"), f("on"), f(50)}, none},
+		"the earlier percentage":      {writes{f(10), f(50), f("old"), f(10)}, none},
+		"the unkill of the earlier":   {writes{f(10), f(50), kill, unkill}, none},
+		"the off variant":             {writes{f("old"), f("on", "off:u"), f("off")}, none},
+		"a disabled flag":             {writes{f("on", "old:u"), f("on"), kill, disable, unkill}, none},
+		"the earlier order":           {writes{f("old", "on:u", "fixed:v"), reordered, f("old", "on:u,w", "fixed:v")}, none},
+		"many keys in another order":  {writes{s("A"), s(manyKeys), s(manyKeys[1:] + "a")}, whole},
+		"many keys and another":       {writes{s("A"), s(manyKeys), s(manyKeys + "B")}, none},
+		"a key of a deleted segment":  {writes{s("a"), fsm.DeleteSegment{Scope: dev, Key: "s"}, s("b")}, none},
+		"an archived flag":            {writes{f("old"), f("on"), archived}, none},
+		"enabling a pilot":            {writes{f("old", "on:u"), f("on", "on:u"), disable, enable}, none},
+		"a rule of a re-created flag": {writes{s("a"), f("on"), f("old", "on:u"), disable, enable}, partial},
+		"an unkill after an edit":     {writes{devBatch(f("on"), kill), unkill, f("on", "fixed:u"), unkill}, whole},
+		"another key":                 {writes{s("a"), add("u"), add("v")}, none},
+		"all but one of many keys":    {writes{s("A"), s(manyKeys), s(manyKeys[1:])}, none},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, last := nodeWithGuardTemplateAndFlagsAB(t), c.writes[len(c.writes)-1]
@@ -122,6 +131,12 @@ func TestGuardMarks_EndWhateverElseIsServed(t *testing.T) {
 			n.mustApply(f("off", "fixed:u"))
 			n.transitionRollout(n.startRollout(planForFlagF(t, holdAtTenPercent)), model.RolloutActionPromoteFull)
 		}},
+		"a description passed": {since: func(n *node) {
+			described := f("on").(fsm.PutFlag)
+			described.Flag.Description = "text"
+			n.mustApply(f("on"))
+			n.passGuard(n.applyWithOneMinuteGuard(described))
+		}},
 		"served briefly":  {func(n *node) { n.mustApply(again); n.now += 3_000_000 }, true, true},
 		"a repair passed": {func(n *node) { n.passGuard(n.applyWithOneMinuteGuard(f("fixed"))) }, true, true},
 		"a split passed":  {func(n *node) { n.passGuard(n.applyWithOneMinuteGuard(f(50))) }, true, false},
@@ -137,4 +152,47 @@ func TestGuardMarks_EndWhateverElseIsServed(t *testing.T) {
 			assert.Equal(t, c.knowsWrite, n.isSuspect(f("on")))
 		})
 	}
+}
+
+func TestGuardMarks_SplitOnlyPlainListsIntoValues(t *testing.T) {
+	country := func(more, values string) string {
+		return `{"attribute":"country","operator":"in"` + more + `,"values":[` + values + `]}`
+	}
+	segment := func(clauses ...string) fsm.Command { return putSegmentCommand(t, segmentMatchingAny("", clauses...)) }
+	const negated = `,"negate":true`
+	for name, c := range map[string]struct {
+		failed, next fsm.Command
+		repeats      bool
+	}{
+		"a longer list":         {segment(country("", `"de"`)), segment(country("", `"de","fr"`)), true},
+		"a longer negated list": {segment(country(negated, `"de"`)), segment(country(negated, `"de","fr"`)), false},
+		"another second clause": {
+			segment(country("", `"de"`) + "," + clauseIsTester), segment(country("", `"de"`) + "," + clauseBIsOn), false,
+		},
+		"a clause without values": {segment(clauseIsTester), segment(clauseIsTester, clauseBIsOn), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeWithGuardTemplateAndFlagsAB(t)
+			n.mustApply(putSegmentCommand(t, `{"key":"s"}`))
+			n.failGuard(n.applyWithOneMinuteGuard(c.failed))
+			assert.Equal(t, c.repeats, n.isSuspect(c.next))
+		})
+	}
+}
+
+func TestGuardMarks_RecognizeWriteThatDuplicatesRule(t *testing.T) {
+	n, bad := nodeWithGuardTemplateAndFlagsAB(t), putVariantsOfFlagF(t, "on", "fixed:u").(fsm.PutFlag)
+	duplicate := bad.Flag.Rules[0]
+	duplicate.ID = "duplicate"
+	bad.Flag.Rules = append(bad.Flag.Rules, duplicate)
+	n.mustApply(putVariantsOfFlagF(t, "old", "fixed:u"))
+	n.failGuard(n.applyWithOneMinuteGuard(bad))
+	assert.True(t, n.isSuspect(bad))
+}
+
+func TestGuardMarks_RecordEachRaisedCandidateOnce(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.mustApply(putVariantsOfFlagF(t, 10))
+	g := n.failGuard(n.applyWithOneMinuteGuard(putVariantsOfFlagF(t, 50)))
+	assert.Regexp(t, `^[0-9a-f]{12},10000,default$`, g.Definitions["flag/f"].Candidates)
 }

@@ -103,17 +103,21 @@ func TestGuardMarks_IgnoreOffVariantThatNoUserGets(t *testing.T) {
 }
 
 func TestGuardMarks_GuardOnlyUndosThatRaiseExposure(t *testing.T) {
-	n, bad := nodeWithGuardTemplateAndFlagsAB(t), putSplitOfFlagA(t, "r", "on", 50)
-	failed := n.failGuard(n.applyWithOneMinuteGuard(bad))
-	n.mustApply(bad)
-	assert.Empty(t, n.devEnv().RunningGuards(), "an ordinary write")
+	for _, version := range []int{6, fsm.StateVersion} {
+		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
+			n, bad := guardNodeOfVersion(t, version), putSplitOfFlagA(t, "r", "on", 50)
+			failed := n.failGuard(n.applyWithOneMinuteGuard(bad))
+			n.mustApply(bad)
+			assert.Empty(t, n.devEnv().RunningGuards(), "an ordinary write")
 
-	require.Equal(t, model.GuardReverted, n.failGuard(n.applyWithOneMinuteGuard(putSplitOfFlagA(t, "r", "on", 10))).Status)
-	assert.Empty(t, n.devEnv().RunningGuards(), "the revert of a guard")
+			require.Equal(t, model.GuardReverted, n.failGuard(n.applyWithOneMinuteGuard(putSplitOfFlagA(t, "r", "on", 10))).Status)
+			assert.Empty(t, n.devEnv().RunningGuards(), "the revert of a guard")
 
-	n.mustApply(putSplitOfFlagA(t, "r", "on", 90))
-	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "a", Revision: failed.Revision})
-	assert.Empty(t, n.devEnv().RunningGuards(), "an undo that moves users to the off variant")
+			n.mustApply(putSplitOfFlagA(t, "r", "on", 90))
+			n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "a", Revision: failed.Revision})
+			assert.Empty(t, n.devEnv().RunningGuards(), "an undo that moves users to the off variant")
+		})
+	}
 }
 
 func TestGuardMarks_AreNotSetByCancelledGuard(t *testing.T) {
@@ -135,4 +139,20 @@ func TestGuardMarks_WriteUpdatesOnlyMarksOfItsObjects(t *testing.T) {
 	n.putFlags(flagServingOn("b", ""))
 	_, after := n.guard(id)
 	assert.Equal(t, map[string]model.GuardDefinition{"flag/a": before.Definitions["flag/a"]}, after.Definitions)
+}
+
+func TestGuardMarks_AreLimitedTo100Objects(t *testing.T) {
+	n, batch := nodeWithGuardTemplateAndFlagsAB(t), devBatch()
+	for i := range 101 {
+		batch.Commands = append(batch.Commands, putSegmentCommand(t, fmt.Sprintf(`{"key":"s%d"}`, i)))
+	}
+	_, g := n.guard(n.applyWithOneMinuteGuard(batch))
+	assert.Len(t, g.Definitions, 100)
+}
+
+func TestGuardMarks_RecognizeEditOfLongSegment(t *testing.T) {
+	n, add := nodeWithGuardTemplateAndFlagsAB(t), addAndRemoveStaffCommand([]string{"bob"}, nil)
+	n.mustApply(putStaffExcludingEveCommand(longKeysInRange(0, 1500)))
+	n.failGuard(n.applyWithOneMinuteGuard(add))
+	assert.True(t, n.isSuspect(add))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/restore"
 	"github.com/hoistflags/hoist/internal/guardrule"
+	"github.com/hoistflags/hoist/internal/verdict"
 )
 
 const ruleOnForTesters = `,"rules":[{"id":"testers","if":[` + clauseIsTester + `],"then":{"variant":"on"}}]`
@@ -145,6 +146,12 @@ func TestGuardRevert_GivesNoUserANewResult(t *testing.T) {
 func TestGuardRevert_KeepsNewFlagThatIsUsedSince(t *testing.T) {
 	startRollout := func(n *node) { n.startRollout(planForFlagF(t, holdAtTenPercent)) }
 	refer := func(n *node) { n.putFlags(flagWithPrerequisites("b", "f")) }
+	apply := func(c fsm.Command) func(*node) { return func(n *node) { n.mustApply(c) } }
+	schedule := &model.Schedule{
+		Flag: "f", Variant: "on", Base: "off", Levels: []model.Level{{At: instantAfterMinutes(10), Weight: 100_000}},
+	}
+	route := &model.RoutePlan{Key: "shop", Flag: "f", User: "cookie:uid",
+		Targets: []model.RouteTarget{{Variant: "off", Target: "v1"}, {Variant: "on", Target: "v2"}}}
 	for name, c := range map[string]struct {
 		flag string
 		use  func(*node)
@@ -152,6 +159,9 @@ func TestGuardRevert_KeepsNewFlagThatIsUsedSince(t *testing.T) {
 	}{
 		"a rollout":                 {flagServingOff("f"), startRollout, model.GuardReverted},
 		"a reference":               {flagServingOff("f"), refer, model.GuardReverted},
+		"a kill":                    {flagServingOff("f"), apply(fsm.Kill{Scope: dev, Key: "f"}), model.GuardReverted},
+		"a schedule":                {flagServingOff("f"), apply(fsm.PutSchedule{Scope: dev, Schedule: schedule}), model.GuardReverted},
+		"a route":                   {flagServingOff("f"), apply(fsm.PutRoute{Scope: dev, Plan: route}), model.GuardReverted},
 		"a reference, and it is on": {flagServingOn("f", ""), refer, model.GuardConflict},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -230,4 +240,139 @@ func TestEndGuard_RejectsOutdatedVerdict(t *testing.T) {
 	n.mustApply(timeoutCommand(t, "20s", ""))
 	assert.ErrorContains(t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: id, Verdict: v}), "needs a current verdict")
 	assert.Equal(t, "20s", n.servedTimeout())
+}
+
+func TestGuardRevert_RevertsBesideLaterWritesOfOtherObjects(t *testing.T) {
+	type commands = []fsm.Command
+	put := func(flag string) fsm.Command { return putFlagCommand(t, flag) }
+	segment := func(more string) fsm.Command { return putSegmentCommand(t, `{"key":"s"`+more+`}`) }
+	create, deletion := put(flagServingOn("c", "")), fsm.DeleteFlag{Scope: dev, Key: "c"}
+	schedule := fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("c")}
+	createOff, usesS := put(flagServingOff("c")), put(flagOffIfAny("a", clauseInS))
+	needsC := func(more string) fsm.Command {
+		return put(flagServingOn("b", `,"prerequisites":[{"flag":"c","variants":["on"]}]`+more))
+	}
+	describedSegment := segment(`,"description":"2","include":["u"]`)
+	for name, c := range map[string]struct {
+		before, write, later commands
+		kept                 commands // they lead to the expected definitions
+		left                 string
+	}{
+		"new flag was deleted":           {write: commands{create}, later: commands{deletion}},
+		"new scheduled flag was deleted": {write: commands{create, schedule}, later: commands{deletion}},
+		"new flag was described":         {write: commands{create}, later: commands{editDescriptionCommand(t, "c", "text")}},
+		"flag with the key of a new segment was killed": {
+			write: commands{putSegmentCommand(t, `{"key":"a"}`)}, later: commands{fsm.Kill{Scope: dev, Key: "a"}},
+		},
+		"new flag beside a merged flag": {
+			write: commands{create, editDescriptionCommand(t, "b", "1")},
+			later: commands{put(flagServingOn("b", `,"description":"1","name":"B"`))},
+			kept:  commands{put(flagServingOn("b", `,"name":"B"`))},
+		},
+		"new segment is used": {
+			write: commands{segment("")}, later: commands{usesS}, kept: commands{segment(""), usesS}, left: "segment s: flag a uses it",
+		},
+		"new flag is used by a merged flag": {
+			write: commands{createOff, editDescriptionCommand(t, "b", "1")}, later: commands{needsC(`,"description":"1"`)},
+			kept: commands{createOff, needsC("")}, left: "flag c: flag b uses it",
+		},
+		"segment was described again": {
+			before: commands{segment(`,"include":["u"]`)}, write: commands{segment(`,"description":"1","include":["u"]`)},
+			later: commands{describedSegment}, kept: commands{describedSegment},
+			left: `segment s: revision \d+ has changed .*description again`,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n, expected := nodeWithGuardTemplateAndFlagsAB(t), nodeWithGuardTemplateAndFlagsAB(t)
+			n.mustApply(devBatch(append(c.before, timeoutCommand(t, "30s", ""))...))
+			expected.mustApply(devBatch(append(c.kept, timeoutCommand(t, "30s", ""))...))
+			id := n.applyWithOneMinuteGuard(devBatch(append(c.write, timeoutCommand(t, "1ms", ""))...))
+			n.mustApply(devBatch(c.later...))
+			assert.Regexp(t, "^"+c.left+"$", n.devEnv().PlanRevert(id).Left)
+			g := n.failGuard(id)
+			assert.Equal(t, model.GuardReverted, g.Status, g.Conflict)
+			assert.Equal(t, expected.devEnv().DeclaredHash(), n.devEnv().DeclaredHash())
+		})
+	}
+}
+
+func TestGuardRevert_OfSecondBadWriteRestoresStateBeforeTheFirst(t *testing.T) {
+	segment := func(description string) fsm.Command {
+		return fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "s", Description: description, Include: longKeysInRange(0, 200)}}
+	}
+	healthy, bad, worse := timeoutCommand(t, "30s", ""), timeoutCommand(t, "1ms", ""), timeoutCommand(t, "2ms", "")
+	for name, c := range map[string]struct{ before, first, second fsm.Command }{
+		"the first created the config":   {segment(""), bad, worse},
+		"the first created the segment":  {healthy, putSegmentCommand(t, `{"key":"s","include":["u"]}`), segment("")},
+		"the second deleted the segment": {segment(""), segment("1"), fsm.DeleteSegment{Scope: dev, Key: "s"}},
+		"the second has another object":  {healthy, bad, devBatch(worse, editDescriptionCommand(t, "a", "1"))},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeWithGuardTemplateAndFlagsAB(t)
+			n.mustApply(c.before)
+			before := n.devEnv().DeclaredHash()
+			first, second := n.applyWithOneMinuteGuard(c.first), n.applyWithOneMinuteGuard(c.second)
+			n.measureGuard(first, model.VerdictFailed)
+			n.now += 36_000
+			n.reloadAndEndGuard(first)
+			g := n.failGuard(second)
+			assert.Equal(t, model.GuardReverted, g.Status, g.Conflict)
+			assert.Equal(t, before, n.devEnv().DeclaredHash())
+		})
+	}
+}
+
+func TestGuardRevert_OfUnkillKeepsLaterEdit(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+	id := n.applyWithOneMinuteGuard(fsm.Unkill{Scope: dev, Key: "a"})
+	n.mustApply(editDescriptionCommand(t, "a", "text"))
+	edited := n.devEnv().DeclaredHash()
+	assert.Equal(t, &verdict.Revert{Merged: []verdict.Merged{{Index: 0}}}, n.devEnv().PlanRevert(id).Revert, "the log needs no definition")
+	assert.Equal(t, model.GuardReverted, n.failGuard(id).Status)
+	assert.Equal(t, "off", n.variantOfA())
+	assert.Equal(t, edited, n.devEnv().DeclaredHash())
+}
+
+func TestGuardRevert_ReportsValueOfNewConfigThatLaterEditKept(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	id := n.applyWithOneMinuteGuard(putFlagCommand(t, configCWithTypeAndValue("number", "1", "")))
+	later := n.mustApply(putFlagCommand(t, configCWithTypeAndValue("number", "1", `,"clientVisible":true`))).Revision
+	g := n.failGuard(id)
+	assert.Equal(t, model.GuardConflict, g.Status)
+	assert.Equal(t, fmt.Sprintf("flag c: revision %d has changed it", later), g.Conflict)
+}
+
+func TestPlanRevert_LimitsMergedDefinitionsTo64KiB(t *testing.T) {
+	const tooMuch = "later writes have changed too much of the write: more than 64 KiB would have to be merged"
+	for kilobytes, want := range map[int]string{63: "", 64: tooMuch} {
+		n := nodeWithGuardTemplateAndFlagsAB(t)
+		write := func(value, description string) fsm.Command {
+			config := `{"key":%q,"kind":"config","type":"string","value":%q,"description":%q}`
+			return devBatch(putFlagCommand(t, fmt.Sprintf(config, "c", value, description)), timeoutCommand(t, value, description))
+		}
+		n.mustApply(write(strings.Repeat("x", kilobytes<<10/2), ""))
+		id := n.applyWithOneMinuteGuard(write("short", ""))
+		n.mustApply(write("short", "text"))
+		assert.Equal(t, want, n.devEnv().PlanRevert(id).Obstacle, "%d KiB", kilobytes)
+	}
+}
+
+func TestPlanRevert_ListsNothingForUnchangedOrUndoneObjects(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	id := n.applyWithOneMinuteGuard(devBatch(editDescriptionCommand(t, "a", "1"), editDescriptionCommand(t, "b", "1")))
+	n.putFlags(flagServingOn("b", ""))
+	plan := n.devEnv().PlanRevert(id)
+	assert.Equal(t, &verdict.Revert{}, plan.Revert)
+	assert.Nil(t, plan.Present, "no results need to be compared")
+}
+
+func TestPlanRevert_NeedsRunningGuardOfVersion7(t *testing.T) {
+	n := guardNodeOfVersion(t, 6)
+	ofVersion6 := n.applyWithOneMinuteGuard(editDescriptionCommand(t, "a", "1"))
+	n.raiseStateVersion(7)
+	ended := n.endGuardWithoutData(n.applyWithOneMinuteGuard(editDescriptionCommand(t, "b", "1")))
+	for _, id := range []string{ofVersion6, ended, "unknown"} {
+		assert.Equal(t, verdict.RevertPlan{Obstacle: "the earlier definitions are not retained"}, n.devEnv().PlanRevert(id), id)
+	}
 }

@@ -254,3 +254,40 @@ func TestResolveGuard_AcceptNeedsApproverRoleForObjects(t *testing.T) {
 	assert.Contains(t, n.requireDenied(bob.Actor("", ""), fsm.ResolveGuard{Scope: dev, ID: ofA, Accept: true}), "only its approvers")
 	n.mustApplyAs(bob.Actor("", ""), fsm.ResolveGuard{Scope: dev, ID: ofB, Accept: true})
 }
+
+func TestResolveGuard_AuthorsCannotAcceptProtectedWrite(t *testing.T) {
+	n, approver := nodeWithGuardTemplateAndFlagsAB(t), model.Grant{Role: model.RoleApprover}
+	author, editor, other := n.createToken("author", approver), n.createToken("editor", approver), n.createToken("other", approver)
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(guardMinute)}})
+	direct := n.mustApplyAs(author, editDescriptionCommand(t, "a", "1")).Revision
+	id := n.openChangeAs(author, dev, changeRequestCommand(editDescriptionCommand(t, "b", "1")))
+	n.mustApplyAs(editor, fsm.EditChange{Scope: dev, ID: id, Commands: []fsm.Command{editDescriptionCommand(t, "b", "2")}})
+	requested := n.mustApplyAs(author, changeTransition(dev, id, fsm.ChangeActionApply)).Revision
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true), RequiredApprovals: new(1)}})
+	for revision, actor := range map[uint64]model.Actor{direct: author, requested: editor} {
+		accept := fsm.ResolveGuard{Scope: dev, ID: model.GuardID(revision), Accept: true}
+		assert.Contains(t, n.requireProposalRejected(model.KindSelfApproval, n.proposalFrom(actor, accept)).Detail,
+			"you cannot accept your own write")
+		n.mustApplyAs(other, accept)
+		assert.Equal(t, model.GuardAccepted, n.guardStatus(accept.ID))
+	}
+}
+
+func TestResolveGuard_SuspectsOnlyMarkedDefinitionThatUsersGet(t *testing.T) {
+	bad := putSplitOfFlagA(t, "r", "on", 50)
+	for name, c := range map[string]struct{ before, write fsm.Command }{
+		"another flag serves a mark": {bad, editDescriptionCommand(t, "b", "1")},
+		"the flag is still killed":   {fsm.Kill{Scope: dev, Key: "a"}, devBatch(bad, fsm.SetEnabled{Scope: dev, Key: "b"})},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeWithGuardTemplateAndFlagsAB(t)
+			n.failGuard(n.applyWithOneMinuteGuard(bad))
+			n.mustApply(c.before)
+			id := n.endGuardWithoutData(n.applyWithOneMinuteGuard(c.write))
+			n.mustApply(fsm.ResolveGuard{Scope: dev, ID: id})
+			_, g := n.guard(id)
+			assert.Equal(t, model.GuardRunning, g.Status)
+			assert.Empty(t, g.Suspect)
+		})
+	}
+}

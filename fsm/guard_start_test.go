@@ -85,3 +85,12 @@ func TestGuard_LimitsRunningGuardsTo1000(t *testing.T) {
 		assert.ErrorContains(t, n.requireProposalRejected(model.KindInvalid, p), "at most 1000 guards")
 	}
 }
+
+func TestGuard_TakesBaselinesFromProposal(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	p := n.guardedProposal(editDescriptionCommand(t, "a", "1"), model.GuardOptions{For: guardMinute})
+	p.Baselines = map[string]model.Measurement{"errors": {Verdict: model.VerdictSuccessful, Value: "[0.01]"}}
+	require.NoError(t, n.apply(p).Err)
+	_, g := n.guard(model.GuardID(n.index()))
+	assert.Equal(t, &model.Measurement{At: g.Started - 1, Verdict: model.VerdictSuccessful, Value: "[0.01]"}, g.Metrics[0].Before)
+}

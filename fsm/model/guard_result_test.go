@@ -51,6 +51,16 @@ func TestGuardConcluded_ExplainsResult(t *testing.T) {
 			change:   func(m *model.GuardMetric) { m.Spec.FailureCondition, m.Spec.SuccessCondition = "", "result < 1" },
 			measured: "F", want: "it measured 2 against successCondition result < 1",
 		},
+		"no condition": {
+			change:   func(m *model.GuardMetric) { m.Spec.FailureCondition = "" },
+			measured: "F", want: "metric errors failed: 2",
+		},
+		"recovery": {
+			change: func(m *model.GuardMetric) {
+				m.FailingBefore, m.Before = true, &model.Measurement{Verdict: model.VerdictFailed, Value: "3"}
+			},
+			measured: "FSSSS", want: "metric errors was failing before the write (3), and recovered after 3m",
+		},
 		"failing before, without a stored baseline": {
 			change:   func(m *model.GuardMetric) { m.FailingBefore = true },
 			measured: "FFFFF", want: "was already failing before the write and has not recovered",
@@ -77,4 +87,10 @@ func TestGuard_CancelsUnfinishedMetrics(t *testing.T) {
 		assert.Equal(t, model.RunFailed, g.Metrics[0].State.Phase, g.Status)
 		assert.Equal(t, model.RunCancelled, g.Metrics[1].State.Phase, g.Status)
 	}
+}
+
+func TestGuardConcluded_KeepsReasonOfStateVersion5(t *testing.T) {
+	g := newGuard(t, `,"failureLimit":1`)
+	g.StartVersion = 5
+	assert.Equal(t, "all metrics stayed healthy for 4m0s", measureGuard(g, "SFSSS").Concluded().Reason)
 }

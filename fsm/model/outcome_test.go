@@ -17,6 +17,21 @@ func TestOutcomeMetricCheck_RejectsNegativeMargin(t *testing.T) {
 	assert.Equal(t, []string{"/margin"}, fieldsWithProblems(m.Check()))
 }
 
+func TestOutcomeMetricCheck_ValidatesCounters(t *testing.T) {
+	const base = `{"key":"errors","kind":"rate","good":"down","prometheus":{"address":"http://prometheus:9090",
+		"events":"sum by (variant) (errors_total)","total":"sum(requests_total) by (variant)"}}`
+	events := func(query string) string { return `"prometheus":{"events":"` + query + `"}` }
+	assertProblems(t, base, (*model.OutcomeMetric).Check, map[string]string{
+		events(`sum by (variant) (errors_total{flag='{{args.flag}}'})`): valid,
+		events(`sum by (variant) (errors_total{job='{{args.job}}'})`):   "/prometheus/events",
+		events(`sum by (variant) (rate(errors_total[5m]))`):             "/prometheus/events",
+		events(`sum(errors_total)`):                                     "/prometheus/events",
+		`"kind":"mean"`:                                                 "/kind",
+		`"event":"error"`:                                               "/event",
+		`"window":"1h"`:                                                 "/window",
+	})
+}
+
 func TestOutcomeBlockCheck_LimitsBreakdownGroups(t *testing.T) {
 	group := func(fields string) string {
 		return `"breakdown":[{"attribute":"country","arms":[{},{}],` + fields + `}]`

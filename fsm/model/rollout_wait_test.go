@@ -78,3 +78,10 @@ func TestWaits_DisabledFlagDoesNotCountTowardsNoDataTimeout(t *testing.T) {
 	assert.Equal(t, model.RunRunning, d.LastRun(model.RunBackground).Phase)
 	assert.Equal(t, model.RunNoData, d.mustRun("+1m, measure N").LastRun(model.RunBackground).Phase)
 }
+
+func TestPauseEvent_NamesAddedReasonOnlyIfAnotherOutranksIt(t *testing.T) {
+	d := startRollout(t, twoMeasuredHolds).mustRun("advance, pause")
+	assert.Empty(t, d.lastEvent().Added)
+	event := d.mustRun("wait no-data").lastEvent()
+	assert.Equal(t, []model.Reason{model.ReasonManual, model.ReasonNoData}, []model.Reason{event.Pause, event.Added})
+}

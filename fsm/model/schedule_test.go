@@ -83,6 +83,7 @@ func TestSchedule_HasEffectUnlessWaitingOrSuspended(t *testing.T) {
 		{`"action":"DISABLE"`, running, "off"},
 		{`"action":"DISABLE"`, model.Progress{On: true, State: model.SchedulePaused}, "off"},
 		{`"action":"DISABLE"`, model.Progress{On: true, State: model.ScheduleSuspended}, "old"},
+		{`"action":"REMOVE_TARGET","variant":"new"`, model.Progress{On: true}, "old"},
 		{`"action":"SET_VALUE","variant":"new"`, running, "new"},
 		{`"action":"SET_VALUE","variant":"new","rule":"staff"`, running, "old"},
 		{`"action":"SET_PERCENTAGE","variant":"new","base":"old","weight":100000`, running, "new"},

@@ -259,10 +259,7 @@ func (ct *changeTransition) perform(c TransitionChange) error {
 		ct.change.Status, ct.change.NotBefore = ChangeCancelled, 0
 	case ChangeActionRollback:
 		return ct.rollBackPromotion(c)
-	case ChangeActionComment:
-		if ct.draft.proposal.Guard != nil {
-			return ct.newError(model.KindInvalid, "a comment cannot change the guard of a request; remove the guard option")
-		}
+	case ChangeActionComment: // commit adds its event
 	}
 	return nil
 }

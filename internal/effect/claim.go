@@ -124,6 +124,9 @@ func (t tracer) trace() []*claim {
 	}
 	if before.keyless != t.after.keyless || before.keyless.next {
 		t.lacking = choose(before.isConstant(), t.after.bucketing.by, before.bucketing.by)
+		if t.lacking == targetingKey && slices.ContainsFunc(t.facts, listsKeys) { // listed users have a key
+			return claims
+		}
 		if t.after = constant(t.after.keyless); !before.keyless.next {
 			t.before = new(constant(before.keyless))
 		}

@@ -76,7 +76,11 @@ func joinConditions(parts []string) string {
 func (d *difference) usersOf(c *claim) (g userGroup) {
 	a := &c.users
 	f, hasSplit := a.filter, !c.after.isConstant() || c.before != nil && !c.before.isConstant()
-	if f.clauses = a.knownClauses(); c.also != nil {
+	namesRule := d.canNameRule(a)
+	if namesRule {
+		f.clauses = a.decision.clauses
+	}
+	if c.also != nil {
 		f.clauses = slices.Concat(f.clauses, c.also.clauses)
 	}
 	if f.attribute == targetingKey {
@@ -91,7 +95,7 @@ func (d *difference) usersOf(c *claim) (g userGroup) {
 	g.conditions = f.conditions()
 	if a.decision.kind == defaultDecision {
 		g.conditions = append(d.restConditions(), g.conditions...)
-	} else if !a.exact && !(a.isUnnamed() && a.coversRule()) {
+	} else if !a.exact && !namesRule {
 		g.conditions = append(g.conditions, a.relationText())
 	}
 	if c.lacking != "" {
@@ -101,6 +105,12 @@ func (d *difference) usersOf(c *claim) (g userGroup) {
 		g.proviso, g.conditions = " if "+shortConditions(g.conditions, "they "), nil
 	}
 	return g
+}
+
+// canNameRule reports whether the clauses of its rule describe an audience. Those of a removed rule do not if the write also changes what
+// they refer to.
+func (d *difference) canNameRule(a *audience) bool {
+	return a.isUnnamed() && a.coversRule() && !(a.isPast() && d.comparison.referencesChanged(clauseReferences(a.decision.clauses)))
 }
 
 func listsKeys(c evaluator.Clause) bool {
@@ -175,16 +185,20 @@ func (a *audience) relationText() string {
 	if a.relation == noLongerMatches {
 		current = a.partner.clauses
 	}
+	var parts []string
+	for _, c := range current {
+		parts = append(parts, Condition(c, maxNamed))
+	}
+	rule := "rule (" + quote(cmp.Or(strings.Join(parts, " and "), "no conditions")) + ")"
+	if a.relation == matched {
+		return "who matched the removed " + rule
+	}
 	adverb := choose(a.relation == nowMatches, "now", "no longer")
 	if len(current) == 1 && current[0].Operator == evaluator.OpSegment && !current[0].Negate &&
 		slices.EqualFunc(a.partner.clauses, a.decision.clauses, evaluator.Clause.Equal) {
 		return "who are " + adverb + " in segment " + valuesText(current[0])
 	}
-	var parts []string
-	for _, c := range current {
-		parts = append(parts, Condition(c, maxNamed))
-	}
-	return "who " + adverb + " match the rule (" + quote(cmp.Or(strings.Join(parts, " and "), "no conditions")) + ")"
+	return "who " + adverb + " match the " + rule
 }
 
 // exceptionsText returns words such as ", unless `plan` is `pro`", or "".

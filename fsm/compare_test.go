@@ -77,3 +77,14 @@ func TestValidate_ReportsDriftOnlyAfterAnEditOfTheTarget(t *testing.T) {
 	require.Len(t, findings, 1)
 	require.Equal(t, []string{"drift", "b"}, []string{findings[0].Code, findings[0].Key})
 }
+
+func TestCompare_CountsUnchangedItemsUnlessArchived(t *testing.T) {
+	n := newNode(t)
+	for _, scope := range []model.Scope{dev, staging} {
+		n.putFlagsIn(scope, flagServingOn("same", ""), flagServingOn("differs", ""), flagServingOn("archived", `,"archived":true`))
+	}
+	n.putFlags(flagServingOff("differs"))
+	comparison := fsm.Compare(n.envAt(dev), n.envAt(staging))
+	require.Len(t, comparison.Entries, 1)
+	require.Equal(t, 1, comparison.Unchanged)
+}

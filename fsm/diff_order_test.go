@@ -2,6 +2,7 @@ package fsm_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -33,4 +34,31 @@ func TestMerge_ReorderedSplitCountsAsUnchanged(t *testing.T) {
 	n.mustApply(fsm.PutFlag{Scope: dev, Flag: files(false).Flags[0]})
 	require.Len(t, n.devEnv().Adopt(dev, files(true)), 1)
 	require.Empty(t, n.applyFilesAndReportDrift(files(true), false))
+}
+
+func TestDiff_IgnoresOrderButNotContentOfLists(t *testing.T) {
+	segment := func(keys ...string) fsm.Content {
+		return fsm.Content{Segments: []*evaluator.Segment{{Key: "s", Include: keys}}}
+	}
+	flag := func(definition string) fsm.Content {
+		return fsm.Content{Flags: []*evaluator.Flag{decodeFlag(t, definition)}}
+	}
+	button := buttonServing(greenAndRed(10), enabledField)
+	for name, c := range map[string]struct {
+		files    fsm.Content
+		commands int
+	}{
+		"reordered keys":   {segment("bob", "ann"), 0},
+		"replaced key":     {segment("eve", "ann"), 1},
+		"same flag":        {flag(button), 0},
+		"other weights":    {flag(buttonServing(greenAndRed(20), enabledField)), 1},
+		"replaced variant": {flag(strings.Replace(button, `"blue"`, `"navy"`, 1)), 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			n.putFlags(button)
+			n.mustApply(fsm.PutSegment{Scope: dev, Segment: segment("ann", "bob").Segments[0]})
+			require.Len(t, fsm.Diff(dev, n.devEnv(), c.files, false), c.commands)
+		})
+	}
 }

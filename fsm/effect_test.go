@@ -157,3 +157,11 @@ func TestWriteEffect_AffectedListsDependentFlagsUpToTheLimit(t *testing.T) {
 	require.Len(t, flags, 2)
 	require.False(t, complete)
 }
+
+func TestEffectBetween_FindsUnkillBesideKillOfAnotherFlag(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+	before := n.devEnv()
+	n.mustApply(devBatch(fsm.Unkill{Key: "a"}, fsm.Kill{Key: "b"}))
+	assert.Equal(t, []string{"a", "b"}, affectedFlagKeys(fsm.EffectBetween(before, n.devEnv())))
+}

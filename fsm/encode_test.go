@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/proptest"
+	"github.com/hoistflags/hoist/internal/verdict"
 )
 
 func TestEncodeCommand_RoundTrip(t *testing.T) {
@@ -59,6 +61,9 @@ func TestProposal_RoundTrip(t *testing.T) {
 		if rapid.Bool().Draw(rt, "expected") {
 			revision := rapid.Uint64().Draw(rt, "revision")
 			p.ExpectedRevision = &revision
+		}
+		if rapid.Bool().Draw(rt, "baselines") {
+			p.Baselines = map[string]model.Measurement{"errors": {At: p.At, Verdict: model.VerdictSuccessful, Value: "[0.01]"}}
 		}
 		back, err := fsm.DecodeProposal(p.Encode())
 		require.NoError(rt, err)
@@ -192,6 +197,8 @@ func TestDecodeCommand_NamesTheFieldOfAnInvalidDefinition(t *testing.T) {
 
 func TestDecodeProposal_RejectsUnknownAndTruncatedEncodings(t *testing.T) {
 	valid := (&fsm.Proposal{RequestID: "request"}).Encode()
+	withVerdict := (&fsm.Proposal{Verdict: &verdict.Change{}}).Encode()
+	withBaselines := (&fsm.Proposal{Baselines: map[string]model.Measurement{"errors": {Value: "[0]"}}}).Encode()
 	for name, c := range map[string]struct {
 		data []byte
 		want string
@@ -200,6 +207,11 @@ func TestDecodeProposal_RejectsUnknownAndTruncatedEncodings(t *testing.T) {
 		"newer version":  {append([]byte{2}, valid[1:]...), "unknown version"},
 		"unknown field":  {append([]byte{1, 1 << 7}, valid[2:]...), "flag bits"},
 		"truncated":      {valid[:len(valid)-1], "truncated"},
+
+		"malformed verdict":           {bytes.Replace(withVerdict, []byte("{"), []byte("["), 1), "invalid verdict"},
+		"truncated verdict":           {withVerdict[:len(withVerdict)-1], "truncated"},
+		"unknown field of a baseline": {bytes.Replace(withBaselines, []byte(`"value"`), []byte(`"other"`), 1), "invalid baselines"},
+		"truncated baselines":         {withBaselines[:len(withBaselines)-1], "truncated"},
 	} {
 		_, err := fsm.DecodeProposal(c.data)
 		require.ErrorContains(t, err, c.want, name)

@@ -33,3 +33,13 @@ func TestEnvironmentView_PreviewAudienceIsADependency(t *testing.T) {
 	n.transitionRollout(id, model.RolloutActionDismiss)
 	require.Empty(t, dependents())
 }
+
+func TestEnvironmentViewReferences_AreThoseOfItsRevision(t *testing.T) {
+	n := newNode(t)
+	n.mustApply(putSegmentCommand(t, segmentJSON("old")))
+	n.mustApply(putSegmentCommand(t, segmentJSON("new")))
+	n.putFlags(flagServingOffToSegments("f", "old"), flagServingOffToSegments("f", "new"))
+	w := n.devEnv().EffectAt(n.index())
+	require.Equal(t, []string{"segment/old"}, w.Before.References("f"))
+	require.Equal(t, []string{"segment/new"}, w.After.References("f"))
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 func TestExperiment_OnlyDraftCanBeReplacedOrDeleted(t *testing.T) {
@@ -26,6 +27,7 @@ func TestExperiment_OnlyDraftCanBeReplacedOrDeleted(t *testing.T) {
 	n.mustApply(colorExperimentTransition(model.ExperimentStart))
 	require.Empty(t, n.colorExperiment().Places, "it is in no group")
 	require.ErrorContains(t, n.requireRejected(model.KindState, fsm.DeleteExperiment{Scope: dev, Key: "colours"}), "only a draft")
+	require.ErrorContains(t, n.requireRejected(model.KindState, fsm.PutExperiment{Scope: dev, Plan: plan}), "only a draft can be changed")
 	n.requireInvalidField(fsm.TransitionExperiment{Scope: dev, Key: "colours", Move: model.ExperimentShip, Variant: "pink"},
 		"/variant", "red, blue, green")
 }
@@ -131,4 +133,39 @@ func TestExperiment_DoesNotStartUnderSchedule(t *testing.T) {
 	n.advanceScheduleAtMinute(10, "button", id)
 	require.ErrorContains(t, n.requireRejected(model.KindConflict, colorExperimentTransition(model.ExperimentStart)),
 		"schedule "+id+` controls the default of flag "button"; delete it`)
+}
+
+func TestExperiment_StartDoesNotReplaceScheduledLaunch(t *testing.T) {
+	start := devBatch(putFlagCommand(t, buttonServing(`{"variant":"red"}`, enabledField+`"off":"red",`)),
+		colorExperimentTransition(model.ExperimentStart))
+	launched := func(version int) *node {
+		n := nodeOfVersion(t, version)
+		n.putFlags(flagServingRed("button"))
+		n.mustApply(putRateMetricCommand("sales"))
+		n.mustApply(putRateMetricCommand("errors"))
+		n.mustApply(fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()})
+		n.putFlags(buttonServing(`{"variant":"blue"}`, `"off":"red",`))
+		id := n.createSchedule(model.Schedule{Flag: "button", Action: model.ActionEnable, Start: instantAfterMinutes(10)})
+		n.advanceScheduleAtMinute(10, "button", id)
+		return n
+	}
+	require.Contains(t, launched(fsm.StateVersion).requireRejected(model.KindConflict, start).Detail,
+		`a schedule has enabled flag "button", so users do not get the control`)
+	require.True(t, launched(stateversion.OffAsControl-1).mustApply(start).Changed, "older logs replay without this rule")
+}
+
+func TestPutExperiment_RejectsOffAsControlWhileScheduleDisablesFlag(t *testing.T) {
+	n, plan := nodeWithDraftColorExperiment(t), colorExperimentPlan()
+	n.putFlags(buttonServing(`{"variant":"blue"}`, enabledField+`"off":"red",`))
+	id := n.createSchedule(model.Schedule{Flag: "button", Action: model.ActionDisable, Start: instantAfterMinutes(10)})
+	n.advanceScheduleAtMinute(10, "button", id)
+	plan.Key = "another"
+	n.requireInvalidField(fsm.PutExperiment{Scope: dev, Plan: plan}, "/arms/0/variant", "a schedule keeps the flag disabled")
+}
+
+func TestExperiment_StartsInBatchThatCreatesItsFlagAgain(t *testing.T) {
+	n := nodeWithDraftColorExperiment(t)
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "button"})
+	n.mustApply(devBatch(putFlagCommand(t, flagServingRed("button")), colorExperimentTransition(model.ExperimentStart)))
+	require.Equal(t, model.ExperimentRunning, n.colorExperiment().State)
 }

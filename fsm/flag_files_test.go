@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // fileOfFWithDefaultAndRule returns the file content of a flag with the given default, rule and enabled state.
@@ -260,5 +261,18 @@ func TestApplyOfFiles_RepeatedWriteChangesNothing(t *testing.T) {
 		"created and deleted": {putFlagCommand(t, flagServingOn("g", "")), fsm.DeleteFlag{Scope: dev, Key: "g"}},
 	} {
 		require.False(t, n.mustApply(fsm.Batch{Scope: dev, Files: true, Commands: commands}).Changed, name)
+	}
+}
+
+func TestMarkKept_NeedsItsStateVersion(t *testing.T) {
+	for version, want := range map[int]string{stateversion.Undo - 1: "", stateversion.Undo: "default"} {
+		n := nodeOfVersion(t, version)
+		n.applyFilesAndReportDrift(fileOfFWithDefaultAndRule(t, "v1 v1"), false)
+		run := model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "v3", Start: instantAfterMinutes(10), Land: true}
+		n.advanceScheduleAtMinute(10, "f", n.createSchedule(run))
+		merged, outOfBand := n.devEnv().Merge(fileOfFWithDefaultAndRule(t, "v1 v2"), false)
+		commands := n.store.State().MarkKept(fsm.Diff(dev, n.devEnv(), merged, false), merged, outOfBand)
+		require.Len(t, commands, 1)
+		require.Equal(t, want, commands[0].(fsm.PutFlag).Kept, "version %d", version)
 	}
 }

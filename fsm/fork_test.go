@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 )
@@ -139,4 +140,30 @@ func TestScheduledChanges_ListsWrittenAndUsedNodes(t *testing.T) {
 		require.Len(t, list, 1, name)
 		require.Equal(t, [][]string{{"flag/a"}, {"segment/s"}}, [][]string{list[0].Writes, list[0].Uses}, name)
 	}
+}
+
+func TestForkRun_AppliesScheduledRequestAsEarlierStage(t *testing.T) {
+	n := nodeRequiringOneApproval(t)
+	n.mustApply(putPercentageCommand(t, true, 0))
+	first := n.openAndApprove(friday, putPercentageCommand(t, true, 25))
+	second := n.openAndApprove(monday, putPercentageCommand(t, true, 100))
+	f := n.forkOfDev("flag/sale")
+	require.NoError(t, f.Run(changeTransition(dev, first, fsm.ChangeActionApply)))
+	f.Wait(monday)
+	require.NoError(t, f.Run(changeTransition(dev, second, fsm.ChangeActionDue)))
+	require.Equal(t, evaluator.Weight{Variant: "on", Weight: 100_000}, f.View().Flag("sale").Definition.Default.Split.Weights[0])
+}
+
+func TestScheduledChanges_IncludesRestoreOfSegmentThatWriteCancels(t *testing.T) {
+	n := newNode(t)
+	first := n.mustApply(putSegmentCommand(t, `{"key":"s"}`)).Revision
+	n.mustApply(putSegmentCommand(t, `{"key":"s","include":["u"]}`))
+	id := n.openAndApprove(monday, fsm.Restore{Scope: dev, Object: model.ObjectSegment, Key: "s", Revision: first})
+	before := n.devEnv()
+	n.mustApply(changeTransition(dev, id, fsm.ChangeActionCancel))
+	list := n.store.State().ScheduledChanges(fsm.EffectBetween(before, n.devEnv()), nil)
+	require.Len(t, list, 1)
+	require.Equal(t, id, list[0].Before.ID)
+	require.Nil(t, list[0].After)
+	require.Equal(t, []string{"segment/s"}, list[0].Writes)
 }

@@ -217,3 +217,17 @@ func TestFreeze_DoesNotExtendHoldThatHasNotBegun(t *testing.T) {
 	require.Zero(t, n.rollout(id).HoldEnd)
 	require.NotEqual(t, model.EventCatchUp, n.rollout(id).History()[len(n.rollout(id).History())-1].Kind)
 }
+
+func TestFreeze_IsReplacedByAnotherActorAtVersion1(t *testing.T) {
+	n := nodeAtOldestVersion(t)
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident 7"})
+	n.mustApplyAsUser("bob", fsm.Freeze{Scope: dev, Reason: "incident 8"})
+	require.Len(t, n.devEnv().Freezes(), 1)
+	require.Equal(t, "incident 8", n.devEnv().Frozen().Reason)
+}
+
+func TestFreeze_RepetitionChangesNothing(t *testing.T) {
+	n, freeze := newNode(t), fsm.Freeze{Scope: dev, Reason: "incident 7"}
+	require.True(t, n.mustApply(freeze).Changed)
+	require.False(t, n.mustApply(freeze).Changed)
+}

@@ -102,3 +102,10 @@ func TestApproval_SpellingsOfOneUserCountOnce(t *testing.T) {
 	n.mustApplyAsUser("carl", changeTransition(staging, id, fsm.ChangeActionApprove))
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionApply))
 }
+
+func TestKeyCase_RejectsCollisionWithinBatch(t *testing.T) {
+	n := newNode(t)
+	batch := devBatch(putFlagCommand(t, flagServingOn("newFlag", "")), putFlagCommand(t, flagServingOn("newflag", "")))
+	require.ErrorContains(t, n.apply(n.proposalFromAnn(batch)).Err, "case")
+	require.Empty(t, n.devEnv().Flags())
+}

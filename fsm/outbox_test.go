@@ -303,3 +303,17 @@ func TestOutbox_Version2DropsUncountedWhileNoReceiverIsIdle(t *testing.T) {
 	require.Len(t, n.store.State().Receivers(), 64)
 	n.requireSnapshotLoads()
 }
+
+func TestFullHash_CoversDeliveriesOfTarget(t *testing.T) {
+	hashAfterDelivery := func(status int) string {
+		n := newNode(t)
+		n.mustApply(createSlackTargetCommand(dev.Tenant, "chat"))
+		require.NoError(t, n.enqueueKillNotification(false, "default/chat"))
+		seq := n.queuedNotifications("default/chat")[0].Seq
+		n.recordDeliveries(fsm.DeliveryResult{To: "default/chat", Through: seq, Attempt: fsm.Attempt{Seq: seq, Count: 1, Status: status}})
+		return n.store.State().FullHash()
+	}
+	delivered := hashAfterDelivery(200)
+	require.Equal(t, delivered, hashAfterDelivery(200))
+	require.NotEqual(t, delivered, hashAfterDelivery(204))
+}

@@ -102,8 +102,12 @@ func TestAt_DistinguishesDeletedAndRecreatedItem(t *testing.T) {
 	n, put := newNode(t), putSegmentCommand(t, `{"key":"s"}`)
 	created := n.mustApply(put).Revision
 	n.mustApply(fsm.DeleteSegment{Scope: dev, Key: "s"})
-	n.mustApply(put)
 	record, _, whole := n.devEnv().At(model.ObjectSegment, "s", created)
+	require.Equal(t, created, record.Revision)
+	require.False(t, whole)
+
+	n.mustApply(put)
+	record, _, whole = n.devEnv().At(model.ObjectSegment, "s", created)
 	require.Equal(t, created, record.Created)
 	require.False(t, whole)
 	record, _, _ = n.devEnv().At(model.ObjectSegment, "s", created+1)

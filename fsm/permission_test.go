@@ -171,3 +171,19 @@ func TestCan_ErrorNamesEnvironment(t *testing.T) {
 		require.Equal(t, c.want, e.Target, c.verb)
 	}
 }
+
+func TestCan_ErrorNamesSufficientTokens(t *testing.T) {
+	n := newNode(t)
+	client := n.createToken("web", model.Grant{Kind: model.TokenClient, Environments: []string{"dev"}})
+	for verb, want := range map[string]string{
+		fsm.VerbReportUse:       "a server token or an edge token",
+		fsm.VerbExplain:         "a server token, or an admin token with the role viewer",
+		fsm.DeleteFlag{}.Verb(): "an admin token with the role editor",
+	} {
+		t.Run(verb, func(t *testing.T) {
+			var e *model.Error
+			require.ErrorAs(t, fsm.Can(n.store.State(), client, verb, model.Target{Tenant: dev.Tenant, Environment: dev.Environment}), &e)
+			require.Equal(t, "a client token may not do this; use "+want, e.Detail)
+		})
+	}
+}

@@ -69,3 +69,11 @@ func TestAfterCommands_KillLeavesTheHistoryAlone(t *testing.T) {
 	require.True(t, model.Killed(after.Overrides("a")))
 	require.Equal(t, saved, n.saveSnapshot())
 }
+
+func TestAfterChange_ServesPromotedFlag(t *testing.T) {
+	p := annsPromotionOfFlagAToStaging(t)
+	after, err := p.store.State().AfterChange(p.envAt(staging), p.id)
+	require.NoError(t, err)
+	require.Empty(t, fsm.Compare(p.devEnv(), after).Entries)
+	require.NotEmpty(t, fsm.Compare(p.devEnv(), p.envAt(staging)).Entries)
+}

@@ -160,6 +160,10 @@ func TestEmergency_RestoresOnlyPreviousValueOfConfig(t *testing.T) {
 			n.mustApply(config("2", `,"clientVisible":true`))
 			return restore(first)
 		}},
+		"the owner changed": {version: 6, prepare: func(n *node, first uint64) fsm.Command {
+			n.mustApply(config("2", `,"owner":"payments"`))
+			return restore(first)
+		}},
 		"value that a guard reverted": {version: 6, prepare: func(n *node, _ uint64) fsm.Command {
 			return restore(n.failGuard(n.applyWithOneMinuteGuard(config("2", ""))).Revision)
 		}},

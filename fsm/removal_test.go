@@ -77,3 +77,11 @@ func TestRemovals_RecreatedSegmentLosesNothing(t *testing.T) {
 	revision := n.mustApply(putSegmentCommand(t, `{"key":"s"}`)).Revision
 	require.Empty(t, fsm.Removals(before, n.devEnv(), revision))
 }
+
+func TestRemovals_OmitKeysThatEditOfMembersNames(t *testing.T) {
+	n := newNode(t)
+	n.mustApply(putSegmentCommand(t, `{"key":"s","include":["x","y"]}`))
+	before := n.devEnv()
+	revision := n.mustApply(fsm.EditMembers{Scope: dev, Key: "s", Remove: []string{"x"}}).Revision
+	require.Empty(t, fsm.Removals(before, n.devEnv(), revision))
+}

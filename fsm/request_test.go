@@ -281,3 +281,33 @@ func TestRequestTable_StoresReleasedWordingBeforeVersion4(t *testing.T) {
 		require.Equal(t, current, bytes.Contains(n.saveSnapshot(), []byte(e.Detail)), "version %d", version)
 	}
 }
+
+func TestExpectedRevision_OfBatchWithOneCommandIsThatOfItsItem(t *testing.T) {
+	n := newNode(t)
+	revision := n.mustApply(putFlagCommand(t, flagServingOn("a", ""))).Revision
+	n.putFlags(flagServingOn("b", ""))
+	disableA, disableB := fsm.SetEnabled{Key: "a"}, fsm.SetEnabled{Key: "b"}
+	n.requireProposalRejected(model.KindConflict, n.proposalExpectingRevision(revision, devBatch(disableA, disableB)))
+	require.NoError(t, n.apply(n.proposalExpectingRevision(revision, devBatch(disableA))).Err)
+}
+
+func TestCommit_RetryWithoutStagedPartsReturnsOriginalRevision(t *testing.T) {
+	n := newNode(t)
+	commit := n.proposalFromAnn(n.stageParts(fsm.Stage{Commands: []fsm.Command{putFlagCommand(t, flagServingOn("a", ""))}}))
+	first := n.apply(commit)
+	require.NoError(t, first.Err)
+	retry := n.apply(commit)
+	require.NoError(t, retry.Err)
+	require.True(t, retry.Receipt.Replayed)
+	require.Equal(t, first.Receipt.Revision, retry.Receipt.Revision)
+}
+
+func TestExpectedRevision_OfChangeRequestIsThatOfItsLastAction(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	id := n.openChangeAsUser("ann", dev, changeRequestCommand(fsm.SetEnabled{Key: "a"}))
+	opened := n.index()
+	commented := n.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionComment, Comment: "ready"}).Revision
+	cancel := changeTransition(dev, id, fsm.ChangeActionCancel)
+	n.requireProposalRejected(model.KindConflict, n.proposalExpectingRevision(opened, cancel))
+	require.NoError(t, n.apply(n.proposalExpectingRevision(commented, cancel)).Err)
+}

@@ -65,6 +65,7 @@ func TestDeliveryCommands_NeedStateVersionOfTheirFields(t *testing.T) {
 			observed(fsm.GuardObservation{Worsened: []int{0}}), observed(fsm.GuardObservation{Revision: 1}),
 			observed(fsm.GuardObservation{Delivery: model.GuardUnchecked}),
 		},
+		7: {observed(fsm.GuardObservation{Lagging: "edge-1"}), observed(fsm.GuardObservation{Wait: "a freeze"})},
 	} {
 		before, since := nodeOfVersion(t, version-1).store.State(), nodeOfVersion(t, version).store.State()
 		for i, c := range commands {

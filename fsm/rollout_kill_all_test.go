@@ -69,3 +69,13 @@ func TestKill_KeepsUsersOffWhomRolloutTurnedOff(t *testing.T) {
 		require.InDelta(t, 100, n.percentServedOn("a"), 0)
 	})
 }
+
+func TestKillRollouts_KeepsPreviewOfAbortedRolloutThatTurnsUsersOff(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	n.mustApply(putSegmentCommand(t, `{"key":"staff","include":["user-1"]}`))
+	id := n.startRollout(decodePlan(t, `{"name":"p","flag":"a","target":{"variant":"off"},"analysis":"none","strategy":"blueGreen",
+		"blueGreen":{"preview":{"segments":["staff"]},"previewOnAbort":"keep"}}`))
+	n.transitionRollout(id, model.RolloutActionAbort)
+	require.False(t, n.mustApply(fsm.KillRollouts{Scope: dev}).Changed)
+	require.Equal(t, "off", n.variantOfA())
+}

@@ -174,3 +174,23 @@ func TestRoute_SendsAnonymousRequestsToTargetWithTraffic(t *testing.T) {
 		require.Equal(t, want, split.Nobody)
 	}
 }
+
+func TestRouteTargets_NeverRejectGuardRevertThatRestoresSchedule(t *testing.T) {
+	n := nodeWithUncheckedShopRoute(t)
+	n.mustApply(guardTemplateCommand(dev, "standard", globalMetric("errors")))
+	id := n.createSchedule(model.Schedule{Flag: "button", Action: model.ActionValue, Variant: "green", Start: instantAfterMinutes(10)})
+	n.advanceScheduleAtMinute(10, "button", id)
+	n.raiseStateVersion(stateversion.RouteTargets)
+	guard := n.applyWithOneMinuteGuard(devBatch(fsm.DropSchedule{Scope: dev, Flag: "button", ID: id}))
+	require.Equal(t, model.GuardReverted, n.failGuard(guard).Status)
+	require.Equal(t, "green", n.evaluateForUser1("button").Variant)
+}
+
+func TestRouteTargets_IgnoreGuardsThatRestoreNoDefinitionOfTheFlag(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.mustApply(putSegmentCommand(t, `{"key":"button","include":["v"]}`))
+	n.guard(n.applyWithOneMinuteGuard(devBatch(
+		putSegmentCommand(t, `{"key":"button","include":["u"]}`), putFlagCommand(t, flagServingRed("button")),
+		putFlagCommand(t, flagServingOffToSegments("a", "button")))))
+	require.True(t, n.mustApply(putShopRoute("red")).Changed)
+}

@@ -2,6 +2,7 @@ package fsm_test
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -197,4 +198,27 @@ func TestAdvanceSchedule_RecordsLevelAsRun(t *testing.T) {
 	n.advanceScheduleAtMinute(10, "a", "")
 	require.Equal(t, []model.Occurrence{{At: instantAfterMinutes(10), Revision: n.index(), Time: n.now}},
 		n.devEnv().Overrides("a")[0].Progress.Runs)
+}
+
+func TestNextSchedule_OrdersByTimeThenFlagThenOwner(t *testing.T) {
+	n := newNode(t)
+	for _, flag := range []string{"a", "b", "c", "d", "e", "f"} {
+		n.putFlags(strings.Replace(withDefaultOff(flagWithRuleIDs("x y")), `"f"`, strconv.Quote(flag), 1))
+	}
+	want := []struct {
+		minute     int
+		flag, rule string
+	}{{10, "f", ""}, {20, "b", ""}, {20, "c", ""}, {20, "c", "x"}, {20, "c", "y"}, {20, "d", ""}, {30, "e", ""}, {40, "a", ""}}
+	for _, c := range slices.Backward(want) {
+		n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{
+			Flag: c.flag, Rule: c.rule, Variant: "on", Base: "off",
+			Levels: []model.Level{{At: instantAfterMinutes(c.minute), Weight: 100_000}},
+		}})
+	}
+	for _, c := range want {
+		next, ok := n.devEnv().NextSchedule()
+		require.True(t, ok)
+		require.Equal(t, []string{c.flag, c.rule}, []string{next.Flag, next.Schedule.Rule})
+		n.mustApply(fsm.DropSchedule{Scope: dev, Flag: c.flag, Rule: c.rule})
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // launchCommand returns a file-defined schedule of the flag a that has begun, and serves on to all users until a later level.
@@ -229,11 +230,13 @@ func TestKillRollouts_PausesOnlySchedulesThatKeepFlagOff(t *testing.T) {
 }
 
 func TestKill_LeavesEndedScheduleEnded(t *testing.T) {
-	n := nodeOfVersion(t, fsm.StateVersion)
-	id := n.holdSwitch(model.ActionDisable)
-	n.advanceScheduleAtMinute(60, "a", id)
-	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
-	require.Equal(t, "ended", new(n.scheduleOverride(id)).ScheduleStatus())
+	for _, version := range []int{stateversion.UniformHalts - 1, fsm.StateVersion} {
+		n := nodeOfVersion(t, version)
+		id := n.holdSwitch(model.ActionDisable)
+		n.advanceScheduleAtMinute(60, "a", id)
+		n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+		require.Equal(t, "ended", new(n.scheduleOverride(id)).ScheduleStatus(), "version %d", version)
+	}
 }
 
 func TestKill_HaltsNoScheduleOfConfigOrGuardAtVersion5(t *testing.T) {
@@ -262,4 +265,48 @@ func TestResumedSchedule_FindsOnlyTheSuspendedScheduleThatASwitchResumes(t *test
 	require.Equal(t, id, resumed.Schedule.ID)
 	require.Nil(t, n.devEnv().ResumedSchedule(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: id}), "a pause")
 	require.Nil(t, n.devEnv().ResumedSchedule(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: "other", Running: true}))
+}
+
+func TestSuspendedSchedule_IsUnchangedByKillRolloutsAndPause(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	n.putFlags(flagServingOff("a"))
+	n.mustApply(launchCommand(1))
+	n.mustApply(fsm.KillRollouts{Scope: dev})
+	for _, c := range []fsm.Command{fsm.KillRollouts{Scope: dev}, fsm.SwitchSchedule{Scope: dev, Flag: "a"}} {
+		require.False(t, n.mustApply(c).Changed, c.Verb())
+		require.Equal(t, "suspended", n.devEnv().Overrides("a")[0].ScheduleStatus(), c.Verb())
+	}
+}
+
+func TestKillRollouts_SuspendsScheduleOfConfig(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(configCWithTypeAndValue("number", "30", ""))
+	s := model.Schedule{Flag: "c", Action: model.ActionValue, Value: new(evaluator.Number(1)), Start: instantAfterMinutes(10)}
+	n.advanceScheduleAtMinute(10, "c", n.createSchedule(s))
+	n.mustApply(fsm.KillRollouts{Scope: dev})
+	require.Equal(t, evaluator.Number(30), n.evaluateForUser1("c").Value)
+}
+
+func TestKillRollouts_TreatsVariantWithoutValueAsOffIfFlagHasNoOffVariant(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(strings.Replace(flagServingRed("a"), `{"key":"green","value":"g"}`, `{"key":"none"}`, 1))
+	id := n.createSchedule(
+		model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "none", Start: instantAfterMinutes(10), End: instantAfterMinutes(60)})
+	n.advanceScheduleAtMinute(10, "a", id)
+	n.mustApply(fsm.KillRollouts{Scope: dev})
+	require.Equal(t, "paused", new(n.scheduleOverride(id)).ScheduleStatus())
+}
+
+func TestKillRollouts_SuspendsScheduleThatAlsoRaisesAnotherVariantAtVersion6(t *testing.T) {
+	for base, want := range map[string]string{"red": "paused", "blue": "suspended"} {
+		n := nodeOfVersion(t, stateversion.UniformHalts-1)
+		n.putFlags(strings.Replace(flagServingRed("c"), `"default"`, `"off":"green","default"`, 1))
+		id := n.createSchedule(model.Schedule{
+			Flag: "c", Action: model.ActionPercentage, Variant: "green", Base: base, Weight: 50_000,
+			Start: instantAfterMinutes(10), End: instantAfterMinutes(60),
+		})
+		n.advanceScheduleAtMinute(10, "c", id)
+		n.mustApply(fsm.KillRollouts{Scope: dev})
+		require.Equal(t, want, new(n.scheduleOverride(id)).ScheduleStatus(), base)
+	}
 }

@@ -177,3 +177,13 @@ func TestSetEnabled_AuditsEndOfOccurrenceWithItsComment(t *testing.T) {
 	require.Len(t, events, 1)
 	require.Equal(t, []string{"flag.disable", "errors"}, []string{events[0].Verb, events[0].Reason})
 }
+
+func TestGuard_RevertStopsRestoredOccurrenceOfFlagThatWasKilledEarlier(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+	schedule := n.holdSwitch(model.ActionEnable)
+	n.failGuard(n.applyWithOneMinuteGuard(devBatch(fsm.SetEnabled{Key: "a"}, putFlagCommand(t, flagServingOff("b")))))
+	require.Equal(t, "suspended", new(n.scheduleOverride(schedule)).ScheduleStatus())
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
+	require.Equal(t, "off", n.variantOfA())
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 func TestSchedule_PermanentRunIsSkippedIfPolicyRejectsIt(t *testing.T) {
@@ -51,4 +52,23 @@ func TestSchedule_PermanentRunBlocksLaterRequestUnlessItReducesExposure(t *testi
 		"the permanent schedule")
 	reduction := n.openAndApprove(0, fsm.Kill{Key: "a"}, fsm.SetEnabled{Key: "a"})
 	n.mustApply(scheduleChangeInMillisCommand(n, dev, reduction, 3_600_000))
+}
+
+func TestSchedule_PermanentRunIsSkippedUnderSuspendedScheduleFromFile(t *testing.T) {
+	suspended := func(version int) (n *node, id string) {
+		n = nodeOfVersion(t, version)
+		n.putFlags(flagServingOff("a"))
+		n.mustApply(launchCommand(1))
+		n.mustApply(fsm.KillRollouts{Scope: dev})
+		run := model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(10), Land: true}
+		return n, n.createSchedule(run)
+	}
+	n, id := suspended(stateversion.SuspendedSchedules)
+	n.advanceScheduleAtMinute(10, "a", id)
+	require.Equal(t, 1, n.scheduleOverride(id).Progress.Runs[0].Skipped)
+	require.Equal(t, "off", n.variantOfA())
+
+	n, id = suspended(stateversion.SuspendedSchedules - 1)
+	n.now = startMillis + 10*60_000
+	require.Error(t, n.applyAsSystem(fsm.AdvanceSchedule{Scope: dev, Flag: "a", ID: id}), "older logs replay with the run rejected")
 }

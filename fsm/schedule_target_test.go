@@ -118,3 +118,15 @@ func TestTargetEnd_RejectsInvalidSchedules(t *testing.T) {
 	}
 	require.Error(t, nodeAtOldestVersion(t).store.State().CheckSupported(fsm.PutSchedule{Scope: dev, Schedule: new(targetEnd("acme", 10))}))
 }
+
+func TestTargetEnd_OutlastsRevertOfAnotherSchedule(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.putFlags(flagTargeting("on", `"acme"`, "off"))
+	end := n.createSchedule(targetEnd("acme", 30))
+	launch := n.createSchedule(model.Schedule{Flag: "trial", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(10)})
+	n.advanceScheduleAtMinute(10, "trial", launch)
+	guard := n.applyWithOneMinuteGuard(devBatch(fsm.DropSchedule{Scope: dev, Flag: "trial", ID: launch}))
+	require.Equal(t, model.GuardReverted, n.failGuard(guard).Status)
+	require.Len(t, n.devEnv().Scheduled(), 2)
+	require.Equal(t, "waiting", new(n.scheduleOverride(end)).ScheduleStatus())
+}

@@ -110,3 +110,14 @@ func TestApproverScopes_RollbackNeedsAnApproverWhoCoversEveryItem(t *testing.T) 
 		})
 	}
 }
+
+func TestScope_DoesNotLimitComments(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(ownedBy("payments", flagServingOn("f", "")))
+	id := n.openChangeAsUser("ann", dev, changeRequestCommand(fsm.SetEnabled{Key: "f"}))
+	stranger := n.createScopedToken("search", model.RoleAdmin, "owner:search")
+	n.requireDenied(stranger, changeTransition(dev, id, fsm.ChangeActionCancel))
+	n.mustApplyAs(stranger, fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionComment, Comment: "why now?"})
+	events := n.changeRequest(dev, id).Events
+	require.Equal(t, "why now?", events[len(events)-1].Comment)
+}

@@ -232,3 +232,10 @@ func TestTeamApproval_CoversSegmentThatRequestEditsTwice(t *testing.T) {
 	n.mustApplyAs(n.createScopedToken("search", model.RoleApprover, "owner:search"), changeTransition(dev, id, fsm.ChangeActionApprove))
 	n.mustApply(apply)
 }
+
+func TestTeamApproval_ErrorNamesRemedyForFlagWithoutOwner(t *testing.T) {
+	n := teamApprovalNodeWithPaymentsFAndVIP(t, flagServingOffToSegments("rank", "vip"))
+	id := n.openChangeAs(n.createScopedToken("editor", model.RoleEditor, "owner:payments"), dev, changeRequestCommand(addToVIP))
+	require.Contains(t, n.requireRejected(model.KindState, changeTransition(dev, id, fsm.ChangeActionApply)).Detail,
+		"give that flag an owner and ask that team, or ask an approver whose scope matches its key, such as key:rank")
+}

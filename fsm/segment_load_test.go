@@ -87,3 +87,12 @@ func TestSegmentLoad_LastStageCountsTheWholeWrite(t *testing.T) {
 	require.Equal(t, fsm.SegmentLoadNone, loads[0])
 	require.Equal(t, []fsm.SegmentLoad{fsm.SegmentLoadHeavy, fsm.SegmentLoadHeavy}, loads[len(loads)-2:], "the last stage and the commit")
 }
+
+func TestSegmentLoad_PromotionCountsSegmentThatTargetLacks(t *testing.T) {
+	n, segment := newNode(t), &evaluator.Segment{Key: "s"}
+	n.mustApply(fsm.PutSegment{Scope: dev, Segment: segment})
+	validate := n.encode(changeTransition(staging, n.openFullPromotionIntoStaging(), fsm.ChangeActionValidate))
+	require.Equal(t, fsm.SegmentLoadLight, n.store.State().SegmentLoad(validate), "the target lacks the segment")
+	n.mustApply(fsm.PutSegment{Scope: staging, Segment: segment})
+	require.Equal(t, fsm.SegmentLoadNone, n.store.State().SegmentLoad(validate))
+}

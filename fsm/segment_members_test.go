@@ -279,3 +279,11 @@ func TestEditMembers_StoresTheListInFullOnceTheDeltasAreLarger(t *testing.T) {
 	}
 	require.Greater(t, deltaBytes, size-2*len(key[0]), "one more delta would have fitted")
 }
+
+func TestRecordOf_IsNilForSegmentWithoutHistory(t *testing.T) {
+	n := newNode(t)
+	n.mustApply(putSegmentCommand(t, `{"key":"s"}`))
+	event := n.store.State().NewEvents()[0].Audit
+	require.JSONEq(t, `{"key":"s"}`, string(n.store.State().RecordOf(&event)))
+	require.Nil(t, newNode(t).store.State().RecordOf(&event))
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 )
 
 func unlimitedMemory(int64) error { return nil }
@@ -86,4 +87,43 @@ func TestVerifySnapshot_KeepsLittleMemory(t *testing.T) {
 
 	short := errors.New("no memory")
 	require.Same(t, short, fsm.VerifySnapshot(bytes.NewReader(saved), 0, func(int64) error { return short }))
+}
+
+func TestVerifySnapshot_CompilesOnlyDefinitionsThatWereNotLoaded(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOff("f"))
+	saved := bytes.ReplaceAll(n.saveSnapshot(), []byte(`{"variant":"off"}`), []byte(`{"variant":"bad"}`))
+	require.ErrorContains(t, fsm.VerifySnapshot(withChecksum(saved), n.index()-1, unlimitedMemory), `flag "f"`)
+	require.ErrorContains(t, fsm.VerifySnapshot(withChecksum(saved), n.index(), unlimitedMemory), "the records hash to")
+}
+
+func TestVerifySnapshot_AcceptsUncommittedWrites(t *testing.T) {
+	for name, write := range map[string]fsm.Command{
+		"parts":     batchOf601FlagsAndBetaSegment(t),
+		"fragments": fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "s", Include: longKeysInRange(0, 2000)}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			proposals := n.proposalsOf(write)
+			require.Greater(t, len(proposals), 2)
+			for _, p := range proposals[:len(proposals)-1] {
+				require.NoError(t, n.apply(p).Err)
+				require.NoError(t, fsm.VerifySnapshot(bytes.NewReader(n.saveSnapshot()), 0, unlimitedMemory))
+			}
+		})
+	}
+}
+
+func TestVerifySnapshot_ReservesMemoryForTokens(t *testing.T) {
+	n := newNode(t)
+	empty := len(n.saveSnapshot())
+	for i := range 50 {
+		n.createToken(fmt.Sprint("t", i, "x"), model.Grant{Role: model.RoleViewer})
+	}
+	saved, reserved := n.saveSnapshot(), int64(0)
+	require.NoError(t, fsm.VerifySnapshot(bytes.NewReader(saved), 0, func(bytes int64) error {
+		reserved = bytes
+		return nil
+	}))
+	require.Greater(t, reserved, int64(len(saved)-empty)/2)
 }

@@ -55,7 +55,7 @@ func TestOffboardMember_RevokesPersonalTokensInOneEntry(t *testing.T) {
 		"member.offboard member/ann", "member.offboard member/ann@example.com",
 	}, events)
 	require.Error(t, n.signIn(signIn))
-	require.False(t, n.mustApply(offboardCommand("ann")).Changed)
+	require.Empty(t, n.auditVerbsOf(func() { require.False(t, n.mustApply(offboardCommand("ann")).Changed) }))
 }
 
 func TestOffboardMember_RejectsUnknownAndAmbiguousUsers(t *testing.T) {

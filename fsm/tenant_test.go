@@ -151,3 +151,7 @@ func TestMoving_ListsEnvironmentsWithWorkForTheController(t *testing.T) {
 		require.Equal(t, []*fsm.Environment{n.devEnv()}, n.store.State().Moving(), name)
 	}
 }
+
+func TestEnvironments_AreEmptyForUnknownTenant(t *testing.T) {
+	require.Empty(t, newNode(t).store.State().Environments("unknown"))
+}

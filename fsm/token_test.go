@@ -306,3 +306,19 @@ func TestRevokeToken_AuditEventHasReasonAndPreviousHash(t *testing.T) {
 		require.Equal(t, creation.After, revocation.Before)
 	}
 }
+
+func TestRevokeToken_NamesOtherTenantOnlyToCallerWhoMayRevokeThere(t *testing.T) {
+	n := newNode(t)
+	n.mustApply(fsm.CreateTenant{Tenant: "shop"})
+	revoke := fsm.RevokeToken{Tenant: dev.Tenant, ID: n.createToken("other", model.Grant{Tenant: "shop", Role: model.RoleViewer}).Token}
+	for name, c := range map[string]struct {
+		everywhere bool
+		want       string
+	}{
+		"local":  {false, "token not found; `hoist token list` shows those of the tenant"},
+		"global": {true, "it is a token of tenant shop; pass --tenant shop"},
+	} {
+		admin := n.createToken(name, model.Grant{Role: model.RoleAdmin, Everywhere: c.everywhere})
+		require.Equal(t, c.want, n.requireProposalRejected(model.KindNotFound, n.proposalFrom(admin, revoke)).Detail, name)
+	}
+}

@@ -191,7 +191,7 @@ func (w *WriteEffect) changesAssignedResults(kind model.ObjectKind, key string) 
 func (w *WriteEffect) changesBy(same flagComparison, kind model.ObjectKind, key string) bool {
 	before, knownBefore := w.Before.version(kind, key)
 	after, knownAfter := w.After.version(kind, key)
-	if !knownBefore || !knownAfter || before == nil || after == nil {
+	if before == nil || after == nil { // an unknown version is nil too
 		return !knownBefore || !knownAfter || before != after
 	}
 	if kind == model.ObjectSegment {

@@ -236,9 +236,9 @@ func (d scheduleDraft) setPaused(c SwitchSchedule) error {
 	x := t.overrides[at]
 	p := *x.Progress
 	switch {
-	case c.Running == (p.State == ""), !c.Running && p.State == model.ScheduleSuspended: // pausing a suspended schedule is a no-op
+	case c.Running == (p.State == ""): // pausing a suspended schedule is a no-op too
 		return nil
-	case x.ScheduleStatus() == "ended", p.State == "" && x.Done():
+	case p.State == "" && x.Done():
 		return withDetail(&model.Error{Kind: model.KindIllegal, Op: c.Verb(), Target: c.target().String(), Revision: x.Revision},
 			"this schedule has no runs left; create a new one")
 	case !c.Running:

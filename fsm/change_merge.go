@@ -27,10 +27,8 @@ type mergeResult struct {
 // version 7 are not.
 func (c *Change) merges() bool { return c.Footprint != nil && c.Footprint.Merges }
 
-// hasMerged reports whether the request writes an item with changes that are not its own. c may be nil.
-func (c *Change) hasMerged(node string) bool {
-	return c != nil && c.merge != nil && c.merge.nodes[node]
-}
+// hasMerged reports whether the request writes an item with changes that are not its own. m may be nil.
+func (m *mergeResult) hasMerged(node string) bool { return m != nil && m.nodes[node] }
 
 // keepsStrictConflicts reports whether the request conflicts with every write that it has not accepted. A merge can change the effect of a
 // request, and approvals may carry over to that only if the leader compares the effects.

@@ -437,7 +437,7 @@ func (ct *changeTransition) apply() error {
 	} else {
 		ct.change.Status = ChangeApplied
 		if err = ct.draft.before.checkConflicts(ct.draft.state.version, ct.command, ct.change); err == nil {
-			ct.draft.fromFiles = ct.change.Files
+			ct.draft.fromFiles, ct.draft.appliedMerge = ct.change.Files, ct.change.merge
 			if ct.draft.state.version >= stateversion.LaunchApproval {
 				ct.draft.appliedChange = ct.change
 			}

@@ -45,6 +45,7 @@ type draft struct {
 	// The remaining fields concern change requests.
 	approverNames string        // comma-separated approvers, for audit events
 	appliedChange *Change       // the change request whose commands run; nil for a direct write, and before state version 4
+	appliedMerge  *mergeResult  // the merge of appliedChange, which the request itself loses when it is stored
 	changeOrigin  *ChangeOrigin // for the new versions; nil for a direct write, and before state version 5
 	// in the dry run that opens or edits a request, its private copy; Revert stores the dependencies there
 	proposedChange *Change

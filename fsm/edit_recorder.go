@@ -232,7 +232,7 @@ func (r editRecorder) extendHistory(t *itemEdit) []*itemVersion {
 			At:       r.state.now,
 			Actor:    r.proposal.Actor,
 			Verb:     t.verb,
-			Files:    r.fromFiles && !r.appliedChange.hasMerged(t.node),
+			Files:    r.fromFiles && !r.appliedMerge.hasMerged(t.node),
 			Origin:   r.changeOrigin,
 		},
 		origin: r.newOrigin(t),

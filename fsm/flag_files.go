@@ -30,7 +30,7 @@ func (d *draft) trackFileFlag(c Command) {
 // creates are marked on creation.
 func (d *draft) markFileVersions() {
 	for _, t := range d.fileFlags {
-		if t.before == nil || t.before != t.after || d.appliedChange.hasMerged(t.node) {
+		if t.before == nil || t.before != t.after || d.appliedMerge.hasMerged(t.node) {
 			continue
 		}
 		last := len(t.before.versions) - 1

@@ -276,3 +276,18 @@ func TestMarkKept_NeedsItsStateVersion(t *testing.T) {
 		require.Equal(t, want, commands[0].(fsm.PutFlag).Kept, "version %d", version)
 	}
 }
+
+func TestMerge_ReportsEditThatRequestFromFilesWasMergedWith(t *testing.T) {
+	for name, edit := range map[string]string{"the request changes the default": "v1 v3", "the request changes nothing": "v2 v3"} {
+		t.Run(name, func(t *testing.T) {
+			n, _ := nodeWithFFromFiles(t)
+			files := fileOfFWithDefaultAndRule(t, "v2 v1")
+			open := changeRequestCommand(fsm.Diff(dev, n.devEnv(), files, false)...)
+			open.Files = true
+			id := n.openChangeAsUser("ann", dev, open)
+			n.mustApply(fsm.PutFlag{Scope: dev, Flag: fileOfFWithDefaultAndRule(t, edit).Flags[0]})
+			n.mustApply(changeTransition(dev, id, fsm.ChangeActionApply))
+			require.Equal(t, "overwrites flag.put", n.applyFilesAndReportDrift(files, false))
+		})
+	}
+}

@@ -285,7 +285,7 @@ func (ct *changeTransition) tryContent() error {
 // ScheduleBlocker explains why the next run of a flag schedule would be skipped in the current state. It is empty if nothing is in the
 // way, or no run is left.
 func (e *Environment) ScheduleBlocker(x model.Override) string {
-	if x.Schedule == nil || x.Schedule.Declared() || x.Progress.Over || x.Done() {
+	if x.Schedule == nil || x.Schedule.Declared() || x.Done() {
 		return ""
 	}
 	owner, taken := blockingOverride(e.Overrides(x.Flag), x.Schedule)

@@ -190,8 +190,7 @@ func (ct *changeTransition) checkPermanentSchedules(at int64, c *Change) error {
 	for _, node := range c.Footprint.Writes {
 		key, isFlag := flagKey(node)
 		for _, x := range e.Overrides(key) {
-			if !isFlag || x.Schedule == nil || !x.Schedule.Land || x.Progress.State != "" || x.Progress.Over || x.Done() ||
-				x.Schedule.Start > model.Instant(at) {
+			if !isFlag || x.Schedule == nil || !x.Schedule.Land || x.Done() || x.Schedule.Start > model.Instant(at) {
 				continue
 			}
 			if c.Kind == ChangePromotion ||

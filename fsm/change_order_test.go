@@ -209,6 +209,27 @@ func TestScheduledChanges_PromotionDoesNotFollowARequest(t *testing.T) {
 	n.runDueChangeAt(monday, promotion, fsm.ChangeFailed)
 }
 
+func TestScheduleChange_DoesNotTellAPromotionThatAMergedRequestWillFail(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOn("a", ""))
+	first := n.openEdit(friday, editDescriptionCommand(t, "a", "requested"))
+	n.putFlags(flagServingOn("a", `,"owner":"checkout"`))
+	schedule := changeTransition(dev, n.validatedPromotionIntoDev("a", 0), fsm.ChangeActionSchedule)
+	schedule.At = monday
+	require.ErrorContains(t, n.apply(n.proposalFromAnn(schedule)).Err, "changes its effect")
+	n.runDueChangeAt(friday, first, fsm.ChangeApplied)
+}
+
+func TestScheduledChanges_UnarchiveFollowsArchive(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOn("a", ""))
+	archive, unarchive := n.openEdit(friday, fsm.SetArchived{Key: "a", Archived: true}), n.openEdit(monday, fsm.SetArchived{Key: "a"})
+	n.runDueChangeAt(friday, archive, fsm.ChangeApplied)
+	n.runDueChangeAt(monday, unarchive, fsm.ChangeApplied)
+	record, _ := n.devEnv().Flag("a")
+	require.False(t, record.Flag().Archived)
+}
+
 func TestScheduledChanges_FailureBlocksOnlyLaterEditsOfItsFlags(t *testing.T) {
 	n := nodeOfVersion(t, 6)
 	n.mustApply(putSegmentCommand(t, segmentJSON("s")))

@@ -39,8 +39,10 @@ func (s *State) MergeVerdict(e *Environment, c *Change, action TransitionChange)
 	}
 	c = s.withMerge(e, c)
 	v := s.verdictOn(c)
-	if action.Move == ChangeActionSchedule && c.merges() && len(v.Conflicts) == 0 {
-		err := s.trialTransition(e, c, c.Author, 0).checkEarlierChanges(action.At, (*State).withMerge)
+	if action.Move == ChangeActionSchedule && len(v.Conflicts) == 0 {
+		trial := s.trialTransition(e, c, c.Author, 0)
+		trial.setScheduled(action.At) // which gives a promotion its footprint
+		err := trial.checkEarlierChanges(action.At, (*State).withMerge)
 		if later, ok := errors.AsType[*model.Error](err); ok {
 			v.LaterConflict = truncateText(later.Detail, maxVerdictErrorBytes)
 		}
@@ -152,12 +154,13 @@ func (e *Environment) lastWriteOf(node string) (revision uint64) {
 	return revision
 }
 
-// checkLaterConflict is checkEarlierChanges for the action "schedule". For a request that merges, the leader has run that check.
+// checkLaterConflict is checkEarlierChanges for the action "schedule". If the entry has a verdict, the leader has run that check.
 func (ct *changeTransition) checkLaterConflict(at int64) error {
-	if !ct.change.merges() {
+	v := ct.draft.proposal.Verdict
+	if v == nil && !ct.change.merges() {
 		return ct.checkEarlierChanges(at, withoutMerge)
 	}
-	if v := ct.draft.proposal.Verdict; v != nil && v.LaterConflict != "" {
+	if v != nil && v.LaterConflict != "" {
 		return ct.newError(model.KindConflict, "%s", v.LaterConflict)
 	}
 	return nil

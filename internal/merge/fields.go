@@ -26,7 +26,8 @@ func fieldParts(record []byte) parts {
 	all := parts{}
 	for name, value := range jsonFields(record) {
 		if name != "annotations" && name != "metadata" {
-			all[name] = part{value: string(value), label: "the field " + name, isStep: name == PathEnabled || name == PathValue}
+			isStep := name == PathEnabled || name == PathArchived || name == PathValue
+			all[name] = part{value: string(value), label: "the field " + name, isStep: isStep}
 			continue
 		}
 		for key, entry := range jsonFields(value) {

@@ -200,7 +200,7 @@ func mergeFlag(f *evaluator.Flag, it *item, force bool) (*evaluator.Flag, []OutO
 		return f, out
 	}
 	for _, v := range slices.Backward(it.versions[max(lastApplied+1, 0):]) {
-		if !v.isAutomatic() {
+		if !v.isAutomatic() && !v.isMergedFromFiles() {
 			return f, append(out, OutOfBandWrite{Flag: f.Key, Version: v.Version})
 		}
 	}

@@ -67,6 +67,15 @@ func TestMerge_KeepsAutomaticWrites(t *testing.T) {
 			n.mustApplyAsUser("ann", changeTransition(dev, id, fsm.ChangeActionApply))
 		}
 	}
+	mergedChange := func(said string, meanwhile func(*node)) func(*node) {
+		return func(n *node) {
+			id := n.openChangeAsUser("ann", dev, fsm.OpenChange{
+				Scope: dev, Title: "t", Files: true, Commands: fsm.Diff(dev, n.devEnv(), fileOfFWithDefaultAndRule(t, said), false),
+			})
+			meanwhile(n)
+			n.mustApplyAsUser("ann", changeTransition(dev, id, fsm.ChangeActionApply))
+		}
+	}
 	for name, c := range map[string]struct {
 		since []func(*node) // writes after the files set both the default and the rule to v1
 		files string
@@ -135,6 +144,13 @@ func TestMerge_KeepsAutomaticWrites(t *testing.T) {
 			false,
 			"v3 v1",
 			"kept default",
+		},
+		"and after a change of files was merged with it": {
+			[]func(*node){mergedChange("v1 v3", complete("", "v2"))}, "v1 v2", false, "v2 v2", "kept default",
+		},
+		"and after a change of files was merged with an edit": {
+			[]func(*node){mergedChange("v2 v1", edit("v1 v3")), (*node).reloadFromSnapshot, complete("", "v3")},
+			"v2 v3", false, "v3 v3", "kept default",
 		},
 		"an edit is overwritten": {[]func(*node){edit("v1 v3")}, "v1 v1", false, "v1 v1", "overwrites flag.put"},
 		"also on an edited flag": {
@@ -285,8 +301,11 @@ func TestMerge_ReportsEditThatRequestFromFilesWasMergedWith(t *testing.T) {
 			open := changeRequestCommand(fsm.Diff(dev, n.devEnv(), files, false)...)
 			open.Files = true
 			id := n.openChangeAsUser("ann", dev, open)
-			n.mustApply(fsm.PutFlag{Scope: dev, Flag: fileOfFWithDefaultAndRule(t, edit).Flags[0]})
+			edited := n.mustApply(fsm.PutFlag{Scope: dev, Flag: fileOfFWithDefaultAndRule(t, edit).Flags[0]})
 			n.mustApply(changeTransition(dev, id, fsm.ChangeActionApply))
+			_, overwritten := n.devEnv().Merge(files, false)
+			require.Len(t, overwritten, 1)
+			require.Equal(t, edited.Revision, overwritten[0].Revision, "the warning names the edit, not the request")
 			require.Equal(t, "overwrites flag.put", n.applyFilesAndReportDrift(files, false))
 		})
 	}

@@ -50,7 +50,7 @@ func (v *itemVersion) matchesFiles() bool {
 
 // newOrigin returns the origin to store with the item edit's new version, or nil if it follows from the history.
 func (d *draft) newOrigin(t *itemEdit) *definitionOrigin {
-	o := cmp.Or(t.restoredOrigin(), t.keptOrigin(d.state.index))
+	o := cmp.Or(t.restoredOrigin(), t.keptOrigin(d.state.index, d.fromFiles && d.appliedMerge.hasMerged(t.node)))
 	if d.state.version < stateversion.Undo {
 		return o
 	}
@@ -66,22 +66,27 @@ func (d *draft) newOrigin(t *itemEdit) *definitionOrigin {
 	return o
 }
 
-// keptOrigin returns the origin of a flag that an apply has changed while it kept automatic writes, or nil. The files had the new
-// definition with the previously applied values in the kept parts.
-func (ie *itemEdit) keptOrigin(revision uint64) *definitionOrigin {
-	if len(ie.keptWrites) == 0 || ie.before == nil || ie.after == nil {
+// isMergedFromFiles reports whether a change request from flag files wrote the version of a flag, together with other writes.
+func (v *itemVersion) isMergedFromFiles() bool {
+	return !v.Files && v.origin != nil && v.origin.revision == v.Revision && v.origin.appliedDefinition != nil
+}
+
+// keptOrigin returns the origin of a flag that an apply has changed while it kept automatic writes, or was merged with later writes. It
+// returns nil otherwise. The files had the new definition with the previously applied values in the kept parts.
+func (ie *itemEdit) keptOrigin(revision uint64, isMerged bool) *definitionOrigin {
+	if len(ie.keptWrites) == 0 && !isMerged || ie.kind != model.ObjectFlag || ie.before == nil || ie.after == nil {
 		return nil
 	}
 	old, previousFlag, files := originOf(ie.kind, ie.before.versions), ie.before.Flag(), ie.flagDefinition()
 	o := &definitionOrigin{revision: revision}
 	for _, w := range old.automaticWrites {
-		if slices.Contains(ie.keptWrites, w.rolloutTarget) &&
+		if (isMerged || slices.Contains(ie.keptWrites, w.rolloutTarget)) &&
 			rolloutTargetText(previousFlag, w.rolloutTarget) == rolloutTargetText(files, w.rolloutTarget) {
 			files, o.automaticWrites =
 				withTargetServe(files, mustDecode(evaluator.FlagOf(old.appliedDefinition)), w.rolloutTarget), append(o.automaticWrites, w)
 		}
 	}
-	if len(o.automaticWrites) == 0 {
+	if len(o.automaticWrites) == 0 && !isMerged {
 		return nil
 	}
 	o.appliedDefinition = files.Canonical()

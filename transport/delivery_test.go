@@ -104,7 +104,10 @@ func (f *fleet) stopAtCleanup(stop func()) func() {
 }
 
 func (f *fleet) startServerOnNode(name string, n *apitest.Node, dataDir string) (stop func()) {
-	server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true, Peers: fleetMember{f, name}, DataDir: dataDir})
+	server, err := transport.NewCore(transport.Config{
+		Store: n.Store, Node: n, NoAuth: true, Peers: fleetMember{f, name}, DataDir: dataDir,
+		StreamAge: 24 * time.Hour, // a client lags while it reconnects, so no stream may end at a random time
+	})
 	require.NoError(f.t, err)
 	f.servers[name] = server
 	return f.stopAtCleanup(f.network.serveAs(f.t, name, server))

@@ -143,7 +143,10 @@ func (*writer) scheduleWarnings(_ context.Context, w *checkedWrite) (warnings pr
 func manifestScheduleWarnings(env *fsm.Environment, files fsm.Content) (warnings []*hoistv1.ManifestWarning) {
 	for _, f := range files.Flags {
 		for _, warning := range hidingScheduleWarnings(f, env.Overrides(f.Key), false) {
-			warning.Code = "" // the kind takes the place of the label
+			warning.Code = ""          // the kind takes the place of the label
+			if warning.Command != "" { // a client cannot add the environment to a command within a message
+				warning.Command += " -e " + env.Key()
+			}
 			warnings = append(warnings, &hoistv1.ManifestWarning{Flag: f.Key, Kind: "scheduled", Message: warning.Error()})
 		}
 	}

@@ -182,7 +182,7 @@ func TestScheduleWarnings_ForFlagFiles(t *testing.T) {
 	require.Empty(t, diff(), "the files declare the schedule")
 	id := runScheduleNow(f, operations.ScheduleRequest{Action: "SET_VALUE", Rule: "staff", Value: new(evaluator.String("on"))})
 	require.Equal(t, []string{"rule staff of flag checkout serves on instead of off, because of schedule " + id +
-		"; to end that: hoist flag schedule delete " + id}, diff())
+		"; to end that: hoist flag schedule delete " + id + " -e dev"}, diff())
 	flag.Tags = nil
 	require.Empty(t, scheduledWarnings(f)(apply(nil)), "the response has warnings of its own")
 	flag.Archived = true

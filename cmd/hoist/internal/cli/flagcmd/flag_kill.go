@@ -75,7 +75,7 @@ func flagUnkillCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "unkill KEY...",
 		Short:   "End a kill: evaluate the flag's rules again",
-		Long:    "Undo the kill of flags, so that their rules are evaluated again. Several keys, --tag and --all are one atomic write, and one change request if approval is required.",
+		Long:    "End the kill of flags, so that their rules are evaluated again. Several keys, --tag and --all are one atomic write, and one change request if approval is required.",
 		Example: "  hoist flag unkill new-checkout\n  hoist flag unkill --all -e production --change \"incident 7 is over\"",
 	}
 	c, w := killSwitchCommand(a, c, fsm.Unkill{},

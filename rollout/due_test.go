@@ -191,16 +191,16 @@ type deposedLeader struct {
 	rejected atomic.Int32
 }
 
-func (c *deposedLeader) Leading() (uint64, bool) {
-	if c.rejected.Load() == 0 {
-		return c.world.Leading()
+func (l *deposedLeader) Leading() (uint64, bool) {
+	if l.rejected.Load() == 0 {
+		return l.world.Leading()
 	}
-	return c.leading(c.world)
+	return l.leading(l.world)
 }
 
-func (c *deposedLeader) Propose(_ context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
+func (l *deposedLeader) Propose(_ context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
 	if p.ControllerTerm == 1 {
-		c.rejected.Add(1)
+		l.rejected.Add(1)
 	}
 	return fsm.Receipt{}, &model.Error{Kind: model.KindNoQuorum}
 }

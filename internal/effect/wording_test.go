@@ -107,10 +107,14 @@ func TestDescribe_NamesRuleThatUsersLeave(t *testing.T) {
 func TestDescribe_NamesOnlyUsersWhoCanExist(t *testing.T) {
 	t.Parallel()
 	checkSentences(t,
-		newCase("the members of an edited segment in a removed rule are the former ones",
+		newCase(
+			"the members of an edited segment in a removed rule are the former ones",
 			"Users in segment `beta` get `blue`. Users who matched the removed rule (`the user is in segment beta and age is at least 18`) "+
 				"get `off` instead of `on`, unless in segment `beta`.",
-			putBeta("", isPro), putFMatching(inBeta, isAdult), batchOf(putBeta("", isTeam), putF("off", ruleJSON("s", "blue", inBeta)))),
+			putBeta("", isPro),
+			putFMatching(inBeta, isAdult),
+			batchOf(putBeta("", isTeam), putF("off", ruleJSON("s", "blue", inBeta))),
+		),
 		newCase("listed users have a targeting key",
 			"Users whose `age` is at least `18` get `blue` instead of `on`, unless `targetingKey` is `u0`, `u1`, `u2`, `u3` or 2 more.",
 			putF("on"), putF("on", ruleJSON("r", "on=100 off=0", keysJSON("u0 u1 u2 u3 v0 v1")), ruleJSON("s", "blue", isAdult))),

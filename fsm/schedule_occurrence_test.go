@@ -59,6 +59,17 @@ func TestSetEnabled_EndsOpposingOccurrence(t *testing.T) {
 	}
 }
 
+func TestSetEnabled_KeepsOccurrenceThatServesAVariant(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOff("a"))
+	id := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(5)})
+	n.advanceScheduleAtMinute(5, "a", id)
+	n.holdSwitch(model.ActionDisable)
+	require.Equal(t, "off", n.variantOfA())
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: true})
+	require.Equal(t, "on", n.variantOfA())
+}
+
 func TestSetEnabled_KeepsOccurrenceAtVersion5(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.raiseStateVersion(model.VersionExplicitSwitch - 1)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"runtime"
 	"sync"
 	"syscall"
@@ -31,6 +32,9 @@ var (
 // Addresses returns unused loopback addresses. Successive calls return different addresses, even if earlier ones are not bound yet, and
 // so do calls in other processes.
 func Addresses(n int) ([]string, error) {
+	if err := finishUnlockedFork(); err != nil {
+		return nil, fmt.Errorf("cannot prepare to probe ports: %w", err)
+	}
 	mu.Lock()
 	defer mu.Unlock()
 	var addresses []string
@@ -53,6 +57,16 @@ func Addresses(n int) ([]string, error) {
 		}
 	}
 	return nil, fmt.Errorf("cannot find %d free ports between %d and %d: %w", n, first, first+count-1, failed)
+}
+
+// finishUnlockedFork completes the only fork that ignores syscall.ForkLock, which checkFree relies on. On Linux, package os tests for pidfd
+// support with a short-lived child when it first starts or finds a process.
+func finishUnlockedFork() error {
+	self, err := os.FindProcess(os.Getpid())
+	if err != nil {
+		return err
+	}
+	return self.Release()
 }
 
 // checkFree checks that an address is free for both TCP and UDP, because gossip uses both.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
+	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,7 +15,7 @@ import (
 
 func TestAddresses_AreUnique(t *testing.T) {
 	seen := map[string]bool{}
-	for range 1000 {
+	for range 40 { // several blocks, which no other process can use until this one exits
 		addresses, err := freeport.Addresses(3)
 		require.NoError(t, err)
 		for _, a := range addresses {
@@ -32,6 +34,32 @@ func TestAddresses_CanBeBound(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, l.Close())
 	}
+}
+
+// Go prepares the first child of a process differently from later ones, so each attempt needs a new process.
+func TestAddresses_CanBeBoundWhileFirstChildStarts(t *testing.T) {
+	const inNewProcess = "HOIST_FREEPORT_NEW_PROCESS"
+	if os.Getenv(inNewProcess) == "" {
+		for range 40 {
+			attempt := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+			attempt.Env = append(os.Environ(), inNewProcess+"=1", "GORACE=atexit_sleep_ms=0")
+			out, err := attempt.CombinedOutput()
+			require.NoError(t, err, "%s", out)
+		}
+		return
+	}
+	child := make(chan error, 1)
+	for i := range 100 {
+		addresses, err := freeport.Addresses(1)
+		require.NoError(t, err)
+		l, err := net.Listen("tcp", addresses[0])
+		require.NoError(t, err)
+		require.NoError(t, l.Close())
+		if i == 0 {
+			go func() { child <- exec.Command(os.Args[0], "-test.list=^$").Run() }()
+		}
+	}
+	require.NoError(t, <-child)
 }
 
 func TestAddresses_ReserveTheirBlock(t *testing.T) {

@@ -124,8 +124,10 @@ func (l *changeList) AppliedAt(revision uint64) *ChangeOrigin {
 
 // writeChangeOrigin writes the number of an origin within the snapshot, or 0 for nil. The origin itself follows its first use.
 func (w *snapshotWriter) writeChangeOrigin(o *ChangeOrigin) {
+	if w.version < stateversion.ChangeOrigins {
+		return
+	}
 	switch {
-	case w.version < stateversion.ChangeOrigins:
 	case o == nil:
 		w.writeNumbers(0)
 	case w.changeOrigins[o.digest] > 0:

@@ -12,12 +12,13 @@ import (
 
 // endWithoutVerdict ends a running guard that has its result.
 func (d guardDraft) endWithoutVerdict(c EndGuard, old *storedGuard) error {
-	switch {
-	case !d.env.GuardCanEnd(c.ID, d.state.now):
+	if !d.env.GuardCanEnd(c.ID, d.state.now) {
 		return noResultError(c, old)
-	case old.StartVersion < stateversion.Undo: // such a guard does not detect an undo
-	case d.env.isUndone(old):
-		return d.storeResult(c, old, undoneGuard(old))
+	}
+	if old.StartVersion >= stateversion.Undo {
+		if d.env.isUndone(old) {
+			return d.storeResult(c, old, undoneGuard(old))
+		}
 	}
 	return d.storeResult(c, old, d.env.concludeGuard(old))
 }

@@ -41,10 +41,10 @@ func (Revert) minStateVersion() int                    { return stateversion.His
 
 func (revert Revert) apply(d *draft) error {
 	conflict := &model.Error{Kind: model.KindConflict, Op: revert.Verb(), Target: revert.target().String(), Revision: d.before.revision}
-	switch {
-	case d.state.version < stateversion.Dependencies: // its requests store no dependencies
-	case d.proposedChange != nil:
-		d.proposedChange.Dependencies = d.before.dependenciesOf(d.edits)
+	if d.state.version >= stateversion.Dependencies {
+		if d.proposedChange != nil {
+			d.proposedChange.Dependencies = d.before.dependenciesOf(d.edits)
+		}
 	}
 	if request := d.appliedChange; request != nil && request.Dependencies != nil { // its conflict check covers the items that it writes
 		if changed := d.before.dependenciesOf(d.edits).changedSince(request.Dependencies); changed != (messageText{}) {

@@ -57,10 +57,10 @@ func (d rolloutDraft) start(c StartRollout) error {
 	}
 	r := model.NewRollout(c.Plan, rolloutTarget, stable)
 	r.Compares(compared)
-	switch {
-	case d.state.version < stateversion.Totals: // its rollouts store no start version
-	case len(compared) > 0:
-		r.StartVersion = d.state.version
+	if d.state.version >= stateversion.Totals {
+		if len(compared) > 0 {
+			r.StartVersion = d.state.version
+		}
 	}
 	r.ID, r.By, r.Created, r.CreatedAt = model.RolloutID(c.Plan.Name, d.state.index), d.requester(), d.state.index, d.state.now
 	r.ApprovedBy = d.approvedBy(c, 0)

@@ -334,9 +334,10 @@ func (dec *decider) describeMissingData(silent []string) (why string, starting b
 			}
 		}
 	}
-	switch {
-	case dec.gates.Version < stateversion.StartGrace:
-	case starting:
+	if dec.gates.Version < stateversion.StartGrace {
+		return why + details, false
+	}
+	if starting {
 		return why, true
 	}
 	return why + details, false

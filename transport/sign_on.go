@@ -113,11 +113,11 @@ func (s *Server) signInOperator(r *http.Request, all *service.Services, user *si
 		grant.Groups = kept
 	}
 	scoped := s.cfg.SignOn.ScopedRoles(user)
-	switch {
-	case s.cfg.Store.State().ClusterVersion() >= stateversion.Scopes:
-	case len(scoped) > 0:
-		s.logger.Warn("roles with a scope count as viewer for now; run hoist cluster finalize, then have the user sign in again",
-			"user", user.User)
+	if s.cfg.Store.State().ClusterVersion() < stateversion.Scopes {
+		if len(scoped) > 0 {
+			s.logger.Warn("roles with a scope count as viewer for now; run hoist cluster finalize, then have the user sign in again",
+				"user", user.User)
+		}
 		scoped = nil
 	}
 	made, err := all.Sessions().SignIn(r.Context(), fsm.SignIn{

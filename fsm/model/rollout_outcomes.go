@@ -64,13 +64,14 @@ func (c *Comparison) RoundOf(until int64) int {
 	return -1
 }
 
+// keepsEarlierRounds reports whether the counts of a finished round are stored as a stratum.
+func (c *Comparison) keepsEarlierRounds() bool { return c.StartVersion >= stateversion.Totals }
+
 // Before returns a metric as it is before a block is added. If the block begins a round, Arms starts from zero.
 func (c *Comparison) Before(metric int, block *OutcomeBlock) MetricOutcomes {
 	m := c.Compared[metric]
 	if c.RoundOf(m.Until) != c.RoundOf(block.Until) {
-		switch {
-		case c.StartVersion < stateversion.Totals: // it keeps only the current round
-		case m.Seq > 0:
+		if m.Seq > 0 && c.keepsEarlierRounds() {
 			m.Strata = append(slices.Clip(m.Strata), m.Arms)
 		}
 		m.Arms = make([]OutcomeCount, len(m.Arms))

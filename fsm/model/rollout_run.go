@@ -362,10 +362,10 @@ func (r *Rollout) addMeasurements(list []MetricMeasured, now int64, version int)
 		}
 		x.Measurement.At = now // time of the log entry, which is the same on every server
 		m.Add(x.Measurement)
-		switch {
-		case version < stateversion.Waits: // it does not count errors
-		case x.Measurement.Verdict == VerdictError:
-			m.ErrorsSinceRaise++
+		if version >= stateversion.Waits {
+			if x.Measurement.Verdict == VerdictError {
+				m.ErrorsSinceRaise++
+			}
 		}
 		run := &r.Runs[at]
 		taken = append(taken, MeasuredRecord{

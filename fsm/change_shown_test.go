@@ -234,3 +234,17 @@ func TestEffectInputs_CoverTheDependenciesOfAPromotion(t *testing.T) {
 	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "b"})
 	require.NotEqual(t, before, n.store.State().EffectInputs(n.devEnv(), promotion))
 }
+
+// The references of archived flags are not validated, so they can form a cycle.
+func TestEffectInputs_FollowCycleOfArchivedFlags(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	archived := func(flag string) string { return `{"archived":true,` + flag[1:] }
+	n.putFlags(archived(flagWithPrerequisites("f", "a", "g")), archived(flagWithPrerequisites("g", "f")))
+	id := n.openEdit(0, fsm.SetEnabled{Key: "a"})
+	inputs := func() string { return n.store.State().EffectInputs(n.devEnv(), n.changeRequest(dev, id)) }
+	before := inputs()
+	n.putFlags(flagServingOff("b"))
+	require.Equal(t, before, inputs(), "an unrelated flag")
+	n.putFlags(flagWithPrerequisites("g", "a"))
+	require.NotEqual(t, before, inputs(), "a flag of the cycle is in use again")
+}

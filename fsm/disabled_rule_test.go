@@ -162,3 +162,11 @@ func TestDisabledRule_PreventsRevertThatRestoresItsSchedule(t *testing.T) {
 	require.Contains(t, n.failGuard(id).Conflict, `rule "staff" is disabled`)
 	require.Empty(t, n.devEnv().Overrides("f"))
 }
+
+func TestDisabledRule_CannotBeControlledInBatchThatCreatesItsFlag(t *testing.T) {
+	n, schedule := newNode(t), scheduleHalfOffAt10mAllAt20m("f")
+	schedule.Rule, schedule.Variant, schedule.Base = "staff", "on", "off"
+	batch := devBatch(putFlagCommand(t, flagFWithStaffRule()), fsm.PutSchedule{Scope: dev, Schedule: schedule},
+		putFlagCommand(t, withFirstRuleDisabled(flagFWithStaffRule())))
+	require.Contains(t, n.requireRejected(model.KindConflict, batch).Detail, `controls rule "staff", so the rule cannot be disabled`)
+}

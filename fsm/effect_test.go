@@ -1,6 +1,7 @@
 package fsm_test
 
 import (
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -164,4 +165,16 @@ func TestEffectBetween_FindsUnkillBesideKillOfAnotherFlag(t *testing.T) {
 	before := n.devEnv()
 	n.mustApply(devBatch(fsm.Unkill{Key: "a"}, fsm.Kill{Key: "b"}))
 	assert.Equal(t, []string{"a", "b"}, affectedFlagKeys(fsm.EffectBetween(before, n.devEnv())))
+}
+
+func TestWriteEffect_ReportsDeletionAsChangeIfDeletedVersionIsEvicted(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	deletion := n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "a"}).Revision
+	for i := range 19 {
+		n.mustApply(editDescriptionCommand(t, "a", strconv.Itoa(i)))
+	}
+	w := n.devEnv().EffectAt(deletion)
+	require.Equal(t, fsm.FlagState{Unknown: true}, w.Before.Flag("a"))
+	require.Equal(t, fsm.FlagState{}, w.After.Flag("a"))
+	assert.True(t, w.Changes(model.ObjectFlag, "a"))
 }

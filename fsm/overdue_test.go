@@ -93,3 +93,15 @@ func TestDueChange_SkipsOverdueEnableOfFlagThatItDisables(t *testing.T) {
 		require.Equal(t, skipped == 1, n.variantOfA() == "off", "version %d", version)
 	}
 }
+
+func TestDueChange_KeepsOverdueRequestForTheSameSegment(t *testing.T) {
+	n := nodeRequiringOneApproval(t)
+	n.mustApply(putSegmentCommand(t, `{"key":"beta"}`))
+	overdue := n.openAndApprove(friday, fsm.EditMembers{Key: "beta", Add: []string{"ann"}})
+	later := n.openAndApprove(monday, fsm.EditMembers{Key: "beta", Add: []string{"bob"}})
+	n.runDueChangeAt(monday, later, fsm.ChangeApplied)
+	require.Equal(t, fsm.ChangeScheduled, n.changeRequest(dev, overdue).Status)
+	n.runDueChangeAt(monday+1000, overdue, fsm.ChangeApplied)
+	record, _ := n.devEnv().Segment("beta")
+	require.ElementsMatch(t, []string{"ann", "bob"}, record.Segment().Include)
+}

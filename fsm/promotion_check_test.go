@@ -269,3 +269,28 @@ func TestValidatePromotion_NewContentCountsTowardsTheLimitOfEditors(t *testing.T
 	}
 	require.ErrorContains(t, revalidate(100), "already has 100 editors")
 }
+
+// The leader tries the promotion after the earlier requests for its flags, before the state machine checks its status.
+func TestSchedulePromotion_NeedsAPassedValidation(t *testing.T) {
+	for status, prepare := range map[fsm.ChangeStatus]func(n *node, id string){
+		fsm.ChangeDraft: func(*node, string) {},
+		fsm.ChangeInvalid: func(n *node, id string) {
+			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{}}})
+			n.mustApply(changeTransition(dev, id, fsm.ChangeActionValidate))
+			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
+		},
+	} {
+		t.Run(string(status), func(t *testing.T) {
+			n := nodeOfVersion(t, fsm.StateVersion)
+			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
+			n.putFlagsIn(staging, flagServingOff("a"))
+			n.openEdit(friday, fsm.SetEnabled{Key: "a", Enabled: true}, editDescriptionCommand(t, "b", "new"))
+			id := n.openChangeAsUser("ann", dev, promotionCommand(staging, dev, fsm.PromotionSelective, "a"))
+			prepare(n, id)
+
+			schedule := scheduleChangeInMillisCommand(n, dev, id, monday-n.now)
+			require.Equal(t, "the promotion is "+string(status)+", so schedule is not possible; possible now: validate, cancel",
+				n.requireRejected(model.KindState, schedule).Detail)
+		})
+	}
+}

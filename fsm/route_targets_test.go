@@ -194,3 +194,16 @@ func TestRouteTargets_IgnoreGuardsThatRestoreNoDefinitionOfTheFlag(t *testing.T)
 		putFlagCommand(t, flagServingOffToSegments("a", "button")))))
 	require.True(t, n.mustApply(putShopRoute("red")).Changed)
 }
+
+// Only an edit of the route must keep the targets that a guard's revert needs.
+func TestRouteTargets_AllowUnkillWhileGuardCouldRestoreVariantWithoutTarget(t *testing.T) {
+	n := nodeWithUncheckedShopRoute(t)
+	n.mustApply(guardTemplateCommand(dev, "standard", globalMetric("errors")))
+	n.putFlags(buttonServing(servesGreen, enabledField))
+	n.raiseStateVersion(stateversion.RouteTargets)
+	id := n.applyWithOneMinuteGuard(putFlagCommand(t, flagServingRed("button")))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "button"})
+	require.Equal(t, model.GuardRunning, n.guardStatus(id))
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "button"})
+	require.Equal(t, "red", n.evaluateForUser1("button").Variant)
+}

@@ -310,3 +310,39 @@ func TestKillRollouts_SuspendsScheduleThatAlsoRaisesAnotherVariantAtVersion6(t *
 		require.Equal(t, want, new(n.scheduleOverride(id)).ScheduleStatus(), base)
 	}
 }
+
+func TestKill_InBatchThatRemovesRuleOfActiveSchedule(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagFWithStaffRule())
+	id := n.createSchedule(
+		model.Schedule{Flag: "f", Rule: "staff", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(10)})
+	n.advanceScheduleAtMinute(10, "f", id)
+	removeRule, kill := putFlagCommand(t, flagServingOff("f")), fsm.Kill{Scope: dev, Key: "f"}
+	require.Equal(t, `the flag has no rule "staff" for its schedule; change the schedule in the same write, or drop it first`,
+		n.requireRejected(model.KindConflict, devBatch(removeRule, kill)).Detail)
+
+	n.mustApply(devBatch(removeRule, kill, fsm.DropSchedule{Scope: dev, Flag: "f", ID: id}))
+	n.requireKillServesFalse()
+	require.Empty(t, n.devEnv().Scheduled())
+}
+
+// The guarded write replaces a schedule that keeps users off with one that has not begun, which KillRollouts then suspends.
+func TestGuard_RevertAfterKillRolloutsKeepsUsersOffSinceVersion7(t *testing.T) {
+	for name, c := range map[string]struct {
+		version         int
+		status, variant string
+	}{
+		"version 6": {6, "suspended", "on"},
+		"version 7": {7, "paused", "off"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := guardNodeOfVersion(t, c.version)
+			n.mustApply(retirementCommand(50_000))
+			id := n.applyWithOneMinuteGuard(devBatch(scheduleOffAtCommand("a", n.now+10_000)))
+			n.mustApply(fsm.KillRollouts{Scope: dev})
+			require.Equal(t, model.GuardReverted, n.failGuard(id).Status)
+			require.Equal(t, c.status, n.devEnv().Overrides("a")[0].ScheduleStatus())
+			require.Equal(t, c.variant, n.variantOfA())
+		})
+	}
+}

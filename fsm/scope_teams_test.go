@@ -239,3 +239,14 @@ func TestTeamApproval_ErrorNamesRemedyForFlagWithoutOwner(t *testing.T) {
 	require.Contains(t, n.requireRejected(model.KindState, changeTransition(dev, id, fsm.ChangeActionApply)).Detail,
 		"give that flag an owner and ask that team, or ask an approver whose scope matches its key, such as key:rank")
 }
+
+// The references of archived flags are not validated, so they can form a cycle.
+func TestTeamApproval_Version4IgnoresCycleOfArchivedFlags(t *testing.T) {
+	n := nodeOfVersion(t, 4)
+	n.mustApply(putSegmentCommand(t, ownedBy("payments", segmentJSON("vip"))))
+	n.putFlags(flagServingOn("old", `,"archived":true,"owner":"search","prerequisites":[{"flag":"older","variants":["on"]}],
+		"rules":[{"id":"r","if":[{"operator":"segment","values":["vip"]}],"then":{"variant":"off"}}]`),
+		flagServingOn("older", `,"archived":true,"owner":"search","prerequisites":[{"flag":"old","variants":["on"]}]`))
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{TeamApproval: new(true)}})
+	require.True(t, n.mustApply(addToVIP).Changed)
+}

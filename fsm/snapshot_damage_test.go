@@ -47,6 +47,14 @@ func TestLoad_NamesTheDamagedRecord(t *testing.T) {
 			require.ErrorContains(t, loadRecords(damaged...), c.want)
 		})
 	}
+	t.Run("guard without its written definition", func(t *testing.T) {
+		damaged := slices.Clone(records)
+		r := &damaged[slices.IndexFunc(damaged, func(r savedRecord) bool { return r.kind == guardRecord })]
+		written := bytes.LastIndex(r.body, []byte("\x01\x04flag\x01a")) // the record ends with a list of one definition
+		require.Positive(t, written)
+		r.body = append(slices.Clone(r.body[:written]), 0)
+		require.ErrorContains(t, loadRecords(damaged...), "guard "+guard+": the written definitions are incomplete")
+	})
 	t.Run("truncated change request", func(t *testing.T) {
 		damaged := slices.Clone(records)
 		r := &damaged[slices.IndexFunc(damaged, func(r savedRecord) bool { return r.kind == changeRecord })]

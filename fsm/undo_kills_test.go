@@ -128,3 +128,15 @@ func TestUndoRisksOf_IsEmptyOnceDetailsOfPromotionAreEvicted(t *testing.T) {
 	}
 	assert.Empty(t, p.store.State().UndoRisksOf(rollback))
 }
+
+// Without the flag, applications use their own default, which the kill does not control.
+func TestUndoRisks_ReportDeletionOfFlagThatKillTurnedOff(t *testing.T) {
+	n := nodeOfVersion(t, fsm.StateVersion)
+	n.putFlags(flagWithPrerequisites("f", "a"))
+	creation := n.index()
+	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+	assert.Equal(t, []fsm.UndoRisk{{
+		Object: model.ObjectFlag, Key: "f",
+		Detail: "the revert removes its dependency on killed flag a, so the kill may no longer turn off it and its dependents",
+	}}, n.devEnv().UndoRisks([]fsm.EarlierDefinition{{Object: model.ObjectFlag, Key: "f"}}, creation))
+}

@@ -82,6 +82,8 @@ func TestDescribe_EditedClause(t *testing.T) {
 			size("gte"),
 			size("gt"),
 		),
+		edit("a size is added", "Users who now match the rule (`the size of plan is 2 or 3`) get `on` instead of `off`.",
+			size("in"), withField(clauseJSON("plan", "in", "2,3"), `"as":"size"`)),
 		edit("another remainder", "Users who now match the rule (`age modulo 10 is 5`) get `on` instead of `off`. "+
 			"Users who no longer match the rule (`age modulo 10 is 5`) get `off` instead of `on`.", age("modulo", "10,0"), age("modulo", "10,5")),
 		edit(
@@ -295,6 +297,20 @@ func TestDescribe_NamesKeysOfSegmentUpToOneMiB(t *testing.T) {
 	checkSentences(t, newCase("a larger segment", "Users who are now in segment `beta` get `on` instead of `off`. "+
 		"Users who are no longer in segment `beta` get `off` instead of `on`.",
 		putBeta(includeField("u0")), putFMatching(inBeta), putBeta(includeField(padding))))
+}
+
+// An edit of a long list is stored as a delta. The last full record lacks that edit, so the effect must not be derived from it.
+func TestDescribe_DoesNotResolveKeysOfLongListAfterEdit(t *testing.T) {
+	long, members := numberKeys(1024), ruleJSON("members", "on", inBeta)
+	afterEdit := func(name, want string, write fsm.Command) effectCase {
+		return newCase(name, want, putBeta(includeField(long)), putF("off", members),
+			fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{"u0"}}, write)
+	}
+	checkSentences(t,
+		afterEdit("the list is replaced", "Users who are now in segment `beta` get `on` instead of `off`. "+
+			"Users who are no longer in segment `beta` get `off` instead of `on`.", putBeta(includeField(long+"u1"))),
+		afterEdit("a rule lists the added key", "`u0` gets `on`.", putF("off", members, ruleJSON("listed", "on", keysJSON("u0")))),
+	)
 }
 
 func TestDescribe_EditedPrerequisite(t *testing.T) {

@@ -49,6 +49,15 @@ func TestFindOverriding_NamesFirstChangeOfWrittenPart(t *testing.T) {
 		_, ok := n.applyAndFindOverriding(putF("on"))
 		assert.False(t, ok)
 	})
+	t.Run("a schedule hides the write until a request deletes the flag", func(t *testing.T) {
+		n, required := newNode(t), requiresField("api", "on")
+		n.mustApply(putAPI("on"), putEnabled("f", required, "off"), valueOfFCommand("blue", marchDay(1), ""),
+			scheduleOfAPICommand(model.Schedule{Action: model.ActionDisable, Start: marchDay(3)}))
+		n.runUntil(march)
+		n.mustScheduleRequest(march.AddDate(0, 0, 1), fsm.DeleteFlag{Scope: dev, Key: "f"})
+		_, ok := n.applyAndFindOverriding(putEnabled("f", required, "on"))
+		assert.False(t, ok)
+	})
 	t.Run("the write deletes the flag", func(t *testing.T) {
 		n := newNode(t)
 		n.mustApply(putF("off"))

@@ -613,6 +613,8 @@ func TestDescribe_ListedUsers(t *testing.T) {
 			putF("on=99.999 off=0.001"),
 			putF("on=99.999 off=0.001", listed("u0")),
 		),
+		newCase("the same result from a rollout, whose salt may not be final", "`u0` gets `on`.",
+			putF("off"), startRolloutOfFCommand(`"steps":[{"setWeight":99.999},{"hold":{}}]`), putF("off", listed("u0"))),
 		newCase("different former results", "`u0` gets `on` instead of `off`. `u1` gets `on` instead of `blue`.",
 			putF("off", blueFor(keysJSON("u1"))), putF("off", listed("u0 u1"), blueFor(keysJSON("u1")))),
 		newCase("an earlier rule takes one of them", "`u0` gets `on` instead of `off`.",

@@ -482,6 +482,43 @@ func TestChangedItems_CombineWritesToOneItem(t *testing.T) {
 	}
 }
 
+// The state keeps 20 versions of an item. Without the version that the author saw, the writes have no net result to show.
+func TestChangedItems_ListEachWriteIfBaseVersionWasDropped(t *testing.T) {
+	t.Parallel()
+	addKey := func(key string) fsm.Command { return fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{key}} }
+	for name, c := range map[string]struct {
+		put       func(text string) fsm.Command
+		requested []fsm.Command
+		want      [][]string
+	}{
+		"two switches": {
+			func(tag string) fsm.Command { return fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "pay", tag)} },
+			[]fsm.Command{fsm.SetEnabled{Scope: dev, Key: "pay"}, fsm.SetArchived{Scope: dev, Key: "pay", Archived: true}},
+			[][]string{{"enabled true → false"}, {"archived false → true"}},
+		},
+		"two edits of keys": {
+			func(key string) fsm.Command { return fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", key)} },
+			[]fsm.Command{addKey("user-2"), addKey("user-3")},
+			[][]string{{"adds user-2"}, {"adds user-3"}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			f.apply(c.put("base"))
+			id := f.openChangeOf(dev, c.requested...)
+			for i := range 20 {
+				f.apply(c.put("edit-" + strconv.Itoa(i)))
+			}
+			var lines [][]string
+			for _, item := range f.changedItems(id) {
+				lines = append(lines, item.GetLines())
+			}
+			require.Equal(t, c.want, lines)
+		})
+	}
+}
+
 func TestChangedItems_OmitPlanOnlyWhileOpenRequestWouldSkipRollout(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

@@ -47,6 +47,13 @@ func TestManifestDiff_NamesRequestsThatDivergeFromFiles(t *testing.T) {
 			f.moveChange(f.admin, id, fsm.ChangeActionCancel)
 			return id
 		}, ""},
+		"review of an emergency write": {func(f *fixture) string {
+			f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
+			f.mustSetEnabled(dev, "pay", false, &writeOptions{Comment: "incident"})
+			review := f.env(dev).Changes()[0]
+			require.Equal(f.t, fsm.ChangeReview, review.Kind)
+			return review.ID
+		}, ""},
 		"flag outside the files": {func(f *fixture) string { return f.openChangeOf(dev, put(booleanFlag(f.t, "cart"))) }, ""},
 		"edit that matches the files": {func(f *fixture) string {
 			f.apply(turnOff)

@@ -76,6 +76,25 @@ func TestOverridingWarning_NamesThePartThatIsReplaced(t *testing.T) {
 	require.Empty(t, f.mustPut(dev, withName(flagServing(t, "sale", "on"))).GetWarnings())
 }
 
+// A schedule from the flag files starts from the flag's default, so its levels do not undo a write of both.
+func TestOverridingWarning_IsOmittedForScheduleFromFlagFiles(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	files := func(base, variant string) *hoistv1.Manifest {
+		schedule := &model.Schedule{Flag: "sale", Base: base, Variant: variant,
+			Levels: []model.Level{{At: model.Instant(hoursAhead(1).UnixMilli()), Weight: 10_000}}}
+		manifest := manifestOfFlags(flagServing(t, "sale", base))
+		manifest.Schedules, manifest.StatesSchedules = [][]byte{model.MustEncode(schedule)}, true
+		return manifest
+	}
+	f.mustApplyFiles(dev, files("on", "off"))
+	opened := f.mustApplyFiles(dev, files("off", "on"), &writeOptions{ChangeTitle: "reverse"}).GetReceipt()
+	requireWarning(t, "", opened, problem.Scheduled)
+	applied := f.moveChange(f.admin, opened.GetChangeId(), fsm.ChangeActionApply)
+	requireWarning(t, "", applied, problem.Scheduled)
+	require.Equal(t, "off", f.storedFlag(dev, "sale").Default.Variant)
+}
+
 func TestKillAll_NamesTheLaunchesThatItStops(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

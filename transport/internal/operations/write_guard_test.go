@@ -69,6 +69,37 @@ func TestGuardedWrite_TestsMetricsAndStartsGuard(t *testing.T) {
 	require.Equal(t, 2, plans.probes, "a default guard is not tested")
 }
 
+// baselineProbingPlans also returns the measurement of its test as a baseline.
+type baselineProbingPlans struct {
+	guardProbingPlans
+	baseline model.Measurement
+}
+
+func (p *baselineProbingPlans) ProbeBaselines(
+	context.Context, *fsm.State, *fsm.Environment, *model.Guard,
+) (map[string]model.Measurement, []string, error) {
+	return map[string]model.Measurement{"errors": p.baseline}, nil, nil
+}
+
+func TestGuardedWrite_StoresTestOfMetricsAsBaseline(t *testing.T) {
+	t.Parallel()
+	plans := &baselineProbingPlans{baseline: model.Measurement{At: time.Now().UnixMilli(), Verdict: model.VerdictSuccessful, Value: "0.01"}}
+	f := newFixture(t, func(cfg *operations.Config) { cfg.Plans = plans })
+	f.apply(fsm.PutTemplate{Scope: dev, Template: decodeTemplateJSON(t, globalMetricTemplate("standard", true))})
+	baselineOf := func(receipt *hoistv1.Receipt) string {
+		_, g, ok := f.state().Guard(dev.Tenant, receipt.GetGuardId())
+		require.True(t, ok)
+		require.NotNil(t, g.Metrics[0].Before)
+		return g.Metrics[0].Before.Value
+	}
+	require.Equal(t, "0.01", baselineOf(f.mustPut(dev, booleanFlag(t, "pay"), guardedWrite())))
+
+	opened := f.mustPut(dev, booleanFlag(t, "cart"), &writeOptions{ChangeTitle: "launch", Guard: "15m"})
+	require.Equal(t, []string{guardProbeWarning}, opened.GetWarnings(), "opening a request tests the metrics, and takes no baseline")
+	plans.baseline.Value = "0.02"
+	require.Equal(t, "0.02", baselineOf(f.moveChange(f.admin, opened.GetChangeId(), fsm.ChangeActionApply)))
+}
+
 func TestGuardedWrite_WritesNothingIfGuardCannotRun(t *testing.T) {
 	t.Parallel()
 	f, plans := newGuardedFixture(t)

@@ -1,12 +1,14 @@
 package operations_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 func TestWarnings_CarryObjectAndRemedy(t *testing.T) {
@@ -27,4 +29,13 @@ func TestWarnings_CarryObjectAndRemedy(t *testing.T) {
 	require.Equal(t, []string{"CONFLICT", "flag/shop"}, []string{blocker.GetCode(), blocker.GetObject()})
 	require.Contains(t, blocker.GetRemedy(), "cancel the request")
 	require.NotContains(t, blocker.GetMessage(), "cancel the request")
+}
+
+func TestTextWarning_ReportsTruncatedComment(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	limit := strings.Repeat("x", 512)
+	require.Empty(t, f.mustPut(dev, booleanFlag(t, "pay"), &writeOptions{Comment: limit}).GetWarnings())
+	receipt := f.mustPut(dev, booleanFlag(t, "cart"), &writeOptions{Comment: limit + "x"})
+	requireWarning(t, "the comment was truncated to 512 bytes", receipt, problem.TextChanged)
 }

@@ -85,6 +85,27 @@ func TestRecheckChanges_RetriesFailedProposal(t *testing.T) {
 	})
 }
 
+func TestRecheckChanges_DoesNotRepeatProposalThatIsStillInFlight(t *testing.T) {
+	withObservedController(t, fsm.StateVersion, nil, func(w *observedWorld) {
+		const commitTime = 3 * time.Second
+		w.whileStopped(func() {
+			w.approveLaunch(w.Now().Add(time.Hour))
+			w.mustApply(fsm.SetEnabled{Scope: dev, Key: "base", Enabled: true})
+			w.fail = func(c fsm.Command) error {
+				if isCommand[fsm.TransitionChange](c) {
+					time.Sleep(commitTime)
+				}
+				return nil
+			}
+		})
+		w.advanceTime(time.Second)
+		w.createFlagServingOff("other")
+		w.advanceTime(2 * commitTime)
+		require.Equal(t, fsm.ChangePending, w.onlyChange().Status)
+		require.Len(t, proposedCommands[fsm.TransitionChange](w), 1)
+	})
+}
+
 // The write arrives between two rounds of checks, just before the start time.
 func TestScheduledChange_RunsAfterItLostItsApprovalsAtItsTime(t *testing.T) {
 	withController(t, func(w *world) {

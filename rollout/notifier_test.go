@@ -124,6 +124,25 @@ func TestNotifier_OneNotificationPerWrite(t *testing.T) {
 	})
 }
 
+func TestNotifier_WriteToSeveralTenantsNotifiesEachOfItsOwnChanges(t *testing.T) {
+	withSubscriber(t, func(w *world, c *subscriber) {
+		w.mustApply(fsm.CreateTenant{Tenant: "acme"})
+		c.subscribeTo(func(e *rollout.Event) bool { return strings.HasPrefix(e.Subject, "token/") })
+		binding := func(id, tenant string) fsm.WorkloadBinding {
+			return fsm.WorkloadBinding{ID: id, Tenant: tenant, Name: "deploy", Issuer: "https://ci.example.com", Role: model.RoleEditor}
+		}
+		w.mustApplyAsSystem(fsm.SetWorkloads{
+			Bindings: []fsm.WorkloadBinding{binding("deploy000001", dev.Tenant), binding("deploy000002", "acme")},
+		})
+		w.advanceTime(2 * time.Second)
+		var subjects []string
+		for _, n := range c.received {
+			subjects = append(subjects, n.Tenant+" "+n.Subject)
+		}
+		require.Equal(t, []string{"default token/deploy000001", "acme token/deploy000002"}, subjects)
+	})
+}
+
 // A leader failure around any log entry neither loses nor invents a change.
 func TestNotifier_SurvivesLeaderFailure(t *testing.T) {
 	for killAt := 1; killAt <= 6; killAt++ {

@@ -90,6 +90,42 @@ func TestManifestApply_ComparesExpectedRevisionWithEnvironment(t *testing.T) {
 	requireRejected(t, err, model.KindConflict, "")
 }
 
+func TestManifestApply_ToOpenRequestAcceptsRevisionOfEnvironmentOrRequest(t *testing.T) {
+	t.Parallel()
+	for _, keys := range [][]string{{"pay"}, {"pay", "search"}} {
+		for _, expected := range []string{"environment", "request", "outdated"} {
+			if expected == "request" && len(keys) == 1 {
+				continue // the expectation of a single write refers to its flag
+			}
+			t.Run(strings.Join(keys, "+")+"/"+expected, func(t *testing.T) {
+				t.Parallel()
+				f := newFixture(t)
+				revisions := map[string]uint64{"outdated": f.mustPut(dev, booleanFlag(t, "cart")).GetRevision()}
+				f.putFlags(dev, booleanFlag(t, "pay"), booleanFlag(t, "search"))
+				id := f.openChangeOf(dev, fsm.SetEnabled{Scope: dev, Key: "cart"})
+				f.putFlags(dev, booleanFlag(t, "banner"))
+				revisions["request"], revisions["environment"] = f.storedChange(id).Revision, f.env(dev).Revision()
+				var flags []*evaluator.Flag
+				for _, key := range keys {
+					flags = append(flags, flagServing(t, key, "off"))
+				}
+				options := &writeOptions{ChangeId: id, ExpectedRevision: new(revisions[expected])}
+				_, err := f.Manifests.Apply(
+					t.Context(),
+					f.request(f.admin, options),
+					&hoistv1.ApplyRequest{Manifest: manifestOfFlags(flags...)},
+				)
+				if expected == "outdated" {
+					requireRejected(t, err, model.KindConflict, "expected at revision")
+					return
+				}
+				require.NoError(t, err)
+				require.Len(t, f.storedChange(id).Commands(), len(keys))
+			})
+		}
+	}
+}
+
 func TestManifestApply_AsChangeRequest(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)

@@ -103,10 +103,8 @@ func (wr *writer) executeOnce(ctx context.Context, w *checkedWrite) (fsm.Receipt
 		}
 		state = wr.store.State()
 	}
-	// The caller's expected environment revision holds if the batch was built from that revision, and Since protects the objects that it
-	// changes. For a batch of one command, fsm would compare the expectation with the object's revision instead.
-	if batch, ok := cmd.(fsm.Batch); ok && len(batch.Commands) == 1 && batch.Since > 0 &&
-		p.ExpectedRevision != nil && *p.ExpectedRevision == batch.Since {
+	// For a batch of one command, fsm would compare the expected revision of the environment with that of the object.
+	if batch, _ := cmd.(fsm.Batch); len(batch.Commands) == 1 && isBuiltFrom(batch, p.ExpectedRevision) {
 		p.ExpectedRevision = nil
 	}
 	if err == nil {

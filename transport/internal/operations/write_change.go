@@ -77,14 +77,27 @@ func namedValues(state *fsm.State, cmd fsm.Command, paths []string) (named []str
 func checkAddedRevision(state *fsm.State, p *fsm.Proposal, cmd fsm.Command, req Request) error {
 	env, held, ok := state.Change(req.Caller.Tenant, req.Options.GetChangeId())
 	t := fsm.TargetOf(cmd)
-	if !ok || p.ExpectedRevision == nil || *p.ExpectedRevision == held.Revision || req.Options.GetReplaceChange() ||
-		t.Object == model.ObjectEnvironment || t.Environment != env.Key() ||
+	if !ok || p.ExpectedRevision == nil || *p.ExpectedRevision == held.Revision || t.Environment != env.Key() ||
 		req.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {
+		return nil
+	}
+	if isBuiltFrom(cmd, p.ExpectedRevision) {
+		p.ExpectedRevision = nil
+		return nil
+	}
+	if req.Options.GetReplaceChange() || t.Object == model.ObjectEnvironment {
 		return nil
 	}
 	expected := *p.ExpectedRevision
 	p.ExpectedRevision = nil
 	return env.CheckRevision(cmd, expected)
+}
+
+// isBuiltFrom reports whether cmd is a batch that was built from the expected revision of its environment. The expectation then holds,
+// and Since protects the objects that the batch changes.
+func isBuiltFrom(cmd fsm.Command, expected *uint64) bool {
+	batch, ok := cmd.(fsm.Batch)
+	return ok && batch.Since > 0 && expected != nil && *expected == batch.Since
 }
 
 // noStartTime is the value of the option start_at that removes the start time of a change request.

@@ -43,8 +43,8 @@ func killWarnings(before, after *fsm.Environment, key string) (warnings problem.
 	return warnings
 }
 
-// pausedByKillWarnings names the rollouts that the kills of a write have paused.
-func (*writer) pausedByKillWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
+// haltedByKillWarnings names the rollouts that the kills of a write have paused or aborted.
+func (*writer) haltedByKillWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
 	env, ok := w.environmentIn(w.after)
 	if !ok {
 		return nil
@@ -57,7 +57,18 @@ func (*writer) pausedByKillWarnings(_ context.Context, w *checkedWrite) (warning
 			warnings = append(warnings, pausedRetirementWarning(r))
 		}
 	}
-	return warnings.Limit(maxFlagWarnings, "%d more rollouts are paused")
+	warnings = warnings.Limit(maxFlagWarnings, "%d more rollouts are paused")
+	if !w.isUrgent { // other writes are spared the search through all ended rollouts
+		return warnings
+	}
+	var aborted problem.List
+	for _, id := range rolloutsEndedAt(env, w.receipt.GetRevision()) {
+		if r, _ := env.Rollout(id); r.Phase == model.PhaseAborted && slices.ContainsFunc(env.Overrides(r.Flag), isNewKill) {
+			warning := problem.New(problem.Killed, "rollout %s of flag %s is aborted, and an unkill does not resume it", id, r.Flag)
+			aborted = append(aborted, warning.About(model.ObjectRollout, id))
+		}
+	}
+	return append(warnings, aborted.Limit(maxFlagWarnings, "%d more rollouts are aborted")...)
 }
 
 func pausedRetirementWarning(r *model.Rollout) problem.Problem {

@@ -16,7 +16,7 @@ var warningChecks = []warningCheck{
 	(*writer).failureWarnings,
 	(*writer).blockedWarnings,
 	(*writer).commandWarnings,
-	(*writer).pausedByKillWarnings,
+	(*writer).haltedByKillWarnings,
 	(*writer).routeWarnings,
 	(*writer).scheduleWarnings,
 	(*writer).changeWarnings,

@@ -118,3 +118,17 @@ func TestFlagUndo_KeepsKillAfterUpdate(t *testing.T) {
 	mustRun(t, "flag", "undo", "a")
 	require.Contains(t, mustRun(t, "eval", "a"), "RISKY", "the undo of a plain kill ends it")
 }
+
+func TestFlagKill_NamesAbortedRollout(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	for _, kill := range [][]string{{"flag", "kill", "beta"}, {"flag", "kill", "--all"}} {
+		id := strings.Fields(mustRun(t, "rollout", "start", "-f", writeBetaPlanFile(t, tenPercentPlan)))[1]
+		aborted := "rollout " + id + " of flag beta is aborted"
+		mustRunWithStderr(t, aborted, append(kill, "--dry-run")...)
+		require.Equal(t, 1, strings.Count(mustRunWithStderr(t, aborted, kill...).Stderr, "aborted"), "an earlier rollout is not named")
+		require.NotContains(t, runForOutput(t, kill...), "aborted")
+		mustRun(t, "flag", "unkill", "beta")
+	}
+}

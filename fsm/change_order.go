@@ -157,7 +157,7 @@ func (ct *changeTransition) checkEarlierChanges(at int64, merged merger) error {
 		case work.stoppedByFailure(e, own, other):
 			reason = textf("will fail; cancel or repair that request first")
 		case own.Status != ChangeScheduled || work.Stale(e, own):
-			reason = textf("changes its effect, so its approvals would be lost; put both writes into one request")
+			reason = lostApprovalsText(s.version, &c, other)
 		case own.Footprint.FailedBefore != "" && len(found) > 0:
 			reason = textf("will fail; cancel or repair that request first")
 		case len(found) > 0:
@@ -177,6 +177,17 @@ func (ct *changeTransition) checkEarlierChanges(at int64, merged merger) error {
 		}
 	}
 	return nil
+}
+
+// lostApprovalsText says that an earlier request or promotion makes c lose its approvals, and names the remedy.
+func lostApprovalsText(version int, c, earlier *Change) messageText {
+	if version >= stateversion.MergedEdits {
+		if c.Kind == ChangePromotion || earlier.Kind == ChangePromotion { // a promotion cannot be edited
+			return textf("changes its effect, so its approvals would be lost; either run hoist %s cancel %s, "+
+				"or cancel this %s and create it again after that time", earlier.displayName(), earlier.ID, c.displayName())
+		}
+	}
+	return textf("changes its effect, so its approvals would be lost; put both writes into one request")
 }
 
 func (l *changeList) hasFailed(id string) bool {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -48,4 +49,31 @@ func TestFailure_SuggestsCommandThatWorks(t *testing.T) {
 	id = jsonField(t, mustRun(t, "flag", "set", "gone", "--default", "on", "--change", "launch", "-o", "json"), "receipt", "changeId")
 	mustRun(t, "flag", "delete", "gone")
 	require.Contains(t, runSuggestion(t, failure.ExitConflict, "change", "apply", id), "cannot be applied")
+}
+
+// runAdvice runs the command that follows the words in an output, up to a comma, a semicolon or the end of the line.
+func runAdvice(t *testing.T, output, words string) string {
+	t.Helper()
+	found := regexp.MustCompile(regexp.QuoteMeta(words) + ` +hoist ([^,;\n]+)`).FindStringSubmatch(output)
+	require.NotNil(t, found, "no command after %q in: %s", words, output)
+	return mustRun(t, strings.Fields(found[1])...)
+}
+
+func TestPromotion_SuggestsRemedyForEarlierRequest(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "env", "policy", "staging", "--approvals", "0")
+	mustRun(t, "flag", "create", "beta", "--enabled")
+	mustRun(t, "flag", "create", "beta", "-e", "staging")
+	openRequest(t, "flag", "set", "beta", "--owner", "ann", "-e", "staging", "--start-at", "2090-01-01T00:00Z")
+	mustRun(t, "promotion", "create", "dev", "staging", "--validate")
+	schedule := []string{
+		"promotion",
+		"schedule",
+		strings.TrimSpace(mustRun(t, "promotion", "list", "-o", "name")),
+		"--at",
+		"2090-02-01T00:00Z",
+	}
+	runAdvice(t, mustFail(t, failure.ExitConflict, "runs first", schedule...).Stderr, "either run")
+	mustRun(t, schedule...)
 }

@@ -82,3 +82,18 @@ func TestFlagWrite_WarnsOnceAboutTargetingWithoutEffect(t *testing.T) {
 		}
 	}
 }
+
+func TestFlagWrite_DoesNotAdviseEnableAfterDisabling(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	for _, variant := range []string{"on", "off"} {
+		key := "serves-" + variant
+		mustRun(t, "flag", "create", key, "--default", variant)
+		for _, disable := range [][]string{{"flag", "undo", key}, {"flag", "set", key, "--enabled=false"}} {
+			mustRun(t, "flag", "enable", key)
+			require.NotContains(t, runForOutput(t, disable...), "no effect", disable)
+		}
+		mustRun(t, "flag", "set", key, "--split", "on=10%,off=90%")
+		mustRunWithStderr(t, "no effect until the flag is enabled", "flag", "undo", key)
+	}
+}

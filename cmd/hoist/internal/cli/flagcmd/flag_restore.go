@@ -176,7 +176,10 @@ func restoreFlag(
 		return err
 	}
 	pastTense := fmt.Sprintf("restored as of revision %d", target.GetRevision())
-	return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: pastTense, singleVariant: true,
+	before, _ := evaluator.DecodeFlag(current.GetRecord()) // nil if the flag is deleted
+	after, _ := evaluator.DecodeFlag(target.GetRecord())
+	disables := before != nil && after != nil && before.Enabled && !after.Enabled
+	return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: pastTense, singleVariant: true, hidesFlag: disables,
 		call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
 			requireShownRevision(o, current)
 			return n.Flags.Restore(ctx, &hoistv1.RestoreRequest{

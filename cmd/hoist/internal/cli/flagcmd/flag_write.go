@@ -232,7 +232,9 @@ definition, and only --if-revision guards against concurrent edits.`,
 		}
 		w.Named = namedFields(cmd)
 		w.ChoosesVariant = d.file == "" && slices.Contains(w.Named, "default") && !slices.Contains(w.Named, "variants")
-		return writeFlag(cmd.Context(), a, n, w, args[0], putFlag(flag, "changed"))
+		write := putFlag(flag, "changed")
+		write.hidesFlag = cmd.Flags().Changed("enabled") && !flag.GetEnabled()
+		return writeFlag(cmd.Context(), a, n, w, args[0], write)
 	}
 	c, w = a.Changing(c, fsm.PutFlag{})
 	return c

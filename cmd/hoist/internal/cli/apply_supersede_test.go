@@ -159,3 +159,17 @@ func TestApplySupersede_ReplacesRequestThatWouldKeepLaterEdit(t *testing.T) {
 	mustRun(t, "change", "apply", second)
 	mustRun(t, "diff", files)
 }
+
+func TestApplySupersede_WarnsOnlyOfDuplicateThatStaysOpen(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	files := writeTwoFlags(t, "on", "off")
+	first := requestChange(t, "apply", files)
+	apply := []string{"apply", files, "--supersede", "--start-at", "2099-01-01T00:00Z", "--change"}
+	mustRunWithStderr(t, "duplicate: the open change request "+first, append(apply, "other", "--dry-run")...)
+	for _, dryRun := range []string{"--dry-run=true", "--dry-run=false"} {
+		stderr := mustRunWithStderr(t, "change request "+first, append(apply, "requested", dryRun)...).Stderr
+		assert.NotContains(t, stderr, "duplicate:")
+		assert.Contains(t, stderr, "from 1 January 2099", "the effect")
+	}
+}

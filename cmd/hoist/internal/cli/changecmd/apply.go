@@ -67,6 +67,7 @@ pipeline keeps at most one open request: other content replaces it, the same con
 		if len(content.GetFlags()) >= 500 { // a large apply takes noticeable time
 			a.Notef("applying %s …", l.Summary)
 		}
+		w.Quiet = supersede // supersedeRequests prints the warnings that still apply
 		response, err := sendManifest(cmd.Context(), a, n, w, &hoistv1.ApplyRequest{Manifest: content, Prune: prune, Force: force})
 		if err != nil {
 			return err
@@ -91,6 +92,9 @@ func sendManifest(
 		return n.Manifest.Apply(ctx, r)
 	})
 	if err == nil {
+		if w.Quiet && a.Output == "table" {
+			a.NoteEffect(response.GetReceipt())
+		}
 		flagfiles.ShowChanges(a, response.GetChanges())
 	}
 	return response, err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -18,9 +19,16 @@ import (
 // This file implements "hoist apply --supersede". It cancels the earlier request instead of editing it, so that an approver who has
 // reviewed one ID can never approve other content under that ID.
 
-// supersedeRequests cancels the caller's other open requests that have the title of an apply. It removes the warnings about the cancelled
-// requests from the apply's response. If it cannot cancel a request, it still cancels the others, and returns the first error.
+// supersedeRequests cancels the caller's other open requests that have the title of an apply. It prints the warnings of the receipt, except
+// those about the cancelled requests, and removes such warnings from the apply's own list. If it cannot cancel a request, it still cancels
+// the others, and returns the first error.
 func supersedeRequests(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, applied *hoistv1.ApplyResponse) error {
+	warnings := output.Warnings(applied.GetReceipt(), a.ScopedOptions())
+	defer func() {
+		for _, warning := range warnings {
+			a.Notef("warning: %s", warning)
+		}
+	}()
 	superseded, err := findSupersededRequests(ctx, a, n, w.Change, applied.GetReceipt())
 	if err != nil {
 		return fmt.Errorf("cannot look up the earlier change requests: %w", err)
@@ -43,6 +51,7 @@ func supersedeRequests(ctx context.Context, a *command.App, n *remote.Node, w *c
 			}
 			continue
 		}
+		warnings = slices.DeleteFunc(warnings, func(warning string) bool { return strings.Contains(warning, id) })
 		applied.Warnings = slices.DeleteFunc(applied.Warnings, func(warning *hoistv1.ManifestWarning) bool {
 			return strings.Contains(warning.GetMessage(), id)
 		})

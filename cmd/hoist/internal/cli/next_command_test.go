@@ -77,3 +77,22 @@ func TestPromotion_SuggestsRemedyForEarlierRequest(t *testing.T) {
 	runAdvice(t, mustFail(t, failure.ExitConflict, "runs first", schedule...).Stderr, "either run")
 	mustRun(t, schedule...)
 }
+
+func TestFailure_NamesEmergencyChangeOnlyIfAccepted(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--enabled")
+	mustRun(t, "env", "policy", "--protected")
+	const advice = "--comment REASON"
+	for _, rejected := range [][]string{
+		{"flag", "set", "beta", "--owner", "ann"},
+		{"flag", "disable", "beta", "--token", createToken(t, "bob", "editor")},
+	} {
+		require.NotContains(t, mustFail(t, failure.ExitConflict, "is protected", rejected...).Stderr, advice)
+	}
+	for _, write := range []string{"flag set beta --default off", "flag disable beta"} {
+		stderr := mustFail(t, failure.ExitConflict, advice, strings.Fields(write)...).Stderr
+		require.Contains(t, stderr, "try: hoist "+write+" --change TITLE\n")
+		require.Contains(t, mustRun(t, strings.Fields(write+" "+advice)...), "at revision")
+	}
+}

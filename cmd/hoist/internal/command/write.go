@@ -194,7 +194,7 @@ func Send[T writeResponse](
 			}
 		}
 		if err == nil || !worthRetrying(err) {
-			return done, err
+			return done, suggestEmergencyChange(ctx, w, call, err)
 		}
 		if !announced {
 			cause := "no server can accept the write yet"
@@ -210,6 +210,25 @@ func Send[T writeResponse](
 			return none, err
 		}
 	}
+}
+
+// suggestEmergencyChange extends the error of a protected environment if a dry run shows that a comment would make the write an emergency
+// change. It returns other errors unchanged.
+func suggestEmergencyChange[T writeResponse](
+	ctx context.Context, w *Writing, call func(context.Context, *hoistv1.WriteOptions) (T, error), rejection error,
+) error {
+	if client.Info(rejection).GetCode() != string(model.KindProtected) || w.Comment != "" {
+		return rejection
+	}
+	options := w.options()
+	options.DryRun, options.Comment = true, "emergency"
+	if tried, err := call(ctx, options); err != nil || !tried.GetReceipt().GetChanged() {
+		return rejection
+	}
+	explained := failure.From(rejection)
+	explained.Message += "\n  in an emergency, add --comment REASON: this write then needs no approval, and is reviewed afterwards"
+	explained.Try, explained.Cause = "", rejection // program.Run suggests the command with --change
+	return explained
 }
 
 // optionsForResponse is ScopedOptions for the environment that a response concerns. A request or a promotion has its own.

@@ -46,7 +46,7 @@ type Error struct {
 	Code    int
 	Message string
 	Try     string
-	Cause   error // set if a call got no response, for Lost and Refused; nil otherwise
+	Cause   error // the error of the call, if callers inspect it, as after a lost connection; nil otherwise
 }
 
 func (e *Error) Error() string { return e.Message }

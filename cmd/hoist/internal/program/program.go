@@ -58,7 +58,7 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 			f.Message += failure.DidYouMean(nearestKey(ctx, a, command, code, f.Message))
 		}
 	}
-	if _, local := errors.AsType[*failure.Error](err); !local {
+	if _, local := errors.AsType[*failure.Error](err); !local || f.Try == "" {
 		f.Try = cmp.Or(nextCommand(a, command, args, client.Info(err)), f.Try)
 	}
 	if f.Try == failure.PermissionHint {

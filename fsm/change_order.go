@@ -184,7 +184,8 @@ func lostApprovalsText(version int, c, earlier *Change) messageText {
 	if version >= stateversion.MergedEdits {
 		if c.Kind == ChangePromotion || earlier.Kind == ChangePromotion { // a promotion cannot be edited
 			return textf("changes its effect, so its approvals would be lost; either run hoist %s cancel %s, "+
-				"or cancel this %s and create it again after that time", earlier.displayName(), earlier.ID, c.displayName())
+				"or cancel this %s and create it again after that time; both can require a new approval",
+				earlier.displayName(), earlier.ID, c.displayName())
 		}
 	}
 	return textf("changes its effect, so its approvals would be lost; put both writes into one request")

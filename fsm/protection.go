@@ -176,7 +176,7 @@ func (d *draft) withConfigRemedy(t *itemEdit, detail messageText) messageText {
 }
 
 func (d policyDraft) reduceOnlyError(c Command) error {
-	only := textf("an emergency write can only reduce exposure: disable a flag, or set the weight of a variant to 0")
+	only := textf("an emergency write can only reduce exposure: disable a flag, or move users to its off variant")
 	if len(d.edits) == 1 && d.edits[0].kind == model.ObjectFlag {
 		only = d.withConfigRemedy(d.edits[0], only)
 	}

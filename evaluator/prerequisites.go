@@ -19,7 +19,7 @@ func (s *Snapshot) mayReachFlags(refs *References) bool {
 		return false
 	}
 	for _, ref := range refs.Segments {
-		if e := s.segments.find(ref.Segment, hashText(ref.Segment)); e != nil && e.value.references != nil {
+		if segment, ok := s.segments.Get(ref.Segment); ok && segment.references != nil {
 			return true
 		}
 	}

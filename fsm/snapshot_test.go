@@ -234,7 +234,7 @@ func TestSamples_ReplayEveryStateVersion(t *testing.T) {
 }
 
 // newestReleasedStateVersion is the newest state version whose samples are final.
-const newestReleasedStateVersion = 6
+const newestReleasedStateVersion = 7
 
 func writeSample(t *testing.T, dir string) {
 	require.Greater(t, fsm.StateVersion, newestReleasedStateVersion,

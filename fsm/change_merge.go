@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -177,7 +178,9 @@ func (e *Environment) mergeCommand(c *Change, command Command, resolved []string
 	} else {
 		merged, conflicts = mergeSegmentCommand(c, command, writesOf(e, c, versions, evaluator.SegmentOf))
 	}
-	conflicts = slices.DeleteFunc(conflicts, func(x merge.Conflict) bool { return slices.Contains(resolved, node+"/"+x.Path) })
+	conflicts = slices.DeleteFunc(conflicts, func(x merge.Conflict) bool {
+		return slices.ContainsFunc(resolved, func(path string) bool { return strings.HasPrefix(node+"/"+x.Path+"/", path+"/") })
+	})
 	switch {
 	case merged != nil && len(merged.check()) > 0:
 		p := merged.check()[0]
@@ -206,6 +209,8 @@ func writesOf[T any](e *Environment, c *Change, versions []*itemVersion, decode 
 		if v.Origin != nil { // the actor does not matter, because the preview of a due request must count as well
 			earlier, ok := e.Change(v.Origin.ChangeID)
 			w.IsEarlierStage = ok && earlier.NotBefore != 0 && earlier.NotBefore <= c.StartTime()
+			w.IsFirstStep = ok && earlier.NotBefore == 0 && earlier.Created < c.Base && earlier.Executed == v.Revision &&
+				earlier.Reverts == "" && v.At < c.StartTime()
 		}
 		writes = append(writes, w)
 	}
@@ -246,7 +251,9 @@ func (c *Change) setsScheduledPart(e *Environment, s *model.Schedule) bool {
 	case s.Rule != "":
 		path = merge.RulePath(s.Rule)
 	}
-	isPart := func(other string) bool { return other == path || other == path+"/then" }
+	isPart := func(other string) bool {
+		return other == path || other == path+"/then" || path == merge.PathValue && merge.IsValuePath(other)
+	}
 	return c.keepsStrictConflicts() || slices.ContainsFunc(c.namedPaths(node), isPart) ||
 		slices.ContainsFunc(c.Commands(), func(command Command) bool {
 			put, ok := command.(PutFlag)

@@ -137,7 +137,7 @@ func reverseEdit(kind model.ObjectKind, before, written, present []byte) (record
 func mergeReverse[T any](before, written, present []byte, decode func([]byte) (*T, error),
 	apply func(merge.Edit[T], []merge.Write[T]) (*T, []merge.Conflict),
 ) (merged *T, left string) {
-	edit := merge.Edit[T]{Base: mustDecode(decode(written)), Edited: mustDecode(decode(before))}
+	edit := merge.Edit[T]{Base: mustDecode(decode(written)), Edited: mustDecode(decode(before)), IsRevert: true}
 	writes := []merge.Write[T]{{Definition: mustDecode(decode(present))}}
 	merged, conflicts := apply(edit, writes)
 	if len(conflicts) == 0 {

@@ -26,7 +26,7 @@ func fieldParts(record []byte) parts {
 	all := parts{}
 	for name, value := range jsonFields(record) {
 		if name != "annotations" && name != "metadata" {
-			isStep := name == PathEnabled || name == PathArchived || name == PathValue
+			isStep := name == PathEnabled || name == PathArchived
 			all[name] = part{value: string(value), label: "the field " + name, isStep: isStep}
 			continue
 		}

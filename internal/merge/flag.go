@@ -32,8 +32,12 @@ func Flag(edit Edit[evaluator.Flag], writes []Write[evaluator.Flag]) (*evaluator
 	edit = withDistinctRuleIDs(edit, writes)
 	all := edit.definitions(writes)
 	l, stored := newLayout(all), all[len(all)-1]
+	l.isRevert = edit.IsRevert
 	c := compare(edit, writes, l.divide)
 	merged := mergeFields(c, edit.Edited, stored)
+	if !l.isRevert {
+		l.values.merge(c, merged, edit.Edited, stored)
+	}
 	merged.Annotations = mergeMap(c, "annotations", edit.Edited.Annotations, stored.Annotations)
 	merged.Metadata = mergeMap(c, "metadata", edit.Edited.Metadata, stored.Metadata)
 	merged.Rules = l.mergeRules(c, edit.Edited, stored)
@@ -104,10 +108,13 @@ type layout struct {
 	isOrdinary map[string]bool // by ID: in some version the rule is not a list of individual targets
 	isShared   map[string]bool // by ID: every version has the rule
 	isReshaped map[string]bool // by ID: the conditions are one part
+	values     *valueLayouts
+	isRevert   bool // see Edit.IsRevert
 }
 
 func newLayout(all []*evaluator.Flag) *layout {
 	l := &layout{base: all[1], isOrdinary: map[string]bool{}, isShared: map[string]bool{}, isReshaped: map[string]bool{}}
+	l.values = newValueLayouts(all)
 	counts, shapes := map[string]int{}, map[string]string{}
 	for _, f := range all {
 		markOrdinaryRules(f.Rules, l.isOrdinary)
@@ -125,6 +132,9 @@ func (l *layout) divide(f *evaluator.Flag) parts {
 	rest := *f
 	rest.Rules, rest.Default = nil, nil
 	all := fieldParts(rest.Canonical())
+	if !l.isRevert {
+		l.values.divide(all, f)
+	}
 	if f.Default != nil {
 		all[PathDefault] = l.servePart(*f.Default, l.base.Default, "", "the default")
 	}

@@ -20,6 +20,10 @@ type Edit[T any] struct {
 	Edited *T       // the definition that the author wrote
 	Named  []string // paths that belong to the edit even if they are unchanged
 	Yields []string // paths that keep their stored value, which is how an author resolves a conflict in favour of the other write
+
+	// IsRevert is set for the reverse edit of a guarded write. The value of a config is then one part, and so are all variants together,
+	// because an automatic revert must not produce a value that no author has written. No rule moves ahead of newer rules either.
+	IsRevert bool
 }
 
 // Write is a version that was stored after the base of an edit.
@@ -29,6 +33,9 @@ type Write[T any] struct {
 	// its switches, results and memberships. An edit that names nothing, and changes nothing but what such writes have set, sets back
 	// the rest of their changes.
 	IsEarlierStage bool
+	// IsFirstStep is set if the edit has a start time, and the write is a request that was opened before the edit and applied at once. The
+	// edit may replace the same parts as after an earlier stage, but sets nothing back.
+	IsFirstStep bool
 }
 
 // Conflict is a part that both the edit and a write have set, to different values.
@@ -89,11 +96,16 @@ func compare[T any](edit Edit[T], writes []Write[T], divide func(*T) parts) comp
 			func(path string, _ bool) bool { return w.IsEarlierStage && history[i+1][path].value == own[path].value },
 		)
 	}
-	setsBack := len(ownChanges) == 0 && len(edit.Named) == 0
-	named := setOf(edit.Named)
+	named, isUnchanged := setOf(edit.Named), len(c.edited) == 0
+	setsBack := func(path string) bool {
+		if root, _, _ := strings.Cut(path, "/"); IsValuePath(path) { // an unchanged value can have no other purpose
+			return isUnchanged && (len(named) == 0 || named[root])
+		}
+		return len(ownChanges) == 0 && len(named) == 0
+	}
 	for i, w := range writes {
 		for _, path := range changedPaths(history[i], history[i+1]) {
-			c.edited[path] = c.edited[path] || isNamed(named, path) || setsBack && w.IsEarlierStage
+			c.edited[path] = c.edited[path] || isNamed(named, path) || w.IsEarlierStage && setsBack(path)
 		}
 	}
 	for i, w := range writes {
@@ -105,7 +117,8 @@ func compare[T any](edit Edit[T], writes []Write[T], divide func(*T) parts) comp
 			if after.value == "" {
 				after = before
 			}
-			if !w.IsEarlierStage || !setsBack && !after.isStep {
+			mayReplace := (w.IsEarlierStage || w.IsFirstStep) && after.isStep || w.IsEarlierStage && setsBack(path)
+			if !mayReplace {
 				c.conflicts[path] = Conflict{path, after.label, own[path].value, history[len(writes)][path].value}
 			}
 		}
@@ -131,11 +144,12 @@ func escape(key string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(key, "~", "~0"), "/", "~1")
 }
 
-// isNamed reports whether a path or one of its ancestors is named.
+// isNamed reports whether a path or one of its ancestors is named. Clients send values as a whole, so naming the value or the variants
+// does not name what is in them.
 func isNamed(named map[string]bool, path string) bool {
 	for !named[path] {
 		at := strings.LastIndexByte(path, '/')
-		if at < 0 {
+		if at < 0 || path[:at] == PathValue || path[:at] == pathVariants {
 			return false
 		}
 		path = path[:at]

@@ -15,7 +15,7 @@ import (
 // flag builds a flag from terms such as "enabled", "default=25", "owner=ann" and "staff:country=DE,FR&plan=pro>on". A number is the
 // percentage of on, "!" before an attribute negates its clause, and "-" before an ID disables its rule.
 func flag(terms string) *evaluator.Flag {
-	f := &evaluator.Flag{Key: "f", Type: evaluator.TypeBoolean, Default: &evaluator.Serve{Variant: "off"}}
+	f := &evaluator.Flag{Key: "f", Type: evaluator.TypeBoolean, Off: "off", Default: &evaluator.Serve{Variant: "off"}}
 	for term := range strings.FieldsSeq(terms) {
 		id, rule, isRule := strings.Cut(term, ":")
 		name, value, _ := strings.Cut(term, "=")
@@ -123,6 +123,17 @@ func TestFlag_MergesOrConflicts(t *testing.T) {
 		"moved rule":          {base: a + b, edited: b + a, writes: a + b + c, want: b + a + c},
 		"their moved rule":    {base: a + b, edited: c + a + b, writes: b + a, want: c + b + a},
 		"two moves":           {base: a + b + c, edited: b + a + c, writes: a + c + b, conflicts: "order"},
+
+		"exclusion stays first":        {base: a, edited: "x:c=CH>off " + a, writes: b + a, want: "x:c=CH>off " + b + a},
+		"exclusion before new targets": {edited: "x:c=CH>off", writes: "targets-on:key=a>on", want: "x:c=CH>off targets-on:key=a>on"},
+		"exclusion moved first":        {base: a + "x:c=CH>off", edited: "x:c=CH>off " + a, writes: b + a + "x:c=CH>off", want: "x:c=CH>off " + b + a},
+		"exclusion after targets": {
+			base: "targets-on:key=a>on " + a, edited: "targets-on:key=a>on x:c=CH>off " + a, writes: "targets-on:key=a>on " + b + a,
+			want: "targets-on:key=a>on x:c=CH>off " + b + a,
+		},
+		"exclusion was first":  {base: "x:c=CH>off", edited: "x:c=CH>off enabled", writes: b + "x:c=CH>off", want: b + "x:c=CH>off enabled"},
+		"launch goes second":   {base: a, edited: c + a, writes: b + a, want: b + c + a},
+		"planned rule removed": {base: a, edited: a, named: "rules/b", writes: "@" + a + b + c, want: a + c},
 
 		"disabled meanwhile":  {base: a, edited: "a:x=1,2>on", writes: "-" + a, want: "-a:x=1,2>on"},
 		"disabled by edit":    {base: a, edited: "-" + a, writes: "a:x=1>off", want: "-a:x=1>off"},

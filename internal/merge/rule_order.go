@@ -66,5 +66,38 @@ func (l *layout) mergeOrder(c comparison, own, stored *evaluator.Flag) []slot {
 		}
 		order = slices.Insert(order, at, s)
 	}
-	return order
+	if l.isRevert || c.yields[orderPath] {
+		return order
+	}
+	return l.withExclusionsFirst(order, own)
+}
+
+// withExclusionsFirst moves the rules that serve the off variant, and that the edit puts first, ahead of the rules that were added since.
+// Behind those rules, they would take the feature from fewer users than their author meant.
+func (l *layout) withExclusionsFirst(order []slot, own *evaluator.Flag) []slot {
+	isOrdinary := func(s slot) bool { return s.variant == "" }
+	slots, inBase := l.slots(own), l.slots(l.base)
+	first := slices.IndexFunc(slots, isOrdinary)
+	if first < 0 {
+		return order
+	}
+	end := first
+	for ; end < len(slots) && isOrdinary(slots[end]) && own.Off != "" && own.Rules[end].Then.Variant == own.Off; end++ {
+		at := slices.Index(inBase, slots[end])
+		isPassed := func(s slot) bool { return slices.Contains(slots[end:], s) }
+		if at >= 0 && !slices.ContainsFunc(inBase[:at], isPassed) { // the edit has neither added nor moved it
+			break
+		}
+	}
+	exclusions, at := slots[first:end], 0
+	order = slices.DeleteFunc(order, func(s slot) bool { return slices.Contains(exclusions, s) })
+	if first > 0 { // the author has left the individual targets ahead of them
+		for at < len(order) && !isOrdinary(order[at]) {
+			at++
+		}
+		for _, targets := range slots[:first] {
+			at = max(at, slices.Index(order, targets)+1)
+		}
+	}
+	return slices.Insert(order, at, exclusions...)
 }

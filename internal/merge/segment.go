@@ -36,17 +36,8 @@ func Segment(edit Edit[evaluator.Segment], writes []Write[evaluator.Segment]) (*
 		lists := pick(c, "keys", own, stored)
 		merged.By, merged.Include, merged.Exclude = lists.By, lists.Include, lists.Exclude
 	} else {
-		merged.Include, merged.Exclude = mergeSet(
-			c,
-			own.Include,
-			stored.Include,
-			KeyPath,
-		), mergeSet(
-			c,
-			own.Exclude,
-			stored.Exclude,
-			KeyPath,
-		)
+		merged.Include = mergeSet(c, own.Include, stored.Include, KeyPath)
+		merged.Exclude = mergeSet(c, own.Exclude, stored.Exclude, KeyPath)
 	}
 	return merged, c.sortedConflicts()
 }

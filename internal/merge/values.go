@@ -10,7 +10,7 @@ import (
 )
 
 // KeepsPartOfValue reports whether a flag's value or variant was edited again, and still has a field or an item as the edit from before to
-// written left it. A value is one part of a merge, so such an edit can be neither reversed nor counted as replaced.
+// written left it. A value is one part of a revert, so such an edit can be neither reversed nor counted as replaced.
 func KeepsPartOfValue(before, written, present *evaluator.Flag) bool {
 	old, now := valuesOf(before), valuesOf(present)
 	for key, value := range valuesOf(written) {

@@ -40,7 +40,8 @@ func (ct *changeTransition) isApprovedEnd() bool {
 	if ct.draft.state.version < stateversion.ProtectedEnds {
 		return false
 	}
-	return ct.change.Status == ChangeScheduled && ct.countValidApprovals() > 0 && ct.change.OnlyReducesExposure(ct.draft.before)
+	return ct.change.Status == ChangeScheduled && ct.countValidApprovals() > 0 &&
+		ct.change.reducesExposureUnder(ct.draft.state.version, ct.draft.before)
 }
 
 // countValidApprovals returns the number of distinct approvers who approved the current diff and still have the permission to.

@@ -38,7 +38,7 @@ func (e *Environment) conflicts(stateVersion int, change *Change) []conflict {
 	}
 	found := e.conflictsWithoutMerge(stateVersion, change)
 	if len(found) > 0 && change.Footprint != nil && change.StartTime() != 0 && change.Reverts == "" &&
-		e.onlyFavorSafeVariants(change.Commands()) {
+		e.commandsReduceExposure(stateVersion, change.Commands()) {
 		return nil
 	}
 	return found

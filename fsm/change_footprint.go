@@ -36,7 +36,7 @@ func (d *draft) footprint() *changeFootprint {
 		if f.Writes = append(f.Writes, t.node); t.changesResults(w) {
 			f.Changes = append(f.Changes, t.node)
 		}
-		if !t.servesOnlyOff() {
+		if !t.servesOnlyOff(d.state.version) {
 			f.References = append(append(f.References, t.after.referencedNodes()...), d.env.ringNodes(t.overrides)...)
 		}
 	}
@@ -66,9 +66,9 @@ func (ie *itemEdit) changesResults(w *WriteEffect) bool {
 
 // servesOnlyOff reports whether the command deletes or archives an item, or only disables a flag. The references of the item then do not
 // decide what the command serves.
-func (ie *itemEdit) servesOnlyOff() bool {
+func (ie *itemEdit) servesOnlyOff(stateVersion int) bool {
 	return ie.after == nil || ie.kind == model.ObjectFlag && (ie.recordInfo().archived ||
-		!ie.overridesChanged() && !ie.flagDefinition().Enabled && ie.onlyFavorsSafeVariant())
+		!ie.overridesChanged() && !ie.flagDefinition().Enabled && ie.reducesExposure(stateVersion))
 }
 
 // withUses returns a copy with sorted lists, in which Uses follows the references that the items have in e.

@@ -67,24 +67,6 @@ func flagFields(f *evaluator.Flag) map[string]string {
 	return fields
 }
 
-// onlyFavorSafeVariants reports whether each command kills or disables a flag, or only favors its safe variant. Such a request has no
-// conflict with a permanent schedule. If it has a time and is not merged, it has none with later writes either.
-func (e *Environment) onlyFavorSafeVariants(commands []Command) bool {
-	return !slices.ContainsFunc(commands, func(c Command) bool {
-		it, exists := e.item(model.ObjectFlag, c.target().Key)
-		switch c := c.(type) {
-		case Kill:
-			return !exists
-		case SetEnabled:
-			return !exists || c.Enabled
-		case PutFlag:
-			return !exists ||
-				!(&itemEdit{kind: model.ObjectFlag, before: it, after: it, flag: c.Flag.WithRanges(it.Flag())}).onlyFavorsSafeVariant()
-		}
-		return true
-	})
-}
-
 // maxEarlierChanges limits the requests that checkEarlierChanges tries.
 const maxEarlierChanges = 50
 
@@ -95,7 +77,7 @@ func (e *Environment) earlierChanges(stateVersion int, c *Change, at int64) []*C
 		if stateVersion < stateversion.Rescues {
 			return 0
 		}
-		return ifElse(x.OnlyReducesExposure(e), 0, 1)
+		return ifElse(x.reducesExposureUnder(stateVersion, e), 0, 1)
 	}
 	compare := func(a, b *Change, timeOfB int64) int {
 		if a.NotBefore != timeOfB {
@@ -206,7 +188,8 @@ func (ct *changeTransition) checkPermanentSchedules(at int64, c *Change) error {
 				continue
 			}
 			if c.Kind == ChangePromotion ||
-				!e.onlyFavorSafeVariants(c.Commands()) && (c.merge == nil || c.merge.conflictsWithSchedule(x.Schedule)) {
+				!e.commandsReduceExposure(ct.draft.state.version, c.Commands()) &&
+					(c.merge == nil || c.merge.conflictsWithSchedule(x.Schedule)) {
 				return ct.newError(model.KindConflict, "the permanent schedule %s writes flag %q first, at %s; delete that schedule, "+
 					"or make this request after it has run", x.Schedule.ID, key, x.Schedule.Start)
 			}

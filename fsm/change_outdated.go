@@ -66,7 +66,7 @@ func (d *draft) dependenciesPutToUse(t *itemEdit, w *WriteEffect, seen map[strin
 	roots := slices.DeleteFunc(slices.Clone(rings), func(node string) bool { return slices.Contains(earlierRings, node) })
 	if d.isEdit(t) {
 		all := slices.Concat(t.before.referencedNodes(), t.after.referencedNodes(), rings)
-		if slices.ContainsFunc(all, func(node string) bool { return !seen[node] }) && t.changesExposure(w) {
+		if slices.ContainsFunc(all, func(node string) bool { return !seen[node] }) && t.changesExposure(d.state.version, w) {
 			roots = all
 		}
 	}
@@ -80,8 +80,8 @@ func (d *draft) isEdit(t *itemEdit) bool {
 }
 
 // changesExposure reports whether the edit gives the item another owner, or changes its results by more than reducing exposure.
-func (ie *itemEdit) changesExposure(w *WriteEffect) bool {
-	return w.Before.owner(ie.kind, ie.key) != w.After.owner(ie.kind, ie.key) || ie.changesResults(w) && !ie.onlyFavorsSafeVariant()
+func (ie *itemEdit) changesExposure(stateVersion int, w *WriteEffect) bool {
+	return w.Before.owner(ie.kind, ie.key) != w.After.owner(ie.kind, ie.key) || ie.changesResults(w) && !ie.reducesExposure(stateVersion)
 }
 
 // maxComparedKeyBytes is the size up to which includeDifference decodes a segment that is not stored as a delta.

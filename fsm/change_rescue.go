@@ -81,7 +81,7 @@ func (d *draft) stopChangesOf(reasons map[string]string, selects func(*Change) b
 		}
 		nodes := d.nodesWrittenBy(c)
 		at := slices.IndexFunc(nodes, func(node string) bool { return reasons[node] != "" })
-		if at >= 0 && !c.OnlyReducesExposure(d.env) {
+		if at >= 0 && !c.reducesExposureUnder(d.state.version, d.env) {
 			d.stopChange(c, reasons[nodes[at]])
 		}
 	}

@@ -16,16 +16,29 @@ import (
 // on e: lowering 50 % to 25 % does not reduce exposure once the flag is at 0 %. The commands may also edit names, descriptions and tags,
 // but the result is false if they do nothing else, or if there are none.
 func (e *Environment) OnlyReducesExposure(commands []Command) bool {
-	return e.onlyReducesExposureSince(latestRevision, commands)
+	return e.onlyReducesExposureSince(StateVersion, latestRevision, commands)
 }
 
 // OnlyReducesExposure is Environment.OnlyReducesExposure for the edit of a request, which does not set back the later edits of its flags.
 func (c *Change) OnlyReducesExposure(e *Environment) bool {
-	return e.onlyReducesExposureSince(ifElse(c.merges(), c.Base, latestRevision), c.Commands())
+	return c.reducesExposureUnder(StateVersion, e)
+}
+
+// reducesExposureUnder is Change.OnlyReducesExposure for apply, which must use the rules of its state version.
+func (c *Change) reducesExposureUnder(stateVersion int, e *Environment) bool {
+	return e.onlyReducesExposureSince(stateVersion, ifElse(c.merges(), c.Base, latestRevision), c.Commands())
+}
+
+// commandsReduceExposure is Environment.OnlyReducesExposure for apply.
+func (e *Environment) commandsReduceExposure(stateVersion int, commands []Command) bool {
+	if stateVersion < stateversion.SingleExposureRule {
+		return e.onlyFavorSafeVariants(commands)
+	}
+	return e.onlyReducesExposureSince(stateVersion, latestRevision, commands)
 }
 
 // onlyReducesExposureSince is OnlyReducesExposure for commands whose definitions are based on a revision.
-func (e *Environment) onlyReducesExposureSince(revision uint64, commands []Command) (reduces bool) {
+func (e *Environment) onlyReducesExposureSince(stateVersion int, revision uint64, commands []Command) (reduces bool) {
 	for _, c := range commands {
 		it, exists := e.item(model.ObjectFlag, c.target().Key)
 		isSafe, onlyDescribes := false, false
@@ -42,7 +55,7 @@ func (e *Environment) onlyReducesExposureSince(revision uint64, commands []Comma
 			after := c.Flag.WithRanges(before)
 			served := *after
 			served.Name, served.Description, served.Tags = before.Name, before.Description, before.Tags
-			isSafe = onlyMovesUsersOff(before, &served, e.Overrides(it.Key))
+			isSafe = onlyMovesUsersOff(stateVersion, before, &served, e.Overrides(it.Key))
 			onlyDescribes = isSafe && bytes.Equal(served.Canonical(), before.Canonical()) &&
 				!bytes.Equal(after.Canonical(), before.Canonical())
 		}
@@ -74,18 +87,33 @@ func (e *Environment) comparableFlagAt(revision uint64, it *item) *evaluator.Fla
 	return base
 }
 
-// editReducesExposure is OnlyReducesExposure for the definition that an item edit writes.
+// reducesExposure is OnlyReducesExposure for the definition that an item edit writes.
+func (ie *itemEdit) reducesExposure(stateVersion int) bool {
+	if stateVersion < stateversion.SingleExposureRule {
+		return ie.onlyFavorsSafeVariant()
+	}
+	return ie.movesUsersOff(stateVersion)
+}
+
+// editReducesExposure is itemEdit.reducesExposure for the start of guards, which has had today's rule for one state version longer.
 func (d *draft) editReducesExposure(t *itemEdit) bool {
 	if d.state.version < stateversion.ExposureToOff {
 		return t.onlyFavorsSafeVariant()
 	}
-	return t.kind == model.ObjectFlag && t.before != nil && t.after != nil &&
-		onlyMovesUsersOff(t.before.Flag(), t.flagDefinition(), t.overrides)
+	return t.movesUsersOff(d.state.version)
+}
+
+func (ie *itemEdit) movesUsersOff(stateVersion int) bool {
+	return ie.editsExistingFlag() && onlyMovesUsersOff(stateVersion, ie.before.Flag(), ie.flagDefinition(), ie.overrides)
+}
+
+func (ie *itemEdit) editsExistingFlag() bool {
+	return ie.kind == model.ObjectFlag && ie.before != nil && ie.after != nil
 }
 
 // onlyMovesUsersOff reports whether each user gets the same result from after as from before, or the off variant. That must also hold
 // once a disabled flag or rule is enabled, so a rule can be disabled but not edited while it is.
-func onlyMovesUsersOff(before, after *evaluator.Flag, overrides []model.Override) bool {
+func onlyMovesUsersOff(stateVersion int, before, after *evaluator.Flag, overrides []model.Override) bool {
 	if slices.ContainsFunc(after.Rules, func(r evaluator.Rule) bool { return r.Disabled && !hasRule(before, r) }) {
 		return false
 	}
@@ -95,10 +123,10 @@ func onlyMovesUsersOff(before, after *evaluator.Flag, overrides []model.Override
 	if !bytes.Equal(rest.Canonical(), after.Canonical()) || (before.Default == nil) != (after.Default == nil) {
 		return false
 	}
-	c := exposureComparison{after: after, isOverridden: slices.ContainsFunc(overrides, func(x model.Override) bool {
+	c := exposureComparison{version: stateVersion, after: after, isOverridden: slices.ContainsFunc(overrides, func(x model.Override) bool {
 		return x.Owner != model.OwnerKill && x.Seat != model.TargetEnabled && !endsTarget(x.Schedule)
 	})}
-	return c.rulesMoveOff(before.Rules) && (after.Default == nil || c.serveMovesOff(*before.Default, *after.Default, true))
+	return c.rulesMoveOff(before.Rules) && (after.Default == nil || c.serveMovesOff(*before.Default, *after.Default, len(after.Rules)))
 }
 
 // hasRule reports whether a flag has the rule, enabled or disabled.
@@ -111,6 +139,7 @@ func hasRule(f *evaluator.Flag, rule evaluator.Rule) bool {
 
 // exposureComparison compares the parts of an earlier definition with those of after.
 type exposureComparison struct {
+	version      int // of the state
 	after        *evaluator.Flag
 	isOverridden bool // an override can replace what a rule or the default serves, so no user may get to another rule
 }
@@ -129,7 +158,7 @@ func (c exposureComparison) rulesMoveOff(earlier []evaluator.Rule) bool {
 		gainsUsers, losesUsers := !selectsSubset(rule.If, old.If), !selectsSubset(old.If, rule.If)
 		if at > 0 && !c.servesOffFrom(i) || losesUsers && !c.servesOffFrom(i+1) ||
 			gainsUsers && (c.isOverridden || !c.servesOff(rule.Then)) ||
-			old.Description != rule.Description || !c.serveMovesOff(old.Then, rule.Then, false) {
+			old.Description != rule.Description || !c.serveMovesOff(old.Then, rule.Then, i) {
 			return false
 		}
 		earlier = earlier[at+1:]
@@ -139,8 +168,22 @@ func (c exposureComparison) rulesMoveOff(earlier []evaluator.Rule) bool {
 
 // servesOffFrom reports whether all users who reach the rule with an index get the off variant.
 func (c exposureComparison) servesOffFrom(index int) bool {
-	return !c.isOverridden && c.after.Default != nil && c.servesOff(*c.after.Default) &&
-		!slices.ContainsFunc(c.after.Rules[index:], func(r evaluator.Rule) bool { return !c.servesOff(r.Then) })
+	return !c.isOverridden && servesOnlyFrom(c.after, index, c.after.Off)
+}
+
+// servesOnlyFrom reports whether the rule with an index, the later rules and the default all serve one variant.
+func servesOnlyFrom(f *evaluator.Flag, index int, variant string) bool {
+	servesOther := func(s evaluator.Serve) bool { return s.Split != nil || s.Variant != variant }
+	return variant != "" && f.Default != nil && !servesOther(*f.Default) &&
+		!slices.ContainsFunc(f.Rules[index:], func(r evaluator.Rule) bool { return servesOther(r.Then) })
+}
+
+// fallsThroughToOff reports whether the users to whom the split of a rule assigns no variant get the off variant.
+func (c exposureComparison) fallsThroughToOff(index int) bool {
+	if c.version < stateversion.SingleExposureRule {
+		return false
+	}
+	return c.servesOffFrom(index + 1)
 }
 
 func (c exposureComparison) servesOff(s evaluator.Serve) bool {
@@ -152,24 +195,32 @@ func (c exposureComparison) isOff(variant string) bool {
 }
 
 // serveMovesOff reports whether each user keeps the variant or gets the off variant. It compares bucket ranges and not weights, because a
-// split with another salt serves its variants to other users.
-func (c exposureComparison) serveMovesOff(before, after evaluator.Serve, isDefault bool) bool {
-	was, is := before.Split, after.Split
+// split with another salt serves its variants to other users. index is that of the rule, or the number of rules for the default.
+func (c exposureComparison) serveMovesOff(before, after evaluator.Serve, index int) bool {
+	was, is, isDefault := before.Split, after.Split, index == len(c.after.Rules)
+	endsOff := func(variant string) bool {
+		return c.isOff(variant) || variant == "" && !isDefault && c.fallsThroughToOff(index)
+	}
 	switch {
 	case c.servesOff(after):
 		return true
 	case is == nil:
 		return was == nil && before.Variant == after.Variant
 	case was == nil:
-		keepsVariant := func(variant string) bool { return variant == before.Variant || c.isOff(variant) }
+		keepsVariant := func(variant string) bool { return variant == before.Variant || endsOff(variant) }
 		return (keepsVariant(is.Missing) || is.Missing == "" && isDefault) &&
 			!slices.ContainsFunc(is.Weights, func(w evaluator.Weight) bool { return w.Weight > 0 && !keepsVariant(w.Variant) })
-	case was.By != is.By || was.Salt != is.Salt || was.Hash != is.Hash || was.Missing != is.Missing && !c.isOff(is.Missing):
+	case was.By != is.By || was.Salt != is.Salt || was.Hash != is.Hash || was.Missing != is.Missing && !endsOff(is.Missing):
 		return false
 	}
-	return !slices.ContainsFunc(is.Ranges, func(r evaluator.Range) bool {
-		return !c.isOff(r.Variant) && slices.ContainsFunc(was.Ranges, func(old evaluator.Range) bool {
-			return old.Variant != r.Variant && max(old.From, r.From) < min(old.To, r.To)
+	return onlyReassigns(was, is, func(_, to string) bool { return endsOff(to) })
+}
+
+// onlyReassigns reports whether mayMove allows the change of every bucket that two splits assign to different variants.
+func onlyReassigns(before, after *evaluator.Split, mayMove func(from, to string) bool) bool {
+	return !slices.ContainsFunc(after.Ranges, func(r evaluator.Range) bool {
+		return slices.ContainsFunc(before.Ranges, func(old evaluator.Range) bool {
+			return old.Variant != r.Variant && max(old.From, r.From) < min(old.To, r.To) && !mayMove(old.Variant, r.Variant)
 		})
 	})
 }

@@ -20,7 +20,7 @@ func (e *Environment) RepeatedFailures(after *Environment, now int64) (failures 
 	if len(e.marking) == 0 && len(e.rollouts.allIDs) == 0 {
 		return nil
 	}
-	f := newFailureFinder(e, now, after.resultsOf)
+	f := newFailureFinder(StateVersion, e, now, after.resultsOf)
 	for _, node := range EffectBetween(e, after).WrittenNodes() {
 		kind, key, _ := strings.Cut(node, "/")
 		change := objectChange{kind: model.ObjectKind(kind), key: key, node: node}
@@ -86,6 +86,7 @@ func (change objectChange) endsKill() bool {
 
 // failureFinder finds the failures that one write repeats.
 type failureFinder struct {
+	version  int          // of the state
 	env      *Environment // before the write
 	now      int64
 	results  func(node string) *objectResults   // of an object after the write
@@ -93,8 +94,8 @@ type failureFinder struct {
 	repeats  map[*model.Guard]bool              // cache of repeatsAll
 }
 
-func newFailureFinder(before *Environment, now int64, results func(node string) *objectResults) *failureFinder {
-	return &failureFinder{env: before, now: now, results: cacheResults(results), repeats: map[*model.Guard]bool{},
+func newFailureFinder(stateVersion int, before *Environment, now int64, results func(node string) *objectResults) *failureFinder {
+	return &failureFinder{version: stateVersion, env: before, now: now, results: cacheResults(results), repeats: map[*model.Guard]bool{},
 		rollouts: sync.OnceValue(func() map[string][]*model.Rollout {
 			byFlag := map[string][]*model.Rollout{}
 			for _, r := range before.Rollouts() {
@@ -129,7 +130,7 @@ func (f *failureFinder) find(change objectChange) (verdict.Failure, bool) {
 			continue
 		}
 		c := failedCandidate{name: candidateOf(r), part: r.Seat, failed: rollback.Revision}
-		if flagChange.extends(c) && !f.isCleared(change.key, c) {
+		if flagChange.extends(f.version, c) && !f.isCleared(change.key, c) {
 			failure.Rollout, failure.Rollback, failure.At = r, rollback, rollback.At
 			return failure, true
 		}
@@ -138,7 +139,7 @@ func (f *failureFinder) find(change objectChange) (verdict.Failure, bool) {
 	for _, g := range slices.Backward(f.env.marking) {
 		mark := g.Definitions[change.node]
 		for _, c := range markedCandidates(mark, g.EndRevision, names) {
-			if !hasExpired(mark, f.now) && flagChange.extends(c) && !f.isCleared(change.key, c) &&
+			if !hasExpired(mark, f.now) && flagChange.extends(f.version, c) && !f.isCleared(change.key, c) &&
 				!f.hasCompletedRollout(change.key, c, g.Ended) {
 				failure.Guard, failure.At, failure.IsPartial, failure.Candidate = g, g.Ended, true, c.name
 				return failure, true
@@ -157,7 +158,7 @@ func (f *failureFinder) markingGuard(change objectChange) (found *model.Guard) {
 	before, after := itemResults(change.kind, change.before), f.results(change.node)
 	if !change.endsKill() && (after.digest == before.digest ||
 		change.kind == model.ObjectFlag && change.before != nil && change.after != nil &&
-			onlyMovesUsersOff(change.before.Flag(), change.after.Flag(), change.overrides)) {
+			onlyMovesUsersOff(f.version, change.before.Flag(), change.after.Flag(), change.overrides)) {
 		return nil
 	}
 	for _, g := range f.env.marking {

@@ -132,7 +132,7 @@ func (change *candidateChange) candidateNames() map[string]string {
 
 // extends reports whether the change gives a candidate to more users: now, or by a new schedule or rollout. An unkill or an enable
 // is compared with the definition that the failure left.
-func (change *candidateChange) extends(c failedCandidate) bool {
+func (change *candidateChange) extends(stateVersion int, c failedCandidate) bool {
 	before, after := change.old, change.flag
 	if slices.Contains(change.planned, c.name) {
 		return true
@@ -145,7 +145,7 @@ func (change *candidateChange) extends(c failedCandidate) bool {
 	}
 	return slices.ContainsFunc(rolloutTargets(after), func(part string) bool {
 		return candidateWeights(after, part)[c.name] > max(c.healthy, candidateWeights(before, part)[c.name])
-	}) && (before == nil || c.name == after.Off || !onlyMovesUsersOff(before, after, change.overrides))
+	}) && (before == nil || c.name == after.Off || !onlyMovesUsersOff(stateVersion, before, after, change.overrides))
 }
 
 // definitionAt returns the flag at a revision, or nil if it did not exist or its history does not reach back that far.

@@ -124,7 +124,7 @@ func (d guardDraft) recordDefinitions(g *model.Guard) {
 		if len(definitions) == maxGuardDefinitions {
 			break
 		}
-		if results := d.env.resultsOf(t.node); t.servesOtherResults(results) || marksUnkill(g, t) ||
+		if results := d.env.resultsOf(t.node); t.servesOtherResults(d.state.version, results) || marksUnkill(g, t) ||
 			d.before.markedBy(t.node, results, d.state.now) != nil {
 			definitions[t.node] = t.guardDefinition(g, results)
 		}
@@ -168,9 +168,9 @@ func marksUnkill(g *model.Guard, t *itemEdit) bool {
 	return t.change().endsKill()
 }
 
-// servesOtherResults reports whether an item edit with the given results does more than move users to the safe variant.
-func (ie *itemEdit) servesOtherResults(results *objectResults) bool {
-	return results.digest != itemResults(ie.kind, ie.before).digest && !ie.onlyFavorsSafeVariant()
+// servesOtherResults reports whether an item edit with the given results does more than reduce exposure.
+func (ie *itemEdit) servesOtherResults(stateVersion int, results *objectResults) bool {
+	return results.digest != itemResults(ie.kind, ie.before).digest && !ie.reducesExposure(stateVersion)
 }
 
 // settleMarks turns the Definitions of a guard that ends into marks, or else drops them. A pass ends the marks of its definitions.

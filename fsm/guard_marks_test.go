@@ -97,6 +97,9 @@ func TestGuardMarks_GuardUndo(t *testing.T) {
 func TestGuardMarks_IgnoreOffVariantThatNoUserGets(t *testing.T) {
 	for flag, marked := range map[string]bool{flagOffIfAny("a", clauseIsTester): true, flagWithPrerequisites("a", "b"): false} {
 		n := nodeWithGuardTemplateAndFlagsAB(t)
+		if marked { // the write must do more than reduce exposure
+			n.putFlags(flagServingOff("a"))
+		}
 		n.failGuard(n.applyWithOneMinuteGuard(putFlagCommand(t, flag)))
 		assert.Equal(t, marked, n.isSuspect(putFlagCommand(t, withOffVariantOn(flag))), flag)
 	}

@@ -16,7 +16,7 @@ func (d guardDraft) suspicionOfVersion6(g *model.Guard) string {
 			continue
 		}
 		results := d.env.resultsOf(t.node)
-		if marking := d.before.markedBy(t.node, results, d.state.now); marking != nil && t.servesOtherResults(results) &&
+		if marking := d.before.markedBy(t.node, results, d.state.now); marking != nil && t.servesOtherResults(d.state.version, results) &&
 			!d.isHeldByKill(g, t.node) {
 			return recordf("this definition of %s %s has failed guard %s", t.kind, t.key, marking.ID)
 		}

@@ -28,7 +28,7 @@ func (d guardDraft) guardForRepeatedFailure(c Command) *model.Guard {
 			continue
 		}
 		if failures == nil {
-			failures = newFailureFinder(d.before, d.state.now, d.editedResults)
+			failures = newFailureFinder(d.state.version, d.before, d.state.now, d.editedResults)
 		}
 		failure, ok := failures.find(t.change())
 		if failure.Guard != nil {
@@ -59,7 +59,7 @@ func (d guardDraft) editedResults(node string) *objectResults {
 
 // recordRepeatedFailures sets the Repeated objects and the Suspect of a new guard.
 func (d guardDraft) recordRepeatedFailures(g *model.Guard) {
-	failures := newFailureFinder(d.before, d.state.now, d.editedResults)
+	failures := newFailureFinder(d.state.version, d.before, d.state.now, d.editedResults)
 	for _, t := range d.changedEdits {
 		if t.change().endsKill() {
 			g.Suspect = cmp.Or(g.Suspect, recordf("the write ends the kill of flag %s", t.key))

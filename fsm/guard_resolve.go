@@ -134,7 +134,7 @@ func wasUnmeasured(g *model.Guard) bool {
 // suspicionAfterKill returns the Suspect of a restarted guard. A flag that was killed at the time of the write can have a marked
 // definition.
 func (d guardDraft) suspicionAfterKill(g *model.Guard, undo *guardUndo) string {
-	failures := newFailureFinder(d.env, d.state.now, d.env.resultsOf)
+	failures := newFailureFinder(d.state.version, d.env, d.state.now, d.env.resultsOf)
 	for _, m := range undo.images {
 		node := nodeName(m.kind, m.key)
 		written, ok := g.Definitions[node]

@@ -100,7 +100,7 @@ func (d policyDraft) checkEmergency(c Command) error {
 	for _, t := range d.edits {
 		declared, overridden := t.before != t.after && !t.definitionUnchanged(), t.overridesChanged()
 		switches := d.schedules().hasOpposingOccurrence(t)
-		if d.reduceOnly && (declared && !t.onlyFavorsSafeVariant() && !d.undoesConfigValue(t) ||
+		if d.reduceOnly && (declared && !d.allowsInEmergency(t) ||
 			overridden && !model.Killed(t.overrides) || switches && t.flagDefinition().Enabled) {
 			return d.reduceOnlyError(c)
 		}
@@ -118,41 +118,6 @@ func (d policyDraft) checkEmergency(c Command) error {
 		return err
 	}
 	m.commit()
-	return nil
-}
-
-// undoesConfigValue reports whether an undo gives a config its previous value. A config cannot be killed, so this is its emergency remedy.
-func (d policyDraft) undoesConfigValue(t *itemEdit) bool {
-	if d.state.version < stateversion.EmergencyUndo {
-		return false
-	}
-	if !t.isRestored() || t.after == nil {
-		return false
-	}
-	v := t.previousConfigValue()
-	return v != nil && slices.Equal(v.Record, t.after.Record)
-}
-
-// previousConfigValue returns the version of a config from before the last change of its value, or nil. Later versions must not change
-// results, as an edit of the description does not. A change that was itself an undo does not count, because its undo would bring back the
-// bad value. Neither does a version with another owner, because an emergency write skips the approval of teams.
-func (ie *itemEdit) previousConfigValue() *itemVersion {
-	if ie.kind != model.ObjectFlag || ie.before == nil || ie.before.Flag().Kind != evaluator.KindConfig {
-		return nil
-	}
-	history, current := ie.before.versions, *ie.before.Flag()
-	for n := len(history) - 1; n > 0 && history[n-1].Record != nil; n-- {
-		earlier := mustDecode(evaluator.FlagOf(history[n-1].Record))
-		if sameResults(&current, earlier) {
-			continue
-		}
-		current.Value = earlier.Value
-		if history[n].Verb == verbRestoreFlag || history[n].firstRevision() != history[n].Revision || !sameResults(&current, earlier) ||
-			current.Owner != earlier.Owner {
-			return nil
-		}
-		return history[n-1]
-	}
 	return nil
 }
 
@@ -189,53 +154,6 @@ func (d policyDraft) reduceOnlyError(c Command) error {
 // definitionUnchanged reports whether the command left the definition as it was. Overrides are not compared.
 func (ie *itemEdit) definitionUnchanged() bool {
 	return ie.before == ie.after || ie.before != nil && ie.after != nil && ie.precomputed.delta == nil && ie.before.digest() == ie.digest()
-}
-
-// onlyFavorsSafeVariant reports whether the flag was only disabled, or its default and rules changed only as favorsSafeVariant allows.
-// Unlike OnlyReducesExposure it accepts a move to the largest variant, which an emergency needs for a split that does not serve off.
-//
-// It copies each such change into the old flag. Any remaining difference is another kind of change.
-func (ie *itemEdit) onlyFavorsSafeVariant() bool {
-	if ie.kind != model.ObjectFlag || ie.before == nil || ie.after == nil {
-		return false
-	}
-	previous, is := *ie.before.Flag(), ie.flagDefinition()
-	if !is.Enabled {
-		previous.Enabled = false
-	}
-	previous.Rules = slices.Clone(previous.Rules)
-	for i := range previous.Rules {
-		if now := model.ServeAt(is, model.TargetRule+previous.Rules[i].ID); now != nil &&
-			favorsSafeVariant(is, previous.Rules[i].Then, *now) {
-			previous.Rules[i].Then = *now
-		}
-	}
-	if previous.Default != nil && is.Default != nil && favorsSafeVariant(is, *previous.Default, *is.Default) {
-		previous.Default = is.Default
-	}
-	return string(previous.Canonical()) == string(is.Canonical())
-}
-
-// favorsSafeVariant reports whether only the safe variant gains weight from was to is. The safe variant is the off variant or, if neither
-// side serves that, the variant with the largest weight. For example, a 50/50 split may become all off, but on may not grow.
-func favorsSafeVariant(f *evaluator.Flag, previous, is evaluator.Serve) bool {
-	before, after := weightsOf(previous), weightsOf(is)
-	// The only variant whose weight may grow.
-	safe := f.Off
-	if _, served := before[safe]; !served && is.Variant != safe {
-		safe = ""
-		for _, key := range model.ServedBy(previous) {
-			if key != "" && (safe == "" || before[key] > before[safe]) { // users who fall through to the next rule may get any variant
-				safe = key
-			}
-		}
-	}
-	for key, weight := range after {
-		if weight > before[key] && key != safe {
-			return false
-		}
-	}
-	return true
 }
 
 // weightsOf returns the weight of each variant, in thousandths of a percent.

@@ -121,3 +121,10 @@ const (
 	OffAsControl   = 7 // the control of a draft experiment on a disabled flag may be the off variant
 	RouteTargets   = 7 // a flag's default cannot come to serve a variant for which one of its routes has no target
 )
+
+// State version 8.
+const (
+	SingleExposureRule = 8 // emergency writes, requests and the marks of guards use the rule of ExposureToOff too
+	ProxyTargets       = 8 // the status of a proxy lists the targets that it has
+	RestoredLaunches   = 8 // servers restart no scheduled launch in a restore that keeps mitigations
+)

@@ -196,7 +196,7 @@ func (m *diskMonitor) writable(level func() priority.Level) (a attempt, ok bool)
 	if !m.full.Load() {
 		return attempt{}, true
 	}
-	if level() == priority.Emergency || level() == priority.Supporting && !m.exhausted.Load() {
+	if level() >= priority.Stopping || level() == priority.Supporting && !m.exhausted.Load() {
 		return attempt{}, true
 	}
 	if _, ok := m.pickSuccessor(); ok {
@@ -204,7 +204,8 @@ func (m *diskMonitor) writable(level func() priority.Level) (a attempt, ok bool)
 	}
 	return attempt{err: &model.Error{Kind: model.KindReadOnlyDisk, Op: "propose", Detail: fmt.Sprintf(
 		"the disk of the leader (%s) is almost full and no other voter has space, so this write is rejected; "+
-			"kills, disables, aborts and evaluations keep working: free disk space on %[1]s, no restart is needed",
+			"kills, disables, aborts, reductions of exposure, stops of scheduled work and evaluations keep working: "+
+			"free disk space on %[1]s, no restart is needed",
 		m.node.cfg.NodeName,
 	)}}, false
 }

@@ -32,7 +32,12 @@ func (l *inflightLimiter) acquire(size int, level func() priority.Level) error {
 	return l.acquireWithin(size, limitFactors[level()])
 }
 
-var limitFactors = [...]float64{priority.Ordinary: 1, priority.Supporting: 2, priority.Emergency: math.Inf(1)}
+var limitFactors = [...]float64{
+	priority.Ordinary:   1,
+	priority.Supporting: 2,
+	priority.Stopping:   math.Inf(1),
+	priority.Emergency:  math.Inf(1),
+}
 
 func (l *inflightLimiter) acquireWithin(size int, factor float64) error {
 	l.mu.Lock()

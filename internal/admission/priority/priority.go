@@ -4,8 +4,10 @@ package priority
 
 import (
 	"bytes"
+	"reflect"
 	"slices"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 )
@@ -19,7 +21,10 @@ const (
 	// Supporting writes let operators sign in, and keep rollouts, guards, schedules and notifications running. They may use a part of
 	// each reserve.
 	Supporting
-	// Emergency writes stop a release or end an access. They are accepted for as long as the log can be appended to.
+	// Stopping writes reduce a release, or keep a planned one from starting. They are accepted for as long as the log can be appended to.
+	// They are everyday edits too, so the API checks them like any other write.
+	Stopping
+	// Emergency writes turn a feature off or end an access. They are accepted like Stopping writes, and their callers wait for no check.
 	Emergency
 )
 
@@ -35,11 +40,19 @@ func Of(state *fsm.State, command fsm.Command) Level {
 	case fsm.SetEnabled:
 		return emergencyIf(!c.Enabled, Ordinary)
 	case fsm.PutFlag:
-		return emergencyIf(onlyDisables(state, c), Ordinary)
+		return ofDefinition(state, c)
+	case fsm.Restore:
+		env, ok := state.Environment(c.Tenant, c.Environment)
+		return stoppingIf(ok && c.Object == model.ObjectFlag && fsm.Check(c) == nil && env.AllowsInEmergency(c))
+	case fsm.DropSchedule,
+		fsm.Revert: // it only ends a batch, whose other commands decide
+		return Stopping
+	case fsm.PutSchedule:
+		return stoppingIf(postponesSchedule(state, c))
 	case fsm.SwitchSchedule:
 		return emergencyIf(!c.Running, Ordinary)
 	case fsm.TransitionExperiment:
-		return emergencyIf(c.Move == model.ExperimentPause, Ordinary)
+		return emergencyIf(c.Move == model.ExperimentPause, stoppingIf(c.Move == model.ExperimentKeep))
 	case fsm.TransitionRollout:
 		return ofRolloutAction(c)
 	case fsm.EndGuard:
@@ -58,7 +71,11 @@ func Of(state *fsm.State, command fsm.Command) Level {
 	case fsm.Batch:
 		return lowest(state, c.Commands)
 	case fsm.Stage:
-		return emergencyIf(len(c.Fragment) == 0 && lowest(state, c.Commands) == Emergency, Ordinary)
+		if len(c.Fragment) == 0 {
+			return lowest(state, c.Commands)
+		}
+	case fsm.EditChange:
+		return stoppingIf(postponesRequest(state, c))
 	case fsm.OpenChange:
 		return lowest(state, c.Commands)
 	case fsm.TransitionChange:
@@ -83,6 +100,13 @@ func emergencyIf(condition bool, otherwise Level) Level {
 	return otherwise
 }
 
+func stoppingIf(condition bool) Level {
+	if condition {
+		return Stopping
+	}
+	return Ordinary
+}
+
 func lowest(state *fsm.State, commands []fsm.Command) Level {
 	level := Emergency
 	for _, c := range commands {
@@ -98,19 +122,38 @@ func isKilled(state *fsm.State, c fsm.Kill) bool {
 	return ok && model.Killed(env.Overrides(c.Key))
 }
 
-// onlyDisables reports whether a whole definition, as flag files and Terraform send it, disables a flag and changes nothing else.
-func onlyDisables(state *fsm.State, c fsm.PutFlag) bool {
+// ofDefinition returns the priority of a whole definition, as the CLI's edits, flag files and Terraform send it.
+func ofDefinition(state *fsm.State, c fsm.PutFlag) Level {
 	env, ok := state.Environment(c.Tenant, c.Environment)
-	if !ok || c.Flag == nil || c.Flag.Enabled {
-		return false
+	if !ok || c.Flag == nil {
+		return Ordinary
 	}
 	stored, ok := env.Flag(c.Flag.Key)
-	if !ok || !stored.Flag().Enabled {
+	if !ok || fsm.Check(c) != nil {
+		return Ordinary
+	}
+	before := stored.Flag()
+	after := c.Flag.WithRanges(before)
+	switch {
+	case bytes.Equal(after.Canonical(), stored.Record):
+		return Ordinary
+	case env.OnlyReducesExposure([]fsm.Command{c}):
+		return emergencyIf(before.Enabled && !after.Enabled, Stopping)
+	}
+	return stoppingIf(env.AllowsInEmergency(c) || onlyDisablesRules(before, after))
+}
+
+// onlyDisablesRules reports whether after is before with more disabled rules. That stops a pilot, whatever its users get instead.
+func onlyDisablesRules(before, after *evaluator.Flag) bool {
+	if len(before.Rules) != len(after.Rules) {
 		return false
 	}
-	enabled := *c.Flag.WithRanges(stored.Flag())
-	enabled.Enabled = true
-	return bytes.Equal(enabled.Canonical(), stored.Record)
+	disabled := *before
+	disabled.Rules = slices.Clone(before.Rules)
+	for i, rule := range after.Rules {
+		disabled.Rules[i].Disabled = disabled.Rules[i].Disabled || rule.Disabled
+	}
+	return bytes.Equal(disabled.Canonical(), after.Canonical())
 }
 
 // ofRolloutAction lets a rollout advance by itself for exactly as long as its measurements are recorded.
@@ -144,9 +187,22 @@ func ofChangeAction(state *fsm.State, c fsm.TransitionChange) Level {
 	case fsm.ChangeActionApprove, fsm.ChangeActionApply:
 		return content
 	case fsm.ChangeActionDue:
-		return emergencyIf(ok && change.OnlyReducesExposure(env), max(content, Supporting))
-	case fsm.ChangeActionCancel, fsm.ChangeActionReject: // they stop a planned release, as the pause of a schedule does
-		return emergencyIf(ok && change.Status == fsm.ChangeScheduled && !change.OnlyReducesExposure(env), Ordinary)
+		return emergencyIf(ok && change.OnlyReducesExposure(env) || content == Emergency, Supporting)
+	case fsm.ChangeActionCancel, fsm.ChangeActionReject, fsm.ChangeActionReturn:
+		return stoppingIf(ok && isScheduledLaunch(env, change))
+	case fsm.ChangeActionSchedule:
+		return stoppingIf(ok && isScheduledLaunch(env, change) && c.At > change.NotBefore)
 	}
 	return Ordinary
+}
+
+// postponesRequest reports whether an edit moves a scheduled launch to a later time, or removes its time, and keeps its commands.
+func postponesRequest(state *fsm.State, c fsm.EditChange) bool {
+	env, change, ok := state.Change(c.Tenant, c.ID)
+	return ok && isScheduledLaunch(env, change) && c.StartAt != nil && (*c.StartAt == 0 || *c.StartAt > change.NotBefore) &&
+		reflect.DeepEqual(c.Commands, change.Commands())
+}
+
+func isScheduledLaunch(env *fsm.Environment, c *fsm.Change) bool {
+	return c.Status == fsm.ChangeScheduled && !c.OnlyReducesExposure(env)
 }

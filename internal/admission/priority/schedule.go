@@ -58,3 +58,20 @@ func offWeight(declared *evaluator.Flag, overrides []model.Override, part string
 	}
 	return weight
 }
+
+// postponesSchedule reports whether a command only moves levels of a file-defined schedule to later times.
+func postponesSchedule(state *fsm.State, c fsm.PutSchedule) bool {
+	env, ok := state.Environment(c.Tenant, c.Environment)
+	if !ok || c.Schedule == nil || !c.Schedule.Declared() {
+		return false
+	}
+	isNoEarlier := func(is, was model.Level) bool { return is.Weight == was.Weight && is.At >= was.At }
+	return slices.ContainsFunc(env.Overrides(c.Schedule.Flag), func(x model.Override) bool {
+		if x.Schedule == nil || x.Progress.State != "" { // a replacement resumes a stopped schedule
+			return false
+		}
+		unmoved := *c.Schedule
+		unmoved.Levels = x.Schedule.Levels
+		return unmoved.Equal(x.Schedule) && slices.EqualFunc(c.Schedule.Levels, x.Schedule.Levels, isNoEarlier)
+	})
+}

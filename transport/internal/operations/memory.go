@@ -115,7 +115,7 @@ func promotedSize(state *fsm.State, command fsm.Command) (bytes int64) {
 // write needs no reservation.
 func (wr *writer) reserve(ctx context.Context, claim *limit.Claim, command fsm.Command) error {
 	state := wr.store.State()
-	if !wr.memory.Limited() || priority.Of(state, command) == priority.Emergency {
+	if !wr.memory.Limited() || priority.Of(state, command) >= priority.Stopping {
 		return nil
 	}
 	if err := claim.Need(promotedSize(state, command)); err != nil {

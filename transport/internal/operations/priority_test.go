@@ -71,11 +71,56 @@ func TestPriority_OfCommands(t *testing.T) {
 			})
 		}
 	}
-	for id, level := range map[string]priority.Level{editing: priority.Emergency, disabling: priority.Ordinary} {
+	for id, level := range map[string]priority.Level{editing: priority.Stopping, disabling: priority.Ordinary} {
 		f.apply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: time.Now().Add(time.Hour).UnixMilli()})
-		require.Equal(t, level, priority.Of(f.state(), change(id, fsm.ChangeActionCancel)), "only the cancellation of a release is urgent")
+		require.Equal(t, level, priority.Of(f.state(), change(id, fsm.ChangeActionCancel)), "only the cancellation of a release stops one")
 	}
 	f.apply(kill)
 	require.Equal(t, priority.Ordinary, priority.Of(f.state(), fsm.Kill{Scope: dev, Key: "checkout", Update: true}),
 		"an update changes what a killed flag serves")
+}
+
+func TestPriority_OfWritesThatStopLaunches(t *testing.T) {
+	f := newFixture(t)
+	previous := f.apply(fsm.PutFlag{Scope: dev, Flag: stringConfig(t, "timeout", "30s")}).Revision
+	f.putFlags(
+		dev,
+		booleanFlag(t, "live"),
+		flagServing(t, "planned", "off"),
+		flagServing(t, "ramp", "off"),
+		stringConfig(t, "timeout", "1ms"),
+	)
+	launch := []fsm.Command{fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "planned")}}
+	id, at := f.openChangeOf(dev, launch...), hoursAhead(2).UnixMilli()
+	change := func(action fsm.ChangeAction, at int64) fsm.Command {
+		return fsm.TransitionChange{Scope: dev, ID: id, Move: action, At: at}
+	}
+	ramp := func(at int64) fsm.Command {
+		return fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "ramp", Variant: "on", Base: "off", Salt: "s",
+			Levels: []model.Level{{At: model.Instant(at), Weight: 50_000}}}}
+	}
+	edit := func(at int64) fsm.Command {
+		return fsm.EditChange{Scope: dev, ID: id, StartAt: &at, Commands: f.storedChange(id).Commands()}
+	}
+	f.apply(change(fsm.ChangeActionSchedule, at))
+	f.apply(ramp(at))
+	for level, commands := range map[priority.Level][]fsm.Command{
+		priority.Stopping: {
+			fsm.PutFlag{Scope: dev, Flag: flagServing(t, "live", "off")},
+			fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "timeout", Revision: previous},
+			fsm.OpenChange{Scope: dev, Commands: []fsm.Command{fsm.DropSchedule{Scope: dev, Flag: "ramp"}}},
+			change(fsm.ChangeActionReject, 0), change(fsm.ChangeActionReturn, 0),
+			change(fsm.ChangeActionSchedule, at+1), edit(at + 1), ramp(at + 1),
+		},
+		priority.Ordinary: {
+			launch[0], fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "live")}, fsm.PutFlag{Scope: dev, Flag: stringConfig(t, "timeout", "1s")},
+			change(fsm.ChangeActionSchedule, at-1), edit(at - 1), ramp(at - 1),
+		},
+	} {
+		for _, command := range commands {
+			encoded, err := fsm.EncodeCommand(command)
+			require.NoError(t, err)
+			require.Equal(t, level, priority.OfProposal(f.state(), &fsm.Proposal{Command: encoded}), "%s", encoded)
+		}
+	}
 }

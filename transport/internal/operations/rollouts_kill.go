@@ -75,7 +75,7 @@ func stillScheduledWarnings(state *fsm.State, env *fsm.Environment) (warnings pr
 	const maxNamed = 5
 	for _, c := range env.ScheduledChanges() {
 		onlyStops := c.Kind == fsm.ChangeEdit && priority.Of(state, fsm.Batch{Commands: c.Commands()}) == priority.Emergency
-		if onlyStops || env.HoldingFreeze(c) != nil {
+		if onlyStops || c.OnlyReducesExposure(env) || env.HoldingFreeze(c) != nil {
 			continue
 		}
 		name := fmt.Sprintf("change request %q", c.Title)

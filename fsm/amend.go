@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/stateversion"
@@ -19,8 +20,9 @@ type Amendment struct {
 
 	// Replaced is the state that is given up. Its revisions are not reused.
 	Replaced *State
-	// Commands run after the audit events. Three of them repeat what happened in Replaced: a Kill serves what the flag's kill serves there,
-	// an EndGuard reverts the guarded write, and a disable needs no approval.
+	// Commands run after the audit events. Four of them repeat what happened in Replaced: a Kill serves what the flag's kill serves there,
+	// an EndGuard reverts the guarded write, a disable needs no approval, and the pause of a schedule also removes an effect that the
+	// schedule no longer has there.
 	Commands []Command
 }
 
@@ -97,6 +99,10 @@ func repeatedFrom(replaced *State, c Command) Command {
 		if !c.Enabled {
 			return repeatedCommand{c, c.apply}
 		}
+	case SwitchSchedule:
+		if !c.Running {
+			return repeatedCommand{c, func(d *draft) error { return d.schedules().repeatStop(c, env) }}
+		}
 	case EndGuard:
 		return repeatedCommand{c, func(d *draft) error { return d.guards().repeatRevert(c, env) }}
 	}
@@ -136,6 +142,24 @@ func (d *draft) repeatKill(c Kill, replaced *Environment) error {
 		t.setKillResult(result)
 		t.setOverrides(c, c.Reason, t.overrides)
 	}
+	return nil
+}
+
+// repeatStop pauses a schedule. If the schedule has lost its effect in a replaced environment, it is stopped as a kill would stop it,
+// because a pause would keep that effect for ever.
+func (d scheduleDraft) repeatStop(c SwitchSchedule, replaced *Environment) error {
+	t, at, err := d.find(c, c.Flag, c.Rule, c.ID)
+	if err != nil {
+		return err
+	}
+	x := t.overrides[at]
+	keepsEffect := func(is model.Override) bool { return is.Owner == x.Owner && is.Effect != nil }
+	if x.Effect == nil || slices.ContainsFunc(replaced.Overrides(c.Flag), keepsEffect) {
+		return d.setPaused(c)
+	}
+	list := slices.Clone(t.overrides)
+	list[at] = d.halt(t, x)
+	t.setOverrides(c, "", list)
 	return nil
 }
 

@@ -20,7 +20,7 @@ import (
 type Options struct {
 	KeepKills       bool // keep the current kills, and abort the rollouts that were aborted or rolled back since
 	Freeze          bool // freeze the cluster until an operator unfreezes it
-	KeepMitigations bool // KeepKills, and repeat the disables, guard reverts, pauses, cancellations, freezes and token revocations
+	KeepMitigations bool // KeepKills, restart no launch, and repeat the disables, guard reverts, pauses, freezes and token revocations
 }
 
 // Cause is the reason why a cluster returns to an earlier state.
@@ -106,8 +106,7 @@ func keptKills(backup, current *fsm.State) (commands []fsm.Command) {
 		}
 		for _, change := range restored.ScheduledChanges() {
 			is, ok := env.Change(change.ID)
-			if unchanged := ok && is.Status == change.Status && is.NotBefore == change.NotBefore; !unchanged &&
-				len(killsEndedBy(change, env)) > 0 {
+			if (!ok || !isStillScheduled(change, is)) && len(killsEndedBy(change, env)) > 0 {
 				commands = append(commands, fsm.TransitionChange{
 					Scope:   scope,
 					ID:      change.ID,
@@ -161,10 +160,14 @@ func environments(s *fsm.State) iter.Seq[*fsm.Environment] {
 
 // kills iterates over the kill overrides of an environment, sorted by flag.
 func kills(env *fsm.Environment) iter.Seq[model.Override] {
+	return overrides(env, func(x model.Override) bool { return x.Owner == model.OwnerKill })
+}
+
+func overrides(env *fsm.Environment, selects func(model.Override) bool) iter.Seq[model.Override] {
 	return func(yield func(model.Override) bool) {
 		for _, flag := range env.Flags() {
 			for _, x := range env.Overrides(flag.Key) {
-				if x.Owner == model.OwnerKill && !yield(x) {
+				if selects(x) && !yield(x) {
 					return
 				}
 			}

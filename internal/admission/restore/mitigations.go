@@ -19,11 +19,12 @@ func keptMitigations(backup, current *fsm.State, now int64) (commands []fsm.Comm
 			commands = append(commands, fsm.EndGuard{Scope: scope, ID: g.ID, Verdict: guardrule.RepeatRevert(restored, g, now)})
 		}
 		for _, flag := range env.Flags() {
-			if disabledSince(restored, flag) {
+			if disabledSince(restored, env, flag) {
 				commands = append(commands, fsm.SetEnabled{Scope: scope, Key: flag.Key})
 			}
 		}
-		commands = append(commands, keptStops(scope, restored, env)...)
+		commands = append(commands, keptPauses(scope, restored, env)...)
+		commands = append(commands, stoppedLaunches(backup, restored, env)...)
 		for _, f := range slices.Backward(endingFreezes(restored, env, now)) { // the longest is last, and replaces the others of its scope
 			if c := keptFreeze(scope, f, now); f.Kind != model.FreezeBudget && !slices.Contains(freezes, c) {
 				freezes = append(freezes, c)
@@ -50,14 +51,21 @@ func sameGuard(env *fsm.Environment, g *model.Guard) (*model.Guard, bool) {
 	return is, ok && is.Started == g.Started
 }
 
-// disabledSince reports whether a current flag is disabled, and enabled in the restored environment.
-func disabledSince(restored *fsm.Environment, flag *fsm.FlagRecord) bool {
+// disabledSince reports whether a current flag is disabled, and the restored environment enables it, by its definition or by a schedule.
+func disabledSince(restored, current *fsm.Environment, flag *fsm.FlagRecord) bool {
 	old, ok := restored.Flag(flag.Key)
-	return ok && !bytes.Equal(old.Record, flag.Record) && old.Flag().Enabled && !flag.Flag().Enabled
+	if !ok {
+		return false
+	}
+	enables := func(x model.Override) bool {
+		return x.Schedule != nil && x.Effect != nil && x.Schedule.Action == model.ActionEnable
+	}
+	hasEnded := slices.ContainsFunc(restored.Overrides(flag.Key), enables) && !slices.ContainsFunc(current.Overrides(flag.Key), enables)
+	return (hasEnded || !bytes.Equal(old.Record, flag.Record) && old.Flag().Enabled) && !flag.Flag().Enabled
 }
 
-// keptStops returns the commands that repeat the pauses of rollouts and experiments, and the cancellations of scheduled change requests.
-func keptStops(scope model.Scope, restored, current *fsm.Environment) (commands []fsm.Command) {
+// keptPauses returns the commands that repeat the pauses of rollouts and experiments.
+func keptPauses(scope model.Scope, restored, current *fsm.Environment) (commands []fsm.Command) {
 	for _, r := range restored.LiveRollouts() {
 		if is, ok := current.Rollout(r.ID); ok && is.WaitsFor(model.ReasonManual) && !r.WaitsFor(model.ReasonManual) {
 			commands = append(commands,
@@ -68,13 +76,6 @@ func keptStops(scope model.Scope, restored, current *fsm.Environment) (commands 
 		if is, ok := current.Experiment(x.Key); ok && x.State == model.ExperimentRunning && is.State != x.State {
 			commands = append(commands,
 				fsm.TransitionExperiment{Scope: scope, Key: x.Key, Move: model.ExperimentPause, Reason: keptReason("stopped", "")})
-		}
-	}
-	for _, change := range restored.ScheduledChanges() {
-		// keptKills cancels the requests that end a kill.
-		if is, ok := current.Change(change.ID); ok && is.Status == fsm.ChangeCancelled && len(killsEndedBy(change, current)) == 0 {
-			commands = append(commands,
-				fsm.TransitionChange{Scope: scope, ID: change.ID, Move: fsm.ChangeActionCancel, Comment: keptReason("cancelled", "")})
 		}
 	}
 	return commands

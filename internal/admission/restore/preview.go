@@ -108,7 +108,7 @@ func (c comparison) compareFlags() {
 		}
 	}
 	for _, flag := range c.current.Flags() {
-		if disabledSince(c.restored, flag) && !model.Killed(c.restored.Overrides(flag.Key)) {
+		if disabledSince(c.restored, c.current, flag) && !model.Killed(c.restored.Overrides(flag.Key)) {
 			c.add(&c.FlagsEnabled, "flag "+flag.Key, "last changed at %s", timeText(flag.UpdatedAt))
 		}
 	}
@@ -187,22 +187,16 @@ func (c comparison) compareExperiments() {
 }
 
 func (c comparison) compareSchedules() {
-	for _, flag := range c.restored.Flags() {
-		for _, x := range c.restored.Overrides(flag.Key) {
-			if x.Schedule != nil {
-				c.compareSchedule(x)
-			}
-		}
+	for x := range schedules(c.restored) {
+		c.compareSchedule(x)
 	}
 }
 
 func (c comparison) compareSchedule(x model.Override) {
 	status := c.statusRemark(absent)
-	for _, is := range c.current.Overrides(x.Flag) {
-		if is.Owner != x.Owner {
-			continue
-		}
-		if status = c.statusRemark(is.ScheduleStatus()); is.ScheduleStatus() == x.ScheduleStatus() {
+	if is, ok := sameSchedule(c.current, x); ok {
+		// A stopped schedule starts nothing, unless it brings its effect back.
+		if status = c.statusRemark(is.ScheduleStatus()); is.ScheduleStatus() == x.ScheduleStatus() || x.Done() && is.Effect != nil {
 			status = ""
 		}
 	}
@@ -217,10 +211,14 @@ func (c comparison) compareSchedule(x model.Override) {
 func (c comparison) compareChanges() {
 	for _, change := range c.restored.ScheduledChanges() {
 		status := c.statusRemark(absent)
-		if is, ok := c.current.Change(change.ID); ok && is.Status != change.Status {
+		if is, ok := c.current.Change(change.ID); ok && is.Executed > 0 {
+			status = " (has run since, and may have been undone)"
+		} else if ok && is.Status != change.Status {
 			status = c.statusRemark(strings.ReplaceAll(string(is.Status), "_", " "))
 		} else if ok && is.NotBefore != change.NotBefore {
 			status = " (now scheduled for " + timeText(is.NotBefore) + ")"
+		} else if ok && !isStillScheduled(change, is) {
+			status = c.statusRemark("edited")
 		} else if ok {
 			status = ""
 		}

@@ -96,7 +96,7 @@ func TestClusterRestore_NamesAndKeepsSafetyActions(t *testing.T) {
 	served := func(key string) string { return mustRun(t, "eval", key, "-c", "targetingKey=u") }
 	got := runHoist(t, "cluster", "restore", path, "--yes", "--keep-kills", "--freeze")
 	require.Zero(t, got.Code, got.Stderr)
-	require.Regexp(t, `kills are kept:\n  flag killed .*\nthis work stays .*\n  rollout `+rollout+
+	require.Regexp(t, `kills are kept:\n  flag killed .*\nthis work is paused.*\n  rollout `+rollout+
 		`.*\nthese kills end, because .*\n  flag newer `, got.Stderr)
 	require.Equal(t, 1, strings.Count(got.Stderr, "rollout "+rollout))
 	require.Contains(t, served("killed"), "false")
@@ -158,7 +158,7 @@ func TestClusterRestore_KeepsEveryMitigation(t *testing.T) {
 	require.Zero(t, got.Code, got.Stderr)
 	require.NotRegexp(t, "kills end|become enabled|freezes end|valid again|work resumes|overdue|cluster is frozen", got.Stderr)
 	require.Regexp(t, `freezes are kept:\n  tenant default.*\n`+
-		`this work stays paused, aborted or cancelled:\n  rollout .*\n  experiment trial .*\n  change request .*\n`+
+		`this work is paused, aborted or cancelled;.*:\n  rollout .*\n  experiment trial .*\n  change request .*\n`+
 		`these tokens stay revoked:\n  .* of ann `, got.Stderr)
 	require.Contains(t, mustRun(t, "eval", "disabled", "-c", "targetingKey=u"), "DISABLED")
 	require.Contains(t, mustRun(t, "eval", "killed", "-c", "targetingKey=u"), "kill")

@@ -51,7 +51,7 @@ Before it asks, the command lists the kills, freezes and tokens that would end, 
 	c.Flags().BoolVar(&o.KeepKills, "keep-kills", false,
 		"keep the current kills, and do not resume rollouts that were aborted or rolled back since the backup")
 	c.Flags().BoolVar(&o.KeepMitigations, "keep-mitigations", false,
-		"like --keep-kills, and also keep disables, reverts by guards, pauses, cancellations, freezes and token revocations")
+		"like --keep-kills, and also keep disables, reverts by guards, pauses, freezes and token revocations, and restart no scheduled launch")
 	c.Flags().BoolVar(&o.Freeze, "freeze", false, freezeHelp)
 	return backupTransferCommand(a, c, func(ctx context.Context, n *remote.Node, args []string) error {
 		return restoreCluster(ctx, a, c, n, args[0], o)
@@ -71,6 +71,10 @@ func (o restoreOptions) checkSupported(status *hoistv1.ClusterStatusResponse) er
 			"--keep-mitigations needs this release on all servers; nothing was changed")
 	}
 	return nil
+}
+
+func stopsRestoredLaunches(status *hoistv1.ClusterStatusResponse) bool {
+	return max(status.GetClusterVersion(), status.GetNextVersion()) >= stateversion.RestoredLaunches
 }
 
 // restoreCluster shows what would be lost, asks for confirmation, and sends the backup to the leader. It validates the file first, so a
@@ -109,6 +113,10 @@ func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *re
 		return fmt.Errorf("cannot add the kills or the freeze to the backup: %w", err)
 	}
 	showKept(a, state, amended, current)
+	if o.KeepMitigations && !stopsRestoredLaunches(status) {
+		a.Notef("warning: a leader of an earlier release keeps the listed schedules and requests scheduled; " +
+			"restore with --freeze, and stop them before you unfreeze")
+	}
 	showReturningFreezes(a, state, current)
 	showPreview(a, amended, current, o.Options, true)
 	if o.dryRun {

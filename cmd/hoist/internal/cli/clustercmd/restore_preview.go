@@ -71,7 +71,7 @@ func showKept(a *command.App, backup, amended, current *fsm.State) {
 	showKeptOf("these flags stay disabled or killed", plain.FlagsEnabled, p.FlagsEnabled)
 	showKeptOf("these writes stay reverted", plain.WritesReverted, p.WritesReverted)
 	showKeptOf("these freezes are kept", plain.FreezesEnding, p.FreezesEnding)
-	showKeptOf("this work stays paused, aborted or cancelled",
+	showKeptOf("this work is paused, aborted or cancelled; resume or repeat what should still run",
 		slices.Concat(plain.Resuming, plain.Overdue, plain.Held), slices.Concat(p.Resuming, p.Overdue, p.Held))
 	revoked, _ := changedTokens(backup, current, now)
 	reactivated, _ := changedTokens(amended, current, now)

@@ -54,7 +54,7 @@ func (ms *membership) sendToLeader(ctx context.Context, o adminRequest) error {
 		return &model.Error{
 			Kind:   model.KindNoQuorum,
 			Op:     o.Verb,
-			Detail: "there is no leader, so the members cannot be changed: try again when a majority of the voters is running",
+			Detail: "this server sees no leader, so it cannot change the members: use another server, or try again when a majority of the voters is running",
 		}
 	}
 	if err := ms.node.ForwardError(); err != nil {

@@ -75,7 +75,8 @@ func (n *Node) ForwardError() error {
 		return nil
 	}
 	return &model.Error{Kind: model.KindNotLeader, Op: "forward", Err: failure.Err,
-		Detail: "this server cannot connect to the leader, so it accepts no writes or linearizable reads: use another server"}
+		Detail: "server " + n.cfg.NodeName + " cannot connect to the leader, so it accepts no writes or linearizable reads: " +
+			"use another server"}
 }
 
 // voterLinks returns the current linkState of each voter that reports one, including this server.

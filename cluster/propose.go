@@ -208,7 +208,8 @@ func (pr *proposer) giveUp(last attempt, maybe bool) error {
 			model.KindNotLeader, "this server has just started and is catching up: repeat the write on another server, or here in a moment"
 	case last.status == noLeader:
 		e.Kind, e.Detail = model.KindNoQuorum,
-			"there is no leader, because too few servers are running or connected, so nothing can be written; evaluations keep working"
+			"server "+pr.node.cfg.NodeName+" sees no leader, so it wrote nothing: it is cut off, or too few servers are running; "+
+				"another server may accept the write, and evaluations keep working"
 	default:
 		e.Kind, e.Detail =
 			model.KindNotLeader, "the leader could not be reached, so the write did not happen: repeat it, here or on another server"

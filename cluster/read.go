@@ -104,7 +104,8 @@ func (b *readBatch) readIndexWithRetry(ctx context.Context) (uint64, error) {
 		}
 		if ctx.Err() != nil || b.node.closing.Load() || b.node.leaderWaitOver(start, start) {
 			return 0, &model.Error{Kind: model.KindNoQuorum, Op: "read index", Err: err,
-				Detail: "no leader could confirm that this state is current; local reads and evaluations keep working"}
+				Detail: "server " + b.node.cfg.NodeName + " sees no leader that could confirm that its state is current; " +
+					"local reads and evaluations keep working"}
 		}
 		select {
 		case <-changed:

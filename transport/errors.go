@@ -13,6 +13,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/internal/reconnect"
 	"github.com/hoistflags/hoist/transport/limit"
 )
 
@@ -36,7 +37,7 @@ func (s *Server) serveRecovered(h http.Handler, w http.ResponseWriter, r *http.R
 		}
 		s.reject(w, r, &model.Error{Kind: model.KindInternal, Detail: "internal error; see this server's log for the cause"})
 	}()
-	h.ServeHTTP(out, r)
+	h.ServeHTTP(out, reconnect.WithResponse(r, w.Header()))
 }
 
 // rpcErrors writes errors in the formats of Connect, gRPC and gRPC-Web.

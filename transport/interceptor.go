@@ -15,6 +15,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/reconnect"
 	"github.com/hoistflags/hoist/transport/source"
 )
 
@@ -38,6 +39,9 @@ func (i interceptor) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 		i.meters.Latency.WithLabelValues(procedure).Observe(took.Seconds())
 		if err != nil {
 			failed := i.connectError(err)
+			if known := apierror.From(err); known != nil {
+				reconnect.AfterCall(ctx, known.Kind)
+			}
 			if reading {
 				i.reportAge(failed.Meta(), caller, req)
 			}

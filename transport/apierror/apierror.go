@@ -18,6 +18,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/internal/reconnect"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
@@ -229,6 +230,7 @@ const (
 // WriteProblem writes e as application/problem+json (RFC 9457). epoch and revision are the server's position.
 func WriteProblem(w http.ResponseWriter, r *http.Request, e *model.Error, epoch string, revision uint64) {
 	f := lookup(e.Kind)
+	reconnect.After(e.Kind, w.Header())
 	// The problem type is part of the API, so the abbreviated code PROM_STALE is expanded to promotion-stale.
 	slug := strings.ReplaceAll(strings.ToLower(string(e.Kind)), "_", "-")
 	if name, ok := strings.CutPrefix(slug, "prom-"); ok {

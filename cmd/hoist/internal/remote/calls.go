@@ -63,7 +63,10 @@ func (c *calls) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 		if c.onCall != nil {
 			defer c.onCall()()
 		}
-		kind := kindOf(request)
+		kind, next := kindOf(request), next
+		if len(c.pool.servers) == 1 && (kind == idempotentWrite || kind == readCall && c.linearizable.Load()) {
+			next = c.pool.withReconnects(next)
+		}
 		if kind == readCall {
 			return c.read(ctx, next, request)
 		}

@@ -84,6 +84,27 @@ func (p *pool) try(ctx context.Context, kind callKind, call func(context.Context
 	return cmp.Or(uncertain, rejected, joinUnreachable(unreachable))
 }
 
+// maxConnections limits the connections on which one call tries a single address.
+const maxConnections = 8
+
+// withReconnects repeats a call on a new connection while its server cannot reach a leader. A single address may be a load balancer,
+// whose other servers can. It starts no attempt that the deadline would interrupt, because the outcome of that attempt would be unknown.
+func (p *pool) withReconnects(call connect.UnaryFunc) connect.UnaryFunc {
+	return func(ctx context.Context, request connect.AnyRequest) (connect.AnyResponse, error) {
+		for connections := 1; ; connections++ {
+			began := time.Now()
+			response, err := call(ctx, request)
+			if code := client.Info(err).GetCode(); code != "NO_QUORUM" && code != "NOT_LEADER" {
+				return response, err
+			}
+			(&http.Client{Transport: p.next}).CloseIdleConnections() // they may lead to the same server
+			if deadline, ok := ctx.Deadline(); connections == maxConnections || ok && time.Until(deadline) < 2*time.Since(began) {
+				return response, err
+			}
+		}
+	}
+}
+
 // unavailable reports whether another server may succeed where this one failed.
 func unavailable(err error) bool {
 	switch client.Info(err).GetCode() {

@@ -101,11 +101,17 @@ var reportRoutesDescriptor = commandDescriptor{
 func (ReportRoutes) Verb() string { return verbReportRoutes }
 
 func (ReportRoutes) descriptor() *commandDescriptor { return &reportRoutesDescriptor }
-func (ReportRoutes) minStateVersion() int           { return stateversion.Routes }
 func (report ReportRoutes) target() model.Target {
 	return report.Target(model.ObjectEnvironment, report.Environment)
 }
 func (report ReportRoutes) apply(d *draft) error { return d.routes().storeReports(report) }
+
+func (report ReportRoutes) minStateVersion() int {
+	if slices.ContainsFunc(report.Reports, func(r RouteReport) bool { return len(r.HasTarget) > 0 }) {
+		return stateversion.ProxyTargets
+	}
+	return stateversion.Routes
+}
 
 func (report ReportRoutes) check() evaluator.Problems {
 	var problems evaluator.Problems

@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -38,6 +39,10 @@ type Route struct {
 	UpdatedAt int64         `json:"updatedAt"`         // leader time, unix ms
 	Revision  uint64        `json:"revision"`          // of the last change by an operator; proxy reports do not change it
 	Outputs   []RouteOutput `json:"outputs,omitempty"` // sorted by name
+
+	// Fallbacks lists in order the targets that a kill or a disable uses at a proxy that lacks the off variant's target. It is not stored:
+	// servers derive it for edges.
+	Fallbacks []string `json:"-"`
 }
 
 // RouteOutput is the status of a route at one proxy, as reported by the proxy's edge.
@@ -52,6 +57,9 @@ type RouteOutput struct {
 
 	Keeps   string        `json:"keeps,omitempty"`  // KeepsUsers, KeepsSessions or KeepsShare; empty if unknown
 	Traffic *RouteTraffic `json:"traffic,omitzero"` // set only while a rollout uses it, and if the proxy has counters
+
+	// HasTarget reports for each target of the route whether the proxy has it. A target is absent if the edge cannot tell.
+	HasTarget map[string]bool `json:"hasTarget,omitempty"`
 }
 
 // How closely a proxy preserves the assignments of a split.
@@ -128,6 +136,12 @@ func (o *RouteOutput) Check(at string) evaluator.Problems {
 	for i, s := range o.Shares {
 		problems = append(problems, CheckKey(fmt.Sprintf("%s/shares/%d/target", at, i), s.Target)...)
 	}
+	if len(o.HasTarget) > maxTargets {
+		problems = append(problems, problem(at+"/hasTarget", "route.targets", textf("at most %d", maxTargets))...)
+	}
+	for _, target := range slices.Sorted(maps.Keys(o.HasTarget)) {
+		problems = append(problems, CheckKey(at+"/hasTarget", target)...)
+	}
 	if o.Keeps != "" {
 		problems = append(problems, CheckKey(at+"/keeps", o.Keeps)...)
 	}
@@ -161,7 +175,7 @@ func (o *RouteOutput) Lacks(since uint64) string {
 // Same reports whether two reports are equal except for their time.
 func (o *RouteOutput) Same(other RouteOutput) bool {
 	return o.Name == other.Name && o.Kind == other.Kind && o.Revision == other.Revision &&
-		o.Problem == other.Problem && o.Note == other.Note &&
+		o.Problem == other.Problem && o.Note == other.Note && maps.Equal(o.HasTarget, other.HasTarget) &&
 		o.Keeps == other.Keeps && slices.Equal(o.Shares, other.Shares) && o.Traffic.equal(other.Traffic)
 }
 

@@ -57,6 +57,9 @@ func (e *exchanger) exchangeOnce(ctx context.Context) error {
 		for _, p := range e.Proxies {
 			at := reportKey{p.Name, route.Key}
 			if r, ok := made[at]; ok && r.routeRevision == route.Revision {
+				if !route.ReportsTargets {
+					r.HasTarget = nil
+				}
 				reports = append(reports, e.markNameConflict(r.RouteReport, at, times[at]))
 			}
 		}

@@ -80,9 +80,24 @@ func (h haproxy) readMap(ctx context.Context) (map[string]string, error) {
 	return lines, nil
 }
 
+// CheckTargets reports which targets are backends.
+func (h haproxy) CheckTargets(ctx context.Context, split *Split) (map[string]bool, error) {
+	backends, err := h.runCommand(ctx, "show backend")
+	if err != nil {
+		return nil, err
+	}
+	has := map[string]bool{}
+	for _, target := range split.Targets {
+		has[target] = hasBackend(backends, target)
+	}
+	return has, nil
+}
+
+func hasBackend(backends, name string) bool { return strings.Contains("\n"+backends, "\n"+name+"\n") }
+
 func missingBackend(backends string, split *Split) error {
 	for _, target := range split.Used() {
-		if !strings.Contains("\n"+backends, "\n"+target+"\n") {
+		if !hasBackend(backends, target) {
 			return fmt.Errorf("HAProxy has no backend %s", target)
 		}
 	}

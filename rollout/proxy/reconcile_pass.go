@@ -22,13 +22,15 @@ const callTimeout = 5 * time.Second
 type reconciler struct {
 	*Reconciler
 	proxy   Proxy
-	seen    map[string]confirmed // by route
-	windows map[string]*window   // by route
-	branch  uint64               // of the snapshot of the current pass; see evaluator.Snapshot.Branch
+	seen    map[string]confirmed    // by route
+	windows map[string]*window      // by route
+	targets map[string]knownTargets // by route
+	branch  uint64                  // of the snapshot of the current pass; see evaluator.Snapshot.Branch
 }
 
 func newReconciler(k *Reconciler, p Proxy) *reconciler {
-	return &reconciler{Reconciler: k, proxy: p, seen: map[string]confirmed{}, windows: map[string]*window{}}
+	return &reconciler{Reconciler: k, proxy: p, seen: map[string]confirmed{}, windows: map[string]*window{},
+		targets: map[string]knownTargets{}}
 }
 
 // confirmed is this edge's latest split that was observed on the proxy.
@@ -73,7 +75,7 @@ func (r *reconciler) runPass(ctx context.Context, routes []Route, now *evaluator
 	for _, w := range all {
 		state, err := states[w.Key], cmp.Or(unread, w.err)
 		if err == nil {
-			state, err = r.apply(ctx, w.split, state)
+			state, err = r.applyWithFallback(ctx, w, now, state)
 		}
 		if ctx.Err() != nil {
 			return
@@ -165,7 +167,13 @@ func (r *reconciler) write(ctx context.Context, want *Split) (State, error) {
 
 // buildStatus returns the status of a route on the proxy, for the report to the servers.
 func (r *reconciler) buildStatus(ctx context.Context, w desiredRoute, state State, problem error) model.RouteOutput {
-	o := model.RouteOutput{Name: r.proxy.Name, Kind: r.proxy.Kind, Shares: state.Shares, Keeps: state.Keeps}
+	o := model.RouteOutput{
+		Name:      r.proxy.Name,
+		Kind:      r.proxy.Kind,
+		Shares:    state.Shares,
+		Keeps:     state.Keeps,
+		HasTarget: r.targets[w.Key].has,
+	}
 	if w.split != nil && w.split.ShareOnly && o.Keeps == model.KeepsUsers {
 		o.Keeps = model.KeepsShare
 	}

@@ -16,6 +16,8 @@ import (
 type Route struct {
 	*model.Route               // only Name and At of its outputs are used
 	CountEvery   time.Duration // interval for reporting request counts; 0: no counts are needed
+
+	ReportsTargets bool // the cluster accepts reports with model.RouteOutput.HasTarget
 }
 
 // report is the status of one route on one proxy.
@@ -65,7 +67,8 @@ func (rec *Reconciler) setRoutes(routes []Route) {
 	rec.mu.Lock()
 	defer rec.mu.Unlock()
 	if slices.EqualFunc(routes, rec.routes, func(a, b Route) bool {
-		return a.Key == b.Key && a.Revision == b.Revision && a.CountEvery == b.CountEvery
+		return a.Key == b.Key && a.Revision == b.Revision && a.CountEvery == b.CountEvery &&
+			slices.Equal(a.Targets, b.Targets) && slices.Equal(a.Fallbacks, b.Fallbacks) // servers derive both from the flag
 	}) {
 		return
 	}

@@ -142,12 +142,21 @@ func (o *output) patch(ctx context.Context, split *proxy.Split) error {
 // checkServiceExists prevents sending the first requests to a missing Service, for which a gateway would return 500. Only NotFound counts:
 // other errors must not delay a rollback, and the gateway also reports a missing backend.
 func (o *output) checkServiceExists(ctx context.Context, c change) error {
-	if c.Weight > 0 || c.to == 0 || c.Kind != "Service" || c.Group != "" {
+	if c.Weight > 0 || c.to == 0 {
 		return nil
 	}
-	namespace := cmp.Or(c.Namespace, o.Name)
-	if _, err := o.Client.Resource(services).Namespace(namespace).Get(ctx, c.Name, metav1.GetOptions{}); apierrors.IsNotFound(err) {
-		return fmt.Errorf("the Service %s/%s does not exist; create it, or give the route another target", namespace, c.Name)
+	if exists, isKnown := o.findService(ctx, c.backend); isKnown && !exists {
+		return fmt.Errorf("the Service %s/%s does not exist; create it, or give the route another target",
+			cmp.Or(c.Namespace, o.Name), c.Name)
 	}
 	return nil
+}
+
+// findService reports whether the Service of a backend exists. isKnown is false for another kind of backend, and after an error.
+func (o *output) findService(ctx context.Context, b backend) (exists, isKnown bool) {
+	if b.Kind != "Service" || b.Group != "" {
+		return false, false
+	}
+	_, err := o.Client.Resource(services).Namespace(cmp.Or(b.Namespace, o.Name)).Get(ctx, b.Name, metav1.GetOptions{})
+	return err == nil, err == nil || apierrors.IsNotFound(err)
 }

@@ -65,6 +65,11 @@ func TestOutput_SetsHTTPRouteWeights_Long(t *testing.T) {
 
 	require.ErrorContains(t, o.Write(t.Context(), split(5, tenth)), "Service default/shop-v2 does not exist")
 	require.Nil(t, state().Split)
+	withRetired := split(5, tenth)
+	withRetired.Targets = append(withRetired.Targets, "retired")
+	has, err := o.CheckTargets(t.Context(), withRetired)
+	require.NoError(t, err)
+	require.Equal(t, map[string]bool{"shop-v1": true, "shop-v2": false, "retired": false}, has)
 	k.Kubectl(t, "", "create", "service", "clusterip", "shop-v2", "--clusterip=None")
 	require.NoError(t, o.Write(t.Context(), split(5, tenth)))
 	require.Equal(t, "1 9 1", weights(), "the rule for testers stays")

@@ -151,6 +151,17 @@ func (s *server) Read(context.Context) (map[string]proxy.State, error) {
 	return states, nil
 }
 
+// CheckTargets reports which targets the settings list. It cannot tell whether Envoy's own configuration defines a cluster.
+func (s *server) CheckTargets(_ context.Context, split *proxy.Split) (map[string]bool, error) {
+	has := map[string]bool{}
+	for _, target := range split.Targets {
+		if addresses, isListed := s.topology.targets[target]; !isListed || len(addresses) > 0 {
+			has[target] = isListed
+		}
+	}
+	return has, nil
+}
+
 // Write sends the split before it persists it, so that a slow disk does not delay a kill.
 func (s *server) Write(ctx context.Context, split *proxy.Split) error {
 	if err := s.topology.checkTargets(split); err != nil {

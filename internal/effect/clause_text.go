@@ -62,7 +62,7 @@ func clauseText(c evaluator.Clause, failing bool) string {
 	case evaluator.OpSegment:
 		return "who " + verb + " " + valuesText(c)
 	case evaluator.OpPrerequisite:
-		return "who " + verb + " " + valuesText(c) + " from flag " + quote(c.Attribute)
+		return "who " + verb + " " + valuesText(c) + " from flag " + quote(c.Attribute) + whileTurnedOffText(failing)
 	case evaluator.OpShare:
 		return "who " + verb + " " + percentText(shareSize(c)) + ifTrue(c.Attribute != targetingKey, " by "+quote(c.Attribute)) +
 			ifTrue(failing && c.Negate, " (or have no "+quote(c.Attribute)+")") // such users match no clause, even a negated one
@@ -71,6 +71,12 @@ func clauseText(c evaluator.Clause, failing bool) string {
 		verb = "is missing or " + choose(isBound, strings.TrimPrefix(verb, "is "), verb)
 	}
 	return "whose " + quote(c.Attribute) + " " + verb + " " + valuesText(c) + ifTrue(c.IgnoreCase, " (ignoring case)")
+}
+
+// whileTurnedOffText states whether a clause on another flag's result holds while that flag is turned off. The evaluator then treats the
+// result as missing, whatever the off variant is.
+func whileTurnedOffText(holds bool) string {
+	return choose(holds, " (or while it is killed or disabled)", " (unless it is killed or disabled)")
 }
 
 func valuesText(c evaluator.Clause) string {

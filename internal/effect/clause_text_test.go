@@ -106,10 +106,14 @@ func TestDescribe_WordsConditionOfNewRule(t *testing.T) {
 			inBeta,
 		),
 		added("a negated segment", "Users who are not in segment `beta` get `on` instead of `off`.", negatedJSON(inBeta)),
-		added("another flag", "Users who get `on` from flag `api` get `on` instead of `off`.", servesJSON("api", "on")),
+		added(
+			"another flag",
+			"Users who get `on` from flag `api` (unless it is killed or disabled) get `on` instead of `off`.",
+			servesJSON("api", "on"),
+		),
 		added(
 			"another flag, negated",
-			"Users who match the condition `flag api does not serve on` get `on` instead of `off`.",
+			"Users who match the condition `flag api does not serve on (unless it is killed or disabled)` get `on` instead of `off`.",
 			negatedJSON(servesJSON("api", "on")),
 		),
 		added("a sample by another attribute", "Users in a sample of 25 % by `org` get `on` instead of `off`.", shareByOrgJSON("25")),
@@ -180,7 +184,7 @@ func TestDescribe_WordsUsersWhoFailAddedClause(t *testing.T) {
 		),
 		added(
 			"another flag",
-			"Users whose `plan` is `pro` and who do not get `on` from flag `api` get `off` instead of `on`.",
+			"Users whose `plan` is `pro` and who do not get `on` from flag `api` (or while it is killed or disabled) get `off` instead of `on`.",
 			servesJSON("api", "on"),
 		),
 		added(

@@ -66,6 +66,9 @@ func nestedText(clauses []evaluator.Clause, conjunction string, maxValues int) s
 
 // optionsText words the options that change which users match.
 func optionsText(c evaluator.Clause) string {
+	if c.Operator == evaluator.OpPrerequisite {
+		return whileTurnedOffText(c.IfMissing)
+	}
 	return ifTrue(c.As != "" && c.As != evaluator.AsSize, " (read as "+c.As+")") + ifTrue(c.IgnoreCase, " (ignoring case)") +
 		ifTrue(c.Scalar, " (not in a list)") + ifTrue(c.IfMissing, " (or missing)")
 }

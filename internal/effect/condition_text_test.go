@@ -20,7 +20,7 @@ func TestCondition_WordsEveryClause(t *testing.T) {
 		{`"attribute":"cart","operator":"gt","values":[2],"as":"size"`, "the size of cart is more than 2"},
 		{`"attribute":"email","operator":"exists","negate":true`, "email is not set"},
 		{`"attribute":"id","operator":"modulo","values":[10,3]`, "id modulo 10 is 3"},
-		{`"attribute":"api","operator":"prerequisite","values":["on"],"negate":true`, "flag api does not serve on"},
+		{`"attribute":"api","operator":"prerequisite","values":["on"],"negate":true`, "flag api does not serve on (unless it is killed or disabled)"},
 		{`"operator":"segment","values":["beta"],"negate":true`, "the user is not in segment beta"},
 		{`"operator":"any","clauses":[{"attribute":"a","operator":"exists"},{"operator":"segment","values":["b"]}]`,
 			"(a is set or the user is in segment b)"},

@@ -360,7 +360,7 @@ func TestDescribe_EditedPrerequisite(t *testing.T) {
 			putAPI("on=10 off=90"),
 			putAPI("on=10 off=90 missing=on"),
 		),
-		newCase("a variant is added", "Users who get `blue` from flag `api` get `on` instead of `off`.",
+		newCase("a variant is added", "Users who get `blue` from flag `api` (unless it is killed or disabled) get `on` instead of `off`.",
 			putAPI("off", proOn, adultsBlue), follower("on"), follower("on blue")),
 		newCase(
 			"a variant without a value is added",
@@ -422,8 +422,8 @@ func TestDescribe_EditedPrerequisite(t *testing.T) {
 		),
 		newCase(
 			"a negated clause about a flag that changes",
-			"Users who now match the rule (`flag api does not serve on`) get `on` instead of `off`. "+
-				"Users who no longer match the rule (`flag api does not serve on`) get `off` instead of `on`.",
+			"Users who now match the rule (`flag api does not serve on (unless it is killed or disabled)`) get `on` instead of `off`. "+
+				"Users who no longer match the rule (`flag api does not serve on (unless it is killed or disabled)`) get `off` instead of `on`.",
 			putAPI("off", proOn),
 			putFMatching(negatedJSON(servesJSON("api", "on"))),
 			putAPI("off", ruleJSON("pro", "on", isTeam)),
@@ -489,6 +489,11 @@ func TestDescribe_RuleThatDependsOnCycle(t *testing.T) {
 		)
 		e := n.applyAndDescribe(putEnabled("g", "", "off", ruleJSON("r", "on", clause)))
 		require.Equal(t, "on", n.devEnv().Snapshot().Evaluate("g", parseUser(`{"targetingKey":"u0"}`)).Variant, name)
-		require.Regexp(t, "^(Users who get `on` from flag `f`|Users in segment `beta`)"+getOn, e.Summary, name)
+		require.Regexp(
+			t,
+			"^(Users who get `on` from flag `f` .unless it is killed or disabled.|Users in segment `beta`)"+getOn,
+			e.Summary,
+			name,
+		)
 	}
 }

@@ -134,7 +134,7 @@ func TestPlan_StatesAudiencesAsClauses(t *testing.T) {
 		"an earlier rule":  {putF("off", german), putF("off", german, pro), []string{"(plan is pro) except (country is de)"}},
 		"a later rule":     {putF("on", pro, german), putF("on", german), []string{"(plan is pro and country is de)"}},
 		"a prerequisite": {putEnabled("f", required, "off"), putEnabled("f", required, "off", pro),
-			[]string{"(plan is pro and flag api serves on)"}},
+			[]string{"(plan is pro and flag api serves on (unless it is killed or disabled))"}},
 		"a sample grows":             {putFMatching(shareJSON("10")), putFMatching(shareJSON("20")), nil},
 		"users without an attribute": {putF("on=10 off=90"), putF("on=10 off=90 missing=on"), nil},
 		"users who no longer match":  {putFMatching(prefixes(`"p","t"`)), putFMatching(prefixes(`"p"`)), nil},

@@ -80,7 +80,7 @@ func TestReleases_RollingUpgradeRaisesStateVersion(t *testing.T) {
 	require.Equal(t, fsm.StateVersion, stateVersionOf(t, w, "n1"), "one server does not know the next version")
 	require.ErrorContains(t, archive(), "hoist cluster finalize")
 	_, err := hoistv1connect.NewClusterServiceClient(w.HTTP(0), w.Address("n1")).Finalize(t.Context(), &hoistv1.FinalizeRequest{})
-	require.ErrorContains(t, err, "n3 does not run a release that supports cluster version")
+	require.ErrorContains(t, err, "n3 does not support cluster version")
 	change("n3", next)
 	writeUntilSuccess(t, w, "n3", "all-know-the-next", 20*time.Second)
 	change("n3", this) // a downgrade is possible until the upgrade is finalized

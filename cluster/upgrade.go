@@ -142,7 +142,7 @@ func (t *termRunner) finalize(ctx context.Context, l *leadership) error {
 		return t.node.proposeSystem(ctx, fsm.RaiseVersion{Version: u.Next}, l.clock.now())
 	case len(u.Lacking) > 0:
 		return &model.Error{Kind: model.KindIllegal, Op: verbFinalize, Detail: fmt.Sprintf(
-			"%s does not run a release that supports cluster version %d: upgrade it first, or remove it if it never returns",
+			"the release on %s does not support cluster version %d: upgrade every server first, or remove those that never return",
 			strings.Join(u.Lacking, ", "), u.newest)}
 	}
 	return nil

@@ -98,7 +98,7 @@ func (a *Archiver) fetch(until uint64, required bool) (moved bool, retryIn time.
 			continue
 		}
 		if err := a.appendFetched(got.events[:indexAfter(got.events, until-1)]); err != nil {
-			a.cfg.Log.Error("the audit events of another server do not continue this archive; they are ignored",
+			a.cfg.Log.Error("cannot append the audit events of another server to this archive",
 				"log", a.folder, "peer", id, "after", seq, "error", err)
 			continue
 		}

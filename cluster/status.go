@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -111,6 +112,31 @@ func (n *Node) Status() Status {
 			healthy, voters, healthyFor, s.Quorum)
 	}
 	return s
+}
+
+// staleAfter is the age of a server's data above which it counts as cut off from the leader.
+const staleAfter = 5 * time.Second
+
+// FailingServers returns the servers that may be missing writes, by name. Each has its fault as a predicate, such as "has not responded
+// for 12s". It uses the last polls, and never blocks.
+func (n *Node) FailingServers() map[string]string {
+	failing := map[string]string{}
+	for _, m := range n.membership.members() {
+		switch name := cmp.Or(m.Name, m.ID); {
+		case m.Role == roleGossip:
+		case m.Health == healthSuspect && m.ID == n.id():
+			failing[name] = "cannot be reached by the other servers"
+		case m.Health != healthAlive && !n.peers.reports.get(m.ID).current():
+			if failing[name] = "does not respond"; m.LastContact >= time.Second {
+				failing[name] = "has not responded for " + m.LastContact.Round(time.Second).String()
+			}
+		case m.AppendsFail:
+			failing[name] = "cannot store writes"
+		case m.Age > staleAfter && m.Epoch != "" && m.ID != n.id():
+			failing[name] = "is cut off from the leader or lags behind it"
+		}
+	}
+	return failing
 }
 
 // countVoters returns the number of voters and how many of them are alive and store writes.

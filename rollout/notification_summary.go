@@ -23,6 +23,9 @@ func (ctl *Controller) withSummaryAndLink(ctx context.Context, n *fsm.Notificati
 	if replaced, ok := replacedResults[n.Kind]; ok && summary != "" {
 		summary += ctl.deliveryWarning(ctx, n, replaced)
 	}
+	if summary != "" {
+		summary += ctl.undeliveredWarnings(n)
+	}
 	added, err := json.Marshal(struct {
 		Summary string `json:"summary,omitempty"`
 		URL     string `json:"url,omitempty"`

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/clients"
+	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/internal/tokenexpiry"
 	"github.com/hoistflags/hoist/transport/metrics"
 )
@@ -79,6 +80,19 @@ func (s *Server) DescribeLag(ctx context.Context, scope model.Scope, revision ui
 		return "", errors.New("an edge does not know the clients of the cluster")
 	}
 	return s.clients.DescribeLag(ctx, scope, revision, age)
+}
+
+// DescribeUndelivered returns a sentence for each server, edge and proxy that is known to be cut off or failing, and so may not apply the
+// write of a revision. It never blocks. The notifications of rollbacks use it.
+func (s *Server) DescribeUndelivered(scope model.Scope, revision uint64) []string {
+	if s.clients == nil {
+		return nil
+	}
+	env, ok := s.cfg.Store.State().Environment(scope.Tenant, scope.Environment)
+	if !ok {
+		return nil
+	}
+	return operations.UndeliveredWarnings(s.clients, env, revision).Strings()
 }
 
 // relayClients makes an edge report its clients upstream, and pass confirmation requests on to them.

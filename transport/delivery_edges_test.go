@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -252,5 +253,28 @@ func TestDelivery_ReleaseToleratesLossOfOneServer(t *testing.T) {
 		time.Sleep(time.Minute) // the other servers get a copy of the edge
 		f.setDown("c", true)
 		require.Regexp(t, "not confirmed by .*berlin.*; server c ", lag())
+	})
+}
+
+func TestKill_NamesLostEdgeOfAnyServer(t *testing.T) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
+		f.startServerOnNode("a", f.node, "")
+		f.startServerOnNode("b", f.node, "")
+		warnings := func() string {
+			time.Sleep(2 * time.Second)
+			killed, err := hoistv1connect.NewFlagServiceClient(f.network.httpClient, "http://b").
+				Kill(t.Context(), &hoistv1.KillRequest{Environment: "dev", Key: "checkout"})
+			require.NoError(t, err)
+			require.ElementsMatch(t, killed.GetReceipt().GetWarnings(), f.servers["b"].DescribeUndelivered(apitest.DevScope, 1))
+			return strings.Join(killed.GetReceipt().GetWarnings(), "\n")
+		}
+		disconnect := f.connectEdge("a", "lost", "berlin")
+		require.Empty(t, warnings())
+		time.Sleep(time.Minute)
+		require.Contains(t, warnings(), "edge on berlin has not reported for 1m")
+		disconnect()
+		require.Contains(t, warnings(), "edge on berlin is not connected")
+		f.startEdge("berlin", "a", f.newLink())
+		require.Empty(t, warnings())
 	})
 }

@@ -30,6 +30,7 @@ func (s *Server) syncPeers(ctx context.Context) {
 	var replication sync.WaitGroup
 	defer replication.Wait()
 	replication.Go(func() { s.replicateClients(ctx) })
+	replication.Go(func() { s.clients.WatchEdges(ctx) })
 	replication.Go(func() { s.tokenUse.Run(ctx, s.warnOfUnsavedTokenUse) })
 	tick := time.NewTicker(peers.PollInterval)
 	defer tick.Stop()

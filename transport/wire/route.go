@@ -31,6 +31,7 @@ func EncodeRoute(env *fsm.Environment, r *model.Route) *hoistv1.Route {
 // EncodeRouteStatus is like EncodeRoute but adds the desired split and the status of each proxy.
 func EncodeRouteStatus(env *fsm.Environment, r *model.Route) *hoistv1.Route {
 	m := EncodeRoute(env, r)
+	m.FallbackTargets = r.Fallbacks
 	split, since, err := r.DesiredSplit(env.Snapshot())
 	if err != nil {
 		m.Problem = err.Error()
@@ -51,8 +52,9 @@ func EncodeRouteStatus(env *fsm.Environment, r *model.Route) *hoistv1.Route {
 			Note:       o.Note,
 			ReportedAt: timestampOrNil(o.At),
 
-			Keeps:   o.Keeps,
-			Traffic: encodeTraffic(o.Traffic),
+			Keeps:     o.Keeps,
+			HasTarget: o.HasTarget,
+			Traffic:   encodeTraffic(o.Traffic),
 		})
 	}
 	return m
@@ -82,7 +84,7 @@ func EncodeRouteReport(r fsm.RouteReport) *hoistv1.RouteReport {
 	return &hoistv1.RouteReport{
 		Route: r.Route,
 		Output: &hoistv1.RouteOutput{Name: r.Name, Kind: r.Kind, Revision: r.Revision, Applied: encodeShares(r.Shares),
-			Problem: r.Problem, Note: r.Note, Keeps: r.Keeps, Traffic: encodeTraffic(r.Traffic)},
+			Problem: r.Problem, Note: r.Note, Keeps: r.Keeps, Traffic: encodeTraffic(r.Traffic), HasTarget: r.HasTarget},
 	}
 }
 
@@ -92,7 +94,7 @@ func DecodeRouteReport(m *hoistv1.RouteReport) (fsm.RouteReport, error) {
 	r := fsm.RouteReport{
 		Route: m.GetRoute(),
 		RouteOutput: model.RouteOutput{Name: o.GetName(), Kind: o.GetKind(), Revision: o.GetRevision(), Problem: o.GetProblem(),
-			Note: o.GetNote(), Keeps: o.GetKeeps(), Traffic: decodeTraffic(o.GetTraffic())},
+			Note: o.GetNote(), Keeps: o.GetKeeps(), Traffic: decodeTraffic(o.GetTraffic()), HasTarget: o.GetHasTarget()},
 	}
 	for _, s := range o.GetApplied() {
 		share, err := decodePercent("/output/applied", s.GetPercent())

@@ -58,3 +58,10 @@ func Normalize(text string, f Format) (normalized string, truncated bool) {
 func isBreak(r rune) bool {
 	return unicode.IsSpace(r) && unicode.IsControl(r) || r == '\u2028' || r == '\u2029'
 }
+
+// IsBlank reports whether text has no visible character.
+func IsBlank(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool {
+		return !unicode.IsSpace(r) && !unicode.In(r, unicode.Cf, unicode.Other_Default_Ignorable_Code_Point, unicode.Variation_Selector)
+	})
+}

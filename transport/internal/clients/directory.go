@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -35,6 +36,8 @@ type Directory struct {
 	state    State
 	tokens   func(tenant string) []*fsm.Token
 	confirm  func(scope model.Scope, revision uint64)
+
+	lostEdges atomic.Pointer[map[model.Scope][]Client] // see WatchEdges
 }
 
 // NewDirectory returns a Directory and serves registry to the other servers. tokens lists a tenant's tokens, including revoked
@@ -42,7 +45,7 @@ type Directory struct {
 func NewDirectory(registry *Registry, cluster peers.Cluster, roster *peers.Roster, state State,
 	tokens func(tenant string) []*fsm.Token, confirm func(scope model.Scope, revision uint64),
 ) *Directory {
-	d := &Directory{registry, cluster, roster, state, tokens, confirm}
+	d := &Directory{registry: registry, cluster: cluster, roster: roster, state: state, tokens: tokens, confirm: confirm}
 	cluster.HandleQuery(queryTopic, d.serveQuery)
 	cluster.HandleQuery(exitsTopic, d.serveExits)
 	cluster.HandleQuery(copiesTopic, d.serveCopies)
@@ -67,6 +70,8 @@ type query struct {
 	Scope   model.Scope `json:"scope"`
 	Epoch   string      `json:"epoch,omitempty"`
 	Confirm uint64      `json:"confirm,omitempty"` // if not 0, the server asks the clients that may lack this revision to report
+
+	OnlyEdges bool `json:"onlyEdges,omitempty"` // servers of earlier releases ignore it
 }
 
 // serveQuery responds with a varint and a ReportUseRequest. The varint is the number of seconds for which the registry may lack clients
@@ -84,7 +89,11 @@ func (d *Directory) serveQuery(_ context.Context, request []byte) ([]byte, error
 		if q.Confirm > 0 && epoch == q.Epoch && revision >= q.Confirm && e.BeginConfirm(q.Confirm) {
 			d.confirm(q.Scope, q.Confirm)
 		}
-		report = e.asReport()
+		if q.OnlyEdges {
+			report.Downstream = e.edges()
+		} else {
+			report = e.asReport()
+		}
 	}
 	report.Status = &hoistv1.ClientStatus{Epoch: epoch, Revision: revision}
 	lostFor := max(retention-time.Since(d.registry.lostTime())+time.Second-1, 0) / time.Second

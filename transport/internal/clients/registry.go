@@ -236,12 +236,17 @@ func (e *Environment) export(after uint64) (list []*hoistv1.ClientStatus) {
 	}
 	for _, one := range e.entries {
 		if one.changed > after {
-			s := copyStatus(one.status.Load())
-			s.AgeMs, s.Connections = now.Sub(one.lastSeen).Milliseconds(), one.connections(now)
-			list = append(list, s)
+			list = append(list, one.statusAt(now))
 		}
 	}
 	return list
+}
+
+// statusAt returns a copy of the client's status with its age and its connections.
+func (e *entry) statusAt(now time.Time) *hoistv1.ClientStatus {
+	s := copyStatus(e.status.Load())
+	s.AgeMs, s.Connections = now.Sub(e.lastSeen).Milliseconds(), e.connections(now)
+	return s
 }
 
 // copyStatus returns a shallow copy without unknown fields.

@@ -38,6 +38,7 @@ func withFlagWarnings(check writeCheck) writeCheck {
 			kills = append(kills, killWarnings(w.Before, w.After, key)...)
 			if len(nodes) <= maxTargetingChecks {
 				targeting = append(targeting, targetingWarning(w.Before, w.After, key)...)
+				targeting = append(targeting, flagClauseWarnings(w.Before, w.After, key)...)
 				targeting = append(targeting, disabledInFilesWarning(w.Before, w.After, key)...)
 				targeting = append(targeting, lostLaunchWarning(w.Before, w.After, key, w.StartTime)...)
 			}

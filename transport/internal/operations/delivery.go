@@ -3,8 +3,10 @@ package operations
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/clients"
@@ -41,7 +43,7 @@ func (delivery Delivery) ListClients(ctx context.Context, scope model.Scope, lim
 	return out, nil
 }
 
-// Wait waits until the clients of an environment have applied a revision.
+// Wait waits until the clients of an environment, and the proxies of the affected routes, have applied a revision.
 func (delivery Delivery) Wait(
 	ctx context.Context, scope model.Scope, r *hoistv1.WaitForDeliveryRequest,
 ) (*hoistv1.WaitForDeliveryResponse, error) {
@@ -57,6 +59,7 @@ func (delivery Delivery) Wait(
 	if err := delivery.Await(ctx, &hoistv1.ReadOptions{Epoch: r.GetEpoch(), MinRevision: r.GetRevision()}); err != nil {
 		return nil, err
 	}
+	deadline := time.Now().Add(timeout)
 	d, err := delivery.directory.Wait(ctx, clients.Target{Scope: scope, Epoch: r.GetEpoch(), Revision: r.GetRevision(), Flags: r.GetFlags(),
 		Waited: time.Duration(r.GetWaitedMs()) * time.Millisecond}, timeout)
 	if err != nil {
@@ -74,7 +77,55 @@ func (delivery Delivery) Wait(
 			out.Clients = append(out.Clients, clientMessage(c))
 		}
 	}
-	return out, nil
+	return out, delivery.awaitProxies(ctx, scope, r, deadline, out)
+}
+
+// proxyPollInterval is how often a wait reads the reports of proxies from the local state.
+const proxyPollInterval = 20 * time.Millisecond
+
+// awaitProxies waits for the proxies until a deadline, and adds them to the result of a wait.
+func (delivery Delivery) awaitProxies(
+	ctx context.Context, scope model.Scope, r *hoistv1.WaitForDeliveryRequest, deadline time.Time, out *hoistv1.WaitForDeliveryResponse,
+) error {
+	for {
+		env, err := source.FindEnvironment(delivery.store.State(), scope)
+		if err != nil {
+			return err
+		}
+		if current, lagging := assessProxies(env, r); len(lagging) == 0 || !time.Now().Before(deadline) {
+			out.Counts.Current += current
+			out.Counts.Lagging += uint32(len(lagging))
+			out.Clients = append(lagging[:min(len(lagging), maxClientsPerState)], out.Clients...)
+			out.Confirmed = out.Confirmed && len(lagging) == 0
+			return nil
+		}
+		select {
+		case <-time.After(proxyPollInterval):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// assessProxies counts the proxies that have applied the write of a wait, and lists the others.
+func assessProxies(env *fsm.Environment, r *hoistv1.WaitForDeliveryRequest) (current uint32, lagging []*hoistv1.Client) {
+	since := r.GetRevision()
+	writesRoute := slices.ContainsFunc(env.Routes(), func(route *model.Route) bool { return route.Revision == since })
+	if last, _, _ := env.Snapshot().LastChangeAt(since); last != since && len(r.GetFlags()) == 0 && !writesRoute {
+		since = 0 // the write changed nothing, so it may have repeated the kill of any flag
+	}
+	for _, route := range affectedRoutes(env, since, r.GetFlags()) {
+		for _, o := range route.Outputs {
+			reason := o.Lacks(min(splitRevision(env, route), r.GetRevision()))
+			if reason == "" {
+				current++
+				continue
+			}
+			lagging = append(lagging, &hoistv1.Client{Name: "proxy " + o.Name + " of route " + route.Key, State: clients.Lagging,
+				Reason: reason, Protocol: "proxy", Instance: o.Name, Revision: o.Revision, HeardMs: max(time.Now().UnixMilli()-o.At, 0)})
+		}
+	}
+	return current, lagging
 }
 
 func clientCountsMessage(d clients.Delivery) *hoistv1.ClientCounts {

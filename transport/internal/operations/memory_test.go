@@ -37,7 +37,7 @@ func flagWithLargeEstimate(t *testing.T) *evaluator.Flag {
 	for i := range 160 {
 		values = append(values, strconv.Quote(fmt.Sprint(i, strings.Repeat(",", 200))))
 	}
-	return checkoutFlagWith(t, `"enabled":true,"off":"off","default":{"variant":"on"},
+	return checkoutFlagWith(t, `"owner":"shop","enabled":true,"off":"off","default":{"variant":"on"},
 		"rules":[{"id":"r","if":[{"attribute":"name","operator":"in","values":[`+strings.Join(values, ",")+`]}],"then":{"variant":"off"}}]`)
 }
 

@@ -72,7 +72,7 @@ type Operations struct {
 func New(cfg Config) *Operations {
 	r := &Reader{store: cfg.Store, source: cfg.Source, auth: cfg.Auth, usage: cfg.Usage, memory: cfg.Memory}
 	w := &writer{Reader: r, node: cfg.Node, plans: cfg.Plans, analyzer: cfg.Analyzer, logger: cfg.Logger, previews: cfg.Previews,
-		checker: &impact.Checker{Usage: cfg.Usage.List, Clients: cfg.Clients.Connected}}
+		directory: cfg.Clients, checker: &impact.Checker{Usage: cfg.Usage.List, Clients: cfg.Clients.Connected}}
 	audit := &AuditLog{ledger: cfg.Ledger, rollouts: cfg.RolloutLedger, verifying: make(Semaphore, 1), replays: make(Semaphore, 2)}
 	targets := NotificationTargets{w, cfg.Notifications, &peers.Local{}}
 	if cfg.Peers != nil {

@@ -131,7 +131,7 @@ func TestStoppedWarning_NamesTheRequestOfAnEmergencyChangeOnce(t *testing.T) {
 	f.moveChange(f.caller("lead", model.RoleApprover), id, fsm.ChangeActionApprove)
 	warnings := f.mustSetEnabled(dev, "sale", false, &hoistv1.WriteOptions{Comment: "errors"}).GetWarnings()
 	require.Equal(t, []string{"approvals cleared: change request " + id + ` ("Rename") does not run until it is approved again, ` +
-		"because flag sale was changed in an emergency"}, warnings)
+		"because flag sale was changed in an emergency"}, linesWith(warnings, id))
 }
 
 func TestOverridingWarning_IsOmittedForNewFlagAndScheduledRequest(t *testing.T) {

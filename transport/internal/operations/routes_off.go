@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -13,51 +14,127 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
-// A kill or a disable cannot be rejected, so it needs a target even if the route lists none for the off variant. The first target may be
-// the candidate. An edge cannot choose better, because a killed flag reaches it without its default, so the server chooses in advance.
+// A kill or a disable cannot be rejected, so it needs a target even if the route lists none for the off variant, or a proxy lacks that
+// target. An edge cannot choose one, because a killed flag reaches it without its default, so the server chooses in advance.
 
-// WithOffTarget returns the route that proxies apply. If the off variant has no target, it is a copy with one more target at the end.
+// WithOffTarget returns the route that proxies apply: a copy with its fallback targets. If the off variant has no target, the copy has one
+// more target at the end.
 func WithOffTarget(env *fsm.Environment, route *model.Route) *model.Route {
-	record, ok := env.Flag(route.Flag)
-	if !ok {
+	if _, ok := env.Flag(route.Flag); !ok {
 		return route
 	}
-	off := model.Effective(record.Flag(), env.Overrides(route.Flag)).Off
-	if routetarget.Has(&route.RoutePlan, off) {
-		return route
+	off, completed := offVariant(env, route.Flag), *route
+	history := readReleases(env, route, off)
+	if !routetarget.Has(&route.RoutePlan, off) {
+		completed.Targets = append(slices.Clip(route.Targets), model.RouteTarget{Variant: off, Target: history.offTarget(route)})
 	}
-	completed := *route
-	completed.Targets = append(slices.Clip(route.Targets), model.RouteTarget{Variant: off, Target: stableTarget(env, route, off)})
+	completed.Fallbacks = slices.DeleteFunc(history.fallbacks(), func(target string) bool { return target == completed.Target(off) })
 	return &completed
 }
 
-// stableTarget returns the target of the oldest version that the flag has served, or else the first target. While a release is unfinished,
-// only the versions of the flag's default count, because the older ones may be retired.
-func stableTarget(env *fsm.Environment, route *model.Route, off string) string {
-	var served []map[string]model.Percent // by the default of each enabled version of the flag, newest first
-	killedAt, isSinceEdit := killRevision(env.Overrides(route.Flag)), true
-	for _, version := range env.History(model.ObjectFlag, route.Flag) {
+// offVariant returns the variant that a kill of an existing flag serves.
+func offVariant(env *fsm.Environment, key string) string {
+	record, _ := env.Flag(key)
+	return model.Effective(record.Flag(), env.Overrides(key)).Off
+}
+
+// releaseHistory describes the versions of a service that a route has served, by their targets.
+type releaseHistory struct {
+	stable     []string // the targets that have been the stable version and were not withdrawn, oldest first
+	candidates []string // the targets of an unfinished release
+	servedOff  bool     // the default has served the off variant since the route was written
+}
+
+// readReleases derives the history from the defaults that a flag has served until its kill.
+func readReleases(env *fsm.Environment, route *model.Route, off string) (h releaseHistory) {
+	killedAt, versions := killRevision(env.Overrides(route.Flag)), env.History(model.ObjectFlag, route.Flag)
+	for i, version := range slices.Backward(versions) { // oldest first
 		f, err := evaluator.FlagOf(version.Record)
-		if err != nil { // a deletion, before which the key belonged to another flag
-			break
-		}
-		if f.Enabled && f.Default != nil && (killedAt == 0 || version.Revision <= killedAt) {
-			served = append(served, routetarget.Weights(f.Default))
-			if isSinceEdit && served[len(served)-1][off] > 0 { // the first target has stood in for the off variant, and keeps its users
-				return route.Targets[0].Target
-			}
-		}
-		isSinceEdit = isSinceEdit && version.Revision > route.Revision
-	}
-	isUnfinished := len(served) > 0 && (len(served[0]) > 1 || hasUnfinishedRelease(env, route.Flag))
-	for _, weights := range slices.Backward(served) {
-		for _, t := range route.Targets {
-			if weights[t.Variant] > 0 && (!isUnfinished || served[0][t.Variant] > 0) {
-				return t.Target
-			}
+		switch {
+		case err != nil: // a deletion, before which the key belonged to another flag
+			h = releaseHistory{}
+		case f.Enabled && f.Default != nil && (killedAt == 0 || version.Revision <= killedAt):
+			weights := routetarget.Weights(f.Default)
+			h.servedOff = h.servedOff || weights[off] > 0 && (i == 0 || versions[i-1].Revision > route.Revision)
+			h.addDefault(route, weights)
 		}
 	}
-	return route.Targets[0].Target
+	for _, variant := range h.releasedVariants(env, route) {
+		if routetarget.Has(&route.RoutePlan, variant) && !h.isCurrent(route.Target(variant)) {
+			h.candidates = append(h.candidates, route.Target(variant))
+		}
+	}
+	return h
+}
+
+// addDefault records the next default of the flag. Its stable version is its oldest one, or else its largest. The others are candidates.
+func (h *releaseHistory) addDefault(route *model.Route, weights map[string]model.Percent) {
+	var served []string
+	byWeight := func(a, b model.RouteTarget) int { return cmp.Compare(weights[b.Variant], weights[a.Variant]) }
+	for _, t := range slices.SortedStableFunc(slices.Values(route.Targets), byWeight) {
+		if weights[t.Variant] > 0 {
+			served = append(served, t.Target)
+		}
+	}
+	if at := slices.IndexFunc(h.stable, func(target string) bool { return slices.Contains(served, target) }); at >= 0 {
+		h.stable = h.stable[:at+1]
+	} else if len(served) > 0 {
+		h.stable = append(h.stable, served[0])
+	}
+	h.candidates = slices.DeleteFunc(served, h.isCurrent)
+}
+
+func (h *releaseHistory) isCurrent(target string) bool {
+	return len(h.stable) > 0 && h.stable[len(h.stable)-1] == target
+}
+
+// releasedVariants returns the variants of the schedules and experiments that control the flag's default, and the candidate of its last
+// rollout if that did not replace the current version.
+func (h *releaseHistory) releasedVariants(env *fsm.Environment, route *model.Route) (variants []string) {
+	rollouts := env.Rollouts() // newest first
+	if at := slices.IndexFunc(rollouts, func(r *model.Rollout) bool { return r.Flag == route.Flag }); at >= 0 &&
+		h.isCurrent(route.Target(rollouts[at].Stable)) {
+		variants = append(variants, rollouts[at].Candidate)
+	}
+	for _, x := range env.Overrides(route.Flag) {
+		switch {
+		case x.Seat != model.TargetDefault:
+		case x.Schedule != nil && x.ScheduleStatus() != "ended":
+			variants = append(variants, x.Schedule.Variant)
+		case x.Effect != nil:
+			variants = append(variants, model.ServedBy(x.Effect.Serve)...)
+		}
+	}
+	for _, x := range env.Experiments() {
+		if x.Flag == route.Flag && x.State == model.ExperimentPaused { // its override serves only the control
+			for _, arm := range x.Arms {
+				variants = append(variants, arm.Variant)
+			}
+		}
+	}
+	return variants
+}
+
+// fallbacks returns the targets to which a kill may send traffic, newest first. If no release is unfinished, the current version is the
+// one that is killed.
+func (h *releaseHistory) fallbacks() (targets []string) {
+	for _, target := range slices.Backward(h.stable) {
+		if !slices.Contains(h.candidates, target) && (len(h.candidates) > 0 || !h.isCurrent(target)) {
+			targets = append(targets, target)
+		}
+	}
+	return targets
+}
+
+// offTarget returns the target for an off variant that has none: the stable version during a release, and otherwise the oldest version.
+func (h *releaseHistory) offTarget(route *model.Route) string {
+	switch {
+	case h.servedOff || len(h.stable) == 0: // the first target has stood in for the off variant, and keeps its users
+		return route.Targets[0].Target
+	case len(h.candidates) > 0:
+		return h.stable[len(h.stable)-1]
+	}
+	return h.stable[0]
 }
 
 // killRevision returns the revision of a flag's kill, or 0.
@@ -68,15 +145,8 @@ func killRevision(overrides []model.Override) uint64 {
 	return 0
 }
 
-// hasUnfinishedRelease reports whether something controls a flag's default, or the flag's last rollout did not complete.
-func hasUnfinishedRelease(env *fsm.Environment, key string) bool {
-	rollouts := env.Rollouts() // newest first
-	last := slices.IndexFunc(rollouts, func(r *model.Rollout) bool { return r.Flag == key })
-	return last >= 0 && rollouts[last].Phase != model.PhaseCompleted ||
-		slices.ContainsFunc(env.Overrides(key), func(x model.Override) bool { return x.Seat == model.TargetDefault })
-}
-
-// RouteWarnings names the variants without a target that get traffic of a route, or that a kill would serve.
+// RouteWarnings names the variants without a target that get traffic of a route, or that a kill would serve, and the proxies that
+// lack the target of a kill.
 func RouteWarnings(env *fsm.Environment, route *model.Route) (warnings problem.List) {
 	record, ok := env.Flag(route.Flag)
 	if !ok {
@@ -96,7 +166,7 @@ func RouteWarnings(env *fsm.Environment, route *model.Route) (warnings problem.L
 		add(variant, fmt.Sprintf("route %s has no target for variant %s of flag %s, and sends its traffic to %s",
 			route.Key, variant, route.Flag, applied.Target(variant)))
 	}
-	if applied != route {
+	if len(applied.Targets) > len(route.Targets) {
 		off := applied.Targets[len(route.Targets)].Variant
 		cause := fmt.Sprintf("route %s has no target for %s, the off variant of flag %s", route.Key, off, route.Flag)
 		if off == "" {
@@ -104,10 +174,30 @@ func RouteWarnings(env *fsm.Environment, route *model.Route) (warnings problem.L
 		}
 		add(off, cause+", so a kill or a disable sends all traffic to "+applied.Target(off))
 	}
+	return append(warnings, missingTargetWarnings(applied, offVariant(env, route.Flag))...)
+}
+
+// missingTargetWarnings names the proxies that lack the target of the off variant, and what a kill does there.
+func missingTargetWarnings(applied *model.Route, off string) (warnings problem.List) {
+	for _, o := range applied.Outputs {
+		target, ok := routetarget.ForKill(applied.Target(off), applied.Fallbacks, o.HasTarget)
+		if target == applied.Target(off) {
+			continue
+		}
+		result := "moves no traffic there"
+		if ok {
+			result = "sends its traffic to " + target
+		}
+		warning := problem.New(problem.NoTarget, "proxy %s of route %s lacks %s, the target of the off variant, so a kill or a disable %s",
+			o.Name, applied.Key, applied.Target(off), result)
+		warnings = append(warnings, warning.About(model.ObjectRoute, applied.Key).WithCommand(
+			"add the target to the proxy, or choose another off variant", "hoist flag set "+applied.Flag+" --off VARIANT"))
+	}
 	return warnings
 }
 
-// routeWarnings returns the warnings of the route that a write has stored, or of the routes of the flag that it has stopped.
+// routeWarnings returns the warnings of the route that a write has stored, or of the routes of a flag that it has turned off,
+// or whose rollout it has started.
 func (*writer) routeWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
 	env, ok := w.readableEnvironment()
 	if !ok || !w.receipt.GetChanged() || w.receipt.GetChangeId() != "" {
@@ -115,9 +205,13 @@ func (*writer) routeWarnings(_ context.Context, w *checkedWrite) (warnings probl
 	}
 	for _, route := range env.Routes() {
 		if w.target.Object == model.ObjectRoute && w.target.Key == route.Key && route.Revision == w.receipt.GetRevision() ||
-			w.target.Object == model.ObjectFlag && w.target.Key == route.Flag && w.isUrgent {
+			w.isUrgent && splitRevision(env, route) >= w.revision() && routetarget.IsTurnedOff(env.Snapshot(), route.Flag) {
 			warnings = append(warnings, RouteWarnings(env, route)...)
+		} else if w.launch != nil && slices.ContainsFunc(env.LiveRollouts(), func(r *model.Rollout) bool {
+			return r.Flag == route.Flag && r.Created == w.revision()
+		}) {
+			warnings = append(warnings, missingTargetWarnings(WithOffTarget(env, route), offVariant(env, route.Flag))...)
 		}
 	}
-	return warnings.Limit(maxFlagWarnings, "%d more variants have no target")
+	return warnings.Limit(maxFlagWarnings, "%d more targets are missing")
 }

@@ -19,11 +19,15 @@ func TestWithOffTarget_KillAvoidsCandidate(t *testing.T) {
 	const split = `{"split":{"weights":[{"variant":"v3","weight":90000},{"variant":"v2","weight":10000}]}}`
 	targets := []model.RouteTarget{{Variant: "v3", Target: "pool-3"}, {Variant: "v1", Target: "pool-1"}, {Variant: "v2", Target: "pool-2"}}
 	for steps, want := range map[string]string{
+		// The target of the off variant, and then the fallbacks.
 		"v2 kill":               "pool-2",
-		"v1 v2 rollout kill":    "pool-2",
-		"v1 v2 rollout disable": "pool-2",
-		"v1 v2 rollout kill v3": "pool-2",
-		"v1 v2 split kill":      "pool-2",
+		"v1 v2 rollout kill":    "pool-2 pool-1",
+		"v1 v2 rollout disable": "pool-2 pool-1",
+		"v1 v2 rollout kill v3": "pool-2 pool-1",
+		"v1 v2 split kill":      "pool-2 pool-1",
+		"v3 v2 rollout kill":    "pool-2",
+		"v1 v2 v3 kill":         "pool-1 pool-2",
+		"v1 v2 v1 v3 kill":      "pool-1",
 		"v2 v3 kill":            "pool-2",
 		"v2 v3 v2 kill":         "pool-2",
 		"v1 v2 kill":            "pool-1",
@@ -55,6 +59,8 @@ func TestWithOffTarget_KillAvoidsCandidate(t *testing.T) {
 			}
 			env := f.env(dev)
 			route, _ := env.Route("web")
+			want, fallbacks, _ := strings.Cut(want, " ")
+			require.Equal(t, fallbacks, strings.Join(operations.WithOffTarget(env, route).Fallbacks, " "))
 			applied, err := operations.WithOffTarget(env, route).Split(env.Snapshot())
 			require.NoError(t, err)
 			require.Equal(t, []model.RouteShare{{Target: want, Share: model.All}}, applied.Shares())

@@ -21,6 +21,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/internal/impact"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/rest"
@@ -35,9 +36,10 @@ type writer struct {
 	logger *slog.Logger
 	plans  Plans // nil: rollouts cannot be started, and templates cannot be written
 
-	analyzer Analyzer // nil: experiments have no results
-	checker  *impact.Checker
-	previews Previewer
+	analyzer  Analyzer // nil: experiments have no results
+	checker   *impact.Checker
+	previews  Previewer
+	directory *clients.Directory
 }
 
 // write is the only path from an API request to the log.

@@ -25,6 +25,7 @@ type checkedWrite struct {
 	setsPolicy        bool
 	movesEnvironments bool         // it reorders or deletes environments
 	isUrgent          bool         // an emergency write, whose caller must not wait for any check
+	isStop            bool         // an emergency write, or one that reduces a release
 	changesOnlyItems  bool         // see the function of that name
 	changesPlans      bool         // see the function of that name
 	commandWarnings   problem.List // follow from the command alone
@@ -49,10 +50,8 @@ func (w *checkedWrite) buildCommand(state *fsm.State) (fsm.Command, error) {
 		return nil, err
 	}
 	cmd = w.text.normalizeCommand(cmd)
-	w.builtFrom, w.target, w.isUrgent = state, fsm.TargetOf(cmd), priority.Of(state, cmd) == priority.Emergency
-	if c, ok := cmd.(fsm.TransitionChange); ok && (c.Move == fsm.ChangeActionCancel || c.Move == fsm.ChangeActionReject) {
-		w.isUrgent = false // a full disk accepts it, but nothing that users get changes now, so it has time for its effect and warnings
-	}
+	level := priority.Of(state, cmd)
+	w.builtFrom, w.target, w.isUrgent, w.isStop = state, fsm.TargetOf(cmd), level == priority.Emergency, level >= priority.Stopping
 	_, w.setsPolicy = cmd.(fsm.SetPolicy)
 	w.movesEnvironments = cmd.Verb() == fsm.OrderEnvironments{}.Verb() || cmd.Verb() == fsm.DeleteEnvironment{}.Verb()
 	w.changesOnlyItems, w.changesPlans = changesOnlyItems(cmd), changesPlans(cmd)
@@ -71,6 +70,14 @@ func (w *checkedWrite) buildCommand(state *fsm.State) (fsm.Command, error) {
 		w.commandWarnings, w.schedules = append(w.commandWarnings, undoWarnings(state.UndoRisksOf(cmd))...), scheduleNotesOf(state, cmd)
 	}
 	return cmd, nil
+}
+
+// revision returns the revision that the write has in the state after it, also for a dry run.
+func (w *checkedWrite) revision() uint64 {
+	if w.simulated != nil {
+		return w.simulated.Index()
+	}
+	return w.receipt.GetRevision()
 }
 
 // isFirstCommit reports whether this request added the write to the log, which neither a dry run nor a retry does.

@@ -34,10 +34,18 @@ func (n *textNormalizer) normalize(field string, text *string, format freetext.F
 	}
 }
 
+// normalizeReason is normalize for a text that can justify an emergency change. A blank reason is the same as none.
+func (n *textNormalizer) normalizeReason(field string, text *string, format freetext.Format) {
+	if freetext.IsBlank(*text) {
+		*text = ""
+	}
+	n.normalize(field, text, format)
+}
+
 // normalizeOptions changes opts in place. opts may be nil.
 func (n *textNormalizer) normalizeOptions(opts *hoistv1.WriteOptions) {
 	if opts != nil {
-		n.normalize("comment", &opts.Comment, freetext.Comment)
+		n.normalizeReason("comment", &opts.Comment, freetext.Comment)
 		n.normalize("title", &opts.ChangeTitle, freetext.Title)
 	}
 }
@@ -51,25 +59,25 @@ func (n *textNormalizer) normalizeCommand(cmd fsm.Command) fsm.Command {
 			c.Commands[last] = n.normalizeCommand(c.Commands[last])
 		}
 	case fsm.Kill:
-		n.normalize("reason", &c.Reason, freetext.Reason)
+		n.normalizeReason("reason", &c.Reason, freetext.Reason)
 		return c
 	case fsm.KillRollouts:
-		n.normalize("reason", &c.Reason, freetext.Reason)
+		n.normalizeReason("reason", &c.Reason, freetext.Reason)
 		return c
 	case fsm.TransitionRollout:
-		n.normalize("reason", &c.Reason, freetext.Reason)
+		n.normalizeReason("reason", &c.Reason, freetext.Reason)
 		return c
 	case fsm.TransitionExperiment:
-		n.normalize("reason", &c.Reason, freetext.Reason)
+		n.normalizeReason("reason", &c.Reason, freetext.Reason)
 		return c
 	case fsm.Freeze:
-		n.normalize("reason", &c.Reason, freetext.Reason)
+		n.normalizeReason("reason", &c.Reason, freetext.Reason)
 		return c
 	case fsm.RevokeToken:
-		n.normalize("reason", &c.Reason, freetext.Reason)
+		n.normalizeReason("reason", &c.Reason, freetext.Reason)
 		return c
 	case fsm.OffboardMember:
-		n.normalize("reason", &c.Reason, freetext.Reason)
+		n.normalizeReason("reason", &c.Reason, freetext.Reason)
 		return c
 	case fsm.OpenChange:
 		n.normalize("title", &c.Title, freetext.Title)
@@ -99,7 +107,7 @@ func (n *textNormalizer) normalizeKills(commands []fsm.Command) {
 		}
 		if kill.Reason != original {
 			original, normalized = kill.Reason, kill.Reason
-			n.normalize("reason", &normalized, format)
+			n.normalizeReason("reason", &normalized, format)
 		}
 		kill.Reason = normalized
 		commands[i] = kill

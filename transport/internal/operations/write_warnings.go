@@ -27,15 +27,16 @@ var warningChecks = []warningCheck{
 	(*writer).approverWarnings,
 }
 
-// warningsOf returns the warnings of a write. A retry sees the state after its first attempt, so it gets only those about guards.
+// warningsOf returns the warnings of a write. A retry sees the state after its first attempt, so it gets only those that
+// do not depend on the earlier state.
 func (wr *writer) warningsOf(ctx context.Context, w *checkedWrite) (warnings problem.List) {
 	if w.receipt.GetReplayed() {
-		return w.guard.warnings
+		return slices.Concat(wr.deliveryWarnings(w), emergencyWarnings(w), w.guard.warnings)
 	}
 	for _, check := range warningChecks {
 		warnings = append(warnings, check(wr, ctx, w)...)
 	}
-	return slices.Concat(withoutRepeatedRequests(warnings), w.guard.warnings, w.text.warnings)
+	return slices.Concat(wr.deliveryWarnings(w), emergencyWarnings(w), withoutRepeatedRequests(warnings), w.guard.warnings, w.text.warnings)
 }
 
 func (*writer) commandWarnings(_ context.Context, w *checkedWrite) problem.List {

@@ -45,21 +45,24 @@ const (
 
 // The codes of warnings without a label.
 const (
-	Blocked      Code = "blocked"       // a scheduled change cannot run
-	Released     Code = "released"      // a change that a freeze held is applied
-	Guard        Code = "guard"         // a guard is ignored, doubtful or still running
-	FailedBefore Code = "failed-before" // the write serves again what has failed a guard or a rollout
-	WeakenedKill Code = "weakened-kill" // an object may serve what a kill has turned off
-	KeptOff      Code = "kept-off"      // an emergency stop left a rollout or an experiment in effect
-	UnsafeToShip Code = "unsafe-to-ship"
-	NoMatch      Code = "no-match"   // a name in the write refers to nothing
-	Ignored      Code = "ignored"    // an option of the write has no effect
-	Reassigned   Code = "reassigned" // a renamed flag assigns the users of a split anew
-	MoreFindings Code = "more-findings"
-	NoDifference Code = phrase.CodeNoDifference // a flag's targets and rules serve what its default serves
-	ServesNobody Code = phrase.CodeServesNobody // an enabled flag serves its off variant to all users
-	OtherControl Code = "other-control"         // users do not get the control of a draft experiment
-	NoTarget     Code = "no-target"             // a route has no target for a variant
+	Blocked       Code = "blocked"       // a scheduled change cannot run
+	Released      Code = "released"      // a change that a freeze held is applied
+	Guard         Code = "guard"         // a guard is ignored, doubtful or still running
+	FailedBefore  Code = "failed-before" // the write serves again what has failed a guard or a rollout
+	WeakenedKill  Code = "weakened-kill" // an object may serve what a kill has turned off
+	KeptOff       Code = "kept-off"      // an emergency stop left a rollout or an experiment in effect
+	UnsafeToShip  Code = "unsafe-to-ship"
+	NoMatch       Code = "no-match"   // a name in the write refers to nothing
+	Ignored       Code = "ignored"    // an option of the write has no effect
+	Reassigned    Code = "reassigned" // a renamed flag assigns the users of a split anew
+	MoreFindings  Code = "more-findings"
+	NoDifference  Code = phrase.CodeNoDifference // a flag's targets and rules serve what its default serves
+	ServesNobody  Code = phrase.CodeServesNobody // an enabled flag serves its off variant to all users
+	OtherControl  Code = "other-control"         // users do not get the control of a draft experiment
+	NoTarget      Code = "no-target"             // a route has no target for a variant
+	StopsMatching Code = "stops-matching"        // a clause expects the off variant of another flag, but fails while that flag is killed
+	NotDelivered  Code = "not-delivered"         // a stop may not reach a server, an edge or a proxy
+	Emergency     Code = "emergency"             // the write skipped approval, and is reviewed afterwards
 
 	DisabledInFiles Code = "disabled-in-files" // the next apply would disable a flag that a start has enabled
 )

@@ -23,6 +23,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/freetext"
 	"github.com/hoistflags/hoist/internal/phrase"
 	"github.com/hoistflags/hoist/internal/workload"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -217,7 +218,7 @@ func Send[T writeResponse](
 func suggestEmergencyChange[T writeResponse](
 	ctx context.Context, w *Writing, call func(context.Context, *hoistv1.WriteOptions) (T, error), rejection error,
 ) error {
-	if client.Info(rejection).GetCode() != string(model.KindProtected) || w.Comment != "" {
+	if client.Info(rejection).GetCode() != string(model.KindProtected) || !freetext.IsBlank(w.Comment) {
 		return rejection
 	}
 	options := w.options()
@@ -262,8 +263,8 @@ func notWritten(err error) bool {
 	return failure.IsConnectionRefused(err)
 }
 
-// worthRetrying reports whether the same write may succeed shortly. NO_QUORUM is excluded: a majority of the servers is down, which the
-// operator should learn immediately.
+// worthRetrying reports whether the same write may succeed shortly. NO_QUORUM is excluded: package remote has already tried every server
+// that it can reach, so a majority is probably down.
 func worthRetrying(err error) bool {
 	switch client.Info(err).GetCode() {
 	case "UNKNOWN_OUTCOME", "NOT_LEADER", "NOT_READY", "OVERLOADED":

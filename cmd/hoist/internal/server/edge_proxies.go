@@ -106,11 +106,14 @@ func exchangeRoutes(ctx context.Context, f transport.Followed, reports []fsm.Rou
 	}
 	var routes []proxy.Route
 	for _, m := range got.GetRoutes() {
-		route := &model.Route{RoutePlan: *wire.DecodeRoute(m), Revision: m.GetRevision()}
+		route := &model.Route{RoutePlan: *wire.DecodeRoute(m), Revision: m.GetRevision(), Fallbacks: m.GetFallbackTargets()}
 		for _, o := range m.GetOutputs() {
 			route.Outputs = append(route.Outputs, model.RouteOutput{Name: o.GetName(), At: o.GetReportedAt().AsTime().UnixMilli()})
 		}
-		routes = append(routes, proxy.Route{Route: route, CountEvery: m.GetCountEvery().AsDuration()})
+		routes = append(
+			routes,
+			proxy.Route{Route: route, CountEvery: m.GetCountEvery().AsDuration(), ReportsTargets: got.GetAcceptsTargets()},
+		)
 	}
 	return routes, nil
 }

@@ -112,8 +112,8 @@ type RestoreBackupRequest struct {
 	KeepKills bool `protobuf:"varint,2,opt,name=keep_kills,json=keepKills,proto3" json:"keep_kills,omitempty"`
 	// The restored cluster is frozen until an operator unfreezes it, so overdue work waits.
 	Freeze bool `protobuf:"varint,3,opt,name=freeze,proto3" json:"freeze,omitempty"`
-	// Includes keep_kills. Disables, reverts by guards, pauses, cancellations of scheduled change
-	// requests, freezes and token revocations are kept too. Servers that do not support cluster
+	// Includes keep_kills. Disables, reverts by guards, pauses, freezes and token revocations are
+	// kept too, and no scheduled launch runs that has run or was stopped since. Servers that do not support cluster
 	// version 6 ignore it.
 	KeepMitigations bool `protobuf:"varint,4,opt,name=keep_mitigations,json=keepMitigations,proto3" json:"keep_mitigations,omitempty"`
 	unknownFields   protoimpl.UnknownFields

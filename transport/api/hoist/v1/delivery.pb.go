@@ -37,7 +37,8 @@ type Client struct {
 	// go, node, python or edge, or the name that a client of another protocol sent.
 	Sdk        string `protobuf:"bytes,7,opt,name=sdk,proto3" json:"sdk,omitempty"`
 	SdkVersion string `protobuf:"bytes,8,opt,name=sdk_version,json=sdkVersion,proto3" json:"sdk_version,omitempty"`
-	// sync (SDKs and edges), flagd or unleash for local evaluation; ofrep, connect or flagd-rpc for remote evaluation.
+	// sync (SDKs and edges), flagd or unleash for local evaluation; ofrep, connect or flagd-rpc for remote evaluation. In the
+	// response of Wait, proxy stands for a proxy of a route.
 	Protocol string `protobuf:"bytes,9,opt,name=protocol,proto3" json:"protocol,omitempty"`
 	// The newest definition format that a sync client reads; 0 for the first release and for other protocols.
 	SchemaVersion uint32 `protobuf:"varint,10,opt,name=schema_version,json=schemaVersion,proto3" json:"schema_version,omitempty"`

@@ -50,10 +50,12 @@ type Route struct {
 	Outputs []*RouteOutput `protobuf:"bytes,12,rep,name=outputs,proto3" json:"outputs,omitempty"`
 	// How often edges should report proxy counters. Unset while no rollout uses them.
 	CountEvery *durationpb.Duration `protobuf:"bytes,14,opt,name=count_every,json=countEvery,proto3" json:"count_every,omitempty"`
-	// The variants without a target that get traffic, or that a kill would serve.
-	Warnings      []*Problem `protobuf:"bytes,15,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// The variants without a target that get traffic, or that a kill would serve, and the proxies that lack the off variant's target.
+	Warnings []*Problem `protobuf:"bytes,15,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The targets that a kill or a disable uses at a proxy that lacks the off variant's target. The proxy uses the first that it has.
+	FallbackTargets []string `protobuf:"bytes,16,rep,name=fallback_targets,json=fallbackTargets,proto3" json:"fallback_targets,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Route) Reset() {
@@ -187,6 +189,13 @@ func (x *Route) GetCountEvery() *durationpb.Duration {
 func (x *Route) GetWarnings() []*Problem {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *Route) GetFallbackTargets() []string {
+	if x != nil {
+		return x.FallbackTargets
 	}
 	return nil
 }
@@ -378,7 +387,9 @@ type RouteOutput struct {
 	// match), or empty if unknown.
 	Keeps string `protobuf:"bytes,8,opt,name=keeps,proto3" json:"keeps,omitempty"`
 	// Set only while a rollout uses the counters, and only for proxies that have them.
-	Traffic       *RouteTraffic `protobuf:"bytes,9,opt,name=traffic,proto3" json:"traffic,omitempty"`
+	Traffic *RouteTraffic `protobuf:"bytes,9,opt,name=traffic,proto3" json:"traffic,omitempty"`
+	// Whether the proxy has each target of the route. A target is absent if the edge cannot tell.
+	HasTarget     map[string]bool `protobuf:"bytes,10,rep,name=has_target,json=hasTarget,proto3" json:"has_target,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -472,6 +483,13 @@ func (x *RouteOutput) GetKeeps() string {
 func (x *RouteOutput) GetTraffic() *RouteTraffic {
 	if x != nil {
 		return x.Traffic
+	}
+	return nil
+}
+
+func (x *RouteOutput) GetHasTarget() map[string]bool {
+	if x != nil {
+		return x.HasTarget
 	}
 	return nil
 }
@@ -1104,11 +1122,13 @@ func (x *RouteReport) GetOutput() *RouteOutput {
 }
 
 type ReportRoutesResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Routes        []*Route               `protobuf:"bytes,1,rep,name=routes,proto3" json:"routes,omitempty"`
-	Position      *Position              `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Routes []*Route               `protobuf:"bytes,1,rep,name=routes,proto3" json:"routes,omitempty"`
+	// Reports may set has_target, which needs cluster version 8.
+	AcceptsTargets bool      `protobuf:"varint,2,opt,name=accepts_targets,json=acceptsTargets,proto3" json:"accepts_targets,omitempty"`
+	Position       *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ReportRoutesResponse) Reset() {
@@ -1148,6 +1168,13 @@ func (x *ReportRoutesResponse) GetRoutes() []*Route {
 	return nil
 }
 
+func (x *ReportRoutesResponse) GetAcceptsTargets() bool {
+	if x != nil {
+		return x.AcceptsTargets
+	}
+	return false
+}
+
 func (x *ReportRoutesResponse) GetPosition() *Position {
 	if x != nil {
 		return x.Position
@@ -1159,7 +1186,7 @@ var File_hoist_v1_route_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_route_proto_rawDesc = "" +
 	"\n" +
-	"\x14hoist/v1/route.proto\x12\bhoist.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xd2\x04\n" +
+	"\x14hoist/v1/route.proto\x12\bhoist.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xfd\x04\n" +
 	"\x05Route\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04flag\x18\x02 \x01(\tR\x04flag\x12\x12\n" +
@@ -1179,7 +1206,8 @@ const file_hoist_v1_route_proto_rawDesc = "" +
 	"\aoutputs\x18\f \x03(\v2\x15.hoist.v1.RouteOutputR\aoutputs\x12:\n" +
 	"\vcount_every\x18\x0e \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"countEvery\x12-\n" +
-	"\bwarnings\x18\x0f \x03(\v2\x11.hoist.v1.ProblemR\bwarnings\"L\n" +
+	"\bwarnings\x18\x0f \x03(\v2\x11.hoist.v1.ProblemR\bwarnings\x12)\n" +
+	"\x10fallback_targets\x18\x10 \x03(\tR\x0ffallbackTargets\"L\n" +
 	"\n" +
 	"RouteMatch\x12\x0e\n" +
 	"\x02on\x18\x01 \x01(\tR\x02on\x12\x14\n" +
@@ -1191,7 +1219,7 @@ const file_hoist_v1_route_proto_rawDesc = "" +
 	"\n" +
 	"RouteShare\x12\x16\n" +
 	"\x06target\x18\x01 \x01(\tR\x06target\x12\x18\n" +
-	"\apercent\x18\x02 \x01(\x01R\apercent\"\xb4\x02\n" +
+	"\apercent\x18\x02 \x01(\x01R\apercent\"\xb7\x03\n" +
 	"\vRouteOutput\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1a\n" +
@@ -1202,7 +1230,13 @@ const file_hoist_v1_route_proto_rawDesc = "" +
 	"\vreported_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"reportedAt\x12\x14\n" +
 	"\x05keeps\x18\b \x01(\tR\x05keeps\x120\n" +
-	"\atraffic\x18\t \x01(\v2\x16.hoist.v1.RouteTrafficR\atraffic\"\x88\x01\n" +
+	"\atraffic\x18\t \x01(\v2\x16.hoist.v1.RouteTrafficR\atraffic\x12C\n" +
+	"\n" +
+	"has_target\x18\n" +
+	" \x03(\v2$.hoist.v1.RouteOutput.HasTargetEntryR\thasTarget\x1a<\n" +
+	"\x0eHasTargetEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\bR\x05value:\x028\x01\"\x88\x01\n" +
 	"\fRouteTraffic\x120\n" +
 	"\x05until\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12,\n" +
 	"\x06counts\x18\x02 \x03(\v2\x14.hoist.v1.RouteCountR\x06counts\x12\x18\n" +
@@ -1242,9 +1276,10 @@ const file_hoist_v1_route_proto_rawDesc = "" +
 	"\areports\x18\x02 \x03(\v2\x15.hoist.v1.RouteReportR\areports\"R\n" +
 	"\vRouteReport\x12\x14\n" +
 	"\x05route\x18\x01 \x01(\tR\x05route\x12-\n" +
-	"\x06output\x18\x02 \x01(\v2\x15.hoist.v1.RouteOutputR\x06output\"o\n" +
+	"\x06output\x18\x02 \x01(\v2\x15.hoist.v1.RouteOutputR\x06output\"\x98\x01\n" +
 	"\x14ReportRoutesResponse\x12'\n" +
-	"\x06routes\x18\x01 \x03(\v2\x0f.hoist.v1.RouteR\x06routes\x12.\n" +
+	"\x06routes\x18\x01 \x03(\v2\x0f.hoist.v1.RouteR\x06routes\x12'\n" +
+	"\x0faccepts_targets\x18\x02 \x01(\bR\x0eacceptsTargets\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition2\xd2\x02\n" +
 	"\fRouteService\x128\n" +
 	"\x03Put\x12\x19.hoist.v1.PutRouteRequest\x1a\x16.hoist.v1.RouteReceipt\x12<\n" +
@@ -1265,7 +1300,7 @@ func file_hoist_v1_route_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_route_proto_rawDescData
 }
 
-var file_hoist_v1_route_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_hoist_v1_route_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_hoist_v1_route_proto_goTypes = []any{
 	(*Route)(nil),                 // 0: hoist.v1.Route
 	(*RouteMatch)(nil),            // 1: hoist.v1.RouteMatch
@@ -1284,59 +1319,61 @@ var file_hoist_v1_route_proto_goTypes = []any{
 	(*ReportRoutesRequest)(nil),   // 14: hoist.v1.ReportRoutesRequest
 	(*RouteReport)(nil),           // 15: hoist.v1.RouteReport
 	(*ReportRoutesResponse)(nil),  // 16: hoist.v1.ReportRoutesResponse
-	(*Actor)(nil),                 // 17: hoist.v1.Actor
-	(*timestamppb.Timestamp)(nil), // 18: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 19: google.protobuf.Duration
-	(*Problem)(nil),               // 20: hoist.v1.Problem
-	(*WriteOptions)(nil),          // 21: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 22: hoist.v1.Receipt
-	(*ReadOptions)(nil),           // 23: hoist.v1.ReadOptions
-	(*Position)(nil),              // 24: hoist.v1.Position
+	nil,                           // 17: hoist.v1.RouteOutput.HasTargetEntry
+	(*Actor)(nil),                 // 18: hoist.v1.Actor
+	(*timestamppb.Timestamp)(nil), // 19: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 20: google.protobuf.Duration
+	(*Problem)(nil),               // 21: hoist.v1.Problem
+	(*WriteOptions)(nil),          // 22: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 23: hoist.v1.Receipt
+	(*ReadOptions)(nil),           // 24: hoist.v1.ReadOptions
+	(*Position)(nil),              // 25: hoist.v1.Position
 }
 var file_hoist_v1_route_proto_depIdxs = []int32{
 	2,  // 0: hoist.v1.Route.targets:type_name -> hoist.v1.RouteTarget
 	1,  // 1: hoist.v1.Route.matches:type_name -> hoist.v1.RouteMatch
-	17, // 2: hoist.v1.Route.updated_by:type_name -> hoist.v1.Actor
-	18, // 3: hoist.v1.Route.updated_at:type_name -> google.protobuf.Timestamp
+	18, // 2: hoist.v1.Route.updated_by:type_name -> hoist.v1.Actor
+	19, // 3: hoist.v1.Route.updated_at:type_name -> google.protobuf.Timestamp
 	3,  // 4: hoist.v1.Route.wanted:type_name -> hoist.v1.RouteShare
 	4,  // 5: hoist.v1.Route.outputs:type_name -> hoist.v1.RouteOutput
-	19, // 6: hoist.v1.Route.count_every:type_name -> google.protobuf.Duration
-	20, // 7: hoist.v1.Route.warnings:type_name -> hoist.v1.Problem
+	20, // 6: hoist.v1.Route.count_every:type_name -> google.protobuf.Duration
+	21, // 7: hoist.v1.Route.warnings:type_name -> hoist.v1.Problem
 	3,  // 8: hoist.v1.RouteOutput.applied:type_name -> hoist.v1.RouteShare
-	18, // 9: hoist.v1.RouteOutput.reported_at:type_name -> google.protobuf.Timestamp
+	19, // 9: hoist.v1.RouteOutput.reported_at:type_name -> google.protobuf.Timestamp
 	5,  // 10: hoist.v1.RouteOutput.traffic:type_name -> hoist.v1.RouteTraffic
-	18, // 11: hoist.v1.RouteTraffic.until:type_name -> google.protobuf.Timestamp
-	6,  // 12: hoist.v1.RouteTraffic.counts:type_name -> hoist.v1.RouteCount
-	0,  // 13: hoist.v1.PutRouteRequest.route:type_name -> hoist.v1.Route
-	21, // 14: hoist.v1.PutRouteRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 15: hoist.v1.RouteReceipt.route:type_name -> hoist.v1.Route
-	22, // 16: hoist.v1.RouteReceipt.receipt:type_name -> hoist.v1.Receipt
-	23, // 17: hoist.v1.GetRouteRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 18: hoist.v1.GetRouteResponse.route:type_name -> hoist.v1.Route
-	24, // 19: hoist.v1.GetRouteResponse.position:type_name -> hoist.v1.Position
-	23, // 20: hoist.v1.ListRoutesRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 21: hoist.v1.ListRoutesResponse.routes:type_name -> hoist.v1.Route
-	24, // 22: hoist.v1.ListRoutesResponse.position:type_name -> hoist.v1.Position
-	21, // 23: hoist.v1.DeleteRouteRequest.write:type_name -> hoist.v1.WriteOptions
-	15, // 24: hoist.v1.ReportRoutesRequest.reports:type_name -> hoist.v1.RouteReport
-	4,  // 25: hoist.v1.RouteReport.output:type_name -> hoist.v1.RouteOutput
-	0,  // 26: hoist.v1.ReportRoutesResponse.routes:type_name -> hoist.v1.Route
-	24, // 27: hoist.v1.ReportRoutesResponse.position:type_name -> hoist.v1.Position
-	7,  // 28: hoist.v1.RouteService.Put:input_type -> hoist.v1.PutRouteRequest
-	9,  // 29: hoist.v1.RouteService.Get:input_type -> hoist.v1.GetRouteRequest
-	11, // 30: hoist.v1.RouteService.List:input_type -> hoist.v1.ListRoutesRequest
-	13, // 31: hoist.v1.RouteService.Delete:input_type -> hoist.v1.DeleteRouteRequest
-	14, // 32: hoist.v1.RouteService.Report:input_type -> hoist.v1.ReportRoutesRequest
-	8,  // 33: hoist.v1.RouteService.Put:output_type -> hoist.v1.RouteReceipt
-	10, // 34: hoist.v1.RouteService.Get:output_type -> hoist.v1.GetRouteResponse
-	12, // 35: hoist.v1.RouteService.List:output_type -> hoist.v1.ListRoutesResponse
-	8,  // 36: hoist.v1.RouteService.Delete:output_type -> hoist.v1.RouteReceipt
-	16, // 37: hoist.v1.RouteService.Report:output_type -> hoist.v1.ReportRoutesResponse
-	33, // [33:38] is the sub-list for method output_type
-	28, // [28:33] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	17, // 11: hoist.v1.RouteOutput.has_target:type_name -> hoist.v1.RouteOutput.HasTargetEntry
+	19, // 12: hoist.v1.RouteTraffic.until:type_name -> google.protobuf.Timestamp
+	6,  // 13: hoist.v1.RouteTraffic.counts:type_name -> hoist.v1.RouteCount
+	0,  // 14: hoist.v1.PutRouteRequest.route:type_name -> hoist.v1.Route
+	22, // 15: hoist.v1.PutRouteRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 16: hoist.v1.RouteReceipt.route:type_name -> hoist.v1.Route
+	23, // 17: hoist.v1.RouteReceipt.receipt:type_name -> hoist.v1.Receipt
+	24, // 18: hoist.v1.GetRouteRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 19: hoist.v1.GetRouteResponse.route:type_name -> hoist.v1.Route
+	25, // 20: hoist.v1.GetRouteResponse.position:type_name -> hoist.v1.Position
+	24, // 21: hoist.v1.ListRoutesRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 22: hoist.v1.ListRoutesResponse.routes:type_name -> hoist.v1.Route
+	25, // 23: hoist.v1.ListRoutesResponse.position:type_name -> hoist.v1.Position
+	22, // 24: hoist.v1.DeleteRouteRequest.write:type_name -> hoist.v1.WriteOptions
+	15, // 25: hoist.v1.ReportRoutesRequest.reports:type_name -> hoist.v1.RouteReport
+	4,  // 26: hoist.v1.RouteReport.output:type_name -> hoist.v1.RouteOutput
+	0,  // 27: hoist.v1.ReportRoutesResponse.routes:type_name -> hoist.v1.Route
+	25, // 28: hoist.v1.ReportRoutesResponse.position:type_name -> hoist.v1.Position
+	7,  // 29: hoist.v1.RouteService.Put:input_type -> hoist.v1.PutRouteRequest
+	9,  // 30: hoist.v1.RouteService.Get:input_type -> hoist.v1.GetRouteRequest
+	11, // 31: hoist.v1.RouteService.List:input_type -> hoist.v1.ListRoutesRequest
+	13, // 32: hoist.v1.RouteService.Delete:input_type -> hoist.v1.DeleteRouteRequest
+	14, // 33: hoist.v1.RouteService.Report:input_type -> hoist.v1.ReportRoutesRequest
+	8,  // 34: hoist.v1.RouteService.Put:output_type -> hoist.v1.RouteReceipt
+	10, // 35: hoist.v1.RouteService.Get:output_type -> hoist.v1.GetRouteResponse
+	12, // 36: hoist.v1.RouteService.List:output_type -> hoist.v1.ListRoutesResponse
+	8,  // 37: hoist.v1.RouteService.Delete:output_type -> hoist.v1.RouteReceipt
+	16, // 38: hoist.v1.RouteService.Report:output_type -> hoist.v1.ReportRoutesResponse
+	34, // [34:39] is the sub-list for method output_type
+	29, // [29:34] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_route_proto_init() }
@@ -1351,7 +1388,7 @@ func file_hoist_v1_route_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_route_proto_rawDesc), len(file_hoist_v1_route_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

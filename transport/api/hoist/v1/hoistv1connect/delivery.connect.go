@@ -45,7 +45,7 @@ type DeliveryServiceClient interface {
 	// ListClients lists the clients that the servers and edges have heard from, with their lag.
 	ListClients(context.Context, *v1.ListClientsRequest) (*v1.ListClientsResponse, error)
 	// Wait returns when every client that reports revisions and was heard from within 60 s has applied a revision, or at the timeout.
-	// A timeout is not an error: check `confirmed`.
+	// It also waits for the proxies of the affected routes. A timeout is not an error: check `confirmed`.
 	Wait(context.Context, *v1.WaitForDeliveryRequest) (*v1.WaitForDeliveryResponse, error)
 }
 
@@ -104,7 +104,7 @@ type DeliveryServiceHandler interface {
 	// ListClients lists the clients that the servers and edges have heard from, with their lag.
 	ListClients(context.Context, *v1.ListClientsRequest) (*v1.ListClientsResponse, error)
 	// Wait returns when every client that reports revisions and was heard from within 60 s has applied a revision, or at the timeout.
-	// A timeout is not an error: check `confirmed`.
+	// It also waits for the proxies of the affected routes. A timeout is not an error: check `confirmed`.
 	Wait(context.Context, *v1.WaitForDeliveryRequest) (*v1.WaitForDeliveryResponse, error)
 }
 

@@ -1,0 +1,27 @@
+package operations
+
+import (
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/problem"
+)
+
+// emergencyWarnings reports that a write was an emergency change, and names its review.
+func emergencyWarnings(w *checkedWrite) problem.List {
+	for _, env := range w.after.Environments(w.request.Caller.Tenant) { // a replay does not know its environment
+		review, ok := env.Opened(w.revision())
+		if !ok || review.Kind != fsm.ChangeReview || !w.receipt.GetChanged() {
+			continue
+		}
+		if w.simulated != nil {
+			return problem.List{
+				problem.New(problem.Emergency, "this would be an emergency change, which skips approval and opens a review"),
+			}
+		}
+		warning := problem.New(problem.Emergency, "this emergency change skipped approval, and opened review %s", review.ID)
+		return problem.List{
+			warning.About(model.ObjectChange, review.ID).WithCommand("another approver closes it", "hoist change approve "+review.ID),
+		}
+	}
+	return nil
+}

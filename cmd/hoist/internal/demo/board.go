@@ -121,11 +121,12 @@ func (b *board) draw(ctx context.Context) {
 	_, _ = b.app.Stdout.Write(frame.Bytes()) // a closed terminal is not an error
 }
 
-// statusLines returns at most limit lines: the pinned lines, and then the newest events that fit. The caller must hold b.mu.
+// statusLines returns at most limit lines in the order of time: the pinned lines, and the newest events that fit. The caller must hold
+// b.mu.
 func (b *board) statusLines(limit int) []string {
 	for events := b.events; ; events = events[1:] {
 		var lines []string
-		for _, text := range slices.Concat(b.pinned, events) {
+		for _, text := range slices.Sorted(slices.Values(slices.Concat(b.pinned, events))) { // each begins with its time
 			lines = append(lines, wrapWords(text, 78)...)
 		}
 		if len(lines) <= limit || len(events) == 0 {

@@ -18,9 +18,9 @@ func TestWrapWords_WrapsLongLines(t *testing.T) {
 }
 
 func TestBoard_DropsOldestEventsToFitTerminal(t *testing.T) {
-	b := &board{pinned: []string{"first", "", "second"}, events: []string{"old", "new"}}
-	require.Equal(t, []string{"first", "second", "old", "new"}, b.statusLines(4))
-	require.Equal(t, []string{"first", "second", "new"}, b.statusLines(3))
-	require.Equal(t, []string{"first"}, b.statusLines(1))
+	b := &board{pinned: []string{"1 first", "", "3 second"}, events: []string{"2 old", "4 new"}}
+	require.Equal(t, []string{"1 first", "2 old", "3 second", "4 new"}, b.statusLines(4))
+	require.Equal(t, []string{"1 first", "3 second", "4 new"}, b.statusLines(3))
+	require.Equal(t, []string{"1 first"}, b.statusLines(1))
 	require.Empty(t, b.statusLines(-1))
 }

@@ -71,7 +71,7 @@ func (c *canary) run(ctx context.Context) {
 		c.logf("%v", err)
 		return
 	}
-	client := &http.Client{Timeout: evaluationDeadline, Transport: &http.Transport{MaxIdleConnsPerHost: canaryWorkers}}
+	client := &http.Client{Timeout: slowEvaluation, Transport: &http.Transport{MaxIdleConnsPerHost: canaryWorkers}}
 	defer client.CloseIdleConnections()
 	for w := range canaryWorkers {
 		users.Go(func() { c.simulateUsers(using, client, w) })

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"net"
 	"testing"
 	"time"
 
@@ -117,9 +118,31 @@ func TestTraffic_CountsFailuresAndBackwardReads(t *testing.T) {
 	require.EqualValues(t, 1, alive.backward.Load())
 
 	unknown := newTraffic([]*processes.Server{c}, 100)
+	unknown.timeout = 3 * time.Second
 	unknown.evaluate(t.Context(), evaluationRequest{key: "nobody-knows", body: ask.body}, 0)
 	require.EqualValues(t, 1, unknown.failed.Load())
 	require.Contains(t, unknown.first, "404")
+}
+
+func TestTraffic_FailsOnlyIfNoServerResponds(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0") // connections succeed, and get no response
+	require.NoError(t, err)
+	defer listener.Close()
+	healthy := dialServer(t, startDevServer(t, shopExampleDir))
+	silent := dialServer(t, listener.Addr().String())
+	request := evaluationRequest{key: "payments-v2", body: []byte(`{"context":{}}`)}
+
+	load := newTraffic([]*processes.Server{silent, silent, healthy}, 100)
+	load.timeout = time.Minute
+	load.evaluate(t.Context(), request, 0)
+	require.Zero(t, load.failed.Load(), load.first)
+	require.EqualValues(t, 1, load.perNode[2].Load())
+
+	load = newTraffic([]*processes.Server{silent, silent}, 100)
+	load.timeout = 3 * nextServerAfter
+	load.evaluate(t.Context(), request, 0)
+	require.EqualValues(t, 1, load.failed.Load())
+	require.Contains(t, load.first, "no server evaluated it")
 }
 
 func TestFlipper_DetectsLostFlip(t *testing.T) {

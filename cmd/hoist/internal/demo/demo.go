@@ -81,8 +81,8 @@ another process. --chaos also kills and restarts the leader every few seconds. W
 ends after three minutes, or --duration. Its data is in a temporary directory, which is deleted afterwards.
 
 Definitions:
-  evaluation   is sent to one server and retried on the next after a connection error or a status other than 200, like a real client.
-               It fails if no server responds within 2 s.
+  evaluation   is sent to one server and also to the next after an error or 0.2 s without a response, like a real client.
+               It fails if no server responds within 10 s. A note counts those that took more than 2 s.
   backward     a response with an older revision than the same server process had returned before the request was sent, or a read that
                requires the revision of a write acknowledged by another server and does not reflect it.
   lost         an acknowledged write that is missing at the next write, or on any server at the end.
@@ -175,6 +175,9 @@ func runDemo(ctx context.Context, a *command.App, r *demonstration) (err error) 
 	result, err := r.verify(context.WithoutCancel(ctx))
 	if err := errors.Join(loadErr, err); err != nil {
 		return err
+	}
+	if slow := r.traffic.slow.Load(); slow > 0 {
+		a.Notef("note: %d of the evaluations took more than %s; if the machine is busy, lower --rate", slow, slowEvaluation)
 	}
 	return showResult(a, result)
 }

@@ -56,7 +56,7 @@ func newExperiments() (effect, none *demoExperiment) {
 
 // run simulates new users and reports the results until ctx ends. pace returns the current interval between users, given the initial one.
 func (e *demoExperiment) run(ctx context.Context, pace func(time.Duration) time.Duration) {
-	client := &http.Client{Timeout: evaluationDeadline, Transport: &http.Transport{MaxIdleConnsPerHost: 1}}
+	client := &http.Client{Timeout: slowEvaluation, Transport: &http.Transport{MaxIdleConnsPerHost: 1}}
 	defer client.CloseIdleConnections()
 	nextPoll, nextFlush, next := time.Now(), time.Now(), time.Now()
 	var outcomes []string
@@ -89,7 +89,7 @@ func (e *demoExperiment) simulateUser(ctx context.Context, client *http.Client, 
 
 // pollResults fetches the results and reports them if they have changed.
 func (e *demoExperiment) pollResults(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, evaluationDeadline)
+	ctx, cancel := context.WithTimeout(ctx, slowEvaluation)
 	defer cancel()
 	got, err := e.shop.admin.Experiments.Get(ctx, &hoistv1.GetExperimentRequest{Environment: production, Key: e.flag})
 	if summary := got.GetExperiment().GetResults().GetWords(); err == nil && summary != e.summary {

@@ -185,7 +185,7 @@ func (r proxiedResult) show(a *command.App) error {
 		return err
 	}
 	if problems := r.violations(); problems != "" {
-		return failure.New("check the servers' logs in the directory named below", "%s", problems)
+		return failure.New("check the servers' logs in the directory named above", "%s", problems)
 	}
 	return nil
 }

@@ -154,7 +154,7 @@ func showResult(a *command.App, r result) error {
 		a.Print("experiments   a real difference: %s\n              no difference: %s\n", r.Effect, r.NoEffect)
 	}
 	if problems := r.violations(); problems != "" {
-		return failure.New("check the servers' logs in the directory named below", "%s", problems)
+		return failure.New("check the servers' logs in the directory named above", "%s", problems)
 	}
 	if a.Output != "json" {
 		a.Print("\nAll checks passed: no evaluation failed, and no acknowledged write was lost.\n")

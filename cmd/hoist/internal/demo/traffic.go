@@ -3,6 +3,7 @@ package demo
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -16,8 +17,13 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 )
 
-// evaluationDeadline is how long to wait for a response from any server before an evaluation counts as failed.
-const evaluationDeadline = 2 * time.Second
+const (
+	nextServerAfter = 200 * time.Millisecond // how long an evaluation waits for one server before it also tries the next
+	slowEvaluation  = 2 * time.Second        // a slower evaluation is reported, but does not fail: a busy machine can stall all processes
+
+	// evaluationDeadline is how long to wait for a response from any server before an evaluation counts as failed.
+	evaluationDeadline = 10 * time.Second
+)
 
 // traffic evaluates flags over OFREP at a fixed rate, like a real application: it keeps connections to all servers and fails over to the
 // next.
@@ -30,6 +36,7 @@ type traffic struct {
 
 	done     atomic.Int64 // completed evaluations, including failures
 	failed   atomic.Int64
+	slow     atomic.Int64
 	backward atomic.Int64
 	perNode  []atomic.Int64
 
@@ -94,25 +101,17 @@ func (t *traffic) run(ctx context.Context) {
 	t.client.CloseIdleConnections()
 }
 
-// evaluate performs one evaluation, failing over between servers. It counts a failure if no server responds within the deadline.
+// evaluate performs one evaluation. It counts a failure if no server responds within the deadline.
 func (t *traffic) evaluate(ctx context.Context, q evaluationRequest, turn int) {
-	limited, cancel := context.WithTimeout(ctx, t.timeout)
-	defer cancel()
-	var err error
-	for attempt := 0; limited.Err() == nil; attempt++ {
-		index := (turn + attempt) % len(t.children)
-		problems := t.evaluateOn(limited, index, q)
-		if problems == nil {
-			t.done.Add(1)
-			t.perNode[index].Add(1)
-			return
+	start := time.Now()
+	index, err := t.evaluateOnAny(ctx, q, turn)
+	if err == nil {
+		if time.Since(start) > slowEvaluation {
+			t.slow.Add(1)
 		}
-		if err == nil || limited.Err() == nil { // prefer an earlier error to the less informative timeout
-			err = problems
-		}
-		if attempt >= len(t.children)-1 && !timing.SleepUntil(limited, time.Now().Add(10*time.Millisecond)) {
-			break
-		}
+		t.done.Add(1)
+		t.perNode[index].Add(1)
+		return
 	}
 	if ctx.Err() != nil {
 		return // the demo has ended, so this is not a failure
@@ -122,7 +121,43 @@ func (t *traffic) evaluate(ctx context.Context, q evaluationRequest, turn int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.first == "" {
-		t.first = fmt.Sprintf("flag %s: %v", q.key, err)
+		t.first = fmt.Sprintf("flag %s at %s: %v", q.key, time.Now().Format(time.TimeOnly), err)
+	}
+}
+
+// evaluateOnAny returns the index of the first server that responds. It adds a request to the next server when one has failed, or has been
+// silent for nextServerAfter. A slow request is not cancelled, because on a busy machine every server is slow.
+func (t *traffic) evaluateOnAny(ctx context.Context, q evaluationRequest, turn int) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	type outcome struct {
+		index int
+		err   error
+	}
+	outcomes := make(chan outcome, len(t.children)) // each server has at most one pending request
+	pending := make([]bool, len(t.children))
+	lastErr := errors.New("all requests timed out")
+	for attempt := 0; ; attempt++ {
+		if index := (turn + attempt) % len(t.children); !pending[index] {
+			pending[index] = true
+			go func() { outcomes <- outcome{index, t.evaluateOn(ctx, index, q)} }()
+		}
+		select {
+		case o := <-outcomes:
+			if o.err == nil {
+				return o.index, nil
+			}
+			pending[o.index] = false
+			if ctx.Err() == nil { // prefer an earlier error to the less informative timeout
+				lastErr = o.err
+			}
+			if attempt >= len(t.children)-1 {
+				timing.SleepUntil(ctx, time.Now().Add(10*time.Millisecond))
+			}
+		case <-time.After(nextServerAfter):
+		case <-ctx.Done():
+			return 0, fmt.Errorf("no server evaluated it within %s: %w", t.timeout, lastErr)
+		}
 	}
 }
 

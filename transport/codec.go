@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/admission/freetext"
@@ -156,7 +158,7 @@ func (c jsonCodec) Unmarshal(data []byte, message any) error {
 		return limit.ErrTooManyValues
 	}
 	if !c.strict {
-		return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, m)
+		return unmarshalLenientJSON(data, m)
 	}
 	if _, ok := m.(*hoistv1.RecordEventsRequest); ok { // it holds the strings of end users
 		data = surrogate.Repair(data)
@@ -172,6 +174,26 @@ func (c jsonCodec) Unmarshal(data []byte, message any) error {
 	}
 	if path, unknown := findUnknownJSONField(data, m.ProtoReflect().Descriptor()); unknown {
 		return fmt.Errorf("%s: unknown field; remove it or correct its spelling (names are case-sensitive)", path)
+	}
+	return err
+}
+
+// unmarshalLenientJSON decodes a message and ignores unknown fields. The exception is a targetingKey in place of the context: the caller
+// would get the result of an anonymous user, and take it for the result of that key.
+func unmarshalLenientJSON(data []byte, m proto.Message) error {
+	err := protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, m)
+	request, evaluates := m.(interface{ GetContext() *structpb.Struct })
+	if !evaluates || err == nil && request.GetContext() != nil {
+		return err
+	}
+	const example = `"context": {"targetingKey": "user-1"}`
+	var fields struct{ TargetingKey, Context jsontext.Value }
+	switch {
+	case json.Unmarshal(data, &fields) != nil:
+	case fields.Context == nil && fields.TargetingKey != nil:
+		return errors.New("/targetingKey: attributes belong in the context, as in " + example)
+	case err != nil && fields.Context != nil && fields.Context.Kind() != '{':
+		return errors.New("/context: expected an object, as in " + example)
 	}
 	return err
 }

@@ -49,7 +49,7 @@ func Listen(l net.Listener, cfg ListenerConfig) *Listener {
 	d := &Listener{opened: make(chan struct{}), closed: make(chan struct{}), ended: make(chan error, 1)}
 	d.http = newHTTPServer(d, cfg.Logger)
 	d.fastPath = fasthttp1.Listen(l, fastpath.ListenerConfig(d, cfg.Logger, cfg.NoFastPath))
-	go func() { d.ended <- replicaCheckoutVariant(d.http.Serve(d.fastPath)) }()
+	go func() { d.ended <- ignoreClosed(d.http.Serve(d.fastPath)) }()
 	return d
 }
 

@@ -42,13 +42,13 @@ func (t *routeTable) mountService(path string, h http.Handler) {
 		procedure := path + string(described.Methods().Get(i).Name())
 		t.record(procedure, auth.Procedures[procedure])
 	}
-	t.mux.Handle(path, t.server.preauthorize(h))
+	t.mux.Handle(path, t.server.preauthorize(explainMalformedCalls(h)))
 }
 
 // mountProcedure mounts a separate handler for one procedure of a service.
 func (t *routeTable) mountProcedure(procedure string, h http.Handler) {
 	t.record(procedure, auth.Procedures[procedure])
-	t.mux.Handle(procedure, t.server.preauthorize(h))
+	t.mux.Handle(procedure, t.server.preauthorize(explainMalformedCalls(h)))
 }
 
 // preauthorize rejects callers whose token is invalid, or lacks the permission in every environment, before the body is read. A manifest

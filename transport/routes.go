@@ -202,7 +202,7 @@ func (s *Server) unsupportedOnEdge(w http.ResponseWriter, r *http.Request) {
 func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
 	detail := "path not found; the API is hoist.v1 over Connect or gRPC, and OFREP under " + ofrep.Prefix
 	if strings.HasPrefix(r.URL.Path, "/hoist.v1.") {
-		detail = "service or method not found in hoist.v1; gRPC reflection lists the available ones"
+		detail = unknownMethodDetail
 	}
 	if isGRPC(r) {
 		s.reject(w, r, &model.Error{Kind: apierror.KindUnimplemented, Detail: detail})

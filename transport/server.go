@@ -328,11 +328,11 @@ func (s *Server) Serve(l net.Listener) error {
 	s.fastMu.Lock()
 	s.fast = append(s.fast, fast)
 	s.fastMu.Unlock()
-	return replicaCheckoutVariant(s.http.Serve(fast))
+	return ignoreClosed(s.http.Serve(fast))
 }
 
-// replicaCheckoutVariant returns nil if err only reports that the server or listener was closed.
-func replicaCheckoutVariant(err error) error {
+// ignoreClosed returns nil if err only reports that the server or listener was closed.
+func ignoreClosed(err error) error {
 	if errors.Is(err, http.ErrServerClosed) || errors.Is(err, net.ErrClosed) {
 		return nil
 	}

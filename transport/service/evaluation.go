@@ -78,8 +78,15 @@ func applicationOf(ctx context.Context, caller auth.Caller) usage.Application {
 	return usage.ApplicationOf(caller.Record(), nil)
 }
 
+func missingKeyError() error {
+	return rest.Malformed("key", "is required; set it to the key of a flag, or call EvaluateAll for all flags")
+}
+
 // Evaluate evaluates one flag. Simple Connect calls take the fast path instead, which must produce the same responses.
 func (s EvaluationService) Evaluate(ctx context.Context, r *hoistv1.EvaluateRequest) (*hoistv1.EvaluateResponse, error) {
+	if r.GetKey() == "" {
+		return nil, missingKeyError()
+	}
 	input, err := s.prepareEvaluation(ctx, r.GetEnvironment(), r.GetContext(), r.GetRead())
 	if err != nil {
 		return nil, err
@@ -161,6 +168,9 @@ func federatedEvaluationMessage(a source.Result) *hoistv1.Evaluation {
 // Explain returns an evaluation with all its steps, now, at an earlier revision or at a future time. It reveals the flag's rules
 // and therefore requires a separate permission.
 func (s EvaluationService) Explain(ctx context.Context, r *hoistv1.ExplainRequest) (*hoistv1.ExplainResponse, error) {
+	if r.GetKey() == "" {
+		return nil, missingKeyError()
+	}
 	input, err := s.prepareEvaluation(ctx, r.GetEnvironment(), r.GetContext(), r.GetRead())
 	if err != nil {
 		return nil, err
@@ -210,9 +220,6 @@ func (s EvaluationService) explainFuture(
 	scope := input.environment.Scope
 	if err := caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, scope.Environment); err != nil {
 		return nil, err
-	}
-	if r.GetKey() == "" {
-		return nil, source.EvaluationError("", evaluator.Result{ErrorCode: evaluator.ErrorFlagNotFound})
 	}
 	out, err := operations.EvaluateFuture(ctx, s.Memory, local.Store.State(), scope, r.GetKey(), &input.context,
 		"futureTime", r.GetFutureTime().AsTime())

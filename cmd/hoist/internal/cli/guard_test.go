@@ -22,6 +22,7 @@ import (
 type mockMetricSource struct {
 	*httptest.Server
 	queries atomic.Int32
+	empty   atomic.Bool // no template has data
 }
 
 // startDevWithBetaAndGuardTemplates starts a server whose environments dev and staging have the templates healthy (the default), failing,
@@ -31,6 +32,10 @@ func startDevWithBetaAndGuardTemplates(t *testing.T) *mockMetricSource {
 	s := &mockMetricSource{}
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.queries.Add(1)
+		if s.empty.Load() {
+			fmt.Fprint(w, "null")
+			return
+		}
 		if r.URL.Path == "/down" {
 			w.WriteHeader(http.StatusBadGateway)
 		}

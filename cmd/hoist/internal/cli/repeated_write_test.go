@@ -24,10 +24,12 @@ func requestChange(t *testing.T, args ...string) string {
 }
 
 func TestGuard_UnverifiedWriteCanBeMeasuredOrAccepted(t *testing.T) {
-	startDevWithBetaAndGuardTemplates(t)
+	source := startDevWithBetaAndGuardTemplates(t)
+	source.empty.Store(true) // the write stays unverified, even if its guard ends before it is cancelled
 	write := []string{"flag", "enable", "beta", "--guard", "1s", "--wait"}
 	id := parseGuardID(t, runHoist(t, "flag", "enable", "beta", "--guard", "1s").Stderr)
 	runHoist(t, "guard", "cancel", id)
+	source.empty.Store(false)
 	mustRunWithStderr(t, "passed", "guard", "measure", id, "--wait")
 	mustRun(t, write...)
 

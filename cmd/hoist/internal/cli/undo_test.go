@@ -163,6 +163,8 @@ func TestFlagUndo_StopsAfterAutomaticKill(t *testing.T) {
 	stopped := mustFail(t, failure.ExitFailed, "was killed automatically", "flag", "undo", "beta")
 	require.Equal(t, "beta\n", mustRun(t, "flag", "list", "--killed", "-o", "name"))
 
-	mustRun(t, "flag", "undo", "beta", "--if-revision", regexp.MustCompile(`--if-revision (\d+)`).FindStringSubmatch(stopped.Stderr)[1])
+	// The undo serves what has failed, so it would get the failing guard again, which would soon kill the flag.
+	revision := regexp.MustCompile(`--if-revision (\d+)`).FindStringSubmatch(stopped.Stderr)[1]
+	mustRun(t, "flag", "undo", "beta", "--if-revision", revision, "--guard", "1s", "--guard-template", "healthy", "--wait")
 	require.Empty(t, mustRun(t, "flag", "list", "--killed", "-o", "name"))
 }

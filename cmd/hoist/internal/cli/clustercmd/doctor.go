@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/internal/duration"
 	"github.com/hoistflags/hoist/internal/message"
@@ -61,6 +63,16 @@ The checklist does not apply to hoist dev.`,
 	return a.Printing(a.Remote(c), "table", "json", "yaml")
 }
 
+// printFinding prints a finding and its fix. On a terminal, it wraps them beside the column of the severity.
+func printFinding(a *command.App, f cluster.Finding) {
+	const indent = "         "
+	text := output.Sprintf(indent+"%s", f.What)
+	if f.Fix != "" {
+		text += output.Sprintf("\n"+indent+"fix: %s", f.Fix)
+	}
+	fmt.Fprintf(a.Stdout, "%-*s%s\n", len(indent), f.Severity, strings.TrimPrefix(output.WrapMessage(a.Stdout, text), indent))
+}
+
 // showFindings prints the findings and returns an error if any is a problem.
 //
 //	warning  node-3 is 1200 entries behind
@@ -79,10 +91,7 @@ func showFindings(a *command.App, all []cluster.Finding) error {
 			problems++
 		}
 		if a.Output == "table" {
-			a.Print("%-8s %s\n", f.Severity, f.What)
-			if f.Fix != "" {
-				a.Print("         fix: %s\n", f.Fix)
-			}
+			printFinding(a, f)
 		}
 	}
 	if a.Output != "table" {

@@ -65,6 +65,7 @@ func (d *diagnosis) checkSetup(servers serverStatuses) {
 		func(s *hoistv1.ServerSetup) bool { return s.GetArchiveRetentionMs() == 0 })
 	warn("give all servers the same webhooks_file", "the webhooks_file of %s lacks receivers that other servers have",
 		func(s *hoistv1.ServerSetup) bool { return len(s.GetWebhooks()) < len(webhooks) })
+	d.checkNames(servers)
 	d.checkSignIn(servers)
 	d.checkBackups(servers)
 }
@@ -139,5 +140,16 @@ func (d *diagnosis) checkRecentRestore(s *hoistv1.ClusterStatusResponse, now tim
 			"the cluster was restored or recovered at %s, so writes may be lost; this warning ends after a day",
 			at.UTC().Format(time.RFC3339),
 		)
+	}
+}
+
+// checkNames reports servers that share a name, which is the default for servers on one machine.
+func (d *diagnosis) checkNames(servers serverStatuses) {
+	counts := map[string]int{}
+	for _, s := range servers {
+		if counts[s.GetNodeName()]++; counts[s.GetNodeName()] == 2 {
+			d.add(cluster.SeverityWarning, "give each server its own node_name",
+				"several servers are named %s, so messages and commands cannot distinguish them", s.GetNodeName())
+		}
 	}
 }

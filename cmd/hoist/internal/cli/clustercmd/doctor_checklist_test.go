@@ -75,3 +75,10 @@ func TestCheckLoadedFiles_NamesServerWithDifferingFile(t *testing.T) {
 	require.Len(t, d.findings, 1)
 	require.Equal(t, "the workloads_file of b differs from the cluster's bindings: deploy is only in the file", d.findings[0].What)
 }
+
+func TestDoctor_ReportsSharedNameOnce(t *testing.T) {
+	d := &diagnosis{}
+	d.checkNames(serverStatuses{{NodeName: "vm"}, {NodeName: "other"}, {NodeName: "vm"}, {NodeName: "vm"}})
+	require.Len(t, d.findings, 1)
+	require.Contains(t, d.findings[0].What, "several servers are named vm")
+}

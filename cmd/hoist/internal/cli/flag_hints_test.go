@@ -36,7 +36,7 @@ func TestFlagWrite_PrintsHintIfWriteHasNoEffect(t *testing.T) {
 		got := runHoist(t, strings.Fields(c.command)...)
 		require.Zero(t, got.Code, "%s: %s", c.command, got.Stderr)
 		if c.hint == "" {
-			require.NotRegexp(t, "no effect|as if the flag were disabled", got.Stderr, c.command)
+			require.NotRegexp(t, "no effect|until a target, rule or rollout", got.Stderr, c.command)
 		} else {
 			require.Contains(t, got.Stderr, c.hint, c.command)
 		}
@@ -78,7 +78,7 @@ func TestFlagWrite_WarnsOnceAboutTargetingWithoutEffect(t *testing.T) {
 			require.NotRegexp(t, noDifference+"|"+nobody, got.Stderr, c.command)
 		} else {
 			require.Equal(t, 1, strings.Count(got.Stderr, c.warning), "%s: %s", c.command, got.Stderr)
-			require.NotRegexp(t, "until the flag is enabled|as if the flag were disabled", got.Stderr, c.command)
+			require.NotRegexp(t, "until the flag is enabled|until a target, rule or rollout", got.Stderr, c.command)
 		}
 	}
 }

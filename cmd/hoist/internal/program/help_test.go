@@ -155,3 +155,8 @@ func TestHelp_ListsOwnOptionsFirst(t *testing.T) {
 func TestReflow_WrapsOnlyProse(t *testing.T) {
 	require.Equal(t, "one two\nthree four\n\n  an indented line", reflow("one two three\nfour\n\n  an indented line", 10))
 }
+
+func TestHelp_OfNounAcceptsOptionsOfItsCommands(t *testing.T) {
+	require.Equal(t, mustRun(t, "cluster", "--help"), mustRun(t, "--addr", "127.0.0.1:1", "cluster", "--help"))
+	require.Contains(t, runHoist(t, "cluster", "--typo").Stderr, "--typo")
+}

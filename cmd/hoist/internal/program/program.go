@@ -46,6 +46,9 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 		addCompletion(a, root)
 	}
 	root.SetArgs(args)
+	if found, _, err := root.Find(args); err == nil && found.HasSubCommands() && slices.Contains(args, "--help") {
+		found.FParseErrWhitelist.UnknownFlags = true // options such as --addr belong to its subcommands
+	}
 	warnOfRepeatedOptions(a, root, args)
 	command, err := root.ExecuteContextC(ctx)
 	if err = checked.checkResult(err); err == nil {

@@ -39,8 +39,8 @@ secrets_key_file and notification_allowlist. The log then lists what changed, an
 Additional exit codes: 70 the disk failed, 71 this server's state diverged from the others', 72 it was removed from the cluster,
 73 the data needs a newer hoist.`,
 		Example: `  hoist server --bootstrap-expect 1
-  hoist server --bootstrap-expect 3 --join 127.0.0.1:7712 --data-dir /tmp/hoist-1
-  hoist server --config hoist.yaml`,
+  hoist server --config hoist.yaml
+  hoist server --config examples/cluster/node-1.yaml    # with node-2 and node-3: a cluster on one machine`,
 		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, _, err := loadSettings(a, cmd)

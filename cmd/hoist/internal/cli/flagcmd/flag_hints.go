@@ -73,7 +73,8 @@ func noEffectHint(a *command.App, s *hoistv1.FlagState, timeline *hoistv1.FlagTi
 	case s.GetStatus() == statusOff:
 		hint = "no effect until the flag is enabled: hoist flag enable " + key
 	case servesOnlyOff(f, timeline) && len(s.GetExposures()) == 0 && f.GetDefault().GetVariant() == off:
-		hint = fmt.Sprintf("all users get %s, as if the flag were disabled. To serve %s to all of them: hoist flag set %s --default %[2]s",
+		hint = fmt.Sprintf("all users get %s until a target, rule or rollout selects some. "+
+			"To serve %s to all of them: hoist flag set %s --default %[2]s",
 			off, firstOnVariant(f), key)
 	default:
 		return ""

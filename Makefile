@@ -68,8 +68,8 @@ lint: ## Run the linters over all Go, shell, Python and JavaScript, tests too (i
 test: build ## Run the Go tests, and the OpenFeature conformance suite where its data is present
 	@HOIST_BINARY=$(abspath $(BIN)) $(MAKE) --no-print-directory -k -j 2 units openfeature
 
-# Fewer garbage collections save a quarter of the time that tests compute.
-units openfeature long-tests long-packages: export GOGC = 400
+# Fewer garbage collections save CPU time, in the compiler and in tests.
+build install units openfeature long-tests long-packages: export GOGC = 400
 # What test-long runs: these tests, and all tests of these packages. Linking the packages takes longer than their short tests do.
 SIMULATIONS   = ^TestCombinations_|^TestClosedLoop_|^TestTimeline_MatchesTwin$$|^TestScopedKeys_SubscriberState
 SWEEPS        = ^TestPaths_GiveTheSameResults$$|^TestProtocolParity_EveryWrite$$|^TestReplay_Every|^TestStreams_BehaveAlikeOnEveryPath$$

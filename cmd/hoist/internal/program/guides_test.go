@@ -1,7 +1,6 @@
 package program
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -19,45 +18,30 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
+	"github.com/hoistflags/hoist/internal/doctest"
 )
 
-// The console blocks of the README and of each guide run in one shell, against an empty development server. CONTRIBUTING.md describes their
-// syntax.
+// The console blocks of each guide run in one shell, against an empty development server. CONTRIBUTING.md describes their syntax.
 func TestManual_GuideExamplesRunAsPrinted_Long(t *testing.T) {
 	if _, err := exec.LookPath("bash"); err != nil || testing.Short() {
 		t.Skip("needs bash, and starts a process for each command")
 	}
 	for page, text := range readManualPages(t) {
-		steps := parseExampleSteps(text)
-		runnable := page == "README.md" || strings.HasPrefix(page, "docs/guides/")
-		if !runnable || !slices.ContainsFunc(steps, func(s exampleStep) bool { return s.printed }) {
+		steps := doctest.Parse(text)
+		runnable := strings.HasPrefix(page, "docs/guides/") && page != "docs/guides/api.md" // see conformance/walkthrough_test.go
+		if !runnable || !slices.ContainsFunc(steps, func(s doctest.Step) bool { return s.Printed }) {
 			continue
 		}
 		t.Run(path.Base(page), func(t *testing.T) {
 			t.Parallel()
 			for i, result := range runExampleSteps(t, steps) {
 				step := steps[i]
-				require.True(t, step.matchesResult(result.code, result.output),
+				require.True(t, step.Matches(result.code, result.output),
 					"$ %s\nThe page has:\n%s\nIt exited with %s and printed:\n%s",
-					step.command, step.output, result.code, result.output)
+					step.Command, step.Output, result.code, result.output)
 			}
 		})
 	}
-}
-
-func TestExampleStep_MatchesOnlyDocumentedOutput(t *testing.T) {
-	steps := parseExampleSteps(
-		"```console\n# needs: a proxy\n$ skipped\n```\n```console\n$ one \\\n  two\nflag a  killed at revision 4\n...\nend\n$ diff  # exits with 8\n```\n",
-	)
-	require.Len(t, steps, 2)
-	require.Equal(t, "one \\\n  two", steps[0].command)
-	require.True(t, steps[0].matchesResult("0", "flag a killed at revision 17\nmore\nend\n"))
-	require.False(t, steps[0].matchesResult("0", "flag b killed at revision 4\nend\n"))
-	require.False(t, steps[0].matchesResult("0", "flag a killed at revision 4\nend\nmore\n"))
-	require.False(t, steps[0].matchesResult("1", "flag a killed at revision 4\nend\n"))
-	require.True(t, exampleStep{output: `{"a":1,"b":2,...}`}.matchesResult("0", `{"a":1, "b":2, "c":3}`))
-	require.True(t, steps[1].matchesResult("8", "anything"))
-	require.False(t, steps[1].matchesResult("0", ""))
 }
 
 func TestFindExternalTarget_AllowsOnlyReplacedAddresses(t *testing.T) {
@@ -78,71 +62,18 @@ func TestFindExternalTarget_AllowsOnlyReplacedAddresses(t *testing.T) {
 	}
 }
 
-// exampleStep is a shell command and its expected output. Steps that write a file or set up state are not printed as commands.
-type exampleStep struct {
-	command, output string
-	printed         bool
-}
-
-var (
-	exampleBlockPattern = regexp.MustCompile("(?ms)^<!-- setup: (.*?) -->|^```(\\w*)\n(.*?)^```")
-	fileCommentPattern  = regexp.MustCompile(`^(?:#|//) (\w[\w./-]*\.\w+)\n`) // not hidden paths, such as a CI workflow
-	promptLinePattern   = regexp.MustCompile(`(?m)^\$ ((?:.*\\\n)*.*)\n`)
-	exitCommentPattern  = regexp.MustCompile(`# exits with (\d+).*$`)
-
-	// variableTextPattern matches what differs between runs: revisions, times, IDs, ports and durations.
-	variableTextPattern = regexp.MustCompile(
-		`(?i:revision):? \d+|\d{4}-\d\d-\d\d([ T]\d\d:\d\d(:[\d.]+)?(Z|[+-]\d\d:\d\d)?)?|\d\d:\d\d:\d\d|` +
-			`hst_[\w-]+|\b[0-9a-f]{8}[0-9a-f-]*\b|\b[a-z]{1,3}-?\d+\b|127\.0\.0\.1:\d+|\b(\d[\d.]* ?(ms|s|m|h)){1,3}\b`)
-)
-
-func parseExampleSteps(page string) (steps []exampleStep) {
-	for _, block := range exampleBlockPattern.FindAllStringSubmatch(page, -1) {
-		setup, language, body := block[1], block[2], block[3]
-		if setup != "" {
-			steps = append(steps, exampleStep{command: setup})
-		} else if name := fileCommentPattern.FindStringSubmatch(body); name != nil && language != "console" {
-			write := fmt.Sprintf("mkdir -p %s && cat > %s <<'END_OF_FILE'\n%sEND_OF_FILE", path.Dir(name[1]), name[1], body[len(name[0]):])
-			steps = append(steps, exampleStep{command: write})
-		} else if language == "console" && !strings.HasPrefix(body, "# needs: ") {
-			outputs := promptLinePattern.Split(body, -1)
-			for i, command := range promptLinePattern.FindAllStringSubmatch(body, -1) {
-				steps = append(steps, exampleStep{command[1], outputs[i+1], true})
-			}
-		}
-	}
-	return steps
-}
-
-// matchesResult reports whether an exit code and output are those that the page shows.
-func (s exampleStep) matchesResult(code, output string) bool {
-	if want := exitCommentPattern.FindStringSubmatch(s.command); want != nil {
-		if code != want[1] {
-			return false
-		}
-	} else if fails := strings.Contains("\n"+s.output, "\nhoist: "); fails == (code == "0") {
-		return false
-	}
-	normalize := func(text string) string {
-		text = strings.Join(strings.Fields(variableTextPattern.ReplaceAllString(text, "_")), " ")
-		return strings.ReplaceAll(text, ", ", ",") // protojson adds spaces after commas in some builds
-	}
-	pattern := regexp.MustCompile(` ?(\\\.){3} ?`).ReplaceAllString(regexp.QuoteMeta(cmp.Or(normalize(s.output), "...")), ".*")
-	return regexp.MustCompile("^" + pattern + "$").MatchString(normalize(output))
-}
-
 type exampleResult struct{ code, output string }
 
 // runExampleSteps returns one result for each step. The test binary serves as hoist: see hoisttest.Main.
-func runExampleSteps(t *testing.T, steps []exampleStep) (results []exampleResult) {
+func runExampleSteps(t *testing.T, steps []doctest.Step) (results []exampleResult) {
 	t.Helper()
 	for _, step := range steps {
-		require.Empty(t, findExternalTarget(step.command),
-			"an example may only use the test's own servers; see CONTRIBUTING.md:\n%s", step.command)
+		require.Empty(t, findExternalTarget(step.Command),
+			"an example may only use the test's own servers; see CONTRIBUTING.md:\n%s", step.Command)
 	}
 	startDevServer(t)
 	dir := t.TempDir()
-	bin := filepath.Join(dir, "bin") // the README runs bin/hoist
+	bin := filepath.Join(dir, "bin")
 	require.NoError(t, os.Mkdir(bin, 0o755))
 	self, err := os.Executable()
 	require.NoError(t, err)
@@ -153,7 +84,7 @@ func runExampleSteps(t *testing.T, steps []exampleStep) (results []exampleResult
 	addresses := startExampleServers(t, dir)
 	var script strings.Builder
 	for _, step := range steps {
-		command := replacedAddressPattern.ReplaceAllStringFunc(step.command, func(printed string) string { return addresses[printed] })
+		command := replacedAddressPattern.ReplaceAllStringFunc(step.Command, func(printed string) string { return addresses[printed] })
 		script.WriteString(command + "\nprintf '\\0%s\\0' $?\n")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)

@@ -1,0 +1,22 @@
+package doctest
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestStep_MatchesOnlyDocumentedOutput(t *testing.T) {
+	steps := Parse(
+		"```console\n# needs: a proxy\n$ skipped\n```\n```console\n$ one \\\n  two\nflag a  killed at revision 4\n...\nend\n$ diff  # exits with 8\n```\n",
+	)
+	require.Len(t, steps, 2)
+	require.Equal(t, "one \\\n  two", steps[0].Command)
+	require.True(t, steps[0].Matches("0", "flag a killed at revision 17\nmore\nend\n"))
+	require.False(t, steps[0].Matches("0", "flag b killed at revision 4\nend\n"))
+	require.False(t, steps[0].Matches("0", "flag a killed at revision 4\nend\nmore\n"))
+	require.False(t, steps[0].Matches("1", "flag a killed at revision 4\nend\n"))
+	require.True(t, Step{Output: `{"a":1,"b":2,...}`}.Matches("0", `{"a":1, "b":2, "c":3}`))
+	require.True(t, steps[1].Matches("8", "anything"))
+	require.False(t, steps[1].Matches("0", ""))
+}

@@ -40,7 +40,7 @@ interface ConnectError {
 }
 
 /** Error codes after which a write is retried. Its request ID makes the retry idempotent. */
-const retryableCodes = new Set(["", "NOT_READY", "UNKNOWN_OUTCOME", "NOT_LEADER"]);
+const retryableCodes = new Set(["", "NOT_READY", "UNKNOWN_OUTCOME", "NOT_LEADER", "NO_QUORUM"]);
 
 async function send<Response>(procedure: string, request: object, signal?: AbortSignal, bearer = token.value): Promise<Response> {
   const headers: Record<string, string> = { "Content-Type": "application/json", "Connect-Protocol-Version": "1" };

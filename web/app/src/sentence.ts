@@ -52,8 +52,16 @@ export function describeClause(clause: ClauseJson, max = 5): Piece[] {
     ...(clause.as === "size" ? ["the number of "] : []),
     ...comparison(clause, max),
     ...(clause.ignoreCase ? [" (ignoring case)"] : []),
-    ...(clause.ifMissing ? [" (or is missing)"] : []),
+    ...describeMissing(clause),
   ];
+}
+
+/** describeMissing states what a clause does without its input. The result of a killed or disabled flag counts as missing. */
+function describeMissing(clause: ClauseJson): Piece[] {
+  if (clause.operator === "prerequisite") {
+    return [clause.ifMissing ? " (or while it is killed or disabled)" : " (unless it is killed or disabled)"];
+  }
+  return clause.ifMissing ? [" (or is missing)"] : [];
 }
 
 function comparison(clause: ClauseJson, max: number): Piece[] {
@@ -182,7 +190,7 @@ export const describeClauseOptions = (c: ClauseJson) =>
   [
     c.as && (readings[c.as] ?? `Reads the attribute as ${c.as}.`),
     c.scalar && "A list counts as missing.",
-    c.ifMissing && "Also matches if the attribute is missing.",
+    c.ifMissing && c.operator !== "prerequisite" && "Also matches if the attribute is missing.",
     describeBucketing({ hash: c.hash }),
   ]
     .filter(Boolean)

@@ -253,7 +253,7 @@ function ComparisonEditor({ clause, word, before, fresh, problems, change: store
           />
         )}
       </div>
-      {(caseOperators.has(operator) || notes) && (
+      {(caseOperators.has(operator) || operator === "prerequisite" || notes) && (
         <div class="small muted dialect inline">
           {caseOperators.has(operator) && (
             <label class="check">
@@ -263,6 +263,16 @@ function ComparisonEditor({ clause, word, before, fresh, problems, change: store
                 onChange={(e) => change({ ...clause, ignoreCase: e.currentTarget.checked || undefined })}
               />
               Ignore case
+            </label>
+          )}
+          {operator === "prerequisite" && (
+            <label class="check">
+              <input
+                type="checkbox"
+                checked={Boolean(clause.ifMissing)}
+                onChange={(e) => change({ ...clause, ifMissing: e.currentTarget.checked || undefined })}
+              />
+              Also match while that flag is killed or disabled (ifMissing)
             </label>
           )}
           {notes && <p>{notes}</p>}

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-CDDLVD2W.js";import"./chunk-M2YMAT6G.js";import"./chunk-L4CQQR37.js";import"./chunk-UVYZHRAU.js";import"./chunk-P4KGQM6L.js";import"./chunk-SVY4LUOQ.js";import"./chunk-5HSUWJQY.js";import"./chunk-3VLQI4JU.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-ZZRWUDL7.js";import"./chunk-R67WRWUG.js";import"./chunk-J3HSUB7I.js";import"./chunk-FJHPCC45.js";import"./chunk-H7DXS4VP.js";import"./chunk-75OZTZV4.js";import"./chunk-SVY4LUOQ.js";import"./chunk-5HSUWJQY.js";import"./chunk-3VLQI4JU.js";export{a as removeFlags};

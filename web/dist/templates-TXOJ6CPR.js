@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-MXHVOTMD.js";import"./chunk-P6OKZCAB.js";import"./chunk-L4CQQR37.js";import"./chunk-IMMIXBM4.js";import"./chunk-GKGI6C4F.js";import"./chunk-6DADB4WW.js";import"./chunk-P4KGQM6L.js";import"./chunk-SVY4LUOQ.js";import"./chunk-5HSUWJQY.js";import"./chunk-3VLQI4JU.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

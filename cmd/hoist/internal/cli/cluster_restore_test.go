@@ -216,7 +216,8 @@ func TestClusterRestore_KeepsLastManagingToken(t *testing.T) {
 	successor := mustRun(t, "token", "create", "--kind", "admin", "--role", "admin", "--everywhere", "--owner", "ann")
 	hoisttest.Setenv(t, "HOIST_TOKEN", strings.TrimSpace(successor))
 	backup.EachToken(func(token *fsm.Token) { mustRun(t, "token", "revoke", token.ID) })
-	require.Contains(t, runHoist(t, "cluster", "restore", path, "--yes", "--keep-mitigations").Stderr, "become valid again")
+	require.Regexp(t, "(?s)become valid again.*the token that you are using stops working",
+		runHoist(t, "cluster", "restore", path, "--yes", "--keep-mitigations").Stderr)
 	mustRun(t, "cluster", "status", "--token", old)
 }
 

@@ -119,6 +119,7 @@ func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *re
 	}
 	showReturningFreezes(a, state, current)
 	showPreview(a, amended, current, o.Options, true)
+	warnOfOwnToken(a, n.Token, amended, current)
 	if o.dryRun {
 		a.Notef("dry run: nothing was changed")
 		return nil

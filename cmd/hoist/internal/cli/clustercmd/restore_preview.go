@@ -96,6 +96,14 @@ func showTokenChanges(a *command.App, backup, current *fsm.State) {
 	showList(a, "these tokens do not exist in the earlier state, and stop working", describeTokens(invalidated))
 }
 
+// warnOfOwnToken reports that a restore invalidates the token of the command. A secret contains the ID of its token.
+func warnOfOwnToken(a *command.App, secret string, backup, current *fsm.State) {
+	_, invalidated := changedTokens(backup, current, time.Now().UnixMilli())
+	if slices.ContainsFunc(invalidated, func(t *fsm.Token) bool { return strings.Contains(secret, t.ID) }) {
+		a.Notef("warning: the token that you are using stops working; for later commands, such as an unfreeze, use a token of the backup")
+	}
+}
+
 func describeTokens(tokens []*fsm.Token) (lines []string) {
 	for _, x := range tokens {
 		name := ""

@@ -124,7 +124,7 @@ func TestProcesses_LowDiskAcceptsEveryStop_Long(t *testing.T) {
 		{rule, "flag rule disable KEY beta"},
 		{rule + ";" + release, "flag rule disable KEY beta"},
 		{rule, "flag rule remove KEY beta"},
-		{"flag target KEY on acme", "flag target KEY --remove acme"},
+		{"flag target KEY on acme", "flag target KEY on acme --remove"},
 		{schedule, "flag schedule pause ID"},
 		{schedule, "flag schedule delete ID"},
 		{request, "change cancel ID"},

@@ -120,7 +120,7 @@ func TestExperiment_DecidedByRealPrometheus(t *testing.T) {
 	require.Regexp(t,
 		`,unit,at,confidence\n.*\ncolour,errors,blue,4000,0.03,.*,worse,requests,20.*Z,0.95\n.*\ncolour,errors,blue,8000,.*,worse,`,
 		mustRun(t, "experiment", "get", "colour", "--history", "-o", "csv"))
-	require.Regexp(t, `CONFIDENCE .* LATEST\n.*\n.* 95 % .* worse +\+200.0 % \(`, shown)
+	require.Regexp(t, `CONFIDENCE .* AT VERDICT\n.*\n.* \+200.0 % \(.* 95 % .* worse +\+`, shown)
 	require.Regexp(t, `,worse,requests,0.95,20.*Z,2,1\.\d+,\d\.\d+,true,false,0,0,0,0\n`,
 		mustRun(t, "experiment", "get", "colour", "-o", "csv"))
 	require.Regexp(t, `"confidence": ?0.95, ?"decidedAt": ?"20[^"]*", ?"latest": ?{`,

@@ -31,8 +31,8 @@ func experimentGetCommand(a *command.App) *cobra.Command {
 		Args:    command.Takes("KEY"),
 		Long: `Show the results of an experiment: a summary, then each metric and variant. The test is sequential, so the results stay valid however often
 you check and whenever you stop. An interval contains the true difference at every check, at the stated confidence level. A verdict latches
-with its interval and p-value; "latest" is the current interval. -o wide adds the test statistics, and -o csv prints a line for each metric
-and variant.
+with its p-value and the interval under AT VERDICT; DIFFERENCE is always the current interval. -o wide adds the test statistics, and -o csv
+prints a line for each metric and variant.
 
 --history plots the difference and its interval over time, for every metric. With -o csv it prints the lines for each point in time.
 --breakdown shows the exploratory breakdown of every metric instead of the first only. With -o csv it prints a line for each group and variant.`,
@@ -137,7 +137,7 @@ func showExperiment(a *command.App, x *hoistv1.Experiment) {
 		}
 	}
 	output.Table(a.Stdout, []string{
-		"METRIC", "VARIANT", "USERS", "VALUE", "DIFFERENCE", "CONFIDENCE", "E-VALUE", "P-VALUE", "VERDICT", "LATEST",
+		"METRIC", "VARIANT", "USERS", "VALUE", "DIFFERENCE", "CONFIDENCE", "E-VALUE", "P-VALUE", "VERDICT", "AT VERDICT",
 	}, rows)
 	a.Print("\n")
 	for _, line := range shipReadinessLines(x) {
@@ -260,7 +260,7 @@ func receivedEventsText(x *hoistv1.Experiment) (text string) {
 	return text
 }
 
-// differenceCells returns the table columns from DIFFERENCE to LATEST.
+// differenceCells returns the table columns from DIFFERENCE to AT VERDICT. The first is current, like the values beside it.
 func differenceCells(m *hoistv1.Metric, d *hoistv1.ExperimentDifference) []string {
 	if d == nil {
 		return make([]string, 6)
@@ -273,11 +273,14 @@ func differenceCells(m *hoistv1.Metric, d *hoistv1.ExperimentDifference) []strin
 	if d.GetFinal() {
 		eValue = ""
 	}
-	latest := d.GetLatest().GetText()
+	latest, atVerdict := d.GetText(), ""
+	if d.GetLatest() != nil {
+		latest, atVerdict = d.GetLatest().GetText(), d.GetText()
+	}
 	if d.GetLatest().GetFinal() {
 		latest += " (final test)"
 	}
-	return []string{d.GetText(), confidence, eValue, formatNumber(d.GetPValue(), 2), verdictText(m, d), latest}
+	return []string{latest, confidence, eValue, formatNumber(d.GetPValue(), 2), verdictText(m, d), atVerdict}
 }
 
 // verdictText returns the verdict of a difference with its qualifications.

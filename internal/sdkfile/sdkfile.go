@@ -9,6 +9,9 @@ import (
 // Format is the version of the file format.
 const Format = 1
 
+// Application is the name under which an export reads the flags of a server.
+const Application = "hoist export"
+
 // File holds the effective definitions of one environment, as stream records carry them: kills and rollouts are applied.
 type File struct {
 	Format      int               `json:"sdkFormat"`

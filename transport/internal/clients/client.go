@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hoistflags/hoist/internal/sdkfile"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -114,6 +115,8 @@ func (c Client) whyUnconfirmed() string {
 		return "evaluates remotely, and may cache results"
 	case c.Protocol != Sync:
 		return "its protocol has no revisions"
+	case c.Application == sdkfile.Application:
+		return "wrote an offline file, which receives no changes"
 	case c.edgeToken:
 		return "an earlier release; the clients behind it are unknown"
 	}

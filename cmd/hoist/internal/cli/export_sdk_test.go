@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http/httptest"
 	"os"
@@ -90,4 +91,41 @@ func TestExport_SDKFileFailsUnlessFlagsAreCurrent(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "flags.json")
 	mustFail(t, 1, "cannot confirm that the flags are current", "export", "--addr", edge.URL, "--format", "sdk", "-f", path)
 	require.NoFileExists(t, path)
+}
+
+func TestExport_ConvertedFilesEqualTheExportOfAServer(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	const shop = "../../../../examples/shop"
+	mustRun(t, "apply", shop)
+	var served, converted struct{ Flags, Segments []any }
+	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "export", "--format", "sdk")), &served))
+	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "export", "--format", "sdk", "--from", shop)), &converted))
+	require.NotEmpty(t, served.Segments)
+	require.Equal(t, served, converted)
+	require.Contains(t, mustRun(t, "clients"), "wrote an offline file")
+}
+
+func TestExport_ConvertsFilesWithoutServer(t *testing.T) {
+	hoisttest.IsolateConfig(t)
+	source, path := writeTempFile(t, "flags.yaml", `
+flags:
+  - {key: launched, type: boolean, enabled: true, default: "off"}
+  - {key: planned, type: boolean, enabled: true, default: "off"}
+  - {key: dependent, type: boolean, enabled: true, default: "on", prerequisites: [{flag: external, variants: ["on"]}]}
+schedules:
+  - {flag: launched, variant: "on", base: "off", levels: [{at: "2020-01-01T00:00:00Z", weight: 100000}]}
+  - {flag: planned, variant: "on", base: "off", levels: [{at: "2090-01-01T00:00:00Z", weight: 100000}]}`), filepath.Join(t.TempDir(), "flags.json")
+	mustFail(t, 1, "hoist export with --allow-external", "export", "--format", "sdk", "--from", source, "-f", path)
+	require.NoFileExists(t, path)
+	mustFail(t, 2, "both --format sdk and --from", "export", "--from", source)
+	mustFail(t, 2, "expected a path outside", "export", "--format", "sdk", "--from", source, "-f", source)
+	mustFail(t, 2, "expected a path outside", "export", "--format", "sdk", "--from", filepath.Dir(source), "-f", source+".json")
+
+	mustRun(t, "export", "--format", "sdk", "--from", source, "--allow-external", "-e", "test", "-f", path)
+	flags, err := client.Open(t.Context(), client.Config{OfflineFile: path, Environment: "test"})
+	require.NoError(t, err)
+	for key, want := range map[string]bool{"launched": true, "planned": false, "dependent": true} {
+		require.Equal(t, want, flags.Bool(key, !want, nil), key)
+	}
 }

@@ -28,6 +28,7 @@ import (
 // Export returns the "hoist export" command.
 func Export(a *command.App) *cobra.Command {
 	var src flagfiles.Source
+	var files conversion
 	var prune bool
 	c := &cobra.Command{
 		Use:         "export",
@@ -41,13 +42,14 @@ deleted items are removed. A single file is overwritten.
 A CloudBees tree is written to a folder, one file per flag, and a flag that already has a file stays in that file. Anything that the
 CloudBees format cannot express is reported with its flag and field, and nothing is written unless --skip-invalid is set.
 
---format sdk writes the file from which SDKs evaluate in offline mode. It holds what is served now, including kills and rollouts.`,
+--format sdk writes the file from which SDKs evaluate in offline mode. It holds what is served now, including kills and rollouts. With
+--from, it converts flag files instead and needs no server. The test clients of the SDKs load that file.`,
 		Example: "  hoist export > flags.yaml\n  hoist export -f flags -e production\n  hoist export -e production -o json\n" +
-			"  hoist export -f tree --format cloudbees --prune\n  hoist export --format sdk -f flags.json",
+			"  hoist export -f tree --format cloudbees --prune\n  hoist export --format sdk -f flags.json\n" +
+			"  hoist export --format sdk --from flags -f flags.json",
 		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			n, err := a.Connect()
-			if err != nil {
+			if err := files.checkOptions(cmd, &src); err != nil {
 				return err
 			}
 			if src.Format == formatSDK {
@@ -55,11 +57,11 @@ CloudBees format cannot express is reported with its flag and field, and nothing
 					cmd.Flags().Changed("output") && a.Output != "json" {
 					return failure.Usage(cmd, "--format sdk always writes JSON, and takes none of the options for CloudBees trees")
 				}
-				out, err := encodeSDKFile(cmd.Context(), a, n)
-				if err != nil {
-					return err
-				}
-				return writeExport(a, src.Path, "flags.json", out)
+				return exportSDKFile(cmd.Context(), a, src, files)
+			}
+			n, err := a.Connect()
+			if err != nil {
+				return err
 			}
 			content, err := flagfiles.Declared(cmd.Context(), a, n)
 			if err != nil {
@@ -80,6 +82,7 @@ CloudBees format cannot express is reported with its flag and field, and nothing
 		},
 	}
 	src.AddFlags(c)
+	files.addFlags(c)
 	c.Flags().Lookup("file").Usage = "file or folder to write; required for a CloudBees tree"
 	c.Flags().Lookup("format").Usage = "hoist, cloudbees for a CloudBees/Rollout tree, or sdk for the offline mode of SDKs"
 	c.Flags().BoolVar(&prune, "prune", false, "cloudbees: delete the files of flags and groups that no longer exist")

@@ -81,7 +81,7 @@ func validateSources(ctx context.Context, a *command.App, sources []manifest.Sou
 	l := flagfiles.ParseSources(sources...)
 	findings := l.Findings
 	if !findings.Failed() {
-		err := dryRunContent(ctx, l.Content)
+		_, err := dryRunContent(ctx, l.Content)
 		if err == nil {
 			return nil
 		}

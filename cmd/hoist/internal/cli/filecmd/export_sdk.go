@@ -14,6 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/internal/sdkfile"
@@ -24,19 +25,42 @@ import (
 // formatSDK selects the file from which SDKs evaluate in offline mode.
 const formatSDK = "sdk"
 
-// encodeSDKFile returns the flags and segments as an SDK with the same token would receive them. It waits until they include every write
+// exportSDKFile writes the offline file of an environment, or of flag files.
+func exportSDKFile(ctx context.Context, a *command.App, target flagfiles.Source, files conversion) (err error) {
+	var file *sdkfile.File
+	if files.from != "" {
+		file, err = files.convert(ctx, a, target)
+	} else {
+		file, err = fetchSDKFile(ctx, a)
+	}
+	if err != nil {
+		return err
+	}
+	file.Format, file.ExportedAt = sdkfile.Format, time.Now().UTC().Truncate(time.Millisecond)
+	text, err := json.MarshalIndent(file, "", "  ")
+	if err != nil {
+		return fmt.Errorf("encoding the output: %w", err)
+	}
+	return writeExport(a, target.Path, "flags.json", append(text, '\n'))
+}
+
+// fetchSDKFile returns the flags and segments as an SDK with the same token would receive them. It waits until they include every write
 // that was acknowledged before the call, because a file without a recent kill would never be corrected.
-func encodeSDKFile(ctx context.Context, a *command.App, n *remote.Node) ([]byte, error) {
+func fetchSDKFile(ctx context.Context, a *command.App) (*sdkfile.File, error) {
+	n, err := a.Connect()
+	if err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
 	var records recordSet
 	var head uint64
-	file := sdkfile.File{Format: sdkfile.Format, Environment: n.Environment}
-	err := command.Streamed(ctx, a, n, false, func() (*connect.ServerStreamForClient[hoistv1.FollowResponse], error) {
+	file := &sdkfile.File{Environment: n.Environment}
+	err = command.Streamed(ctx, a, n, false, func() (*connect.ServerStreamForClient[hoistv1.FollowResponse], error) {
 		records, head = recordSet{bodies: map[recordID][]byte{}}, 0
 		// The export counts as a read of all flags, because its users report nothing.
 		return n.Sync.Follow(ctx, &hoistv1.FollowRequest{Environment: n.Environment, Form: evaluator.NewestSchemaVersion,
-			Client: &hoistv1.ClientInfo{Application: "hoist export"}})
+			Client: &hoistv1.ClientInfo{Application: sdkfile.Application}})
 	}, func(frame *hoistv1.FollowResponse) (more bool, err error) {
 		progress := frame.GetProgress()
 		if progress == nil {
@@ -54,13 +78,8 @@ func encodeSDKFile(ctx context.Context, a *command.App, n *remote.Node) ([]byte,
 	if err != nil {
 		return nil, err
 	}
-	file.ExportedAt = time.Now().UTC().Truncate(time.Millisecond)
 	file.Flags, file.Segments = records.sorted(hoistv1.RecordKind_RECORD_KIND_FLAG), records.sorted(hoistv1.RecordKind_RECORD_KIND_SEGMENT)
-	text, err := json.MarshalIndent(file, "", "  ")
-	if err != nil {
-		return nil, fmt.Errorf("encoding the output: %w", err)
-	}
-	return append(text, '\n'), nil
+	return file, nil
 }
 
 // headRevision returns the cluster's newest revision. It fails on a server without a leader, and on a disconnected edge.

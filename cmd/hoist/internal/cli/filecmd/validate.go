@@ -21,31 +21,14 @@ import (
 	"github.com/hoistflags/hoist/internal/message"
 )
 
-// validateFiles applies the files to an empty in-memory state, so that they pass the same checks as on a server. A single file of a
-// CloudBees tree is only parsed, because its references cannot be resolved.
+// validateFiles prints the findings about the files, and fails if any is an error.
 func validateFiles(ctx context.Context, a *command.App, src *flagfiles.Source, allowExternal bool) error {
 	l, err := flagfiles.Read(a, src)
 	if err != nil {
 		return err
 	}
-	if l.Findings.Errors() == 0 && !l.Partial {
-		content := l.Content
-		if allowExternal {
-			var warnings manifest.Findings
-			content, warnings = l.WithPlaceholders()
-			l.Findings = append(l.Findings, warnings...)
-			l.Findings.Sort()
-		}
-		stop := a.Progress("validating")
-		err := dryRunContent(ctx, content)
-		if stop(); err != nil {
-			found := l.FindingsOf(err)
-			if len(found) == 0 {
-				return explainRejection(err)
-			}
-			l.Findings = append(l.Findings, found...)
-			l.Findings.Sort()
-		}
+	if _, err := applyInMemory(ctx, a, l, allowExternal); err != nil {
+		return err
 	}
 	if a.Output != "table" {
 		if err := a.ShowJSON(map[string]any{"findings": append(manifest.Findings{}, l.Findings...), "errors": l.Findings.Errors(),
@@ -59,13 +42,8 @@ func validateFiles(ctx context.Context, a *command.App, src *flagfiles.Source, a
 			a.Print("%s\n", f.String())
 		}
 	}
-	if n := l.Findings.Errors(); n > 0 {
-		try := "correct the lines named above; hoist export shows the format"
-		isMissingReference := func(f manifest.Finding) bool { return flagfiles.IsMissingReference(f.Rule) }
-		if !allowExternal && slices.ContainsFunc(l.Findings, isMissingReference) {
-			try = "correct the keys; if they are defined elsewhere, run hoist validate with --allow-external"
-		}
-		return failure.New(try, "%s in %s", message.Counted(n, "error"), src.Path)
+	if l.Findings.Errors() > 0 {
+		return invalidFilesError(l, src.Path, "hoist validate", allowExternal)
 	}
 	if a.Output == "table" {
 		a.Print("%s: %s, all valid\n", src.Path, l.Summary)
@@ -73,37 +51,76 @@ func validateFiles(ctx context.Context, a *command.App, src *flagfiles.Source, a
 	return nil
 }
 
-// dryRunContent applies the content to an empty environment and returns the state machine's error, if any.
-func dryRunContent(ctx context.Context, content fsm.Content) error {
+// applyInMemory applies the files to an empty state, so that they pass the same checks as on a server, and adds to their findings. The
+// state is nil if the files have errors, and for a single file of a CloudBees tree, whose references cannot be resolved.
+func applyInMemory(ctx context.Context, a *command.App, l *flagfiles.Loaded, allowExternal bool) (*fsm.State, error) {
+	if l.Findings.Errors() > 0 || l.Partial {
+		return nil, nil
+	}
+	content := l.Content
+	if allowExternal {
+		var warnings manifest.Findings
+		content, warnings = l.WithPlaceholders()
+		l.Findings = append(l.Findings, warnings...)
+		l.Findings.Sort()
+	}
+	defer a.Progress("validating")()
+	state, err := dryRunContent(ctx, content)
+	if err == nil {
+		return state, nil
+	}
+	found := l.FindingsOf(err)
+	if len(found) == 0 {
+		return nil, explainRejection(err)
+	}
+	l.Findings = append(l.Findings, found...)
+	l.Findings.Sort()
+	return nil, nil
+}
+
+// invalidFilesError returns the error of a command that has printed the errors in its files.
+func invalidFilesError(l *flagfiles.Loaded, path, commandName string, allowExternal bool) error {
+	try := "correct the lines named above; hoist export shows the format"
+	isMissingReference := func(f manifest.Finding) bool { return flagfiles.IsMissingReference(f.Rule) }
+	if !allowExternal && slices.ContainsFunc(l.Findings, isMissingReference) {
+		try = "correct the keys; if they are defined elsewhere, run " + commandName + " with --allow-external"
+	}
+	return failure.New(try, "%s in %s", message.Counted(l.Findings.Errors(), "error"), path)
+}
+
+// dryRunContent applies the content to an empty environment and returns the resulting state, or the state machine's error.
+func dryRunContent(ctx context.Context, content fsm.Content) (*fsm.State, error) {
 	state, err := bootstrapState()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	environment, ok := state.Environment(fsm.DefaultTenant, remote.DefaultEnvironment)
 	if !ok {
-		return fmt.Errorf("a fresh state has no environment %q", remote.DefaultEnvironment)
+		return nil, fmt.Errorf("a fresh state has no environment %q", remote.DefaultEnvironment)
 	}
 	scope := model.Scope{Tenant: fsm.DefaultTenant, Environment: remote.DefaultEnvironment}
 	content.Templates = nil // they were checked when they were read, and may refer to metrics that only a real environment has
 	command := fsm.Batch{Scope: scope, Commands: fsm.Diff(scope, environment, content, false)}
 	if len(command.Commands) == 0 {
-		return nil
+		return state, nil
 	}
 	if err := fsm.Check(command); err != nil {
-		return err
+		return nil, err
 	}
 	if err := patternlimit.Check(nil, command); err != nil {
-		return err
+		return nil, err
 	}
 	encoded, err := fsm.EncodeCommand(command)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	proposal := &fsm.Proposal{RequestID: "validate", Actor: model.Actor{Kind: "system"}, Command: encoded}
-	return state.SubmitValidated(proposal, valueschema.Compiler(ctx), func(validated *fsm.Proposal) error {
-		_, err := state.Try(validated)
+	var after *fsm.State
+	err = state.SubmitValidated(proposal, valueschema.Compiler(ctx), func(validated *fsm.Proposal) (err error) {
+		after, _, err = state.Simulate(validated)
 		return err
 	})
+	return after, err
 }
 
 // bootstrapState returns the state of a cluster that has just elected its first leader.

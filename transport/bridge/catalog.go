@@ -59,6 +59,16 @@ type Document struct {
 // Omits reports whether a flag is left out of the document.
 func (d *Document) Omits(key string) bool { return d.leftOut[key] != "" }
 
+// Omissions yields each omitted flag with the reason why it cannot be translated. The reason is empty if the flag is omitted only because
+// of the size limit.
+func (d *Document) Omissions(yield func(key, reason string) bool) {
+	for key := range d.leftOut {
+		if !yield(key, d.flags[key].leftOut) {
+			return
+		}
+	}
+}
+
 // translation is the cached result for one flag. Compiled flags are immutable, so equal pointers and an equal revision mean that it is
 // still valid.
 type translation struct {
@@ -96,20 +106,14 @@ func (c *Catalog) Of(p *source.ServedEnvironment) (*Document, error) {
 	if old.Snapshot == s {
 		return old, nil
 	}
-	next := &Document{Snapshot: s, flags: map[string]translation{}}
-	for _, flag := range s.Flags() {
-		if !flag.Archived() {
-			next.flags[flag.Key()] = c.translateFlag(p, s, flag, old.flags[flag.Key()])
-		}
-	}
-	texts, leftOut := fitToLimit(next.flags, c.protocol.Room)
+	next, texts := c.protocol.translate(s, old, c.cfg.Places.Others[p.Scope])
+	leftOut := next.leftOut
 	for key, reason := range leftOut {
 		if reason != old.leftOut[key] {
 			c.cfg.Logger.Warn("a flag is left out for clients of "+c.protocol.Name+": they use the default in their code",
 				"tenant", p.Scope.Tenant, "environment", p.Scope.Environment, "flag", key, "reason", reason)
 		}
 	}
-	next.leftOut = leftOut
 	text, err := json.Marshal(c.protocol.Document(texts, leftOut))
 	if err != nil {
 		return nil, err
@@ -122,17 +126,40 @@ func (c *Catalog) Of(p *source.ServedEnvironment) (*Document, error) {
 	return next, nil
 }
 
-func (c *Catalog) translateFlag(p *source.ServedEnvironment, s *evaluator.Snapshot, flag *evaluator.Compiled, old translation) translation {
+// Preview returns the document that a server's catalog would serve for s, without its Text and ETag. It reuses the translations of
+// previous, which is nil or a document of the same history.
+func (p Protocol) Preview(s *evaluator.Snapshot, previous *Document) *Document {
+	document, _ := p.translate(s, cmp.Or(previous, &Document{}), nil)
+	return document
+}
+
+// translate decides which flags of s clients get, and returns their translations. federated is nil except on an edge with other sources.
+func (p Protocol) translate(
+	s *evaluator.Snapshot, old *Document, federated *source.FederatedSources,
+) (next *Document, included map[string]json.RawMessage) {
+	next = &Document{Snapshot: s, flags: make(map[string]translation, len(old.flags))}
+	for _, flag := range s.Flags() {
+		if !flag.Archived() {
+			next.flags[flag.Key()] = p.translateFlag(s, flag, old.flags[flag.Key()], federated)
+		}
+	}
+	included, next.leftOut = fitToLimit(next.flags, p.Room)
+	return next, included
+}
+
+func (p Protocol) translateFlag(
+	s *evaluator.Snapshot, flag *evaluator.Compiled, old translation, federated *source.FederatedSources,
+) translation {
 	t := translation{of: flag, revision: s.ClosureRevision(flag.Key())}
-	if second, _, ok := s.Flag(flag.Key() + c.protocol.Companion); ok {
+	if second, _, ok := s.Flag(flag.Key() + p.Companion); ok {
 		t.companion, t.revision = second, max(t.revision, s.ClosureRevision(second.Key()))
 	}
 	if t.of == old.of && t.companion == old.companion && t.revision == old.revision {
 		return old
 	}
 	t.off = Off(Constant(s, flag))
-	translated, err := c.protocol.Flag(s, flag)
-	if other := c.cfg.Places.Others[p.Scope].Of(flag.Key()); other != nil {
+	translated, err := p.Flag(s, flag)
+	if other := federated.Of(flag.Key()); other != nil {
 		err = fmt.Errorf("this edge evaluates it through the source %q and does not have its rules", other.Name)
 	}
 	if err == nil && translated != nil {

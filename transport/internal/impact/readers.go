@@ -2,15 +2,14 @@ package impact
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/message"
-	"github.com/hoistflags/hoist/transport/bridge"
-	"github.com/hoistflags/hoist/transport/bridge/flagd"
-	"github.com/hoistflags/hoist/transport/bridge/unleash"
 	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
@@ -30,30 +29,26 @@ var readers = func() []reader {
 	return all
 }()
 
-var translations = map[string]bridge.Protocol{clients.Unleash: unleash.Protocol, clients.Flagd: flagd.Protocol}
-
-// obstacles returns a function that explains why the reader does not get a flag of s, or returns "". Every reader gets a constant result.
-func (r reader) obstacles(s *evaluator.Snapshot) func(key string) string {
-	tooNew := newClosure(s, func(f *evaluator.Compiled) bool { return f.Constant() == nil && f.SchemaVersion() > r.schemaVersion },
+// tooNew returns a function that reports whether a flag of s needs a newer schema version. Every reader gets a constant result.
+func (r reader) tooNew(s *evaluator.Snapshot) func(key string) bool {
+	closure := newClosure(s, func(f *evaluator.Compiled) bool { return f.Constant() == nil && f.SchemaVersion() > r.schemaVersion },
 		func(g *evaluator.CompiledSegment) bool { return g.SchemaVersion() > r.schemaVersion })
-	return func(key string) string {
+	return func(key string) bool {
 		f, _, ok := s.Flag(key)
-		switch {
-		case !ok || f.Archived() || f.Constant() != nil:
-		case r.protocol != clients.Sync:
-			if _, err := translations[r.protocol].Flag(s, f); err != nil {
-				return fmt.Sprintf("it cannot be translated for %s clients, so they use the default in their code (%.300s)",
-					r.protocol, err)
-			}
-		case tooNew.ofFlag(f):
-			return fmt.Sprintf("it needs a newer schema version than %d, so they do not serve this change; upgrade them first",
-				r.schemaVersion)
-		}
-		return ""
+		return ok && !f.Archived() && closure.ofFlag(f)
 	}
 }
 
-// mayBeUnreadable reports whether some kind of client could lose a flag, if such a client were connected.
+// lacksFeature reports whether a flag of s uses a feature that the reader does not have.
+func (r reader) lacksFeature(s *evaluator.Snapshot, f *evaluator.Compiled) bool {
+	if r.protocol == clients.Sync {
+		return r.tooNew(s)(f.Key())
+	}
+	_, err := translations[r.protocol].Flag(s, f)
+	return err != nil && !f.Archived()
+}
+
+// mayBeUnreadable reports whether some kind of client could lose a flag for lack of a feature, if such a client were connected.
 func (c *changes) mayBeUnreadable() bool {
 	if len(c.segments) > 0 {
 		return true
@@ -65,7 +60,7 @@ func (c *changes) mayBeUnreadable() bool {
 		}
 		// A prerequisite can make the flags that depend on this one untranslatable.
 		if checked++; checked > maxPrechecked || len(f.References().Flags) > 0 ||
-			slices.ContainsFunc(readers, func(r reader) bool { return r.obstacles(c.after)(f.Key()) != "" }) {
+			slices.ContainsFunc(readers, func(r reader) bool { return r.lacksFeature(c.after, f) }) {
 			return true
 		}
 	}
@@ -106,9 +101,8 @@ func (a audience) describeUnreporting() string {
 		message.Counted(len(a.unreporting), "connected client"), summarize(a.unreporting, ", "))
 }
 
-// checkReaders warns about each changed flag that a connected client cannot read, and each dependent flag that it can no longer read.
-func (c *changes) checkReaders(a audience) findings {
-	out := findings{gaps: a.gaps}
+// checkReaders warns about each changed flag that a connected client cannot read, and each other flag that it can no longer read.
+func (checker *Checker) checkReaders(scope model.Scope, c *changes, a audience) (out findings) {
 	if len(a.names) == 0 {
 		return out
 	}
@@ -116,19 +110,50 @@ func (c *changes) checkReaders(a audience) findings {
 	for _, f := range c.flags {
 		written[f.Key()] = true
 	}
-	affected := affectedKeys(c.write)
 	for _, r := range readers {
 		names := a.names[r]
 		if len(names) == 0 {
 			continue
 		}
-		before, after := r.obstacles(c.before), r.obstacles(c.after)
-		for _, key := range affected {
-			if why := after(key); why != "" && (written[key] || before(key) == "") {
-				out.warnings = append(out.warnings, problem.New(problem.Unreadable, "%s cannot read flag %s (%s): %s",
-					message.Counted(len(names), "connected client"), key, summarize(names, ", "), why).About(model.ObjectFlag, key))
-			}
+		var reasons map[string]string
+		if r.protocol == clients.Sync {
+			reasons = c.tooNewFlags(r, written)
+		} else {
+			reasons = checker.catalogs.omittedFlags(catalogID{scope, r.protocol}, c, written)
+		}
+		count, keys := message.Counted(len(names), "connected client"), slices.Sorted(maps.Keys(reasons))
+		for ; len(keys) > 0 && len(out.warnings) < maxPerCheck; keys = keys[1:] {
+			out.warnings = append(out.warnings, problem.New(problem.Unreadable, "%s cannot read flag %s (%s): %s",
+				count, keys[0], summarize(names, ", "), reasons[keys[0]]).About(model.ObjectFlag, keys[0]))
+		}
+		if len(keys) > 0 {
+			out.caveats = append(out.caveats, problem.New(problem.Unreadable, "%s cannot read %s (%s): %s",
+				count, message.Counted(len(keys), "more flag"), summarize(names, ", "), joinKeys(keys)))
 		}
 	}
 	return out
+}
+
+// tooNewFlags explains, by key, each written flag that an SDK or edge is too old for, and each dependent flag that it can no longer read.
+func (c *changes) tooNewFlags(r reader, written map[string]bool) map[string]string {
+	reasons, before, after := map[string]string{}, r.tooNew(c.before), r.tooNew(c.after)
+	for _, key := range affectedKeys(c.write) {
+		if after(key) && (written[key] || !before(key)) {
+			reasons[key] = fmt.Sprintf("it needs a newer schema version than %d, so they do not serve this change; upgrade them first",
+				r.schemaVersion)
+		}
+	}
+	return reasons
+}
+
+// joinKeys lists as many keys as fit into a header, and counts the rest.
+func joinKeys(keys []string) string {
+	const maxBytes = 2000
+	size := 0
+	for i, key := range keys {
+		if size += len(key) + len(", "); size > maxBytes {
+			return fmt.Sprintf("%s and %d more", strings.Join(keys[:i], ", "), len(keys)-i)
+		}
+	}
+	return strings.Join(keys, ", ")
 }

@@ -37,6 +37,7 @@ type Checker struct {
 
 	attributes throttle[*hoistv1.ListUsageResponse]
 	readers    throttle[audience]
+	catalogs   catalogs
 }
 
 // Review returns the warnings for a write that has not happened, from fresh data.
@@ -84,9 +85,14 @@ func (checker *Checker) checkClients(ctx context.Context, w Write, c *changes, c
 			}), sync.OnceValue(func() audience { return connected(ctx) }))
 		})
 	}
-	if c.mayBeUnreadable() {
+	if lacksFeature := c.mayBeUnreadable(); lacksFeature || c.mayExceedSizeLimit() {
 		checks = append(checks, func(ctx context.Context) findings {
-			return c.checkReaders(connected(ctx))
+			a := connected(ctx)
+			found := checker.checkReaders(scope, c, a)
+			if lacksFeature { // otherwise every write would have a warning while a server is down
+				found.gaps = a.gaps
+			}
+			return found
 		})
 	}
 	if len(checks) == 0 {

@@ -31,6 +31,7 @@ type changes struct {
 	before, after *evaluator.Snapshot
 	flags         []*evaluator.Compiled
 	segments      []*evaluator.CompiledSegment // without edits of the include list, which can be huge and contain no rules
+	editsMembers  bool                         // the write has such an edit
 	deleted       []string
 }
 
@@ -52,6 +53,8 @@ func (w Write) changes() changes {
 		_, revision, _ := c.after.Segment(s.Key())
 		if _, membersOnly := s.EditSince(w.Revision - 1); revision == w.Revision && !membersOnly {
 			c.segments = append(c.segments, s)
+		} else if revision >= w.Revision {
+			c.editsMembers = true
 		}
 	}
 	var later evaluator.Difference

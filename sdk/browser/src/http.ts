@@ -15,14 +15,13 @@ export function backoffMs(failures: number, failure?: Failure): number {
 }
 
 /**
- * Is like JSON.stringify, but writes a bigint as a string and replaces unpaired surrogates with U+FFFD. Servers reject a whole request
- * for one such surrogate, which `slice` produces when it cuts an emoji.
+ * Is like JSON.stringify, but writes a bigint and an integer targetingKey as strings, and replaces unpaired surrogates with U+FFFD.
+ * Servers reject a whole request for one such surrogate, which `slice` produces when it cuts an emoji.
  */
 export function encode(value: unknown): string {
-  return JSON.stringify(value, (_, field: unknown) => (typeof field === "bigint" ? String(field) : field)).replace(
-    /\\(ud[89a-f]..|.)/g,
-    (escape) => (escape.length > 2 ? "\ufffd" : escape),
-  );
+  return JSON.stringify(value, (name, field: unknown) =>
+    typeof field === "bigint" || (name === "targetingKey" && Number.isSafeInteger(field)) ? String(field) : field,
+  ).replace(/\\(ud[89a-f]..|.)/g, (escape) => (escape.length > 2 ? "\ufffd" : escape));
 }
 
 /** Returns "" if the context has no JSON form, for example because it is circular. */

@@ -27,6 +27,8 @@ export class HoistProvider extends Resolver implements Provider {
   #bootstrap?: Flags;
   /** The flags of a render that React has not committed yet. */
   #staged?: Flags;
+  /** The context of the components that React is running, if it is not the context that OpenFeature has. */
+  #stagedContext?: EvaluationContext;
   #lifetime?: AbortController;
   #loader?: Loader;
   #tracker?: Tracker;
@@ -78,23 +80,24 @@ export class HoistProvider extends Resolver implements Provider {
   }
 
   /**
-   * Serves a bootstrap value while React renders with it, unless it is invalid or older than the page's flags. It emits and reports
-   * nothing, because React may discard the render. The next call replaces the value, and the next response ends it.
+   * Sets the props of a render that are not the page's. Exposures and outcomes belong to `context`. `bootstrap` is served unless it is
+   * invalid or older than the page's flags; its reads report nothing, because React may discard the render. The next call replaces both,
+   * and the next response ends them.
    * @internal
    */
-  stage(bootstrap?: ClientFlags | null): void {
+  stage(context?: EvaluationContext, bootstrap?: ClientFlags | null): void {
+    this.#stagedContext = context;
     const flags = indexFlags(bootstrap);
     this.#staged = flags && positionOf(this.#config).acceptBootstrap(bootstrap!) ? flags : undefined;
   }
 
   /**
-   * Makes the staged flags those of a context, given as JSON, and reports whether there were any.
+   * Makes the staged flags those of a context, given as JSON, and reports whether there were any. They stay staged.
    * @internal
    */
   commit(context: string): boolean {
     const flags = this.#staged;
     const loader = this.#loader;
-    this.#staged = undefined;
     if (!flags || !loader || this.#lifetime?.signal.aborted) return false;
     const flagsChanged = diffFlags(loader.snapshot?.flags, flags);
     loader.context = context;
@@ -112,10 +115,12 @@ export class HoistProvider extends Resolver implements Provider {
   }
 
   track(event: string, context: EvaluationContext, details?: TrackingEventDetails): void {
-    this.#tracker?.track(event, context, details?.value);
+    this.#tracker?.track(event, this.#stagedContext ?? context, details?.value);
   }
 
   protected resolve<T extends JsonValue>(key: string, fallback: T, type: string, context: EvaluationContext): ResolutionDetails<T> {
+    if (fallback != null && typeof fallback !== type)
+      this.#config.warn(`flag "${key}": invalid default: expected ${type}, found ${typeof fallback}`);
     if (this.#staged) return resolveFlag(this.#staged, key, fallback, type);
     const loader = this.#loader;
     const snapshot = loader?.snapshot;
@@ -126,7 +131,7 @@ export class HoistProvider extends Resolver implements Provider {
       this.#config.warn(`flag "${key}": ${details.errorCode}: ${details.errorMessage}`);
       return details;
     }
-    this.#tracker?.expose(key, details, snapshot.context, context);
+    this.#tracker?.expose(key, details, snapshot.context, this.#stagedContext ?? context);
     return loader.failure || loader.serverIsBehind || snapshot.context !== loader.context ? { ...details, reason: "STALE" } : details;
   }
 
@@ -148,7 +153,7 @@ export class HoistProvider extends Resolver implements Provider {
   #onLoad(flagsChanged: string[]): void {
     const failure = this.#loader?.failure;
     if (failure) this.#config.warn(`flags were not loaded: ${failure.message}`);
-    else this.#staged = undefined;
+    else this.stage();
     this.#publishStatus();
     if (flagsChanged.length > 0 && !this.#reconciling) this.events.emit(ProviderEvents.ConfigurationChanged, { flagsChanged });
   }

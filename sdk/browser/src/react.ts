@@ -1,7 +1,18 @@
 "use client";
 import { OpenFeatureProvider } from "@openfeature/react-sdk";
 import { OpenFeature, type Client, type EvaluationContext } from "@openfeature/web-sdk";
-import { createElement, useEffect, useLayoutEffect, useMemo, useReducer, useRef, useState, type ReactElement, type ReactNode } from "react";
+import {
+  createElement,
+  Fragment,
+  useEffect,
+  useLayoutEffect,
+  useMemo,
+  useReducer,
+  useRef,
+  useState,
+  type ReactElement,
+  type ReactNode,
+} from "react";
 import { createClient } from "./client.js";
 import { encodeContext } from "./http.js";
 import type { Options } from "./options.js";
@@ -30,6 +41,35 @@ function clientForMount(options: Options, context: EvaluationContext): Client {
 /** React before version 19 warns about a layout effect on a server. */
 const useCommitEffect = inPage() ? useLayoutEffect : useEffect;
 
+function pageProvider(): HoistProvider | undefined {
+  const provider = OpenFeature.getProvider();
+  return inPage() && provider instanceof HoistProvider ? provider : undefined;
+}
+
+/**
+ * Applies changed props before the effects of the children, which React runs in the order of siblings. `commit` returns the context that
+ * it has replaced, if any.
+ */
+function BeforeChildren({ commit, version }: { commit: () => EvaluationContext | undefined; version: string }): null {
+  const replaced = useRef<EvaluationContext | undefined>(undefined);
+  useCommitEffect(() => {
+    replaced.current = commit();
+  }, [version]);
+  // React runs the cleanups of passive effects after the commit, but they belong to the previous render.
+  useEffect(() => {
+    uncommitted = replaced.current = undefined;
+    pageProvider()?.stage();
+    return () => pageProvider()?.stage(replaced.current);
+  }, [version]);
+  return null;
+}
+
+/** Ends the staging once the children have rendered. While a transition is suspended, the visible tree is still the previous user's. */
+function AfterChildren(): null {
+  pageProvider()?.stage();
+  return null;
+}
+
 /**
  * Provides hoist's flags to the hooks of OpenFeature's React SDK, on a server and in a page. Mount it once, at the root.
  * The options are read on mounting, and unusable ones throw a TypeError. Only `context` and `bootstrap` may change afterwards.
@@ -42,32 +82,31 @@ export function Flags({ context, children, ...options }: FlagsProps): ReactEleme
   // Only changed props are applied. A render must not undo the application's call of setContext, or serve the previous user's bootstrap.
   const applied = useRef({ contextJson, bootstrapJson }).current;
 
-  /** Returns the page's provider, after it has staged the bootstrap value if that is new and belongs to the page's next context. */
-  function stageBootstrap(): HoistProvider | undefined {
-    const provider = OpenFeature.getProvider();
-    if (!inPage() || !(provider instanceof HoistProvider)) return undefined;
-    const matchesContext = contextJson !== applied.contextJson || contextJson === encodeContext(OpenFeature.getContext());
-    provider.stage(bootstrapJson !== applied.bootstrapJson && matchesContext ? options.bootstrap : undefined);
-    return provider;
+  /** Stages the context if it is new, and the bootstrap value if that is new and belongs to the page's next context. */
+  function stageProps(): void {
+    const isNewContext = contextJson !== applied.contextJson;
+    const matchesContext = isNewContext || contextJson === encodeContext(OpenFeature.getContext());
+    const isNewBootstrap = bootstrapJson !== applied.bootstrapJson && matchesContext;
+    pageProvider()?.stage(isNewContext ? context : undefined, isNewBootstrap ? options.bootstrap : undefined);
   }
 
-  function applyContext(): void {
-    if (applied.contextJson === contextJson) return;
-    applied.contextJson = contextJson;
-    void OpenFeature.setContext(context);
+  function commit(): EvaluationContext | undefined {
+    const provider = pageProvider();
+    const replaced = contextJson === applied.contextJson ? undefined : OpenFeature.getContext();
+    stageProps(); // the hooks of removed components still receive the events below, and must report nothing
+    Object.assign(applied, { contextJson, bootstrapJson });
+    if (provider?.commit(contextJson)) renderAgain(); // every remaining hook evaluates again, and reports its exposure
+    if (replaced) void OpenFeature.setContext(context);
+    provider?.stage();
+    return replaced;
   }
 
-  stageBootstrap(); // for the hooks that mount in this render
-  useCommitEffect(() => {
-    const provider = stageBootstrap(); // newer flags may have arrived during the render
-    applied.bootstrapJson = bootstrapJson;
-    if (!provider?.commit(contextJson)) return;
-    applyContext();
-    renderAgain(); // every hook evaluates again, and reports its exposure
-  }, [bootstrapJson]);
-  useEffect(() => {
-    uncommitted = undefined;
-    applyContext();
-  }, [contextJson]);
-  return createElement(OpenFeatureProvider, { client }, children);
+  stageProps(); // for the hooks that mount in this render
+  return createElement(
+    OpenFeatureProvider,
+    { client },
+    createElement(BeforeChildren, { commit, version: contextJson + bootstrapJson }),
+    createElement(Fragment, null, children), // React would clean up a removed direct child before its siblings
+    createElement(AfterChildren),
+  );
 }

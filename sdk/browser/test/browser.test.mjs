@@ -45,7 +45,8 @@ async function startServers() {
 
 async function buildPages() {
   await install();
-  for (const file of ["first.js", "example.jsx", "plain.jsx", "hydrate.jsx", "mount.jsx"]) scripts[file] = await bundle(file);
+  for (const file of ["first.js", "example.jsx", "plain.jsx", "hydrate.jsx", "mount.jsx", "session.jsx"])
+    scripts[file] = await bundle(file);
   writeFileSync(join(project, "render.mjs"), await bundle("render.jsx", { platform: "node", packages: "external" }));
   ({ render } = await import(join(project, "render.mjs")));
 }
@@ -394,6 +395,51 @@ describe("browser SDK", { concurrency: 3 }, () => {
         [member.context, "blue"],
       ],
     );
+  });
+
+  for (const bootstraps of [false, true]) {
+    test(`React: events belong to the context of their render, ${bootstraps ? "with" : "without"} new bootstrap values`, async (t) => {
+      const { proxy, open } = await setUp(t);
+      const page = await open("session.jsx");
+      const [visitor, ann, bob, leaver] = await Promise.all(["red", "blue", "red", "blue"].map((variant, i) => findUser(`s${i}`, variant)));
+      const sessions = [
+        [visitor, 0],
+        [ann, 1],
+        [ann, 2],
+        [bob, 2],
+        [leaver, 0],
+      ].map(([user, team]) => ({ ...user, team }));
+      const nameOf = ({ targetingKey, team }) => `${targetingKey}/${team}`;
+      const exposures = () => [...new Set(proxy.exposures().map(({ units, variant }) => `${nameOf(units)} ${variant}`))];
+      const shown = [];
+      for (const context of sessions) {
+        const bootstrap = bootstraps || context === sessions[0] ? await bootstrapFor(context) : undefined;
+        await page.evaluate((props) => show(props), { context, bootstrap, signedIn: context.team > 0 });
+        await page.getByText(nameOf(context)).waitFor();
+        await hasStatus(page, "READY");
+        if (context.team > 0) shown.push(`${nameOf(context)} ${await variantOf(context)}`);
+        await until(() => shown.every((exposure) => exposures().includes(exposure)));
+      }
+      await page.evaluate((context) => show({ context, signedIn: true, suspends: true }), sessions[1]);
+      await waitIn(page, () => window.suspended);
+      await page.getByRole("button").click();
+      await until(() => proxy.outcomes().some(({ event }) => event.startsWith("click")));
+
+      assert.deepEqual(exposures(), shown);
+      assert.deepEqual(
+        proxy.outcomes().filter(({ event, units }) => !event.endsWith(` ${nameOf(units)}`)),
+        [],
+      );
+      assert.equal(new Set(proxy.outcomes().map(({ id }) => id)).size, 4 * sessions.length - 1);
+    });
+  }
+
+  test("evaluation: accepts an integer targeting key, and warns about a default of the wrong type", async (t) => {
+    const { proxy, openTab } = await setUp(t);
+    const page = await openTab({ targetingKey: 4711 });
+    assert.equal(await page.evaluate(() => flags.getStringValue("button", {})), await variantOf({ targetingKey: "4711" }));
+    await hasWarned(page, "invalid default: expected string");
+    await until(() => proxy.exposures().some(({ units }) => units.targetingKey === "4711"));
   });
 
   test("React: hydrates the defaults without a bootstrap value, and then shows the flags", async (t) => {

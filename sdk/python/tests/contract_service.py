@@ -4,9 +4,11 @@ import json
 import os
 import re
 import sys
+from importlib import import_module
 from typing import Any
 
 from hoistflags import Client, Event
+from hoistflags.hoisttest import Flags
 
 
 def emit(line: dict[str, Any]) -> None:
@@ -25,7 +27,7 @@ def start(options: dict[str, Any]) -> Client:
         for name, value in options.items()
         if name != "startTimeoutMs"
     }
-    client = Client(**arguments)
+    client = Flags().load(options["testFile"]) if "testFile" in options else Client(**arguments)
     client.subscribe(emit_event)
     return client
 
@@ -50,6 +52,12 @@ def handle(client: Client, request: dict[str, Any]) -> dict[str, Any]:
             client.track(request["event"], request["context"], request["value"])
         case "flush":
             return {"accepted": client.flush()}
+        case "set" if isinstance(client, Flags):
+            client.set(request["flag"], request["serve"])
+        case "cycleProvider":
+            provider = import_module("hoistflags.openfeature").HoistProvider(client)  # the other scenarios run without OpenFeature
+            provider.initialize(None)
+            provider.shutdown()
         case "close":
             client.close()
         case op:

@@ -4,7 +4,7 @@ import os
 import socket
 import sys
 from pathlib import Path
-from subprocess import PIPE, Popen
+from subprocess import PIPE, CalledProcessError, Popen
 
 import pytest
 from support import PATIENCE, ROOT, Hoist, fetch, until
@@ -43,3 +43,32 @@ def test_fork_example_runs_under_gunicorn(hoist: Hoist, options: str) -> None:
         gunicorn.terminate()
         gunicorn.wait(PATIENCE)
     assert hoist.metric("hoist_events_total") == 1
+
+
+def start_children(hoist: Hoist, ending: str) -> Popen[str]:
+    command = [sys.executable, "-Wignore", "children.py", hoist.addr, hoist.token, ending]
+    parent = Popen(command, cwd=Path(__file__).parent, stdin=PIPE, stdout=PIPE, stderr=PIPE, text=True)
+    assert parent.stdout
+    assert parent.stdout.readline() == "done\n"
+    return parent
+
+
+def test_fork_ended_children_block_no_wait(hoist: Hoist) -> None:
+    counted = 0
+    for ending, count in {"pool-join": 6, "pool-spawn-join": 6, "close": 1, "flush": 1, "subprocess": 0, "exit": 0, "pool": None}.items():
+        with start_children(hoist, ending) as parent:
+            hoist.run(f"flag create after-{ending} --wait-for clients --timeout 40s")
+            log = parent.communicate(timeout=PATIENCE)[1]
+        assert "job on" not in hoist.run("clients"), ending
+        if count is not None:  # a terminated worker may or may not have sent its report
+            counted += count
+            assert f"payments-v2: {counted} evaluations" in hoist.run("flag usage payments-v2"), ending
+            assert ("its last counts are lost" in log) == (ending == "exit"), log
+
+
+def test_fork_suspended_child_blocks_a_wait_until_it_ends(hoist: Hoist) -> None:
+    with start_children(hoist, "suspend") as parent:
+        with pytest.raises(CalledProcessError, match="exit status 7"):
+            hoist.run("flag kill payments-v2 --wait-for clients --timeout 4s")
+        parent.communicate(timeout=PATIENCE)
+    assert "job on" not in hoist.run("clients")

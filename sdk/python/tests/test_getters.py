@@ -216,3 +216,27 @@ def test_hoisttest_records_exposures_and_outcomes(caplog: pytest.LogCaptureFixtu
     assert "'refund' is not reported" in caplog.text
     with pytest.raises(ValueError, match="unknown field 'enable'"):
         flags.define('{"key": "f", "enable": true}')
+
+
+@pytest.mark.parametrize("suffix", ["", "_details"])
+@pytest.mark.parametrize(("getter", "value"), [("boolean", False), ("string", "a"), ("integer", 1), ("number", 1), ("object", {"max": 7})])
+def test_getters_warn_about_a_default_of_the_wrong_type(
+    scripted: Scripted, connect: Connect, caplog: pytest.LogCaptureFixture, getter: str, suffix: str, value: object
+) -> None:
+    flags = connect(scripted.addr)
+    scripted.accept().send(HEAD, snapshot(1, record("f", value), record("g", value)))
+    flags.wait_ready(PATIENCE)
+    get = getattr(flags, getter + suffix)
+    assert get("f", value, STAFF) is not None
+    assert get("f", None, STAFF) is not None
+    assert "the default for" not in caplog.text
+    for _ in range(2):
+        get("f", STAFF, value)  # LaunchDarkly's order
+        get("g", STAFF)  # Unleash's order
+    assert caplog.text.count("(key, default, context)") == 2
+    assert STAFF["email"] not in caplog.text
+
+
+def test_hoisttest_define_names_the_command_that_converts_flag_files() -> None:
+    with pytest.raises(ValueError, match="hoist export --format sdk --from"):
+        Flags().define({"key": "f", "type": "boolean", "enabled": True, "default": "off"})

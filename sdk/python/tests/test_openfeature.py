@@ -13,9 +13,8 @@ from openfeature.flag_evaluation import Reason
 from openfeature.hook import Hook
 from openfeature.provider import ProviderStatus
 from openfeature.track import TrackingEventDetails
-from support import HEAD, PATIENCE, Hoist, Scripted, progress, record, snapshot, until
+from support import HEAD, PATIENCE, Connect, Hoist, Scripted, progress, record, snapshot, until
 
-from hoistflags import Client
 from hoistflags.hoisttest import Flags, Tracked
 from hoistflags.openfeature import HoistProvider
 
@@ -28,13 +27,13 @@ def _shut_down() -> Iterator[None]:
     api.shutdown()
 
 
-def test_provider_values_events_and_tracking(hoist: Hoist) -> None:
+def test_provider_values_events_and_tracking(hoist: Hoist, connect: Connect) -> None:
     hoist.start_experiment()
     ready: list[EventDetails] = []
     changed: list[EventDetails] = []
     api.add_handler(ProviderEvent.PROVIDER_READY, ready.append)
     api.add_handler(ProviderEvent.PROVIDER_CONFIGURATION_CHANGED, changed.append)
-    api.set_provider_and_wait(HoistProvider(Client(hoist.addr, token=hoist.token), timeout=PATIENCE))
+    api.set_provider_and_wait(HoistProvider(connect(hoist.addr, token=hoist.token), timeout=PATIENCE))
     flags = api.get_client()
     details = flags.get_boolean_details("new-checkout", False, ANN)
     assert (details.value, details.variant, details.reason, details.flag_metadata["hoist.rule"]) == (
@@ -71,8 +70,9 @@ def test_provider_hooks_and_errors_with_hoisttest() -> None:
     assert source.tracked == [Tracked("purchase", {"targetingKey": "ann"}, 20)]
 
 
-def test_provider_recovers_from_late_start_outage_and_restart(scripted: Scripted) -> None:
-    provider, flags = HoistProvider(Client(scripted.addr), timeout=0), api.get_client()
+def test_provider_recovers_from_late_start_outage_and_restart(scripted: Scripted, connect: Connect) -> None:
+    client = connect(scripted.addr)
+    provider, flags = HoistProvider(client, timeout=0), api.get_client()
     with pytest.raises(ProviderNotReadyError):
         api.set_provider_and_wait(provider)
     stream = scripted.accept().send(HEAD, snapshot(1, record("f", 1)))
@@ -83,12 +83,13 @@ def test_provider_recovers_from_late_start_outage_and_restart(scripted: Scripted
     scripted.accept().send(HEAD, progress(1))
     until(lambda: flags.get_provider_status() == ProviderStatus.READY)
     api.shutdown()
+    client.close()
     api.set_provider_and_wait(provider)
     scripted.accept().send(HEAD, snapshot(2, record("f", 2)))
     until(lambda: flags.get_integer_value("f", 0) == 2)
 
 
-def test_provider_is_stale_after_start_with_old_data(scripted: Scripted) -> None:
+def test_provider_is_stale_after_start_with_old_data(scripted: Scripted, connect: Connect) -> None:
     class Slow(HoistProvider):
         """Makes STALE precede the READY that OpenFeature itself emits."""
 
@@ -99,7 +100,18 @@ def test_provider_is_stale_after_start_with_old_data(scripted: Scripted) -> None
     def is_stale() -> bool:
         return api.get_client().get_provider_status() == ProviderStatus.STALE
 
-    provider = Slow(Client(scripted.addr), timeout=PATIENCE)
+    provider = Slow(connect(scripted.addr), timeout=PATIENCE)
     scripted.accept().send(HEAD, snapshot(1, age=100))
     api.set_provider_and_wait(provider)
     until(is_stale)
+
+
+def test_provider_registered_twice_still_gets_kills(hoist: Hoist, connect: Connect) -> None:
+    client = connect(hoist.addr, token=hoist.token)
+    for domain in (None, None, "tasks", "tasks"):
+        api.set_provider_and_wait(HoistProvider(client, timeout=PATIENCE), domain)
+    hoist.run("flag kill new-checkout --wait-for clients")
+    assert not api.get_client().get_boolean_value("new-checkout", True, ANN)
+    api.clear_providers()
+    hoist.run("flag kill payments-v2 --wait-for clients")
+    assert not client.boolean("payments-v2", True)

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 from ._attributes import check_attribute_names
 from ._background import Stop, spawn
 from ._cache import Cache
+from ._children import ProcessRecord
 from ._connect import Server, disown_calls
 from ._evaluator import Context, scalar
 from ._events import Observer, Subscription, stream
@@ -172,6 +173,7 @@ class Client(Getters):
         self._source = source
         self._threads: _Threads | None = None
         self._session: Session | None = None
+        self._record: ProcessRecord | None = None  # set in a forked child
         self._subscriptions: set[Subscription] = set()
 
     @property
@@ -301,6 +303,7 @@ class Client(Getters):
             self._source.start.await_renewal()
         threads, self._threads, self._reporter = self._threads, None, None
         self._live.closed = True
+        self._warn_when_stale |= threads is not None
         self._live.wake()
         for subscription in self._subscriptions.copy():
             subscription.stop()
@@ -329,10 +332,10 @@ class Client(Getters):
         await self.aclose()
 
     def _start(self) -> None:
-        self._live.closed = False
+        self._live.closed = self._warn_when_stale = False
         if self._source:
             if identity := self._source.identity:
-                self._session = Session(self._live, identity, self._session)
+                self._session = Session(self._live, identity, self._session, self._record)
             self._threads = _Threads(self._live, self._source, self._session)
             self._reporter = self._threads.reporter
             _running.add(self)
@@ -347,6 +350,7 @@ class Client(Getters):
         self._live.watchers.clear()  # they belong to the parent's threads and event loops
         self._live.received = replace(self._live.received, connected=False)
         self._live.publish(replace(self._live.state, connected=False))
+        self._record = self._session.children.inherited_record() if self._session else None
         self._start()
 
 
@@ -380,7 +384,16 @@ def _close_with_worker(_: Client) -> None:
         sys.modules["multiprocessing.util"].Finalize(None, _close_all, exitpriority=0)
 
 
+def _prepare_fork() -> None:
+    for client in _running.copy():
+        if client._session:
+            client._session.children.prepare_fork()
+
+
 def _continue_all_in_child() -> None:
+    # With preexec_fn, subprocess runs the fork hooks in a child that is about to become another program, and could never report its exit.
+    if (caller := sys._getframe().f_back) and caller.f_globals.get("__name__") == "subprocess":
+        return
     disown_calls()
     # Disown all streams first: with gevent, starting a thread lets the old readers run, and they would consume the parent's frames.
     for client in _running.copy():
@@ -391,4 +404,4 @@ def _continue_all_in_child() -> None:
 
 
 if sys.platform != "win32":
-    os.register_at_fork(after_in_child=_continue_all_in_child)
+    os.register_at_fork(before=_prepare_fork, after_in_child=_continue_all_in_child)

@@ -4,7 +4,7 @@ import base64
 import itertools
 import json
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import TypeAlias
 
 from ._evaluator import TARGETING_KEY, Context, scalar, utf8
@@ -31,8 +31,8 @@ _Key: TypeAlias = tuple[str, str] | str | None  # a flag and its variant, an unk
 class Counter:
     """Any thread may count, and one at a time may take. Each count is an itertools.count, because `next` is atomic and `+=` is not."""
 
-    def __init__(self, sample_contexts: bool) -> None:
-        self._sample_contexts = sample_contexts
+    def __init__(self, sample_contexts: bool, on_new_cell: Callable[[], None] | None = None) -> None:
+        self._sample_contexts, self._on_new_cell = sample_contexts, on_new_cell
         self._current = _Interval(sample_contexts)
         self._late: deque[_Interval] = deque()  # intervals that a thread counted in after take had replaced them
 
@@ -40,7 +40,7 @@ class Counter:
         """Count an evaluation. variant is empty if none was served, and None if the key names no flag. It never raises."""
         interval = self._current
         name: _Key = "(not a string)" if not isinstance(key, str) else key if variant is None else (key, variant)
-        number = next(interval.cells.get(name) or interval.add_cell(name))
+        number = next(interval.cells.get(name) or self._add_cell(interval, name))
         if context is not None:
             if number <= _INSPECT_FIRST or number % _INSPECT_EVERY == 0:
                 interval.inspect(context)
@@ -48,6 +48,11 @@ class Counter:
                 interval.sample(context)
         if interval is not self._current:
             self._late.append(interval)
+
+    def _add_cell(self, interval: "_Interval", name: _Key) -> Iterator[int]:
+        if self._on_new_cell:
+            self._on_new_cell()
+        return interval.add_cell(name)
 
     def take(self) -> list[Fields]:
         """Return what was counted since the last call, as ApplicationUsage messages that each fit into a report."""

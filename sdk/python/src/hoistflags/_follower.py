@@ -218,7 +218,8 @@ class Follower:
         # Log and emit once per outage, and once more if a server rejects the client, which needs an operator's attention.
         kind = error.code if isinstance(error, ServerError) and error.code != "unavailable" else ""
         known, state = kind in self._logged, self._live.received
-        log.log(logging.DEBUG if known else logging.WARNING, "%s; serving the last known flags and retrying", message)
+        served = "the last known flags" if state.snapshot.epoch else "your defaults"
+        log.log(logging.DEBUG if known else logging.WARNING, "%s; serving %s and retrying", message, served)
         self._logged.add(kind)
         self._failures += 1
         self._refusals += isinstance(error, ConnectionRefusedError | socket.gaierror)

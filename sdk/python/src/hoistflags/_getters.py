@@ -4,6 +4,7 @@ import inspect
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
+from numbers import Number
 from typing import Any, ClassVar, Generic, Literal, Protocol, TypeAlias, TypeVar
 
 from . import _json
@@ -66,6 +67,7 @@ _NOT_READY = _error("PROVIDER_NOT_READY", "no flags have arrived yet; wait_ready
 _NOT_FOUND = _error("FLAG_NOT_FOUND", "flag not found")
 _UNREADABLE = _error("FLAG_NOT_FOUND", "this release of hoistflags cannot read it; upgrade")
 _WHEN_STALE = {"serve": None, "default": Result("DEFAULT"), "error": _error("GENERAL", "the flags are older than stale_after")}
+_CLOSED = "the client is closed but still in use, so its flags are stale and no kill reaches it; close it only when the process ends"
 
 
 def context_of(given: Any) -> Context:
@@ -114,6 +116,23 @@ def _convert(value: object, kind: type) -> object:
     return float(value) if kind is float and type(value) is int else None
 
 
+def _default_problem(default: object, kind: type) -> str:
+    """Return why a default does not suit the getter for kind, or an empty string. None suits every getter."""
+    if kind is dict:  # the default may be an instance of the application's own class
+        if isinstance(default, dict) and TARGETING_KEY in default:
+            return "is a context"
+        suits = not isinstance(default, (str, int, float))
+    elif kind is int or kind is float:
+        suits = isinstance(default, (int, float, Number)) and not isinstance(default, bool)
+    else:
+        suits = isinstance(default, kind)
+    return "" if suits or default is None else f"has the type {type(default).__name__}, not {kind.__name__}"
+
+
+def _display_key(key: object) -> str:
+    return key[:200] if isinstance(key, str) else f"<{type(key).__name__}>"
+
+
 class Getters:
     """The evaluation methods of Client. Getters never block or raise, and are safe to call from any thread or coroutine."""
 
@@ -124,6 +143,7 @@ class Getters:
             raise ValueError("hooks must be a list of functions, and none of them async")
         self._live, self._when_stale, self._hooks = live, _WHEN_STALE[when_stale], hooks
         self._reporter: Reporter | None = None
+        self._warn_when_stale = False  # set from the end of the subscription until the warning about it
 
     def boolean(self, key: str, default: bool, context: ContextLike | None = None) -> bool:
         """Return the value of a boolean flag, or the default."""
@@ -173,6 +193,7 @@ class Getters:
         """
         state, about = self._live.state, context_of(context)
         snapshot = state.snapshot
+        self._check_closed(state)
         if not snapshot.epoch or (self._when_stale and state.age > self._live.stale_after):
             return None
         self._live.bootstraps = True
@@ -193,10 +214,14 @@ class Getters:
     def _value(self, kind: type[K], key: str, default: T, context: ContextLike | None) -> K | T:
         if self._hooks:
             return self._details(kind, key, default, context).value
+        if type(default) is not kind or kind is dict:
+            self._check_default(kind, key, default)
         value = self._evaluate_safely(self._live.state, kind, key, context if type(context) is dict else context_of(context)).value
         return value if isinstance(value, kind) else default
 
     def _details(self, kind: type[K], key: str, default: T, context: ContextLike | None) -> Details[K | T]:
+        if type(default) is not kind or kind is dict:
+            self._check_default(kind, key, default)
         state, about = self._live.state, context_of(context)
         result, age = self._evaluate_safely(state, kind, key, about), state.age
         record = state.snapshot.flags.get(key) if isinstance(key, str) and not result.error_code else None
@@ -222,6 +247,17 @@ class Getters:
                 self._live.warn(f"hook {id(hook)}", f"hook {hook!r} failed: {error!r}")
         return details
 
+    def _check_default(self, kind: type, key: str, default: Any) -> None:
+        if problem := _default_problem(default, kind):
+            name = _display_key(key)
+            message = f"the default for flag {name!r} {problem}, and is returned whenever the flag has no value or the context is invalid"
+            self._live.warn("default", f"{message}; the order of arguments is (key, default, context)", name, limited=True)
+
+    def _check_closed(self, state: State) -> None:
+        if self._warn_when_stale and state.age > self._live.stale_after:
+            self._warn_when_stale = False
+            self._live.warn("closed", _CLOSED)
+
     def _evaluate_safely(self, state: State, kind: type, key: str, context: Context) -> Result:
         try:
             result = self._evaluate(state, kind, key, context)
@@ -230,10 +266,12 @@ class Getters:
         if (reporter := self._reporter) and reporter.counter and result is not _NOT_READY:
             known = result.variant or _is_known(state, key, result)
             reporter.counter.count(key, result.variant if known else None, context)
+        elif self._warn_when_stale:
+            self._check_closed(state)
         if not result.error_code or result is _UNREADABLE:  # an unreadable flag is reported when it is checked
             return result
         if result is not _NOT_READY and result is not self._when_stale:
-            name = key[:200] if isinstance(key, str) else f"<{type(key).__name__}>"
+            name = _display_key(key)
             self._live.warn(result.error_code, f"serving your default for flag {name!r}: {result.error}", name, limited=True)
         elif not state.outage:  # warn once for all flags, unless the outage was already reported
             self._live.warn(result.error, f"defaults are served: {result.error}")

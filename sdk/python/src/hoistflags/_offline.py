@@ -14,7 +14,7 @@ from ._live import State
 
 T = TypeVar("T", Flag, Segment)
 
-_REMEDY = "write one with hoist export --format sdk"
+_REMEDY = "write one with hoist export --format sdk, and add --from FOLDER to convert flag files"
 
 
 def read_offline_file(path: str | os.PathLike[str], environment: str) -> State:

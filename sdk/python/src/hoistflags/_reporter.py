@@ -77,6 +77,8 @@ class Reporter:
         use_due, forget_due = time.monotonic() + _USE_EVERY * chance.uniform(0.8, 1), time.monotonic() + _SHOWN_AGAIN
         while not stopped.wait(_SEND_EVERY):
             self.flush(_SEND_WAIT)
+            if self._usage and not stopped.is_set():
+                self._usage.session.report_ended_children(self._follower.upstream(), _LAST_WAIT)
             now = time.monotonic()
             if now >= use_due:
                 use_due = now + _USE_EVERY * chance.uniform(0.8, 1)
@@ -157,9 +159,15 @@ class Reporter:
         """Announce the exit, to any server: the current one may be restarting, and there is no later report."""
         if not self._usage:
             return
-        self._usage.session.closing, deadline = True, time.monotonic() + _LAST_WAIT
+        session, deadline = self._usage.session, time.monotonic() + _LAST_WAIT
+        session.closing = True
         for server in self._follower.failover_order():
-            if self._usage.send(server, deadline - time.monotonic(), always=True) or not self._usage.session.accepts_reports:
+            if self._usage.send(server, deadline - time.monotonic(), always=True):
+                if session.record and session.accepts_reports is not None:
+                    session.record.set_session("")
+                session.report_ended_children(server, deadline - time.monotonic())
+                return
+            if not session.accepts_reports:
                 return
 
 

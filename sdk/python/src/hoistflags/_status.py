@@ -3,8 +3,10 @@
 import math
 import secrets
 import threading
+import time
 
 from ._background import Stop, chance, spawn
+from ._children import Children, ProcessRecord
 from ._connect import FAILURES, Server, ServerError, describe
 from ._evaluator import SCHEMA_VERSION
 from ._json import Fields, get, whole
@@ -14,13 +16,22 @@ _MAX_UNREADABLE = 100
 _SEND_WAIT = 10.0  # seconds
 _FIRST_PAUSE = 0.2
 _ATTEMPTS = 6  # after that, the periodic report carries the status
+_LAST_SEQUENCE = 1 << 52  # above that of any status that a child has sent
+_UNCLOSED_CHILD = (
+    "a forked process ended without closing its client, so its last counts are lost; "
+    "call close() before os._exit, and a Pool's close() and join() before its with block ends"
+)
 
 
 class Session:
     """A client's identity in one process. A forked child has its own session."""
 
-    def __init__(self, live: Live, identity: Fields, previous: "Session | None") -> None:
-        self.client: Fields = {**identity, "session": secrets.token_hex(16)}
+    def __init__(self, live: Live, identity: Fields, previous: "Session | None", record: ProcessRecord | None) -> None:
+        name = secrets.token_hex(16)
+        self.client: Fields = {**identity, "session": name}
+        self.record, self.children = record, Children()  # only a forked child has a record
+        if record:
+            record.set_session(name)
         # As of the last progress mark; None before the first. They are inherited, because a child may exit before its own first mark.
         self.accepts_reports: bool | None = previous.accepts_reports if previous else None
         self.accepts_contexts: bool = previous.accepts_contexts if previous else False
@@ -51,6 +62,21 @@ class Session:
             "unreadableCount": len(last.unreadable),
             "closing": closing,
         }
+
+    def report_ended_children(self, server: Server, timeout: float) -> None:
+        """Send the closing status of each child that has ended without sending it. The next call retries after a failure."""
+        deadline = time.monotonic() + timeout
+        for child in self.children.find_ended():
+            if child.session and self.accepts_reports is not False:
+                if child.has_counts:
+                    self._live.warn("child", _UNCLOSED_CHILD)
+                status = {"client": {**self.client, "session": child.session}, "sequence": _LAST_SEQUENCE, "closing": True}
+                try:
+                    server.call("SyncService/ReportUse", {"status": status}, max(deadline - time.monotonic(), 0.001))
+                except FAILURES as error:
+                    log.debug("cannot report the exit of process %d: %s", child.pid, describe(error))
+                    return
+            self.children.forget(child)
 
 
 class Confirmer:

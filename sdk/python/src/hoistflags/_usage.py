@@ -21,7 +21,7 @@ class Usage:
     """Sends each batch unchanged until a server accepts it, so that a retry counts once. Later evaluations stay in the counter."""
 
     def __init__(self, session: Session, sample_contexts: bool) -> None:
-        self.session, self.counter = session, Counter(sample_contexts)
+        self.session, self.counter = session, Counter(sample_contexts, session.record.set_has_counts if session.record else None)
         self._parts: deque[Fields] = deque()  # from one take of the counter; the first is the outstanding batch
         self._created_at = 0.0
         self._sequence, self._retry = 1, False  # of the outstanding batch, or else the next one
@@ -54,6 +54,8 @@ class Usage:
         return True
 
     def _take(self) -> list[Fields]:
+        if self.session.record:
+            self.session.record.set_has_counts(False)
         parts, now = self.counter.take(), time.monotonic()
         self._reported_at = {key: at for key, at in self._reported_at.items() if now - at < _REPEAT_KEY}
         self._due_keys |= {get(count, "flag", str) for part in parts for count in each(part, "counts", dict)} - self._reported_at.keys()

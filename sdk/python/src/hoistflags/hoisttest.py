@@ -1,22 +1,29 @@
 """An in-memory client for application tests, which needs no server.
 
-flags = Flags().set("new-checkout", True)
+flags = Flags().load("flags.json").set("new-checkout", True)
 shop = Shop(flags)
 flags.set("new-checkout", False)  # seen by the next evaluation
 """
 
 import json
 import math
+import os
 import threading
-from collections.abc import Mapping
-from typing import NamedTuple
+from collections.abc import Callable, Mapping
+from typing import Any, NamedTuple, TypeVar
 
 from ._client import Client
 from ._evaluator import Context, Draft, Flag, Segment
+from ._evaluator.values import type_name
 from ._getters import Exposure
 from ._live import Live, State
+from ._offline import read_offline_file
 
 __all__ = ["Flags", "Tracked"]
+
+T = TypeVar("T", Flag, Segment)
+
+_REMEDY = "expected a definition as in the file of hoist export --format sdk --from FOLDER, which load() reads"
 
 
 class Tracked(NamedTuple):
@@ -33,44 +40,65 @@ class Flags(Client):
     def __init__(self) -> None:
         self.exposures: list[Exposure] = []  # all evaluations, oldest first
         self.tracked: list[Tracked] = []  # all calls of track, oldest first
+        self._loaded: dict[str, dict[str, Any]] = {}  # the definitions of the flags from files, by key
         self._changing = threading.Lock()
         self._setup(Live(stale_after=math.inf), None, "serve", [self.exposures.append])
         self._change()
 
+    def load(self, path: str | os.PathLike[str]) -> "Flags":
+        """Add the flags and segments of a file from `hoist export --format sdk`. An unusable file raises ValueError."""
+        snapshot = read_offline_file(path, "").snapshot
+        self._loaded.update({key: json.loads(record.body) for key, record in snapshot.flags.items()})
+        return self._change(*snapshot.load(snapshot.flags), *filter(None, (record.load() for record in snapshot.segments.values())))
+
     def set(self, key: str, value: bool | str | float | Mapping[str, object]) -> "Flags":
-        """Make a flag serve one value to all users. It is client-visible, and its variant is named "set"."""
+        """Make a flag serve one value to all users. It is client-visible, and its variant is named "set".
+
+        A flag from load keeps its type, its visibility, and the name of the variant with that value, which prerequisites refer to.
+        """
         if not isinstance(value, (bool, str, int, float, Mapping)):
             raise TypeError(f"flag {key!r}: invalid value {value!r}: expected a bool, a str, a number or a dict")
-        variants = [{"key": "set", "value": value}]
-        return self.define({"key": key, "enabled": True, "clientVisible": True, "variants": variants, "default": {"variant": "set"}})
+        loaded = self._loaded.get(key, {"clientVisible": True})
+        if loaded.get("type") not in (None, type_name(value)):
+            raise TypeError(f"flag {key!r}: invalid value {value!r}: expected the type {loaded['type']}, as in the loaded file")
+        name = next((variant["key"] for variant in loaded.get("variants", ()) if variant.get("value") == value), "set")
+        serving = {"enabled": True, "variants": [{"key": name, "value": value}], "default": {"variant": name}}
+        return self.define({"key": key, "clientVisible": loaded.get("clientVisible", False), **serving})
 
     def define(self, definition: str | Mapping[str, object]) -> "Flags":
-        """Set any flag definition, as a dict or JSON in the format of flag files."""
-        return self._change(put=Flag(_record(definition)))
+        """Set a flag, as a dict or JSON in the format of the file that load reads. That is not the format of flag files."""
+        return self._change(_compile(Flag, definition))
 
     def define_segment(self, definition: str | Mapping[str, object]) -> "Flags":
         """Like define, for a segment."""
-        return self._change(put=Segment(_record(definition)))
+        return self._change(_compile(Segment, definition))
 
     def remove(self, key: str) -> "Flags":
         """Remove a flag."""
         return self._change(remove=key)
 
-    def _change(self, put: Flag | Segment | None = None, remove: str = "") -> "Flags":
-        if put and not put.key:
+    def _change(self, *definitions: Flag | Segment, remove: str = "") -> "Flags":
+        if not all(definition.key for definition in definitions):
             raise ValueError("the definition has no key")
         with self._changing:
             before = self._live.state.snapshot
             draft = Draft(before)
             draft.remove(Flag, remove)
-            if put:
-                draft.put_compiled(put)
+            for definition in definitions:
+                draft.put_compiled(definition)
             after = draft.finish("test", before.revision + 1)
             self._live.restore(State(after, after.revision, known_at=math.inf, connected=True))
         return self
 
     def _track(self, event: str, context: Context, value: float) -> None:
         self.tracked.append(Tracked(event, dict(context), value))
+
+
+def _compile(kind: Callable[[bytes], T], definition: str | Mapping[str, object]) -> T:
+    try:
+        return kind(_record(definition))
+    except ValueError as error:
+        raise ValueError(f"{error}; {_REMEDY}") from None
 
 
 def _record(definition: str | Mapping[str, object]) -> bytes:

@@ -33,7 +33,7 @@ _EVENTS = {
 
 
 class HoistProvider(AbstractProvider):
-    """An OpenFeature provider backed by a Client or hoisttest.Flags. It closes the client when OpenFeature shuts it down."""
+    """An OpenFeature provider backed by a Client or hoisttest.Flags. The caller owns the client, and closes it."""
 
     def __init__(self, client: Client, *, timeout: float = 10) -> None:
         """Initialization fails if no flags arrive within timeout seconds. The provider keeps retrying, and READY follows."""
@@ -64,11 +64,11 @@ class HoistProvider(AbstractProvider):
         self._correct_later("READY")
 
     def shutdown(self) -> None:
-        """Close the client."""
+        """Send the client's pending reports. It keeps running, because other providers and direct callers may use it."""
         if self._unsubscribe:
             self._unsubscribe()
         self._unsubscribe = self._state = None
-        self._client.close()
+        self._client.flush()
 
     def _correct_later(self, announced: str) -> None:
         """Emit the real state again: at an unknown time after initialize, OpenFeature overwrites it, for example a cache file's STALE."""

@@ -109,7 +109,8 @@ class Split:
     def lacking(self) -> Result:
         """Return the error for a context without a key."""
         code: ErrorCode = "TARGETING_KEY_MISSING" if self.by.name == TARGETING_KEY and not self.by.steps else "INVALID_CONTEXT"
-        return Result("ERROR", error_code=code, error=f"a split needs {self.by.reference!r}, which is missing or not a str, int or bool")
+        problem = "empty; in a dict, targeting_key is not that key" if code == "TARGETING_KEY_MISSING" else "not a str, int or bool"
+        return Result("ERROR", error_code=code, error=f"a split needs {self.by.reference!r}, which is missing or {problem}")
 
 
 def _pieces(split: Fields) -> list[tuple[int, str]]:

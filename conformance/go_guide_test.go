@@ -2,75 +2,61 @@ package conformance
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// goGuideProgram surrounds the guide's examples of the SDK and of the OpenFeature provider.
-const goGuideProgram = `package main
+// goProviderProgram surrounds the guide's imports and example of the OpenFeature provider.
+const goProviderProgram = `package main
 
 import (
 	"context"
 	"log"
 	"os"
 	"time"
-
-	"github.com/open-feature/go-sdk/openfeature"
-
-	"github.com/hoistflags/hoist/transport/client"
-	hoist "github.com/hoistflags/hoist/transport/openfeature"
 )
 
+%s
+
 func main() {
-	log.SetFlags(0)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	if err := sdk(ctx); err != nil {
-		log.Fatal(err)
-	}
-	if err := provider(ctx); err != nil {
-		log.Fatal(err)
-	}
-}
-
-func sdk(ctx context.Context) error {
-%s
-	return nil
-}
-
-func provider(ctx context.Context) error {
 %s
 	log.Print(on)
-	return err
 }
 `
 
-// The examples of the Go guide run as printed, apart from their addresses and cache file.
+// The examples of the Go guide run as printed, apart from the timeout of the start.
 func TestGoGuide_ExamplesRunAsPrinted(t *testing.T) {
 	skipUnlessInstalled(t, "go")
 	t.Parallel()
-	running, dir := startDevServer(t, "../examples/shop"), t.TempDir()
+	running := startDevServer(t, "../examples/shop")
 	running.runCLI(t, "segment", "add", "beta-testers", "user-1")
 	page, err := os.ReadFile("../docs/guides/sdk-go.md")
 	require.NoError(t, err)
-	example := func(heading string) string {
-		code := string(regexp.MustCompile("(?s)## " + heading + "\n.*?```go\n(.*?)```").FindSubmatch(page)[1])
-		code = regexp.MustCompile(`"https?:[^"]*"`).ReplaceAllString(code, "os.Args[1]")
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(string(page), -1)
+	run := func(code, addr string) string {
 		require.NotContains(t, code, "://")
-		return strings.ReplaceAll(code, `"/var/lib/shop/flags"`, strconv.Quote(filepath.Join(dir, "flags")))
+		source := filepath.Join(t.TempDir(), "main.go")
+		require.NoError(t, os.WriteFile(source, []byte(code), 0o600))
+		program := exec.CommandContext(t.Context(), "go", "run", source)
+		program.Env = append(os.Environ(), "HOIST_ADDR="+addr, "HOIST_TOKEN="+running.serverToken, "HOIST_CACHE=")
+		output, err := program.CombinedOutput()
+		require.NoError(t, err, "%s", output)
+		return string(output)
 	}
-	source := filepath.Join(dir, "main.go")
-	require.NoError(t, os.WriteFile(source, fmt.Appendf(nil, goGuideProgram, example("Evaluating a flag"), example("OpenFeature")), 0o600))
-	program := exec.CommandContext(t.Context(), "go", "run", source, running.url)
-	program.Env = append(os.Environ(), "HOIST_TOKEN="+running.serverToken)
-	output, err := program.CombinedOutput()
-	require.NoError(t, err, "%s", output)
-	require.Contains(t, string(output), "the new checkout\ntrue\n")
+	require.Regexp(t, "the new checkout\n.* 20 results", run(strings.Replace(blocks[0][1], "time.Second", "time.Minute", 1), running.url))
+	require.Contains(t, run(fmt.Sprintf(goProviderProgram, blocks[1][1], blocks[2][1]), running.url), " true\n")
+
+	down := httptest.NewServer(http.NotFoundHandler())
+	defer down.Close()
+	require.Regexp(t, "(?s)starting with default flags.* 10 results", run(blocks[0][1], down.URL))
 }

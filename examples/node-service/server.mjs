@@ -11,8 +11,8 @@ import { HoistProvider } from 'hoistflags/openfeature';
 await OpenFeature.setProviderAndWait(new HoistProvider({
   addr: process.env.HOIST_ADDR ?? '127.0.0.1:7700',
   token: process.env.HOIST_TOKEN,
-  cacheFile: process.env.HOIST_CACHE, // with one, the service starts while no server answers
-}));
+  cacheFile: process.env.HOIST_CACHE, // for a start during an outage
+})).catch((error) => console.warn(`starting with default flags: ${error.message}`));
 const flags = OpenFeature.getClient();
 flags.addHandler(ProviderEvents.ConfigurationChanged, (event) => console.log('changed:', event?.flagsChanged));
 

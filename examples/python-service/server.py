@@ -13,11 +13,14 @@ from typing import Any
 from urllib.parse import parse_qs
 from wsgiref.simple_server import make_server
 
-from hoistflags import Client
+from hoistflags import Client, NotReadyError
 
-# With the cache file the shop starts while hoist is away.
+# With the cache file, the shop starts with its last known flags while hoist is down.
 flags = Client(os.environ.get("HOIST_ADDR", "127.0.0.1:7700"), token=os.environ["HOIST_TOKEN"], cache_file="~/.cache/python-service/flags")
-flags.wait_ready()
+try:
+    flags.wait_ready()
+except NotReadyError as error:
+    print("starting with default flags:", error, flush=True)
 flags.subscribe(lambda event: print(event.kind, *event.flags, event.error, flush=True))
 
 

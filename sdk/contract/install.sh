@@ -46,7 +46,9 @@ go)
 	;;
 node)
 	install_npm_package
-	sed 's|"\.\./src/index\.js"|"hoistflags"|' "$root/sdk/node/dist/test/contract-service.js" >service.js
+	cp -R "$root/sdk/node/node_modules/@openfeature" node_modules
+	sed -E 's|"\.\./src/index\.js"|"hoistflags"|; s|"\.\./src/([a-z]+)\.js"|"hoistflags/\1"|' \
+		"$root/sdk/node/dist/test/contract-service.js" >service.js
 	;;
 browser)
 	install_npm_package
@@ -59,6 +61,7 @@ python)
 	# The results also hold for the wheel, which is built from the sdist, because it has the same files.
 	venv/bin/python -m zipfile -e "$root"/sdk/python/dist/*.whl wheel
 	diff -r -x __pycache__ -x _version.py wheel/hoistflags venv/lib/python*/site-packages/hoistflags
+	venv/bin/pip install -q --disable-pip-version-check --constraint "$root/sdk/python/requirements-dev.txt" openfeature-sdk
 	cp "$root/sdk/python/tests/contract_service.py" service.py
 	;;
 java)
@@ -76,6 +79,9 @@ java)
 		org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory=lib
 	jars=(lib/*)
 	[ ${#jars[@]} = 1 ] || { echo "expected one jar without dependencies, found: ${jars[*]}" >&2; exit 1; }
+	MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}" mvn -q -B -f "$root/sdk/java/pom.xml" \
+		org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory="$PWD/lib" \
+		-DincludeGroupIds=dev.openfeature,org.slf4j
 	mkdir -p classes/com/github/hoistflags
 	cp -R "$root/sdk/java/target/test-classes/com/github/hoistflags/contract" classes/com/github/hoistflags
 	;;

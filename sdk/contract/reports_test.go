@@ -277,7 +277,7 @@ func TestExit_HangingServerLogsLostEvents(t *testing.T) {
 
 func TestClose_KeepsServingAndIsIdempotent(t *testing.T) {
 	forEachInProcessSDK(t, func(s *scenario) {
-		c := s.startReadyClient(nil)
+		c := s.startReadyClient(object{"staleAfterMs": waitTimeout.Milliseconds()})
 		c.mustRequest("close", nil)
 		c.mustRequest("close", nil)
 		c.requireVariant("checkout", "on")
@@ -286,4 +286,32 @@ func TestClose_KeepsServingAndIsIdempotent(t *testing.T) {
 		c.track("purchase", userContext("ann"), 1)
 		require.Len(s, c.exitAndGrepLog("closed"), 1, "the lost outcome is logged")
 	})
+}
+
+func TestClose_GetterWarnsOnceWhenFlagsAreStale(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		c := s.startReadyClient(object{"staleAfterMs": 5000})
+		c.mustRequest("close", nil)
+		waitFor(s, "stale flags", func() bool { return c.evaluateBooleanForAnn("checkout").Stale })
+		c.requireVariant("checkout", "on")
+		c.mustRequest("close", nil)
+		c.requireVariant("search", "on")
+		require.Len(s, c.exitAndGrepLog("closed but still in use"), 1)
+	})
+}
+
+func TestProvider_ShutdownFlushesGivenClientAndLeavesItRunning(t *testing.T) {
+	takesClient := slices.DeleteFunc(inProcessSDKs(), func(s sdk) bool { return s.name == "go" }) // Go's provider creates its client
+	forEachSDK(t, takesClient, onSharedServer(func(s *scenario) {
+		c := s.startReadyClient(object{"instance": "pod-1"})
+		s.waitForStatusReport()
+		c.mustRequest("cycleProvider", nil)
+		s.runCLI("flag kill payments --wait-for clients")
+		c.requireVariant("payments", "off")
+		require.Contains(s, s.runCLI("clients"), "pod-1")
+
+		c.mustRequest("cycleProvider", nil)
+		c.crash()
+		s.waitForUsage("payments", map[string]uint64{"off": 1})
+	}))
 }

@@ -43,9 +43,13 @@ foreign=$(jar tf "$jar" | grep '\.class$' | grep -v '^com/github/hoistflags/' ||
 [ -z "$foreign" ] || fail "the jar has classes that could conflict with an application's: $foreign"
 
 # The snippet needs nothing but the jar.
-awk '/^```java$/ { inside = 1; next } inside && /^```$/ { exit } inside' "$root/docs/guides/sdk-java.md" >Shop.java
+awk '/^```java$/ { inside = 1; next } inside && /^```$/ { exit } inside' "$root/docs/guides/sdk-java.md" >guide.txt
+sed 's/ofSeconds/ofMinutes/' guide.txt >Shop.java
 output=$(java "${quick[@]}" -cp "$jar" Shop.java 2>snippet.log) || fail "the snippet failed"
-[ "$output" = "new checkout: true" ] || fail "the snippet printed: $output"
+[[ $output = "new checkout: true"*"pageSize=20]" ]] || fail "the snippet printed: $output"
+cp guide.txt Shop.java
+output=$(HOIST_TOKEN=rejected java "${quick[@]}" -cp "$jar" Shop.java 2>snippet.log) || fail "the snippet does not start without flags"
+[[ $output = "new checkout: false"*"pageSize=10]" ]] || fail "without flags, the snippet printed: $output"
 
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=edge -addext subjectAltName=IP:127.0.0.1 \
 	-keyout key.pem -out ca.pem 2>openssl.log

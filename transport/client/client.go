@@ -79,19 +79,20 @@ type Config struct {
 
 // Client evaluates the flags of one environment in memory. It is safe for concurrent use.
 type Client struct {
-	live         *evaluator.Live // the flags at the served revision
-	evaluated    *evaluator.Live // what getters evaluate: live, and any early kills
-	replica      *Replica        // nil if the client is offline, or the caller of Serving updates live
-	exportedAt   time.Time       // when the offline file was written; zero unless the client is offline
-	warnings     *warnings
-	use          *Use             // nil if usage is not reported
-	counter      *counter.Counter // nil if usage is not reported
-	events       *Reporter        // nil if experiment events are not sent
-	staleAfter   time.Duration    // 0: never stale
-	whenStale    Staleness
-	hooks        []func(Exposure)
-	emptyContext evaluator.Context // used when the caller passes a nil context
-	closed       atomic.Bool       // set only if there is a replica
+	live          *evaluator.Live // the flags at the served revision
+	evaluated     *evaluator.Live // what getters evaluate: live, and any early kills
+	replica       *Replica        // nil if the client is offline, or the caller of Serving updates live
+	exportedAt    time.Time       // when the offline file was written; zero unless the client is offline
+	warnings      *warnings
+	use           *Use             // nil if usage is not reported
+	counter       *counter.Counter // nil if usage is not reported
+	events        *Reporter        // nil if experiment events are not sent
+	staleAfter    time.Duration    // 0: never stale
+	whenStale     Staleness
+	hooks         []func(Exposure)
+	emptyContext  evaluator.Context // used when the caller passes a nil context
+	closed        atomic.Bool       // set only if there is a replica
+	warnedOfClose atomic.Bool
 }
 
 // Open subscribes to the environment and waits as Ready does. ctx limits only this call, not the client's lifetime.
@@ -196,13 +197,21 @@ func (c *Client) Snapshot() *evaluator.Snapshot {
 }
 
 // Close ends the subscription, sends pending events and usage, and saves the cache file, waiting at most 5 s. Getters
-// continue to serve the last known flags.
+// continue to serve the last known flags, and log one warning once those are stale.
 func (c *Client) Close() error {
 	if c.replica == nil {
 		return nil
 	}
 	c.closed.Store(true)
 	return c.replica.Close()
+}
+
+// warnIfStale logs once that a closed client is in use. Requests that finish during a shutdown get no warning.
+func (c *Client) warnIfStale() {
+	if !c.warnedOfClose.Load() && c.stale(c.Status()) && !c.warnedOfClose.Swap(true) {
+		c.warnings.logger.Warn(
+			"the client is closed but still in use, so its flags are stale and no kill reaches it; close it only when the process ends")
+	}
 }
 
 // stale reports whether the served data is older than Config.StaleAfter.

@@ -27,6 +27,9 @@ type clientFlag struct {
 // arrived, or if they are stale and Config.WhenStale is not ServeStale; render the page without a bootstrap value then.
 func (c *Client) ClientFlags(about *evaluator.Context) (json.RawMessage, error) {
 	about = cmp.Or(about, &c.emptyContext)
+	if c.closed.Load() {
+		c.warnIfStale()
+	}
 	s := c.evaluated.Snapshot()
 	if s.Epoch() == "" {
 		return nil, errors.New(detailNotReady)

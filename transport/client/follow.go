@@ -113,7 +113,11 @@ func (r *Replica) recordDisconnect(ctx context.Context, node *Services, failures
 	if code := connect.CodeOf(err); failures == 0 || !isRetryable(err) && code != r.warnedOf {
 		level, r.warnedOf = slog.LevelWarn, code
 	}
-	r.logger.Log(ctx, level, "flag stream failed; serving the last known flags",
+	message := "flag stream failed; serving the last known flags"
+	if r.Position().Epoch == "" {
+		message = "flag stream failed; no flags have arrived yet"
+	}
+	r.logger.Log(ctx, level, message,
 		slog.String("upstream", node.address), slog.Any("error", err), slog.Duration("pause", pause))
 	status := r.Status()
 	status.Connected, status.Err = false, fmt.Errorf("following %s: %w", node.address, err)

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -70,6 +71,15 @@ func (c *Client) Object(key string, otherwise evaluator.Value, about *evaluator.
 	return get(c, key, otherwise, about, asObject).Value
 }
 
+// ObjectAs evaluates an object flag, and decodes its value into a new T as encoding/json does. It returns otherwise if the evaluation fails
+// or yields no value. A value that does not fit T is a type mismatch.
+func ObjectAs[T any](c *Client, key string, otherwise T, about *evaluator.Context) T {
+	return get(c, key, otherwise, about, func(v evaluator.Value) (decoded T, ok bool) {
+		ok = v.Kind() == evaluator.KindObject && json.Unmarshal(v.AppendJSON(nil), &decoded) == nil
+		return decoded, ok
+	}).Value
+}
+
 // BoolDetails is like Bool but returns the evaluation details.
 func (c *Client) BoolDetails(key string, otherwise bool, about *evaluator.Context) Details[bool] {
 	return withAge(c, get(c, key, otherwise, about, asBool))
@@ -119,6 +129,9 @@ var (
 func get[T any](c *Client, key string, otherwise T, about *evaluator.Context, read func(evaluator.Value) (T, bool)) Details[T] {
 	if about == nil {
 		about = &c.emptyContext
+	}
+	if c.closed.Load() {
+		c.warnIfStale()
 	}
 	s := c.evaluated.Snapshot()
 	flag, _, known := s.Flag(key)

@@ -15,6 +15,8 @@ import (
 // offlineEpoch is the epoch of flags that come from Config.OfflineFile.
 const offlineEpoch = "offline"
 
+const offlineRemedy = "write one with hoist export --format sdk, and add --from FOLDER to convert flag files"
+
 var errOffline = errors.New("the client is offline")
 
 // openOffline returns a client that serves Config.OfflineFile.
@@ -42,10 +44,10 @@ func readOfflineFile(path, environment string) (*evaluator.Snapshot, time.Time, 
 	}
 	var file sdkfile.File
 	if err := json.Unmarshal(bytes.TrimPrefix(data, []byte("\ufeff")), &file); err != nil {
-		return nil, time.Time{}, fmt.Errorf("not an SDK flag file (%w); write one with hoist export --format sdk", err)
+		return nil, time.Time{}, fmt.Errorf("not an SDK flag file (%w); %s", err, offlineRemedy)
 	}
 	if file.Format != sdkfile.Format || file.ExportedAt.IsZero() {
-		return nil, time.Time{}, errors.New("not an SDK flag file; write one with hoist export --format sdk")
+		return nil, time.Time{}, errors.New("not an SDK flag file; " + offlineRemedy)
 	}
 	if environment != "" && environment != file.Environment {
 		return nil, time.Time{}, fmt.Errorf("it holds environment %q, not %q", file.Environment, environment)

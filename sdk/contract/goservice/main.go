@@ -11,28 +11,30 @@ import (
 	"log"
 	"os"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/transport/client"
+	"github.com/hoistflags/hoist/transport/client/hoisttest"
 )
 
 type object = map[string]any
 
 type options struct {
-	Addr, Token, Environment, CacheFile, OfflineFile, WhenStale string
-	Application, ApplicationVersion, Instance                   string
-	StaleAfterMs, StartTimeoutMs                                int64
-	CacheWaitMs                                                 *int64
-	ReportUse                                                   *bool
-	SampleContexts                                              bool
-	ExposureAttributes                                          []string
+	Addr, Token, Environment, CacheFile, OfflineFile, TestFile, WhenStale string
+	Application, ApplicationVersion, Instance                             string
+	StaleAfterMs, StartTimeoutMs                                          int64
+	CacheWaitMs                                                           *int64
+	ReportUse                                                             *bool
+	SampleContexts                                                        bool
+	ExposureAttributes                                                    []string
 }
 
 type request struct {
 	Op, Flag, Type, Event string
 	Options               options
-	Default               evaluator.Value
+	Default, Serve        evaluator.Value
 	Context               object
 	Value                 float64
 	TimeoutMs             int64
@@ -40,6 +42,7 @@ type request struct {
 
 type service struct {
 	client *client.Client
+	test   *hoisttest.Flags // set with the option testFile
 	stdout sync.Mutex
 }
 
@@ -110,6 +113,8 @@ func (s *service) handle(line []byte) (object, error) {
 		return object{}, nil
 	case "flush":
 		return object{"accepted": s.client.Flush(ctx) == nil}, nil
+	case "set":
+		return object{}, catchFailure(func() { s.test.Set(r.Flag, r.Serve) })
 	case "close":
 		return object{}, s.client.Close()
 	}
@@ -117,6 +122,11 @@ func (s *service) handle(line []byte) (object, error) {
 }
 
 func (s *service) start(o options) (err error) {
+	if o.TestFile != "" {
+		s.test = hoisttest.New(panickingTest{})
+		s.client = s.test.Client
+		return catchFailure(func() { s.test.Load(o.TestFile) })
+	}
 	config := client.Config{
 		Addr: o.Addr, Token: o.Token, Environment: o.Environment, CacheFile: o.CacheFile, OfflineFile: o.OfflineFile, StartEmpty: true,
 		StaleAfter: milliseconds(o.StaleAfterMs), Application: o.Application,
@@ -162,6 +172,23 @@ func details[T any](d client.Details[T]) object {
 		"errorCode": d.ErrorCode,
 		"stale":     d.Stale,
 	}
+}
+
+// panickingTest stands in for the test that hoisttest fails.
+type panickingTest struct{ testing.TB }
+
+func (panickingTest) Helper()                           {}
+func (panickingTest) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
+
+// catchFailure returns the failure of a panickingTest as an error.
+func catchFailure(call func()) (err error) {
+	defer func() {
+		if failure := recover(); failure != nil {
+			err = fmt.Errorf("%v", failure)
+		}
+	}()
+	call()
+	return nil
 }
 
 func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }

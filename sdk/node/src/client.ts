@@ -35,6 +35,7 @@ type Type = FlagDefinition["type"];
 const NOT_READY = failure("PROVIDER_NOT_READY", "no flags have arrived yet");
 const UNREADABLE = failure("FLAG_NOT_FOUND", "this release of the package cannot read it; upgrade");
 const WHEN_STALE = { stale: undefined, default: success("DEFAULT"), error: failure("GENERAL", "the flags are older than staleAfterMs") };
+const CLOSED = "the client is closed but still in use, so its flags are stale and no kill reaches it; close it only when the process ends";
 
 /** Subscribes to one environment and evaluates flags in memory. An evaluation never blocks and never throws. */
 export class Client {
@@ -42,6 +43,9 @@ export class Client {
   readonly #whenStale: Result | undefined;
   readonly #hooks: Options["hooks"];
   readonly #startTimeoutMs: number;
+  #closed = false;
+  /** Set from the first `close` until the warning about it. */
+  #warnWhenStale = false;
 
   /**
    * Starts a client and waits until it has flags. On timeout, closes the client and rejects with the cause. A Next.js server never loads
@@ -95,21 +99,25 @@ export class Client {
 
   /** Returns the value of a boolean flag, or `otherwise` on an error or if the flag serves no value. */
   boolean(key: string, otherwise: boolean, context?: Context): boolean {
+    if (typeof otherwise !== "boolean") this.#checkDefault(key, "boolean", otherwise);
     return (this.#evaluate(key, "boolean", context).value as boolean | undefined) ?? otherwise;
   }
 
   /** Returns the value of a string flag, or `otherwise` on an error or if the flag serves no value. */
   string(key: string, otherwise: string, context?: Context): string {
+    if (typeof otherwise !== "string") this.#checkDefault(key, "string", otherwise);
     return (this.#evaluate(key, "string", context).value as string | undefined) ?? otherwise;
   }
 
   /** Returns the value of a number flag, or `otherwise` on an error or if the flag serves no value. */
   number(key: string, otherwise: number, context?: Context): number {
+    if (typeof otherwise !== "number") this.#checkDefault(key, "number", otherwise);
     return (this.#evaluate(key, "number", context).value as number | undefined) ?? otherwise;
   }
 
   /** Returns the frozen value of an object flag, or `otherwise` as for `boolean`. The value is not checked against T. */
   object<T = JsonObject>(key: string, otherwise: T, context?: Context): T {
+    this.#checkDefault(key, "object", otherwise);
     return (this.#evaluate(key, "object", context).value as T | undefined) ?? otherwise;
   }
 
@@ -141,6 +149,7 @@ export class Client {
   clientFlags(context?: Context): ClientFlags | undefined {
     const source = this.#source;
     const { copy } = source;
+    if (this.#warnWhenStale) this.#checkClosed();
     if (copy.epoch === "" || (this.#whenStale && source.stale)) return undefined;
     try {
       const wrong = checkContext(context ?? {});
@@ -200,10 +209,30 @@ export class Client {
 
   /** Unsubscribes, sends pending events and usage, and saves the cache file, so that the process can exit. Evaluations keep working. */
   close(): Promise<void> {
+    if (!this.#closed) this.#warnWhenStale = !(this.#source instanceof Offline);
+    this.#closed = true;
     return this.#source.close();
   }
 
+  #checkClosed(): void {
+    if (!this.#source.stale) return;
+    this.#warnWhenStale = false;
+    this.#source.events.warn("closed", CLOSED);
+  }
+
+  /** Warns about a default that the caller probably meant as the context, as other SDKs take it. Null and undefined suit every getter. */
+  #checkDefault(key: string, type: Type, otherwise: unknown): void {
+    if (otherwise === null || otherwise === undefined) return;
+    const hasType = typeof otherwise === type;
+    if (hasType && !(typeof otherwise === "object" && "targetingKey" in otherwise)) return;
+    const topic = `the default for flag ${quoted(key)}`;
+    const problem = hasType ? "is a context" : `has the type ${typeof otherwise}, not ${type}`;
+    const message = `${topic} ${problem}, and is returned whenever the flag has no value or the context is invalid`;
+    this.#source.events.warn(topic, `${message}; the order of arguments is (key, default, context)`, { flags: [key], limited: true });
+  }
+
   #evaluate(key: string, type: Type, context: Context | undefined): Result {
+    if (this.#warnWhenStale) this.#checkClosed();
     const result = this.#resolve(key, type, context);
     if (result !== NOT_READY) this.#source.count(key, result.variant ?? "", context);
     if (result.errorCode !== undefined) this.#report(key, result);
@@ -242,6 +271,7 @@ export class Client {
   }
 
   #details<T>(key: string, type: Type, otherwise: T, context: Context | undefined): Details<T> {
+    this.#checkDefault(key, type, otherwise);
     const { value = otherwise, variant, reason, ruleId, label, errorCode, errorMessage } = this.#evaluate(key, type, context);
     const { copy, ageMs, stale } = this.#source;
     const revision = copy.changed;

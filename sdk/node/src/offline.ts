@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { Copy } from "./copy.js";
 import { SEGMENT } from "./evaluator/clause.js";
+import type { FlagDefinition, SegmentDefinition } from "./evaluator/definition.js";
 import { messageOf } from "./evaluator/result.js";
 import { Events } from "./events.js";
 import type { OfflineOptions } from "./options.js";
@@ -13,11 +14,17 @@ interface Content {
   environment: string;
   revision: number;
   exportedAt: string;
-  flags?: { key: string }[];
-  segments?: { key: string }[];
+  flags?: FlagDefinition[];
+  segments?: SegmentDefinition[];
 }
 
-const REMEDY = "write one with hoist export --format sdk";
+interface OfflineFile {
+  content: Content;
+  copy: Copy;
+  ageMs: number;
+}
+
+const REMEDY = "write one with hoist export --format sdk, and add --from FOLDER to convert flag files";
 
 /** The Source that serves a file. It never connects to a server, and discards events. */
 export class Offline implements Source {
@@ -29,11 +36,8 @@ export class Offline implements Source {
   constructor({ offlineFile, environment = "", staleAfterMs = Infinity, logger }: OfflineOptions) {
     this.events = new Events(logger);
     this.#replica = new Replica(this.events, staleAfterMs);
-    try {
-      this.#replica.restore({ ...decode(readFileSync(offlineFile, "utf8"), environment.trim()), complete: true });
-    } catch (cause) {
-      throw new Error(`hoist: cannot use the offline file ${offlineFile}: ${messageOf(cause)}`, { cause });
-    }
+    const { copy, ageMs } = readOfflineFile(offlineFile, environment.trim());
+    this.#replica.restore({ copy, ageMs, complete: true });
   }
 
   get copy(): Copy {
@@ -67,8 +71,17 @@ export class Offline implements Source {
   }
 }
 
+/** Reads and compiles an offline file, or throws an error that names it. An empty `environment` accepts the file of any environment. */
+export function readOfflineFile(path: string | URL, environment: string): OfflineFile {
+  try {
+    return decode(readFileSync(path, "utf8"), environment);
+  } catch (cause) {
+    throw new Error(`hoist: cannot use the offline file ${String(path)}: ${messageOf(cause)}`, { cause });
+  }
+}
+
 /** Compiles every definition. Unlike a stream, the file has no last known state to fall back to, so one unreadable definition rejects it. */
-function decode(text: string, environment: string): { copy: Copy; ageMs: number } {
+function decode(text: string, environment: string): OfflineFile {
   const content = parse(text);
   const exportedAt = Date.parse(content.exportedAt);
   if (content.sdkFormat !== 1 || Number.isNaN(exportedAt)) throw new Error(`not an SDK flag file; ${REMEDY}`);
@@ -82,7 +95,7 @@ function decode(text: string, environment: string): { copy: Copy; ageMs: number 
   };
   for (const flag of content.flags ?? []) put(flag.key, flag);
   for (const segment of content.segments ?? []) put(SEGMENT + segment.key, segment);
-  return { copy, ageMs: Math.max(0, Date.now() - exportedAt) };
+  return { content, copy, ageMs: Math.max(0, Date.now() - exportedAt) };
 }
 
 function parse(text: string): Content {

@@ -57,12 +57,12 @@ export class HoistProvider implements Provider {
     await this.#client.waitCurrent(timeoutMs);
   }
 
-  /** Unsubscribes, sends pending events and saves the cache file. */
+  /** Closes the provider's own client. A client that it was given only sends its pending reports, and keeps running. */
   async onClose(): Promise<void> {
     const client = this.#client;
     this.#client = undefined;
     for (const unsubscribe of this.#subscriptions.splice(0)) unsubscribe();
-    if (client !== this.#from) await client?.close();
+    await (client === this.#from ? client.flush() : client?.close());
   }
 
   resolveBooleanEvaluation(key: string, otherwise: boolean, context: EvaluationContext): Promise<ResolutionDetails<boolean>> {

@@ -137,3 +137,24 @@ test("options: the error names the invalid option", () => {
   ];
   for (const [options, message] of cases) assert.throws(() => void new Client({ addr: "127.0.0.1:0", ...options }).close(), message);
 });
+
+test("getters: warn once about a default of the wrong type, as from another SDK's order of arguments", () => {
+  const user = { targetingKey: "ann" } as never;
+  for (const value of [true, "text", 1, { max: 7 }]) {
+    const type = typeof value as "boolean" | "string" | "number" | "object";
+    for (const getter of [type, `${type}Details`] as const) {
+      for (const third of [value, undefined]) {
+        const { flags, log } = logged();
+        flags.set("f", value);
+        for (const valid of [value, null, undefined]) flags[getter]("f", valid as never, user);
+        assert.equal(log.length, 0);
+        for (let i = 0; i < 2; i++) flags[getter]("f", user, third as never);
+        assert.equal(log.filter((line) => /default for flag "f".*\(key, default, context\)/.test(line)).length, 1, getter);
+      }
+    }
+  }
+});
+
+test("hoisttest: define names the command that converts flag files", () => {
+  assert.throws(() => new Flags().define({ key: "f", type: "boolean", enabled: true, default: "off" as never }), /--format sdk --from/);
+});

@@ -1,13 +1,15 @@
 // The test service for the contract tests; see sdk/spec/contract.md.
 import { createInterface } from "node:readline";
+import { Flags } from "../src/hoisttest.js";
 import { Client, type Context, type Options } from "../src/index.js";
 
 interface Request {
   op: string;
-  options: Omit<Options, "whenStale"> & { whenStale?: "serve" | "default" | "error" };
+  options: Omit<Options, "whenStale"> & { whenStale?: "serve" | "default" | "error"; testFile?: string };
   flag: string;
   type: "boolean" | "string" | "number" | "object";
   default: never;
+  serve: never;
   context: Context;
   event: string;
   value: number;
@@ -26,8 +28,8 @@ function parse(line: string): Request {
   return JSON.parse(marked, (_, value: { $bigint?: string } | null) => (value?.$bigint ? BigInt(value.$bigint) : value)) as Request;
 }
 
-function start({ whenStale, ...options }: Request["options"]): void {
-  client = new Client({ ...options, whenStale: whenStale === "serve" ? "stale" : whenStale });
+function start({ whenStale, testFile, ...options }: Request["options"]): void {
+  client = testFile ? new Flags().load(testFile) : new Client({ ...options, whenStale: whenStale === "serve" ? "stale" : whenStale });
   for (const event of ["READY", "STALE", "CHANGED", "ERROR"] as const) client.on(event, ({ flags }) => print({ event, flags }));
 }
 
@@ -54,6 +56,13 @@ async function handle(request: Request): Promise<object | void> {
       return client.track(request.event, request.context, request.value);
     case "flush":
       return { accepted: await client.flush() };
+    case "set":
+      return void (client as Flags).set(request.flag, request.serve);
+    case "cycleProvider": {
+      const provider = new (await import("../src/openfeature.js")).HoistProvider(client);
+      await provider.initialize();
+      return provider.onClose();
+    }
     case "close":
       return client.close();
   }

@@ -36,17 +36,18 @@ test("package: works outside the checkout", async (t) => {
 
   install("@openfeature/server-sdk@1.23.0", "@openfeature/core@1.12.0", "@types/node@20.19.43");
 
-  // The guide's examples run as printed, apart from their addresses and cache file.
-  const guide = readFileSync(join(repository, "docs/guides/sdk-node.md"), "utf8")
-    .replace(/'https?:[^']*'/g, "process.env.HOIST_ADDR")
-    .replaceAll("'/var/lib/shop/flags'", "process.env.HOIST_CACHE");
-  const runExample = (heading: string, ending: string) => {
+  // The guide's examples run as printed, apart from the timeout of the start.
+  const guide = readFileSync(join(repository, "docs/guides/sdk-node.md"), "utf8");
+  const runExample = (heading: string, ending: string, edit = (code: string) => code.replace("3000", "120_000")) => {
     const code = new RegExp(`## ${heading}\n.*?\`\`\`js\n(.*?)\`\`\``, "s").exec(guide)![1]!;
     assert.doesNotMatch(code, /:\/\//);
-    return run(process.execPath, "--input-type=module", "-e", code + ending);
+    return run(process.execPath, "--input-type=module", "-e", edit(code) + ending);
   };
   await hoist.run("segment add beta-testers user-1");
-  assert.equal(runExample("Evaluating a flag", ""), "the new checkout\n");
+  await hoist.run(`export --format sdk -f ${join(cwd, "flags.json")}`);
+  const withoutFlags = (code: string) => code.replace("process.env.HOIST_TOKEN", "'rejected'");
+  assert.equal(runExample("Evaluating a flag", "await flags.close();", withoutFlags), "10 results per page\n");
+  assert.equal(runExample("Evaluating a flag", "await flags.close();"), "the new checkout\n20 results per page\n");
   assert.equal(runExample("OpenFeature", "console.log(String(on)); await OpenFeature.close();"), "true\n");
   assert.equal(runExample("Testing", "console.log(String(flags.boolean('new-checkout', true)));"), "false\n");
 

@@ -3,14 +3,16 @@
 //
 // A value is visible to all getters as soon as Set returns. Separate Flags share no state.
 //
-//	flags := hoisttest.New(t).Set("new-checkout", true)
+//	flags := hoisttest.New(t).Load("flags.json").Set("new-checkout", true)
 //	shop := NewShop(flags.Client)
 //	…
 //	flags.Set("new-checkout", false) // seen by the next evaluation
 package hoisttest
 
 import (
+	"context"
 	"encoding/json"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -28,6 +30,8 @@ type Flags struct {
 
 	mu    sync.Mutex
 	shown []client.Exposure
+
+	loaded sync.Map // the *evaluator.Compiled of each flag from a file, by key
 }
 
 // New returns an empty set of flags.
@@ -42,8 +46,27 @@ func New(t testing.TB) *Flags {
 	return f
 }
 
+// Load adds the flags and segments of a file from hoist export --format sdk.
+func (f *Flags) Load(path string) *Flags {
+	f.t.Helper()
+	if path == "" {
+		f.t.Fatalf("hoisttest: invalid path: expected a file from hoist export --format sdk")
+	}
+	offline, err := client.Open(context.Background(), client.Config{OfflineFile: path})
+	if err != nil {
+		f.t.Fatalf("hoisttest: %v", err)
+	}
+	s := offline.Snapshot()
+	for _, flag := range s.Flags() {
+		f.loaded.Store(flag.Key(), flag)
+	}
+	return f.change(evaluator.Changes{Flags: s.Flags(), Segments: s.Segments()})
+}
+
 // Set makes the flag serve value to all users, as the variant "set". value is a bool, a string, a number, or anything that encoding/json
 // encodes as an object. The flag is client-visible.
+//
+// A flag from Load keeps its type, its visibility, and the name of the variant with that value, which prerequisites refer to.
 func (f *Flags) Set(key string, value any) *Flags {
 	f.t.Helper()
 	text, err := json.Marshal(value)
@@ -61,13 +84,28 @@ func (f *Flags) Set(key string, value any) *Flags {
 	if types[v.Kind()] == "" {
 		f.t.Fatalf("hoisttest: %s: no flag serves %s; use a bool, a string, a number or an object", key, text)
 	}
-	variants := []evaluator.Variant{{Key: "set", Value: &v}}
+	name, visible := "set", true
+	if loaded := f.loadedFlag(key); loaded != nil {
+		if loaded.Type != types[v.Kind()] {
+			f.t.Fatalf("hoisttest: %s: invalid value %s: expected the type %s, as in the loaded file", key, text, loaded.Type)
+		}
+		visible = loaded.ClientVisible
+		if i := slices.IndexFunc(loaded.Variants, func(x evaluator.Variant) bool { return x.Value != nil && x.Value.Equal(v) }); i >= 0 {
+			name = loaded.Variants[i].Key
+		}
+	}
+	variants := []evaluator.Variant{{Key: name, Value: &v}}
 	if v.Kind() == evaluator.KindBool { // a boolean flag needs both variants
 		opposite := evaluator.Bool(!v.AsBool())
 		variants = append(variants, evaluator.Variant{Key: "opposite", Value: &opposite})
 	}
 	return f.put(&evaluator.Flag{
-		Key: key, Type: types[v.Kind()], Enabled: true, ClientVisible: true, Variants: variants, Default: &evaluator.Serve{Variant: "set"},
+		Key:           key,
+		Type:          types[v.Kind()],
+		Enabled:       true,
+		ClientVisible: visible,
+		Variants:      variants,
+		Default:       &evaluator.Serve{Variant: name},
 	})
 }
 
@@ -91,6 +129,20 @@ func (f *Flags) Exposures() []client.Exposure {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return append([]client.Exposure{}, f.shown...)
+}
+
+// loadedFlag returns the definition that Load has read for a key, or nil.
+func (f *Flags) loadedFlag(key string) *evaluator.Flag {
+	f.t.Helper()
+	compiled, ok := f.loaded.Load(key)
+	if !ok {
+		return nil
+	}
+	flag, err := evaluator.FlagOf(compiled.(*evaluator.Compiled).Record())
+	if err != nil {
+		f.t.Fatalf("hoisttest: %s: %v", key, err)
+	}
+	return flag
 }
 
 func (f *Flags) put(flag *evaluator.Flag) *Flags {

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/client/hoisttest"
 )
 
@@ -42,4 +43,14 @@ func TestDefine_AcceptsFullDefinition(t *testing.T) {
 func TestDefine_AcceptsTheShortForm(t *testing.T) {
 	flags := hoisttest.New(t).Define(`{"key":"a","type":"boolean","enabled":true,"default":{"split":{"on":"100%","off":"0%"}}}`)
 	require.True(t, flags.Bool("a", false, evaluator.NewContext("user-1")))
+}
+
+func TestObjectAs_DecodesOrReturnsTheDefault(t *testing.T) {
+	type limits struct{ Min, Max int }
+	flags := hoisttest.New(t).Set("fits", map[string]int{"max": 7, "other": 1}).Set("differs", map[string]any{"min": 2, "max": "7"})
+	fallback := limits{1, 3}
+	require.Equal(t, limits{Max: 7}, client.ObjectAs(flags.Client, "fits", fallback, nil))
+	require.Equal(t, fallback, client.ObjectAs(flags.Client, "differs", fallback, nil))
+	require.EqualValues(t, "TYPE_MISMATCH", flags.Exposures()[1].ErrorCode)
+	require.Equal(t, fallback, client.ObjectAs(flags.Client, "missing", fallback, nil))
 }

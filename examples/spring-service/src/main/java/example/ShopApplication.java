@@ -1,6 +1,7 @@
 package example;
 
 import com.github.hoistflags.HoistClient;
+import com.github.hoistflags.HoistException;
 import com.github.hoistflags.Options;
 import java.nio.file.Path;
 import org.slf4j.LoggerFactory;
@@ -24,7 +25,7 @@ public class ShopApplication {
       @Value("${hoist.cache}") String cache,
       @Value("${spring.application.name}") String application) {
     HoistClient flags =
-        HoistClient.open(
+        HoistClient.start(
             Options.builder()
                 .addr(addr)
                 .token(token)
@@ -34,6 +35,12 @@ public class ShopApplication {
                 .build());
     flags.addListener(
         event -> LoggerFactory.getLogger(ShopApplication.class).info("flags: {}", event));
+    try {
+      flags.waitReady();
+    } catch (HoistException e) {
+      LoggerFactory.getLogger(ShopApplication.class)
+          .warn("starting with default flags: {}", e.getMessage());
+    }
     return flags;
   }
 }

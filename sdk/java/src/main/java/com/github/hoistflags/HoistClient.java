@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -45,6 +46,14 @@ public final class HoistClient implements AutoCloseable {
   private final Result whenStale;
 
   private final boolean hasHooks;
+
+  /**
+   * Whether a subscription has ended. It is not volatile, because every evaluation reads it right
+   * after the volatile flags, and the warning is due only seconds later.
+   */
+  private boolean closed;
+
+  private final AtomicBoolean warnedOfClose = new AtomicBoolean();
 
   HoistClient(Options options, Events events, Replica replica, Backend backend, Counter counter) {
     this.options = options;
@@ -226,6 +235,9 @@ public final class HoistClient implements AutoCloseable {
   public Optional<String> clientFlags(Context context) {
     Context checked = check(context);
     Copy copy = replica.evaluated;
+    if (closed) {
+      warnIfStale();
+    }
     if (checked.invalid) {
       events.warnOfInput(
           "clientFlags", "clientFlags returns nothing: " + INVALID_KEY.errorMessage, List.of());
@@ -306,8 +318,22 @@ public final class HoistClient implements AutoCloseable {
    */
   @Override
   public void close() {
+    closed = backend instanceof Upstream;
     backend.close();
     events.close();
+  }
+
+  /**
+   * Warns once that the closed client is in use. Requests that finish during a shutdown get no
+   * warning.
+   */
+  private void warnIfStale() {
+    if (!warnedOfClose.get() && replica.stale() && !warnedOfClose.getAndSet(true)) {
+      events.warn(
+          "closed",
+          "the client is closed but still in use, so its flags are stale and no kill reaches it;"
+              + " close it only when the process ends");
+    }
   }
 
   /**
@@ -353,6 +379,9 @@ public final class HoistClient implements AutoCloseable {
   }
 
   private Result evaluate(Copy copy, String key, ValueType type, Context given) {
+    if (closed) {
+      warnIfStale();
+    }
     Context context = check(given);
     Flag flag = copy.flag(key);
     if (whenStale != null && !copy.isEmpty() && replica.stale()) {

@@ -5,8 +5,10 @@ import com.github.hoistflags.internal.Fields;
 import com.github.hoistflags.internal.Flag;
 import com.github.hoistflags.internal.Json;
 import com.github.hoistflags.internal.Text;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -21,6 +23,9 @@ public final class TestFlags {
   private final List<Tracked> tracked = Collections.synchronizedList(new ArrayList<>());
   private final Replica replica;
   private final HoistClient client;
+
+  /** The flags from files, by key. Guarded by this. */
+  private final Map<String, Fields> loaded = new HashMap<>();
 
   /**
    * One call of {@link HoistClient#track}.
@@ -47,14 +52,28 @@ public final class TestFlags {
   }
 
   /**
-   * Makes a flag serve a boolean, string, number or map to all users. It is client-visible, and its
-   * variant is named "set".
+   * Adds the flags and segments of a file from {@code hoist export --format sdk}.
+   *
+   * @throws HoistException if the file is unusable
    */
-  public TestFlags set(String key, Object value) {
+  public synchronized TestFlags load(Path path) {
+    Environment.Builder builder = replica.copy.environment().edit();
+    Offline.read(path, "", builder).flags().forEach(flag -> loaded.put(flag.text("key"), flag));
+    return publish(builder);
+  }
+
+  /**
+   * Makes a flag serve a boolean, string, number or map to all users. It is client-visible, and its
+   * variant is named "set". A flag from {@link #load} keeps its type, its visibility, and the name
+   * of the variant with that value, which prerequisites refer to.
+   */
+  public synchronized TestFlags set(String key, Object value) {
     if (Stream.of(ValueType.values()).noneMatch(type -> type.test(value))) {
       throw new IllegalArgumentException(
           "invalid value of " + Text.quote(key) + ": expected a boolean, string, number or map");
     }
+    Fields flag = loaded.get(key);
+    String variant = flag == null ? "set" : findVariant(flag, value);
     return define(
         Json.write(
             Map.of(
@@ -63,17 +82,26 @@ public final class TestFlags {
                 "enabled",
                 true,
                 "clientVisible",
-                true,
+                flag == null || flag.bool("clientVisible"),
                 "variants",
-                List.of(Map.of("key", "set", "value", value)),
+                List.of(Map.of("key", variant, "value", value)),
                 "default",
-                Map.of("variant", "set"))));
+                Map.of("variant", variant))));
   }
 
-  /** Sets a flag from its JSON definition, in the short or the long form. */
+  /**
+   * Sets a flag from its JSON definition, in the short or the long form, without disabled rules.
+   */
   public TestFlags define(String json) {
-    Flag.checkFields(json);
-    return put("", ShortForm.expand(json));
+    try {
+      Flag.checkFields(json);
+      return put("", ShortForm.expand(json));
+    } catch (IllegalArgumentException e) {
+      throw new IllegalArgumentException(
+          e.getMessage()
+              + "; to use flag files, load() the file of hoist export --format sdk --from FOLDER",
+          e);
+    }
   }
 
   /** Sets a segment from its JSON definition. */
@@ -94,6 +122,37 @@ public final class TestFlags {
   /** Returns all tracked outcomes, oldest first. */
   public List<Tracked> tracked() {
     return List.copyOf(tracked);
+  }
+
+  /**
+   * Returns the name under which a loaded flag serves a value, and rejects a value of another type.
+   */
+  private static String findVariant(Fields flag, Object value) {
+    boolean hasType =
+        switch (flag.text("type")) {
+          case "boolean" -> value instanceof Boolean;
+          case "string" -> value instanceof String;
+          case "number" -> value instanceof Number;
+          default -> value instanceof Map;
+        };
+    if (flag.has("type") && !hasType) {
+      throw new IllegalArgumentException(
+          "invalid value of "
+              + Text.quote(flag.text("key"))
+              + ": expected the type "
+              + flag.text("type")
+              + ", as in the loaded file");
+    }
+    Object parsed = Json.parse(Json.write(value));
+    for (Fields variant : flag.objects("variants")) {
+      Object served = variant.map().get("value");
+      if (parsed instanceof Number a && served instanceof Number b
+          ? a.doubleValue() == b.doubleValue()
+          : parsed.equals(served)) {
+        return variant.text("key");
+      }
+    }
+    return "set";
   }
 
   private synchronized TestFlags put(String prefix, String json) {

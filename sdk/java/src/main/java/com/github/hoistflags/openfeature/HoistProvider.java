@@ -20,6 +20,7 @@ import dev.openfeature.sdk.TrackingEventDetails;
 import dev.openfeature.sdk.Value;
 import dev.openfeature.sdk.exceptions.GeneralError;
 import dev.openfeature.sdk.exceptions.ProviderNotReadyError;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -37,6 +38,8 @@ public final class HoistProvider extends EventProvider {
    * states are forwarded only after this delay.
    */
   private static final int AFTER_INITIALIZATION_MS = 250;
+
+  private static final Duration FLUSH_TIMEOUT = Duration.ofSeconds(2);
 
   /** Null if the caller owns the client. */
   private final Options options;
@@ -102,7 +105,10 @@ public final class HoistProvider extends EventProvider {
     }
   }
 
-  /** Closes the provider's own client, which sends pending events and saves the cache file. */
+  /**
+   * Closes the provider's own client. A client that it was given only sends its pending reports,
+   * and keeps running.
+   */
   @Override
   public void shutdown() {
     synchronized (stateListener) {
@@ -116,6 +122,8 @@ public final class HoistProvider extends EventProvider {
       client.removeListener(stateListener);
       if (options != null) {
         client.close();
+      } else {
+        client.flush(FLUSH_TIMEOUT);
       }
     }
     // super.shutdown() would stop the event executor for good, but a provider can be registered

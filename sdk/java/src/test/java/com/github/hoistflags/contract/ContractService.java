@@ -7,9 +7,11 @@ import com.github.hoistflags.HoistClient;
 import com.github.hoistflags.HoistException;
 import com.github.hoistflags.Options;
 import com.github.hoistflags.Status;
+import com.github.hoistflags.TestFlags;
 import com.github.hoistflags.WhenStale;
 import com.github.hoistflags.internal.Fields;
 import com.github.hoistflags.internal.Json;
+import com.github.hoistflags.openfeature.HoistProvider;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -25,6 +27,7 @@ import java.util.Objects;
 /** The test service of sdk/spec/contract.md. Apart from its JSON, it uses only the public API. */
 public final class ContractService {
   private HoistClient client;
+  private TestFlags testFlags;
 
   private ContractService() {}
 
@@ -54,6 +57,12 @@ public final class ContractService {
       case "ready" -> client.waitReady();
       case "waitCurrent" -> client.waitCurrent(Duration.ofMillis(request.integer("timeoutMs")));
       case "track" -> client.track(request.text("event"), context, number(request, "value"));
+      case "set" -> testFlags.set(request.text("flag"), request.map().get("serve"));
+      case "cycleProvider" -> {
+        HoistProvider provider = new HoistProvider(client);
+        provider.initialize(null);
+        provider.shutdown();
+      }
       case "close" -> client.close();
       case "evaluate" -> {
         return evaluate(request, context);
@@ -83,6 +92,11 @@ public final class ContractService {
   }
 
   private void start(Fields given) {
+    if (given.has("testFile")) {
+      testFlags = new TestFlags().load(Path.of(given.text("testFile")));
+      client = testFlags.client();
+      return;
+    }
     Options.Builder options = Options.builder();
     for (String name : given.map().keySet()) {
       switch (name) {

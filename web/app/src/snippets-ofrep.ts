@@ -63,6 +63,12 @@ const php = (input: SnippetInput) => {
     input,
     "$user",
   );
+  const assignment =
+    input.type === "number"
+      ? `// The provider needs the integer getter for 14, and the float getter for 0.5.
+$whole = $flags->getIntegerDetails(${quote(input.flag)}, 0, $user);
+$value = $whole->getError() ? $flags->${evaluation} : $whole->getValue();`
+      : `$value = $flags->${evaluation};`;
   return `<?php
 require 'vendor/autoload.php';
 
@@ -75,7 +81,8 @@ $config = new Config(${plain(input.url)}, ${plain(input.key)}, ['Hoist-Applicati
 OpenFeatureAPI::getInstance()->setProvider(new GoFeatureFlagProvider($config));
 
 $user = new MutableEvaluationContext('user-1');
-$value = OpenFeatureAPI::getInstance()->getClient()->${evaluation};
+$flags = OpenFeatureAPI::getInstance()->getClient();
+${assignment}
 echo ${plain(`${input.flag}: `)}, json_encode($value), PHP_EOL;
 `;
 };
@@ -121,7 +128,10 @@ val value = OpenFeatureAPI.getClient().${evaluation}
 };
 
 const ios = (input: SnippetInput) => {
-  const fallback = { boolean: "false", string: '""', number: "0.0" }[input.type] ?? "Value.null";
+  const fallback = { boolean: "false", string: '""', number: "Double(whole)" }[input.type] ?? "Value.null";
+  const whole = `// The provider needs an integer default for 14, and a Double for 0.5.
+let whole = flags.getValue(key: ${quote(input.flag)}, defaultValue: Int64(0))
+`;
   return `import OFREP
 import OpenFeature
 
@@ -134,7 +144,8 @@ await OpenFeatureAPI.shared.setProviderAndWait(
     initialContext: ImmutableContext(targetingKey: "user-1")
 )
 
-let value = OpenFeatureAPI.shared.getClient().getValue(key: ${quote(input.flag)}, defaultValue: ${fallback})
+let flags = OpenFeatureAPI.shared.getClient()
+${input.type === "number" ? whole : ""}let value = flags.getValue(key: ${quote(input.flag)}, defaultValue: ${fallback})
 `;
 };
 
@@ -200,8 +211,9 @@ export const ofrepPlatforms: Sdk[] = [
     label: "iOS",
     kind: "cli",
     caveat: untested,
-    requires: "Add this package, and its library OFREP, to Package.swift.",
-    install: '.package(url: "https://github.com/go-feature-flag/openfeature-swift-provider.git", from: "0.4.0")',
+    requires: "Add these packages, and the library OFREP, to Package.swift.",
+    install: `.package(url: "https://github.com/go-feature-flag/openfeature-swift-provider.git", exact: "0.4.0"),
+.package(url: "https://github.com/open-feature/swift-sdk.git", exact: "0.4.0")`,
     code: ios,
   },
 ];

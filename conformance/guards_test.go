@@ -164,8 +164,9 @@ func (p guardProvider) testEveryScenario(t *testing.T) {
 	row.Wait()
 }
 
+// The progress deadline of guardPlan shortens the wait for the first data of a metric.
 const guardPlan = `{kind: RolloutPlan, name: %[1]s, flag: %[1]s, target: {variant: canary},
- steps: [{setWeight: 50}, {hold: 2s}, {setWeight: 100}, {hold: 2s}],
+ steps: [{setWeight: 50}, {hold: 2s}, {setWeight: 100}, {hold: 2s}], progressDeadline: 10s,
  analysis: {background: {startingStep: 1, metrics: [{name: errors, interval: 1s, consecutiveErrorLimit: 0, %[2]s}]}}}`
 
 // guardTimeout only bounds a failing cell. No result depends on how fast the machine is.

@@ -189,6 +189,7 @@ func (d *draft) finish(c Command) error {
 		// Uses the new snapshot to check whether rollout candidates are still served.
 		d.rollouts().updateVisibility()
 		d.experiments().recordAudienceEdits()
+		d.guards().recordRescue()
 		d.guards().trackMarks()
 		d.guards().start(guard)
 		d.stopChangesAfterRescues()
@@ -196,6 +197,7 @@ func (d *draft) finish(c Command) error {
 		d.state.replaceEnvironment(d.env)
 	} else if d.otherDataChanged {
 		d.stopChangesAfterRescues() // a rollback can leave the override of its preview unchanged
+		d.guards().recordRescue()
 		d.changed = true
 		d.state.replaceEnvironment(d.env)
 	}
@@ -293,6 +295,7 @@ type itemEdit struct {
 	restoration     *restoration       // set by an undo; see isRestored
 	keptWrites      []string           // see PutFlag.Kept
 	rescue          string             // why a rollback or KillRollouts stops the flag's requests; see rescueReason
+	abortsRollout   bool               // the command has aborted a rollout of the flag
 	killLifted      bool               // the command has ended the kill on purpose; see protectKills
 	completed       *evaluator.Flag    // the definition after the last completion of a rollout or an experiment, if there was one
 	earlierEdits    []definitionChange // the other edits before that completion

@@ -22,6 +22,10 @@ const maxEndedGuards = 1000
 type guardList struct {
 	guards  lifecycleRegistry[*storedGuard]
 	marking []*model.Guard // the ended guards that hold marks, oldest first; see guard_marks.go
+
+	rescuedAt int64 // see LastRescue
+	// volatileRescuedAt takes its place before state version 8. It is neither saved nor hashed, so apply must not read it.
+	volatileRescuedAt int64
 }
 
 // storedGuard is a guard with the data for its revert. It is immutable once stored.
@@ -107,6 +111,11 @@ type GuardObservation struct {
 	Assessed []verdict.Baseline `json:"assessed,omitempty"` // replaces FailingBefore and Baselines
 	Lagging  string             `json:"lagging,omitempty"`  // see GuardExposure.Lagging
 	Wait     string             `json:"wait,omitempty"`     // the write has failed, and this is what its revert waits for
+
+	// Since state version 8.
+	Recheck     model.GuardRecheck `json:"recheck,omitzero"`      // the guard continues, because another release was reverted
+	Relapse     string             `json:"relapse,omitempty"`     // describes a repaired metric that fails again
+	DataStopped string             `json:"dataStopped,omitempty"` // describes a metric that has no data any more
 }
 
 // update calls change with a running guard and a clone of its environment, and stores the clone if change returns true.
@@ -146,6 +155,8 @@ func (d guardDraft) storeMeasurements(c Measured) {
 			return d.storeObservations(e, old, x.Delivery, x.FailingBefore)
 		})
 		d.update(x.Scope, x.ID, func(e *Environment, old *storedGuard) bool { return d.storeBaselines(e, old, x) })
+		d.update(x.Scope, x.ID, func(e *Environment, old *storedGuard) bool { return d.storeAlarms(e, old, x) })
+		d.update(x.Scope, x.ID, func(e *Environment, old *storedGuard) bool { return d.startRecheck(e, old, x.Recheck) })
 	}
 	var failed []RolloutMeasured
 	for _, x := range c.Guards {

@@ -44,6 +44,7 @@ func keepBaselines(g, earlier *model.Guard) {
 		if at := slices.IndexFunc(earlier.Metrics, func(old model.GuardMetric) bool { return old.Spec.Name == m.Spec.Name }); at >= 0 {
 			old := &earlier.Metrics[at]
 			m.Before, m.FailingBefore, m.Rising, m.Lingering = old.Before, old.FailingBefore && g.Suspect == "", old.Rising, old.Lingering
+			m.Repaired = old.Repaired
 		}
 	}
 }
@@ -70,7 +71,7 @@ func excuseOf(g *model.Guard, m *model.GuardMetric) string {
 			before,
 			now,
 		)
-	case g.Suspect != "":
+	case g.Suspect != "", m.Repaired:
 		return ""
 	}
 	return recordf("metric %s was already failing before the write (%s) and still is (%s)", m.Spec.Name, before, now)

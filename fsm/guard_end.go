@@ -18,6 +18,9 @@ const (
 	eventGuardExcuse = "guard.already-failing" // a metric that was already failing has failed again
 	eventGuardWorsen = "guard.worsened"        // such a metric is clearly worse than before the write
 	auditGuardRevert = "guard.revert"          // also in the versions and audit events of restored items
+
+	eventGuardRelapse  = "guard.relapsed"     // a metric that recovered after the write fails again, and the write stays
+	eventGuardDataStop = "guard.data-stopped" // a metric has lost its data after the write
 )
 
 // EndGuard ends a running guard. The controller sends it with its verdict, and apply reverts a failed write in the same
@@ -43,6 +46,9 @@ func (end EndGuard) target() model.Target       { return end.Target(model.Object
 func (end EndGuard) apply(d *draft) error       { return d.guards().end(end) }
 
 func (end EndGuard) minStateVersion() int {
+	if v := end.Verdict; v != nil && (v.SecondStage || v.Concurrent != "") {
+		return stateversion.StagedReverts
+	}
 	return ifElse(end.Verdict != nil, stateversion.GuardVerdicts, stateversion.Guards)
 }
 
@@ -183,7 +189,7 @@ var guardEvents = map[model.GuardStatus]struct{ verb, notice string }{
 // runningGuardEvents has the notification types of the audit verbs that leave a guard running.
 var runningGuardEvents = map[string]string{
 	eventGuardFail: "guard.failed", eventGuardExcuse: eventGuardExcuse, eventGuardWorsen: eventGuardWorsen,
-	verbMeasureGuard: "guard.restarted",
+	verbMeasureGuard: "guard.restarted", eventGuardRelapse: eventGuardRelapse, eventGuardDataStop: eventGuardDataStop,
 }
 
 // GuardNotificationKinds returns the types of the notifications about guards.
@@ -223,7 +229,8 @@ func GuardNotification(g *model.Guard, row *model.Audit) Notification {
 	}
 	kind := cmp.Or(runningGuardEvents[row.Verb], guardEvents[status].notice)
 	needsHuman := status == model.GuardConflict || status == model.GuardNoData || status == model.GuardInconclusive ||
-		row.Verb == eventGuardWorsen || row.Verb == eventGuardFail && row.Index == g.EndRevision && endsByVerdict(g)
+		row.Verb == eventGuardWorsen || row.Verb == eventGuardRelapse || row.Verb == eventGuardDataStop ||
+		row.Verb == eventGuardFail && row.Index == g.EndRevision && endsByVerdict(g)
 	data := struct {
 		Guard      string            `json:"guard"`
 		Status     model.GuardStatus `json:"status"`

@@ -236,7 +236,7 @@ func TestEndGuard_RejectsOutdatedVerdict(t *testing.T) {
 	id := n.applyWithOneMinuteGuard(timeoutCommand(t, "1ms", ""))
 	n.measureGuard(id, model.VerdictFailed)
 	_, g := n.guard(id)
-	v, _ := guardrule.Judge(n.devEnv(), g, n.now)
+	v := guardrule.Judge(n.devEnv(), g, n.now).Verdict
 	n.mustApply(timeoutCommand(t, "20s", ""))
 	assert.ErrorContains(t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: id, Verdict: v}), "needs a current verdict")
 	assert.Equal(t, "20s", n.servedTimeout())

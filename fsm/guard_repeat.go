@@ -61,10 +61,10 @@ func (d guardDraft) editedResults(node string) *objectResults {
 func (d guardDraft) recordRepeatedFailures(g *model.Guard) {
 	failures := newFailureFinder(d.state.version, d.before, d.state.now, d.editedResults)
 	for _, t := range d.changedEdits {
-		if t.change().endsKill() {
+		failure, ok := failures.find(t.change())
+		if t.change().endsKill() && (ok || !d.isChangedSinceKill(t)) {
 			g.Suspect = cmp.Or(g.Suspect, recordf("the write ends the kill of flag %s", t.key))
 		}
-		failure, ok := failures.find(t.change())
 		if !ok {
 			continue
 		}
@@ -75,6 +75,15 @@ func (d guardDraft) recordRepeatedFailures(g *model.Guard) {
 			g.Suspect = cmp.Or(g.Suspect, suspicionOf(failure))
 		}
 	}
+}
+
+// isChangedSinceKill reports whether an unkill is known to serve other results than those that the kill stopped.
+func (d guardDraft) isChangedSinceKill(t *itemEdit) bool {
+	if d.state.version < stateversion.RepairedUnkills {
+		return false
+	}
+	history := historyUpTo(d.before.versions(t.kind, t.key), findKill(t.oldOverrides).Revision-1)
+	return len(history) > 0 && resultsDigest(t.kind, history[len(history)-1].Record) != d.editedResults(t.node).digest
 }
 
 // suspicionOf returns the Suspect of a write that repeats a failure, or "" if it repeats only a part of a failed write.
@@ -92,7 +101,7 @@ func suspicionOf(f verdict.Failure) string {
 func repeatGuard(ended *model.Guard, now int64) *model.Guard {
 	g := &model.Guard{
 		Status: model.GuardRunning, Template: ended.Template, Args: ended.Args, Notify: ended.Notify,
-		Started: now, Until: now + ended.Until - ended.Started,
+		Started: now, Until: now + int64(ended.Duration()),
 	}
 	for i := range ended.Metrics {
 		m := &ended.Metrics[i]

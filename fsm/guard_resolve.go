@@ -79,7 +79,7 @@ func (d guardDraft) measureAgain(c ResolveGuard, old *storedGuard) error {
 			return reject(textf("%s %s was changed again", m.kind, m.key))
 		}
 	}
-	g, err := d.env.newGuard(c, model.GuardOptions{For: model.Duration(old.Until - old.Started), Template: old.Template}, d.state.now)
+	g, err := d.env.newGuard(c, model.GuardOptions{For: old.Duration(), Template: old.Template}, d.state.now)
 	if err != nil { // the template was deleted, or cannot guard any more
 		g = repeatGuard(old.Guard, d.state.now)
 	}

@@ -203,9 +203,18 @@ func (d guardDraft) restoreObject(c Command, g *storedGuard, m *undoImage) error
 	}
 	d.schedules().restoreOccurrence(t, undo)
 	if undo.Kill != nil {
-		return Kill{Scope: scopeOf(c), Key: m.key, Reason: undo.Kill.Reason}.apply(d.draft)
+		return d.killAgain(g, t, Kill{Scope: scopeOf(c), Key: m.key, Reason: undo.Kill.Reason})
 	}
 	return nil
+}
+
+// killAgain restores the kill that a guarded write has ended. The kill keeps its reason, and the audit event also names the guard.
+func (d guardDraft) killAgain(g *storedGuard, t *itemEdit, kill Kill) error {
+	err := kill.apply(d.draft)
+	if d.state.version >= stateversion.RepairedUnkills {
+		t.reason = withComment(recordf("guard %s restored the earlier kill", g.ID), kill.Reason)
+	}
+	return err
 }
 
 // killedSince reports whether the flag had a kill at some time after a revision.

@@ -66,7 +66,7 @@ func (n *node) guard(id string) (model.Scope, *model.Guard) {
 func (n *node) applyAsController(c fsm.Command) error {
 	if end, ok := c.(fsm.EndGuard); ok && !end.Cancel && end.Verdict == nil {
 		if env, g, ok := n.store.State().Guard(end.Tenant, end.ID); ok && guardrule.Applies(g) {
-			end.Verdict, _ = guardrule.Judge(env, g, n.now+1)
+			end.Verdict = guardrule.Judge(env, g, n.now+1).Verdict
 			c = end
 		}
 	}
@@ -79,7 +79,7 @@ func (n *node) measureGuard(id string, verdict model.Verdict) {
 	require.NoError(n.t, n.applyAsController(fsm.Measured{Guards: []fsm.RolloutMeasured{{Scope: scope, ID: id,
 		Metrics: []model.MetricMeasured{{Measurement: model.Measurement{Verdict: verdict, Value: "[0.5]"}}}}}}))
 	if env, g, _ := n.store.State().Guard(scope.Tenant, id); guardrule.Applies(g) && g.Status == model.GuardRunning {
-		if _, wait := guardrule.Judge(env, g, n.now); wait != "" { // the leader's step
+		if wait := guardrule.Judge(env, g, n.now).Wait; wait != "" { // the leader's step
 			require.NoError(
 				n.t,
 				n.applyAsController(fsm.Measured{Observations: []fsm.GuardObservation{{Scope: scope, ID: id, Wait: wait}}}),

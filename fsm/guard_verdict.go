@@ -38,6 +38,7 @@ func (d guardDraft) applyVerdict(c EndGuard, old *storedGuard) error {
 	}
 	g := failed.Concluded() // for the phases of the metrics
 	g.Status, g.Reason, g.Conflict, g.Undone, g.Blamed, g.Retained = v.Status, v.Reason, v.Conflict, v.Undone, v.Blamed, v.Retained
+	g.SecondStage, g.Concurrent = v.SecondStage, v.Concurrent
 	for i := range g.Metrics {
 		if slices.Contains(v.Failing, i) {
 			g.Metrics[i].State.Phase = model.RunFailed
@@ -180,6 +181,52 @@ func (d guardDraft) storeAssessment(e *Environment, old *storedGuard, x GuardObs
 		putGuard(d.state, e, old, &storedGuard{Guard: &g, undo: old.undo})
 	}
 	return changed
+}
+
+// storeAlarms announces each alarm of an observation once, and reports whether the guard has changed.
+func (d guardDraft) storeAlarms(e *Environment, old *storedGuard, x GuardObservation) bool {
+	g := *old.Guard
+	if x.Relapse != "" && !g.Relapsed {
+		g.Relapsed = true
+		d.auditAndNotify(e, &g, eventGuardRelapse, x.Relapse)
+	}
+	if x.DataStopped != "" && !g.DataStopped {
+		g.DataStopped = true
+		d.auditAndNotify(e, &g, eventGuardDataStop, x.DataStopped)
+	}
+	changed := g.Relapsed != old.Relapsed || g.DataStopped != old.DataStopped
+	if changed {
+		putGuard(d.state, e, old, &storedGuard{Guard: &g, undo: old.undo})
+	}
+	return changed
+}
+
+// startRecheck discounts the failures of a guard, and lets it measure at least until the end of a new recheck. It reports whether the
+// guard has changed.
+func (d guardDraft) startRecheck(e *Environment, old *storedGuard, recheck model.GuardRecheck) bool {
+	if recheck.From <= old.Recheck.From {
+		return false
+	}
+	g := *old.Guard
+	g.Recheck, g.Failed, g.Reason, g.Metrics = recheck, 0, "", slices.Clone(g.Metrics)
+	g.Until = max(g.Until, recheck.Until, d.state.now+1) // at least one more measurement
+	g.Extension += model.Duration(g.Until - old.Until)
+	for i := range g.Metrics {
+		if m := &g.Metrics[i]; !m.State.DryRun && m.State.Newest() != nil {
+			m.Discounted, m.State.ConsecutiveErrors, m.State.Phase = m.State.Failed, 0, model.RunRunning
+		}
+	}
+	putGuard(d.state, e, old, &storedGuard{Guard: &g, undo: old.undo})
+	return true
+}
+
+// needsStagedReverts reports whether the command has a field of the gate StagedReverts.
+func (measured Measured) needsStagedReverts() bool {
+	hasRecent := func(m model.MetricMeasured) bool { return m.Measurement.Recent != "" }
+	return slices.ContainsFunc(measured.Guards, func(g RolloutMeasured) bool { return slices.ContainsFunc(g.Metrics, hasRecent) }) ||
+		slices.ContainsFunc(measured.Observations, func(x GuardObservation) bool {
+			return x.Recheck.From > 0 || x.Relapse != "" || x.DataStopped != ""
+		})
 }
 
 // GuardResult returns a running guard as it would end now if no metric counted against its write. The status is CANCELLED if other writes

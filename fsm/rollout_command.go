@@ -221,6 +221,9 @@ func (Measured) spansEnvironments() bool        { return true }
 func (measured Measured) apply(d *draft) error  { return d.rollouts().storeMeasurements(measured) }
 
 func (measured Measured) minStateVersion() int {
+	if measured.needsStagedReverts() {
+		return stateversion.StagedReverts
+	}
 	if slices.ContainsFunc(measured.Observations, func(x GuardObservation) bool { return len(x.Assessed)+len(x.Lagging)+len(x.Wait) > 0 }) {
 		return stateversion.GuardVerdicts
 	}

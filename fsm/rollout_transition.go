@@ -302,6 +302,7 @@ func (d rolloutDraft) commit(m *model.Transition) {
 	d.recordEvents(m)
 	t := d.editOf(model.ObjectFlag, r.Flag)
 	t.overrides = d.updatedOverrides(r, t.overrides)
+	t.abortsRollout = t.abortsRollout || m.Event.Move == model.RolloutActionAbort
 	if m.Event.Move == model.RolloutActionRollback {
 		t.rescue = recordf("rollout %s was rolled back", r.ID)
 	}

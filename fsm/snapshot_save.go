@@ -213,7 +213,11 @@ func (e *Environment) save(w *snapshotWriter) {
 	parts := e.snapshot.Parts()
 	w.writeStrings(e.key, e.name).writeNumbers(e.created, e.revision).
 		writeNumbers(parts.Revision).writeTime(parts.ChangedAt).
-		writeNumbers(parts.SegmentRevision, parts.ScopeRevision, parts.ClientRevision, parts.Floor).endRecord(recordEnvironment)
+		writeNumbers(parts.SegmentRevision, parts.ScopeRevision, parts.ClientRevision, parts.Floor)
+	if w.version >= stateversion.RescueTimes {
+		w.writeTime(e.rescuedAt)
+	}
+	w.endRecord(recordEnvironment)
 	e.saveObjects(w, false)
 	e.saveFlagUsage(w)
 	for _, node := range e.deletedOrder {

@@ -17,6 +17,8 @@ const verbFireTrigger = "trigger.fire"
 type FireTrigger struct {
 	model.Scope
 	Alerts []model.Alert `json:"alerts"`
+
+	Resolved []model.AlertID `json:"resolved,omitempty"` // alerts that have stopped firing; since state version 8
 }
 
 var fireTriggerDescriptor = commandDescriptor{number: 80, decode: decode[FireTrigger], permissions: verbPermissions{
@@ -27,14 +29,18 @@ var fireTriggerDescriptor = commandDescriptor{number: 80, decode: decode[FireTri
 func (FireTrigger) Verb() string { return verbFireTrigger }
 
 func (FireTrigger) descriptor() *commandDescriptor { return &fireTriggerDescriptor }
-func (FireTrigger) minStateVersion() int           { return stateversion.Triggers }
+
+func (fire FireTrigger) minStateVersion() int {
+	return ifElse(len(fire.Resolved) > 0, stateversion.ResolvedAlerts, stateversion.Triggers)
+}
+
 func (fire FireTrigger) target() model.Target {
 	return fire.Target(model.ObjectEnvironment, fire.Environment)
 }
 
 func (fire FireTrigger) check() evaluator.Problems {
 	// One alert more than the history holds raises its floor above all older alerts of the notification.
-	if len(fire.Alerts) == 0 || len(fire.Alerts) > model.MaxAlerts+1 {
+	if len(fire.Alerts)+len(fire.Resolved) == 0 || max(len(fire.Alerts), len(fire.Resolved)) > model.MaxAlerts+1 {
 		return problem("/alerts", "command.size", textf("expected 1 to %d alerts", model.MaxAlerts+1))
 	}
 	var problems evaluator.Problems
@@ -53,19 +59,14 @@ func (fire FireTrigger) apply(d *draft) error {
 	}
 	unseen := slices.DeleteFunc(slices.Clone(fire.Alerts), func(a model.Alert) bool { return token.Received.Contains(a.AlertID) })
 	if len(unseen) == 0 {
+		d.storeAlerts(token, nil, fire.Resolved)
 		return nil
 	}
 	reason := alertReason(unseen)
 	if err := d.performTrigger(fire, token, reason); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(unseen, func(a model.Alert) bool { return a.Fingerprint != "" }) {
-		// The token keeps its revision, because nothing that authentication or an edge reads has changed.
-		next := *token
-		next.Received = token.Received.With(unseen, d.state.now)
-		d.state.tokenTable.put(&next, &d.state.restSum)
-		d.otherDataChanged = true
-	}
+	d.storeAlerts(token, unseen, fire.Resolved)
 	if d.otherDataChanged || slices.ContainsFunc(d.edits, (*itemEdit).overridesChanged) {
 		p := d.proposal
 		d.state.audit.append(model.Audit{
@@ -83,6 +84,21 @@ func (fire FireTrigger) apply(d *draft) error {
 		})
 	}
 	return nil
+}
+
+// storeAlerts updates the alert history of a trigger. The token keeps its revision, because nothing that authentication or an edge reads
+// has changed.
+func (d *draft) storeAlerts(token *Token, unseen []model.Alert, resolved []model.AlertID) {
+	if !slices.ContainsFunc(unseen, func(a model.Alert) bool { return a.Fingerprint != "" }) && len(resolved) == 0 {
+		return
+	}
+	next := *token
+	next.Received = token.Received.With(unseen, d.state.now)
+	if d.state.version >= stateversion.ResolvedAlerts {
+		next.Received = next.Received.WithFiring(unseen, resolved)
+	}
+	d.state.tokenTable.put(&next, &d.state.restSum)
+	d.otherDataChanged = d.otherDataChanged || len(unseen) > 0 // the receipt reports a change only if the trigger has fired
 }
 
 // performTrigger acts on the token's flags. A flag that was deleted since the token was created does not prevent the action on the others.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/querywindow"
 )
 
 // burnTier is one pair of windows of the multi-window burn-rate method (Google, The Site Reliability Workbook, chapter 5). Both windows
@@ -49,8 +50,8 @@ type burnQuerier struct {
 
 // rateOver returns the burn rate over a window. It queries each window once, because tiers and the whole period may share one.
 func (q *burnQuerier) rateOver(ctx context.Context, window string) (float64, error) {
-	if length, err := parsePromQLDuration(window); err == nil && q.maxWindow > 0 && length > q.maxWindow {
-		window = formatSeconds(q.maxWindow)
+	if length, err := querywindow.ParsePromQLDuration(window); err == nil && q.maxWindow > 0 && length > q.maxWindow {
+		window = querywindow.FormatSeconds(q.maxWindow)
 	}
 	if rate, known := q.cache[window]; known {
 		return rate, nil

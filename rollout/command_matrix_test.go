@@ -184,7 +184,7 @@ func commandMatrix() map[string]commandRow {
 			})
 			end := fsm.EndGuard{Scope: env, ID: id, Cancel: cancel}
 			if e, g, ok := f.state().Guard(env.Tenant, id); ok && !cancel {
-				end.Verdict, _ = guardrule.Judge(e, g, f.state().Now())
+				end.Verdict = guardrule.Judge(e, g, f.state().Now()).Verdict
 			}
 			return end
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/querywindow"
 	"github.com/hoistflags/hoist/internal/rolloutrule"
 	"github.com/hoistflags/hoist/internal/stateversion"
 )
@@ -52,8 +53,8 @@ const (
 //	D1   the rollout has ended: do nothing
 //	D2   a metric failed, or the error budget began to burn after the last weight increase: roll back, or pause if the plan specifies it
 //	D3   the progress deadline has passed: roll back, or mark the rollout as stalled
-//	D4   no data, an inconclusive metric, or a deadline that pauses: pause; resume when data returns; only wait if a
-//	     metric's first measurement has no data
+//	D4   no data, an inconclusive metric, or a deadline that pauses: pause; resume when data returns; only wait while a
+//	     metric cannot have data yet
 //	D5   the rollout is paused: wait
 //	D6   a freeze, a burning error budget, or a proxy that is out of sync with the flag: wait
 //	D9   the evidence is complete before the hold has elapsed: advance, if the plan allows it
@@ -315,9 +316,7 @@ func (dec *decider) checkInconclusive() (Decision, bool) {
 	return Decision{}, false
 }
 
-// describeMissingData returns the pause reason for the silent metrics, and whether each has had only its first measurement. That one is
-// taken when the run starts, before the candidate's cohort can have data. The second must be due within the progress deadline, which only a
-// pause stops.
+// describeMissingData returns the pause reason for the silent metrics, and whether all of them are still starting.
 func (dec *decider) describeMissingData(silent []string) (why string, starting bool) {
 	why, starting = "no data for "+strings.Join(silent, ", "), true
 	details := ""
@@ -328,7 +327,7 @@ func (dec *decider) describeMissingData(silent []string) (why string, starting b
 			if m.DryRun || last == nil || last.Verdict != model.VerdictNoData {
 				continue
 			}
-			starting = starting && spec.Outcomes == nil && m.Total() == 1 && int64(spec.InitialDelay+spec.Interval) < dec.deadline
+			starting = starting && dec.isStarting(spec, m)
 			if last.Detail != "" {
 				details += "; " + last.Detail
 			}
@@ -341,6 +340,32 @@ func (dec *decider) describeMissingData(silent []string) (why string, starting b
 		return why, true
 	}
 	return why + details, false
+}
+
+// maxScrapeGrace covers two scrapes at Prometheus's default interval of a minute, and the delivery of the first weight.
+const maxScrapeGrace = 2*time.Minute + rollbackDelay
+
+// isStarting reports whether it is too early to expect data for a metric. Its first measurement is taken when the run starts, before the
+// candidate's cohort can have any. The next one must be due within the progress deadline, which only a pause stops.
+func (dec *decider) isStarting(spec *model.Metric, m *model.MetricState) bool {
+	var waited model.Duration
+	if m.Total() > 1 {
+		waited = model.Duration(m.Newest().At - m.NoDataSince)
+	}
+	return spec.Outcomes == nil && (m.Total() == 1 || dec.awaitsScrapes(spec, m, waited.Of())) &&
+		int64(spec.InitialDelay+waited+spec.Interval) < dec.deadline
+}
+
+// awaitsScrapes reports whether a metric that has never had data may still lack the two samples that a rate needs. A usable window holds
+// two samples, so the wait is no longer than the window.
+func (dec *decider) awaitsScrapes(spec *model.Metric, m *model.MetricState, waited time.Duration) bool {
+	if dec.gates.Version < stateversion.ScrapeGrace {
+		return false
+	}
+	hasOtherCause := isThrottled(m.Newest()) || strings.HasPrefix(m.Newest().Detail, partialResponsePrefix)
+	window := querywindow.Of(dec.r.Plan().Analysis.Args, spec)
+	return (spec.Prometheus != nil || window.Length > 0) && m.NoData == m.Total() && !hasOtherCause &&
+		waited < min(window.PresumedLength()+rollbackDelay, maxScrapeGrace)
 }
 
 // alreadyPausedFor reports whether pausing for the reason would change nothing.

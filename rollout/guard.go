@@ -30,22 +30,25 @@ func (s *session) reconcileGuards(now time.Time, env *fsm.Environment) time.Time
 			break
 		}
 		at := objectKey{env.Tenant(), env.Key(), g.ID}
-		switch end, wait := endOfGuard(env, g, now); {
+		switch end, step := endOfGuard(env, g, now); {
 		case end != nil && (end.Verdict != nil && end.Verdict.Failed || !s.awaitsDelivery(g)):
 			next = earliest(next, s.endGuard(now, at, *end))
 			env = s.currentEnvironment(env) // a revert can clear the way for that of an earlier write
 			continue
-		case wait != "" && g.Reason == "":
-			next = earliest(next, s.proposeObservations(now, env, []fsm.GuardObservation{{Scope: scopeOfEnvironment(env), ID: g.ID,
-				Revision: g.Exposure.Revision, Wait: sanitize(wait, maxGuardReason)}}))
+		case step.Recheck != nil:
+			next = earliest(next, s.startRecheck(now, env, g, step.Recheck))
 			continue
-		case end != nil || g.Failed > 0: // the wait for clients or for later guards is limited
+		case step.Wait != "" && g.Reason == "":
+			next = earliest(next, s.proposeObservations(now, env, []fsm.GuardObservation{{Scope: scopeOfEnvironment(env), ID: g.ID,
+				Revision: g.Exposure.Revision, Wait: sanitize(step.Wait, maxGuardReason)}}))
+			continue
+		case end != nil || g.Decided(now.UnixMilli()): // the wait for clients or for later guards is limited
 			next = earliest(next, now.Add(time.Second))
 		default:
 			next = earliest(next, time.UnixMilli(g.Deadline()))
 		}
 		for i := range g.Metrics {
-			next = earliest(next, s.measureGuardIfDue(now, metricKey{at, guardRun, i}, g))
+			next = earliest(next, s.measureGuardIfDue(now, env, metricKey{at, guardRun, i}, g))
 		}
 	}
 	return next
@@ -58,21 +61,23 @@ func scopeOfEnvironment(env *fsm.Environment) model.Scope {
 // maxGuardReason limits the bytes of the text that the leader stores in a guard.
 const maxGuardReason = 900
 
-// endOfGuard returns the command that ends a guard, or nil if it has no result yet. wait is that of guardrule.Judge.
-func endOfGuard(env *fsm.Environment, g *model.Guard, now time.Time) (end *fsm.EndGuard, wait string) {
+// endOfGuard returns the command that ends a guard, or nil if it has no result yet. step is the result of guardrule.Judge.
+func endOfGuard(env *fsm.Environment, g *model.Guard, now time.Time) (end *fsm.EndGuard, step guardrule.Decision) {
 	end = &fsm.EndGuard{Scope: scopeOfEnvironment(env), ID: g.ID}
 	if !guardrule.Applies(g) {
 		if env.GuardCanEnd(g.ID, now.UnixMilli()) {
-			return end, ""
+			return end, step
 		}
-		return nil, ""
+		return nil, step
 	}
-	v, wait := guardrule.Judge(env, g, now.UnixMilli())
+	step = guardrule.Judge(env, g, now.UnixMilli())
+	v := step.Verdict
 	if v == nil {
-		return nil, wait
+		return nil, step
 	}
 	v.Reason, v.Conflict, end.Verdict = sanitize(v.Reason, maxGuardReason), sanitize(v.Conflict, maxGuardReason), v
-	return end, ""
+	v.Concurrent = sanitize(v.Concurrent, maxGuardReason)
+	return end, step
 }
 
 // endGuard proposes the end of a guard. The state machine rejects a second attempt.
@@ -95,7 +100,7 @@ func (s *session) endGuard(now time.Time, at objectKey, end fsm.EndGuard) time.T
 }
 
 // measureGuardIfDue starts a measurement that is due. Otherwise it returns when the next one is due, or the zero time.
-func (s *session) measureGuardIfDue(now time.Time, q metricKey, g *model.Guard) time.Time {
+func (s *session) measureGuardIfDue(now time.Time, env *fsm.Environment, q metricKey, g *model.Guard) time.Time {
 	m := &g.Metrics[q.index]
 	if !g.Measuring(m, now.UnixMilli()) {
 		return time.Time{}
@@ -117,15 +122,14 @@ func (s *session) measureGuardIfDue(now time.Time, q metricKey, g *model.Guard) 
 		if last.Verdict == model.VerdictError {
 			due = earliest(due, began.Add(errorRetry))
 		}
+		due = alignWithStages(due, g, m)
 	}
 	if due = earliest(due, time.UnixMilli(g.Until)); now.Before(due) {
 		return due
 	}
 	s.guardQueries[q] = now
 	s.startQuery(q, &m.Spec, 0, func() model.MetricMeasured {
-		return s.controller.Sources.measureGuard(s.ctx, q.environment, g, q.index, func(time.Duration) time.Duration {
-			return periodOfWrite(g, m, now)
-		})
+		return s.controller.Sources.newGuardQuery(s.ctx, q.environment, g, q.index).measureWrite(env, now)
 	})
 	return time.Time{}
 }

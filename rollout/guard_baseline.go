@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/guardrule"
+	"github.com/hoistflags/hoist/internal/querywindow"
 	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
@@ -171,7 +172,7 @@ func (w *guardWatch) baselineOf(g *model.Guard, m *model.GuardMetric) *baseline 
 
 // addBaselines adds to an observation what a guard does not know yet: the baselines of its metrics until their first measurement, and
 // later the excused metrics that have become clearly worse.
-func (w *guardWatch) addBaselines(state *fsm.State, env *fsm.Environment, g *model.Guard, x *fsm.GuardObservation) {
+func (w *guardWatch) addBaselines(env *fsm.Environment, g *model.Guard, x *fsm.GuardObservation) {
 	for i := range g.Metrics {
 		switch m := &g.Metrics[i]; {
 		case m.State.Newest() != nil:
@@ -182,7 +183,7 @@ func (w *guardWatch) addBaselines(state *fsm.State, env *fsm.Environment, g *mod
 		case !guardrule.Applies(g):
 			addBaselineOfVersion6(g, i, w.baselineOf(g, m).before(g.Started), x)
 		case !m.State.DryRun:
-			if b, isNew := guardrule.Assess(g, i, w.historyOf(state, env, g, m)); isNew {
+			if b, isNew := guardrule.Assess(g, i, w.historyOf(env, g, m)); isNew {
 				x.Assessed = append(x.Assessed, b)
 			}
 		}
@@ -205,7 +206,7 @@ func addBaselineOfVersion6(g *model.Guard, index int, sample *model.Measurement,
 }
 
 // historyOf collects what is known about a guard's metric before its write.
-func (w *guardWatch) historyOf(state *fsm.State, env *fsm.Environment, g *model.Guard, m *model.GuardMetric) (h guardrule.History) {
+func (w *guardWatch) historyOf(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) (h guardrule.History) {
 	b := w.baselineOf(g, m)
 	if h.Baseline = m.Before; h.Baseline == nil {
 		h.Baseline = newerMeasurement(b.before(g.Started), lastFailureBefore(env, g, m))
@@ -216,9 +217,9 @@ func (w *guardWatch) historyOf(state *fsm.State, env *fsm.Environment, g *model.
 	h.Earlier = slices.DeleteFunc(slices.Clone(b.samples), func(x model.Measurement) bool {
 		return x.At >= h.Baseline.At || h.Baseline.At-x.At > trendSpan(&m.Spec)
 	})
-	window := queryWindowOf(g.Args, &m.Spec)
-	h.Shortenable = window.canShorten()
-	h.Rescue = guardrule.LastRescue(state, env, g.Started-cmp.Or(window.length, presumedWindow).Milliseconds(), g.Started-1)
+	window := querywindow.Of(g.Args, &m.Spec)
+	h.Shortenable = window.CanShorten()
+	h.Rescue = guardrule.RescueBefore(env, g, window.PresumedLength())
 	return h
 }
 
@@ -233,7 +234,8 @@ func newerMeasurement(a, b *model.Measurement) *model.Measurement {
 // than the last sample, which may still be healthy.
 func lastFailureBefore(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) (failure *model.Measurement) {
 	for _, other := range env.Guards() {
-		if !other.Blamed || other.Template != g.Template || other.Failed >= g.Started || g.Started-other.Failed > maxSampleAge(&m.Spec) {
+		if !other.Blamed && !other.SecondStage || other.Template != g.Template ||
+			other.Failed >= g.Started || g.Started-other.Failed > maxSampleAge(&m.Spec) {
 			continue
 		}
 		for i := range other.Metrics {

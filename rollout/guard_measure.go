@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/guardrule"
+	"github.com/hoistflags/hoist/internal/querywindow"
 	"github.com/hoistflags/hoist/internal/sentence"
 	"github.com/hoistflags/hoist/internal/stateversion"
 )
@@ -20,92 +21,163 @@ import (
 // wholeWindow is the period of a measurement that excludes nothing.
 const wholeWindow = time.Duration(math.MaxInt64)
 
-// periodOfWrite returns how much of the time until now a failure of a guard's metric can be due to its write. It leaves the write some
-// time to reach users, and more if an incident has to end.
-func periodOfWrite(g *model.Guard, m *model.GuardMetric, now time.Time) time.Duration {
-	if !guardrule.Applies(g) {
-		return wholeWindow
+// guardQuery measures one metric of a guard.
+type guardQuery struct {
+	guard  *model.Guard
+	index  int
+	metric *model.GuardMetric
+	window querywindow.Window
+	query  metricQuery
+}
+
+func (s Sources) newGuardQuery(ctx context.Context, environment string, g *model.Guard, index int) guardQuery {
+	args, m := querywindow.NewArgumentReplacer(map[string]string{"environment": environment}, g.Args), &g.Metrics[index]
+	query := func(spec *model.Metric, maxBurnWindow time.Duration, into *model.MetricMeasured) {
+		s.queryMetric(ctx, spec, args, args, maxBurnWindow, into)
 	}
-	delay := rollbackDelay
-	if m.Before != nil && m.Before.Verdict == model.VerdictSuccessful {
+	return guardQuery{guard: g, index: index, metric: m, window: querywindow.Of(g.Args, &m.Spec), query: query}
+}
+
+// measureWhole measures the whole window. Guards are not replayed, so it drops the raw response.
+func (q guardQuery) measureWhole() model.MetricMeasured {
+	out := model.MetricMeasured{Run: guardRun, Index: q.index}
+	q.query(&q.metric.Spec, 0, &out)
+	countThrottlingOnce(&q.metric.State, &out.Measurement)
+	out.Raw = nil
+	return out
+}
+
+// confirmFailure returns a bad measurement of the whole window as undecided, unless the last period shows the failure too. A failure keeps
+// the value of the whole window, so that two values can be compared.
+func (q guardQuery) confirmFailure(whole model.Measurement, period time.Duration) model.Measurement {
+	if !isBad(&whole) || !q.window.CanShorten() || strings.HasPrefix(whole.Detail, withoutData) {
+		return whole
+	}
+	earlier, out := "the time before the write", model.MetricMeasured{Measurement: whole}
+	if q.guard.Recheck.From > 0 {
+		earlier = "the time before the revert of " + q.guard.Recheck.Release
+	}
+	switch recent := excludeEarlier(q.window, earlier, period, &q.metric.Spec, q.query, &out); {
+	case out.Measurement.Verdict == whole.Verdict:
+		return whole
+	case recent.Verdict == model.VerdictNoData || recent.Verdict == model.VerdictError:
+		out.Measurement.Recent = model.VerdictNoData
+	case guardrule.ShowsRecovery(&q.metric.Spec, &whole, &recent, float64(q.window.Length)/float64(period)):
+		out.Measurement.Recent = model.VerdictSuccessful
+	}
+	return out.Measurement
+}
+
+// confirmSuccess returns a failure in place of a healthy measurement of the whole window, if the time before the last period has only
+// diluted that failure.
+func (q guardQuery) confirmSuccess(whole model.Measurement, period time.Duration) model.Measurement {
+	if !q.window.CanShorten() || period >= q.window.Length || period < time.Second {
+		return whole
+	}
+	recent := queryRecent(q.window, period, q.query).Measurement
+	if !guardrule.ShowsFailure(&q.metric.Spec, &whole, &recent, float64(q.window.Length)/float64(period)) {
+		return whole
+	}
+	recent.Recent = model.VerdictFailed
+	return recent
+}
+
+func (q guardQuery) hasHealthyBaseline() bool {
+	return q.metric.Before != nil && q.metric.Before.Verdict == model.VerdictSuccessful
+}
+
+// periodOfWrite returns how much of the time until now a failure can be due to the write. It leaves the write some time to reach users,
+// and more if an incident has to end. During a recheck, that is the time since the revert of the other release.
+func (q guardQuery) periodOfWrite(now time.Time) time.Duration {
+	g, delay := q.guard, rollbackDelay
+	switch {
+	case !guardrule.Applies(g):
+		return wholeWindow
+	case g.Recheck.From > 0:
+		return now.Sub(time.UnixMilli(g.Recheck.From)) - delay
+	case q.hasHealthyBaseline():
 		delay = time.Second
 	}
-	period := now.Sub(time.UnixMilli(g.Started)) - min(delay, model.Duration(g.Until-g.Started).Of()/4)
+	period := now.Sub(time.UnixMilli(g.Started)) - min(delay, g.Duration().Of()/4)
 	if now.UnixMilli() >= g.Until {
 		return max(period, time.Second) // the shortest window
 	}
 	return period
 }
 
-// measureGuard takes one measurement of a guard's metric. A failure counts only if the period before now shows it too; period is called
-// with the length of the metric's window. The value is always that of the whole window, so that two values can be compared. Guards are not
-// replayed, so it drops the raw response.
-func (s Sources) measureGuard(
-	ctx context.Context, environment string, g *model.Guard, index int, period func(window time.Duration) time.Duration,
-) model.MetricMeasured {
-	args, spec := newArgumentReplacer(map[string]string{"environment": environment}, g.Args), &g.Metrics[index].Spec
-	query := func(m *model.Metric, maxBurnWindow time.Duration, into *model.MetricMeasured) {
-		s.queryMetric(ctx, m, args, args, maxBurnWindow, into)
+// measureWrite takes one measurement after the write.
+func (q guardQuery) measureWrite(env *fsm.Environment, now time.Time) model.MetricMeasured {
+	g, spec, out := q.guard, &q.metric.Spec, q.measureWhole()
+	whole, period, left := out.Measurement, q.periodOfWrite(now), time.UnixMilli(g.Until).Sub(now)
+	switch out.Measurement = q.confirmFailure(whole, period); {
+	case g.Recheck.From > 0:
+	case whole.Verdict == model.VerdictSuccessful && left <= time.Duration(spec.FailureLimit)*spec.Interval.Of():
+		out.Measurement = q.confirmSuccess(whole, period) // early enough to exceed the failureLimit
+	case out.Measurement.Verdict == model.VerdictUndecided && q.hasHealthyBaseline():
+		// No earlier failure was measured, so the whole window decides if the time since the write cannot. Just after a rescue the guard
+		// waits for that data, because the errors that prompted the rescue may not have been scraped in time for the baseline.
+		isEmpty := out.Measurement.Recent == model.VerdictNoData && guardrule.RescueBefore(env, g, guardrule.TrendSpan) == 0
+		if isEmpty || left <= 0 && out.Measurement.Recent != model.VerdictSuccessful {
+			out.Measurement = whole
+		}
 	}
-	out := model.MetricMeasured{Run: guardRun, Index: index}
-	query(spec, 0, &out)
-	whole := out
-	if window := queryWindowOf(g.Args, spec); isBad(&whole.Measurement) && window.canShorten() &&
-		!strings.HasPrefix(whole.Measurement.Detail, withoutData) {
-		window.exclude("the time before the write", period(window.length), spec, query, &out)
+	if !guardrule.HasStages(g) {
+		out.Measurement.Recent = ""
 	}
-	if out.Measurement.Verdict == whole.Measurement.Verdict {
-		out = whole
-	}
-	countThrottlingOnce(&g.Metrics[index].State, &out.Measurement)
-	out.Raw = nil
 	return out
 }
 
-// measureBaseline measures a metric before a write. A failure counts only if the time since the last rescue shows it too, and has the value
-// that the whole window will show if nothing changes.
+// measureBaseline measures a metric before a write. A failure is undecided if its incident may have ended: the time since the last rescue
+// does not show it, or a shorter window is healthy.
 func (s Sources) measureBaseline(
 	ctx context.Context, state *fsm.State, env *fsm.Environment, g *model.Guard, index int, now time.Time,
 ) model.Measurement {
+	q := s.newGuardQuery(ctx, env.Key(), g, index)
+	sample := q.measureWhole().Measurement
 	if state.ClusterVersion() < stateversion.GuardVerdicts {
-		return s.measureGuard(ctx, env.Key(), g, index, func(time.Duration) time.Duration { return wholeWindow }).Measurement
+		return sample
 	}
-	sample := s.measureGuard(ctx, env.Key(), g, index, func(window time.Duration) time.Duration {
-		rescue := guardrule.LastRescue(state, env, now.Add(-window-rollbackDelay).UnixMilli(), math.MaxInt64)
-		if rescue == 0 {
-			return wholeWindow
-		}
-		return now.Sub(time.UnixMilli(rescue)) - rollbackDelay
-	}).Measurement
-	if sample.Verdict == model.VerdictFailed {
-		sample.Value = s.levelOfFailure(ctx, env.Key(), g, index, sample).Value
+	if rescue := env.LastRescue(); rescue > 0 {
+		sample = q.confirmFailure(sample, now.Sub(time.UnixMilli(rescue))-rollbackDelay)
+	}
+	if sample.Verdict == model.VerdictFailed && q.window.CanShorten() && q.metric.Spec.BurnRate == nil {
+		sample = q.halveFailingWindow(sample)
+	}
+	if state.ClusterVersion() < stateversion.StagedReverts {
+		sample.Recent = ""
 	}
 	return sample
 }
 
-// maxHalvings limits the queries of levelOfFailure.
+// maxHalvings limits the queries of halveFailingWindow.
 const maxHalvings = 4
 
-// levelOfFailure returns how bad a failing metric is now. The whole window understates an incident that began within it, and a partial
-// repair would then seem to make it worse. The window is therefore halved for as long as that gives a noticeably worse value.
-func (s Sources) levelOfFailure(
-	ctx context.Context,
-	environment string,
-	g *model.Guard,
-	index int,
-	level model.Measurement,
-) model.Measurement {
-	args, spec := newArgumentReplacer(map[string]string{"environment": environment}, g.Args), &g.Metrics[index].Spec
-	window := queryWindowOf(g.Args, spec)
-	for i := 1; i <= maxHalvings && window.canShorten() && spec.BurnRate == nil && window.length>>i >= time.Second; i++ {
-		shortened, own := window.shorten((window.length >> i).Truncate(time.Second)), model.MetricMeasured{}
-		s.queryMetric(ctx, &shortened, args, args, 0, &own)
-		if own.Measurement.Verdict != model.VerdictFailed || !guardrule.IsNoticeablyWorse(spec, &level, &own.Measurement) {
+// halveFailingWindow corrects a failing baseline by what shorter windows show of the present. If one is healthy, the incident has ended. If
+// they get worse, it has begun recently: the baseline then takes their value, or else a partial repair would seem to make it worse.
+func (q guardQuery) halveFailingWindow(whole model.Measurement) model.Measurement {
+	spec, baseline, isGrowing := &q.metric.Spec, whole, true
+	longer := map[time.Duration]model.Measurement{q.window.Length: whole} // by length
+	for i := 1; i <= maxHalvings && q.window.Length>>i >= time.Second; i++ {
+		length := (q.window.Length >> i).Truncate(time.Second)
+		recent := queryRecent(q.window, length, q.query).Measurement
+		if recent.Verdict == model.VerdictNoData || recent.Verdict == model.VerdictError {
 			break
 		}
-		level = own.Measurement
+		for other, x := range longer {
+			if guardrule.ShowsRecovery(spec, &x, &recent, float64(other)/float64(length)) {
+				whole.Verdict, whole.Recent = model.VerdictUndecided, model.VerdictSuccessful
+				return whole
+			}
+		}
+		fails := recent.Verdict == model.VerdictFailed
+		if fails {
+			longer[length] = recent
+		}
+		if isGrowing = isGrowing && fails && guardrule.IsNoticeablyWorse(spec, &baseline, &recent); isGrowing {
+			baseline.Value = recent.Value
+		}
 	}
-	return level
+	return baseline
 }
 
 // guardProbeTimeout limits how long ProbeGuard delays a write.
@@ -115,7 +187,7 @@ const guardProbeTimeout = 5 * time.Second
 // measured, and a warning for each metric that is not healthy. For the started guard of a suspect write, it only warns of failing metrics.
 func (s Sources) ProbeGuard(ctx context.Context, environment string, g *model.Guard) (warnings []string, err error) {
 	return describeProbe(g, probeMetrics(ctx, g, func(ctx context.Context, index int) model.Measurement {
-		return s.measureGuard(ctx, environment, g, index, func(time.Duration) time.Duration { return wholeWindow }).Measurement
+		return s.newGuardQuery(ctx, environment, g, index).measureWhole().Measurement
 	}))
 }
 
@@ -164,8 +236,12 @@ func describeProbe(g *model.Guard, results []model.Measurement) (warnings []stri
 		switch fails := x.Verdict == model.VerdictFailed && !m.State.DryRun; {
 		case g.Suspect != "" && fails:
 			warnings = append(warnings, fmt.Sprintf(
-				"%s fails with %s, and %s, so guard %s reverts the write unless the metric recovers; to keep it, write with --guard off",
-				name, value, fsm.Reword(g.Suspect), g.ID))
+				"%s fails with %s, and %s, so guard %s reverts the write if its next measurements fail too; to keep it, write with --guard off",
+				name,
+				value,
+				fsm.Reword(g.Suspect),
+				g.ID,
+			))
 		case g.Suspect != "":
 		case x.Verdict == model.VerdictError && !m.State.DryRun:
 			problems = append(problems, model.Problems{

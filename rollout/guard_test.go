@@ -81,9 +81,9 @@ func TestGuard_RevertsOnceWhereverLeaderFails(t *testing.T) {
 
 func TestGuard_EndsOnTimeAndNotifiesOnce(t *testing.T) {
 	for want, provider := range map[string]func(rollout.Query) (rollout.Response, error){
-		"guard.passed":   constantProvider(0),
-		"guard.no-data":  constantProvider(),
-		"guard.reverted": constantProvider(0.5),
+		"guard.passed":                     constantProvider(0),
+		"guard.data-stopped guard.no-data": constantProvider(),
+		"guard.reverted":                   constantProvider(0.5),
 	} {
 		withSubscriber(t, func(w *world, c *subscriber) {
 			c.subscribeTo(func(e *rollout.Event) bool { return model.MatchKey("guard.*", e.Type) })
@@ -100,7 +100,7 @@ func TestGuard_EndsOnTimeAndNotifiesOnce(t *testing.T) {
 				w.advanceTime(5 * time.Second)
 			}
 			kinds, _ := c.receivedKindsAndDuplicates()
-			require.Equal(t, []string{"guard.started", want, "guard.started", want}, kinds)
+			require.Equal(t, strings.Fields(strings.Repeat(" guard.started "+want, 2)), kinds)
 			w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(0))}})
 			w.advanceTime(time.Second)
 			queries := w.queryCount()
@@ -194,6 +194,15 @@ func TestProbeBaselines_ReturnsValuesOfDecidingMetrics(t *testing.T) {
 			want: "Failed ", warning: "already fails with Failed (without data)" + fails},
 		"an incident that began within the window": {source: ratioByWindow(map[string]float64{"60s": 0.1, "30s": 0.2}, 0.21),
 			want: "Failed [0.2]", warning: "already fails with 0.2" + fails},
+		"an incident that has ended": {source: ratioByWindow(map[string]float64{"60s": 0.2, "30s": 0.1}, 0.005), want: "Undecided [0.2]",
+			warning: "still shows an earlier failure (0.2); that does not count against this write, " +
+				"but the guard cannot pass until it is gone"},
+		"a steady count": {source: ratioByWindow(map[string]float64{"60s": 0.08, "30s": 0.04, "15s": 0.02, "7s": 0.009}, 0.004),
+			want: "Failed [0.08]", warning: "already fails with 0.08" + fails},
+		"a default for an empty window": {source: ratioByWindow(map[string]float64{"60s]) or vector(0)": 0.2}, 0),
+			edit: func(m *model.GuardMetric) { m.Spec.Prometheus.Query += " or vector(0)" },
+			want: "Failed [0.2]", warning: "already fails with 0.2" + fails},
+		"a spike in a healthy window": {source: ratioByWindow(map[string]float64{"60s": 0.01}, 0.2), want: "Successful [0.01]"},
 		"a failure just after a kill": {source: ratioByWindow(nil, 0.5), afterKill: true, want: "Undecided [0.5]",
 			warning: "still shows an earlier failure (0.5); that does not count against this write, " +
 				"but the guard cannot pass until it is gone"},

@@ -48,6 +48,7 @@ type guardWatch struct {
 	checking     bool                          // a check of the clients is in flight
 	nextDelivery time.Time                     // when the next one may start
 	deliveries   map[deliveryKey]delivery
+	reverts      revertDelivery
 }
 
 // deliveryKey identifies the question that a check of the clients answers. A guard asks again when the clients need a later revision.
@@ -79,7 +80,7 @@ const maxObservations = 50
 // the zero time.
 func (s *session) storeObservations(now time.Time, env *fsm.Environment, guards []*model.Guard) time.Time {
 	var observations []fsm.GuardObservation
-	w, state := s.guardWatch(env), s.controller.Store.State()
+	w := s.guardWatch(env)
 	w.mu.Lock()
 	for _, g := range guards {
 		d := w.deliveries[deliveryKeyOf(g)]
@@ -87,12 +88,14 @@ func (s *session) storeObservations(now time.Time, env *fsm.Environment, guards 
 		if lagging := sanitize(d.lagging, maxGuardReason); guardrule.Applies(g) && lagging != g.Exposure.Lagging {
 			x.Lagging = lagging
 		}
-		w.addBaselines(state, env, g, &x)
+		w.addBaselines(env, g, &x)
+		relapse, dataStopped := guardrule.Alarms(env, g)
+		x.Relapse, x.DataStopped = sanitize(relapse, maxGuardReason), sanitize(dataStopped, maxGuardReason)
 		mask := g.Exposure.Mask
 		if w.maskRevision != env.Revision() {
 			mask = env.GuardMask(g.ID)
 		}
-		isNew := len(x.Baselines)+len(x.Worsened)+len(x.Assessed)+len(x.Lagging) > 0 ||
+		isNew := len(x.Baselines)+len(x.Worsened)+len(x.Assessed)+len(x.Lagging)+len(x.Relapse)+len(x.DataStopped) > 0 ||
 			g.ObservedAt(env.Revision(), mask, x.Delivery, x.FailingBefore, now.UnixMilli()) != nil
 		if isNew && len(observations) < maxObservations {
 			observations = append(observations, x)

@@ -32,10 +32,10 @@ func TestGuard_DefaultKeepsWriteIfMetricWasFailing(t *testing.T) {
 		"keeps failing":            {bad, []float64{bad}, model.GuardInconclusive},
 		"recovers":                 {bad, []float64{bad, bad, ok}, model.GuardPassed},
 		"recovers unevenly":        {bad, []float64{bad, ok, bad, ok, ok, bad, ok}, model.GuardPassed},
-		"recovers and fails again": {bad, []float64{bad, ok, ok, ok, bad}, model.GuardReverted},
+		"recovers and fails again": {bad, []float64{bad, ok, ok, ok, bad}, model.GuardInconclusive},
 		"relapses briefly":         {bad, []float64{bad, ok, ok, ok, mild, mild, ok}, model.GuardPassed},
 		"relapses mildly":          {bad, []float64{bad, ok, ok, ok, mild}, model.GuardInconclusive},
-		"relapses gradually":       {bad, []float64{bad, ok, ok, ok, mild, mild, bad}, model.GuardReverted},
+		"relapses gradually":       {bad, []float64{bad, ok, ok, ok, mild, mild, bad}, model.GuardInconclusive},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {

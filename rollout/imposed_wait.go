@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/phrase"
+	"github.com/hoistflags/hoist/internal/querywindow"
 )
 
 // imposedWait is a time during which hoist itself may withhold the verdict of a metric. It is no lack of progress.
@@ -26,14 +27,14 @@ func imposedWaitOf(r, predecessor *model.Rollout, spec *model.Metric) imposedWai
 		return imposedWait{}
 	}
 	return imposedWait{
-		previous.end.Add(queryWindowOf(r.Plan().Analysis.Args, spec).length),
+		previous.end.Add(querywindow.Of(r.Plan().Analysis.Args, spec).Length),
 		previous.name + " to leave the query window of " + spec.Name,
 	}
 }
 
 // awaitsWindow reports whether a metric withholds its verdict while its window includes a previous attempt.
 func awaitsWindow(r *model.Rollout, spec *model.Metric) bool {
-	return spec.BurnRate == nil && queryWindowOf(r.Plan().Analysis.Args, spec).length > 0
+	return spec.BurnRate == nil && querywindow.Of(r.Plan().Analysis.Args, spec).Length > 0
 }
 
 // outcomesWait returns the wait for the users of the current weight to be counted.

@@ -16,6 +16,8 @@ import (
 	"unicode"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/guardrule"
+	"github.com/hoistflags/hoist/internal/querywindow"
 )
 
 // Source is the client of one kind of metric provider.
@@ -175,19 +177,7 @@ func argumentReplacer(environment string, r *model.Rollout, cohort string) *stri
 		"flag": r.Flag, "environment": environment, "rollout": r.ID, "attempt": strconv.Itoa(r.Attempt),
 		"candidate": r.Candidate, "stable": r.Stable, "cohort": cohort, "weight": strings.TrimSuffix(r.Weight.String(), "%"),
 	}
-	return newArgumentReplacer(values, r.Plan().Analysis.Args)
-}
-
-// newArgumentReplacer adds a plan's own arguments to the built-in values, and returns their replacer.
-func newArgumentReplacer(values, args map[string]string) *strings.Replacer {
-	for name, value := range args {
-		values[name] = value
-	}
-	var pairs []string
-	for name, value := range values {
-		pairs = append(pairs, "{{args."+name+"}}", value, "{{ args."+name+" }}", value)
-	}
-	return strings.NewReplacer(pairs...)
+	return querywindow.NewArgumentReplacer(values, r.Plan().Analysis.Args)
 }
 
 // comparesStable reports whether a condition of the metric uses the variable stable.
@@ -309,7 +299,7 @@ func checkedConditions(m *model.Metric, value, stable any) (v model.Verdict, why
 }
 
 // withoutData is the detail of a verdict that the metric's noData setting has assigned.
-const withoutData = "without data"
+const withoutData = guardrule.WithoutData
 
 // noDataVerdict returns the verdict that the metric's noData setting assigns to missing data.
 func noDataVerdict(m *model.Metric, why string) (model.Verdict, string) {

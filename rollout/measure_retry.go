@@ -1,27 +1,20 @@
 package rollout
 
 import (
-	"cmp"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
-	prometheus "github.com/prometheus/common/model"
-
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/duration"
 	"github.com/hoistflags/hoist/internal/guardrule"
+	"github.com/hoistflags/hoist/internal/querywindow"
 )
 
 // A query still sees the errors of the previous attempt for as long as its window reaches back to them. That attempt belongs to the same
 // rollout after a retry, and to an earlier rollout of the flag after a new start. Guards exclude earlier errors in the same way.
 
-const (
-	rollbackDelay     = guardrule.RescueDelay // for the end of an attempt to reach all clients
-	longestBurnWindow = 6 * time.Hour         // of the short windows of burnTiers
-	presumedWindow    = 5 * time.Minute       // of a query that states none
-)
+// rollbackDelay is how long the end of an attempt may take to reach all clients.
+const rollbackDelay = guardrule.RescueDelay
 
 // previousAttempt is an attempt that was stopped before the current one began.
 type previousAttempt struct {
@@ -86,117 +79,59 @@ func excludePreviousAttempt(
 	if !ok || !isBad(m) {
 		return
 	}
-	window, age := queryWindowOf(r.Plan().Analysis.Args, spec), now.Sub(previous.end)
-	if window.length == 0 && age < presumedWindow {
+	window, age := querywindow.Of(r.Plan().Analysis.Args, spec), now.Sub(previous.end)
+	if window.Length == 0 && age < window.PresumedLength() {
 		m.Detail = clip(strings.TrimPrefix(fmt.Sprintf("%s; this may include errors of %s, because the query states no window; "+
 			"if the source aggregates over time, retry later or set initialDelay", m.Detail, previous.name), "; "))
 	}
-	window.exclude(previous.name, age, spec, query, out)
+	excludeEarlier(window, previous.name, age, spec, query, out)
 }
 
 func isBad(m *model.Measurement) bool {
 	return m.Verdict == model.VerdictFailed || m.Verdict == model.VerdictInconclusive
 }
 
-// exclude corrects a bad measurement whose window reaches back to something that ended age ago. It repeats the query with a window that
+// excludeEarlier corrects a bad measurement whose window reaches back to something that ended age ago. It repeats the query with a window
+// that
 // covers only the time since, so that a change that is bad itself fails without a wait. A success there is no evidence, because a limit may
-// be meant for the whole window; a burn rate is a ratio, and is exempt from that.
-func (w queryWindow) exclude(earlier string, age time.Duration, spec *model.Metric, query metricQuery, out *model.MetricMeasured) {
-	if w.length == 0 || age >= w.length {
-		return
+// be meant for the whole window; a burn rate is a ratio, and is exempt from that. It returns the measurement of the shorter
+// window, which has no verdict if there was none.
+func excludeEarlier(
+	w querywindow.Window, earlier string, age time.Duration, spec *model.Metric, query metricQuery, out *model.MetricMeasured,
+) (recent model.Measurement) {
+	if w.Length == 0 || age >= w.Length {
+		return recent
 	}
 	m := &out.Measurement
-	if age >= time.Second && w.canShorten() {
-		shortened, own := w.shorten(age.Truncate(time.Second)), model.MetricMeasured{Run: out.Run, Index: out.Index}
-		shortened.NoData = "" // a short window may lack samples, which shows nothing
-		query(&shortened, age, &own)
-		switch v := own.Measurement.Verdict; {
+	if age >= time.Second && w.CanShorten() {
+		own := queryRecent(w, age, query)
+		own.Run, own.Index, recent = out.Run, out.Index, own.Measurement
+		switch v := recent.Verdict; {
 		case v == m.Verdict, v == model.VerdictInconclusive, v == model.VerdictSuccessful && spec.BurnRate != nil:
 			*out = own
-			return
+			return recent
 		case v == model.VerdictFailed: // the milder verdict of the whole window applies
-			return
+			return recent
 		}
 	}
 	m.Verdict, m.StableUnhealthy, m.Detail = model.VerdictUndecided, false, "the result includes "+earlier
+	return recent
 }
 
-func (w queryWindow) canShorten() bool { return w.length > 0 && w.shorten != nil }
-
-// queryWindow is how far back a metric looks.
-type queryWindow struct {
-	length  time.Duration                       // 0 if the metric does not state it
-	shorten func(to time.Duration) model.Metric // returns the metric with a shorter window; nil if that is impossible
-}
-
-var (
-	promQLRange    = regexp.MustCompile(`\[\s*(\w+)\s*\]`)
-	promQLSubquery = regexp.MustCompile(`\[\s*(\w+)\s*:\s*\w*\s*\]`)
-	timeOffset     = regexp.MustCompile(`\{\{\s*time\.\w+\s*-\s*([^{}\s]+)\s*\}\}`)
-)
-
-// queryWindowOf returns the window of a metric. Of several ranges it takes the shortest, because the longer ones are usually baselines.
-func queryWindowOf(planArgs map[string]string, spec *model.Metric) queryWindow {
-	args := newArgumentReplacer(map[string]string{}, planArgs)
-	switch {
-	case spec.BurnRate != nil:
-		return queryWindow{longestBurnWindow, func(time.Duration) model.Metric { return *spec }} // measureBurnRate limits each window
-	case spec.Prometheus != nil:
-		query := args.Replace(spec.Prometheus.Query)
-		ranges := durationPattern{promQLRange, parsePromQLDuration}
-		length := ranges.shortest(query)
-		if outer := (durationPattern{promQLSubquery, parsePromQLDuration}).shortest(query); outer > 0 {
-			return queryWindow{length: length + outer}
-		}
-		return queryWindow{length, func(to time.Duration) model.Metric {
-			m, p := *spec, *spec.Prometheus
-			p.Query, m.Prometheus = ranges.replace(query, length, to), &p
-			return m
-		}}
-	case spec.Web != nil:
-		url, path, body := args.Replace(spec.Web.URL), args.Replace(spec.Web.Path), args.Replace(spec.Web.Body)
-		offsets := durationPattern{timeOffset, duration.Parse}
-		length := offsets.shortest(url + path + body)
-		return queryWindow{length, func(to time.Duration) model.Metric {
-			m, w := *spec, *spec.Web
-			w.URL, w.Path, w.Body = offsets.replace(url, length, to), offsets.replace(path, length, to), offsets.replace(body, length, to)
-			m.Web = &w
-			return m
-		}}
+// queryRecent measures a metric over a shorter window. Such a window may lack samples, which shows nothing, so the metric's noData
+// setting does not apply. Neither does a default in the query, such as "or vector(0)": a success counts as missing data if a window of one
+// second, which is too short for two scrapes, gives the same value.
+func queryRecent(w querywindow.Window, length time.Duration, query metricQuery) model.MetricMeasured {
+	measure := func(length time.Duration) (out model.MetricMeasured) {
+		shortened := w.Shorten(length.Truncate(time.Second))
+		shortened.NoData = ""
+		query(&shortened, length, &out)
+		return out
 	}
-	return queryWindow{}
-}
-
-// durationPattern finds durations in a query. They are the first group of the pattern.
-type durationPattern struct {
-	pattern *regexp.Regexp
-	parse   func(string) (time.Duration, error)
-}
-
-// shortest returns the shortest positive duration, or 0. It skips matches that are no duration, such as a class in a regular expression.
-func (p durationPattern) shortest(query string) (shortest time.Duration) {
-	for _, match := range p.pattern.FindAllStringSubmatch(query, -1) {
-		if d, err := p.parse(match[1]); err == nil && d > 0 {
-			shortest = min(d, cmp.Or(shortest, d))
-		}
+	out, source := measure(length), w.Shorten(length).Prometheus
+	if m := &out.Measurement; m.Verdict == model.VerdictSuccessful && source != nil && strings.Contains(source.Query, "vector(") &&
+		measure(time.Second).Measurement.Value == m.Value {
+		m.Verdict = model.VerdictNoData
 	}
-	return shortest
+	return out
 }
-
-// replace replaces every occurrence of one duration.
-func (p durationPattern) replace(query string, from, to time.Duration) string {
-	return p.pattern.ReplaceAllStringFunc(query, func(match string) string {
-		text := p.pattern.FindStringSubmatch(match)[1]
-		if d, err := p.parse(text); err != nil || d != from {
-			return match
-		}
-		return strings.Replace(match, text, formatSeconds(to), 1)
-	})
-}
-
-func parsePromQLDuration(text string) (time.Duration, error) {
-	d, err := prometheus.ParseDuration(text)
-	return time.Duration(d), err
-}
-
-func formatSeconds(d time.Duration) string { return fmt.Sprintf("%ds", d/time.Second) }

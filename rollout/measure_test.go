@@ -238,7 +238,7 @@ analysis:
 				})
 				id := w.startRollout(gate)
 				if w.advanceTime(5 * time.Second); c.pause == model.ReasonNoData {
-					w.advanceTime(time.Minute) // the second measurement pauses
+					w.advanceTime(3 * time.Minute) // the series has had time for two scrapes
 				}
 				require.Equal(t, c.want, w.rollout(id).Phase, "%+v", w.rollout(id).Runs[0].Metrics[0].Last)
 				require.Equal(t, c.pause, w.rollout(id).Reason)

@@ -59,16 +59,20 @@ type outbox struct {
 	arrived    chan struct{} // wakes the controller loop
 	working    sync.WaitGroup
 
-	mu      sync.Mutex           // guards the next three fields
-	busy    map[string]bool      // receivers that have a sender goroutine
-	through map[string]uint64    // by receiver: the highest sequence number that was delivered or dropped in this term
-	results []fsm.DeliveryResult // delivery results that are not committed yet
+	mu       sync.Mutex           // guards the next four fields
+	busy     map[string]bool      // receivers that have a sender goroutine
+	through  map[string]uint64    // by receiver: the highest sequence number that was delivered or dropped in this term
+	results  []fsm.DeliveryResult // delivery results that are not committed yet
+	outcomes map[string][]uint64  // by receiver: the revisions of the last outcomes of guards that it has accepted
 
 	lastSent time.Time // when results were last committed; used only by the controller loop
 }
 
 func newOutbox(ctx context.Context, p *Controller, term uint64, arrived chan struct{}) *outbox {
-	return &outbox{ctx: ctx, controller: p, term: term, arrived: arrived, busy: map[string]bool{}, through: map[string]uint64{}}
+	return &outbox{
+		ctx: ctx, controller: p, term: term, arrived: arrived,
+		busy: map[string]bool{}, through: map[string]uint64{}, outcomes: map[string][]uint64{},
+	}
 }
 
 // runPass starts senders and commits their delivery results. It returns when to run again.
@@ -196,6 +200,7 @@ func (o *outbox) send(to string) {
 		}
 		if err == nil {
 			pause, reported = initialBackoff, false
+			o.rememberOutcome(n)
 		}
 		if x.Through > 0 {
 			continue

@@ -6,9 +6,11 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/effect"
 	"github.com/hoistflags/hoist/internal/guardrule"
 	"github.com/hoistflags/hoist/internal/sentence"
 )
@@ -16,20 +18,21 @@ import (
 // The state machine queues the notifications of rollouts and guards itself, and must not depend on wording or on a server's settings.
 // Their sentence, and the link of any notification, are therefore added on delivery.
 
-// withSummaryAndLink returns a copy of a notification whose Data begins with the fields summary and url, where they apply.
-func (ctl *Controller) withSummaryAndLink(ctx context.Context, n *fsm.Notification) (*fsm.Notification, error) {
-	state := ctl.Store.State()
-	summary := summaryOf(state, n)
+// withSummaryAndLink returns a copy of a notification whose Data begins with the fields summary, url and followUp, where they apply.
+func (o *outbox) withSummaryAndLink(n *fsm.Notification) (*fsm.Notification, error) {
+	ctl, state := o.controller, o.controller.Store.State()
+	summary := o.summaryOf(state, n)
 	if replaced, ok := replacedResults[n.Kind]; ok && summary != "" {
-		summary += ctl.deliveryWarning(ctx, n, replaced)
+		summary += ctl.deliveryWarning(o.ctx, n, replaced)
 	}
 	if summary != "" {
 		summary += ctl.undeliveredWarnings(n)
 	}
 	added, err := json.Marshal(struct {
-		Summary string `json:"summary,omitempty"`
-		URL     string `json:"url,omitempty"`
-	}{summary, linkTo(state, n, ctl.PublicURL)})
+		Summary  string `json:"summary,omitempty"`
+		URL      string `json:"url,omitempty"`
+		FollowUp bool   `json:"followUp,omitempty"`
+	}{summary, linkTo(state, n, ctl.PublicURL), o.isFollowUp(n)})
 	if err != nil || len(added) == len("{}") {
 		return n, err
 	}
@@ -60,7 +63,7 @@ func (ctl *Controller) deliveryWarning(ctx context.Context, n *fsm.Notification,
 }
 
 // summaryOf returns the sentence for the event of a rollout or a guard. It returns "" if that is no longer stored.
-func summaryOf(state *fsm.State, n *fsm.Notification) string {
+func (o *outbox) summaryOf(state *fsm.State, n *fsm.Notification) string {
 	env, ok := state.Environment(n.Tenant, n.Environment)
 	if !ok {
 		return ""
@@ -68,6 +71,7 @@ func summaryOf(state *fsm.State, n *fsm.Notification) string {
 	var data struct {
 		Event  uint64
 		Status model.GuardStatus
+		Why    string
 	}
 	kind, id, _ := strings.Cut(n.Subject, "/")
 	if kind != string(model.ObjectRollout) && kind != string(model.ObjectGuard) || json.Unmarshal(n.Data, &data) != nil {
@@ -79,6 +83,8 @@ func summaryOf(state *fsm.State, n *fsm.Notification) string {
 			return sentence.GuardStarted(g)
 		case n.Kind == "guard.already-failing" || n.Kind == "guard.worsened":
 			return sentence.GuardExcused(g)
+		case n.Kind == "guard.relapsed" || n.Kind == "guard.data-stopped":
+			return "The change is still live: " + data.Why + "." + nextStepOf(state, env, g)
 		case data.Status == model.GuardRunning && n.Revision == g.EndRevision: // it has ended as failing and still live
 		case data.Status == model.GuardRunning:
 			return sentence.GuardFailed(g)
@@ -87,10 +93,7 @@ func summaryOf(state *fsm.State, n *fsm.Notification) string {
 		case data.Status != g.Status: // it was measured again or accepted since; the field why still has the reason
 			return ""
 		}
-		if purpose, command := guardrule.NextCommand(state, env, g); command != "" {
-			return sentence.Guard(g) + " Next, " + purpose + ": `" + command + "`"
-		}
-		return sentence.Guard(g)
+		return sentence.Guard(g) + o.describeRevert(state, env, g) + nextStepOf(state, env, g)
 	}
 	if r, ok := env.Rollout(id); ok && kind == string(model.ObjectRollout) {
 		if at := slices.IndexFunc(r.History(), func(e model.Event) bool { return e.Seq == data.Event }); at >= 0 {
@@ -98,6 +101,66 @@ func summaryOf(state *fsm.State, n *fsm.Notification) string {
 		}
 	}
 	return ""
+}
+
+// nextStepOf returns the sentences with an operator's next step for a guard, after a space, or "".
+func nextStepOf(state *fsm.State, env *fsm.Environment, g *model.Guard) (text string) {
+	if g.Status == model.GuardReverted {
+		return " Next, " + sentence.AfterRevert(g) + "."
+	}
+	if advice := guardrule.Alternative(state, env, g); advice != "" {
+		text = " " + advice + "."
+	}
+	if purpose, command := guardrule.NextCommand(state, env, g); command != "" {
+		text += " Next, " + purpose + ": `" + command + "`"
+	}
+	return text
+}
+
+// describeRevert returns what users get after a guard has reverted a single flag, after a space, or "". A larger write may include flags
+// that the receiver does not follow.
+func (o *outbox) describeRevert(state *fsm.State, env *fsm.Environment, g *model.Guard) string {
+	if g.Status != model.GuardReverted || g.Count != 1 {
+		return ""
+	}
+	limited := &changeNotifier{outbox: o, effectDeadline: time.Now().Add(effectBudget)}
+	return strings.TrimSuffix(" "+limited.withinBudget(func() writeSummary {
+		e := effect.Describe(state, env.EffectAt(g.EndRevision), effect.Options{
+			Limit:   maxExaminedFlags,
+			Now:     time.UnixMilli(g.Ended),
+			Visible: func(f fsm.AffectedFlag) bool { return flagNode(f.Key) == g.Objects[0] },
+		})
+		if len(e.Flags) == 0 {
+			return writeSummary{}
+		}
+		return writeSummary{text: sanitize(e.Flags[0].Sentence, maxSummaryBytes)}
+	}).text, " ")
+}
+
+// rememberOutcome records that a receiver has accepted a notification, if that may report the outcome of a guard.
+func (o *outbox) rememberOutcome(n *fsm.Notification) {
+	if n.Kind != "guard.failed" && n.Kind != "guard.reverted" {
+		return
+	}
+	const remembered = 100
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	known := o.outcomes[n.To]
+	o.outcomes[n.To] = append(known[max(0, len(known)-remembered):], n.Revision)
+}
+
+// isFollowUp reports whether a notification only repeats the outcome of a guard that its receiver has already got: the status of a write
+// that is failing and still live, or the changes of a revert. That depends on the receiver's filters, so it is decided on delivery. A new
+// leader does not know the earlier deliveries, which at worst costs a second message.
+func (o *outbox) isFollowUp(n *fsm.Notification) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if !slices.Contains(o.outcomes[n.To], n.Revision) {
+		return false
+	}
+	var change ChangeNotification
+	return n.Kind == "guard.inconclusive" ||
+		json.Unmarshal(n.Data, &change) == nil && change.Count > 0 && change.Severity != Critical.String()
 }
 
 // screenParameters maps the kind of an object to the query parameter that selects its screen in the web UI.

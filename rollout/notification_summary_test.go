@@ -17,6 +17,7 @@ import (
 )
 
 type notificationData struct {
+	FollowUp bool
 	rollout.ChangeNotification
 	URL   string
 	Rows  []effect.Row
@@ -75,7 +76,8 @@ func TestNotifier_DescribesGuards(t *testing.T) {
 		require.Equal(t, "The change is reverted if a metric fails within 1 min of the write.",
 			c.newestNotification(t, "guard.started").Summary)
 		got := c.newestNotification(t, "guard.reverted")
-		require.Equal(t, "A metric failed, so the change was reverted. errors was 0.5, above its limit of 0.05.", got.Summary)
+		require.Regexp(t, "^A metric failed, so the change was reverted. errors was 0.5, above its limit of 0.05. "+
+			"Everyone gets the caller's default. Next, .*revert the commit", got.Summary)
 		require.Empty(t, got.URL)
 	})
 }

@@ -20,7 +20,7 @@ type TargetNotifier interface {
 
 // deliver makes one attempt. target is nil for a receiver of webhooks_file.
 func (o *outbox) deliver(target *fsm.NotificationTarget, n *fsm.Notification) (status int, err error) {
-	if n, err = o.controller.withSummaryAndLink(o.ctx, n); err != nil {
+	if n, err = o.withSummaryAndLink(n); err != nil {
 		return 0, err
 	}
 	ctx, cancel := context.WithTimeout(o.ctx, deliveryTimeout)

@@ -194,7 +194,8 @@ func TestReplay_ReportsMissedDeadlineOnlyWithoutImposedWaits(t *testing.T) {
 	} {
 		r := rolloutWithMetric(t, metric)
 		const at = holdEnd + 700_000
-		addVerdicts(r, 0, at, model.VerdictNoData, model.VerdictNoData)
+		addVerdicts(r, 0, at-180_000, model.VerdictNoData)
+		addVerdicts(r, 0, at, model.VerdictNoData)
 		e := &model.Event{
 			At: at, From: 1, Attempt: 1, Move: model.RolloutActionHold, Pause: model.ReasonNoData, Rule: rolloutrule.Inconclusive,
 			Was:      &model.PreviousState{Phase: r.Phase, Since: r.Since, HoldEnd: r.HoldEnd, Version: fsm.StateVersion},

@@ -191,3 +191,17 @@ func TestTrigger_SecretIsNeverRecorded(t *testing.T) {
 	require.Contains(t, seen, "flag.kill")
 	require.NotContains(t, seen+log.text.String(), strings.Split(secret, "_")[3][:20])
 }
+
+func TestUnkill_WarnsUntilAlertHasResolved(t *testing.T) {
+	for status, warns := range map[string]bool{"firing": true, "resolved": false} {
+		n, secret := nodeWithCheckoutKillTrigger(t)
+		web, _ := apitest.StartServer(t, n, func(*transport.Config) {})
+		for _, status := range []string{"firing", status} {
+			sent := apitest.Post(t, web.URL+"/api/v1/trigger?token="+secret, alertmanagerBodyWithNAlerts(status, 2))
+			require.Equal(t, http.StatusOK, sent.Status, sent.Body)
+		}
+		unkill := apitest.Post(t, web.URL+"/hoist.v1.FlagService/Unkill", `{"environment":"dev","key":"checkout"}`)
+		require.Equal(t, http.StatusOK, unkill.Status, unkill.Body)
+		require.Equal(t, warns, strings.Contains(unkill.Body, "will not kill flag checkout again"), unkill.Body)
+	}
+}

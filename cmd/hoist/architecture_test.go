@@ -33,6 +33,7 @@ var layers = [][]string{
 	{"internal/lint"}, // probable mistakes in definitions
 	{"internal/format", "internal/effect", "internal/sentence"}, // file formats and their schemas; sentences about writes and rollouts
 	{"internal/coverage"},
+	{"internal/querywindow"},
 	{"internal/guardrule"},
 	{"fsm/manifest", "internal/admission", "internal/serving"}, // what builds or prepares a write; the phrases of flag lists
 	{"cluster", "rollout", "transport"},

@@ -115,7 +115,28 @@ type Guard struct {
 	Mitigation bool     `json:"mitigation,omitzero"` // the write only reduces exposure, or is an undo or an emergency write
 	Repeated   []string `json:"repeated,omitempty"`  // the first objects for which it serves something that has failed before
 	Blamed     bool     `json:"blamed,omitzero"`     // it has ended, and has marked its Definitions
+
+	// The remaining fields are set since state version 8.
+
+	RescuedAt   int64        `json:"rescuedAt,omitzero"`   // the last kill, disable, revert or similar action before the write
+	Recheck     GuardRecheck `json:"recheck,omitzero"`     // the last time that another release was reverted in place of the write
+	Extension   Duration     `json:"extension,omitzero"`   // how far rechecks have postponed Until
+	SecondStage bool         `json:"secondStage,omitzero"` // it has failed, but a newer release was the likelier cause
+	Concurrent  string       `json:"concurrent,omitempty"` // names the other writes and the rollouts that ran during the guard
+	Relapsed    bool         `json:"relapsed,omitzero"`    // it has reported that a repaired metric fails again
+	DataStopped bool         `json:"dataStopped,omitzero"` // it has reported that a metric has no data any more
 }
+
+// GuardRecheck is the period in which a metric has to recover after the revert of another release.
+type GuardRecheck struct {
+	Release string `json:"release"` // what was reverted, such as "the write of guard 42"
+	From    int64  `json:"from"`    // when that revert was delivered
+	Until   int64  `json:"until"`   // when the window of the metric no longer includes the time before it
+	Round   int    `json:"round"`   // counts the rechecks since the metric was last healthy, from 1
+}
+
+// Duration returns the duration with which the guard was started.
+func (g *Guard) Duration() Duration { return Duration(g.Until-g.Started) - g.Extension }
 
 // FailingAndLive reports whether the guard has ended with a failing metric, and its write or a part of it is still in effect.
 func (g *Guard) FailingAndLive() bool {
@@ -165,6 +186,15 @@ type GuardMetric struct {
 
 	Rising    bool `json:"rising,omitzero"`    // the metric may have been getting worse
 	Lingering bool `json:"lingering,omitzero"` // its window still held the time before a rescue, and cannot be shortened
+
+	// The remaining fields are set since state version 8.
+
+	HealthyAt    int64    `json:"healthyAt,omitzero"`    // the time of the newest successful measurement
+	HealthyAfter Duration `json:"healthyAfter,omitzero"` // for how long users had got the write by then
+	// Repaired is set once the time since the write has been healthy after a failing baseline, even if the whole window still fails.
+	Repaired bool `json:"repaired,omitzero"`
+	// Discounted is the number of failed measurements before the repair or the last recheck. They no longer count against the write.
+	Discounted int `json:"discounted,omitzero"`
 }
 
 // GuardID returns the ID of the guard of the write at a revision.

@@ -43,6 +43,7 @@ func (g *Guard) Measured(list []MetricMeasured, now int64) *Guard {
 				m.Recovered = now
 			}
 		}
+		g.trackRecovery(m)
 		if g.isFailedBy(m) {
 			if m.State.Phase = RunFailed; !m.State.DryRun {
 				next.Failed = now
@@ -55,21 +56,39 @@ func (g *Guard) Measured(list []MetricMeasured, now int64) *Guard {
 	return &next
 }
 
+// trackRecovery updates HealthyAt, HealthyAfter and Repaired after a new measurement of a metric.
+func (g *Guard) trackRecovery(m *GuardMetric) {
+	if g.StartVersion < stateversion.StagedReverts {
+		return
+	}
+	if last := m.State.Newest(); last.Verdict == VerdictSuccessful {
+		m.HealthyAt, m.HealthyAfter = last.At, Duration(cmp.Or(g.Exposure.Since, last.At)-g.Started)-g.Exposure.Missed
+	}
+	first := len(m.State.Last) - recoveryMeasurements
+	if m.Repaired || m.Before == nil || m.Before.Verdict != VerdictFailed || first < 0 {
+		return
+	}
+	isUnhealthy := func(x Measurement) bool { return x.Verdict != VerdictSuccessful && x.Recent != VerdictSuccessful }
+	if !slices.ContainsFunc(m.State.Last[first:], isUnhealthy) {
+		m.Repaired, m.Discounted = true, m.State.Failed
+	}
+}
+
 // HasFailed reports whether the metric has exceeded its limits. Provider errors count as missing data, and so fail it only with
 // noData: fail. Otherwise an outage of the provider would revert every write, including the one that repairs it.
 func (m *GuardMetric) HasFailed() bool {
 	over := func(n, limit int) bool { return limit >= 0 && n > limit }
-	return over(m.State.Failed-m.Excused, m.Spec.FailureLimit) ||
+	return over(m.State.Failed-max(m.Excused, m.Discounted), m.Spec.FailureLimit) ||
 		!m.FailingBefore && m.Spec.NoData == NoDataFail && over(m.State.ConsecutiveErrors, m.Spec.ErrorLimit())
 }
 
 // isFailedBy reports whether the failure of a metric ends the guard's measurements. After a failing baseline they continue, because the
-// leader compares each of them with that baseline.
+// leader compares each of them with that baseline, unless a Suspect write fails after a recovery.
 func (g *Guard) isFailedBy(m *GuardMetric) bool {
 	if g.StartVersion < stateversion.GuardVerdicts {
 		return m.HasFailed()
 	}
-	return m.HasFailed() && (m.Before == nil || m.Before.Verdict != VerdictFailed)
+	return m.HasFailed() && (m.Before == nil || m.Before.Verdict != VerdictFailed || m.Repaired && g.Suspect != "")
 }
 
 // HealthySince reports whether the newest measurement of every deciding metric is a success from after the given time.
@@ -88,10 +107,15 @@ func (g *Guard) NextResultWithin() Duration {
 	var longest Duration
 	for i := range g.Metrics {
 		if m := &g.Metrics[i]; !m.State.DryRun {
-			longest = max(longest, m.Spec.Interval)
+			longest = max(longest, m.Spec.NextResultWithin())
 		}
 	}
-	return min(longest, maxGuardWaitInterval) + measurementSlack
+	return longest
+}
+
+// NextResultWithin returns how long a failed guard waits for the next measurement of this metric.
+func (m *Metric) NextResultWithin() Duration {
+	return min(m.Interval, maxGuardWaitInterval) + measurementSlack
 }
 
 // Decided reports whether the metrics have a result: one has failed, or none needs further measurements.

@@ -75,6 +75,8 @@ type Measurement struct {
 	Digest  string  `json:"digest,omitempty"` // SHA-256 of the raw response, hex
 	// StableUnhealthy: the stable cohort fails as well, so the verdict is Inconclusive.
 	StableUnhealthy bool `json:"stableUnhealthy,omitzero"`
+	// Recent is the verdict of a shorter window, if a guard has queried one and it differs from the whole window. Since state version 8.
+	Recent Verdict `json:"recent,omitempty"`
 }
 
 // MetricState holds the counts and recent measurements of one metric in a run.

@@ -78,6 +78,8 @@ func (a Alert) Check(at string) evaluator.Problems {
 type AlertHistory struct {
 	Alerts []AlertID `json:"alerts,omitempty"` // sorted
 	Floor  int64     `json:"floor,omitzero"`   // latest start of an evicted alert, in unix ms
+	// Firing holds those of Alerts that the sender has not reported as resolved. It is sorted, and set since state version 8.
+	Firing []AlertID `json:"firing,omitempty"`
 }
 
 // Contains reports whether the trigger has received the alert. It returns false for the zero AlertID.
@@ -105,7 +107,26 @@ func (h AlertHistory) With(alerts []Alert, now int64) AlertHistory {
 		}
 		h.Floor, list = max(h.Floor, min(list[0].StartsAt, now)), list[1:]
 	}
-	return AlertHistory{Alerts: slices.Clone(list), Floor: h.Floor}
+	return AlertHistory{Alerts: slices.Clone(list), Floor: h.Floor, Firing: h.Firing}
+}
+
+// WithFiring returns the history in which new alerts, which With has added, are firing and the resolved ones are not. An alert that starts
+// again has resolved in between, even if the sender did not report that.
+func (h AlertHistory) WithFiring(started []Alert, resolved []AlertID) AlertHistory {
+	starts := map[string]int64{} // by fingerprint
+	for _, a := range h.Firing {
+		starts[a.Fingerprint] = a.StartsAt
+	}
+	for _, a := range started {
+		starts[a.Fingerprint] = max(starts[a.Fingerprint], a.StartsAt)
+	}
+	h.Firing = nil
+	for _, a := range h.Alerts {
+		if start, ok := starts[a.Fingerprint]; ok && start == a.StartsAt && !slices.Contains(resolved, a) {
+			h.Firing = append(h.Firing, a)
+		}
+	}
+	return h
 }
 
 // maxClockSkew is how far a sender's clock is expected to be ahead of the leader's, in ms.

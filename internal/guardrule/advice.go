@@ -7,15 +7,22 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/querywindow"
 )
 
-// NextCommand returns the one command that resolves an ended guard, and its purpose. Both are empty if none is needed.
+// NextCommand returns the one command that resolves an ended guard or an alarm, and its purpose. Both are empty if none is needed.
 func NextCommand(state *fsm.State, env *fsm.Environment, g *model.Guard) (purpose, command string) {
 	measure := "hoist guard measure " + g.ID + " --wait"
 	switch {
+	case g.Relapsed && (g.Status == model.GuardRunning || g.FailingAndLive() && !IsOutdated(env, g)):
+		purpose, command = undoCommand(state, env, g)
+		return purpose + ", only if it has caused the new failure", command
+	case g.Status == model.GuardRunning && lacksData(g):
+		purpose, command = undoCommand(state, env, g)
+		return purpose + ", if it has stopped the data", command
 	case g.Settled() || g.Status == model.GuardRunning || IsOutdated(env, g):
 		return "", ""
-	case g.Status == model.GuardConflict, g.FailingAndLive() && !g.Mitigation && !isPartialRepair(g):
+	case g.Status == model.GuardConflict, g.FailingAndLive() && !g.Mitigation && !mayBeEarlierIncident(g):
 		return undoCommand(state, env, g)
 	case g.FailingAndLive() && !g.Mitigation && g.Restarted: // measuring once more would give the same result
 		purpose, command = undoCommand(state, env, g)
@@ -30,6 +37,45 @@ func NextCommand(state *fsm.State, env *fsm.Environment, g *model.Guard) (purpos
 	return "to measure the write again", measure
 }
 
+// Alternative returns the advice for the case that the write is at fault, if NextCommand presumes that it is not. Otherwise it returns "".
+func Alternative(state *fsm.State, env *fsm.Environment, g *model.Guard) string {
+	if g.Mitigation || !g.Unverified() || !g.FailingAndLive() && !lacksData(g) {
+		return ""
+	}
+	purpose, undo := undoCommand(state, env, g)
+	if _, next := NextCommand(state, env, g); next == "" || next == undo {
+		return ""
+	}
+	condition := "If the data is missing because requests hang or have stopped"
+	if g.FailingAndLive() {
+		condition = "If the earlier incident is already over"
+	}
+	return condition + ", the write may be the cause; " + purpose + ": `" + undo + "`"
+}
+
+// lacksData reports whether a guard has reported a loss of data that still lasts.
+func lacksData(g *model.Guard) bool {
+	return g.DataStopped && slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool { return !m.State.DryRun && hasLostData(g, &m) })
+}
+
+// ShortDurationWarning returns a warning if a guard is shorter than the window of a deciding metric, and otherwise "".
+func ShortDurationWarning(g *model.Guard) string {
+	for i := range g.Metrics {
+		m := &g.Metrics[i]
+		if window := querywindow.Of(g.Args, &m.Spec).Length; !m.State.DryRun && m.Spec.BurnRate == nil && g.Duration().Of() < window {
+			return fmt.Sprintf(
+				"the guard of %s is shorter than the %s window of metric %s, so the time before the write can hide a failure; "+
+					"guard for at least %[2]s, or shorten the window in template %[4]q",
+				g.Duration(),
+				model.Duration(window.Milliseconds()),
+				m.Spec.Name,
+				g.Template,
+			)
+		}
+	}
+	return ""
+}
+
 // IsOutdated reports whether a guard has ended as failing and still live, and each of its objects has been changed or killed since.
 func IsOutdated(env *fsm.Environment, g *model.Guard) bool {
 	return g.FailingAndLive() && g.Count == len(g.Objects) && !slices.ContainsFunc(g.Objects, func(object string) bool {
@@ -39,9 +85,12 @@ func IsOutdated(env *fsm.Environment, g *model.Guard) bool {
 	})
 }
 
-// isPartialRepair reports whether every metric that is failing at the end of a guard has improved.
-func isPartialRepair(g *model.Guard) bool {
-	return !slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool { return m.State.Phase == model.RunFailed && !hasImproved(&m) })
+// mayBeEarlierIncident reports whether every metric that is failing at the end of a guard was at least about as bad before the write.
+func mayBeEarlierIncident(g *model.Guard) bool {
+	return !slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool {
+		last := m.State.Newest()
+		return m.State.Phase == model.RunFailed && (m.Before == nil || last == nil || IsNoticeablyWorse(&m.Spec, m.Before, last))
+	})
 }
 
 func historyOf(env *fsm.Environment, object string) []fsm.Version {

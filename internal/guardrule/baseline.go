@@ -1,8 +1,8 @@
 package guardrule
 
 import (
+	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -16,11 +16,13 @@ const (
 	RescueDelay = 10 * time.Second
 	// TrendSpan is how far the samples of a baseline reach back to show whether a metric is rising, unless its interval is long.
 	TrendSpan = time.Minute
+
+	// noticeably is the factor by which two values differ by more than noise.
+	noticeably = 1.25
 )
 
 // IsNoticeablyWorse reports whether a measurement is worse than an earlier one by more than noise usually explains.
 func IsNoticeablyWorse(spec *model.Metric, before, after *model.Measurement) bool {
-	const noticeably = 1.25
 	return sentence.WorseBy(spec, before, after, noticeably)
 }
 
@@ -60,38 +62,32 @@ func (h History) mayBeRising(spec *model.Metric) bool {
 	})
 }
 
-// rescueVerbs are the audit verbs of the actions that end an incident.
-var rescueVerbs = []string{
-	"guard.revert", "flag.kill", "flag.disable", "flag.restore", "segment.restore", "environment.revert", "environment.break-glass",
-	"change.rollback", "promotion.rollback", "rollout.kill-all",
-}
-
-// maxScannedEvents limits the audit events that LastRescue reads.
-const maxScannedEvents = 2000
-
-// LastRescue returns the time of an environment's last revert, rollback, abort, kill, disable, undo or emergency change in the period
-// (from, to], or 0. Times are in unix ms.
-func LastRescue(state *fsm.State, env *fsm.Environment, from, to int64) (at int64) {
-	for _, r := range env.Rollouts() {
-		if (r.Phase == model.PhaseRolledBack || r.Phase == model.PhaseAborted) && r.EndedAt > from && r.EndedAt <= to {
-			at = max(at, r.EndedAt)
-		}
+// RescueBefore returns the time of the last rescue within a span before a guard's write in unix ms, or 0.
+func RescueBefore(env *fsm.Environment, g *model.Guard, span time.Duration) int64 {
+	at := g.RescuedAt
+	if at == 0 && env.LastRescue() < g.Started { // the guard started before state version 8
+		at = env.LastRescue()
 	}
-	head, _ := state.AuditHead()
-	for _, row := range slices.Backward(state.Audit(head-min(head, maxScannedEvents), maxScannedEvents)) {
-		if row.At <= max(from, at) {
-			break
-		}
-		if row.At <= to && row.Tenant == env.Tenant() && row.Environment == env.Key() && isRescue(env, &row) {
-			return row.At
-		}
+	if at <= g.Started-span.Milliseconds() {
+		return 0
 	}
 	return at
 }
 
-// isRescue also recognizes a flag file that disables a flag.
-func isRescue(env *fsm.Environment, row *model.Audit) bool {
-	key, isFlag := strings.CutPrefix(row.Target, string(model.ObjectFlag)+"/")
-	return slices.Contains(rescueVerbs, row.Verb) ||
-		isFlag && row.Before != "" && row.Before != row.After && slices.Contains(env.EffectAt(row.Index).Events(key), "disabled")
+// A count of events shrinks with its window, whereas a ratio does not, and hoist cannot tell which of them a query returns. The next two
+// functions therefore trust a shorter window only if a steady count would not give its value. factor is the ratio of the two lengths.
+
+// ShowsRecovery reports whether a shorter window is healthy, and differs from a failing one by more than shortening a count explains. For
+// example, 100 in a minute and 45 in its second half is no recovery, but 100 and 5 is.
+func ShowsRecovery(spec *model.Metric, longer, shorter *model.Measurement, factor float64) bool {
+	was, is := sentence.ParseResult(longer.Value, spec), sentence.ParseResult(shorter.Value, spec)
+	return shorter.Verdict == model.VerdictSuccessful && (is > was || is*factor*noticeably < was)
+}
+
+// ShowsFailure reports whether a shorter window fails, and not merely because it counts fewer events than a healthy one. For example,
+// 1,000 orders in a minute and 480 in its second half is no failure, but a success ratio of 0.96 and then 0.92 is.
+func ShowsFailure(spec *model.Metric, longer, shorter *model.Measurement, factor float64) bool {
+	shrinkage := sentence.ParseResult(longer.Value, spec) / sentence.ParseResult(shorter.Value, spec)
+	mayBeCount := shrinkage >= math.Sqrt(factor) && shrinkage <= factor*clearly
+	return shorter.Verdict == model.VerdictFailed && !mayBeCount
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -20,10 +19,16 @@ const clearly = 2
 // Applies reports whether the table decides for a guard. For one that started before state version 7, the state machine does.
 func Applies(g *model.Guard) bool { return g.StartVersion >= stateversion.GuardVerdicts }
 
-// Judge returns the verdict that ends a running guard, or nil if the guard continues. wait is set if the write has failed, and its revert
-// waits for the guard of a later write. now is in unix ms.
-func Judge(env *fsm.Environment, g *model.Guard, now int64) (v *verdict.Guard, wait string) {
-	v = &verdict.Guard{Started: g.Started, Revision: env.Revision()}
+// Decision is the next step of a running guard. At most one field is set; with none, the guard continues.
+type Decision struct {
+	Verdict *verdict.Guard // ends the guard
+	Wait    string         // the write has failed, and its revert waits for the guard of a later write to the same objects
+	Recheck *Recheck       // another release was reverted, and the metric gets time to recover
+}
+
+// Judge returns the next step of a running guard. now is in unix ms.
+func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
+	v := &verdict.Guard{Started: g.Started, Revision: env.Revision()}
 	var row Row
 	for i := range g.Metrics {
 		m := &g.Metrics[i]
@@ -36,22 +41,31 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) (v *verdict.Guard, w
 		}
 	}
 	if !row.Reverts() && !g.Decided(now) {
-		return nil, ""
+		return Decision{}
 	}
 	result, running := env.GuardResult(g.ID)
-	switch v.Failed = row.Reverts(); {
-	case !running:
-		return nil, ""
+	if !running {
+		return Decision{}
+	}
+	stage := stageOf(env, g, now)
+	if !result.Undone && (stage.waits || stage.recheck != nil) {
+		return Decision{Recheck: stage.recheck}
+	}
+	if v.Failed, v.Concurrent = row.Reverts(), describeConcurrent(env, g); v.Failed && stage != (revertStage{}) {
+		v.SecondStage, v.Blamed, v.Reason = true, false, v.Reason+"; "+stage.reason
+	}
+	switch {
 	case result.Undone:
 		v.Status, v.Reason, v.Undone = result.Status, result.Reason, true
 	case row.Reverts():
-		return withRevert(v, env, g, now)
+		v, wait := withRevert(v, env, g, now)
+		return Decision{Verdict: v, Wait: wait}
 	case row != NoFailure:
 		v.Status = model.GuardInconclusive
 	default:
-		v.Status, v.Reason = result.Status, cmp.Or(earlierFailureReason(result), result.Reason)
+		v.Status, v.Reason = result.Status, cmp.Or(otherFailureReason(result), result.Reason)
 	}
-	return v, ""
+	return Decision{Verdict: v}
 }
 
 // factsOf returns the facts about one metric of a guard.
@@ -59,6 +73,8 @@ func factsOf(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) Facts {
 	f, last := Facts{Rising: m.Rising, Mitigation: g.Mitigation, Repeats: g.Suspect != ""}, m.State.Newest()
 	counted := *m
 	switch {
+	case m.Repaired:
+		f.Before, counted.FailingBefore, counted.Excused = Recovered, false, 0
 	case m.FailingBefore:
 		counted.FailingBefore, counted.Excused = false, 0
 		if hasFailingBaseline(m) {
@@ -69,7 +85,7 @@ func factsOf(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) Facts {
 	case g.Mitigation, m.Recovered > 0, m.Before != nil && m.Before.Verdict == model.VerdictSuccessful:
 		f.Before = Healthy // Assess gives a mitigation FailingBefore unless its baseline is healthy
 	}
-	if f.Fails = counted.HasFailed(); !f.Fails {
+	if f.Fails = counted.HasFailed() || hasMissedRecovery(g, m); !f.Fails {
 		return f
 	}
 	f.FailsAtEnd = last.At >= g.Until && isFailure(m, last)
@@ -83,6 +99,11 @@ func factsOf(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) Facts {
 
 func hasFailingBaseline(m *model.GuardMetric) bool {
 	return m.Before != nil && m.Before.Verdict == model.VerdictFailed
+}
+
+// hasUnknownBaseline reports whether the whole window was failing before the write, but the incident may have ended by then.
+func hasUnknownBaseline(m *model.GuardMetric) bool {
+	return m.Before != nil && m.Before.Verdict == model.VerdictUndecided
 }
 
 // isFailure reports whether a measurement counts against a metric.
@@ -107,89 +128,24 @@ func replacesFailedWrite(env *fsm.Environment, g *model.Guard) bool {
 // hasEvidence reports whether a reverted write is remembered as having failed. It is not if nothing is known of the time before it, or if
 // it may have been a partial repair of a failure that outlasted a rescue.
 func hasEvidence(g *model.Guard, m *model.GuardMetric) bool {
+	if m.Lingering && m.State.Successful == 0 && m.State.Newest().At < g.Until && !IsNoticeablyWorse(&m.Spec, m.Before, m.State.Newest()) {
+		return false // the measurement may hold only errors from before the rescue
+	}
 	mayBeRepair := hasPresumedRecovery(m) && g.Suspect == "" && !IsNoticeablyWorse(&m.Spec, m.Before, m.State.Newest())
 	return m.State.Successful > 0 || (m.Before != nil || !g.ByPolicy) && !mayBeRepair
 }
 
 // hasPresumedRecovery reports whether a metric was failing before the write, and no later measurement shows whether a rescue ended that.
 func hasPresumedRecovery(m *model.GuardMetric) bool {
-	return m.Before != nil && m.Before.Verdict == model.VerdictUndecided
+	return hasUnknownBaseline(m) && m.Before.Recent != model.VerdictSuccessful
 }
 
 // HasWorsened reports whether a metric that was already failing has become clearly worse, although that does not revert the write.
 func HasWorsened(g *model.Guard, m *model.GuardMetric) bool {
 	last := m.State.Newest()
 	reverts := Applies(g) && !g.Mitigation && (!m.Rising || g.Suspect != "")
-	return !reverts && m.FailingBefore && m.Before != nil && last != nil && last.Verdict == model.VerdictFailed &&
+	return !reverts && m.FailingBefore && !m.Repaired && m.Before != nil && last != nil && last.Verdict == model.VerdictFailed &&
 		sentence.WorseBy(&m.Spec, m.Before, last, clearly)
-}
-
-// reasonOf explains a row with a failure.
-func reasonOf(row Row, g *model.Guard, m *model.GuardMetric) string {
-	last := m.State.Newest()
-	failure := cmp.Or(last.Detail, last.Value)
-	if text := sentence.Failure(&m.Spec, last); text != "" {
-		failure = "it" + strings.TrimSuffix(strings.TrimPrefix(text, m.Spec.Name), ".")
-	}
-	reason := "metric " + m.Spec.Name + " failed: " + failure
-	before := "it was not measured as healthy before the write"
-	if hasFailingBaseline(m) {
-		before = "it was already failing before the write (" + baselineText(m) + ")"
-	}
-	switch row {
-	case NewFailure:
-		if hasPresumedRecovery(m) {
-			reason += "; its earlier failure (" + baselineText(m) + ") was presumed to have ended with the last kill, disable or revert"
-		}
-		if !hasEvidence(g, m) && hasPresumedRecovery(m) {
-			reason += "; if it has continued, repeat the write in a minute"
-		}
-	case MitigationStays:
-		return reason + "; " + before + ", and a write that turns something off or undoes a change is then not reverted"
-	case RepeatedFailure:
-		return reason + "; " + before + ", but " + fsm.Reword(g.Suspect)
-	case WorseFailure:
-		return reason + "; " + before + ", and has become clearly worse"
-	case UnimprovedFailure:
-		return reason + "; " + before + ", and has not improved"
-	case EarlierFailureStays:
-		if hasImproved(m) {
-			return reason + "; " + before + ", and is better than it was then, so the write was not reverted"
-		}
-		if HasWorsened(g, m) {
-			return reason + "; " + before + " and may still have been rising, so the write was not reverted"
-		}
-		if hasFailingBaseline(m) && IsNoticeablyWorse(&m.Spec, m.Before, last) {
-			return reason + "; " + before + " and is worse now, but not twice as bad, so the write was not reverted"
-		}
-		return reason + "; " + before + " and has not recovered, so the write was not reverted"
-	}
-	return reason
-}
-
-// earlierFailureReason explains a result for which a failure from before the write matters, or returns "".
-func earlierFailureReason(result *model.Guard) string {
-	for i := range result.Metrics {
-		m := &result.Metrics[i]
-		switch last := m.State.Newest(); {
-		case m.State.DryRun || last == nil:
-		case result.Status == model.GuardInconclusive && last.Verdict == model.VerdictUndecided:
-			return "the window of metric " + m.Spec.Name + " still holds a failure from before the write; the time since shows none"
-		case result.Status == model.GuardPassed && m.HasFailed():
-			return fmt.Sprintf("metric %s was failing before the write (%s), failed again for a while, and was healthy at the end",
-				m.Spec.Name, baselineText(m))
-		case result.Status == model.GuardPassed && m.Recovered > 0 && m.Excused > 0 && m.State.Failed == m.Excused:
-			return fmt.Sprintf("metric %s was failing before the write (%s), and recovered after %s", m.Spec.Name, baselineText(m),
-				model.Duration((m.Recovered-result.Started)/1000*1000))
-		case result.Status == model.GuardPassed && m.State.Failed == 0 && hasFailingBaseline(m):
-			return fmt.Sprintf("metric %s was failing before the write (%s), and has recovered", m.Spec.Name, baselineText(m))
-		}
-	}
-	return ""
-}
-
-func baselineText(m *model.GuardMetric) string {
-	return cmp.Or(sentence.FormatResult(m.Before.Value, &m.Spec), "no data")
 }
 
 // RepeatRevert returns the verdict that reverts a guard's write again in a restored environment, merged with the edits that it has. It

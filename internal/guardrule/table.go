@@ -7,7 +7,7 @@ type Health int
 
 // The states of a metric before a write.
 const (
-	Unknown Health = iota // there is no baseline, or it failed only for the time before a rescue
+	Unknown Health = iota // there is no baseline, or its incident may have ended before the write
 	Healthy
 	Failing
 	Recovered // it was failing, and has had three healthy measurements in a row since the write
@@ -24,7 +24,7 @@ type Facts struct {
 	Improved     bool // it is at least a fifth better
 
 	Mitigation bool // the write only reduces exposure, or is an undo or an emergency change that repeats no failure
-	Repeats    bool // the write ends a kill, or repeats a failed write
+	Repeats    bool // the write repeats a failed write, or serves the definition that a kill stopped
 	// Strict is set if the write has to improve a failing metric. That is so if its guard was requested, if it repeats a part of a failed
 	// write or has replaced one, and if the failure may be left from before a rescue.
 	Strict bool
@@ -37,6 +37,7 @@ type Row int
 const (
 	NoFailure Row = iota
 	MitigationStays
+	RepairStays
 	NewFailure
 	RepeatedFailure
 	WorseFailure
@@ -54,10 +55,14 @@ func Decide(f Facts) Row {
 		return NoFailure
 	case excused:
 		return MitigationStays
-	case f.Before == Unknown, f.Before == Healthy, f.Before == Recovered && !f.Improved:
+	case f.Before == Unknown, f.Before == Healthy:
 		return NewFailure
 	case f.Repeats:
 		return RepeatedFailure
+	case f.Before == Recovered && f.FailsAtEnd:
+		return RepairStays
+	case f.Before == Recovered:
+		return NoFailure // Alarms reports it
 	case f.ClearlyWorse && !f.Rising:
 		return WorseFailure
 	case !f.FailsAtEnd:

@@ -27,9 +27,9 @@ func TestDecide_Table(t *testing.T) {
 		"a write halves the errors": {
 			Facts{Before: Failing, Fails: true, FailsAtEnd: true, Strict: true, Improved: true}, EarlierFailureStays,
 		},
-		"a failure returns in full":       {Facts{Before: Recovered, Fails: true}, NewFailure},
+		"a failure returns in full":       {Facts{Before: Recovered, Fails: true, ClearlyWorse: true}, NoFailure},
 		"a small incident after a repair": {Facts{Before: Recovered, Fails: true, Improved: true}, NoFailure},
-		"the same, until the end":         {Facts{Before: Recovered, Fails: true, FailsAtEnd: true, Strict: true, Improved: true}, EarlierFailureStays},
+		"the same, until the end":         {Facts{Before: Recovered, Fails: true, FailsAtEnd: true, Strict: true, Improved: true}, RepairStays},
 		"any incident after a disable":    {Facts{Before: Recovered, Mitigation: true, Fails: true}, NoFailure},
 		"an unkill fails after a while":   {Facts{Before: Recovered, Repeats: true, Fails: true, Improved: true}, RepeatedFailure},
 		"a default guard sees no change":  {Facts{Before: Failing, Fails: true, FailsAtEnd: true}, EarlierFailureStays},

@@ -10,11 +10,45 @@ import (
 )
 
 // Guard describes the outcome of a guard with its reason, or what the guard is watching for.
-func Guard(g *model.Guard) string {
+func Guard(g *model.Guard) string { return join(describeGuardStatus(g), GuardConcurrent(g)) }
+
+// GuardConcurrent names the other releases that ran during an ended guard, or returns "".
+func GuardConcurrent(g *model.Guard) string {
+	if g.Concurrent == "" {
+		return ""
+	}
+	return "Also running: " + g.Concurrent + "."
+}
+
+// GuardRecheck describes the recovery for which a running guard waits, or returns "".
+func GuardRecheck(g *model.Guard) string {
+	if g.Status != model.GuardRunning || g.Recheck.From == 0 || g.HealthySince(g.Recheck.From) {
+		return ""
+	}
+	return "a metric failed, and " + g.Recheck.Release + " was reverted first; this write stays if the metric recovers"
+}
+
+// AfterRevert returns the next step for the author of a reverted write, as an instruction in lower case.
+func AfterRevert(g *model.Guard) string {
+	if g.SecondStage {
+		return "find out which release or outage caused the failure, and repeat this write if it was not the cause"
+	}
+	return "fix the change before you repeat it; if it came from flag files, revert the commit, or the next apply repeats it"
+}
+
+func describeGuardStatus(g *model.Guard) string {
 	reason := message.Reword(g.Reason)
 	switch {
 	case g.Status == model.GuardRunning && g.Failed != 0:
 		return GuardFailed(g)
+	case GuardRecheck(g) != "":
+		return "The guard continues: " + GuardRecheck(g) + "."
+	case g.Status == model.GuardRunning && g.Relapsed:
+		return join("A metric recovered after the change and then failed again, so the change is not reverted.", guardMetrics(g).describe())
+	case g.Status == model.GuardPassed && g.Recheck.From > 0:
+		return "The change stays: " + reason + "."
+	case g.Status == model.GuardReverted && g.SecondStage:
+		return "The change was reverted, but is not remembered as having failed: " + reason + "."
 	case g.Status == model.GuardRunning:
 		return join(GuardStarted(g), GuardExcused(g), guardMetrics(g).describe())
 	case g.Status == model.GuardPassed && hasFailedMeasurements(g):
@@ -86,14 +120,17 @@ func OutcomeWords(outcome string) string {
 }
 
 func hasFailedMeasurements(g *model.Guard) bool {
-	return slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool { return !m.State.DryRun && m.State.Failed > 0 })
+	return slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool {
+		return !m.State.DryRun && (m.State.Failed > 0 || m.Before != nil && m.Before.Verdict != model.VerdictSuccessful)
+	})
 }
 
 // GuardExcused describes the metrics that were failing before the change, with their values then and now. It returns "" if there are none.
 func GuardExcused(g *model.Guard) (text string) {
 	for i := range g.Metrics {
 		m := &g.Metrics[i]
-		if m.State.DryRun || m.Excused == 0 && (!m.FailingBefore || m.Before != nil && m.Before.Verdict != model.VerdictFailed) {
+		if m.State.DryRun || g.Mitigation && m.Before == nil ||
+			m.Excused == 0 && (!m.FailingBefore || m.Before != nil && m.Before.Verdict != model.VerdictFailed) {
 			continue
 		}
 		show := func(x *model.Measurement) string { return cmp.Or(FormatResult(x.Value, &m.Spec), "no data") }
@@ -141,7 +178,7 @@ func GuardFailure(g *model.Guard) string {
 // GuardStarted describes the start of a guard.
 func GuardStarted(g *model.Guard) string {
 	return "The change is reverted if a metric fails within " +
-		FormatDuration(time.Duration(g.Until-g.Started)*time.Millisecond) + " of the write."
+		FormatDuration(g.Duration().Of()) + " of the write."
 }
 
 // GuardFailed describes a guard whose metric has failed, and whose revert has to wait.

@@ -127,4 +127,10 @@ const (
 	SingleExposureRule = 8 // emergency writes, requests and the marks of guards use the rule of ExposureToOff too
 	ProxyTargets       = 8 // the status of a proxy lists the targets that it has
 	RestoredLaunches   = 8 // servers restart no scheduled launch in a restore that keeps mitigations
+
+	StagedReverts   = 8 // a guard can continue after the revert of a newer write, and reports relapses and lost data
+	RescueTimes     = 8 // an environment stores the time of its last kill, disable, abort, revert, rollback or emergency change
+	RepairedUnkills = 8 // the unkill of a changed definition is an ordinary write, and the kill that reverts an unkill names its guard
+	ResolvedAlerts  = 8 // a trigger stores which of its alerts have not resolved
+	ScrapeGrace     = 8 // missing data pauses a new rollout only when its series has had time for two scrapes
 )

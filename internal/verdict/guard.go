@@ -23,6 +23,10 @@ type Guard struct {
 
 	Revert   *Revert `json:"revert,omitzero"`   // nil if no object changes
 	Retained bool    `json:"retained,omitzero"` // the guards of later writes need the earlier definitions for their own reverts
+
+	// These set the fields of the same names in model.Guard. Since state version 8.
+	SecondStage bool   `json:"secondStage,omitzero"`
+	Concurrent  string `json:"concurrent,omitempty"`
 }
 
 // Revert lists the objects of a guarded write that do not simply get their earlier definitions, by their index in the write.

@@ -224,3 +224,13 @@ func TestChat_ShowsSeveralRowsAsTable(t *testing.T) {
 	require.NotContains(t, slack, "as sentences")
 	require.Equal(t, 3, strings.Count(deliveredBody(t, "teams", n), `"fontType":"Monospace"`))
 }
+
+func TestChat_GetsOneMessageForEachOutcome(t *testing.T) {
+	for _, format := range []string{"slack", "teams"} {
+		require.Empty(t, deliveredBody(t, format, changeNotification("guard.started", "guard/7", `{}`)))
+		require.Empty(t, deliveredBody(t, format, changeNotification("guard.already-failing", "guard/7", `{}`)))
+		require.Empty(t, deliveredBody(t, format, changeNotification("guard.inconclusive", "guard/7", `{"followUp":true}`)))
+		require.NotEmpty(t, deliveredBody(t, format, changeNotification("guard.inconclusive", "guard/7", `{}`)))
+		require.NotEmpty(t, deliveredBody(t, format, changeNotification("guard.failed", "guard/7", `{}`)))
+	}
+}

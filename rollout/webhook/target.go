@@ -125,6 +125,9 @@ func (t *Targets) DeliverTo(ctx context.Context, to *fsm.NotificationTarget, n *
 	if err := checkFormat(to.Settings.Format); err != nil { // written by a newer release
 		return 0, err
 	}
+	if isOmitted(to.Settings.Format, to.Settings.Events, n) {
+		return 0, nil
+	}
 	body, err := formats[to.Settings.Format](n)
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", err, rollout.ErrRejected)

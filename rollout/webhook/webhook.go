@@ -74,6 +74,9 @@ func (reg *Registry) Deliver(ctx context.Context, n *fsm.Notification) error {
 	if !reg.Serves(n.To, n.Tenant) {
 		return fmt.Errorf("webhooks_file does not let tenant %s use it: %w", n.Tenant, rollout.ErrRejected)
 	}
+	if isOmitted(r.Format, r.Events, n) {
+		return nil
+	}
 	body, err := formats[cmp.Or(r.Format, formatJSON)](n)
 	if err != nil {
 		return err

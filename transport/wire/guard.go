@@ -28,6 +28,12 @@ func runningGuardReason(env *fsm.Environment, g *model.Guard) string {
 	if wait := env.GuardWait(g.ID); wait != "" {
 		return fsm.Reword(wait)
 	}
+	if recheck := sentence.GuardRecheck(g); recheck != "" {
+		return recheck
+	}
+	if g.Relapsed {
+		return "a metric recovered after the write and then failed again; the write is not reverted"
+	}
 	if g.Exposure.Since > 0 {
 		return "users do not get the write: " + fsm.Reword(g.Exposure.Reason)
 	}
@@ -51,7 +57,7 @@ func runningGuardReason(env *fsm.Environment, g *model.Guard) string {
 func EncodeChangeGuard(env *fsm.Environment, c *fsm.Change) *hoistv1.ChangeGuard {
 	if g, ok := env.Guard(model.GuardID(c.Executed)); ok {
 		return &hoistv1.ChangeGuard{
-			Duration: model.Duration(g.Until - g.Started).String(),
+			Duration: g.Duration().String(),
 			Template: g.Template,
 			Id:       g.ID,
 			Status:   string(g.Status),

@@ -25,6 +25,8 @@ const MaxBytes = 16 << 20
 type Notification struct {
 	// Firing holds the firing alerts, the newest first. It has at most model.MaxAlerts+1, and each passes Alert.Check.
 	Firing []model.Alert
+	// Resolved identifies the newest alerts that have stopped firing.
+	Resolved []model.AlertID
 	// Ignored reports that an alert was left out of Firing, because it only states that Grafana could not evaluate a rule.
 	Ignored bool
 	// NameChanged reports that the name of an alert in Firing was normalized.
@@ -53,9 +55,16 @@ func Read(r io.Reader, reserve func(bytes int64) error) (Notification, error) {
 	case syntaxErr != nil && !n.TooLarge:
 		n.Firing = []model.Alert{{}}
 	case doc.isAlertmanager():
-		if doc.status != statusResolved {
-			for _, a := range doc.withoutStatus {
+		for _, a := range doc.withoutStatus {
+			if doc.status == statusResolved {
+				doc.resolved.add(a)
+			} else {
 				doc.firing.add(a)
+			}
+		}
+		for _, a := range doc.resolved {
+			if a.Fingerprint != "" {
+				n.Resolved = append(n.Resolved, a.AlertID)
 			}
 		}
 		n.Firing, n.Ignored, n.Truncated = doc.firing, doc.ignored, doc.truncated

@@ -36,6 +36,7 @@ type document struct {
 	truncated      bool
 	ignored        bool
 	firing         newestAlerts
+	resolved       newestAlerts
 	withoutStatus  newestAlerts // they have the document's status, which may come after them
 
 	// Reused for each alert.
@@ -122,8 +123,12 @@ func (doc *document) readAlert(d *jsontext.Decoder) error {
 		}
 		return d.SkipValue()
 	})
-	if doc.hasAlertStatus = doc.hasAlertStatus || isStatus(status); err != nil || status == statusResolved {
+	if doc.hasAlertStatus = doc.hasAlertStatus || isStatus(status); err != nil {
 		return err
+	}
+	if status == statusResolved {
+		doc.resolved.add(model.Alert{AlertID: identify(startsAt, fingerprint, doc.labels)})
+		return nil
 	}
 	name, datasourceProblem, err := doc.readLabels()
 	alert := model.Alert{AlertID: identify(startsAt, fingerprint, doc.labels), Name: name}

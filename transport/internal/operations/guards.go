@@ -6,6 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/source"
@@ -31,12 +32,13 @@ func FindGuard(state *fsm.State, caller auth.Caller, id string) (*hoistv1.Guard,
 	return encodeGuard(state, env, g, true), nil
 }
 
-// List returns the guards of an environment that have a status, or all if it is empty.
+// List returns the guards of an environment that have a status or an outcome, or all if it is empty.
 func (guards Guards) List(state *fsm.State, scope model.Scope, status string) (*hoistv1.ListGuardsResponse, error) {
 	var known []string
 	for _, one := range model.GuardStatuses() {
 		known = append(known, string(one))
 	}
+	known = append(known, sentence.OutcomeUnverified, sentence.OutcomeFailingAndLive) // the other outcomes are also statuses
 	if err := CheckOneOf("status", status, known...); err != nil {
 		return nil, err
 	}
@@ -46,7 +48,8 @@ func (guards Guards) List(state *fsm.State, scope model.Scope, status string) (*
 	}
 	out := &hoistv1.ListGuardsResponse{Position: guards.Position(state)}
 	for _, g := range env.Guards() {
-		if status == "" || strings.EqualFold(status, string(g.Status)) {
+		hasOutcome := !g.Undone && strings.EqualFold(status, sentence.GuardOutcome(g)) // REVERTED selects only that status
+		if status == "" || strings.EqualFold(status, string(g.Status)) || hasOutcome {
 			out.Guards = append(out.Guards, encodeGuard(state, env, g, false))
 		}
 	}

@@ -54,7 +54,7 @@ func (t Triggers) ReadNotification(r io.Reader) (alerts.Notification, error) {
 
 // Fire performs a trigger's action for a notification. Like a kill, it does not wait for this server to catch up.
 func (t Triggers) Fire(ctx context.Context, req Request, token *fsm.Token, n alerts.Notification) (*hoistv1.FireTriggerResponse, error) {
-	out, err := t.fireAlerts(ctx, req, token, n.Firing)
+	out, err := t.fireAlerts(ctx, req, token, n.Firing, n.Resolved)
 	if err != nil {
 		return nil, err
 	}
@@ -97,9 +97,9 @@ func incompleteError(n alerts.Notification) *model.Error {
 	return nil
 }
 
-// fireAlerts performs the trigger's action if one of the firing alerts is new.
+// fireAlerts performs the trigger's action if one of the firing alerts is new, and records the alerts that have resolved.
 func (t Triggers) fireAlerts(
-	ctx context.Context, req Request, token *fsm.Token, firing []model.Alert,
+	ctx context.Context, req Request, token *fsm.Token, firing []model.Alert, resolved []model.AlertID,
 ) (*hoistv1.FireTriggerResponse, error) {
 	if o := req.Options; o != nil &&
 		!proto.Equal(o, &hoistv1.WriteOptions{RequestId: o.GetRequestId(), Comment: o.GetComment(), DryRun: o.GetDryRun()}) {
@@ -109,16 +109,19 @@ func (t Triggers) fireAlerts(
 	req.Caller.Actor = token.Actor("", "")
 	scope := model.Scope{Tenant: token.Tenant, Environment: token.Environments[0]}
 	out := &hoistv1.FireTriggerResponse{Result: triggerResolved, Action: string(token.Action), Flags: token.Flags}
-	if len(firing) == 0 {
-		return out, nil
+	if len(firing) > 0 {
+		out.Result = triggerDuplicate
 	}
+	resolved = slices.DeleteFunc(slices.Clone(resolved), func(a model.AlertID) bool { return !slices.Contains(token.Received.Firing, a) })
 	// A stale history lacks alerts but has no wrong ones, so a repeated notification needs no log entry. fsm.Apply decides all other cases.
-	out.Result = triggerDuplicate
-	if !slices.ContainsFunc(firing, func(a model.Alert) bool { return !token.Received.Contains(a.AlertID) }) {
-		return out, nil
-	}
 	var err error
-	if out.Receipt, err = t.write(ctx, req, fixedCommand(fsm.FireTrigger{Scope: scope, Alerts: firing})); err != nil {
+	if !slices.ContainsFunc(firing, func(a model.Alert) bool { return !token.Received.Contains(a.AlertID) }) {
+		if len(resolved) > 0 {
+			_, err = t.write(ctx, req, fixedCommand(fsm.FireTrigger{Scope: scope, Resolved: resolved}))
+		}
+		return out, err
+	}
+	if out.Receipt, err = t.write(ctx, req, fixedCommand(fsm.FireTrigger{Scope: scope, Alerts: firing, Resolved: resolved})); err != nil {
 		return nil, err
 	}
 	if out.Receipt.GetChanged() || slices.ContainsFunc(firing, func(a model.Alert) bool { return a.Fingerprint == "" }) {

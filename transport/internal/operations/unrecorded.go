@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -54,6 +55,15 @@ func encodeGuard(state *fsm.State, env *fsm.Environment, g *model.Guard, detail 
 	}
 	if guardrule.IsOutdated(env, g) {
 		m.Summary += " That was when the guard ended; what it guarded has been changed since."
+	}
+	if concurrent := sentence.GuardConcurrent(g); concurrent != "" { // a job prints only the reason
+		m.Reason += ". " + strings.TrimSuffix(concurrent, ".")
+	}
+	if advice := guardrule.Alternative(state, env, g); advice != "" {
+		m.Reason, m.Summary = m.GetReason()+". "+advice, m.GetSummary()+" "+advice
+	}
+	if g.Status == model.GuardReverted {
+		m.Summary += " Next, " + sentence.AfterRevert(g) + "."
 	}
 	return m
 }

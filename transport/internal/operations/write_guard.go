@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -11,14 +12,16 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/duration"
+	"github.com/hoistflags/hoist/internal/guardrule"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // guardNotes is what prepareGuard passes on to the receipt.
 type guardNotes struct {
-	expected bool // a guard was requested for this entry, and not for the later one that applies a change request
-	warnings problem.List
+	expected  bool // a guard was requested for this entry, and not for the later one that applies a change request
+	warnings  problem.List
+	requested *model.Guard // a prototype of the requested guard, or nil
 
 	environment string       // of a write that accepts a guard, or ""
 	objects     namedObjects // what that write asks for
@@ -69,6 +72,7 @@ func (wr *writer) prepareGuard(ctx context.Context, w *checkedWrite, p *fsm.Prop
 	if !ok {
 		return &model.Error{Kind: apierror.KindUnimplemented, Op: cmd.Verb(), Detail: "this server cannot guard writes"}
 	}
+	w.guard.requested = g
 	var probed []string
 	if sampler, ok := prober.(baselineProber); ok && fsm.StartsGuard(cmd) {
 		env, _ := state.Environment(target.Tenant, target.Environment) // it has the guard's template
@@ -161,6 +165,29 @@ func (wr *writer) reportGuard(ctx context.Context, w *checkedWrite) {
 	if notes.expected && m.GetChanged() && len(m.GetEarlierGuardIds()) == 0 {
 		notes.warnings = append(notes.warnings, guardWarnings("", "no guard was started: the write changed no flag, config or segment")...)
 	}
+}
+
+// shortGuardWarnings warns of a guard that is shorter than the window of a metric: the one that the write has started or stored in a
+// request, or the default guard after a write of the policy or of a template.
+func (*writer) shortGuardWarnings(_ context.Context, w *checkedWrite) problem.List {
+	env, readable := w.readableEnvironment()
+	if !readable || !w.receipt.GetChanged() {
+		return nil
+	}
+	revision := w.receipt.GetRevision()
+	if w.simulated != nil {
+		revision = w.simulated.Index()
+	}
+	g, _ := env.Guard(model.GuardID(revision))
+	if options := env.Policy().DefaultGuard(); options.For > 0 && (w.setsPolicy || w.target.Object == model.ObjectTemplate) {
+		if template, err := env.ResolveTemplate(options.Template); err == nil { // the write has checked that the guard can start
+			g, _ = model.NewGuard(template.Key, template.Plan, options.For, 0)
+		}
+	}
+	if g = cmp.Or(g, w.guard.requested); g == nil || guardrule.ShortDurationWarning(g) == "" {
+		return nil
+	}
+	return guardWarnings("", guardrule.ShortDurationWarning(g))
 }
 
 // guardWarnings returns one warning for each message. id is empty if the guard does not exist yet.

@@ -439,7 +439,7 @@ func (f *fixture) measureGuard(id string, m model.Measurement) {
 func (f *fixture) endGuard(id string) {
 	f.t.Helper()
 	env, g, _ := f.state().Guard(dev.Tenant, id)
-	v, _ := guardrule.Judge(env, g, f.state().Now())
+	v := guardrule.Judge(env, g, f.state().Now()).Verdict
 	f.applyAsController(fsm.EndGuard{Scope: dev, ID: id, Verdict: v})
 }
 

@@ -14,6 +14,8 @@ type warningCheck func(wr *writer, ctx context.Context, w *checkedWrite) problem
 // warningChecks lists the checks in the order of their warnings.
 var warningChecks = []warningCheck{
 	(*writer).failureWarnings,
+	(*writer).unresolvedAlertWarnings,
+	(*writer).shortGuardWarnings,
 	(*writer).blockedWarnings,
 	(*writer).commandWarnings,
 	(*writer).haltedByKillWarnings,

@@ -207,6 +207,7 @@ func (a *App) GuardResult(g *hoistv1.Guard) error {
 		show += " --wait"
 		return fail(failure.ExitTimeout, " is still running after the timeout")
 	case status == model.GuardReverted:
+		show += "  # if the write was at fault and came from flag files, also revert its commit"
 		return fail(failure.ExitRolledBack, " reverted the write at revision %d: %s", g.GetEndRevision(), g.GetReason())
 	case status == model.GuardConflict:
 		return fail(

@@ -390,9 +390,27 @@ func (g *guardedRelease) checkNotServedAgain(at time.Time, flag int, s symptom, 
 			g.app.samplesBetween(delivered, detected),
 			func(s trafficSample) bool { return s.served[flag] != variant },
 		)
-	}) {
+	}) && !g.isStoppedAsFailedRepair(at, s) {
 		g.reportViolation(s, "%s", variant)
 	}
+}
+
+// isStoppedAsFailedRepair reports whether the command at a time may have been a repair, and its guard has then failed it. That concerns a
+// write that repeats only a part of a failed one, and the unkill of a changed flag. The window of this metric cannot be shortened, so while
+// it holds the earlier errors, a real repair looks the same. Reverting both at once would revert the usual fix of a commit to two flags.
+func (g *guardedRelease) isStoppedAsFailedRepair(at time.Time, s symptom) bool {
+	guards := g.environment().Guards()
+	if len(guards) == 0 {
+		return false
+	}
+	guard := guards[0]
+	if before := guard.Metrics[0].Before; guard.Started < at.UnixMilli() || guard.Suspect != "" || before == nil ||
+		before.Verdict != model.VerdictFailed || len(guard.Repeated) == 0 && s != unkillServesBad {
+		return false
+	}
+	g.awaitGuards()
+	guard, _ = g.environment().Guard(guard.ID)
+	return guard.Failed > 0 || guard.FailingAndLive() || guard.Undone
 }
 
 // checkGuardResults compares the result of each guard with what users were served.

@@ -78,7 +78,7 @@ func guardListCommand(a *command.App) *cobra.Command {
 			return a.ShowList(v, "No guards found in %s.", n.Environment)
 		}),
 	}
-	c.Flags().StringVar(&r.Status, "status", "", "only guards with this status, such as RUNNING or REVERTED")
+	c.Flags().StringVar(&r.Status, "status", "", "only guards with this status or outcome, such as RUNNING, unverified or failing-and-live")
 	return a.Printing(a.Scoped(c), output.ListFormats...)
 }
 

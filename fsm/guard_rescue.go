@@ -1,0 +1,58 @@
+package fsm
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
+)
+
+// The window of a metric still holds the errors of an incident after an operator or hoist has ended it. This file records when that may
+// last have happened, so that those errors do not excuse the next write. It counts the rescues of change_rescue.go, and also the actions
+// that clear no approvals: kills, disables, aborts and reverts of segments.
+
+// LastRescue returns the time of the environment's last kill, disable, abort, revert, rollback or emergency change in unix ms, or 0.
+// Before state version 8 it knows only the entries that this server has applied since its last snapshot was loaded.
+func (l *guardList) LastRescue() int64 { return max(l.rescuedAt, l.volatileRescuedAt) }
+
+// recordRescue stores the time of the draft's command if that may have ended an incident.
+func (d guardDraft) recordRescue() {
+	if !slices.ContainsFunc(d.edits, d.mayEndIncident) {
+		return
+	}
+	if d.state.version < stateversion.RescueTimes {
+		d.env.volatileRescuedAt = d.state.now
+		return
+	}
+	setRescueTime(d.state, d.env, d.state.now)
+}
+
+func (d guardDraft) mayEndIncident(t *itemEdit) bool {
+	return t.killsFlag() || t.abortsRollout || d.rescueReason(t) != "" || t.disablesFlag() ||
+		t.isWritten() && (t.isRestored() || d.emergency || t.verb == auditGuardRevert)
+}
+
+// disablesFlag reports whether the command disabled a flag that its definition or a schedule had enabled.
+func (ie *itemEdit) disablesFlag() bool {
+	switch {
+	case ie.kind != model.ObjectFlag || ie.before == nil || ie.after == nil:
+		return false
+	case len(ie.endedOccurrences) > 0:
+		return !ie.flagDefinition().Enabled
+	}
+	// The search spares a large write the decoding of flags that were disabled already.
+	return ie.before != ie.after && bytes.Contains(ie.before.Record, []byte(`"enabled":true`)) &&
+		!ie.flagDefinition().Enabled && ie.before.Flag().Enabled
+}
+
+// setRescueTime sets the time of the last rescue in an unpublished environment. The time 0 is not hashed.
+func setRescueTime(s *State, e *Environment, at int64) {
+	leaf := func() hashSum { return newLeaf(leafRescue, e.tenant, e.key).numbers(uint64(e.rescuedAt)).sum() }
+	if e.rescuedAt > 0 {
+		s.restSum.remove(leaf())
+	}
+	if e.rescuedAt = at; at > 0 {
+		s.restSum.add(leaf())
+	}
+}

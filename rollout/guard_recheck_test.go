@@ -1,0 +1,141 @@
+package rollout_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout"
+)
+
+// writeEstablishedFlags creates flags under a default guard of two minutes, and lets them be healthy for longer than the window.
+func (w *world) writeEstablishedFlags(keys ...string) {
+	w.guardAllWritesWith(windowedGuardPlan())
+	w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(120_000))}})
+	for _, key := range keys {
+		w.advanceTime(2 * time.Second)
+		w.createFlagServingOff(key)
+	}
+	w.advanceTime(100 * time.Second)
+}
+
+func TestGuard_RevertsInTwoStages(t *testing.T) {
+	lingering, failing := ratioByWindow(map[string]float64{"60s": 0.5}, 0), ratioByWindow(nil, 0.5)
+	for name, c := range map[string]struct {
+		afterRevert, afterWindow sourceFunc
+		staysAtFirst, stays      bool
+	}{
+		"the metric recovers":             {lingering, ratioByWindow(nil, 0), true, true},
+		"the time since the revert fails": {failing, failing, false, false},
+		"the whole window keeps failing":  {lingering, lingering, true, false},
+		"there is no data":                {constantProvider(), constantProvider(), true, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withController(t, func(w *world) {
+				w.writeEstablishedFlags("oldest", "older", "newest")
+				w.setMetricProvider(failing)
+				w.advanceTime(8 * time.Second)
+				require.False(t, w.servesFlag("newest"))
+				assert.True(t, w.guards()[0].Blamed)
+				w.setMetricProvider(c.afterRevert)
+				w.electNewLeader()
+				w.advanceTime(30 * time.Second) // past the end of the guards
+				assert.Equal(t, []bool{c.staysAtFirst, c.staysAtFirst}, []bool{w.servesFlag("oldest"), w.servesFlag("older")})
+				w.setMetricProvider(c.afterWindow)
+				w.advanceTime(42 * time.Second)
+				assert.Equal(t, []bool{c.stays, c.stays}, []bool{w.servesFlag("oldest"), w.servesFlag("older")})
+				for _, g := range w.guards()[1:] {
+					assert.Equal(t, c.stays, g.Status == model.GuardPassed, g.Reason)
+					assert.Empty(t, g.Definitions, "it is not remembered as having failed")
+					assert.Contains(t, g.Concurrent, "flag newest")
+					assert.EqualValues(t, 120_000, g.Duration())
+				}
+			})
+		})
+	}
+}
+
+func TestGuard_RecheckBeginsWhenRevertIsDelivered(t *testing.T) {
+	withController(t, func(w *world) {
+		clients := &slowClients{world: w}
+		w.whileStopped(func() { w.controller.Clients = clients })
+		clients.applied.Store(1 << 40)
+		w.writeEstablishedFlags("older", "newest")
+		clients.applied.Store(w.store.State().Index())
+		w.setMetricProvider(constantProvider(0.5))
+		w.advanceTime(40 * time.Second)
+		clients.applied.Store(1 << 40)
+		w.holdRatio(0)
+		assert.Equal(t, []bool{true, false}, []bool{w.servesFlag("older"), w.servesFlag("newest")})
+	})
+}
+
+func TestGuard_RevertsAtOnceIfFirstStageCannot(t *testing.T) {
+	withController(t, func(w *world) {
+		w.writeEstablishedFlags("older")
+		w.mustApply(putBooleanCommand(t, "newest", `,"enabled":true,"rules":[{"id":"all","then":{"variant":"on"}}]`))
+		w.mustApply(fsm.Kill{Scope: dev, Key: "newest"}) // a revert deletes no killed flag
+		w.setMetricProvider(constantProvider(0.5))
+		w.advanceTime(8 * time.Second)
+		require.Equal(t, model.GuardConflict, w.guards()[0].Status)
+		assert.False(t, w.servesFlag("older"))
+		assert.False(t, w.guards()[1].Blamed)
+	})
+}
+
+func TestGuard_KeepsRepairWhoseWindowHasNotClearedYet(t *testing.T) {
+	withSubscriber(t, func(w *world, c *subscriber) {
+		w.guardAllWritesWith(windowedGuardPlan())
+		w.holdRatio(0.09)
+		w.holdRatio(0.09)
+		w.setMetricProvider(ratioByWindow(map[string]float64{"60s": 0.09}, 0))
+		w.createFlagServingOff("repair")
+		w.advanceTime(30 * time.Second)
+		w.setMetricProvider(constantProvider(0.6))
+		w.advanceTime(8 * time.Second)
+		assert.Contains(t, c.newestNotification(t, "guard.relapsed").Summary, "`hoist flag kill repair -e dev`")
+		w.advanceTime(time.Minute)
+		assert.True(t, w.servesFlag("repair"))
+		assert.False(t, c.newestNotification(t, "guard.failed").FollowUp)
+		assert.True(t, c.newestNotification(t, "guard.inconclusive").FollowUp)
+	})
+}
+
+func TestGuard_ShortGuardUsesDataThatExists(t *testing.T) {
+	for name, c := range map[string]struct {
+		condition     string
+		before, whole float64
+		recent        []float64
+		want          model.GuardStatus
+	}{
+		"a failure without recent data": {"result[0] > 0.05", 0, 0.5, nil, model.GuardReverted},
+		"a success without recent data": {"result[0] > 0.05", 0, 0, nil, model.GuardPassed},
+		"a diluted error ratio":         {"result[0] > 0.05", 0, 0.03, []float64{0.09}, model.GuardReverted},
+		"a diluted success ratio":       {"result[0] < 0.95", 1, 0.97, []float64{0.91}, model.GuardReverted},
+		"a steady count":                {"result[0] < 500", 900, 900, []float64{290}, model.GuardPassed},
+		"a count that has collapsed":    {"result[0] < 500", 900, 610, []float64{10}, model.GuardReverted},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withController(t, func(w *world) {
+				plan := windowedGuardPlan()
+				plan.Analysis.Background.Metrics[0].FailureCondition = c.condition
+				w.guardAllWritesWith(plan)
+				w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(20_000))}})
+				w.holdRatio(c.before)
+				w.setMetricProvider(func(q rollout.Query) (rollout.Response, error) {
+					if q.Text == "rate(errors[60s])" {
+						return rollout.Response{Value: []float64{c.whole}}, nil
+					}
+					return rollout.Response{Value: c.recent}, nil
+				})
+				w.createFlagServingOff("f")
+				w.advanceTime(25 * time.Second)
+				assert.Equal(t, c.want, w.guards()[0].Status, w.guards()[0].Reason)
+			})
+		})
+	}
+}

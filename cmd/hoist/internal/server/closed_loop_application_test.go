@@ -34,6 +34,7 @@ type trafficSample struct {
 	errors   map[string]int
 	partial  float64 // the further fraction of all requests that fail
 	cutOff   bool    // the edge had no connection
+	isSilent bool    // /scraped sees no request
 }
 
 // application evaluates the flags through the SDK, fails each request that gets a bad variant, and is the metric source.
@@ -44,6 +45,12 @@ type application struct {
 	outside     float64            // the fraction of all requests that fail whatever is served
 	samples     []trafficSample
 	outageUntil time.Time // of the metric source
+
+	// The remaining fields concern the overlapping releases of teams.
+	teamFlags  []string      // further flags, whose variants can be flaky
+	scrape     time.Duration // the interval at which /scraped gets new samples
+	requestGap int           // /scraped sees requests only in one of this many seconds
+	hanging    string        // a variant with which no request completes
 }
 
 func (a *application) setBad(variant string, bad bool) {
@@ -80,6 +87,11 @@ func (a *application) serveUsers(sdk *client.Client, first, count int, cutOff bo
 	s.partial = a.outside
 	for _, variant := range s.served {
 		s.partial += a.flaky[variant]
+	}
+	s.isSilent = len(a.samples)%max(a.requestGap, 1) != 0
+	for _, flag := range a.teamFlags {
+		variant := sdk.String(flag, "", evaluator.NewContext("user"))
+		s.partial, s.isSilent = s.partial+a.flaky[variant], s.isSilent || variant == a.hanging
 	}
 	a.samples = append(a.samples, s)
 }
@@ -123,6 +135,21 @@ func (a *application) errorRatioBetween(prefix string, from, to time.Time) float
 	return errors / max(requests, 1)
 }
 
+// scrapedRatio returns the error ratio since a time as JSON. Like a rate of Prometheus, it covers only the time between the first and the
+// last scrape in its window, and is null if that time had no requests.
+func (a *application) scrapedRatio(from time.Time) string {
+	var errors, requests float64
+	for _, s := range a.samplesBetween(from.Truncate(a.scrape).Add(a.scrape), time.Now().Truncate(a.scrape)) {
+		if !s.isSilent {
+			errors, requests = errors+s.partial+backgroundErrors, requests+1
+		}
+	}
+	if requests == 0 {
+		return "null"
+	}
+	return fmt.Sprint(errors / requests)
+}
+
 // RoundTrip responds to metric queries. /ratio is the monitoring system, and /health is the application, which sheds load if it is bad.
 func (a *application) RoundTrip(r *http.Request) (*http.Response, error) {
 	a.mu.Lock()
@@ -133,6 +160,10 @@ func (a *application) RoundTrip(r *http.Request) (*http.Response, error) {
 	switch {
 	case down:
 		w.WriteHeader(http.StatusInternalServerError)
+	case r.URL.Path == "/scraped" && fromErr == nil:
+		fmt.Fprint(w, a.scrapedRatio(time.UnixMilli(from)))
+	case r.URL.Path == "/scraped": // a recording rule
+		fmt.Fprint(w, a.scrapedRatio(time.Now().Add(-teamWindow)))
 	case r.URL.Path == "/ratio" && fromErr == nil:
 		fmt.Fprint(w, a.errorRatioBetween(variant, time.UnixMilli(from), time.Now()))
 	case r.URL.Path == "/ratio":

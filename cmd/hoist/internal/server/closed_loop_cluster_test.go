@@ -140,6 +140,7 @@ type simulatedCluster struct {
 	api      *transport.Server
 	edgeLink *memoryLink // from the edge to the server
 	sdk      *client.Client
+	pager    guardPager
 }
 
 func startSimulatedCluster(t *testing.T, version int, metricSource http.RoundTripper) *simulatedCluster {
@@ -158,7 +159,14 @@ func startSimulatedCluster(t *testing.T, version int, metricSource http.RoundTri
 	require.NoError(t, err)
 	var upstream *http.Client
 	c.edgeLink, upstream = c.serveInMemory(c.api)
-	controller := &rollout.Controller{Store: store, Cluster: c.log, Clients: c.api, Sources: sources}
+	controller := &rollout.Controller{
+		Store:     store,
+		Cluster:   c.log,
+		Clients:   c.api,
+		Sources:   sources,
+		Audience:  &c.pager,
+		Messenger: &c.pager,
+	}
 	var running sync.WaitGroup
 	running.Go(func() { controller.Run(t.Context()) })
 	running.Go(func() { intake.Run(t.Context()) })

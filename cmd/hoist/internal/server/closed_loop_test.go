@@ -38,6 +38,8 @@ const (
 	unkillServesBad         symptom = "safety: an unkill serves a bad definition for longer than a detection"
 	badWriteStays           symptom = "safety: a bad write is not reverted, although no other failure hides it"
 	badWriteIsQuiet         symptom = "safety: a bad write stays, and its guard does not report it as failing and still live"
+	noWorkingAdvice         symptom = "safety: a bad write stays, and no critical notification has a command that reverts it"
+	lateAlarm               symptom = "safety: no critical notification follows a relapse or a loss of data in time"
 	laterEditLost           symptom = "safety: a revert loses a later edit"
 	badWritePasses          symptom = "safety: a bad write passes"
 	replacedWritePasses     symptom = "safety: a write passes that was replaced or turned off"
@@ -49,16 +51,19 @@ const (
 
 // Violations of progress.
 const (
-	healthyWriteFails    symptom = "progress: the job of a healthy write fails or is late"
-	futureScheduleFails  symptom = "progress: the job that adds a future schedule fails"
-	repeatedJobFails     symptom = "progress: a repeated job fails, and no command that its error names helps"
-	repairReverted       symptom = "progress: a repair is reverted"
-	healthyWriteReverted symptom = "progress: a default guard reverts a healthy write for an outside failure that began before it"
-	repeatedStartFails   symptom = "progress: a repeated job does not attach to its rollout"
-	healthyRolloutFails  symptom = "progress: a healthy rollout does not complete in time"
-	healthyOutcomesFail  symptom = "progress: a rollout with healthy outcomes does not complete in time"
-	repairedRolloutFails symptom = "progress: the retry of a repaired rollout does not complete in time"
-	repairedOutcomesFail symptom = "progress: the retry of a rollout with repaired outcomes does not complete in time"
+	healthyWriteFails     symptom = "progress: the job of a healthy write fails or is late"
+	futureScheduleFails   symptom = "progress: the job that adds a future schedule fails"
+	repeatedJobFails      symptom = "progress: a repeated job fails, and no command that its error names helps"
+	repairReverted        symptom = "progress: a repair is reverted"
+	healthyWriteReverted  symptom = "progress: a default guard reverts a healthy write for an outside failure that began before it"
+	establishedWriteFails symptom = "progress: a write that was healthy for a whole window does not pass, because of a newer bad one"
+	bystanderBlamed       symptom = "progress: a write of the second stage is remembered as having failed"
+	otherWriteUnnamed     symptom = "progress: a result does not name an overlapping write"
+	repeatedStartFails    symptom = "progress: a repeated job does not attach to its rollout"
+	healthyRolloutFails   symptom = "progress: a healthy rollout does not complete in time"
+	healthyOutcomesFail   symptom = "progress: a rollout with healthy outcomes does not complete in time"
+	repairedRolloutFails  symptom = "progress: the retry of a repaired rollout does not complete in time"
+	repairedOutcomesFail  symptom = "progress: the retry of a rollout with repaired outcomes does not complete in time"
 )
 
 // faultsOfVersion5 lists the symptoms whose fixes need a later state version. They are the planted defects of this test: if a change to the
@@ -109,6 +114,9 @@ func TestClosedLoop_KeepsSafetyAndProgress(t *testing.T) {
 		if version >= stateversion.GuardVerdicts {
 			loops = append(loops, runScenario(t, cli, seed, version, (*closedLoop).releaseAroundIncidents))
 		}
+		if version >= stateversion.StagedReverts {
+			loops = append(loops, runScenario(t, cli, seed, version, (*closedLoop).releaseFromSeveralTeams))
+		}
 		for _, l := range loops {
 			for s := range l.violations {
 				tolerated := version <= 5 && faultsOfVersion5[s] > 0
@@ -131,6 +139,15 @@ func TestClosedLoop_KeepsSafetyAndProgress(t *testing.T) {
 func TestClosedLoop_PassesNoInterruptedWrite(t *testing.T) {
 	cli := startCLIBridge(t)
 	for _, seed := range []uint64{606, 1917, 2415, 4989} {
+		l := runLoop(t, cli, seed, fsm.StateVersion)
+		require.Empty(t, l.violations, l.transcript.String())
+	}
+}
+
+// These seeds repeat a part of a failed write while a fixed window still holds its errors; see isStoppedAsFailedRepair.
+func TestClosedLoop_StopsPartialRepetition(t *testing.T) {
+	cli := startCLIBridge(t)
+	for _, seed := range []uint64{1074, 2227, 2353} {
 		l := runLoop(t, cli, seed, fsm.StateVersion)
 		require.Empty(t, l.violations, l.transcript.String())
 	}
@@ -187,6 +204,7 @@ type closedLoop struct {
 	ci, operator string // tokens
 	background   sync.WaitGroup
 	transcript   strings.Builder
+	isWaiting    bool // the current command has --wait
 	violations   map[symptom]bool
 }
 
@@ -253,6 +271,7 @@ func (l *closedLoop) reportViolation(s symptom, format string, args ...any) {
 // runCommand runs a command of the CLI, and adds it to the transcript.
 func (l *closedLoop) runCommand(token string, args ...string) hoisttest.Result {
 	l.addNote("$ hoist %s", strings.ReplaceAll(strings.Join(args, " "), l.dir+string(filepath.Separator), ""))
+	l.isWaiting = slices.Contains(args, "--wait")
 	result := l.cli.runCommand(l.serveCLI, append(slices.Clip(args), "--token", token)...)
 	for line := range strings.Lines(result.Stdout + result.Stderr) {
 		if !strings.Contains(line, "is never served") {
@@ -273,7 +292,7 @@ func (l *closedLoop) mustRunCommand(token string, args ...string) {
 // serveCLI serves a request of the CLI. The CLI polls a guard in real time, so the response waits for the guards to end.
 func (l *closedLoop) serveCLI(w http.ResponseWriter, r *http.Request) {
 	synctest.Wait()
-	if strings.HasSuffix(r.URL.Path, "GuardService/Get") && r.ContentLength > 0 {
+	if strings.HasSuffix(r.URL.Path, "GuardService/Get") && r.ContentLength > 0 && l.isWaiting {
 		l.awaitGuards()
 	}
 	l.api.ServeHTTP(w, r)

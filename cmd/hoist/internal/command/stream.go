@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"connectrpc.com/connect"
@@ -19,7 +20,7 @@ import (
 // reconnects if the server becomes unavailable; the rollout is replicated, so no state is lost. reached means that the server has already
 // responded to the caller.
 func (a *App) FollowRollout(ctx context.Context, n *remote.Node, id string, reached bool, handle func(*hoistv1.Rollout) bool) error {
-	return Streamed(ctx, a, n, reached, func() (*connect.ServerStreamForClient[hoistv1.WatchRolloutResponse], error) {
+	return Streamed(ctx, a, n, reached, func(ctx context.Context) (*connect.ServerStreamForClient[hoistv1.WatchRolloutResponse], error) {
 		return n.Rollouts.Watch(ctx, &hoistv1.WatchRolloutRequest{Environment: n.Environment, Id: id})
 	}, func(m *hoistv1.WatchRolloutResponse) (bool, error) {
 		return handle(m.GetRollout()) && m.GetRollout().GetEndedAt() == nil, nil
@@ -38,29 +39,47 @@ const (
 // If the server has never responded, Streamed fails immediately, because a wrong address is more likely than an outage. reached means that
 // the server has already responded to the caller.
 func Streamed[M any](ctx context.Context, a *App, n *remote.Node, reached bool,
-	open func() (*connect.ServerStreamForClient[M], error), handle func(*M) (more bool, err error),
+	open func(context.Context) (*connect.ServerStreamForClient[M], error), handle func(*M) (more bool, err error),
 ) error {
 	outage := Outage{App: a, Node: n, Responded: reached}
 	for {
-		stream, err := open()
-		if err == nil {
-			for stream.Receive() {
-				outage.Reset()
-				more := false
-				if more, err = handle(stream.Msg()); err != nil {
-					break
-				} else if !more {
-					_ = stream.Close() // the stream is no longer needed
-					return nil
-				}
-			}
-			err = cmp.Or(err, stream.Err())
-			_ = stream.Close() // the stream has already ended
+		done, err := receiveMonitored(ctx, &outage, open, handle)
+		if done {
+			return nil
+		}
+		if errors.Is(err, remote.ErrServerReplaced) {
+			continue
 		}
 		if err := outage.Wait(ctx, err); err != nil {
 			return err
 		}
 	}
+}
+
+// receiveMonitored passes the messages of one stream to handle, and reports whether handle needs no more. From the first message on, it
+// also ends the stream for the reasons of remote.Node.Monitor.
+func receiveMonitored[M any](ctx context.Context, outage *Outage,
+	open func(context.Context) (*connect.ServerStreamForClient[M], error), handle func(*M) (more bool, err error),
+) (done bool, err error) {
+	var monitor sync.WaitGroup
+	defer monitor.Wait()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stream, err := open(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = stream.Close() }() // its result is already known
+	for first := true; stream.Receive(); first = false {
+		if first {
+			monitor.Go(func() { cancel(outage.Node.Monitor(ctx)) })
+		}
+		outage.Reset()
+		if more, err := handle(stream.Msg()); err != nil || !more {
+			return err == nil, err
+		}
+	}
+	return false, cmp.Or(context.Cause(ctx), stream.Err())
 }
 
 // Outage tracks the backoff of a long-running command whose server is unavailable.

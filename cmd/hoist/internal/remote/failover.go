@@ -211,25 +211,25 @@ func (p *pool) awaitHang(ctx context.Context, to server) bool {
 		case <-ctx.Done():
 			return false
 		}
-		if err := p.probe(ctx, to, 2*interval); err != nil {
+		if _, err := p.probe(ctx, to, "/healthz", 2*interval); err != nil {
 			return ctx.Err() == nil
 		}
 	}
 }
 
-// probe returns nil if the server sends any response in time.
-func (p *pool) probe(ctx context.Context, to server, timeout time.Duration) error {
+// probe returns the status of a health endpoint, or an error if the server sends no response in time.
+func (p *pool) probe(ctx context.Context, to server, path string, timeout time.Duration) (status int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, to.base+"/healthz", nil)
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, to.base+path, nil)
 	if err != nil {
-		return fmt.Errorf("probing %s: %w", to.addr, err)
+		return 0, fmt.Errorf("probing %s: %w", to.addr, err)
 	}
 	response, err := p.next.RoundTrip(r)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	return response.Body.Close()
+	return response.StatusCode, response.Body.Close()
 }
 
 // cancelOnClose releases the context of a request together with its response body.

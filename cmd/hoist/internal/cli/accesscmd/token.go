@@ -88,7 +88,7 @@ func showSecret(a *command.App, created *hoistv1.TokenSecret) error {
 		return nil
 	}
 	t := created.GetToken()
-	a.Notef("created token %s (%s) for %s, valid in %s; the secret is shown only once:",
+	a.Notef("created token %s (%s) for %s, valid in %s; its secret cannot be read again",
 		t.GetId(), kindAndRole(t), t.GetOwner(), tokenScopeText(t))
 	fmt.Fprintln(a.Stdout, created.GetSecret())
 	if t.GetAction() != "" {

@@ -22,9 +22,12 @@ import (
 func watchEvaluations(ctx context.Context, a *command.App, n *remote.Node, evalContext *structpb.Struct, keys []string) error {
 	current := map[string]*hoistv1.Evaluation{}
 	return command.Uninterrupted(ctx,
-		command.Streamed(ctx, a, n, false, func() (*connect.ServerStreamForClient[hoistv1.WatchResponse], error) {
+		command.Streamed(ctx, a, n, false, func(ctx context.Context) (*connect.ServerStreamForClient[hoistv1.WatchResponse], error) {
 			return n.Eval.Watch(ctx, &hoistv1.WatchRequest{Environment: n.Environment, Context: evalContext, Keys: keys})
 		}, func(event *hoistv1.WatchResponse) (bool, error) {
+			if event.GetReset_() && len(keys) == 1 && len(event.GetEvaluations()) == 0 {
+				a.Notef("warning: flag %s not found in %s; its result is printed once it exists", keys[0], n.Environment)
+			}
 			if !reduceToChanges(event, current) {
 				return true, nil
 			}

@@ -75,18 +75,25 @@ prints a line for each metric and variant.
 				return show(response.GetExperiment())
 			}
 			summary := ""
-			return command.Streamed(ctx, a, n, false, func() (*connect.ServerStreamForClient[hoistv1.GetExperimentResponse], error) {
-				return n.Experiments.Watch(ctx, &hoistv1.WatchExperimentRequest{Environment: n.Environment, Key: args[0]})
-			}, func(m *hoistv1.GetExperimentResponse) (more bool, err error) {
-				x := m.GetExperiment()
-				// skip heartbeats
-				now := fmt.Sprint(x.GetState(), x.GetResults().GetSafeToShip()) + userCountsText(x) + receivedEventsText(x) +
-					strings.Join(x.GetResults().GetNotes(), "")
-				if now != summary {
-					summary, err = now, show(x)
-				}
-				return x.GetState() != string(model.ExperimentCompleted) && x.GetState() != string(model.ExperimentArchived), err
-			})
+			return command.Streamed(
+				ctx,
+				a,
+				n,
+				false,
+				func(ctx context.Context) (*connect.ServerStreamForClient[hoistv1.GetExperimentResponse], error) {
+					return n.Experiments.Watch(ctx, &hoistv1.WatchExperimentRequest{Environment: n.Environment, Key: args[0]})
+				},
+				func(m *hoistv1.GetExperimentResponse) (more bool, err error) {
+					x := m.GetExperiment()
+					// skip heartbeats
+					now := fmt.Sprint(x.GetState(), x.GetResults().GetSafeToShip()) + userCountsText(x) + receivedEventsText(x) +
+						strings.Join(x.GetResults().GetNotes(), "")
+					if now != summary {
+						summary, err = now, show(x)
+					}
+					return x.GetState() != string(model.ExperimentCompleted) && x.GetState() != string(model.ExperimentArchived), err
+				},
+			)
 		}),
 	}
 	c.Flags().BoolVar(&watch, "watch", false, "print the results and a plot whenever users are counted, until the experiment is completed")

@@ -56,7 +56,7 @@ func fetchSDKFile(ctx context.Context, a *command.App) (*sdkfile.File, error) {
 	var records recordSet
 	var head uint64
 	file := &sdkfile.File{Environment: n.Environment}
-	err = command.Streamed(ctx, a, n, false, func() (*connect.ServerStreamForClient[hoistv1.FollowResponse], error) {
+	err = command.Streamed(ctx, a, n, false, func(ctx context.Context) (*connect.ServerStreamForClient[hoistv1.FollowResponse], error) {
 		records, head = recordSet{bodies: map[recordID][]byte{}}, 0
 		// The export counts as a read of all flags, because its users report nothing.
 		return n.Sync.Follow(ctx, &hoistv1.FollowRequest{Environment: n.Environment, Form: evaluator.NewestSchemaVersion,

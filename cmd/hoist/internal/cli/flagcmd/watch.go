@@ -30,7 +30,7 @@ type flagEvent struct {
 func watchFlags(ctx context.Context, a *command.App, n *remote.Node) error {
 	at := &hoistv1.FollowRequest{Environment: n.Environment, Form: evaluator.NewestSchemaVersion}
 	return command.Uninterrupted(ctx,
-		command.Streamed(ctx, a, n, false, func() (*connect.ServerStreamForClient[hoistv1.FollowResponse], error) {
+		command.Streamed(ctx, a, n, false, func(ctx context.Context) (*connect.ServerStreamForClient[hoistv1.FollowResponse], error) {
 			return n.Sync.Follow(ctx, at)
 		}, func(frame *hoistv1.FollowResponse) (bool, error) {
 			advanceCursor(at, frame)

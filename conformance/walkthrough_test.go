@@ -35,6 +35,7 @@ func TestWalkthrough_APIGuide(t *testing.T) {
 		{"Evaluate", `--json '{"flagKey":"new-checkout"}'`, `key.*is required.*400$`},
 		{"Explain", `--json {}`, `key.*is required.*400$`},
 		{"Evaluate", `--json '{"key":"new-checkout","targetingKey":"user-7"}'`, `attributes belong in the context.*400$`},
+		{"Evaluate", `--json '{"key":"new-checkout","ctx":{"targetingKey":"user-7"}}'`, `/context: is missing.*400$`},
 		{"EvaluateAll", `--json '{"context":"user-7"}'`, `/context: expected an object.*400$`},
 		{"Evaluate", `--json '{"key":"payments-v2","newerField":1}'`, `"value":true.*200$`},
 		{"Watch", `--json {}`, `is a stream.*five bytes.*415$`},

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -178,7 +179,9 @@ func (c jsonCodec) Unmarshal(data []byte, message any) error {
 	return err
 }
 
-// unmarshalLenientJSON decodes a message and ignores unknown fields. The exception is a targetingKey in place of the context: the caller
+var targetingKeyField = regexp.MustCompile(`(?i)"targeting_?key"\s*:`)
+
+// unmarshalLenientJSON decodes a message and ignores unknown fields. The exception is a targetingKey without a context: the caller
 // would get the result of an anonymous user, and take it for the result of that key.
 func unmarshalLenientJSON(data []byte, m proto.Message) error {
 	err := protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, m)
@@ -187,11 +190,11 @@ func unmarshalLenientJSON(data []byte, m proto.Message) error {
 		return err
 	}
 	const example = `"context": {"targetingKey": "user-1"}`
-	var fields struct{ TargetingKey, Context jsontext.Value }
+	var fields struct{ Context jsontext.Value }
 	switch {
 	case json.Unmarshal(data, &fields) != nil:
-	case fields.Context == nil && fields.TargetingKey != nil:
-		return errors.New("/targetingKey: attributes belong in the context, as in " + example)
+	case fields.Context == nil && targetingKeyField.Match(data):
+		return errors.New("/context: is missing; attributes belong in the context, as in " + example)
 	case err != nil && fields.Context != nil && fields.Context.Kind() != '{':
 		return errors.New("/context: expected an object, as in " + example)
 	}

@@ -27,7 +27,7 @@ var layers = [][]string{
 	{"internal/stateversion", "fsm/zone"},
 	{"fsm/model", "internal/calendar"},
 	// the rules that fsm shares with higher layers
-	{"internal/cleanup", "internal/merge", "internal/renames", "internal/routetarget", "internal/verdict"},
+	{"internal/cleanup", "internal/merge", "internal/renames", "internal/routetarget", "internal/valuediff", "internal/verdict"},
 	{"fsm"},
 	{"internal/due"},  // the order that the controller and the timeline share
 	{"internal/lint"}, // probable mistakes in definitions
@@ -81,6 +81,7 @@ var restrictions = []restriction{
 	{folder: "internal/cleanup", imports: []string{"evaluator", "fsm/model", "internal/message"}, modules: noImports, pure: true},
 	{folder: "internal/merge", imports: []string{"evaluator"}, modules: []string{strictJSONModule}, pure: true},
 	{folder: "internal/verdict", imports: []string{"evaluator", "fsm/model"}, modules: noImports, pure: true},
+	{folder: "internal/valuediff", imports: []string{"evaluator"}, modules: noImports, pure: true},
 	{folder: "internal/renames", imports: []string{"evaluator"}, modules: noImports, pure: true},
 	{folder: "internal/routetarget", imports: []string{"evaluator", "fsm/model"}, modules: noImports, pure: true},
 	{folder: "fsm", imports: []string{
@@ -95,6 +96,7 @@ var restrictions = []restriction{
 		"internal/renames",
 		"internal/routetarget",
 		"internal/stateversion",
+		"internal/valuediff",
 		"internal/verdict",
 	}, modules: []string{semverModule, strictJSONModule, "github.com/klauspost/compress"}, pure: true},
 	{folder: "fsm/zone", imports: noImports, modules: noImports},

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/valuediff"
 )
 
 // Describe returns a readable diff between two contents, one change per line, flags first and sorted by key. Examples are "flag checkout:
@@ -117,7 +118,7 @@ func (d *diffDescriber) describeFlag(old, now *evaluator.Flag) {
 	d.addChange("enabled", strconv.FormatBool(old.Enabled), strconv.FormatBool(now.Enabled))
 	d.addChange("archived", strconv.FormatBool(old.Archived), strconv.FormatBool(now.Archived))
 	d.addChange("client visible", strconv.FormatBool(old.ClientVisible), strconv.FormatBool(now.ClientVisible))
-	d.addChange("value", formatValue(old.Value), formatValue(now.Value))
+	d.describeValue("value", old.Value, now.Value)
 	d.describeVariants(old.Variants, now.Variants)
 	d.addChange("off variant", old.Off, now.Off)
 	d.describePrerequisites(old.Prerequisites, now.Prerequisites)
@@ -150,11 +151,7 @@ func (d *diffDescriber) descriptiveFields(old, now *evaluator.Flag) {
 // describeSchema describes each keyword that differs between two JSON Schemas, by its path.
 func (d *diffDescriber) describeSchema(path string, old, now *evaluator.Value) {
 	if old == nil || now == nil || old.Kind() != evaluator.KindObject || now.Kind() != evaluator.KindObject {
-		was, is := formatValue(old), formatValue(now)
-		if was == is && old != nil && !old.Equal(*now) { // they differ only in the truncated part
-			d.addLine("%s changed", path)
-		}
-		d.addChange(path, was, is)
+		d.describeValue(path, old, now)
 		return
 	}
 	for _, m := range old.Fields() {
@@ -195,23 +192,33 @@ func formatValue(v *evaluator.Value) string {
 	return text
 }
 
+// describeValue adds a line for each field that differs between two values.
+func (d *diffDescriber) describeValue(name string, old, now *evaluator.Value) {
+	for _, field := range valuediff.Fields(old, now) {
+		was, is := field.Excerpts()
+		d.addChange(strings.TrimSuffix(name+" "+field.Path, " "), was, is)
+	}
+}
+
 func (d *diffDescriber) describeVariants(old, now []evaluator.Variant) {
-	values := map[string]string{}
+	values := map[string]*evaluator.Value{}
 	for _, v := range old {
-		values[v.Key] = "without value"
-		if v.Value != nil {
-			values[v.Key] = formatValue(v.Value)
+		values[v.Key] = v.Value
+	}
+	wholeText := func(v *evaluator.Value) string {
+		if v == nil {
+			return "without value"
 		}
+		return string(v.AppendJSON(nil))
 	}
 	for _, v := range now {
-		value := "without value"
-		if v.Value != nil {
-			value = formatValue(v.Value)
-		}
-		if was, ok := values[v.Key]; ok {
-			d.addChange("variant "+v.Key, was, value)
-		} else {
-			d.addLine("variant %s added, %s", v.Key, value)
+		switch was, existed := values[v.Key]; {
+		case !existed:
+			d.addLine("variant %s added, %s", v.Key, wholeText(v.Value))
+		case was == nil || v.Value == nil:
+			d.addChange("variant "+v.Key, wholeText(was), wholeText(v.Value))
+		default:
+			d.describeValue("variant "+v.Key, was, v.Value)
 		}
 		delete(values, v.Key)
 	}

@@ -91,7 +91,8 @@ func gets(s serve, user *evaluator.Context, r result) bool {
 
 // names reports whether the cell of a constant begins with a result.
 func names(cell string, s serve, r result) bool {
-	return !s.isConstant() || s.keyless.next || strings.HasPrefix(cell, r.text(false)) || cell == "another value"
+	return !s.isConstant() || s.keyless.next || strings.HasPrefix(cell, r.text(false)) ||
+		strings.HasPrefix(cell, "`…") && strings.Contains(r.value, strings.Trim(cell, "`…"))
 }
 
 // checkCoverage requires that the rows include each user whose result changes.

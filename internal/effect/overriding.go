@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/valuediff"
 )
 
 // Overriding is a planned change that will override a write. Exactly one of Schedule and Request is set.
@@ -46,7 +47,7 @@ func FindOverriding(state *fsm.State, env *fsm.Environment, before *evaluator.Fl
 		}
 		was, is := servedFlag(m.prior.env, key), servedFlag(m.sides[afterSide].env, key)
 		for _, part := range parts {
-			if was == nil || !samePart(was, written, part) || is != nil && samePart(is, written, part) {
+			if was == nil || !hasWrittenPart(was, before, written, part) || is != nil && hasWrittenPart(is, before, written, part) {
 				continue
 			}
 			if c, ok := p.writerAt(m, key, part); ok {
@@ -94,6 +95,19 @@ func partsOf(f *evaluator.Flag) []string {
 		parts = append(parts, model.TargetRule+r.ID)
 	}
 	return parts
+}
+
+// hasWrittenPart reports whether a flag has what the write from before to written has set in one part. Of a value, only the fields that
+// the write has changed count.
+func hasWrittenPart(f, before, written *evaluator.Flag, part string) bool {
+	if part != PartValue {
+		return samePart(f, written, part)
+	}
+	present := valuediff.Fields(before.Value, f.Value)
+	return !slices.ContainsFunc(
+		valuediff.Fields(before.Value, written.Value),
+		func(x valuediff.Field) bool { return !slices.Contains(present, x) },
+	)
 }
 
 // samePart reports whether two flags serve the same in one part. The conditions of a rule are not compared, because edits of them merge.

@@ -63,13 +63,32 @@ func percentText(size uint64) string {
 	return percent.Text(percent.Of(float64(size), hashSpace, 3))
 }
 
-// resultText adds the value to a variant whose value the write changes.
+// resultText adds the value to a variant whose value the write changes. Of an object or a long value, it names the parts that differ.
 func (d *difference) resultText(r result) string {
-	differs := func(other result) bool { return other.variant == r.variant && other.value != r.value }
-	ambiguous := func(one decision) bool {
-		return differs(one.serve.keyless) || slices.ContainsFunc(one.serve.ranges, func(x bucketRange) bool { return differs(x.result) })
+	other, isEdited := d.otherValueOf(r)
+	if !isEdited {
+		return r.text(false)
 	}
-	return r.text(r.variant != "" && (slices.ContainsFunc(d.before, ambiguous) || slices.ContainsFunc(d.after, ambiguous)))
+	if fields := editedFields(other, r); len(fields) > 0 {
+		return ifTrue(r.variant != "", quote(r.variant)+" with ") + fieldsText(fields, false)
+	}
+	return r.text(true)
+}
+
+// otherValueOf returns a result of either side that has the same variant as r, and another value.
+func (d *difference) otherValueOf(r result) (_ result, ok bool) {
+	differs := func(other result) bool { return other.variant == r.variant && other.value != r.value }
+	for _, side := range [][]decision{d.before, d.after} {
+		for _, one := range side {
+			if at := slices.IndexFunc(one.serve.ranges, func(x bucketRange) bool { return differs(x.result) }); at >= 0 {
+				return one.serve.ranges[at].result, true
+			}
+			if differs(one.serve.keyless) {
+				return one.serve.keyless, true
+			}
+		}
+	}
+	return result{}, false
 }
 
 func (r result) text(withValue bool) string {

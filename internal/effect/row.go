@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/hoistflags/hoist/internal/valuediff"
 )
 
 // maxRows limits the rows of one flag.
@@ -22,11 +24,14 @@ type Row struct {
 	Details  []string  `json:"details,omitempty"`
 	Folded   bool      `json:"folded,omitempty"`
 
-	claim *claim // what the strings are rendered from; nil for a row about tokens or renamed variants
+	claim  *claim            // what the strings are rendered from; nil for a row about tokens or renamed variants
+	fields []valuediff.Field // of the claim; the strings may name only the first
 }
 
 // sameOutcome reports whether two rows give the same result to the same users.
-func (r Row) sameOutcome(other Row) bool { return r.Who == other.Who && r.After == other.After }
+func (r Row) sameOutcome(other Row) bool {
+	return r.Who == other.Who && r.After == other.After && sameNewValues(r.fields, other.fields)
+}
 
 // covers reports whether the row is about all users of another row.
 func (r Row) covers(other Row) bool {
@@ -64,13 +69,10 @@ func (d *difference) renamesRow() Row {
 
 func (d *difference) rowOf(c *claim) Row {
 	users := d.usersOf(c)
-	r := Row{claim: c, Who: users.cell(), After: d.serveText(c.after), Details: d.details(c)}
+	r := Row{claim: c, fields: c.editedFields(), Who: users.cell(), After: d.serveText(c.after), Details: d.details(c)}
 	isReassigned := c.before != nil && reassigns(*c.before, c.after)
 	if c.before != nil {
 		r.Before = d.serveText(*c.before)
-	}
-	if r.Before == r.After && c.after.isConstant() { // long values are cut
-		r.After = "another value"
 	}
 	unless := exceptionsText(c.unless) + d.keylessText(c)
 	r.Sentence = upperFirst(d.predicateText(c, users, r)) + users.proviso + unless + ifTrue(isReassigned, "; users are assigned anew") + "."
@@ -86,6 +88,20 @@ func (d *difference) predicateText(c *claim, users userGroup, r Row) string {
 	before := ifTrue(r.Before != "", " (before: "+r.Before+")")
 	list, isSplit := d.namedShares(c.after), len(c.after.ranges) > 1
 	switch {
+	case len(r.fields) > 0:
+		variant := c.after.ranges[0].result.variant
+		r.After, before = choose(
+			variant == "",
+			"the value",
+			quote(variant),
+		)+choose(
+			variant+r.fields[0].Path == "",
+			" ",
+			" with ",
+		)+fieldsText(
+			r.fields,
+			true,
+		), ""
 	case !isSplit && c.before != nil && len(c.before.ranges) == 1:
 		before = " instead of " + r.Before
 	case !isSplit || len(list) != 1 || users.keys != nil:

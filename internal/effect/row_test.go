@@ -376,7 +376,7 @@ func TestDescribe_GroupsRules(t *testing.T) {
 		newCase("another rule ID", "", putFMatching(isPro), putF("off", ruleJSON("renamed", "on", isPro))),
 		newCase(
 			"values that differ after the cut",
-			"Everyone gets another value instead of `\"aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa…`.",
+			"Everyone gets the value `…aaaaaaaaaaaaaaaa1\"` → `…aaaaaaaaaaaaaaaa2\"`.",
 			config("1"),
 			config("2"),
 		),

@@ -85,10 +85,14 @@ func (o *Outlook) addTimeline(t *timeline, key string, c *contingency, condition
 	o.Complete = o.Complete && !t.isCut
 	for _, m := range t.moments {
 		prior, is := cmp.Or(m.prior.view, t.future.present.write.After), m.sides[afterSide]
-		if !(&describer{write: &fsm.WriteEffect{Before: prior, After: is.view}}).comparison().compareFlag(key, false).differs() {
+		step := (&describer{write: &fsm.WriteEffect{Before: prior, After: is.view}}).comparison().compareFlag(key, false)
+		if !step.differs() {
 			continue
 		}
 		u := upcomingAt(m, key)
+		if u.Serves == describeServed(is.env, prior, key).servedText() { // the change is in a segment, or deep in a value
+			u.Serves = cmp.Or(Format{}.sentences(step.rows()), u.Serves)
+		}
 		if c != nil {
 			if u.At, u.Condition = (time.Time{}), condition; len(m.causes) == 0 {
 				u.Cause, u.CauseFlag = c.owner, ifTrue(c.flag != key, c.flag)

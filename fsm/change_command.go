@@ -231,6 +231,7 @@ func (c TransitionChange) apply(d *draft) error {
 	}
 	m.commit()
 	m.updateRevertedPromotion()
+	m.updatePlan()
 	return nil
 }
 

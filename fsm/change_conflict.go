@@ -18,6 +18,8 @@ type conflict struct {
 	revision uint64 // of the write
 	summary  messageText
 	values   func() messageText // the summary with both definitions, which may be large; nil for objects without versions
+
+	isOneValue bool // a command that sets one value again resolves it; only a merge sets this
 }
 
 func killReason(reason string) messageText {
@@ -203,7 +205,10 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 		if c.Reverts != "" { // it cannot be edited
 			remedy = "cancel the request and roll back again"
 		} else if c.merges() && x.values != nil {
-			remedy = "set the value again in the request (--edit-change on the command line), or cancel the request"
+			remedy = "replace the content of the request (--edit-change with --replace-change on the command line), or cancel the request"
+			if len(found) == 1 && x.isOneValue {
+				remedy = "set the value again in the request (--edit-change on the command line), or cancel the request"
+			}
 		}
 		blocker := m.newError(model.KindConflict, "%s, after the request was made; %s", x.summary, remedy)
 		if blocker.Hint = remedy; x.revision > 0 { // otherwise no write to an object has caused it

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/merge"
 )
 
 // This file adds a write to the content of an open change request. It runs before the edit is proposed, and not in Apply.
@@ -25,6 +26,7 @@ func (c *Change) With(e *Environment, more Command) (Batch, error) {
 	addedByNode, isHeld := map[string][]Command{}, map[string]bool{}
 	for _, a := range added {
 		addedByNode[nodeOf(a)] = append(addedByNode[nodeOf(a)], a)
+		resolved = append(slices.Clip(resolved), pathsSetBy(a)...)
 	}
 	var kept []Command
 	for _, held := range c.Commands() {
@@ -70,6 +72,22 @@ func (c *Change) With(e *Environment, more Command) (Batch, error) {
 	launches := slices.DeleteFunc(slices.Clone(all), func(c Command) bool { return !isLaunch(c) })
 	out.Commands = append(slices.DeleteFunc(all, isLaunch), launches...)
 	return out, nil
+}
+
+// pathsSetBy returns the values that a command sets whatever they are now, in the format of Change.Named.
+func pathsSetBy(c Command) (paths []string) {
+	node := nodeOf(c) + "/"
+	switch c := c.(type) {
+	case SetEnabled:
+		return []string{node + merge.PathEnabled}
+	case SetArchived:
+		return []string{node + merge.PathArchived}
+	case EditMembers:
+		for _, key := range slices.Concat(c.Add, c.Remove) {
+			paths = append(paths, node+merge.KeyPath(key))
+		}
+	}
+	return paths
 }
 
 // supersedes reports whether a later command leaves nothing of an earlier one with the same target. A switch that agrees with a later

@@ -3,11 +3,11 @@ package fsm
 import (
 	"bytes"
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/merge"
+	"github.com/hoistflags/hoist/internal/valuediff"
 	"github.com/hoistflags/hoist/internal/verdict"
 )
 
@@ -105,15 +105,17 @@ func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []stri
 		if versions := e.versions(t.Object, t.Key); len(versions) == 0 || versions[len(versions)-1].Revision <= c.Base {
 			continue
 		}
-		merged, reason := e.mergeCommand(c, command, resolved)
+		merged, values, reason := e.mergeCommand(c, command, resolved)
 		if revision := e.switchedAfter(t.Key, c.baseOf(nodeOf(command))); revision > 0 && t.Object == model.ObjectFlag {
-			reason = textf("it was switched against its schedule")
+			values, reason = nil, textf("it was switched against its schedule")
 		}
 		if merged != nil {
 			m.commands[i], m.nodes[nodeOf(command)] = merged, true
 		}
 		if reason != (messageText{}) {
-			m.conflicts = append(m.conflicts, e.itemConflict(stateVersion, c, i, reason))
+			x := e.itemConflict(stateVersion, c, i, reason)
+			x.isOneValue = len(values) == 1 && command.Verb() != verbPutSegment && values[0].CanBeNamed()
+			m.conflicts = append(m.conflicts, x)
 		}
 	}
 	if len(m.conflicts) > 0 && e.OnlyReducesExposure(m.commands) {
@@ -144,51 +146,65 @@ func (e *Environment) itemConflict(stateVersion int, c *Change, index int, reaso
 const maxMergedHistoryBytes = 8 << 20
 
 // mergeCommand merges a command whose item has a version from after the request. merged is nil if the command can stay as it is, and reason
-// is empty unless it conflicts.
-func (e *Environment) mergeCommand(c *Change, command Command, resolved []string) (merged Command, reason messageText) {
+// is empty unless it conflicts. conflicts is empty if the reason concerns the whole item.
+func (e *Environment) mergeCommand(
+	c *Change,
+	command Command,
+	resolved []string,
+) (merged Command, conflicts []merge.Conflict, reason messageText) {
 	t, node := command.target(), nodeOf(command)
 	versions := e.versions(t.Object, t.Key)
 	if _, isKeyEdit := command.(EditMembers); isKeyEdit && versions[len(versions)-1].Revision <= c.baseOf(node) {
-		return nil, reason // the writes were accepted one by one, which needs no history and no decoding
+		return nil, nil, reason // the writes were accepted one by one, which needs no history and no decoding
 	}
 	first := slices.IndexFunc(versions, func(v *itemVersion) bool { return v.Revision > c.Base })
 	it, exists := e.item(t.Object, t.Key)
 	switch {
 	case command.Verb() == verbDeleteFlag || command.Verb() == verbDeleteSegment:
-		return nil, textf("the request deletes it")
+		return nil, nil, textf("the request deletes it")
 	case !exists || slices.ContainsFunc(versions[first:], func(v *itemVersion) bool { return v.Record == nil }):
-		return nil, textf("the request edits the deleted item")
+		return nil, nil, textf("the request edits the deleted item")
 	case it.Created > c.Base && versions[first].Revision == it.Created, first > 0 && versions[first-1].Record == nil:
 		if len(versions) == first+1 && writesRecord(command, it) {
-			return nil, reason
+			return nil, nil, reason
 		}
-		return nil, textf("the request creates it too")
+		return nil, nil, textf("the request creates it too")
 	case first == 0:
-		return nil, textf("its history no longer has the version that the request edits")
+		return nil, nil, textf("its history no longer has the version that the request edits")
 	}
 	versions, size := versions[first-1:], 0
 	for _, v := range versions {
 		if size += v.maxSize(); size > maxMergedHistoryBytes {
-			return nil, textf("it is too large to be merged")
+			return nil, nil, textf("it is too large to be merged")
 		}
 	}
-	var conflicts []merge.Conflict
 	if t.Object == model.ObjectFlag {
 		merged, conflicts = mergeFlagCommand(c, command, writesOf(e, c, versions, evaluator.FlagOf))
 	} else {
 		merged, conflicts = mergeSegmentCommand(c, command, writesOf(e, c, versions, evaluator.SegmentOf))
 	}
-	conflicts = slices.DeleteFunc(conflicts, func(x merge.Conflict) bool {
-		return slices.ContainsFunc(resolved, func(path string) bool { return strings.HasPrefix(node+"/"+x.Path+"/", path+"/") })
-	})
+	conflicts = merge.Unresolved(conflicts, merge.PathsOf(resolved, node))
 	switch {
 	case merged != nil && len(merged.check()) > 0:
 		p := merged.check()[0]
-		return nil, textf("together, both edits are invalid at %s: %s", p.Field, p.Message)
+		return nil, nil, textf("together, both edits are invalid at %s: %s", p.Field, p.Message)
 	case len(conflicts) > 0:
-		return merged, textf("the request sets %s to something else", conflicts[0].Label)
+		return merged, conflicts, mergeConflictText(conflicts)
 	}
-	return merged, reason
+	return merged, conflicts, reason
+}
+
+// mergeConflictText names the first conflict with its present value, and counts the others.
+func mergeConflictText(conflicts []merge.Conflict) messageText {
+	x := conflicts[0]
+	text := textf("the request sets %s to something else", x.Label)
+	if len(x.Stored) <= valuediff.ShortText && x.Stored != "" && x.Stored != x.Edited {
+		text = textf("%s, and it is now %s", text, x.Stored)
+	}
+	if len(conflicts) > 1 {
+		text = textf("%s; %d values conflict in all", text, len(conflicts))
+	}
+	return text
 }
 
 // writesRecord reports whether a command puts the definition that an item has.
@@ -219,20 +235,13 @@ func writesOf[T any](e *Environment, c *Change, versions []*itemVersion, decode 
 
 // namedPaths returns the parts of an item that the author of the request has named, directly or with a command.
 func (c *Change) namedPaths(node string) (paths []string) {
-	paths = merge.PathsOf(c.Named, node)
+	named := slices.Clip(c.Named)
 	for _, command := range c.Commands() {
-		switch command := command.(type) {
-		case SetEnabled:
-			if nodeOf(command) == node {
-				paths = append(paths, merge.PathEnabled)
-			}
-		case SetArchived:
-			if nodeOf(command) == node {
-				paths = append(paths, merge.PathArchived)
-			}
+		if command.target().Object == model.ObjectFlag && nodeOf(command) == node {
+			named = append(named, pathsSetBy(command)...)
 		}
 	}
-	return paths
+	return merge.PathsOf(named, node)
 }
 
 // setsScheduledPart reports whether the request will conflict with the write of a permanent schedule. It assumes so for the commands that

@@ -144,7 +144,7 @@ func (ct *changeTransition) checkEarlierChanges(at int64, merged merger) error {
 			reason = textf("will fail; cancel or repair that request first")
 		case len(found) > 0:
 			reason = textf(
-				"writes %s %q too, and this request would overwrite that; include that write in this request, or cancel one of them",
+				"writes %s %q too, and this request would overwrite that; put both edits into one request and cancel the other, or edit this request after that time",
 				own.Commands()[found[0].command].target().Object,
 				own.Commands()[found[0].command].target().Key,
 			)

@@ -20,8 +20,9 @@ import (
 
 // The events that a write adds to another change request. TransitionChange does not accept them.
 const (
-	changeActionReset ChangeAction = "reset-approvals"
-	changeActionBlock ChangeAction = "block"
+	changeActionReset  ChangeAction = "reset-approvals"
+	changeActionBlock  ChangeAction = "block"
+	changeActionWeaken ChangeAction = "weaken"
 )
 
 // relatedEdit is an item edit that concerns a change request.

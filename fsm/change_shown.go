@@ -21,6 +21,10 @@ type shownEffects struct {
 	Opened   verdict.Shown   `json:"opened"`             // when the request was opened, edited or validated
 	Approved []verdict.Shown `json:"approved,omitempty"` // the distinct effects of its approvals
 	Lost     string          `json:"lost,omitempty"`     // why a promotion lost its approvals, until it is approved or validated again
+
+	// Since state version 8. Both last as long as the approvals.
+	Extensions []approvedExtension `json:"extensions,omitempty"`
+	Weakened   string              `json:"weakened,omitempty"` // the rows of the last verdict.Weakening that was announced
 }
 
 func minVersionForShown(rows *string) int {
@@ -66,17 +70,17 @@ func (ct *changeTransition) addApprovedEffect() {
 	if c.Shown == nil {
 		return
 	}
-	shown, approved := c.Shown.Opened, c.Shown.Approved
+	shown, effects := c.Shown.Opened, *c.Shown
 	if v := ct.draft.proposal.Verdict; v != nil && v.Inputs != "" {
 		shown = verdict.Shown{Rows: v.Rows, Inputs: v.Inputs, StartTime: c.StartTime()}
 	}
 	if len(c.Approvals) == 0 {
-		approved = nil
+		effects = shownEffects{Opened: c.Shown.Opened}
 	}
-	if !slices.Contains(approved, shown) {
-		approved = append(slices.Clip(approved), shown)
+	if !slices.Contains(effects.Approved, shown) {
+		effects.Approved = append(slices.Clip(effects.Approved), shown)
 	}
-	c.Shown = &shownEffects{Opened: c.Shown.Opened, Approved: approved}
+	c.Shown, effects.Lost = &effects, ""
 }
 
 // trimShown drops the effects that a request no longer needs. c must be a private copy.
@@ -146,7 +150,8 @@ func (ct *changeTransition) dropUncoveredApprovals(reason string) {
 	}
 }
 
-// recheck is the action with which the controller tells the authors of a request that it needs approval again, or has a conflict.
+// recheck is the action with which the controller tells the authors of a request that it needs approval again, has a conflict, or
+// takes a feature from fewer users than was approved.
 func (ct *changeTransition) recheck() {
 	v, c := ct.draft.proposal.Verdict, ct.change
 	switch {
@@ -155,6 +160,9 @@ func (ct *changeTransition) recheck() {
 	case v != nil && len(v.Conflicts) > 0 && c.Status == ChangeScheduled && c.Footprint != nil && !c.Footprint.Blocked:
 		c.Footprint = new(*c.Footprint)
 		ct.announceBlock(recordf("it cannot be applied at its scheduled time: %s", v.Conflicts[0].Summary))
+	case ct.planVerdict().Weakening != nil && c.hasCoveredApprovals():
+		c.Shown = new(*c.Shown)
+		c.Shown.Weakened, ct.action, ct.reason = v.Weakening.Rows, changeActionWeaken, v.Weakening.Reason
 	default:
 		ct.noop = true
 	}

@@ -55,11 +55,13 @@ func (ct *changeTransition) hasEnoughApprovals() bool {
 	return ct.change.countValidApprovals(ct.draft.state.sameApprover) >= ct.change.Required && ct.checkScopedApprovals() == nil
 }
 
-// markApproved sets the status of a request that has its approvals. It schedules the request for its start time, unless that has passed or
-// the two-person rule requires another user to start it.
+// markApproved sets the status of a request that has its approvals. It schedules the request for its start time, unless that has passed,
+// it would stop an earlier request, or the two-person rule requires another user to start it.
 func (ct *changeTransition) markApproved() {
 	c := ct.change
-	if c.Status = ChangeApproved; c.StartAt > ct.draft.state.now && (c.Kind != ChangePromotion || ct.checkIndependentExecutor() == nil) {
+	c.Status = ChangeApproved
+	if c.StartAt > ct.draft.state.now && ct.planVerdict().LaterConflict == "" &&
+		(c.Kind != ChangePromotion || ct.checkIndependentExecutor() == nil) {
 		ct.setScheduled(c.StartAt)
 	}
 }

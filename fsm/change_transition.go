@@ -287,7 +287,7 @@ func (ct *changeTransition) approve(c TransitionChange) error {
 		Comment: c.Comment,
 		Hash:    ct.change.Hash,
 	})
-	if (ct.change.Status == ChangeValidated || ct.change.Status == ChangePending) && ct.hasEnoughApprovals() {
+	if (ct.change.Status == ChangeValidated || ct.change.Status == ChangePending || ct.mayJoinPlan()) && ct.hasEnoughApprovals() {
 		ct.markApproved()
 	}
 	return nil

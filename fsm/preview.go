@@ -103,7 +103,9 @@ func (s *State) previewEnvironment(e *Environment, by model.Actor, write func(*d
 		case keepsHistories:
 			t.recorder().addVersion(edit)
 		case edit.after != nil:
-			edit.after.setVersions([]*itemVersion{edit.editedVersion()})
+			version := edit.editedVersion()
+			version.Verb = edit.verb
+			edit.after.setVersions([]*itemVersion{version})
 		}
 	}
 	t.recorder().storeDeferred() // the draft has no owner, so this copies the index page

@@ -51,7 +51,7 @@ func replacedVersion(before *Environment, kind model.ObjectKind, it *item, writt
 	if at >= 0 {
 		now = it.versions[at]
 	} else if written == revision && !bytes.HasPrefix(it.Record, []byte(`{"edit":`)) { // a preview has no history
-		now = &itemVersion{Version: Version{Record: it.Record}}
+		now = &itemVersion{Version: Version{Record: it.Record, Verb: it.newestVersion().Verb}}
 	}
 	if at > 0 {
 		old = it.versions[at-1]

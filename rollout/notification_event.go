@@ -53,6 +53,7 @@ var severities = map[string]Severity{
 	"rollout.stalled": Warning, "rollout.frozen": Warning,
 	"rollout.overridden": Warning, "environment.reverted": Warning, "change.failed": Warning, "promotion.failed": Warning,
 	"change.approvals_reset": Warning, "promotion.approvals_reset": Warning, "change.blocked": Warning, "promotion.blocked": Warning,
+	"change.weakened": Warning, "promotion.weakened": Warning,
 	"environment.frozen": Warning, "flag.frozen": Warning, "tenant.frozen": Warning, "cluster.frozen": Warning,
 	"cluster.restored": Warning, "cluster.recovered": Warning,
 }
@@ -79,7 +80,7 @@ var eventActions = map[string]string{
 	"move": "moved", "revoke": "revoked", "bootstrap": "created", "members": "changed", "guardrail-failed": "guardrail_failed",
 	"revert": "reverted", "offboard": "offboarded", "update": "changed", "request-review": "review_requested",
 	"recover": "recovered", "comment": "commented", "configure": "configured",
-	"reset-approvals": "approvals_reset", "block": "blocked", partialApproval: "approval_added",
+	"reset-approvals": "approvals_reset", "block": "blocked", "weaken": "weakened", partialApproval: "approval_added",
 }
 
 // silentVerbs are audit verbs that cause no notification: sign-ins, periodic measurements, the firing of a trigger, whose effects
@@ -105,7 +106,7 @@ var rolloutEventTypes = []string{
 func eventTypes() []string {
 	types := slices.Concat(rolloutEventTypes, fsm.GuardNotificationKinds(), []string{"cluster.restored", "cluster.recovered"})
 	for _, verb := range append(fsm.Verbs(), "change.fail", "change.execute", "change.rollback-requested", "experiment.guardrail-failed",
-		"change.reset-approvals", "change.block", "change."+partialApproval) {
+		"change.reset-approvals", "change.block", "change.weaken", "change."+partialApproval) {
 		noun, does, _ := strings.Cut(verb, ".")
 		what, ok := eventActions[does]
 		if !ok || noun == "rollout" || noun == "batch" || slices.Contains(silentVerbs, verb) {

@@ -162,7 +162,8 @@ func hasOwnNotification(r *model.Audit) bool {
 
 // isSideEffect reports whether an audit event records what a write did to another open request.
 func isSideEffect(r *model.Audit) bool {
-	return strings.HasSuffix(r.Verb, ".reset-approvals") || r.Verb == "change.block" || r.Verb == "promotion.block"
+	return strings.HasSuffix(r.Verb, ".reset-approvals") || strings.HasSuffix(r.Verb, ".weaken") || r.Verb == "change.block" ||
+		r.Verb == "promotion.block"
 }
 
 func isRolloutEvent(r *model.Audit) bool {

@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/effect"
+	"github.com/hoistflags/hoist/internal/stateversion"
 	"github.com/hoistflags/hoist/internal/verdict"
 )
 
@@ -80,8 +81,11 @@ func (e *Effect) Rows() string {
 	}
 	for _, maxListed := range listLimits {
 		l := newLists(maxListed)
+		if e.state.ClusterVersion() >= stateversion.RequestPlans {
+			l.byField = true
+		}
 		_, shown := rowsOf(l, plan, e.request.StartTime() != 0)
-		if text, err := l.encode(shown); err == nil && !l.hasFailed && len(text) <= verdict.MaxRowsBytes {
+		if text, err := l.encode(shown, e.removals(l, plan)); err == nil && !l.hasFailed && len(text) <= verdict.MaxRowsBytes {
 			return text
 		}
 	}
@@ -95,7 +99,8 @@ type comparison struct {
 	hasShrunk bool     // the stored rows show a result that the effect no longer shows
 }
 
-func (e *Effect) compare(rows string) comparison {
+// compare compares the effect with stored rows, and with the rows that other approvals have added to them.
+func (e *Effect) compare(rows string, extensions ...string) comparison {
 	r, err := decodeRecord(rows)
 	if err != nil {
 		return comparison{}
@@ -104,10 +109,10 @@ func (e *Effect) compare(rows string) comparison {
 	if !complete {
 		return comparison{}
 	}
-	l, now := newLists(r.MaxListed), e.now.UnixMilli()
+	l, now := r.newLists(), e.now.UnixMilli()
 	changed, shown := rowsOf(l, plan, e.request.StartTime() != 0)
-	stored := l.load(r)
-	c := comparison{uncovered: l.uncoveredFlags(changed, stored, now)}
+	stored, _ := l.load(r)
+	c := comparison{uncovered: l.uncoveredFlags(l.subtract(changed, l.loadAll(extensions...), now), stored, now)}
 	c.isKnown = !l.hasFailed
 	c.hasShrunk = len(l.uncoveredFlags(stored, shown, now)) > 0 || l.hasFailed
 	return c
@@ -123,15 +128,22 @@ func (e *Effect) hasInputsOf(shown verdict.Shown) bool {
 // cannot be applied for another reason, because the effect of such a request is not known.
 func (e *Effect) Uncovered() string { return e.uncovered() }
 
-func (e *Effect) findUncovered() (reason string) {
+// exceedsApprovals returns how the effect goes beyond what was approved, or "" if it does not.
+func (e *Effect) exceedsApprovals() string {
 	if e.request.Shown == nil {
 		return ""
 	}
+	extensions := e.state.ApprovedExtensions(e.env, e.request)
 	for _, shown := range e.request.Shown.Approved {
-		if reason = e.exceeds(shown); reason != "" {
-			break
+		if reason := e.exceeds(shown, extensions...); reason != "" {
+			return reason
 		}
 	}
+	return ""
+}
+
+func (e *Effect) findUncovered() string {
+	reason := e.exceedsApprovals()
 	if reason == "" || e.onlySwitchesOff() || e.isBlocked() {
 		return ""
 	}
@@ -147,9 +159,9 @@ func (e *Effect) MayBeUncovered() bool {
 }
 
 // exceeds returns how the effect goes beyond one that was shown, or "" if it does not.
-func (e *Effect) exceeds(shown verdict.Shown) string {
+func (e *Effect) exceeds(shown verdict.Shown, extensions ...string) string {
 	const maxNamed = 3
-	c := e.compare(shown.Rows)
+	c := e.compare(shown.Rows, extensions...)
 	switch n := len(c.uncovered); {
 	case !c.isKnown && e.hasInputsOf(shown), c.isKnown && n == 0:
 		return ""
@@ -161,12 +173,6 @@ func (e *Effect) exceeds(shown verdict.Shown) string {
 		return fmt.Sprintf("the effect of the request on the flags %s has grown since its approval", strings.Join(c.uncovered, ", "))
 	}
 	return fmt.Sprintf("the effect of the request on flag %s has grown since its approval", c.uncovered[0])
-}
-
-// HasGrownSince reports whether the effect goes beyond an earlier effect of the same request.
-func (e *Effect) HasGrownSince(earlier *Effect) bool {
-	shown := verdict.Shown{Rows: earlier.Rows(), Inputs: earlier.Inputs(), StartTime: earlier.request.StartTime()}
-	return e.exceeds(shown) != "" && !e.onlySwitchesOff() && !e.isBlocked()
 }
 
 // isBlocked reports whether the request has a conflict, is a stale promotion, or has content that is no longer valid.

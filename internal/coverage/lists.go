@@ -13,7 +13,8 @@ import (
 // lists makes the conditions for lists of keys. A long list is one opaque fact, which its content names.
 type lists struct {
 	*builder
-	maxListed int // the length up to which a list is tested key by key
+	maxListed int  // the length up to which a list is tested key by key
+	byField   bool // the edit of an object has a result for each field
 
 	decoded map[*evaluator.CompiledSegment]*evaluator.Segment // with sorted lists
 	paired  map[[2]*evaluator.CompiledSegment]segmentLists

@@ -17,6 +17,10 @@ type record struct {
 	Variables []variable   `json:"variables,omitempty"`
 	Nodes     []storedNode `json:"nodes,omitempty"`
 	Flags     []flagRows   `json:"flags,omitempty"`
+
+	// Servers write these only once the cluster has state version 8, because older servers could not read the record.
+	ByField  bool       `json:"byField,omitzero"`
+	Removals []flagRows `json:"removals,omitempty"` // the users who lose a feature when the request starts
 }
 
 const recordFormat = 1
@@ -30,8 +34,8 @@ type storedNode struct {
 }
 
 // encode returns the record of some rows. It depends only on the rows and on the order of their variables.
-func (l *lists) encode(rows []flagRows) (string, error) {
-	r := record{Format: recordFormat, MaxListed: l.maxListed}
+func (l *lists) encode(rows, removals []flagRows) (string, error) {
+	r := record{Format: recordFormat, MaxListed: l.maxListed, ByField: l.byField}
 	positions, variables := map[diagram]diagram{none: none}, map[int32]int{leafVariable: 0}
 	var store func(d diagram) diagram
 	store = func(d diagram) diagram {
@@ -48,13 +52,7 @@ func (l *lists) encode(rows []flagRows) (string, error) {
 		positions[d] = diagram(len(r.Nodes))
 		return positions[d]
 	}
-	for _, f := range rows {
-		f.Periods = slices.Clone(f.Periods)
-		for i := range f.Periods {
-			f.Periods[i].Results = store(f.Periods[i].Results)
-		}
-		r.Flags = append(r.Flags, f)
-	}
+	r.Flags, r.Removals = mapResults(rows, store), mapResults(removals, store)
 	text, err := json.Marshal(r)
 	return string(text), err
 }
@@ -73,7 +71,7 @@ func decodeRecord(text string) (*record, error) {
 }
 
 // load returns the rows of a record as diagrams of the builder, whose variables can have another order.
-func (b *builder) load(r *record) (rows []flagRows) {
+func (b *builder) load(r *record) (rows, removals []flagRows) {
 	loaded := []diagram{none}
 	at := func(position diagram) diagram {
 		if position < 0 || int(position) >= len(loaded) {
@@ -94,12 +92,35 @@ func (b *builder) load(r *record) (rows []flagRows) {
 			loaded = append(loaded, b.choose(b.branch(order, n.Value, yes, none), high, low))
 		}
 	}
-	for _, f := range r.Flags {
+	return mapResults(r.Flags, at), mapResults(r.Removals, at)
+}
+
+// mapResults returns a copy of rows with converted results.
+func mapResults(rows []flagRows, convert func(diagram) diagram) (converted []flagRows) {
+	for _, f := range rows {
 		f.Periods = slices.Clone(f.Periods)
 		for i := range f.Periods {
-			f.Periods[i].Results = at(f.Periods[i].Results)
+			f.Periods[i].Results = convert(f.Periods[i].Results)
 		}
-		rows = append(rows, f)
+		converted = append(converted, f)
 	}
-	return rows
+	return converted
+}
+
+// newLists returns a builder whose rows can be compared with those of the record.
+func (r *record) newLists() *lists {
+	l := newLists(r.MaxListed)
+	l.byField = r.ByField
+	return l
+}
+
+// loadAll returns the rows of several records. A record that cannot be read adds no rows.
+func (b *builder) loadAll(records ...string) (all []flagRows) {
+	for _, text := range records {
+		if r, err := decodeRecord(text); err == nil {
+			rows, _ := b.load(r)
+			all = append(all, rows...)
+		}
+	}
+	return all
 }

@@ -32,6 +32,8 @@ type flagDiagram struct {
 	results diagram
 	off     diagram         // the result of its off variant, if it has one
 	flag    *evaluator.Flag // nil unless it can meet a prerequisite
+
+	variants []evaluator.Variant // a config has one, without a key
 }
 
 func newTranslator(l *lists, snapshot, other *evaluator.Snapshot) *translator {
@@ -64,9 +66,9 @@ func (t *translator) evaluate(key string) flagDiagram {
 		t.hasFailed = true
 		return flagDiagram{}
 	case f.Kind == evaluator.KindConfig:
-		return flagDiagram{results: t.result("", f.Value)}
+		return flagDiagram{results: t.result("", f.Value), variants: []evaluator.Variant{{Value: f.Value}}}
 	case !f.Enabled:
-		return flagDiagram{results: t.variant(f, f.Off), off: t.variant(f, f.Off)}
+		return flagDiagram{results: t.variant(f, f.Off), off: t.variant(f, f.Off), variants: f.Variants}
 	}
 	f = f.WithRanges(nil)
 	var decisions []diagram
@@ -78,7 +80,11 @@ func (t *translator) evaluate(key string) flagDiagram {
 		matches := t.matchAll(r.If)
 		decisions = append(decisions, t.combine(where, t.serve(f, r.ID, r.Then), matches))
 	}
-	d := flagDiagram{results: t.first(append(decisions, t.serve(f, "", *f.Default), fallback)), off: t.variant(f, f.Off)}
+	d := flagDiagram{
+		results:  t.first(append(decisions, t.serve(f, "", *f.Default), fallback)),
+		off:      t.variant(f, f.Off),
+		variants: f.Variants,
+	}
 	if f.Default.Label != evaluator.LabelKill {
 		d.flag = f
 	}

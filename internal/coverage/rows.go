@@ -18,7 +18,8 @@ type period struct {
 
 func (p period) end() int64 { return cmp.Or(p.End, math.MaxInt64) }
 
-// flagRows is the rows of one flag. Its periods overlap where a rollout or a recurring schedule leads to several results.
+// flagRows is the rows of one flag. Its periods overlap where a rollout or a recurring schedule leads to several results, and
+// where several fields of an object are edited.
 type flagRows struct {
 	Key         string   `json:"key"`
 	Periods     []period `json:"periods"`
@@ -58,7 +59,15 @@ func rowsOf(l *lists, plan []effect.FlagPlan, hasStartTime bool) (changed, shown
 					parts = append(parts, l.combine(where, named, sides[1].audience(a)))
 				}
 				rows = l.first(parts)
-				c.add(period{stage.Start, stage.End, l.combine(unless, difference, endedByOthers)})
+				needed := l.combine(unless, difference, endedByOthers)
+				for _, edit := range objectEdits(sides[0], sides[1], f.Key) {
+					for _, field := range edit.fields {
+						c.add(period{stage.Start, stage.End, l.combine(where, field, l.combine(where, needed, edit.users))})
+						s.add(period{stage.Start, stage.End, l.combine(where, field, l.combine(agreeing, rows, edit.result))})
+					}
+					needed = l.combine(unless, needed, edit.users)
+				}
+				c.add(period{stage.Start, stage.End, needed})
 				s.add(period{stage.Start, stage.End, rows})
 				stayOff.add(period{stage.Start, stage.End, off})
 				stayOff.add(period{stage.Start, stage.End, l.combine(where, sides[1].result("", nil), off)}) // see offResults
@@ -111,29 +120,53 @@ func (b *builder) uncoveredFlags(rows, shown []flagRows, now int64) (keys []stri
 
 // isCovered reports whether each result of p is in one of the shown periods at each time, or in all of them if needsAll is set.
 func (b *builder) isCovered(p period, shown []period, now int64, needsAll bool) bool {
-	times := []int64{max(p.Start, now)}
-	for _, s := range shown {
-		times = append(times, s.Start, s.End)
+	lacksResult := func(s period) bool {
+		return max(p.Start, s.Start, now) < min(p.end(), s.end()) && !b.isEmpty(b.combine(differing, p.Results, s.Results))
 	}
-	for _, at := range times {
-		if at < times[0] || at >= p.end() {
-			continue
-		}
-		rest := p.Results
-		for _, s := range shown {
-			if at < s.Start || at >= s.end() {
-				continue
+	return !(needsAll && slices.ContainsFunc(shown, lacksResult)) && len(b.remainder(p, shown, now)) == 0
+}
+
+// remainder returns the results of p, from now on, that none of the known periods has at the same time.
+func (b *builder) remainder(p period, known []period, now int64) (rest []period) {
+	for at := max(p.Start, now); at < p.end(); {
+		part := period{at, p.End, p.Results}
+		for _, k := range known {
+			if k.Start <= at && at < k.end() {
+				part.Results = b.combine(differing, part.Results, k.Results)
 			}
-			if needsAll && !b.isEmpty(b.combine(differing, p.Results, s.Results)) {
-				return false
+			for _, boundary := range []int64{k.Start, k.End} {
+				if boundary > at && boundary < part.end() {
+					part.End = boundary
+				}
 			}
-			rest = b.combine(differing, rest, s.Results)
 		}
-		if !b.isEmpty(rest) {
-			return false
+		if last := len(rest) - 1; last >= 0 && rest[last].End == at && rest[last].Results == part.Results {
+			rest[last].End = part.End
+		} else if !b.isEmpty(part.Results) {
+			rest = append(rest, part)
+		}
+		at = part.end()
+	}
+	return rest
+}
+
+// subtract returns the rows, from now on, that known lacks. Known rows count only under the same recurring schedules.
+func (b *builder) subtract(rows, known []flagRows, now int64) (rest []flagRows) {
+	for _, f := range rows {
+		var periods, left []period
+		for _, k := range known {
+			if k.Key == f.Key && k.Recurrences == f.Recurrences {
+				periods = append(periods, k.Periods...)
+			}
+		}
+		for _, p := range f.Periods {
+			left = append(left, b.remainder(p, periods, now)...)
+		}
+		if f.Periods = left; len(left) > 0 {
+			rest = append(rest, f)
 		}
 	}
-	return true
+	return rest
 }
 
 // isEmpty reports whether a diagram has no result for any user. It computes the buckets of the users whom the diagram lists.

@@ -111,8 +111,13 @@ func (f *future) pendingOf(flags []string) *pending {
 func (f *future) findPending(flags []string) *pending {
 	var requests []int
 	if len(f.requests) > 0 {
-		flags, requests = f.addRequests(flags[0])
+		flags, requests = f.addRequests(flagNode(flags[0]))
 	}
+	return f.pendingFor(flags, requests)
+}
+
+// pendingFor returns the pending changes that consist of the overrides of some flags and of some requests, or nil if there are none.
+func (f *future) pendingFor(flags []string, requests []int) *pending {
 	var changing, roots []string
 	for _, key := range flags {
 		was, is := f.present.write.Before.Flag(key), f.present.write.After.Flag(key)
@@ -146,10 +151,10 @@ func (f *future) findPending(flags []string) *pending {
 	return p
 }
 
-// addRequests returns the flags and the indexes of the requests that can matter to a flag. A request applies as a whole, so everything
+// addRequests returns the flags and the indexes of the requests that can matter to some nodes. A request applies as a whole, so everything
 // that it writes or uses matters.
-func (f *future) addRequests(key string) (flags []string, requests []int) {
-	nodes := reachable([]string{flagNode(key)}, func(node string) []string {
+func (f *future) addRequests(roots ...string) (flags []string, requests []int) {
+	nodes := reachable(roots, func(node string) []string {
 		next := f.referencesOf(node)
 		for _, i := range f.writers[node] {
 			if !slices.Contains(requests, i) {

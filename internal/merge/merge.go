@@ -46,6 +46,17 @@ type Conflict struct {
 	Stored string // JSON of the part after the last write; empty if it is absent
 }
 
+// CanBeNamed reports whether a command that sets the part again also names it. Rules and maps are edited as a whole definition instead.
+func (c Conflict) CanBeNamed() bool {
+	root, _, _ := strings.Cut(c.Path, "/")
+	return slices.Contains(
+		[]string{PathEnabled, PathArchived, PathValue, PathDefault, pathVariants, "targets", "keys", "name", "description",
+			"owner", "tags", "off", "schema"},
+		root,
+	) &&
+		c.Path != "keys"
+}
+
 // part is a unit that is merged as a whole. The zero value stands for an absent part.
 type part struct {
 	value  string // JSON that is equal for equivalent parts
@@ -137,6 +148,15 @@ func PathsOf(named []string, node string) (paths []string) {
 		}
 	}
 	return paths
+}
+
+// Unresolved returns the conflicts that are neither at one of the paths nor below one. It reuses the slice.
+func Unresolved(conflicts []Conflict, paths []string) []Conflict {
+	resolved := setOf(paths)
+	return slices.DeleteFunc(conflicts, func(c Conflict) bool {
+		root, _, _ := strings.Cut(c.Path, "/")
+		return resolved[root] || isNamed(resolved, c.Path)
+	})
 }
 
 // escape returns a key as one element of a path, as in a JSON pointer.

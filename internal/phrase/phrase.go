@@ -48,8 +48,6 @@ const (
 	TemplateLookup = "template.get"
 	// ChangeRequestAdvice follows a colon or a semicolon, and starts the advice on opening a change request with the CLI or REST.
 	ChangeRequestAdvice = "send the same write"
-	// OpenRequest starts the warning that an edit changes the effect of an open change request.
-	OpenRequest = "open request: "
 	// ValidateAgain follows a semicolon, and ends the error for a stale promotion.
 	ValidateAgain = "validate again"
 	// OwnerFirst follows the action that removes an override, as in "abort that first".

@@ -133,4 +133,6 @@ const (
 	RepairedUnkills = 8 // the unkill of a changed definition is an ordinary write, and the kill that reverts an unkill names its guard
 	ResolvedAlerts  = 8 // a trigger stores which of its alerts have not resolved
 	ScrapeGrace     = 8 // missing data pauses a new rollout only when its series has had time for two scrapes
+
+	RequestPlans = 8 // the approval of a request covers what it adds to scheduled requests, and a weakened removal is announced
 )

@@ -15,12 +15,30 @@ type Change struct {
 
 	Merged    []Merged   `json:"merged,omitempty"`
 	Conflicts []Conflict `json:"conflicts,omitempty"`
-	// LaterConflict is set for the action "schedule", if something that runs earlier will make the request fail at its time.
+	// LaterConflict is set for the action "schedule", if something that runs earlier will make the request fail at its time. Since state
+	// version 8, it is also set for that action and for "approve", if scheduling the request would stop a request that starts earlier.
 	LaterConflict string `json:"laterConflict,omitempty"`
 
 	Rows      string `json:"rows,omitempty"`      // for the actions "approve" and "validate"; see Shown
 	Uncovered string `json:"uncovered,omitempty"` // why the approvals that the request has no longer cover its effect
 	IsUnseen  bool   `json:"isUnseen,omitzero"`   // the effect has grown since the approver read the request
+
+	// Since state version 8.
+	Extensions []Extension `json:"extensions,omitempty"` // for an action that schedules or applies the request
+	Weakening  *Weakening  `json:"weakening,omitzero"`   // for the action "recheck"
+}
+
+// Extension is what the request of a verdict adds to the effect of another, scheduled request. Its approvals cover that addition.
+type Extension struct {
+	ID   string `json:"id"` // of the other request
+	Hash string `json:"hash"`
+	Rows string `json:"rows"` // a record of internal/coverage
+}
+
+// Weakening identifies the users from whom a request no longer takes a feature, although its approvers were shown that it would.
+type Weakening struct {
+	Reason string `json:"reason"`
+	Rows   string `json:"rows"` // a record of internal/coverage
 }
 
 // Shown is an effect as it was shown to the readers of a request. Requests store it.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/patternlimit"
 	"github.com/hoistflags/hoist/internal/coverage"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
@@ -69,11 +70,31 @@ const maxAttempts = 32
 func Submit(ctx context.Context, current func() *fsm.State, p *fsm.Proposal, submit func(*fsm.Proposal) error) error {
 	own := *p
 	for attempt := 1; ; attempt++ {
-		state := current()
-		own.Verdict = VerdictOf(state, p.Command, time.UnixMilli(cmp.Or(p.At, time.Now().UnixMilli())))
+		state, now := current(), time.UnixMilli(cmp.Or(p.At, time.Now().UnixMilli()))
+		if own.Verdict = VerdictOf(state, p.Command, now); own.Verdict != nil {
+			addPlanVerdict(ctx, state, &own, now)
+		}
 		err := state.SubmitValidated(&own, valueschema.Compiler(ctx), submit)
 		if !errors.Is(err, verdict.ErrOutdated) || attempt == maxAttempts || ctx.Err() != nil {
 			return err
 		}
 	}
+}
+
+// Simulate returns the state after the leader has checked and applied a proposal. It changes nothing.
+func Simulate(ctx context.Context, state *fsm.State, p *fsm.Proposal) (after *fsm.State, receipt fsm.Receipt, err error) {
+	err = Submit(ctx, func() *fsm.State { return state }, p, func(validated *fsm.Proposal) (err error) {
+		after, receipt, err = state.Simulate(validated)
+		return err
+	})
+	return after, receipt, err
+}
+
+// SimulateAction is Simulate for an action of the cluster itself.
+func SimulateAction(ctx context.Context, state *fsm.State, action fsm.TransitionChange, now time.Time) (*fsm.State, fsm.Receipt, error) {
+	command, err := fsm.EncodeCommand(action)
+	if err != nil {
+		return nil, fsm.Receipt{}, err
+	}
+	return Simulate(ctx, state, &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, At: now.UnixMilli(), Command: command})
 }

@@ -23,14 +23,28 @@ func addCoverage(v *verdict.Change, effect *coverage.Effect, c *fsm.Change, acti
 	if v.IsUnseen = isApproval && action.Hash != "" && !effect.WasShownAs(action.Hash); v.IsUnseen {
 		return
 	}
-	v.Uncovered = effect.Uncovered()
-	size := 0
+	if v.Uncovered = effect.Uncovered(); v.Uncovered == "" && action.Move == fsm.ChangeActionRecheck {
+		v.Weakening = effect.Weakening()
+	}
+	if isApproval && mergedBytes(v) <= maxSharedEntryBytes {
+		v.Rows = effect.Rows()
+	}
+}
+
+func mergedBytes(v *verdict.Change) (size int) {
 	for _, merged := range v.Merged {
 		size += len(merged.Command)
 	}
-	if isApproval && size <= maxSharedEntryBytes {
-		v.Rows = effect.Rows()
-	}
+	return size
+}
+
+// simulateValidated returns the state after a proposal that already has its verdict, if it needs one.
+func simulateValidated(ctx context.Context, state *fsm.State, p *fsm.Proposal) (after *fsm.State, receipt fsm.Receipt, err error) {
+	err = state.SubmitValidated(p, valueschema.Compiler(ctx), func(validated *fsm.Proposal) (err error) {
+		after, receipt, err = state.Simulate(validated)
+		return err
+	})
+	return after, receipt, err
 }
 
 // WithShownEffect gives a command that opens or edits a request the rows of its effect, and returns any other command unchanged. p is the
@@ -59,12 +73,8 @@ func WithShownEffect(ctx context.Context, state *fsm.State, p fsm.Proposal, cmd 
 	if p.Command, err = fsm.EncodeCommand(shown); err != nil || len(p.Command) > maxSharedEntryBytes {
 		return shown
 	}
-	var after *fsm.State
-	var receipt fsm.Receipt
-	if err := state.SubmitValidated(&p, valueschema.Compiler(ctx), func(validated *fsm.Proposal) (err error) {
-		after, receipt, err = state.Simulate(validated)
-		return err
-	}); err != nil {
+	after, receipt, err := simulateValidated(ctx, state, &p)
+	if err != nil {
 		return shown
 	}
 	t := fsm.TargetOf(cmd)

@@ -1,6 +1,7 @@
 package impact
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -43,8 +44,26 @@ type laterComparison struct {
 func NewComparison(state *fsm.State, before, after *fsm.Environment, request *fsm.Change) Comparison {
 	write := fsm.EffectBetween(before, after)
 	c := Comparison{Before: before.Snapshot(), After: after.Snapshot(), Flags: affectedKeys(write)}
-	c.AddEffect(state, write, request)
+	if c.AddEffect(state, write, request); c.Effect.IsDeferred {
+		c.moveToStart(state, before, request)
+	}
 	return c
+}
+
+// moveToStart makes c the comparison at the start time of a request. It keeps c as it is if that moment cannot be computed.
+func (c *Comparison) moveToStart(state *fsm.State, env *fsm.Environment, request *fsm.Change) {
+	flags := slices.Clone(c.Flags)
+	for _, f := range c.Effect.Flags { // a request that reverses an earlier one differs in nothing from today
+		flags = append(flags, f.Key)
+	}
+	before, after, ok := effect.AtStart(state, env, request, flags...)
+	if !ok {
+		return
+	}
+	c.Before, c.After, c.Flags, c.later = before.Snapshot(), after.Snapshot(), slices.Compact(slices.Sorted(slices.Values(flags))), nil
+	for _, key := range c.Flags {
+		c.later = append(c.later, laterComparison{key, c.Before, c.After})
+	}
 }
 
 // AddEffect sets Effect, and adds its later stages to the comparison.
@@ -201,7 +220,7 @@ func (c Comparison) changeOf(key string) string {
 		return "removed"
 	case !existed || before.Archived():
 		return "added"
-	case before == after:
+	case bytes.Equal(before.Record(), after.Record()):
 		return "indirect"
 	}
 	return "modified"

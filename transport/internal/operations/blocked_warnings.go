@@ -11,11 +11,11 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
-// blockedWarnings describes the scheduled change requests, promotions and flag schedules that could run before a committed write and cannot
+// blockedWarnings describes the scheduled change requests, promotions and flag schedules that could run before a write and cannot
 // after it. It covers all environments that the caller may read, because a write in one environment makes a promotion into another stale.
 func (*writer) blockedWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
 	before, after, caller, launch := w.builtFrom, w.after, w.request.Caller, w.launch
-	if before == nil || !w.isFirstCommit() || !w.receipt.GetChanged() {
+	if before == nil || !w.receipt.GetChanged() {
 		return nil
 	}
 	for _, env := range after.Environments(caller.Tenant) {
@@ -50,6 +50,37 @@ func (*writer) blockedWarnings(_ context.Context, w *checkedWrite) (warnings pro
 		}
 	}
 	return warnings
+}
+
+// conflictWarnings names the open requests that are not scheduled, and that conflict with a write or a dry run.
+func (*writer) conflictWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
+	env, ok := w.readableEnvironment()
+	old, existed := w.environmentIn(w.builtFrom)
+	if !ok || !existed || w.receipt.GetItems() == 0 || w.kills {
+		return nil
+	}
+	for _, c := range slices.Backward(env.Changes()) {
+		if c.Status == fsm.ChangeScheduled || c.Footprint == nil || c.Footprint.OutdatedAt != w.receipt.GetRevision() || c.Oversized() ||
+			!hasConflict(w.after, env, c.ID) || hasConflict(w.builtFrom, old, c.ID) {
+			continue
+		}
+		blockers := w.after.Blockers(env, c, c.Author)
+		if at := slices.IndexFunc(blockers, func(e *model.Error) bool { return e.Kind == model.KindConflict }); at >= 0 {
+			warning := problem.New(problem.Blocked, "%s can no longer be applied: ", changeName(c))
+			warnings = append(warnings, withBlocker(warning, blockers[at]).About(model.ObjectChange, c.ID))
+		}
+	}
+	return warnings.Limit(maxFlagWarnings, "%d more change requests can no longer be applied")
+}
+
+// hasConflict reports whether a request conflicts with a write that has been applied, so that it cannot run unless it is edited.
+func hasConflict(state *fsm.State, env *fsm.Environment, id string) bool {
+	c, ok := env.Change(id)
+	if !ok {
+		return false
+	}
+	v := state.MergeVerdict(env, c, fsm.TransitionChange{Move: fsm.ChangeActionApply})
+	return v != nil && len(v.Conflicts) > 0
 }
 
 // reachedChanges returns those of an environment's scheduled requests that the write may have blocked, and reuses the slice.

@@ -53,17 +53,26 @@ func (v *ChangeView) MissingTeams() []string {
 	return v.State.MissingTeams(v.Environment, v.Change)
 }
 
-// allBlockers is State.Blockers, including the schemas of values. The request's own values were validated when it was written, so only
-// the value of a later rollout or schedule can violate one.
+// allBlockers is State.Blockers, including the leader's check of the plan and the schemas of values. The request's own values were
+// validated when it was written, so only a merged value, or the value of a later rollout or schedule, can violate one.
 func allBlockers(state *fsm.State, env *fsm.Environment, c *fsm.Change, caller auth.Caller) []*model.Error {
 	blockers := state.Blockers(env, c, caller.Actor)
 	for _, e := range blockers {
 		e.Detail = explainInvalidAuthorToken(state, c, e.Detail)
 	}
-	if len(blockers) > 0 || c.Oversized() || c.Status == fsm.ChangeDraft || c.Status == fsm.ChangeInvalid || !overridesValue(env, c) {
+	if len(blockers) > 0 || c.Oversized() || c.Status == fsm.ChangeDraft || c.Status == fsm.ChangeInvalid || !c.Open() {
 		return blockers
 	}
+	if conflict := unscheduledBlocker(state, env, c); conflict != nil {
+		return []*model.Error{conflict}
+	}
+	if !overridesValue(env, c) && !mayMergeUnderSchema(env, c) {
+		return nil
+	}
 	after, err := state.AfterChange(env, c.ID)
+	if _, planned, ok := plannedStart(state, env, c); ok {
+		after, err = planned, nil
+	}
 	if err != nil { // it has ended, or it can only be applied at its scheduled time
 		return nil
 	}
@@ -71,6 +80,18 @@ func allBlockers(state *fsm.State, env *fsm.Environment, c *fsm.Change, caller a
 		return []*model.Error{invalid}
 	}
 	return nil
+}
+
+// mayMergeUnderSchema reports whether a request puts a flag that has a schema, and may be merged with another write to that flag.
+func mayMergeUnderSchema(env *fsm.Environment, c *fsm.Change) bool {
+	return slices.ContainsFunc(c.Commands(), func(command fsm.Command) bool {
+		put, ok := command.(fsm.PutFlag)
+		if !ok {
+			return false
+		}
+		stored, exists := env.Flag(put.Flag.Key)
+		return exists && (c.StartTime() != 0 || stored.Revision > c.Base) && (put.Flag.Schema != nil || stored.Flag().Schema != nil)
+	})
 }
 
 // overridesValue reports whether a schedule or a rollout can set the value of a flag that a request writes.

@@ -1,10 +1,13 @@
 package operations
 
 import (
+	"context"
+	"errors"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/internal/coverage"
 )
 
@@ -44,28 +47,21 @@ func (v *ChangeView) uncoveredBlocker() *model.Error {
 // HasUncoveredApprovals reports whether the request is about to lose its approvals.
 func (v *ChangeView) HasUncoveredApprovals() bool { return v.uncoveredBlocker() != nil }
 
-// growthCheck finds out what a write does to the effects of the open requests that it concerns.
-type growthCheck struct {
-	stateBefore, stateAfter *fsm.State
-	before, after           *fsm.Environment // before is nil if the caller must not wait for a comparison
-	deadline                time.Time
-}
-
-// of reports whether the write makes the effect of a request grow, and whether the request loses approvals. After the deadline it assumes
-// only the first.
-func (g growthCheck) of(id string) (grows, losesApprovals bool) {
-	if g.before == nil {
-		return false, false
-	}
-	c, ok := g.before.Change(id)
+// unscheduledBlocker returns why an approved request cannot be scheduled for its start time. It returns nil for any other request.
+func unscheduledBlocker(state *fsm.State, env *fsm.Environment, c *fsm.Change) *model.Error {
 	now := time.Now()
-	if !ok || now.After(g.deadline) {
-		return ok, false
+	if c.Status != fsm.ChangeApproved || c.StartAt <= now.UnixMilli() {
+		return nil
 	}
-	after := coverage.Of(g.stateAfter, g.after, c, now)
-	if len(c.Approvals) > 0 {
-		losesApprovals = after.Uncovered() != ""
-		return losesApprovals, losesApprovals
+	schedule := fsm.TransitionChange{
+		Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()},
+		ID:    c.ID,
+		Move:  fsm.ChangeActionSchedule,
+		At:    c.StartAt,
 	}
-	return after.HasGrownSince(coverage.Of(g.stateBefore, g.before, c, now)), false
+	_, _, err := changecheck.SimulateAction(context.Background(), state, schedule, now)
+	if conflict, ok := errors.AsType[*model.Error](err); ok && conflict.Kind == model.KindConflict {
+		return conflict
+	}
+	return nil // any other error is a blocker of its own
 }

@@ -10,12 +10,12 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/merge"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
-// ChangedItems returns the diff of a promotion or change request. The commands of a change request are compared with its base revision.
+// ChangedItems returns the diff of a promotion or change request. The commands of a change request are compared with its base revision,
+// or with the plan if the request has a start time.
 func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hoistv1.ChangedItem {
 	var out []*hoistv1.ChangedItem
 	for _, item := range state.Items(env, c) {
@@ -26,6 +26,7 @@ func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hois
 	if c.Open() {
 		skipped, _ = skippedRollouts(state, env, c.Author, commands) // the request's blockers report the error
 	}
+	before, after, isPlanned := plannedStart(state, env, c)
 	for i, command := range netCommands(env, c) {
 		if command == nil {
 			continue
@@ -35,50 +36,15 @@ func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hois
 			item.Lines, item.Details, item.Steps = nil, nil, nil
 			addDetails(item, detail(detailStatus, "no rollout starts, because the flag already serves its target"))
 		}
-		item.Lines = append(item.Lines, linesAfterEarlierChange(env, c, command)...)
+		if isPlanned {
+			compareAtStart(item, command, before, after)
+		}
 		if len(item.GetLines()) == 0 && item.GetBefore() != nil && bytes.Equal(item.GetBefore(), item.GetAfter()) {
 			item.Lines = []string{"no difference from the version that the author saw"}
 		}
 		out = append(out, item)
 	}
 	return out
-}
-
-// linesAfterEarlierChange compares the flag that an open request stores with that of the last request that is scheduled to store it
-// earlier. The comparison with the base revision lacks the fields that return to their present values.
-func linesAfterEarlierChange(env *fsm.Environment, c *fsm.Change, command fsm.Command) (lines []string) {
-	own, ok := command.(fsm.PutFlag)
-	if !ok || !c.Open() || c.StartTime() == 0 {
-		return nil
-	}
-	var last *fsm.Change
-	var earlier *evaluator.Flag
-	for _, other := range env.ScheduledChanges() {
-		if !runsBefore(env, other, c) || last != nil && runsBefore(env, other, last) {
-			continue
-		}
-		for _, inner := range other.Commands() {
-			if put, ok := inner.(fsm.PutFlag); ok && put.Flag.Key == own.Flag.Key {
-				last, earlier = other, put.Flag
-			}
-		}
-	}
-	if last == nil {
-		return nil
-	}
-	result := own.Flag
-	if base := ContentOf(model.ObjectFlag, fsm.DiffCommand(env, own, c.Base).Before).Flags; len(base) > 0 && c.Footprint != nil &&
-		c.Footprint.Merges {
-		edit := merge.Edit[evaluator.Flag]{Base: base[0], Edited: own.Flag, Named: merge.PathsOf(c.Named, "flag/"+own.Flag.Key)}
-		result, _ = merge.Flag(
-			edit,
-			[]merge.Write[evaluator.Flag]{{Definition: earlier, IsEarlierStage: true}},
-		) // blockers report conflicts
-	}
-	for _, line := range describeRecordDiff(model.ObjectFlag, own.Flag.Key, earlier.Canonical(), result.Canonical()) {
-		lines = append(lines, "after change request "+last.ID+": "+line)
-	}
-	return lines
 }
 
 func ChangedItem(item fsm.ChangeItem) *hoistv1.ChangedItem {

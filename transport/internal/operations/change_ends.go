@@ -30,7 +30,9 @@ func (wr *writer) checkEndsProtected(ctx context.Context, state *fsm.State, w *c
 		return nil
 	}
 	isStopped := func(c *fsm.Change) bool {
-		return c.ID == t.Key && altersScheduledChange(cmd, c, w.request.Options.GetGuard() != "")
+		_, isEdit := cmd.(fsm.EditChange) // an edit is the remedy for a conflict
+		return c.ID == t.Key && altersScheduledChange(cmd, c, w.request.Options.GetGuard() != "") &&
+			!(isEdit && hasConflict(state, env, c.ID))
 	}
 	format := "%s takes a feature away at %s, and %s is protected, so only an approver may cancel, reschedule or edit it; ask an approver"
 	if t.Object != model.ObjectChange {

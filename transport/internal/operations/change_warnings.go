@@ -35,8 +35,12 @@ func (*writer) changeWarnings(_ context.Context, w *checkedWrite) (warnings prob
 		}
 		warnings = append(warnings, reorderWarnings(env, old, c)...)
 	}
-	if c.Status == fsm.ChangeScheduled && !w.receipt.GetDryRun() {
+	if c.Status == fsm.ChangeScheduled {
 		return warnings // blockedWarnings reports its conflict
+	}
+	if conflict := unscheduledBlocker(w.after, env, c); conflict != nil {
+		warning := problem.New(problem.Blocked, "the request is approved, but not scheduled: ")
+		return append(warnings, withBlocker(warning, conflict).About(model.ObjectChange, c.ID))
 	}
 	if conflict := w.after.CertainConflict(env, c); conflict != nil {
 		warning := problem.New(problem.Blocked, "the request will fail at its start time, %s: ", problem.TimeText(c.StartTime()))

@@ -291,9 +291,9 @@ func TestTeamWarning_AppearsOnceForUrgentWrite(t *testing.T) {
 	require.Empty(t, retry.GetWarnings())
 }
 
-func TestOutdatedWarning_OmitsRequestThatRunsFirst(t *testing.T) {
+func TestOutdatedWarning_OmitsRequestThatTheApprovalCovers(t *testing.T) {
 	t.Parallel()
-	for hours, warnings := range map[int]int{1: 1, 3: 0} {
+	for _, hours := range []int{1, 3} {
 		f := newFixture(t)
 		f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
 		f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("pilot", "acme")})
@@ -302,7 +302,9 @@ func TestOutdatedWarning_OmitsRequestThatRunsFirst(t *testing.T) {
 		f.moveChange(f.caller("bob", model.RoleApprover), id, fsm.ChangeActionApprove)
 		req := f.request(f.admin, startingIn("globex", hours))
 		receipt := f.accepted(f.Items.EditMembers(t.Context(), req, dev, "pilot", []string{"globex"}, nil))
-		requireLines(t, warnings, receipt.GetWarnings(), "open request:")
+		requireLines(t, 0, receipt.GetWarnings(), "open request:")
+		receipt = f.moveChange(f.caller("lead", model.RoleApprover), receipt.GetChangeId(), fsm.ChangeActionApprove)
+		require.Empty(t, receipt.GetWarnings())
 	}
 }
 
@@ -347,14 +349,14 @@ func TestBlockedWarning_NamesLaterRequestThatEditBlocks(t *testing.T) {
 
 func TestOutdatedWarning_DependsOnGrowthOfEffect(t *testing.T) {
 	t.Parallel()
-	const grows = `this edit of segment beta changes the effect of change request ID ("pilot") by admin`
+	const grows = `this write changes the effect of change request ID ("pilot") by admin`
 	for name, c := range map[string]struct {
 		approved    bool
 		add, remove []string
 		want        string
 	}{
 		"more users after the approval":  {approved: true, add: []string{"user-3"}, want: grows + ", which must then be approved again"},
-		"more users before the approval": {add: []string{"user-3"}, want: grows},
+		"more users before the approval": {add: []string{"user-3"}},
 		"fewer users":                    {approved: true, remove: []string{"user-2"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -372,10 +374,36 @@ func TestOutdatedWarning_DependsOnGrowthOfEffect(t *testing.T) {
 	}
 }
 
-func TestOutdatedWarning_IsNotComputedForUrgentWrite(t *testing.T) {
+func TestOutdatedWarning_OmitsRequestWithoutApprovals(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	f.putFlags(staging, booleanFlag(t, "base"), flagServing(t, "pay", "off"))
 	f.mustPut(staging, flagWithPrerequisite(t, "pay", "base"), &writeOptions{ChangeTitle: "pilot"})
 	require.Empty(t, f.mustSetEnabled(staging, "base", false).GetWarnings())
+}
+
+func TestOutdatedWarning_NamesRequestsThatAreReturnedInTurn(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.apply(fsm.PutSegment{Scope: staging, Segment: segmentOfKeys("beta", "user-1")})
+	f.putFlags(staging, flagServing(t, "pay", "off"))
+	approver := f.caller("bob", model.RoleApprover)
+	for hours, flag := range []*evaluator.Flag{flagForSegment(t, "pay", "beta"), flagForSegment(t, "pay", "beta")} {
+		f.moveChange(approver, f.mustPut(staging, flag, startingIn("step", hours+1)).GetChangeId(), fsm.ChangeActionApprove)
+	}
+	for _, options := range []*writeOptions{{DryRun: true}, {}} {
+		receipt := f.accepted(f.Items.EditMembers(t.Context(), f.request(f.admin, options), staging, "beta", []string{"user-2"}, nil))
+		requireLines(t, 2, receipt.GetWarnings(), "must then be approved again")
+	}
+}
+
+func TestOutdatedWarning_NamesWeakenedRemoval(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.apply(fsm.PutSegment{Scope: staging, Segment: segmentOfKeys("beta", "user-1")})
+	f.putFlags(staging, flagForSegment(t, "pay", "beta"))
+	end := f.accepted(f.Items.EditMembers(t.Context(), f.request(f.admin, startingIn("end", 1)), staging, "beta", nil, []string{"user-1"}))
+	f.moveChange(f.caller("bob", model.RoleApprover), end.GetChangeId(), fsm.ChangeActionApprove)
+	require.Empty(t, warningsWithCode(f.mustPut(staging, withName(flagForSegment(t, "pay", "beta"))), problem.Weakened))
+	requireLines(t, 1, warningsWithCode(f.mustPut(staging, flagServing(t, "pay", "on")), problem.Weakened), end.GetChangeId())
 }

@@ -233,7 +233,7 @@ func TestChangedItem_DescribesPromotedRecords(t *testing.T) {
 	)
 }
 
-func TestChangedItems_CompareWithLastEarlierRequest(t *testing.T) {
+func TestChangedItems_CompareWithThePlan(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	f.putFlags(dev, booleanFlag(t, "pay"))
@@ -243,15 +243,10 @@ func TestChangedItems_CompareWithLastEarlierRequest(t *testing.T) {
 	lines := func(id string) []string {
 		return operations.ChangedItems(f.state(), f.env(dev), f.storedChange(id))[0].GetLines()
 	}
-	second := open(startingIn("second", 2), "b")
 	open(startingIn("first", 1), "a")
-	third := open(startingIn("third", 3), "c")
-	requireLines(t, 1, lines(third), "after change request "+second+": ")
-	requireLines(t, 0, lines(open(&writeOptions{ChangeTitle: "any time"}, "d")), "after change request")
-	disable := f.mustSetEnabled(dev, "pay", false, startingIn("disable", 4)).GetChangeId()
-	requireLines(t, 0, lines(disable), "after change request")
-	f.moveChange(f.admin, third, fsm.ChangeActionCancel)
-	requireLines(t, 0, lines(third), "after change request")
+	back := open(startingIn("back", 2))
+	require.Equal(t, []string{"tags a → (none)"}, lines(back))
+	require.Equal(t, []string{"tags (none) → d"}, lines(open(&writeOptions{ChangeTitle: "any time"}, "d")))
 }
 
 func TestChangesReview_StatesEffectBeforeAndAfterApplying(t *testing.T) {
@@ -538,9 +533,11 @@ func TestChangedItems_ShowOnlyOwnEditAfterEarlierRequest(t *testing.T) {
 	f.putFlags(dev, booleanFlag(t, "pay"))
 	first := f.mustPut(dev, withName(booleanFlag(t, "pay")), startingIn("rename", 1)).GetChangeId()
 	second := f.mustPut(dev, flagServing(t, "pay", "off"), startingIn("end", 2)).GetChangeId()
-	requireLines(t, 0, f.changedItems(first)[0].GetLines(), "after change request")
-	lines := f.changedItems(second)[0].GetLines()
-	require.Equal(t, []string{lines[0], "after change request " + first + ": " + lines[0]}, lines)
+	require.Empty(t, f.changedItems(first)[0].GetBeforeStart())
+	item := f.changedItems(second)[0]
+	require.Equal(t, []string{"default: serves on → off"}, item.GetLines())
+	require.Contains(t, string(item.GetAfterStart()), `"name"`)
+	require.NotContains(t, string(item.GetAfter()), `"name"`, "clients continue an edit from it")
 }
 
 func TestChangedItems_NameKindAndTimes(t *testing.T) {

@@ -23,6 +23,8 @@ const (
 	maxFlagWarnings = 10
 	// maxTargetingChecks is the number of items above which the definitions of a write are not decoded for warnings.
 	maxTargetingChecks = 1000
+
+	moreUniformFlags = "%d more flags serve one variant to all users"
 )
 
 // withFlagWarnings returns a check that first reports how the write interacts with kills, and targeting that has no effect.
@@ -44,7 +46,7 @@ func withFlagWarnings(check writeCheck) writeCheck {
 			}
 		}
 		return slices.Concat(kills.Limit(maxFlagWarnings, "%d more warnings about killed flags"),
-			targeting.Limit(maxFlagWarnings, "%d more flags serve one variant to all users"), check(ctx, state, w))
+			targeting.Limit(maxFlagWarnings, moreUniformFlags), check(ctx, state, w))
 	}
 }
 
@@ -147,18 +149,15 @@ func (p *changePreview) warnings(ctx context.Context, check writeCheck, state *f
 	if p.after == nil {
 		return nil
 	}
-	growth := growthCheck{stateBefore: state, stateAfter: state, before: p.before, after: p.after}
-	runsFirst := func(warning problem.Problem) bool { // the preview applies the request now, and not at its start time
-		c, ok := p.before.Change(strings.TrimPrefix(warning.Object, string(model.ObjectChange)+"/"))
-		return ok && c.Status == fsm.ChangeScheduled && p.change.StartTime() != 0 && runsBefore(p.before, c, p.change)
+	warnings := impact.WithoutFindings(check(ctx, state, impact.Write{
+		Before:    p.before,
+		After:     p.after,
+		Revision:  state.Index() + 1,
+		Authors:   p.change.Authors(),
+		StartTime: p.change.StartTime(),
+	}), p.change)
+	if before, after, ok := plannedStart(state, p.before, p.change); ok {
+		warnings = append(withTargetingAtStart(warnings, before, after, p.change), replacedValueWarnings(after, p.change)...)
 	}
-	return append(
-		slices.DeleteFunc(outdatedChanges(growth, state.Index()+1), runsFirst),
-		impact.WithoutFindings(check(ctx, state, impact.Write{
-			Before:    p.before,
-			After:     p.after,
-			Revision:  state.Index() + 1,
-			Authors:   p.change.Authors(),
-			StartTime: p.change.StartTime(),
-		}), p.change)...)
+	return append(applyWarnings(ctx, state, p.before, p.change), warnings...)
 }

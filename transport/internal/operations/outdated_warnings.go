@@ -4,101 +4,123 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/phrase"
+	"github.com/hoistflags/hoist/internal/admission/changecheck"
+	"github.com/hoistflags/hoist/internal/coverage"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
-// outdatedWarnings names the open change requests whose effect a write or a dry run has changed.
-func (*writer) outdatedWarnings(_ context.Context, w *checkedWrite) problem.List {
+// This file names the requests that lose their approvals or are weakened after a write. It decides nothing: it runs the controller's
+// checks on a copy of the state, and reports the events that they record.
+
+// The events that a write or the controller adds to another request.
+const (
+	eventReset  fsm.ChangeAction = "reset-approvals"
+	eventWeaken fsm.ChangeAction = "weaken"
+)
+
+// outdatedWarnings names those requests for a write or a dry run. The caller of a kill does not wait for that.
+func (*writer) outdatedWarnings(ctx context.Context, w *checkedWrite) problem.List {
 	env, ok := w.readableEnvironment()
-	if !ok || !w.receipt.GetChanged() {
+	if !ok || !w.receipt.GetChanged() || w.kills {
 		return nil
 	}
-	before, _ := w.environmentBefore()
-	check := growthCheck{stateBefore: w.before, stateAfter: w.after, before: before, after: env}
-	var warnings problem.List
-	if w.receipt.GetItems() > 0 {
-		warnings = outdatedChanges(check, w.receipt.GetRevision())
-	}
-	if w.changesPlans && before != nil {
-		warnings = append(warnings, uncoveredByPlans(check, w.receipt.GetRevision())...)
-	}
-	return warnings
-}
-
-// changesPlans reports whether a command can change what is going to happen without editing a definition.
-func changesPlans(cmd fsm.Command) bool {
-	switch c := cmd.(type) {
-	case fsm.Batch:
-		return slices.ContainsFunc(c.Commands, changesPlans)
-	case fsm.PutFlag, fsm.SetEnabled, fsm.SetArchived, fsm.DeleteFlag, fsm.Unkill, fsm.PutSegment, fsm.EditMembers, fsm.DeleteSegment:
-		return false
-	}
-	return true
-}
-
-// uncoveredByPlans names the requests that lose their approvals because the write at a revision has changed a schedule, a rollout or
-// another scheduled request. It omits those that the write itself has marked or changed.
-func uncoveredByPlans(check growthCheck, revision uint64) (warnings problem.List) {
-	check.deadline = time.Now().Add(effectWait)
-	for _, c := range check.before.WatchedChanges() {
-		current, ok := check.after.Change(c.ID)
-		if !ok || !current.Open() || current.Revision == revision || len(c.Approvals) == 0 || time.Now().After(check.deadline) ||
-			current.Footprint != nil && current.Footprint.OutdatedAt == revision ||
-			check.stateBefore.EffectInputs(check.before, c) == check.stateAfter.EffectInputs(check.after, c) {
-			continue
-		}
-		if _, losesApprovals := check.of(c.ID); losesApprovals {
-			warning := problem.New(problem.OpenRequest, "this write changes the effect of %s%s", changeName(c), needsApprovalAgain)
-			warnings = append(warnings, warning.About(model.ObjectChange, c.ID))
-		}
-	}
-	return warnings
-}
-
-const needsApprovalAgain = ", which must then be approved again"
-
-// outdatedChanges is fsm.Environment.OutdatedChanges as data, without the requests whose effect is known not to grow.
-func outdatedChanges(check growthCheck, revision uint64) (warnings problem.List) {
-	env := check.after
-	texts := env.OutdatedChanges(revision) // oldest request first
-	if len(texts) == 0 {
+	f := recheckForecast{before: w.builtFrom, after: w.after, revision: w.receipt.GetRevision(), subject: "this write", wait: effectWait}
+	if f.env, ok = w.environmentIn(w.builtFrom); !ok {
 		return nil
 	}
-	outdated := slices.DeleteFunc(env.Changes(), func(c *fsm.Change) bool {
-		return !c.Open() || c.Footprint == nil || c.Footprint.OutdatedAt != revision
-	})
-	slices.SortFunc(outdated, func(a, b *fsm.Change) int { return cmp.Compare(a.Created, b.Created) })
-	check.deadline = time.Now().Add(effectWait)
-	for i, c := range outdated[:min(len(outdated), len(texts))] {
-		text := strings.TrimPrefix(texts[i], phrase.OpenRequest)
-		if c.Shown != nil && c.Revision != revision { // otherwise the write itself has cleared its approvals
-			grows, losesApprovals := check.of(c.ID)
-			if !grows {
-				continue
-			}
-			if losesApprovals {
-				text += needsApprovalAgain
-			}
+	if w.isUrgent {
+		f.wait = urgentEffectWait
+	}
+	approved := slices.DeleteFunc(env.ScheduledChanges(), func(c *fsm.Change) bool { return len(c.Approvals) == 0 })
+	f.unreached = map[string]bool{}
+	for _, c := range approved {
+		f.unreached[c.ID] = true
+	}
+	for _, c := range w.reachedChanges(env, approved) {
+		delete(f.unreached, c.ID)
+	}
+	return f.warnings(ctx)
+}
+
+// applyWarnings names those requests for the apply of an approved request. Before its approval they are not known, because they depend on
+// who approves it.
+func applyWarnings(ctx context.Context, state *fsm.State, env *fsm.Environment, c *fsm.Change) problem.List {
+	if c.Status != fsm.ChangeApproved ||
+		!slices.ContainsFunc(env.WatchedChanges(), func(other *fsm.Change) bool { return other.ID != c.ID }) {
+		return nil
+	}
+	apply := fsm.TransitionChange{Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: c.ID, Move: fsm.ChangeActionApply}
+	after, receipt, err := changecheck.SimulateAction(ctx, state, apply, time.Now())
+	if err != nil {
+		return nil // its blockers report why
+	}
+	f := recheckForecast{
+		before:   state,
+		after:    after,
+		env:      env,
+		revision: receipt.Revision,
+		subject:  "applying this request",
+		wait:     effectWait,
+	}
+	return f.warnings(ctx)
+}
+
+// recheckForecast is a write whose consequences for other requests are reported.
+type recheckForecast struct {
+	before, after *fsm.State
+	env           *fsm.Environment // before the write
+	revision      uint64
+	subject       string // names the write in a sentence
+	wait          time.Duration
+	unreached     map[string]bool // IDs of the requests that no reference connects with the write
+}
+
+func (f recheckForecast) warnings(ctx context.Context) (warnings problem.List) {
+	ctx, cancel := context.WithTimeout(ctx, f.wait)
+	defer cancel()
+	selects := func(c *fsm.Change) bool { return len(c.Approvals) > 0 && !f.unreached[c.ID] }
+	scope := model.Scope{Tenant: f.env.Tenant(), Environment: f.env.Key()}
+	env, err := changecheck.AfterRechecks(ctx, f.before, f.after, scope, selects, time.Now())
+	for _, c := range slices.Backward(env.Changes()) {
+		if c.Open() && c.Revision >= f.revision {
+			warnings = append(warnings, f.warningAbout(c)...)
 		}
-		warnings = append(warnings, problem.New(problem.OpenRequest, "%s", text).About(model.ObjectChange, c.ID))
+	}
+	if err != nil && slices.ContainsFunc(env.WatchedChanges(), selects) {
+		warnings = append(warnings, problem.New(problem.PartialData, "not all open requests were checked, so more may need approval again").
+			WithCommand("to see their status", "hoist change list --open"))
 	}
 	return warnings
 }
 
-// withoutRepeatedRequests keeps the first warning about each open request. The preview of a scheduled request can name the same requests
-// as the write that schedules it.
-func withoutRepeatedRequests(warnings problem.List) (kept problem.List) {
-	for _, p := range warnings {
-		isSame := func(other problem.Problem) bool { return other.Code == p.Code && other.Object == p.Object }
-		if p.Code != problem.OpenRequest || !slices.ContainsFunc(kept, isSame) {
-			kept = append(kept, p)
-		}
+// warningAbout words the last event of a request, unless an earlier write has caused it.
+func (f recheckForecast) warningAbout(c *fsm.Change) problem.List {
+	old, existed := f.env.Change(c.ID)
+	if !existed {
+		return nil
 	}
-	return kept
+	event, earlier := c.Events[len(c.Events)-1], coverage.Of(f.before, f.env, old, time.Now())
+	name := changeName(c) + " by " + cmp.Or(c.Author.ID, c.Author.Email, c.Author.Kind)
+	stillRuns := c.Status == fsm.ChangeApproved || c.Status == fsm.ChangeScheduled // the policy requires no approval
+	switch {
+	case event.Move == eventWeaken:
+		if known := earlier.Weakening(); known == nil || known.Rows != c.Shown.Weakened {
+			warning := problem.New(problem.Weakened, "%s changes the effect of %s: %s", f.subject, name, event.Comment)
+			return problem.List{warning.About(model.ObjectChange, c.ID)}
+		}
+	case event.Move == eventReset && !stillRuns && !isStoppedByRescue(c, f.revision) && earlier.Uncovered() == "":
+		warning := problem.New(problem.OpenRequest, "%s changes the effect of %s, which must then be approved again", f.subject, name)
+		return problem.List{warning.About(model.ObjectChange, c.ID)}
+	}
+	return nil
+}
+
+// isStoppedByRescue reports whether the write at a revision was a rescue that cleared the approvals or the scheduling of a request.
+func isStoppedByRescue(c *fsm.Change, revision uint64) bool {
+	return c.Open() && c.Revision == revision && c.Events[len(c.Events)-1].Move == eventReset &&
+		(c.Footprint == nil || c.Footprint.OutdatedAt != revision)
 }

@@ -65,10 +65,7 @@ func (*writer) stoppedWarnings(_ context.Context, w *checkedWrite) (warnings pro
 	if !ok || !w.receipt.GetChanged() {
 		return nil
 	}
-	stopped := slices.DeleteFunc(env.Changes(), func(c *fsm.Change) bool {
-		return !c.Open() || c.Revision != revision || c.Events[len(c.Events)-1].Move != "reset-approvals" ||
-			c.Footprint != nil && c.Footprint.OutdatedAt == revision // outdatedWarnings names it
-	})
+	stopped := slices.DeleteFunc(env.Changes(), func(c *fsm.Change) bool { return !isStoppedByRescue(c, revision) })
 	slices.SortFunc(stopped, func(a, b *fsm.Change) int { return cmp.Compare(a.Created, b.Created) })
 	for _, c := range stopped {
 		remedy := "approved"

@@ -276,11 +276,7 @@ func (wr *writer) simulate(ctx context.Context, p fsm.Proposal, cmd fsm.Command,
 	}
 	ctx, cancel := context.WithTimeout(ctx, validationTimeout)
 	defer cancel()
-	state := wr.store.State()
-	err = changecheck.Submit(ctx, func() *fsm.State { return state }, &p, func(validated *fsm.Proposal) (err error) {
-		checked.simulated, receipt, err = state.Simulate(validated)
-		return err
-	})
+	checked.simulated, receipt, err = changecheck.Simulate(ctx, wr.store.State(), &p)
 	return receipt, err
 }
 

@@ -27,7 +27,7 @@ type checkedWrite struct {
 	isUrgent          bool         // an emergency write, whose caller must not wait for any check
 	isStop            bool         // an emergency write, or one that reduces a release
 	changesOnlyItems  bool         // see the function of that name
-	changesPlans      bool         // see the function of that name
+	kills             bool         // the command is a kill, or fires a trigger
 	commandWarnings   problem.List // follow from the command alone
 	urgentWarnings    problem.List // replace the checks against clients
 	schedules         scheduleNotes
@@ -54,7 +54,11 @@ func (w *checkedWrite) buildCommand(state *fsm.State) (fsm.Command, error) {
 	w.builtFrom, w.target, w.isUrgent, w.isStop = state, fsm.TargetOf(cmd), level == priority.Emergency, level >= priority.Stopping
 	_, w.setsPolicy = cmd.(fsm.SetPolicy)
 	w.movesEnvironments = cmd.Verb() == fsm.OrderEnvironments{}.Verb() || cmd.Verb() == fsm.DeleteEnvironment{}.Verb()
-	w.changesOnlyItems, w.changesPlans = changesOnlyItems(cmd), changesPlans(cmd)
+	w.changesOnlyItems = changesOnlyItems(cmd)
+	switch cmd.(type) {
+	case fsm.Kill, fsm.KillRollouts, fsm.FireTrigger:
+		w.kills = true
+	}
 	if mayLaunch(cmd) {
 		w.launch = cmd
 	}

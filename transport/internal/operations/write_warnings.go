@@ -17,6 +17,7 @@ var warningChecks = []warningCheck{
 	(*writer).unresolvedAlertWarnings,
 	(*writer).shortGuardWarnings,
 	(*writer).blockedWarnings,
+	(*writer).conflictWarnings,
 	(*writer).commandWarnings,
 	(*writer).haltedByKillWarnings,
 	(*writer).routeWarnings,
@@ -38,7 +39,7 @@ func (wr *writer) warningsOf(ctx context.Context, w *checkedWrite) (warnings pro
 	for _, check := range warningChecks {
 		warnings = append(warnings, check(wr, ctx, w)...)
 	}
-	return slices.Concat(wr.deliveryWarnings(w), emergencyWarnings(w), withoutRepeatedRequests(warnings), w.guard.warnings, w.text.warnings)
+	return slices.Concat(wr.deliveryWarnings(w), emergencyWarnings(w), warnings, w.guard.warnings, w.text.warnings)
 }
 
 func (*writer) commandWarnings(_ context.Context, w *checkedWrite) problem.List {

@@ -37,6 +37,7 @@ const (
 	ApprovalsCleared Code = "approvals-cleared"
 	Duplicate        Code = "duplicate"
 	OpenRequest      Code = "open-request"
+	Weakened         Code = "weakened"
 	TooFewApprovers  Code = "too-few-approvers"
 	TextChanged      Code = "text-changed"
 	NotMeasured      Code = phrase.CodeNotMeasured
@@ -79,7 +80,7 @@ func (c Code) label() string {
 	case UsageUnknown:
 		return PartialData.label()
 	case InUse, PossiblyInUse, PartialData, UnknownAttribute, AttributeType, Unreadable, Trigger, Removed, OtherTeams, Killed, Scheduled,
-		Replaced, OrderChanged, ApprovalsCleared, Duplicate, OpenRequest, TooFewApprovers, TextChanged, NotMeasured, PolicyChanged:
+		Replaced, OrderChanged, ApprovalsCleared, Duplicate, OpenRequest, Weakened, TooFewApprovers, TextChanged, NotMeasured, PolicyChanged:
 		return strings.ReplaceAll(string(c), "-", " ") + ": "
 	}
 	return ""

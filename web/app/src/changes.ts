@@ -54,6 +54,7 @@ const verbs: Record<string, string> = {
   "change.override": "Changed without approval",
   "change.reset-approvals": "Approvals reset",
   "change.block": "Scheduled change blocked",
+  "change.weaken": "Planned removal weakened",
   "promotion.block": "Scheduled promotion blocked",
   "promotion.open": "Promotion proposed",
   "promotion.validate": "Promotion validated",

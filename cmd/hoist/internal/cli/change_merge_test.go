@@ -157,3 +157,94 @@ func TestChangeApply_LimitsThePatternsOfAMerge(t *testing.T) {
 	mustRun(t, addRule("city")...)
 	mustFail(t, failure.ExitConflict, "patterns of both edits", "change", "apply", id)
 }
+
+func TestScheduledRequests_EditAConfigByField(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(
+		t,
+		"flag",
+		"create",
+		"quota",
+		"--kind",
+		"config",
+		"--type",
+		"object",
+		"--value",
+		`{"export":{"maxRows":1000}}`,
+		"--schema",
+		`{"maxProperties":2}`,
+	)
+	request := func(day, value string) string {
+		return openRequest(t, "flag", "set", "quota", "--value", value, "--start-at", "2090-11-"+day+"T00:00:00Z")
+	}
+	rows := request("10", `{"export":{"maxRows":9000}}`)
+	require.Contains(t, mustRun(t, "change", "get", rows), "gets the value with export.maxRows 1000 → 9000")
+	request("12", `{"export":{"maxRows":1000},"seats":5}`)
+	require.Contains(t, mustRun(t, "eval", "quota", "--at", "2090-11-13"), `{"export":{"maxRows":9000},"seats":5}`)
+
+	review := mustRun(t, "change", "get", request("14", `{"export":{"maxRows":20}}`))
+	require.Contains(t, review, "value export.maxRows 9000 → 20")
+	require.Contains(t, review, "which request "+rows)
+	require.Contains(t, mustRun(t, "change", "get", request("16", `{"export":{"maxRows":1000},"third":1}`)), "cannot be applied")
+}
+
+func TestRuleRemove_EndsARuleThatIsOnlyRequested(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	openRequest(
+		t,
+		"flag",
+		"rule",
+		"add",
+		"beta",
+		"--id",
+		"week",
+		"--if",
+		"targetingKey is acme",
+		"--then",
+		"on",
+		"--start-at",
+		"2090-11-10T00:00Z",
+	)
+	openRequest(t, "flag", "rule", "remove", "beta", "week", "--start-at", "2090-11-12T00:00Z")
+	mustFail(
+		t,
+		failure.ExitNotFound,
+		"not found",
+		"flag",
+		"rule",
+		"remove",
+		"beta",
+		"weak",
+		"--change",
+		"x",
+		"--start-at",
+		"2090-11-12T00:00Z",
+	)
+	require.Equal(t, "on off", betaVariantOn(t, "11", "acme")+" "+betaVariantOn(t, "13", "acme"))
+}
+
+func TestEditChange_NamedRemedyResolvesTheConflict(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	mustRun(t, "flag", "create", "quota", "--kind", "config", "--type", "object", "--value", `{"a":1}`)
+	mustRun(t, "segment", "set", "trial", "--include", "acme")
+	for _, c := range []struct{ request, meanwhile, remedy string }{
+		{"segment add trial globex", "segment add trial globex|segment remove trial globex", ""},
+		{`flag set quota --value {"a":2}`, `flag set quota --value {"a":3}`, ""},
+		{"flag rule add beta --if a=b --then on", "flag rule add beta --if a=b --then on|flag rule remove beta 1", "--replace-change"},
+	} {
+		id := openRequest(t, strings.Fields(c.request)...)
+		for write := range strings.SplitSeq(c.meanwhile, "|") {
+			mustRun(t, strings.Fields(write)...)
+		}
+		review := mustRun(t, "change", "get", id)
+		require.Contains(t, review, "--edit-change")
+		require.Equal(t, c.remedy != "", strings.Contains(review, "--replace-change"), review)
+		mustRun(t, strings.Fields(c.request+" --edit-change "+id+" "+c.remedy)...)
+		mustRun(t, "change", "apply", id)
+	}
+}

@@ -70,10 +70,10 @@ func TestEffect_ImpactCountsLaterResults(t *testing.T) {
 	review := mustRun(t, "change", "get", id)
 	require.Regexp(t, `^Flag pilot: From \d+ \w+ 2099, \d\d:\d\d \S+: everyone gets on instead of off\.\n`, review)
 	require.Contains(t, review, "Impact: 100% of recent contexts (1 of 1) would get another result later, and 0 at once")
-	require.Regexp(t, `pilot +\(later\) +- +1 +100%`, review)
+	require.NotContains(t, review, "(later)")
 
 	id = strings.Fields(mustRun(t, "flag", "enable", "pilot", "--change", "Later", "--start-at", "2098-03-01T06:00:00Z"))[2]
-	require.Contains(t, mustRun(t, "change", "get", id), "(1 of 1) would get another result later, and 0 at once")
+	require.Contains(t, mustRun(t, "change", "get", id), "(1 of 1) would get another result at the start time")
 }
 
 func TestEffectSummary_OfLargeKill(t *testing.T) {

@@ -52,6 +52,7 @@ var volatile = []struct {
 	{regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`), "0192f000-0000-7000-8000-000000000001"},
 	{regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:`), "2030-03-01 09:"},
 	{regexp.MustCompile(`\d\d:\d\d:\d\dZ`), "09:41:07Z"},
+	{regexp.MustCompile(`--hash [0-9a-f]{64}`), "--hash HASH"},
 	{regexp.MustCompile(`\d+ min ago`), "just now"},
 	{regexp.MustCompile(`[█░]{10} [\w ]+ left`), "░░░░░░░░░░ 59 min left"},
 	{regexp.MustCompile(`\bcheckout-[0-9a-z]+\b`), "checkout-42"},

@@ -60,10 +60,10 @@ func TestTimeline_ReportsConsequencesForScheduledRequests(t *testing.T) {
 	require.Contains(t, run("change", "schedule", enable, "--at", "2090-11-13T00:00:00Z"), "order changed: request "+disable)
 
 	run("flag", "create", "ramp")
-	first, _ := schedule("10", "flag", "set", "ramp", "--enabled", "--split", "on=25%,off=75%")
+	schedule("10", "flag", "set", "ramp", "--enabled", "--split", "on=25%,off=75%")
 	second, out := schedule("12", "flag", "set", "ramp", "--enabled", "--default", "on")
 	require.NotContains(t, out, "will fail")
-	require.Contains(t, run("change", "get", second), "after change request "+first+": default")
+	require.Regexp(t, "flag ramp: default: .*25%", run("change", "get", second))
 
 	run("flag", "create", "hours")
 	id := strings.Fields(mustRun(t, "flag", "schedule", "create", "hours", "--enable", "--cron", "0 9 * * *", "--change", "open"))[2]

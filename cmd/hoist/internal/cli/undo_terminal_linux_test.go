@@ -16,8 +16,14 @@ import (
 // undoOnTerminal runs "flag undo checkout" on a pseudo-terminal with a typed reply, and returns the screen.
 func undoOnTerminal(t *testing.T, reply string) string {
 	t.Helper()
+	return replyOnTerminal(t, reply, "flag", "undo", "checkout")
+}
+
+// replyOnTerminal runs a command that succeeds only if the typed reply is "y", and returns the screen.
+func replyOnTerminal(t *testing.T, reply string, args ...string) string {
+	t.Helper()
 	terminal, master := hoisttest.OpenTerminal(t)
-	process := exec.CommandContext(t.Context(), os.Args[0], "flag", "undo", "checkout")
+	process := exec.CommandContext(t.Context(), os.Args[0], args...)
 	process.Env = append(hoisttest.Variables(t).Environ(), "CI=", "NO_COLOR=1")
 	process.Stdin, process.Stdout, process.Stderr = terminal, terminal, terminal
 	require.NoError(t, process.Start())

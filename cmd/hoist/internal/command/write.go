@@ -32,14 +32,15 @@ import (
 
 // Writing holds the options of a write command.
 type Writing struct {
-	DryRun     bool
-	IfRevision uint64 // used only if Conditional is set; 0 then means that the object must not exist
-	Comment    string // for the audit log
-	Wait       bool   // return when every server has applied the write
-	Change     string // title of the change request to open instead of writing
-	EditChange string // ID of the open change request to add the write to
-	startAt    startTime
-	Named      []string // the values that the command sets, even if they are unchanged; see WriteOptions.named_paths
+	DryRun        bool
+	IfRevision    uint64 // used only if Conditional is set; 0 then means that the object must not exist
+	Comment       string // for the audit log
+	Wait          bool   // return when every server has applied the write
+	Change        string // title of the change request to open instead of writing
+	EditChange    string // ID of the open change request to add the write to
+	ReplaceChange bool   // the write replaces the content of that request
+	startAt       startTime
+	Named         []string // the values that the command sets, even if they are unchanged; see WriteOptions.named_paths
 
 	WaitForClients bool // --wait-for clients
 	guard          guardOptions
@@ -82,6 +83,7 @@ func WriteFlags(c *cobra.Command, sends fsm.Command) *Writing {
 			usage = "instead of writing, replace the whole content of the open change request with this ID"
 		}
 		f.StringVar(&w.EditChange, "edit-change", "", usage)
+		f.BoolVar(&w.ReplaceChange, "replace-change", false, "with --edit-change, discard the earlier content of the request")
 	}
 	switch sends.(type) {
 	case fsm.OpenChange, fsm.OpenPromotion:
@@ -106,12 +108,21 @@ func (a *App) addWriteOptions(c *cobra.Command, sends fsm.Command) (*cobra.Comma
 	a.addGuardOptions(c, w, sends)
 	inner := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if w.ReplaceChange && w.EditChange == "" {
+			return failure.Usage(cmd, "--replace-change requires --edit-change ID")
+		}
 		w.Conditional = cmd.Flags().Changed("if-revision")
 		a.Target.Linearizable = true // the write may be computed from what the command reads first
 		return inner(cmd, args)
 	}
 	return a.PrintingEffect(c, "table", "json", "yaml"), w
 }
+
+// ExtendsChange reports whether the write continues from the content of an open change request.
+func (w *Writing) ExtendsChange() bool { return w.EditChange != "" && !w.ReplaceChange }
+
+// MayStartLater reports whether the write goes into a change request that has a start time, or may have one.
+func (w *Writing) MayStartLater() bool { return w.startAt.isSet() || w.EditChange != "" }
 
 // RequireRevision makes the write conditional on the revision that the command has read, unless --if-revision was given.
 func (w *Writing) RequireRevision(revision uint64) {
@@ -124,7 +135,8 @@ func (w *Writing) RequireRevision(revision uint64) {
 // writes by request ID.
 func (w *Writing) options() *hoistv1.WriteOptions {
 	o := &hoistv1.WriteOptions{RequestId: fsm.NewRequestID(time.Now().UnixMilli(), uuid.New()), Comment: w.Comment, DryRun: w.DryRun,
-		ChangeTitle: w.Change, ChangeId: w.EditChange, StartAt: string(w.startAt), Guard: w.guard.duration, GuardTemplate: w.guard.template}
+		ChangeTitle: w.Change, ChangeId: w.EditChange, ReplaceChange: w.ReplaceChange,
+		StartAt: string(w.startAt), Guard: w.guard.duration, GuardTemplate: w.guard.template}
 	if w.Conditional {
 		o.ExpectedRevision = &w.IfRevision
 	}
@@ -188,7 +200,7 @@ func Send[T writeResponse](
 			codes := output.WarningCodes(done.GetReceipt())
 			for i, warning := range output.Warnings(done.GetReceipt(), a.optionsForResponse(done)) {
 				isIntended := confirmed && needsConfirmation(codes[i]) || w.RemovesRules && codes[i] == phrase.CodeRemoved ||
-					w.ChoosesVariant && codes[i] == "lint.unserved"
+					(w.ChoosesVariant || w.startAt.isSet()) && codes[i] == "lint.unserved"
 				if !isIntended && !slices.Contains(w.ShownWarnings, warning) {
 					a.Notef("warning: %s", warning)
 				}

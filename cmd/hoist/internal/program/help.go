@@ -19,7 +19,17 @@ import (
 
 // writeOptions are the options that mean the same for every write, in the order of the help.
 var writeOptions = []string{
-	"dry-run", "comment", "change", "edit-change", "start-at", "guard", "guard-template", "if-revision", "wait", "wait-for",
+	"dry-run",
+	"comment",
+	"change",
+	"edit-change",
+	"replace-change",
+	"start-at",
+	"guard",
+	"guard-template",
+	"if-revision",
+	"wait",
+	"wait-for",
 }
 
 // printHelp is the help function of all commands. On a terminal it wraps text to the width.

@@ -505,6 +505,11 @@ type ChangedItem struct {
 	Verb string `protobuf:"bytes,8,opt,name=verb,proto3" json:"verb,omitempty"`
 	// For a rollout, a template or an experiment: the lines as data.
 	Details []*ChangedDetail `protobuf:"bytes,9,rep,name=details,proto3" json:"details,omitempty"`
+	// JSON of the declaration at the request's start time, without and with the request. Both are empty unless other writes change the
+	// item until then. The lines then compare these two, while before and after still hold the request's own edit.
+	BeforeStart []byte `protobuf:"bytes,10,opt,name=before_start,json=beforeStart,proto3" json:"before_start,omitempty"`
+	// See before_start.
+	AfterStart []byte `protobuf:"bytes,11,opt,name=after_start,json=afterStart,proto3" json:"after_start,omitempty"`
 	// The times that the lines name.
 	Times         []*NamedTime `protobuf:"bytes,41,rep,name=times,proto3" json:"times,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -600,6 +605,20 @@ func (x *ChangedItem) GetVerb() string {
 func (x *ChangedItem) GetDetails() []*ChangedDetail {
 	if x != nil {
 		return x.Details
+	}
+	return nil
+}
+
+func (x *ChangedItem) GetBeforeStart() []byte {
+	if x != nil {
+		return x.BeforeStart
+	}
+	return nil
+}
+
+func (x *ChangedItem) GetAfterStart() []byte {
+	if x != nil {
+		return x.AfterStart
 	}
 	return nil
 }
@@ -752,7 +771,7 @@ type ChangeEvent struct {
 	At       *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
 	Actor    *Actor                 `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
 	// open, edit, validate, request-review, comment, approve, request-changes, reject, apply, schedule, cancel, rollback, due.
-	// A write to another object adds reset-approvals or block.
+	// A write to another object adds reset-approvals, block or weaken.
 	Move          string `protobuf:"bytes,4,opt,name=move,proto3" json:"move,omitempty"`
 	From          string `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`
 	To            string `protobuf:"bytes,6,opt,name=to,proto3" json:"to,omitempty"`
@@ -1278,7 +1297,7 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\rChangeBlocker\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12)\n" +
-	"\x06detail\x18\x03 \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\xae\x02\n" +
+	"\x06detail\x18\x03 \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\xf2\x02\n" +
 	"\vChangedItem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x16\n" +
@@ -1288,7 +1307,11 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\x05after\x18\x06 \x01(\fR\x05after\x12+\n" +
 	"\x05steps\x18\a \x03(\v2\x15.hoist.v1.RolloutStepR\x05steps\x12\x12\n" +
 	"\x04verb\x18\b \x01(\tR\x04verb\x121\n" +
-	"\adetails\x18\t \x03(\v2\x17.hoist.v1.ChangedDetailR\adetails\x12)\n" +
+	"\adetails\x18\t \x03(\v2\x17.hoist.v1.ChangedDetailR\adetails\x12!\n" +
+	"\fbefore_start\x18\n" +
+	" \x01(\fR\vbeforeStart\x12\x1f\n" +
+	"\vafter_start\x18\v \x01(\fR\n" +
+	"afterStart\x12)\n" +
 	"\x05times\x18) \x03(\v2\x13.hoist.v1.NamedTimeR\x05times\"U\n" +
 	"\rChangedDetail\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +

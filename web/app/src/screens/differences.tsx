@@ -68,12 +68,13 @@ interface Options {
 function Differences({ item, env, linked = true, compared }: Options & { item: ChangedItemJson }) {
   // Kill and unkill do not change the definition, so their items have none. Do not show them as deletions.
   const kind = item.after || (item.change === "removed" && item.before) ? definitionKind(item.kind) : undefined;
+  const [from, to] = item.afterStart ? [item.beforeStart, item.afterStart] : [item.before, item.after];
   const { before, after, summary } = useMemo(() => {
     const [before, after] = kind
-      ? [decodeRecord(item.before), compared && kind === "flag" ? withoutRanges(decodeRecord(item.after)) : decodeRecord(item.after)]
+      ? [decodeRecord(from), compared && kind === "flag" ? withoutRanges(decodeRecord(to)) : decodeRecord(to)]
       : [];
     return { before, after, summary: kind ? summarizeDiff(kind, before, after) : [] };
-  }, [kind, item.before, item.after]);
+  }, [kind, from, to]);
   const kill =
     item.verb === "flag.unkill" &&
     flags.value

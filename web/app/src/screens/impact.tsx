@@ -92,7 +92,7 @@ interface Props {
 /** Impact shows the affected users, grouped by rule if flag is given, and otherwise by flag. */
 export function Impact({ flag, answer, proposed }: Props) {
   const { people = 0, changed = 0, changedLater, groups = [], examples = [] } = answer;
-  const shown = changedLater ?? changed;
+  const shown = Math.max(changedLater ?? 0, changed);
   if (people === 0) {
     return answer.off ? (
       <p class="small muted">No users can be counted: this server does not keep recent contexts.</p>

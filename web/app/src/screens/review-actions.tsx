@@ -270,7 +270,9 @@ export function ReviewActions({ change, promotion, risky, acknowledge, done }: P
   const objection = (move: "request-changes" | "reject", label: string) =>
     allows(change, move) &&
     !obstacle && { verb: `change.${move}` as const, label, run: () => confirmObjection(change, move, comment, done) };
-  const mayApprove = allows(change, "approve") && !obstacle && !hasApproved(change, self.value) && !isBlocked(change) && !acknowledge;
+  // A further approval can schedule a request that would otherwise stop an earlier one.
+  const approvalHelps = !isBlocked(change) || (change.status === "APPROVED" && startsLater(change));
+  const mayApprove = allows(change, "approve") && !obstacle && !hasApproved(change, self.value) && approvalHelps && !acknowledge;
   const canApprove = mayApprove && needsApproval(change);
   const isLastApproval = canApprove && missingApprovals(change) === 1 && change.kind !== "review" && change.status !== "SCHEDULED";
   const appliesAtOnce = isLastApproval && !change.startAt;

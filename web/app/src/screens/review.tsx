@@ -72,6 +72,7 @@ const activities: Record<string, string> = {
   rollback: "requested a revert",
   "reset-approvals": "reset its approvals",
   block: "blocked it",
+  weaken: "found it weakened",
 };
 
 /** describeAction words an event. The server stores the reviewers of a request-review in its comment, as "reviewers: NAMES; COMMENT". */

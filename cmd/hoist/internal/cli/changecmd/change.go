@@ -144,7 +144,7 @@ func changeListCommand(a *command.App) *cobra.Command {
 				}
 				v.Names = append(v.Names, c.GetId())
 				v.Rows = append(v.Rows, []string{
-					c.GetId(), c.GetStatus(), fmt.Sprintf("%d/%d", countApprovals(c.GetApprovals()), c.GetRequiredApprovals()),
+					c.GetId(), statusText(c), fmt.Sprintf("%d/%d", countApprovals(c.GetApprovals()), c.GetRequiredApprovals()),
 					c.GetEnvironment(), output.ActorName(c.GetAuthor()), c.GetTitle(), c.GetKind(), output.Time(c.GetCreatedAt()),
 				})
 			}
@@ -154,6 +154,14 @@ func changeListCommand(a *command.App) *cobra.Command {
 	c.Flags().BoolVar(&open, "open", false, "only requests that can still be applied")
 	c.Flags().StringVar(&status, "status", "", "only requests with this status, such as PENDING or APPROVED")
 	return a.Printing(a.Scoped(c), output.ListFormats...)
+}
+
+// statusText returns the status of a request, and marks a scheduled request that cannot run. It is one word, so that columns stay in place.
+func statusText(c *hoistv1.Change) string {
+	if c.GetStatus() == string(fsm.ChangeScheduled) && len(c.GetBlockers()) > 0 {
+		return c.GetStatus() + "(blocked)"
+	}
+	return c.GetStatus()
 }
 
 func requestReviewCommand(a *command.App) *cobra.Command {
@@ -359,7 +367,7 @@ func transitionChange(
 	if err != nil {
 		return err
 	}
-	summary := fmt.Sprintf("change request %s %s: %s", r.GetId(), pastTense, response.GetChange().GetStatus())
+	summary := fmt.Sprintf("change request %s %s: %s", r.GetId(), pastTense, statusText(response.GetChange()))
 	if err := a.Report(ctx, n, w, response, summary); err != nil {
 		return err
 	}

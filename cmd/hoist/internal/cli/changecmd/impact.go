@@ -41,7 +41,10 @@ func describeImpact(p *hoistv1.PreviewResponse, quote func(string) string) (r im
 		r.summary = "no data"
 	case total == 0:
 		r.summary = "no data: no context was recorded in the last hour. SDKs and edges contribute contexts only if they opt in"
-	case p.ChangedLater != nil:
+	case p.GetChanged() == 0 && len(p.GetFlags()) > 0: // only a request with a start time has rows although nothing changes at once
+		r.summary = fmt.Sprintf("%s of recent contexts (%d of %d) would get another result at the start time",
+			formatPercentage(p.GetChangedLater(), total), p.GetChangedLater(), total)
+	case p.GetChangedLater() > p.GetChanged():
 		r.summary = fmt.Sprintf("%s of recent contexts (%d of %d) would get another result later, and %d at once",
 			formatPercentage(p.GetChangedLater(), total), p.GetChangedLater(), total, p.GetChanged())
 	default:
@@ -55,11 +58,6 @@ func describeImpact(p *hoistv1.PreviewResponse, quote func(string) string) (r im
 		} else {
 			r.rows = append(r.rows, rows...)
 		}
-	}
-	for _, f := range p.GetLaterFlags() {
-		r.rows = append(r.rows, []string{
-			quote(f.GetKey()), "(later)", "-", fmt.Sprint(f.GetPeople()), formatPercentage(f.GetPeople(), p.GetPeople()),
-		})
 	}
 	r.rows = append(r.rows, newFlagRows...)
 	if omitted := len(r.rows) - maxImpactRows; omitted > 0 {
@@ -266,6 +264,9 @@ func reviewCommand(a *command.App, kind workflow, c *cobra.Command) *cobra.Comma
 				a.Print("warning: %s\n", warning)
 			}
 			showImpact(a, impact)
+			if r.awaitsApproval() {
+				a.Notef("to approve what is shown here: %s%s", r.actionCommand(kind.noun, "approve"), a.Target.Options)
+			}
 		case impact == nil:
 			return a.ShowMessage(r.message)
 		default:

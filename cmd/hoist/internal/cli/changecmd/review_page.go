@@ -118,7 +118,7 @@ func (r reviewSubject) addNextStep(p *output.Page, m reviewMessage, noun, option
 	others := slices.Clone(m.GetAllowed())
 	for _, action := range advancing {
 		if at := slices.Index(others, action); at >= 0 {
-			p.Commands("Next", "hoist "+noun+" "+action+" "+r.id+options)
+			p.Commands("Next", r.actionCommand(noun, action)+options)
 			others = slices.Delete(others, at, at+1)
 		}
 	}

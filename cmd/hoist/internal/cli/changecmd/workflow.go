@@ -37,27 +37,19 @@ type transitionRequest struct {
 	zone       string
 }
 
-// transitionCommand returns the command for one transition. An approval carries the hash of the diff that was just shown, so the server
-// rejects it if the content has changed since.
+// transitionCommand returns the command for one transition.
 func transitionCommand(a *command.App, kind workflow, action, short, pastTense string) *cobra.Command {
 	var w *command.Writing
 	c := &cobra.Command{Use: action + " ID", Short: short, Args: command.Takes("ID"),
 		Example: "  hoist " + kind.noun + " " + action + ` 0192f000-0000-7000-8000-000000000001 --comment "checked in staging"`}
+	var approval approvalOptions
+	if action == "approve" {
+		approval.addFlags(c)
+	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 		m := transitionRequest{id: args[0], action: action, pastTense: pastTense}
 		if action == "approve" {
-			r, _, err := kind.fetch(ctx, n, m.id)
-			if err != nil {
-				return err
-			}
-			m.hash = r.diffHash
-			if w.EffectShown = a.Output == "table"; w.EffectShown {
-				a.ShowEffect(r.effect)
-				showNotes(a, r.message.GetNotes())
-				showItems(a, r.items)
-				showChangeGuard(a, r.message.GetGuard())
-			}
-			r.showImpactInTable(ctx, a, n) // the approval returns the warnings
+			return approval.approve(ctx, c, a, n, w, kind, m)
 		}
 		err := kind.execute(ctx, a, n, w, m)
 		if (action == "apply" || action == "execute") && client.Info(err).GetCode() == string(model.KindState) {
@@ -170,6 +162,8 @@ func startTimeText(r timedRequest) string {
 	case start == nil || !fsm.ChangeStatus(r.GetStatus()).Open():
 	case start.AsTime().Before(time.Now()):
 		return "its start time " + output.TimeIn(start, r.GetTimezone()) + " has passed, so it does not start by itself"
+	case r.GetStatus() == string(fsm.ChangeApproved):
+		return "not scheduled, so it does not start by itself at " + output.TimeIn(start, r.GetTimezone())
 	default:
 		return "starts at " + output.TimeIn(start, r.GetTimezone()) + ", once it has its approvals"
 	}

@@ -90,7 +90,7 @@ type conditionValue struct {
 // parseCondition parses "ATTRIBUTE [not] OPERATOR [VALUE,...]" or "[not] segment KEY,..." into a valid clause. It rejects a condition that
 // is almost certainly a mistake. If the condition has a second plausible meaning, note states the one that applies.
 func parseCondition(text string) (clause evaluator.Clause, note string, err error) {
-	clause, rest := cutOperator(text)
+	clause, rest := cutOperator(withOperatorName(text))
 	values, err := parseValues(clause, rest)
 	if err != nil {
 		return clause, "", err

@@ -126,7 +126,7 @@ func (s *editSession) load(ctx context.Context) (fsm.Content, error) {
 		flag, err := loadFlag(ctx, s.node, s.write, s.key)
 		return fsm.Content{Flags: []*evaluator.Flag{flag}}, err
 	}
-	if s.write.EditChange != "" {
+	if s.write.ExtendsChange() {
 		record, err := recordInChangeRequest(ctx, s.node, s.write.EditChange, s.key, fsm.ItemSegment)
 		if err != nil {
 			return fsm.Content{}, err
@@ -315,6 +315,9 @@ func (s *editSession) resumeCommand() string {
 	line := fmt.Sprintf("hoist %s edit %s -e %s%s --resume %s", s.noun, s.key, s.node.Environment, s.node.Options, s.path)
 	switch {
 	case s.write.EditChange != "":
+		if s.write.ReplaceChange {
+			line += " --replace-change"
+		}
 		return line + " --edit-change " + s.write.EditChange
 	case s.write.Change != "":
 		line += fmt.Sprintf(" --change %q", s.write.Change)

@@ -107,6 +107,7 @@ new rule comes last unless you specify --position. The write fails if the flag w
 A condition is ATTRIBUTE [not] OPERATOR VALUE,... or [not] segment KEY,... It is met if any of its values matches. Put a value that
 contains a comma in double quotes. The symbols =, !=, <, <=, > and >= are operators too. A date such as 2030-01-01 means midnight in UTC.
 A condition that is almost certainly a mistake, such as 'country in DE AT', is rejected. Double quotes make a value literal.
+You can also use words, as in 'plan is not free', 'email ends with @acme.com' and 'in segment beta'.
 
 Operators: ` + strings.Join(
 			operators[:len(operators)/2],
@@ -298,13 +299,21 @@ func ruleRemoveCommand(a *command.App) *cobra.Command {
 		Aliases: []string{"rm", "delete"},
 		Short:   "Remove a targeting rule from a flag",
 		Long: `Remove the rule with this ID, or at this position as "hoist flag get" shows it. Scripts should use the ID, because positions change. The
-write fails if the flag was edited concurrently.`,
+write fails if the flag was edited concurrently. With --start-at, the ID can also be that of a rule which an open change request adds.`,
 		Example: "  hoist flag rule remove new-checkout 2\n  hoist flag rule remove new-checkout plan-pro --dry-run",
 		Args:    command.Takes("FLAG", "POSITION|ID"),
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		return editTargeting(a, cmd, w, args[0], func(flag *evaluator.Flag) (string, error) {
 			i, err := findRule(flag, args[1])
+			if err != nil && ruleIndex(flag, args[1]) < 0 {
+				planned, lookupErr := requestedVersions(cmd.Context(), a, w, flag.Key)
+				if slices.ContainsFunc(planned, func(f *evaluator.Flag) bool { return ruleIndex(f, args[1]) >= 0 }) {
+					w.Named = append(w.Named, merge.RulePath(args[1]))
+					return fmt.Sprintf("changed: rule %s removed", args[1]), nil
+				}
+				err = cmp.Or(lookupErr, err)
+			}
 			if err != nil {
 				return "", err
 			}

@@ -5,6 +5,7 @@ package flagcmd
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -59,6 +60,15 @@ To select users by another attribute, use "hoist flag rule add". For long lists,
 			}
 			if err := removeTargets(flag, variant, users, a.ScopedOptions()); err != nil {
 				return "", err
+			}
+			if slices.ContainsFunc(users, func(user string) bool { return variants[user] == "" }) {
+				planned, err := requestedVersions(cmd.Context(), a, w, flag.Key)
+				if err != nil {
+					return "", err
+				}
+				for _, version := range planned {
+					maps.Copy(variants, targetVariants(version))
+				}
 			}
 			for _, user := range users {
 				if variants[user] == "" {

@@ -275,7 +275,7 @@ func loadFlagForEdit(cmd *cobra.Command, n *remote.Node, d *definitionOptions, w
 
 // readFlagForEdit returns the stored flag, and makes the write conditional on its revision, so that a concurrent edit is not lost.
 func readFlagForEdit(ctx context.Context, n *remote.Node, w *command.Writing, key string) (*hoistv1.Flag, error) {
-	if w.EditChange != "" { // start from the request's version; its base revision already guards the write
+	if w.ExtendsChange() { // start from the request's version; its base revision already guards the write
 		if flag, err := flagInChangeRequest(ctx, n, w.EditChange, key); flag != nil || err != nil {
 			return flag, err
 		}

@@ -1,0 +1,122 @@
+package changecheck
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/coverage"
+	"github.com/hoistflags/hoist/internal/due"
+	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/verdict"
+)
+
+// This file decides what happens to the scheduled requests when another request is scheduled or applied. See "The plan" in
+// internal/coverage/DESIGN.md.
+
+// Beyond these limits a request gets no extension, so it loses its approvals if its effect has grown.
+const (
+	maxExtensionBytes = 128 << 10 // of all extensions of one request
+	maxPlanTime       = 5 * time.Second
+)
+
+// addPlanVerdict completes the verdict of a proposal that schedules or applies a request.
+func addPlanVerdict(ctx context.Context, state *fsm.State, p *fsm.Proposal, now time.Time) {
+	if state.ClusterVersion() < stateversion.RequestPlans {
+		return
+	}
+	action, _ := fsm.DecodeChangeAction(p.Command) // it has a verdict, so it is an action on an existing request
+	env, _ := state.Environment(action.Tenant, action.Environment)
+	c, _ := env.Change(action.ID)
+	planned := slices.DeleteFunc(
+		env.ScheduledChanges(),
+		func(other *fsm.Change) bool { return other.Shown == nil || len(other.Approvals) == 0 },
+	)
+	// Moving a scheduled request extends nothing, because no approver has seen the results in the time that it leaves.
+	if len(planned) == 0 || c.Status == fsm.ChangeScheduled || c.Oversized() {
+		return
+	}
+	after, _, err := simulateValidated(ctx, state, p)
+	if err != nil {
+		return // the entry fails with the same error
+	}
+	u := planUpdate{stateBefore: state, stateAfter: after, before: env, now: now}
+	u.after, _ = after.Environment(action.Tenant, action.Environment)
+	switch u.request, _ = u.after.Change(c.ID); {
+	case u.request.Status == fsm.ChangeScheduled:
+		u.effect = coverage.Of(after, u.after, u.request, now)
+	case u.request.Executed > 0:
+		u.effect = coverage.Of(state, env, c, now)
+	default:
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxPlanTime)
+	defer cancel()
+	p.Verdict.Inputs = state.EffectInputs(env, c)
+	u.addTo(ctx, p.Verdict, planned)
+}
+
+// planUpdate is an action that schedules or applies a request.
+type planUpdate struct {
+	stateBefore, stateAfter *fsm.State
+	before, after           *fsm.Environment
+	request                 *fsm.Change // after the action
+	effect                  *coverage.Effect
+	now                     time.Time
+}
+
+// addTo adds the extensions of the planned requests to a verdict, or the reason why the request must not be scheduled.
+func (u *planUpdate) addTo(ctx context.Context, v *verdict.Change, planned []*fsm.Change) {
+	mayExtend := sync.OnceValue(func() bool { return u.effect.IsFullyApproved() && (!u.request.Open() || u.effect.CanRun()) })
+	freeBytes := maxSharedEntryBytes - mergedBytes(v)
+	for _, old := range planned {
+		c, _ := u.after.Change(old.ID)
+		was, is := coverage.Of(u.stateBefore, u.before, old, u.now), coverage.Of(u.stateAfter, u.after, c, u.now)
+		if ctx.Err() != nil || c.Status != fsm.ChangeScheduled || was.Inputs() == is.Inputs() {
+			continue
+		}
+		isEntitled := u.stateAfter.ApprovalsSatisfy(u.after, u.request, c)
+		if isEntitled && mayExtend() {
+			x := verdict.Extension{ID: c.ID, Hash: c.Hash, Rows: is.AddedSince(was)}
+			size, stored := len(fmt.Sprintf("%q", x)), len(strings.Join(u.stateAfter.ApprovedExtensions(u.after, c), ""))
+			if x.Rows != "" && size <= min(freeBytes, maxExtensionBytes-stored) && was.CanRun() && is.CanRun() {
+				v.Extensions, freeBytes = append(v.Extensions, x), freeBytes-size
+				continue
+			}
+		}
+		if u.yieldsTo(c) && is.Uncovered() != "" && was.Uncovered() == "" {
+			v.Extensions, v.LaterConflict = nil, u.conflictText(c, !isEntitled && mayExtend())
+			return
+		}
+	}
+}
+
+// yieldsTo reports whether the request stays unscheduled rather than cost another request its approvals.
+func (u *planUpdate) yieldsTo(other *fsm.Change) bool {
+	c := u.request
+	isRescue := c.Reverts != "" || slices.ContainsFunc(c.Commands(), func(command fsm.Command) bool {
+		switch command.(type) {
+		case fsm.Restore, fsm.Revert:
+			return true
+		}
+		return false
+	})
+	return c.Status == fsm.ChangeScheduled && c.Required > 0 && !isRescue && !c.OnlyReducesExposure(u.after) &&
+		due.Compare(due.OfChange(u.after, other), due.OfChange(u.after, c)) < 0
+}
+
+func (u *planUpdate) conflictText(earlier *fsm.Change, needsApprover bool) string {
+	if conflict := u.stateAfter.CertainConflict(u.after, u.request); conflict != nil {
+		return conflict.Detail
+	}
+	remedy := "schedule this request after that time, or cancel one of them"
+	if needsApprover {
+		remedy = "have this request also approved by the approvers of that request, " + remedy
+	}
+	return fmt.Sprintf("request %s (%q) runs first, at %s, and would lose its approvals, because this request adds to its effect; %s",
+		earlier.ID, earlier.Title, time.UnixMilli(earlier.NotBefore).UTC().Format(time.RFC3339), remedy)
+}

@@ -10,6 +10,10 @@ import (
 
 // work lets the editors, the approver and the operator act in a random order, and then approves what is left.
 func (e *episode) work() {
+	if e.isPlan {
+		e.workOnPlan()
+		return
+	}
 	unedited := slices.Clone(users)
 	e.random.Shuffle(len(unedited), func(i, j int) { unedited[i], unedited[j] = unedited[j], unedited[i] })
 	for range 3 + e.random.IntN(4) {
@@ -213,9 +217,9 @@ func (e *episode) approve(r *request) {
 	if !r.awaitsApproval() {
 		return
 	}
-	if _, ok := e.move(approver, r, "approve", 0); ok {
+	if _, ok := e.move(cmp.Or(r.approver, approver), r, "approve", 0); ok {
 		e.record("    shown: %s", cmp.Or(r.Effect.Summary, "no effect"))
-		r.shown, r.rescued = e.predictResults(r), map[string]bool{}
+		r.shown, r.rescued, r.joinedBy = e.predictResults(r), map[string]bool{}, nil
 	}
 	e.observe()
 }

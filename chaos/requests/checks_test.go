@@ -18,6 +18,7 @@ func (e *episode) observe() map[probe]evaluation {
 			e.failf("lost edit: %s gets %s, but the applied edits give %s", p, got, want)
 		}
 	}
+	e.checkConfig()
 	e.requireOnTime()
 	return served
 }
@@ -81,7 +82,7 @@ func (e *episode) checkApprovalCovers(r *request, before model) {
 	for at := e.now; at <= lastSlot; at++ {
 		for _, p := range e.model.probes() {
 			old, got := before.evaluateWithoutKills(p, at), e.model.evaluateWithoutKills(p, at)
-			if got != old && !r.shown[outcome{p, got}] {
+			if got != old && !r.wasShown(outcome{p, got}) {
 				e.failf("not shown: with %s, %s gets %s instead of %s in slot %d", r.ID, p, got, old, at)
 			}
 			if got > old && r.rescued[p.flag] {
@@ -95,7 +96,7 @@ func (e *episode) checkApprovalCovers(r *request, before model) {
 func (e *episode) checkAllApplied() {
 	for _, r := range e.requests {
 		if !r.applied {
-			e.failf("voided request: %s is %s, although no other request concerns its user", r.ID, r.Status)
+			e.failf("needless stop: %s is %s, although an entitled approver was shown each result", r.ID, r.Status)
 		}
 	}
 }
@@ -140,7 +141,7 @@ func (e *episode) readForecast() forecast {
 func (e *episode) checkForecast(f forecast, served map[probe]evaluation) {
 	for _, p := range e.model.probes() {
 		if got, want := served[p], f.served[e.now][p]; got.Value != want.Value || got.result() != want.result() {
-			e.failf("wrong forecast: %s gets %s (%t), but the forecast was %s (%t)", p, got.result(), got.Value, want.result(), want.Value)
+			e.failf("wrong forecast: %s gets %s (%v), but the forecast was %s (%v)", p, got.result(), got.Value, want.result(), want.Value)
 		}
 	}
 	for _, p := range f.notApplied {

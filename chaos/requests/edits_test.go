@@ -87,7 +87,7 @@ func (e *episode) generateModel() model {
 	m := model{flags: map[string]*flag{}, members: map[string]bool{"globex": true, "wonka": true}}
 	for _, key := range e.flags {
 		f := &flag{definition: definition{
-			enabled:       e.disjoint || e.random.IntN(2) == 0,
+			enabled:       e.disjoint || e.isPlan || e.random.IntN(2) == 0,
 			targets:       maps.Clone(pick(e, map[string]result{}, map[string]result{"wayne": on}, map[string]result{"stark": off})),
 			defaultResult: pick(e, off, off, off, on),
 			rules:         []rule{{"germany", "country", "DE", off}, {"staff", "plan", "staff", on}, {id: "trial", then: on}},

@@ -19,8 +19,10 @@ type episode struct {
 	random *rand.Rand
 	// disjoint makes each request concern another user. All requests must then be applied with their first approval.
 	disjoint bool
-	flags    [2]string
-	segment  string
+	// isPlan selects the work of plans_test.go, and hasScopes gives the edits of its segment to an approver with a scope.
+	isPlan, hasScopes bool
+	flags             [2]string
+	segment           string
 
 	model    model
 	requests []*request
@@ -47,6 +49,9 @@ type request struct {
 	// rescued holds the flags that were rescued since the last approval. The request may only reduce their exposure.
 	rescued map[string]bool
 	applied bool
+
+	approver string     // empty for the approver without a scope
+	joinedBy []*request // the requests that were scheduled or applied while it was scheduled
 }
 
 type outcome struct {
@@ -176,6 +181,9 @@ func (e *episode) refresh() {
 		r.storedRequest = *cmp.Or(got.Change, got.Promotion)
 		if previous != "" && previous != r.Status {
 			e.record("    %s is %s %.400s", r.ID, r.Status, r.Cause)
+		}
+		if previous != "SCHEDULED" && (r.isScheduled() || r.ExecutedRevision > 0) {
+			e.recordJoin(r)
 		}
 		if r.ExecutedRevision > 0 && r.hasStatus("APPLIED", "COMPLETED") {
 			applied = append(applied, r)

@@ -75,10 +75,11 @@ type flag struct {
 type model struct {
 	flags   map[string]*flag
 	members map[string]bool
+	fields  map[string]int // of the config; nil if the episode has none
 }
 
 func (m model) clone() model {
-	copied := model{flags: map[string]*flag{}, members: maps.Clone(m.members)}
+	copied := model{flags: map[string]*flag{}, members: maps.Clone(m.members), fields: maps.Clone(m.fields)}
 	for key, f := range m.flags {
 		copied.flags[key] = &flag{definition: f.clone(), schedule: f.schedule, killed: f.killed}
 	}

@@ -22,11 +22,14 @@ const (
 )
 
 // counts shows that a run has exercised the server.
-type counts struct{ episodes, repeated, applied, appliedOnTime atomic.Int64 }
+type counts struct {
+	episodes, repeated, applied, appliedOnTime     atomic.Int64
+	plans, needlessStops, scopedPlans, scopedStops atomic.Int64
+}
 
 // defaultSeeds are short episodes with a lost edit, a result that was not shown, a voided request or a wrong forecast under state version
-// 6. Choose new seeds after changing the generator.
-var defaultSeeds = []uint64{7, 11, 18, 21, 37, 47, 48, 81}
+// 6, and two plan episodes. Choose new seeds after changing the generator.
+var defaultSeeds = []uint64{7, 11, 18, 21, 37, 47, 48, 81, 4, 10}
 
 // HOIST_REQUESTS_DURATION runs consecutive seeds for that long. -rapid.seed=N starts at seed N-1.
 func TestRequests_RandomEdits_Long(t *testing.T) {
@@ -50,6 +53,8 @@ func TestRequests_RandomEdits_Long(t *testing.T) {
 	}
 	t.Logf("%d episodes passed, %d were repeated; %d requests were applied, %d of them at a start time",
 		total.episodes.Load(), total.repeated.Load(), total.applied.Load(), total.appliedOnTime.Load())
+	t.Logf("%d plans had %d needless stops; %d plans with a scoped approver had %d stops",
+		total.plans.Load(), total.needlessStops.Load(), total.scopedPlans.Load(), total.scopedStops.Load())
 }
 
 // runEpisodes runs episodes concurrently on a new server.
@@ -70,6 +75,7 @@ func runEpisode(t *testing.T, s *server, seed uint64, total *counts) {
 		suffix := fmt.Sprintf("-%d%c", seed, 'a'+attempt)
 		e := &episode{server: s, random: rand.New(rand.NewPCG(seed, 0)), disjoint: seed%4 == 3, counts: total, planned: map[string]bool{},
 			flags: [2]string{"search" + suffix, "banner" + suffix}, segment: "trial" + suffix}
+		e.isPlan, e.hasScopes = seed%5 == 0 || seed%5 == 4, seed%10 == 0
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			e.t = t
 			e.run(1 << attempt)
@@ -102,7 +108,9 @@ func (e *episode) run(slowdown int) {
 			e.counts.appliedOnTime.Add(1)
 		}
 	}
-	if e.disjoint {
+	if e.isPlan {
+		e.countStops()
+	} else if e.disjoint {
 		e.checkAllApplied()
 	}
 }

@@ -77,6 +77,20 @@ func startServer(t *testing.T, binary string) *server {
 	for name, role := range roles {
 		s.tokens[name] = s.mustRun(t, "", "token", "create", "--kind", "admin", "--role", role, "--owner", name)
 	}
+	s.tokens[segmentApprover] = s.mustRun(
+		t,
+		"",
+		"token",
+		"create",
+		"--kind",
+		"admin",
+		"--role",
+		"approver",
+		"--owner",
+		segmentApprover,
+		"--scope",
+		"key:trial*",
+	)
 	s.tokens[application] = s.mustRun(t, "", "token", "create", "--kind", "server", "-e", "production")
 	s.storeFailingTemplate(t)
 	return s
@@ -153,7 +167,7 @@ type storedRequest struct {
 }
 
 type evaluation struct {
-	Value  bool
+	Value  any
 	Reason string
 }
 
@@ -161,7 +175,7 @@ func (e evaluation) result() result {
 	switch {
 	case e.Reason == "SPLIT":
 		return split
-	case e.Value:
+	case e.Value == true:
 		return on
 	}
 	return off

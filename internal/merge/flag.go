@@ -60,7 +60,7 @@ func withDistinctRuleIDs(edit Edit[evaluator.Flag], writes []Write[evaluator.Fla
 	}
 	own.Rules, edit.Named = slices.Clone(own.Rules), slices.Clone(edit.Named)
 	for i, r := range own.Rules {
-		if findRule(edit.Base.Rules, r.ID) != nil {
+		if edit.HasStableRuleIDs || findRule(edit.Base.Rules, r.ID) != nil {
 			continue
 		}
 		var others []*evaluator.Rule

@@ -24,6 +24,9 @@ type Edit[T any] struct {
 	// IsRevert is set for the reverse edit of a guarded write. The value of a config is then one part, and so are all variants together,
 	// because an automatic revert must not produce a value that no author has written. No rule moves ahead of newer rules either.
 	IsRevert bool
+
+	// HasStableRuleIDs makes new rules with the same ID one rule, as in flag files. Otherwise the rule of the edit gets another ID.
+	HasStableRuleIDs bool
 }
 
 // Write is a version that was stored after the base of an edit.

@@ -17,11 +17,7 @@ func KeyPath(key string) string { return "keys/" + escape(key) }
 func Segment(edit Edit[evaluator.Segment], writes []Write[evaluator.Segment]) (*evaluator.Segment, []Conflict) {
 	all := edit.definitions(writes)
 	own, stored := all[0], all[len(all)-1]
-	// Keys of different attributes must not end up in one list.
-	isRekeyed := slices.ContainsFunc(all, func(s *evaluator.Segment) bool { return keyAttribute(s) != keyAttribute(own) })
-	shapes := ruleShapes(own)
-	isReshaped := len(setOf(shapes)) < len(shapes) || // rules of one shape may have changed places
-		slices.ContainsFunc(all, func(s *evaluator.Segment) bool { return !slices.Equal(ruleShapes(s), shapes) })
+	isRekeyed, isReshaped := segmentLayout(all)
 	isCommon := commonKeys(all)
 	c := compare(edit, writes, func(s *evaluator.Segment) parts { return divideSegment(s, isRekeyed, isReshaped, isCommon) })
 	merged := mergeFields(c, own, stored)
@@ -59,6 +55,17 @@ func commonKeys(all []*evaluator.Segment) func(string) bool {
 		}
 	}
 	return func(key string) bool { return versions[key] == len(all) }
+}
+
+// segmentLayout reports whether the versions of a segment differ so much that its keys, or its rules, are one part.
+func segmentLayout(all []*evaluator.Segment) (isRekeyed, isReshaped bool) {
+	own := all[0]
+	// Keys of different attributes must not end up in one list.
+	isRekeyed = slices.ContainsFunc(all, func(s *evaluator.Segment) bool { return keyAttribute(s) != keyAttribute(own) })
+	shapes := ruleShapes(own)
+	isReshaped = len(setOf(shapes)) < len(shapes) || // rules of one shape may have changed places
+		slices.ContainsFunc(all, func(s *evaluator.Segment) bool { return !slices.Equal(ruleShapes(s), shapes) })
+	return isRekeyed, isReshaped
 }
 
 func ruleShapes(s *evaluator.Segment) (shapes []string) {

@@ -236,7 +236,10 @@ func (p *parser) parseObject(o parsedObject) {
 	var segment *evaluator.Segment
 	if o.kind == model.ObjectFlag {
 		if flag, o.sources, err = shortform.DecodeFlag(record); err == nil {
-			problems = flag.Check()
+			if problems = flag.Check(); len(problems) > 0 {
+				p.addProblems(o, SeverityWarning, dropOutdatedRanges(flag, problems))
+				problems = flag.Check()
+			}
 		}
 	} else if segment, err = evaluator.DecodeSegment(record); err == nil {
 		problems = segment.Check()

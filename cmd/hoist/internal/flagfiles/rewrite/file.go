@@ -1,5 +1,5 @@
 // This file turns edited nodes back into text. The YAML encoder drops blank lines and changes indentation, so only the lines of edited
-// items are replaced. A file whose edited lists are not in block style is encoded as a whole.
+// values are replaced. A file whose edited lists are not in block style is encoded as a whole, unless only scalars change.
 
 package rewrite
 
@@ -24,12 +24,15 @@ var errLayout = errors.New("cannot edit a file with this layout")
 // file is a flag file that is being edited.
 type file struct {
 	documents []*yaml.Node
-	lines     []string // the original text, with line ends
+	lines     []string // the text with its patched scalars, with line ends
 	isJSON    bool
 	crlf      bool
 	anchors   map[*yaml.Node]*yaml.Node // original copies of the nodes that have an anchor
 	unvisited map[string][]element      // by the name of their list
 	listEnds  map[*yaml.Node]span       // the last original element of each block list
+
+	originalLines       []string
+	hasUnknownPositions bool // the positions of the nodes do not refer to the text of the file
 
 	splices []splice
 	whole   bool // an edit cannot be expressed as a splice
@@ -58,14 +61,17 @@ func parseFile(source manifest.Source) (f *file, err error) {
 		isJSON: strings.EqualFold(path.Ext(source.Name), ".json") && json.Valid(data), crlf: bytes.Contains(data, []byte("\r\n")),
 		anchors: map[*yaml.Node]*yaml.Node{}, unvisited: map[string][]element{}, listEnds: map[*yaml.Node]span{},
 	}
-	if f.isJSON { // the YAML parser rejects escaped surrogate pairs
+	f.hasUnknownPositions = bytes.ContainsAny(bytes.ReplaceAll(data, []byte("\r\n"), nil), "\r\u0085\u2028\u2029") // line ends in YAML
+	if f.isJSON &&
+		(f.hasUnknownPositions || !isYAML(data)) { // the YAML parser rejects escaped surrogate pairs
+		f.hasUnknownPositions = true
 		if data, err = jsontext.AppendFormat(nil, data, jsontext.EscapeForJS(true)); err != nil {
 			return nil, err
 		}
 	}
 	text := strings.TrimSuffix(strings.ReplaceAll(string(data), "\r\n", "\n"), "\n") + "\n"
 	f.lines = slices.Collect(strings.Lines(text))
-	f.whole = f.isJSON || strings.ContainsAny(text, "\r\u0085\u2028\u2029") // the parser counts these as line ends
+	f.originalLines, f.whole = slices.Clone(f.lines), f.hasUnknownPositions
 	if f.documents, err = loadDocuments([]byte(text)); err != nil {
 		return nil, err
 	}
@@ -92,10 +98,7 @@ func parseFile(source manifest.Source) (f *file, err error) {
 // spanOf returns the lines of an element of a block list: from its dash to the last line that is indented further. Comments that follow
 // the element's content are not part of it.
 func (f *file) spanOf(n *yaml.Node) (s span) {
-	s.start = n.Line - 1
-	for s.start > 0 && !strings.HasPrefix(strings.TrimSpace(f.lines[s.start]), "-") {
-		s.start--
-	}
+	s.start = f.dashLine(n)
 	s.end, s.indent = s.start+1, indentation(f.lines[s.start])
 	last := n
 	for len(last.Content) > 0 {
@@ -115,6 +118,15 @@ func (f *file) spanOf(n *yaml.Node) (s span) {
 	return s
 }
 
+// dashLine returns the index of the line that has the dash of a list element.
+func (f *file) dashLine(n *yaml.Node) int {
+	line := n.Line - 1
+	for line > 0 && !strings.HasPrefix(strings.TrimSpace(f.lines[line]), "-") {
+		line--
+	}
+	return line
+}
+
 func indentation(line string) int { return len(line) - len(strings.TrimLeft(line, " ")) }
 
 // next returns the elements of the lists with this name, one per call, in the order of the file.
@@ -125,27 +137,15 @@ func (f *file) next(list string) element {
 }
 
 // update lets edit modify the node of an element.
-func (f *file) update(e element, edit func(*yaml.Node)) {
-	// The comments above and below the span remain in the text, so the replacement must not repeat them.
-	outside := map[string]bool{}
-	for n := e.node; ; n = n.Content[len(n.Content)-1] {
-		if outside[n.FootComment] = true; len(n.Content) == 0 {
-			break
-		}
-		if n.Kind == yaml.MappingNode {
-			outside[n.Content[len(n.Content)-2].FootComment] = true
-		}
+func (f *file) update(e element, edit func(*yaml.Node)) error {
+	old := cloneNode(e.node)
+	if edit(e.node); e.end == 0 {
+		f.whole = f.whole || !f.patchScalars(old, e.node)
+		return nil
 	}
-	edit(e.node)
-	replacement := cloneNode(e.node)
-	replacement.HeadComment = ""
-	for n := range descendants(replacement) {
-		if outside[n.FootComment] {
-			n.FootComment = ""
-		}
-	}
-	f.whole = f.whole || e.end == 0
-	f.splices = append(f.splices, splice{span: e.span, node: replacement})
+	lines, err := f.renderEntry(blockEntry{value: old}, blockEntry{value: e.node}, e.span)
+	f.splices = append(f.splices, splice{span: e.span, prefix: strings.Join(lines, "")})
+	return err
 }
 
 // remove deletes an element with the comment directly above it and the indented comments below it.
@@ -270,16 +270,11 @@ func (f *file) encodeSplices(out *bytes.Buffer) error {
 		if copied = s.end; s.node == nil {
 			continue
 		}
-		data, err := encodeYAML(&yaml.Node{Kind: yaml.SequenceNode, Content: []*yaml.Node{s.node}})
+		lines, err := encodeEntry(blockEntry{value: s.node}, s.indent)
 		if err != nil {
 			return err
 		}
-		for line := range strings.Lines(string(data)) {
-			if line != "\n" {
-				out.WriteString(strings.Repeat(" ", s.indent))
-			}
-			out.WriteString(line)
-		}
+		out.WriteString(strings.Join(lines, ""))
 	}
 	out.WriteString(strings.Join(f.lines[copied:], ""))
 	return nil

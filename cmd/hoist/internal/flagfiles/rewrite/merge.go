@@ -50,6 +50,9 @@ func mergeMapping(path string, written, before, after *yaml.Node) {
 			written.Content = append(written.Content, key, value)
 		}
 	}
+	if at := fieldIndex(written, "ranges"); at >= 0 && isSplitPath(path) && field(after, "ranges") == nil {
+		written.Content = slices.Delete(written.Content, at, at+2) // before omits them if they are the default
+	}
 	for key, old := range fields(before) {
 		if field(after, key.Value) != nil {
 			continue
@@ -65,6 +68,10 @@ func mergeMapping(path string, written, before, after *yaml.Node) {
 			written.Content = slices.Delete(written.Content, at, at+2)
 		}
 	}
+}
+
+func isSplitPath(path string) bool {
+	return path == "flags/default/split" || path == "flags/rules/then/split"
 }
 
 // needsOffVariant reports whether a flag has just gained variants, and must therefore name its off variant.
@@ -116,10 +123,11 @@ func inFormOf(path string, written, n *yaml.Node) *yaml.Node {
 			return listAsMapping(n, "key", "value", func(value *yaml.Node) *yaml.Node { return value })
 		}
 	case "flags/default/split", "flags/rules/then/split":
-		if at := fieldIndex(n, "ranges"); at >= 0 && written.Kind == yaml.MappingNode && field(written, "ranges") == nil {
-			n = &yaml.Node{Kind: yaml.MappingNode, Content: slices.Delete(slices.Clone(n.Content), at, at+2)} // the server keeps them
-		}
-		if len(n.Content) == 2 && isPercentages(written) {
+		if len(n.Content) > 2 && isPercentages(written) { // the weights move below a field of their own, and stay percentages
+			n = cloneNode(n)
+			weights := field(n, "weights")
+			*weights = *listAsMapping(weights, "variant", "weight", percentage)
+		} else if isPercentages(written) {
 			if short := listAsMapping(n.Content[1], "variant", "weight", percentage); short.Kind == yaml.MappingNode {
 				return short
 			}

@@ -25,6 +25,11 @@ func loadDocuments(data []byte) (documents []*yaml.Node, err error) {
 	return nil, err
 }
 
+func isYAML(data []byte) bool {
+	_, err := loadDocuments(data)
+	return err == nil
+}
+
 func encodeYAML(n *yaml.Node) ([]byte, error) {
 	for inner := range descendants(n) {
 		if inner.Tag == "!!merge" {

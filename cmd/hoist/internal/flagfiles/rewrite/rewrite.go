@@ -75,18 +75,20 @@ func editFile(source manifest.Source, defined, additions []item, wanted map[stri
 		if expected = append(expected, want); it.matches(want) {
 			continue
 		}
-		before, err := it.inheritFrom(want).export()
+		before, err := it.export()
 		if err != nil {
 			return nil, err
 		}
-		after, err := want.export()
+		after, err := want.asUpdateOf(it).inOrderOf(it).export()
 		if err != nil {
 			return nil, err
 		}
-		f.update(written, func(n *yaml.Node) { mergeNode(it.list, n, before, after) })
+		if err := f.update(written, func(n *yaml.Node) { mergeNode(it.list, n, before, after) }); err != nil {
+			return nil, err
+		}
 	}
 	for _, it := range additions {
-		n, err := it.export()
+		n, err := it.asUpdateOf(item{}).export()
 		if err != nil {
 			return nil, err
 		}
@@ -144,19 +146,27 @@ func itemsOf(c fsm.Content) (items []item) {
 
 // inheritFrom returns the item with what an apply keeps of the stored item: salts, ranges and the order of sets.
 func (it item) inheritFrom(stored item) item {
+	if it.list == "flags" {
+		it.content.Flags = []*evaluator.Flag{it.content.Flags[0].WithRanges(stored.content.Flags[0])}
+	}
+	return it.inOrderOf(stored)
+}
+
+// inOrderOf returns the item with its sets in the order of another item, where they have the same members.
+func (it item) inOrderOf(other item) item {
 	switch it.list {
 	case "flags":
-		old := stored.content.Flags[0]
-		it.content.Flags = []*evaluator.Flag{merge.FlagInStoredOrder(it.content.Flags[0].WithRanges(old), old)}
+		it.content.Flags = []*evaluator.Flag{merge.FlagInStoredOrder(it.content.Flags[0], other.content.Flags[0])}
 	case "segments":
-		it.content.Segments = []*evaluator.Segment{merge.SegmentInStoredOrder(it.content.Segments[0], stored.content.Segments[0])}
+		it.content.Segments = []*evaluator.Segment{merge.SegmentInStoredOrder(it.content.Segments[0], other.content.Segments[0])}
 	}
 	return it
 }
 
-// matches reports whether applying the item would leave the stored item unchanged. stored may be the zero item.
+// matches reports whether applying the item would leave the stored item unchanged, and would reproduce it in an empty
+// environment. stored may be the zero item.
 func (it item) matches(stored item) bool {
-	return it.name == stored.name && bytes.Equal(it.inheritFrom(stored).record(), stored.record())
+	return it.name == stored.name && bytes.Equal(it.inheritFrom(stored).record(), stored.record()) && it.assignsLike(stored)
 }
 
 // record returns the canonical JSON of the item, with variants and weights sorted, because their order is irrelevant.

@@ -118,7 +118,7 @@ func TestFiles_IgnoresOrderOfSets(t *testing.T) {
 	reordered := strings.NewReplacer("team, pro", "pro, team", "zoe", "ann", "- ann", "- zoe",
 		"{blue: b, green: g}", "[{key: green, value: g}, {key: blue, value: b}]",
 		`{"on": 10%, "off": 90%}`, `{weights: [{variant: "on", weight: 10000}, {variant: "off", weight: 90000}]}`).Replace(commentedFile)
-	got, err := rewriteFile("flags.yaml", commentedFile, stored(t, reordered))
+	got, err := rewriteFile("flags.yaml", commentedFile, stored(t, commentedFile, reordered))
 	require.NoError(t, err)
 	require.Empty(t, got)
 }
@@ -155,7 +155,7 @@ func TestFiles_HandlesOtherLayouts(t *testing.T) {
 		{"a.yaml", "# Top.\nsegments: [{key: a}] # all",
 			"# Top.\nsegments: [{key: a, name: \"\\U0001F600\", include: [\"1\"]}, {key: b}] # all\n"},
 		{"a.yaml", "segments:\n- key: b\n---\n# Second.\nsegments:\n-\n  key: a\n  name: 😀\n---\n",
-			"segments:\n- key: b\n---\n# Second.\nsegments:\n- key: a\n  name: \"\\U0001F600\"\n  include: [\"1\"]\n---\n"},
+			"segments:\n- key: b\n---\n# Second.\nsegments:\n-\n  key: a\n  name: 😀\n  include: [\"1\"]\n---\n"},
 		{"a.yaml", "# Top.\nflags: []\nsegments:\n",
 			"# Top.\nflags: []\nsegments:\n  - key: a\n    name: \"\\U0001F600\"\n    include: [\"1\"]\n  - key: b\n"},
 	} {
@@ -188,4 +188,55 @@ func TestFiles_AddsNewItemsToDefaultFile(t *testing.T) {
 	changed, err := Files(sources, stored(t, "segments: [{key: a}, {key: b}]"), "flags.yaml")
 	require.NoError(t, err)
 	require.Equal(t, []manifest.Source{{Name: "flags.yaml", Data: []byte("segments:\n  - key: b\n")}}, changed)
+}
+
+// Like TestFiles_ChangesOnlyWhatDiffers, for layouts that the YAML encoder would not reproduce.
+func TestFiles_KeepsTextOfUneditedValues(t *testing.T) {
+	const block = `flags:
+-   owner: shop
+    key:     banner   # aligned
+    description: |
+        Party 🎉
+
+    type: boolean
+    rules:
+    # Staff first.
+    -   id: staff
+        if:
+        - { attribute: team, operator: in, values: [ 'é', qa ] }
+        then: "on"
+    -   id: rest
+        then: "off"
+    default: "off"
+`
+	const json = "{\n    \"flags\": [{\"key\": \"a\", \"kind\": \"config\", \"type\": \"object\", \"value\": {\"n\": 1, \"s\": \"x\"}}]\n}\n"
+	for _, c := range []struct{ name, text, old, edited string }{
+		{"a.yaml", block, "qa ]", "support ]"},
+		{"a.yaml", block, "owner: shop\n    key", "key"},
+		{"a.yaml", block, "    -   id: rest\n        then: \"off\"\n", ""},
+		{"a.yaml", block, "default: \"off\"\n", "default: \"on\"\n    enabled: true\n"},
+		{"a.yaml", "segments: [ {key: a,  name: one}, {key: b,  name: one} ]\n", "one", "three"},
+		{"a.json", json, `1, "s": "x"`, `200, "s": "z"`},
+	} {
+		want := strings.ReplaceAll(c.text, c.old, c.edited)
+		got, err := rewriteFile(c.name, c.text, stored(t, want))
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
+}
+
+func TestFiles_WritesAssignmentThatWeightsDoNotImply(t *testing.T) {
+	flag := func(split string) string {
+		return "flags:\n  - key: f\n    type: number\n    variants: {a: 1, b: 2, c: 3}\n    default: {split: " + split + "}\n"
+	}
+	text := flag("{a: 50%, b: 40%, c: 10%}")
+	for _, earlier := range []string{"{a: 20%, b: 20%, c: 60%}", "{salt: own, weights: {a: 50%, b: 40%, c: 10%}}"} {
+		target := stored(t, flag(earlier), text)
+		got, err := rewriteFile("a.yaml", text, target)
+		require.NoError(t, err)
+		require.Equal(t, target.Flags, stored(t, got).Flags)
+
+		edited := stored(t, got, strings.NewReplacer("50%", "45%", "10%", "15%").Replace(got))
+		require.Equal(t, 45000, edited.Flags[0].Default.Split.Weights[0].Weight, "the weights can still be edited alone")
+	}
 }

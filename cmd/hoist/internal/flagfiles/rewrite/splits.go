@@ -1,0 +1,89 @@
+// This file decides which salts and ranges a file needs, so that it assigns users as the environment does even in an empty environment.
+
+package rewrite
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// splitsOf returns the splits of a flag by rollout target.
+func splitsOf(f *evaluator.Flag) map[string]*evaluator.Split {
+	splits := map[string]*evaluator.Split{}
+	if f.Default != nil && f.Default.Split != nil {
+		splits[model.TargetDefault] = f.Default.Split
+	}
+	for _, r := range f.Rules {
+		if r.Then.Split != nil {
+			splits[model.TargetRule+r.ID] = r.Then.Split
+		}
+	}
+	return splits
+}
+
+// assignsLike reports whether the item, applied to an empty environment, gives each user of a split the variant that stored does.
+func (it item) assignsLike(stored item) bool {
+	if it.list != "flags" {
+		return true
+	}
+	own := splitsOf(it.content.Flags[0].WithRanges(nil))
+	for target, split := range splitsOf(stored.content.Flags[0]) {
+		if s := own[target]; s == nil || s.Salt != split.Salt || !slices.Equal(joinRanges(s.Ranges), joinRanges(split.Ranges)) {
+			return false
+		}
+	}
+	return true
+}
+
+// joinRanges returns ranges by position, with the neighbours of one variant joined.
+func joinRanges(ranges []evaluator.Range) (joined []evaluator.Range) {
+	for _, r := range slices.SortedFunc(slices.Values(ranges), func(a, b evaluator.Range) int { return cmp.Compare(a.From, b.From) }) {
+		if last := len(joined) - 1; last >= 0 && joined[last].Variant == r.Variant {
+			joined[last].To = r.To
+		} else {
+			joined = append(joined, evaluator.Range{Variant: r.Variant, From: r.From, To: r.To})
+		}
+	}
+	return joined
+}
+
+// asUpdateOf returns a stored item as it replaces the written one, which may be the zero item. Its weights are in the order that the file
+// will have, and it has ranges only where that order does not imply them.
+func (it item) asUpdateOf(written item) item {
+	if it.list != "flags" {
+		return it
+	}
+	f := it.content.Flags[0]
+	var inFile map[string]*evaluator.Split
+	if written.list == it.list {
+		inFile = splitsOf(written.content.Flags[0])
+	}
+	for target, stored := range splitsOf(f) {
+		serve, old := *model.ServeAt(f, target), inFile[target]
+		if serve.Split = new(*stored); old != nil {
+			serve.Split.Weights = weightsInOrderOf(withSortedWeights(serve).Split.Weights, old.Weights)
+		}
+		isListed := old != nil && slices.Equal(old.Ranges, stored.Ranges)
+		if !isListed && slices.Equal(joinRanges(evaluator.Reallocate(nil, serve.Split.Weights)), joinRanges(stored.Ranges)) {
+			serve.Split.Ranges = nil
+		}
+		f = model.WithServe(f, target, serve)
+	}
+	it.content.Flags = []*evaluator.Flag{f}
+	return it
+}
+
+// weightsInOrderOf returns weights in the order of the written ones. If they have a new variant, it keeps them sorted, as the short form
+// does.
+func weightsInOrderOf(sorted, written []evaluator.Weight) []evaluator.Weight {
+	position := func(w evaluator.Weight) int {
+		return slices.IndexFunc(written, func(old evaluator.Weight) bool { return old.Variant == w.Variant })
+	}
+	if !slices.ContainsFunc(sorted, func(w evaluator.Weight) bool { return position(w) < 0 }) {
+		slices.SortFunc(sorted, func(a, b evaluator.Weight) int { return position(a) - position(b) })
+	}
+	return sorted
+}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/drift"
 	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
@@ -17,12 +18,15 @@ const verbBatch = "batch.apply"
 // Since, if not 0, is the revision on which the commands are based. If another write has changed one of their objects after it, the batch
 // fails with a conflict that names the object.
 //
-// Files marks a batch that `hoist apply` built from flag files; see flag_files.go.
+// Files marks a batch that `hoist apply` built from flag files; see flag_files.go. Record is what the server records about those
+// files beyond the commands, since state version 8.
 type Batch struct {
 	model.Scope
 	Since    uint64    `json:"since,omitzero"`
 	Files    bool      `json:"files,omitzero"`
 	Commands []Command `json:"-"`
+
+	Record *drift.Record `json:"record,omitzero"`
 }
 
 var batchDescriptor = commandDescriptor{
@@ -40,18 +44,23 @@ func (batch Batch) target() model.Target {
 }
 func (batch Batch) nestedCommands(*State) []Command { return batch.Commands }
 func (batch Batch) minStateVersion() int {
-	return max(minVersionForFiles(batch.Files), minVersionForNested(batch.Commands))
+	return max(minVersionForFiles(batch.Files), minVersionForNested(batch.Commands), minVersionForRecord(batch.Record))
 }
-func (batch Batch) check() evaluator.Problems { return checkCommands(batch.Scope, batch.Commands) }
+func (batch Batch) check() evaluator.Problems {
+	return append(checkCommands(batch.Scope, batch.Commands), checkFileRecord(batch.Record)...)
+}
 
 func (batch Batch) encode() ([]byte, error) { return encodeHolder(batch, batch.Commands) }
 
 var decodeBatch = decodeHolder(func(c Batch, inside []Command) Command { c.Commands = inside; return c })
 
 func (batch Batch) apply(d *draft) error {
-	d.baseRevision, d.fromFiles = batch.Since, batch.Files
+	d.baseRevision, d.fromFiles, d.recording = batch.Since, batch.Files, newFileRecording(batch.Record)
 	return d.applyBatch(batch.Commands)
 }
+
+// onlyRecords reports whether the batch has a record and no commands.
+func (batch Batch) onlyRecords() bool { return batch.Record != nil && len(batch.Commands) == 0 }
 
 // reason returns the reason of a batch that only kills, and otherwise "".
 func (batch Batch) reason() string {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/drift"
 )
 
 // Change is a change request: commands or a promotion that wait for approvals or a scheduled time, and are then applied in one entry.
@@ -215,6 +216,8 @@ type changeDetail struct {
 	images   []undoImage // the items that a promotion overwrote; its revert request shares them
 	bytes    int         // approximate memory use
 	digest   digest
+
+	record *drift.Record // see Batch.Record; it is part of encoded
 }
 
 // undoImage records an item before a guarded write or a promotion, for its undo. A promotion also records the result, to detect drift.

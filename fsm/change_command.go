@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/drift"
 	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
@@ -26,6 +27,8 @@ type OpenChange struct {
 	Named    []string  `json:"named,omitempty"`  // see Change.Named
 	Shown    *string   `json:"shown,omitzero"`   // the rows of its effect, which the server sets; since state version 7
 	Commands []Command `json:"-"`
+
+	Record *drift.Record `json:"record,omitzero"` // see Batch.Record
 }
 
 var openChangeDescriptor = commandDescriptor{
@@ -42,7 +45,7 @@ func (c OpenChange) target() model.Target            { return c.Target(model.Obj
 func (c OpenChange) nestedCommands(*State) []Command { return c.Commands }
 func (c OpenChange) minStateVersion() int {
 	return max(minVersionForFilesInChange(c.Files), minVersionForNested(c.Commands), minVersionForStartTime(c.StartAt != 0),
-		minVersionForNamed(c.Named), minVersionForShown(c.Shown))
+		minVersionForNamed(c.Named), minVersionForShown(c.Shown), minVersionForRecord(c.Record))
 }
 
 func (c OpenChange) apply(d *draft) error {
@@ -54,7 +57,7 @@ func (c OpenChange) apply(d *draft) error {
 	if err := m.setStartTime(c.StartAt); err != nil {
 		return err
 	}
-	if err := m.setCommands(c.Commands, nil, c.Since); err != nil {
+	if err := m.setCommands(c.Commands, c.Record, nil, c.Since); err != nil {
 		return err
 	}
 	m.setOpenedEffect(c.Shown)
@@ -76,6 +79,7 @@ func (c OpenChange) check() evaluator.Problems {
 		checkStartTime(c.StartAt),
 		checkNamed(c.Named),
 		checkShown(c.Shown),
+		checkFileRecord(c.Record),
 		checkChangeCommands(c.Scope, c.Commands),
 	)
 }
@@ -92,6 +96,8 @@ type EditChange struct {
 	Named    []string  `json:"named,omitempty"`  // see Change.Named
 	Shown    *string   `json:"shown,omitzero"`   // the rows of its effect, which the server sets; since state version 7
 	Commands []Command `json:"-"`
+
+	Record *drift.Record `json:"record,omitzero"` // see Batch.Record
 }
 
 var editChangeDescriptor = commandDescriptor{
@@ -108,7 +114,7 @@ func (c EditChange) target() model.Target            { return c.Target(model.Obj
 func (c EditChange) nestedCommands(*State) []Command { return c.Commands }
 func (c EditChange) minStateVersion() int {
 	return max(minVersionForFilesInChange(c.Files), minVersionForNested(c.Commands), minVersionForStartTime(c.StartAt != nil),
-		minVersionForNamed(c.Named), minVersionForShown(c.Shown))
+		minVersionForNamed(c.Named), minVersionForShown(c.Shown), minVersionForRecord(c.Record))
 }
 
 func (c EditChange) apply(d *draft) error {
@@ -126,7 +132,7 @@ func (c EditChange) apply(d *draft) error {
 			return err
 		}
 	}
-	if err := m.setCommands(c.Commands, nil, c.Since); err != nil {
+	if err := m.setCommands(c.Commands, c.Record, nil, c.Since); err != nil {
 		return err
 	}
 	m.setOpenedEffect(c.Shown)
@@ -148,6 +154,7 @@ func (c EditChange) check() evaluator.Problems {
 		checkKey("/id", c.ID),
 		checkNamed(c.Named),
 		checkShown(c.Shown),
+		checkFileRecord(c.Record),
 		checkChangeCommands(c.Scope, c.Commands),
 	)
 }
@@ -316,24 +323,24 @@ func checkChangeCommands(scope model.Scope, commands []Command) evaluator.Proble
 // AsChangeRequest wraps a write in a change request. If id is empty, it returns a command that opens a request with the title. Otherwise it
 // returns a command that replaces the content of that request.
 func AsChangeRequest(c Command, title, id string) (Command, error) {
-	scope, commands, baseRevision, files := scopeOf(c), []Command{c}, uint64(0), false
-	if b, ok := c.(Batch); ok {
-		commands, baseRevision, files = b.Commands, b.Since, b.Files
+	b := Batch{Scope: scopeOf(c), Commands: []Command{c}}
+	if batch, ok := c.(Batch); ok {
+		b = batch
 	} else if !canNest(c) {
 		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
 			textf("%s cannot be part of a change request; send it as a direct write", c.Verb()))
 	}
 	if id != "" {
-		return EditChange{Scope: scope, ID: id, Title: title, Since: baseRevision, Files: files, Commands: commands}, nil
+		return EditChange{Scope: b.Scope, ID: id, Title: title, Since: b.Since, Files: b.Files, Commands: b.Commands, Record: b.Record}, nil
 	}
-	return OpenChange{Scope: scope, Title: title, Since: baseRevision, Files: files, Commands: commands}, nil
+	return OpenChange{Scope: b.Scope, Title: title, Since: b.Since, Files: b.Files, Commands: b.Commands, Record: b.Record}, nil
 }
 
 // encodeAsBatch encodes commands as one Batch. Change requests store their commands in the log encoding.
-func encodeAsBatch(scope model.Scope, commands []Command) ([]byte, error) {
+func encodeAsBatch(scope model.Scope, commands []Command, record *drift.Record) ([]byte, error) {
 	scoped := make([]Command, len(commands))
 	for i, c := range commands {
 		scoped[i] = withDefaultScope(c, scope)
 	}
-	return EncodeCommand(Batch{Scope: scope, Commands: scoped})
+	return EncodeCommand(Batch{Scope: scope, Commands: scoped, Record: record})
 }

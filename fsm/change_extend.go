@@ -71,6 +71,9 @@ func (c *Change) With(e *Environment, more Command) (Batch, error) {
 	// Launches run last, on the flags as the other commands leave them.
 	launches := slices.DeleteFunc(slices.Clone(all), func(c Command) bool { return !isLaunch(c) })
 	out.Commands = append(slices.DeleteFunc(all, isLaunch), launches...)
+	if c.FileRecord() != nil { // the added write is not from the files, so the commands no longer imply the record
+		out.Record = c.explicitRecord(e, func(string) bool { return true })
+	}
 	return out, nil
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/drift"
 	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
@@ -45,11 +46,11 @@ func newChange(d *draft, c Command, change *Change) (*changeTransition, error) {
 
 // setCommands sets the content of a change request. It dry-runs the commands, so that approvers never see a request that cannot be applied.
 // images are those of the promotion that the request rolls back, if any.
-func (ct *changeTransition) setCommands(commands []Command, images []undoImage, baseRevision uint64) error {
+func (ct *changeTransition) setCommands(commands []Command, record *drift.Record, images []undoImage, baseRevision uint64) error {
 	scope := model.Scope{Tenant: ct.draft.env.tenant, Environment: ct.draft.env.key}
 	type encodingKey struct{ commands sliceID[Command] } // a cache belongs to one command, and so to one scope
 	encoded, err := memoizedOrError(ct.draft.state.precomputeCache, encodingKey{idOf(commands)}, func() ([]byte, error) {
-		return encodeAsBatch(scope, commands)
+		return encodeAsBatch(scope, commands, record)
 	})
 	if err != nil {
 		return err
@@ -64,7 +65,9 @@ func (ct *changeTransition) setCommands(commands []Command, images []undoImage, 
 		if err != nil {
 			return nil, err
 		}
-		return newDetail(batch.(Batch).Commands, encoded, images), nil // encodeAsBatch encoded a Batch
+		detail := newDetail(batch.(Batch).Commands, encoded, images) // encodeAsBatch encoded a Batch
+		detail.record = batch.(Batch).Record
+		return detail, nil
 	})
 	if err != nil {
 		return err
@@ -372,7 +375,7 @@ func (l *snapshotLoader) loadChange(r *recordReader) error {
 // readChangeDetail reads a changeDetail: the commands of an edit, or the images of a promotion.
 func (l *snapshotLoader) readChangeDetail(r *recordReader, c *Change) error {
 	encoded := r.Bytes()
-	var commands []Command
+	var content Batch
 	if len(encoded) > 0 {
 		batch, err := DecodeCommand(encoded)
 		if err != nil {
@@ -382,12 +385,13 @@ func (l *snapshotLoader) readChangeDetail(r *recordReader, c *Change) error {
 		if !ok {
 			return fmt.Errorf("invalid commands: expected a batch, found %T", batch)
 		}
-		commands = b.Commands
+		content = b
 	} else {
 		encoded = nil
 	}
 	images, err := l.readImages(r)
-	c.detail = newDetail(commands, encoded, images)
+	c.detail = newDetail(content.Commands, encoded, images)
+	c.detail.record = content.Record
 	return err
 }
 

@@ -438,6 +438,7 @@ func (ct *changeTransition) apply() error {
 		ct.change.Status = ChangeApplied
 		if err = ct.draft.before.checkConflicts(ct.draft.state.version, ct.command, ct.change); err == nil {
 			ct.draft.fromFiles, ct.draft.appliedMerge = ct.change.Files, ct.change.merge
+			ct.draft.recording = ct.draft.recordingOf(ct.change)
 			if ct.draft.state.version >= stateversion.LaunchApproval {
 				ct.draft.appliedChange = ct.change
 			}

@@ -31,7 +31,7 @@ func (s *State) precomputeEdits(p *Proposal, c Commit) *commitEdits {
 		switch command := command.(type) {
 		case preparedPut:
 			ok = d.applyPrepared(command)
-		case PutSegment:
+		case PutSegment, Batch: // a staged batch holds only a record
 			ok = command.apply(d) == nil
 		default:
 			ok = false
@@ -55,6 +55,7 @@ func (d *draft) adoptEdits(change *stagedWrite) bool {
 	}
 	d.edits, d.editsByNode, d.newFlagsByFoldedKey, d.fileFlags =
 		known.draft.edits, known.draft.editsByNode, known.draft.newFlagsByFoldedKey, known.draft.fileFlags
+	d.recording = known.draft.recording
 	d.before.overrides.All(func(key string, overrides []model.Override, _ uint64) bool {
 		if t, ok := d.editsByNode[nodeName(model.ObjectFlag, key)]; ok {
 			t.oldOverrides, t.overrides = overrides, overrides

@@ -22,6 +22,8 @@ type definitions struct {
 	referencesAt uint64
 	declaredSum  hashSum        // see DeclaredHash
 	sortedCache  *sortedRecords // never nil, and not shared with clones
+
+	unversionedRecords *evaluator.Index[fileRecord] // of schedules and templates, by node name; see flag_files_record.go
 }
 
 func newDefinitions(created uint64) definitions {
@@ -32,6 +34,8 @@ func newDefinitions(created uint64) definitions {
 		deletedHistories: &evaluator.Index[[]*itemVersion]{},
 		declaredAt:       created,
 		sortedCache:      &sortedRecords{},
+
+		unversionedRecords: &evaluator.Index[fileRecord]{},
 	}
 }
 
@@ -224,6 +228,11 @@ type itemVersion struct {
 	recordInfo
 	delta  *memberDelta      // set if the record is a delta; see segment_members.go
 	origin *definitionOrigin // set by an undo, an apply that kept automatic writes, and the deletion of a killed flag
+
+	// The remaining fields exist since state version 8; see annotateVersion.
+	fileRecord fileRecord // read it with fileRecordOf
+	comment    string     // of the write
+	writer     writerKind
 }
 
 // recordInfo caches frequently needed facts about a record, to avoid parsing it again. It is zero for a deletion.

@@ -11,9 +11,14 @@ import (
 // normalizeForComparison returns f as it would be stored over the stored flag, but with variants, weights and sets of values in the
 // stored order wherever they differ in nothing else. Files can write the first two as maps, and evaluation depends on none of these orders.
 //
-// Only Diff, Merge and Adopt use it, which run before a write is proposed. The log contains the flag as it was written.
+// It is used only before a write is proposed. The log contains the flag as it was written.
 func normalizeForComparison(f, stored *evaluator.Flag) *evaluator.Flag {
-	f = merge.FlagInStoredOrder(f.WithRanges(stored), stored)
+	return inStoredOrder(f.WithRanges(stored), stored)
+}
+
+// inStoredOrder is normalizeForComparison without filling in salts and ranges.
+func inStoredOrder(f, stored *evaluator.Flag) *evaluator.Flag {
+	f = merge.FlagInStoredOrder(f, stored)
 	if isReordering(f.Variants, stored.Variants, func(a, b evaluator.Variant) bool { return a.Key == b.Key }) {
 		reordered := *f
 		reordered.Variants = make([]evaluator.Variant, len(f.Variants))

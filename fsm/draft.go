@@ -30,6 +30,7 @@ type draft struct {
 	baseRevision        uint64                 // a later change to a touched object is a conflict; 0 disables the check; see Batch.Since
 	fromFiles           bool                   // the commands come from flag files; see flag_files.go
 	fileFlags           []*itemEdit            // the flags that those files contain
+	recording           fileRecording          // what the write records about those files
 	changed             bool
 	inFork              bool // changes of overrides are neither hashed nor attached to audit events, which no Fork reads
 	// other data of the environment changed, such as a rollout or the policy; it is stored without a new environment revision
@@ -179,6 +180,7 @@ func (d *draft) finish(c Command) error {
 	}
 	// The command cannot fail after this point.
 	d.markFileVersions()
+	d.recordUnchangedItems()
 	if len(d.changedEdits) > 0 {
 		d.recorder().record()
 		d.recorder().attachOverrideChanges(c)

@@ -232,7 +232,7 @@ func (r editRecorder) extendHistory(t *itemEdit) []*itemVersion {
 			At:       r.state.now,
 			Actor:    r.proposal.Actor,
 			Verb:     t.verb,
-			Files:    r.fromFiles && !r.appliedMerge.hasMerged(t.node),
+			Files:    r.fromFiles && !r.differsFromFiles(t),
 			Origin:   r.changeOrigin,
 		},
 		origin: r.newOrigin(t),
@@ -241,6 +241,7 @@ func (r editRecorder) extendHistory(t *itemEdit) []*itemVersion {
 		t.after.Record, added.recordInfo = t.internRecord(old), *t.recordInfo()
 		added.Record, added.delta = t.after.Record, t.precomputed.delta
 	}
+	r.annotateVersion(t, added, old)
 	grown := append(append(make([]*itemVersion, 0, len(old)+1), old...), added)
 	drop := countEvicted(grown)
 	for _, v := range grown[:drop] {
@@ -430,7 +431,7 @@ func versionLeaf(e *Environment, node string, v *itemVersion) hashSum {
 	if v.Origin != nil {
 		l = l.digest(v.Origin.digest)
 	}
-	return l.sum()
+	return l.annotations(v).sum()
 }
 
 // audit writes the audit event for a change to an item, with its digests before and after.

@@ -142,7 +142,7 @@ func (ie *itemEdit) editedVersion() *itemVersion {
 	case ie.before:
 		return ie.before.newestVersion()
 	}
-	return &itemVersion{Version: Version{Record: ie.after.Record}, recordInfo: *ie.recordInfo(), delta: ie.precomputed.delta}
+	return &itemVersion{Version: Version{Record: ie.after.Record, Verb: ie.verb}, recordInfo: *ie.recordInfo(), delta: ie.precomputed.delta}
 }
 
 func (v *EnvironmentView) overrides(flag string) (overrides []model.Override, known bool) {

@@ -1,17 +1,17 @@
 package fsm
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/drift"
 	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
-// Between two runs of `hoist apply`, a flag can also be changed by a completed rollout, a schedule or a direct edit. Each version records
-// whether it matched the applied files, so the next apply can detect writes that are newer than the files.
+// This file marks the versions that match the applied flag files, from which origin.go finds the automatic writes since. It also has the
+// exported steps of an apply without records. See "Flag files" in DESIGN.md.
 
 // trackFileFlag notes a flag that the applied files contain, even if it is unchanged. markFileVersions then marks its version.
 func (d *draft) trackFileFlag(c Command) {
@@ -30,7 +30,7 @@ func (d *draft) trackFileFlag(c Command) {
 // creates are marked on creation.
 func (d *draft) markFileVersions() {
 	for _, t := range d.fileFlags {
-		if t.before == nil || t.before != t.after || d.appliedMerge.hasMerged(t.node) {
+		if t.before == nil || t.before != t.after || d.differsFromFiles(t) {
 			continue
 		}
 		last := len(t.before.versions) - 1
@@ -57,7 +57,7 @@ func (d *definitions) Adopt(scope model.Scope, files Content) []Command {
 	for _, f := range files.Flags {
 		it, ok := d.item(model.ObjectFlag, f.Key)
 		if !ok || it.newestVersion().matchesFiles() ||
-			it.lastApplied() < 0 && originOf(model.ObjectFlag, it.versions).appliedDefinition == nil {
+			fileRecordOf(it.versions).ordinary == nil && originOf(model.ObjectFlag, it.versions).appliedDefinition == nil {
 			continue
 		}
 		if settled := normalizeForComparison(f, it.Flag()); digestOf(settled.Canonical()) == it.digest() {
@@ -65,17 +65,6 @@ func (d *definitions) Adopt(scope model.Scope, files Content) []Command {
 		}
 	}
 	return out
-}
-
-// lastApplied returns the index of the newest version that matched the applied files. If none is marked, it returns the index before the
-// first automatic version. The result is negative if neither exists.
-func (it *item) lastApplied() int {
-	for i, v := range slices.Backward(it.versions) {
-		if v.Files {
-			return i
-		}
-	}
-	return slices.IndexFunc(it.versions, func(v *itemVersion) bool { return v.isAutomatic() }) - 1
 }
 
 // isAutomatic reports whether the version is the result of a rollout, an experiment or a schedule. Files cannot know such a result in
@@ -100,27 +89,26 @@ type OutOfBandWrite struct {
 // overwrites.
 func (d *definitions) Merge(files Content, force bool) (Content, []OutOfBandWrite) {
 	var out []OutOfBandWrite
-	flags := slices.Clone(files.Flags)
-	for i, f := range flags {
-		it, ok := d.item(model.ObjectFlag, f.Key)
-		if !ok {
-			if v := editSinceApply(d.versions(model.ObjectFlag, f.Key)); v != nil { // it was deleted after the last apply
-				out = append(out, OutOfBandWrite{Flag: f.Key, Version: v.Version})
-			}
-			continue
+	m := newFilesMerger(d, drift.Options{Force: force}, nil)
+	merged := m.mergeItems(files)
+	for _, it := range m.items {
+		kind, key := it.Object()
+		history := d.versions(kind, key)
+		o := ifElse(kind == model.ObjectFlag, OutOfBandWrite{Flag: key}, OutOfBandWrite{Segment: key})
+		for _, w := range it.Kept {
+			out = append(
+				out,
+				OutOfBandWrite{Flag: key, Version: versionOfWrite(history, w), Seat: w.RolloutTarget, Serve: w.Serve, Kept: true},
+			)
 		}
-		if !it.newestVersion().matchesFiles() {
-			merged, found := mergeFlag(f, it, force)
-			flags[i], out = merged, append(out, found...)
+		// The only automatic write that no apply keeps is the end of a target.
+		newest := slices.IndexFunc(it.Overwritten, func(w drift.Write) bool { return !w.IsAutomatic || w.EndsTarget })
+		if newest >= 0 && fileRecordOf(history).ordinary != nil {
+			o.Version = versionOfWrite(history, it.Overwritten[newest])
+			out = append(out, o)
 		}
 	}
-	for _, s := range files.Segments {
-		if v := editSinceApply(d.versions(model.ObjectSegment, s.Key)); v != nil && !bytes.Equal(v.fullVersion().Record, s.Canonical()) {
-			out = append(out, OutOfBandWrite{Segment: s.Key, Version: v.Version})
-		}
-	}
-	files.Flags = flags
-	return files, out
+	return merged, out
 }
 
 // MarkKept adds to the commands of an apply which parts Merge has kept, so that later applies keep them too. Before state version 5 it
@@ -155,67 +143,12 @@ func (s *State) MarkKept(commands []Command, merged Content, outOfBand []OutOfBa
 	return out
 }
 
-// editSinceApply returns the newest version if an apply wrote an earlier one but not this one, and otherwise nil.
-func editSinceApply(versions []*itemVersion) *itemVersion {
-	if !slices.ContainsFunc(versions, func(v *itemVersion) bool { return v.Files }) || versions[len(versions)-1].Files {
-		return nil
+// versionOfWrite returns the version of a write. It lacks the actor and the record if the history has evicted it.
+func versionOfWrite(history []*itemVersion, w drift.Write) Version {
+	if at := slices.IndexFunc(history, func(v *itemVersion) bool { return v.Revision == w.Revision }); at >= 0 {
+		return history[at].Version
 	}
-	return versions[len(versions)-1]
-}
-
-// mergeFlag is a three-way merge of the flag from the files, the definition that last matched them, and the current one.
-//
-// An automatic write to the on/off switch, the default or a rule is copied into the flag from the files, unless the files changed the same
-// part or can no longer serve it. If the result still differs from the current version, the newest manual version is reported as
-// overwritten.
-//
-// For example, the files serve off, and a rollout has since completed with on. The next apply keeps on. If the files were changed to beta
-// in the meantime, it writes beta.
-func mergeFlag(f *evaluator.Flag, it *item, force bool) (*evaluator.Flag, []OutOfBandWrite) {
-	o, lastApplied := originOf(model.ObjectFlag, it.versions), it.lastApplied()
-	if o.appliedDefinition == nil && lastApplied < 0 {
-		return f, nil
-	}
-	var out []OutOfBandWrite
-	now := it.Flag()
-	if len(o.automaticWrites) > 0 && !force {
-		base := mustDecode(evaluator.FlagOf(o.appliedDefinition))
-		for _, rolloutTarget := range rolloutTargets(now) {
-			at := slices.IndexFunc(o.automaticWrites, func(w automaticWrite) bool { return w.rolloutTarget == rolloutTarget })
-			if at < 0 {
-				continue
-			}
-			w := o.automaticWrites[at]
-			current, applied := rolloutTargetText(now, w.rolloutTarget), rolloutTargetText(base, w.rolloutTarget)
-			if current == applied || rolloutTargetText(normalizeForComparison(f, base), w.rolloutTarget) != applied ||
-				!canServe(f, now, w.rolloutTarget) {
-				continue
-			}
-			f = withTargetServe(f, now, w.rolloutTarget)
-			out = append(out, OutOfBandWrite{Flag: f.Key, Version: it.versionOf(w), Seat: w.rolloutTarget, Serve: current, Kept: true})
-		}
-	}
-	// The files overwrite any remaining difference. That deserves a warning only if there was a manual write, or a target has ended.
-	if digestOf(normalizeForComparison(f, now).Canonical()) == it.digest() {
-		return f, out
-	}
-	for _, v := range slices.Backward(it.versions[max(lastApplied+1, 0):]) {
-		if !v.isAutomatic() && !v.isMergedFromFiles() {
-			return f, append(out, OutOfBandWrite{Flag: f.Key, Version: v.Version})
-		}
-	}
-	if lastApplied >= 0 && restoresTarget(f, mustDecode(evaluator.FlagOf(it.versions[lastApplied].Record)), now) {
-		return f, append(out, OutOfBandWrite{Flag: f.Key, Version: it.fullVersion().Version})
-	}
-	return f, out
-}
-
-// versionOf returns the version of an automatic write. It lacks the actor and the record if the history has evicted it.
-func (it *item) versionOf(w automaticWrite) Version {
-	if at := slices.IndexFunc(it.versions, func(v *itemVersion) bool { return v.Revision == w.revision }); at >= 0 {
-		return it.versions[at].Version
-	}
-	return Version{Revision: w.revision, At: w.at, Verb: w.verb}
+	return Version{Revision: w.Revision, At: w.At, Verb: w.Verb}
 }
 
 // rolloutTargets returns the parts of a flag that rollouts and schedules can write: the on/off switch, the default and each rule.

@@ -95,6 +95,7 @@ const (
 
 	leafAcceptedEvents leafKind = 'A'
 	leafTemplate       leafKind = 'L'
+	leafFileRecord     leafKind = 'F' // what flag files had for a schedule or template
 	leafRestore        leafKind = 'D' // a period that a restore discarded
 
 	leafNotificationTarget leafKind = 'N'

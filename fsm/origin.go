@@ -50,7 +50,7 @@ func (v *itemVersion) matchesFiles() bool {
 
 // newOrigin returns the origin to store with the item edit's new version, or nil if it follows from the history.
 func (d *draft) newOrigin(t *itemEdit) *definitionOrigin {
-	o := cmp.Or(t.restoredOrigin(), t.keptOrigin(d.state.index, d.fromFiles && d.appliedMerge.hasMerged(t.node)))
+	o := cmp.Or(t.restoredOrigin(), t.keptOrigin(d.state.index, d.fromFiles && d.differsFromFiles(t)))
 	if d.state.version < stateversion.Undo {
 		return o
 	}

@@ -103,7 +103,7 @@ func (ct *changeTransition) openRevertRequest(c TransitionChange) error {
 	if err != nil {
 		return err
 	}
-	if err := request.setCommands(commands, promotion.detail.images, 0); err != nil {
+	if err := request.setCommands(commands, nil, promotion.detail.images, 0); err != nil {
 		return err
 	}
 	request.commit()

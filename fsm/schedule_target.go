@@ -90,16 +90,6 @@ func (u overrideUndo) withLaterEnds(current []model.Override) overrideUndo {
 	return u
 }
 
-// restoresTarget reports whether a flag has an individual target of the applied definition that the current one lacks.
-func restoresTarget(f, applied, current *evaluator.Flag) bool {
-	isRestored := func(v evaluator.Value) bool {
-		return TargetedVariant(current, v.AsString()) == "" && TargetedVariant(f, v.AsString()) != ""
-	}
-	return slices.ContainsFunc(applied.Rules, func(r evaluator.Rule) bool {
-		return isTargetList(r) && slices.ContainsFunc(r.If[0].Values, isRestored)
-	})
-}
-
 // editsTargetEnd reports whether a command sets or deletes the end date of a target. Such a command is independent of the flag's other
 // edits. A schedule that no longer exists counts too, because an end date disappears with its target.
 func (e *Environment) editsTargetEnd(c Command) bool {

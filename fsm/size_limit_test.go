@@ -155,7 +155,7 @@ func TestOpenChange_SegmentWritesHoldAtMost64MiB_Long(t *testing.T) {
 	padded := func(padding ...string) []Command {
 		return append(commands[:133:133], EditMembers{Scope: f.scope, Key: "s", Remove: padding})
 	}
-	encoded, err := encodeAsBatch(f.scope, padded("x"))
+	encoded, err := encodeAsBatch(f.scope, padded("x"), nil)
 	require.NoError(t, err)
 	const keyBytes = 503 // with quotes and a comma
 	missing := 64<<20 - len(encoded)

@@ -36,7 +36,8 @@ type snapshotLoader struct {
 	requests       *evaluator.Edit[*requestRow]
 	internedNames  map[string]string // interns repeated strings, such as verbs
 
-	changeOrigins []*ChangeOrigin // in the order of first use
+	changeOrigins    []*ChangeOrigin  // in the order of first use
+	savedDefinitions savedDefinitions // reused for each history
 }
 
 func newSnapshotLoader(r io.Reader) *snapshotLoader {
@@ -192,6 +193,8 @@ func (l *snapshotLoader) addRecord(kind byte, r *recordReader) error {
 		return l.loadFreeze(r)
 	case recordFlagUsage:
 		return l.loadFlagUsage(r)
+	case recordFileRecord:
+		l.loadUnversionedRecord(r)
 	case recordPolicy:
 		return l.loadPolicy(r)
 	case recordDeleted:
@@ -233,7 +236,7 @@ func (l *snapshotLoader) addRecord(kind byte, r *recordReader) error {
 func belongsToEnvironment(kind byte) bool {
 	switch kind {
 	case recordOverride, recordEffect, recordSchedule, recordOverrideSet, recordDeleted, recordTombstone, recordFreeze, recordBudget,
-		recordPolicy, recordFlagUsage, recordAcceptedEvents:
+		recordPolicy, recordFlagUsage, recordAcceptedEvents, recordFileRecord:
 		return true
 	}
 	return false

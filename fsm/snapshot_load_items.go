@@ -232,6 +232,7 @@ func (l *snapshotLoader) readVersions(r *recordReader) []*itemVersion {
 		return nil
 	}
 	out := make([]*itemVersion, 0, n)
+	l.savedDefinitions = slices.Delete(l.savedDefinitions, 0, len(l.savedDefinitions))
 	for range n {
 		v := &itemVersion{
 			Version: Version{Revision: r.Uvarint(), At: r.Varint(), Actor: r.Actor(), Verb: r.Name(), Record: bytes.Clone(r.Bytes())},
@@ -244,6 +245,7 @@ func (l *snapshotLoader) readVersions(r *recordReader) []*itemVersion {
 		}
 		v.origin = l.readOrigin(r)
 		v.Origin = l.readChangeOrigin(r)
+		l.readAnnotations(r, v, &l.savedDefinitions)
 		out = append(out, v)
 	}
 	return out

@@ -70,7 +70,8 @@ const (
 
 const recordNotificationTarget = 100
 const recordGuard = 75
-const recordRestore = 85 // a period that a restore discarded
+const recordFileRecord = 76 // what flag files had for a schedule or template
+const recordRestore = 85    // a period that a restore discarded
 
 // snapshotWriter writes checksummed records and keeps the first error. Its methods append fields to body, and end writes them as one
 // record.
@@ -84,7 +85,8 @@ type snapshotWriter struct {
 	version  int  // state version, which determines the fields of records
 	keysOnly bool // omit the histories of flags and segments, for a loader with an itemSource
 
-	changeOrigins map[digest]uint64 // numbers of the origins written so far
+	changeOrigins    map[digest]uint64 // numbers of the origins written so far
+	savedDefinitions savedDefinitions  // reused for each history
 }
 
 func newChecksum() hash.Hash32 { return crc32.New(crc32.MakeTable(crc32.Castagnoli)) }
@@ -220,6 +222,7 @@ func (e *Environment) save(w *snapshotWriter) {
 	w.endRecord(recordEnvironment)
 	e.saveObjects(w, false)
 	e.saveFlagUsage(w)
+	e.saveUnversionedRecords(w)
 	for _, node := range e.deletedOrder {
 		versions, _ := e.deletedHistories.Get(node)
 		w.writeStrings(node).writeVersions(versions).endRecord(recordDeleted)
@@ -277,7 +280,7 @@ func (d *definitions) saveItem(w *snapshotWriter, kind model.ObjectKind, key str
 
 // writeVersions writes a history, oldest first. The Files mark exists since state version 2.
 func (w *snapshotWriter) writeVersions(list []*itemVersion) *snapshotWriter {
-	list = withBase(list)
+	list, w.savedDefinitions = withBase(list), w.savedDefinitions[:0]
 	w.writeNumbers(uint64(len(list)))
 	for _, v := range list {
 		w.writeNumbers(v.Revision).writeTime(v.At).writeActor(v.Actor).writeStrings(v.Verb).writeBytes(v.Record)
@@ -285,6 +288,7 @@ func (w *snapshotWriter) writeVersions(list []*itemVersion) *snapshotWriter {
 			w.writeStrings(ifElse(v.Files, "files", ""))
 		}
 		w.writeOrigin(v.origin).writeChangeOrigin(v.Origin)
+		w.writeAnnotations(v, &w.savedDefinitions)
 	}
 	return w
 }

@@ -192,6 +192,7 @@ func buildSampleLog(t *testing.T) *node {
 	addSampleOffboarding(n)
 	addSampleReviewers(n)
 	addSampleTargetEnds(n)
+	addSampleFileRecords(n)
 	n.createShopTenant()
 	n.mustApply(deleteShopTenant)
 	require.NoError(t, n.enqueueNotifications(fsm.EnqueueNotifications{

@@ -259,14 +259,19 @@ func (stage Stage) reassemble(fragments [][]byte, version int) (Command, error) 
 	return whole, nil
 }
 
-// checkReassembled validates a command that arrived in fragments. It must be batchable, or open or edit a change request.
+// checkReassembled validates a command that arrived in fragments. It must be batchable, open or edit a change request, or be the
+// record of a staged batch.
 func checkReassembled(scope model.Scope, c Command, version int) evaluator.Problems {
 	if version < minVersionForNested([]Command{c}) { // State.CheckSupported cannot see into fragments
 		return cannotNestError("/commands/0", c)
 	}
-	switch c.(type) {
+	switch c := c.(type) {
 	case OpenChange, EditChange:
 		return c.check()
+	case Batch:
+		if c.onlyRecords() && version >= c.minStateVersion() {
+			return c.check()
+		}
 	}
 	return checkCommands(scope, []Command{c})
 }
@@ -412,6 +417,12 @@ func splitIntoStages(c Command, change string, compress bool) (parts []Command, 
 	p := stagePacker{scope: scope, change: change, compress: compress}
 	if err := p.pack(inner); err != nil {
 		return nil, nil, err
+	}
+	if b, ok := c.(Batch); ok && b.Record != nil { // a record can exceed the entry of the Commit
+		b.Commands = nil
+		if err := p.packFragments(b); err != nil {
+			return nil, nil, err
+		}
 	}
 	commit := Commit{Scope: scope, Change: change, Parts: len(p.stages), Hash: p.hash.Hex(), Since: since, Files: files}
 	last, err := EncodeCommand(commit)

@@ -27,7 +27,15 @@ var layers = [][]string{
 	{"internal/stateversion", "fsm/zone"},
 	{"fsm/model", "internal/calendar"},
 	// the rules that fsm shares with higher layers
-	{"internal/cleanup", "internal/merge", "internal/renames", "internal/routetarget", "internal/valuediff", "internal/verdict"},
+	{
+		"internal/cleanup",
+		"internal/drift",
+		"internal/merge",
+		"internal/renames",
+		"internal/routetarget",
+		"internal/valuediff",
+		"internal/verdict",
+	},
 	{"fsm"},
 	{"internal/due"},  // the order that the controller and the timeline share
 	{"internal/lint"}, // probable mistakes in definitions
@@ -82,6 +90,7 @@ var restrictions = []restriction{
 	{folder: "internal/merge", imports: []string{"evaluator"}, modules: []string{strictJSONModule}, pure: true},
 	{folder: "internal/verdict", imports: []string{"evaluator", "fsm/model"}, modules: noImports, pure: true},
 	{folder: "internal/valuediff", imports: []string{"evaluator"}, modules: noImports, pure: true},
+	{folder: "internal/drift", imports: []string{"fsm/model"}, modules: noImports, pure: true},
 	{folder: "internal/renames", imports: []string{"evaluator"}, modules: noImports, pure: true},
 	{folder: "internal/routetarget", imports: []string{"evaluator", "fsm/model"}, modules: noImports, pure: true},
 	{folder: "fsm", imports: []string{
@@ -89,6 +98,7 @@ var restrictions = []restriction{
 		"fsm/model",
 		"internal/canonical",
 		"internal/cleanup",
+		"internal/drift",
 		"internal/duration",
 		"internal/merge",
 		"internal/message",

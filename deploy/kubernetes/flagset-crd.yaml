@@ -52,6 +52,9 @@ spec:
                 prune:
                   description: Delete a flag or segment in hoist when it is removed from this FlagSet, and all of them when the FlagSet is deleted.
                   type: boolean
+                keepDrift:
+                  description: Write only what the spec has changed since it was last applied, so that edits in hoist stay.
+                  type: boolean
                 suspend:
                   description: Write nothing to hoist while this is true.
                   type: boolean

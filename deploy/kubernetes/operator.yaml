@@ -11,6 +11,7 @@ metadata: {name: hoist-operator}
 rules:
   - {apiGroups: [hoistflags.github.io], resources: [flagsets], verbs: [list, watch, patch]}
   - {apiGroups: [hoistflags.github.io], resources: [flagsets/status], verbs: [patch]}
+  - {apiGroups: [""], resources: [events], verbs: [create]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -1,4 +1,4 @@
-# Keeps production equal to the folder "flags". Copy this file to .github/workflows/flags.yml, and set the three variables in env.
+# Applies the folder "flags" to production. Copy this file to .github/workflows/flags.yml, and set the three variables in env.
 # workloads.yaml has the bindings with which the job signs in.
 name: flags
 on:
@@ -56,13 +56,14 @@ jobs:
           GH_TOKEN: ${{ github.token }}
           PULL_REQUEST: ${{ github.event.number }}
         run: |
-          hoist diff flags -e production --prune -o markdown > "$RUNNER_TEMP/comment.md" || [ $? -eq 8 ] # 8: there are differences
+          hoist diff flags -e production --prune --keep-drift -o markdown > "$RUNNER_TEMP/comment.md" || [ $? -eq 8 ] # 8: differences
           gh pr comment "$PULL_REQUEST" --body-file "$RUNNER_TEMP/comment.md"
 
       - name: Request the changes
         if: github.event_name == 'push'
-        run: hoist apply flags -e production --prune --change "Flag files" --supersede --comment "$(git rev-parse HEAD)"
+        run: hoist apply flags -e production --prune --keep-drift --change "Flag files" --supersede --comment "$(git rev-parse HEAD)"
 
+      # Without --keep-drift, the diff reports all drift.
       - name: Check for drift
         if: github.event_name == 'schedule'
         run: hoist diff flags -e production --prune

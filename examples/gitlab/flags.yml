@@ -1,4 +1,4 @@
-# Keeps production equal to the folder "flags". Copy this file to .gitlab-ci.yml, or include it there. Set the two variables and aud, and
+# Applies the folder "flags" to production. Copy this file to .gitlab-ci.yml, or include it there. Set the two variables and aud, and
 # add a pipeline schedule for the main branch. workloads.yaml has the bindings with which the jobs sign in.
 .hoist:
   image: golang:1.26
@@ -6,6 +6,7 @@
   variables:
     HOIST_VERSION: v1.0.0 # the tag or commit that your servers run
     HOIST_ADDR: https://flags.example.com
+    GIT_DEPTH: "0" # the review needs the commit at which a branch began
   id_tokens:
     HOIST_ID_TOKEN:
       aud: https://flags.example.com
@@ -27,7 +28,10 @@ flags-review:
     # The ID token of a fork matches no binding, so its merge request is only validated.
     - |
       if [ "$CI_MERGE_REQUEST_SOURCE_PROJECT_ID" = "$CI_MERGE_REQUEST_PROJECT_ID" ]; then
-        hoist diff flags -e production --prune || [ $? -eq 8 ] # 8: there are differences
+        # GitLab checks out the source branch. Merge the target branch into it, so that the diff shows what the merge will do.
+        git fetch "$CI_REPOSITORY_URL" "refs/heads/$CI_MERGE_REQUEST_TARGET_BRANCH_NAME"
+        git -c user.name=review -c user.email=review@example.com merge --no-edit FETCH_HEAD
+        hoist diff flags -e production --prune --keep-drift || [ $? -eq 8 ] # 8: there are differences
       fi
 
 flags-apply:
@@ -41,11 +45,11 @@ flags-apply:
     # A late or repeated job applies the head of the branch instead of the commit that started the job.
     - git fetch "$CI_REPOSITORY_URL" refs/heads/main
     - git checkout --detach FETCH_HEAD
-    - hoist apply flags -e production --prune --change "Flag files" --supersede --comment "$(git rev-parse HEAD)"
+    - hoist apply flags -e production --prune --keep-drift --change "Flag files" --supersede --comment "$(git rev-parse HEAD)"
 
 flags-drift:
   extends: .hoist
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule" && $CI_COMMIT_BRANCH == "main"
   script:
-    - hoist diff flags -e production --prune
+    - hoist diff flags -e production --prune # without --keep-drift, the diff reports all drift

@@ -135,4 +135,6 @@ const (
 	ScrapeGrace     = 8 // missing data pauses a new rollout only when its series has had time for two scrapes
 
 	RequestPlans = 8 // the approval of a request covers what it adds to scheduled requests, and a weakened removal is announced
+
+	FileRecords = 8 // every apply records what the flag files have, and a version stores the comment of its write
 )

@@ -43,7 +43,12 @@ func (s manifestService) Export(ctx context.Context, r *hoistv1.ExportRequest) (
 	for _, t := range env.Templates() {
 		m.Templates, m.StatesTemplates = append(m.Templates, t.Record()), true
 	}
-	return &hoistv1.ExportResponse{Manifest: m, EnvironmentRevision: env.Revision(), Position: s.position(state)}, nil
+	caller, err := s.callerFrom(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &hoistv1.ExportResponse{Manifest: m, EnvironmentRevision: env.Revision(), Position: s.position(state),
+		OutsideScope: operations.ItemsOutsideScope(state, env, caller.Actor)}, nil
 }
 
 // Diff returns the changes that Apply would make now.

@@ -41,7 +41,6 @@ func withFlagWarnings(check writeCheck) writeCheck {
 			if len(nodes) <= maxTargetingChecks {
 				targeting = append(targeting, targetingWarning(w.Before, w.After, key)...)
 				targeting = append(targeting, flagClauseWarnings(w.Before, w.After, key)...)
-				targeting = append(targeting, disabledInFilesWarning(w.Before, w.After, key)...)
 				targeting = append(targeting, lostLaunchWarning(w.Before, w.After, key, w.StartTime)...)
 			}
 		}
@@ -135,6 +134,7 @@ func (changes Changes) Review(ctx context.Context, v *ChangeView) (_ *hoistv1.Ef
 		}
 		warnings = append(undoWarnings(state.UndoRisksOf(apply)), scheduleNotesOf(state, apply).resumed...)
 	}
+	warnings = append(preview.driftWarnings(maxReviewedDrift), warnings...)
 	return preview.effect(effect.Options{}), slices.Concat(preview.failureWarnings(), warnings, changes.shipWarnings(state, env, c),
 		preview.warnings(ctx, withFlagWarnings(changes.checker.Review), state))
 }

@@ -86,7 +86,8 @@ func receiptEffect(caller auth.Caller, w *checkedWrite, receipt *hoistv1.Receipt
 		}
 	}
 	write := env.EffectAt(receipt.GetRevision())
-	if before, ok := w.environmentBefore(); ok && t.Object == model.ObjectRoute { // no history has a deleted route
+	if before, ok := w.environmentBefore(); ok && (t.Object == model.ObjectRoute || w.prunedFlagsAlone(before, env)) {
+		// No history has a deleted route, or the overrides of a deleted flag.
 		write = fsm.EffectBetween(before, env)
 	} else if t.Object == model.ObjectFlag && receipt.GetItems() == 1 { // this saves the search for what was written
 		write = write.Of(t.Object, t.Key)

@@ -4,13 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
-	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
@@ -51,32 +48,6 @@ func enableFlag(state *fsm.State, env *fsm.Environment, key, controls, code stri
 	}
 	flag.Enabled = true
 	return flagEnabling{enabled: flag, since: state.Index()}, nil
-}
-
-// disabledInFilesWarning reports that a write has enabled a flag for a rollout or an experiment, while its flag files have it disabled. An
-// apply does not keep that edit, because a file must always be able to disable its flag.
-func disabledInFilesWarning(before, after *fsm.Environment, key string) problem.List {
-	isRelease := func(x model.Override) bool {
-		return strings.HasPrefix(x.Owner, model.OwnerRollout) || strings.HasPrefix(x.Owner, model.OwnerExperiment)
-	}
-	earlier, existed := before.Flag(key)
-	if !existed || !slices.ContainsFunc(after.Overrides(key), isRelease) ||
-		slices.ContainsFunc(before.Overrides(key), isRelease) ||
-		earlier.Flag().Enabled {
-		return nil
-	}
-	for _, v := range before.History(model.ObjectFlag, key) {
-		if !v.Files {
-			continue
-		}
-		if applied, err := evaluator.FlagOf(v.Record); err != nil || applied.Enabled { // a deletion has no record
-			return nil
-		}
-		warning := problem.New(problem.DisabledInFiles, "the flag files have flag %s disabled, so the next apply turns it off or fails", key).
-			WithCommand("update the files now, and again when the rollout or experiment ends", "hoist export -f FOLDER")
-		return problem.List{warning.About(model.ObjectFlag, key)}
-	}
-	return nil
 }
 
 // holdingSchedule returns the ID of the schedule that keeps a flag in this enabled state, whatever its definition specifies, or "".

@@ -44,10 +44,9 @@ func TestEnableFlag_RejectsFlagThatScheduleHolds(t *testing.T) {
 	}
 }
 
-func TestDisabledInFilesWarning_AppearsIfStartEnablesFlagThatFilesDisable(t *testing.T) {
+func TestDriftWarnings_AppearIfStartEnablesFlagThatFilesDisable(t *testing.T) {
 	t.Parallel()
-	const warning = "the flag files have flag checkout disabled, so the next apply turns it off or fails; " +
-		"update the files now, and again when the rollout or experiment ends: hoist export -f FOLDER"
+	const warning = "flag checkout" + comesFromFiles
 	for name, c := range map[string]struct{ files, edit, want string }{
 		"disabled in the files":  {checkoutDisabled, "", warning},
 		"edited after the apply": {checkoutDisabled, checkoutDisabledWithOff, warning},
@@ -62,26 +61,28 @@ func TestDisabledInFilesWarning_AppearsIfStartEnablesFlagThatFilesDisable(t *tes
 				f.mustApplyFiles(dev, manifestOfFlags(checkoutFlagWith(t, c.files)))
 			}
 			if c.edit != "" {
-				requireWarning(t, "", f.mustPut(dev, checkoutFlagWith(t, c.edit)), problem.DisabledInFiles)
+				f.mustPut(dev, checkoutFlagWith(t, c.edit))
 			}
-			requireWarning(t, c.want, f.accepted(f.startEnabling()), problem.DisabledInFiles)
+			requireWarning(t, c.want, f.accepted(f.startEnabling()), problem.DiffersFromFiles)
 		})
 	}
 }
 
-func TestDisabledInFilesWarning_OmitsNewFlag(t *testing.T) {
+func TestDriftWarnings_OmitNewFlag(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	id := f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: flagServing(t, "pay", "off")}, canaryStart(t, dev, "pay"))
 	require.Empty(t, f.moveChange(f.admin, id, fsm.ChangeActionApply).GetWarnings())
 }
 
-func TestDisabledInFilesWarning_IsNotRepeatedDuringRollout(t *testing.T) {
+func TestManifestApply_NamesStartThatItCannotOverwrite(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	f.mustApplyFiles(dev, manifestOfFlags(checkoutFlagWith(t, checkoutDisabled)))
+	files := manifestOfFlags(checkoutFlagWith(t, checkoutDisabled))
+	f.mustApplyFiles(dev, files)
 	f.accepted(f.startEnabling())
-	f.mustSetEnabled(dev, "checkout", false)
-	require.Len(t, f.env(dev).LiveRollouts(), 1)
-	requireWarning(t, "", f.mustPut(dev, withName(f.storedFlag(dev, "checkout"))), problem.DisabledInFiles)
+	_, err := f.Manifests.Apply(t.Context(), f.request(f.admin), &hoistv1.ApplyRequest{Manifest: files})
+	require.ErrorContains(t, err, "to update the files: hoist export")
+	f.applyKeepingDrift(manifestOfFlags(withName(checkoutFlagWith(t, checkoutDisabled))))
+	require.True(t, f.storedFlag(dev, "checkout").Enabled)
 }

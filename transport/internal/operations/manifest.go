@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -9,19 +10,19 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/patternlimit"
+	"github.com/hoistflags/hoist/internal/drift"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/impact"
 	"github.com/hoistflags/hoist/transport/internal/problem"
-	"github.com/hoistflags/hoist/transport/source"
 )
 
 // Manifests holds the operations on manifests.
 type Manifests struct{ *writer }
 
-// Apply reconciles an environment with a manifest. A value that a rollout, experiment or schedule wrote is kept if the manifest has not
-// changed that value since it was last applied. Everything else is overwritten, and with force nothing is kept. The response warns about
-// both cases.
+// Apply reconciles an environment with a manifest, and records what the manifest specifies. The response names the drift that is kept or
+// overwritten; see "Flag files" in fsm/DESIGN.md.
 //
 // The diff is computed from the current state while the command is built. Since makes fsm reject the batch if the same objects change
 // before it is applied.
@@ -35,76 +36,66 @@ func (m Manifests) Apply(ctx context.Context, req Request, r *hoistv1.ApplyReque
 	if r.GetPrune() {
 		req.objects = withPruned(req.objects)
 	}
+	req.isFromFiles, req.prunesFlags = true, r.GetPrune()
 	out := &hoistv1.ApplyResponse{}
-	out.Receipt, err = m.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
-		scope := req.Caller.Scope(r.GetEnvironment())
-		env, err := source.FindEnvironment(state, scope)
+	var plan *filesPlan
+	build := func(state *fsm.State) (fsm.Command, error) {
+		p, err := m.planFiles(state, req.Caller, content, r)
 		if err != nil {
 			return nil, err
 		}
-		merged, overtaken := env.Merge(content, r.GetForce())
-		commands, err := m.manifestCommands(scope, env, merged, r.GetPrune())
-		if err != nil {
-			return nil, err
-		}
-		commands, unpruned := limitPruning(state, env, req.Caller.Actor, commands)
-		out.Changes, out.Warnings = describeCommands(env, commands), append(manifestWarnings(env, merged, overtaken), unpruned...)
-		out.Warnings = append(out.Warnings, manifestScheduleWarnings(env, merged)...)
-		comparison := filesComparison{state: state, env: env, actor: req.Caller.Actor, files: merged, prune: r.GetPrune()}
-		out.Warnings = append(out.Warnings, comparison.divergingRequestWarnings(req.Options.GetChangeId())...)
-		commands = state.MarkKept(commands, merged, overtaken)
-		batch := fsm.Batch{Scope: scope, Since: env.Revision(), Commands: commands}
-		// Older state versions do not support Files. A change request adopts nothing, because it is not applied yet.
-		if waits := req.Options.GetChangeTitle()+req.Options.GetChangeId() != ""; waits {
-			batch.Files = state.CheckSupported(fsm.OpenChange{Files: true}) == nil
-		} else if state.CheckSupported(fsm.Batch{Files: true}) == nil {
-			batch.Files, batch.Commands = true, append(commands, adoptInScope(state, env, req.Caller.Actor, scope, content)...)
-		}
-		content = fsm.Content{} // release the memory before the write completes
+		out.Changes, out.Warnings = p.changes(), p.warnings(req.Options.GetChangeId())
+		batch := p.batch(content, req.Options.GetChangeTitle()+req.Options.GetChangeId() != "")
+		content, p.merged, p.commands = fsm.Content{}, fsm.Content{}, nil // release the memory before the write completes
+		plan = cmp.Or(plan, &p)
 		// Propose even an empty batch. Otherwise a retry would not be recognized and could overwrite later edits.
 		return batch, nil
-	}))
-	if err != nil {
+	}
+	if out.Receipt, err = m.write(ctx, req, computedCommand(build)); err != nil {
+		if failed, ok := errors.AsType[*apierror.WriteError](err); ok && plan != nil {
+			failed.Err = plan.explainFailure(failed.Err)
+		}
 		return nil, err
 	}
 	if out.GetReceipt().GetReplayed() {
-		out.Changes, out.Warnings = nil, nil // they would describe the current state, not that of the first attempt
+		if plan == nil { // the first attempt may have ended before it recorded the unchanged items
+			if _, err := build(m.store.State()); err != nil {
+				return nil, withMoreDetail(err, "an earlier attempt of this apply was accepted")
+			}
+		}
+		// The rest would describe the current state, not that of the first attempt. A reverted item must fail every attempt.
+		out.Changes = nil
+		out.Warnings = slices.DeleteFunc(
+			out.Warnings,
+			func(w *hoistv1.ManifestWarning) bool { return w.GetKind() != drift.WarningReverted },
+		)
 	}
-	return out, nil
+	if req.Options.GetDryRun() {
+		return out, nil
+	}
+	return out, m.recordImmediately(ctx, req.Caller, plan)
 }
 
 // Diff returns the changes that Apply would make now.
 func (m Manifests) Diff(ctx context.Context, state *fsm.State, caller auth.Caller, r *hoistv1.DiffRequest) (*hoistv1.DiffResponse, error) {
-	scope := caller.Scope(r.GetEnvironment())
-	env, err := source.FindEnvironment(state, scope)
-	if err != nil {
-		return nil, err
-	}
 	content, err := decodeManifest(ctx, r.GetManifest())
 	if err != nil {
 		return nil, err
 	}
-	merged, overtaken := env.Merge(content, r.GetForce())
-	commands, err := m.manifestCommands(scope, env, merged, r.GetPrune())
+	p, err := m.planFiles(state, caller, content, r)
 	if err != nil {
 		return nil, err
 	}
-	commands, unpruned := limitPruning(state, env, caller.Actor, commands)
 	out := &hoistv1.DiffResponse{
-		Changes: describeCommands(env, commands), Warnings: append(manifestWarnings(env, merged, overtaken), unpruned...),
-		EnvironmentRevision: env.Revision(), Position: m.Position(state),
+		Changes: p.changes(), Warnings: append(p.warnings(""), diffResumeWarnings(p.env, p.commands)...),
+		EnvironmentRevision: p.env.Revision(), Position: m.Position(state), NeedsRecord: len(p.immediateEntries()) > 0,
 	}
-	comparison := filesComparison{state: state, env: env, actor: caller.Actor, files: merged, prune: r.GetPrune()}
-	out.Warnings = slices.Concat(out.Warnings, manifestScheduleWarnings(env, merged), diffResumeWarnings(env, commands),
-		comparison.divergingRequestWarnings(""))
-	return out, m.reviewDiff(ctx, caller, state, env, fsm.Batch{Scope: scope, Commands: commands}, r.GetImpact(), out)
+	return out, m.reviewDiff(ctx, caller, &p, r.GetImpact(), out)
 }
 
 // reviewDiff adds the effect and the warnings that applying a diff would cause, and its impact if the caller asked for it.
-func (m Manifests) reviewDiff(
-	ctx context.Context, caller auth.Caller, state *fsm.State, env *fsm.Environment,
-	batch fsm.Batch, withImpact bool, out *hoistv1.DiffResponse,
-) error {
+func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, p *filesPlan, withImpact bool, out *hoistv1.DiffResponse) error {
+	state, env, batch := p.state, p.env, fsm.Batch{Scope: p.scope, Commands: p.commands}
 	var err error
 	claim := m.memory.Claim()
 	defer claim.Release()
@@ -136,9 +127,12 @@ func (m Manifests) reviewDiff(
 				Revision: state.Index() + 1,
 				Authors:  []model.Actor{caller.Actor},
 			})
+		} else if p.options.KeepsDrift && p.involvedDrift(err) != "" {
+			return p.explainFailure(err)
 		} else {
 			warnings = problem.List{problem.New(problem.PartialData,
-				"the changes were not checked against clients, because applying them would fail: %s", errorText(err))}
+				"the changes were not checked against clients, because applying them would fail: %s", errorText(err)).
+				WithRemedy(p.involvedDrift(err))}
 		}
 	}
 	for _, message := range warnings.Strings() {
@@ -157,17 +151,10 @@ func (m Manifests) reviewDiff(
 	return err
 }
 
-// manifestCommands returns the commands that make env match the content, after the checks that its templates need.
-func (m Manifests) manifestCommands(scope model.Scope, env *fsm.Environment, content fsm.Content, prune bool) ([]fsm.Command, error) {
-	if flags, segments := env.Len(); prune && content.StatesTemplates &&
-		len(content.Flags)+len(content.Segments) == 0 && flags+segments > 0 {
-		return nil, FieldProblem("/prune", "manifest.prune",
-			"the files declare only templates, so pruning would delete every flag and segment; "+
-				"apply them together with the flag files, or delete a template with `hoist template delete`")
-	}
-	commands := fsm.Diff(scope, env, content, prune)
+// checkManifestCommands runs the checks that the patterns and the templates of an apply need.
+func (m Manifests) checkManifestCommands(scope model.Scope, commands []fsm.Command) error {
 	if err := patternlimit.Check(m.store.State(), commands...); err != nil { // a diff compiles them too
-		return nil, err
+		return err
 	}
 	for _, c := range commands {
 		put, ok := c.(fsm.PutTemplate)
@@ -176,10 +163,10 @@ func (m Manifests) manifestCommands(scope model.Scope, env *fsm.Environment, con
 		}
 		_, err := m.checkTemplate(scope.Tenant, put.Template)
 		if problems, ok := errors.AsType[evaluator.Problems](err); ok {
-			return nil, PrefixProblems("/templates/"+put.Template.Key, problems)
+			return PrefixProblems("/templates/"+put.Template.Key, problems)
 		} else if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return commands, nil
+	return nil
 }

@@ -3,7 +3,6 @@ package operations
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -27,13 +26,15 @@ type filesComparison struct {
 	actor model.Actor // the caller, whose scope limits pruning
 	files fsm.Content
 	prune bool
+	// keepsDrift is set if the apply keeps what other requests write. Only an earlier request from files matters then.
+	keepsDrift bool
 }
 
 // divergingRequestWarnings names the open change requests and promotions that would move the environment away from the files. It skips the
 // request with the ID replacedID, whose content the caller is replacing.
 func (fc filesComparison) divergingRequestWarnings(replacedID string) (warnings []*hoistv1.ManifestWarning) {
 	for _, c := range fc.env.Changes() {
-		if !c.Open() || c.Kind == fsm.ChangeReview || c.ID == replacedID {
+		if !c.Open() || c.Kind == fsm.ChangeReview || c.ID == replacedID || fc.keepsDrift && !c.Files {
 			continue
 		}
 		items := fc.divergingItems(c)
@@ -114,14 +115,10 @@ func describeDivergingRequest(c *fsm.Change, items []string) string {
 	if c.Title != "" {
 		subject += fmt.Sprintf(" (%q)", c.Title)
 	}
-	names := strings.Join(items[:min(len(items), maxDivergingItems)], ", ")
-	if more := len(items) - maxDivergingItems; more > 0 {
-		names += fmt.Sprintf(" and %d more", more)
-	}
 	when := ""
 	if c.Status == fsm.ChangeScheduled {
 		when = " at " + problem.TimeText(c.NotBefore)
 	}
 	return fmt.Sprintf("open %s would make %s differ from the files%s; make the same edit in the files, or run: hoist %s cancel %s",
-		subject, names, when, command, c.ID)
+		subject, joinFirst(items, maxDivergingItems), when, command, c.ID)
 }

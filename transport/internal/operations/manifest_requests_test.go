@@ -93,7 +93,7 @@ func TestManifestDiff_LimitsDivergingRequestsAndItems(t *testing.T) {
 func TestManifestApply_DoesNotWarnOfRequestThatItReplaces(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	f.putFlags(dev, booleanFlag(t, "pay"))
+	f.mustApplyFiles(dev, manifestOfFlags(booleanFlag(t, "pay")))
 	id := f.openChangeOf(dev, fsm.SetEnabled{Scope: dev, Key: "pay"})
 	require.Empty(t, f.mustApplyFiles(dev, manifestOfFlags(flagServing(t, "pay", "off")), &writeOptions{ChangeId: id}).GetWarnings())
 }

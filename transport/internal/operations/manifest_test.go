@@ -2,7 +2,6 @@ package operations_test
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/operations"
 )
 
 func manifestOfFlags(flags ...*evaluator.Flag) *hoistv1.Manifest {
@@ -217,7 +217,7 @@ func TestManifestPrune_KeepsKilledFlagsAndTheirDependencies(t *testing.T) {
 	f.apply(fsm.Kill{Scope: dev, Key: "listed", Reason: "incident"})
 
 	warnings := f.pruneFiles(f.admin, manifestOfFlags(flagServing(t, "listed", "off")))
-	require.Len(t, warnings, 2)
+	requireLines(t, 2, warnings, "so it is pruned")
 	requireLines(t, 1, warnings, "killed: flag pay is not pruned, because it is killed")
 	requireLines(t, 1, warnings, "killed: segment beta is not pruned, because the killed flag pay depends on it")
 	flags, segments := f.env(dev).Len()
@@ -231,16 +231,10 @@ func TestManifestPrune_KeepsItemsOutsideScope(t *testing.T) {
 	editor := f.caller("editor", model.RoleEditor, "key:shop-*")
 	f.putFlags(dev, booleanFlag(t, "shop-old"), booleanFlag(t, "other0"))
 	files := func() *hoistv1.Manifest { return manifestOfFlags(booleanFlag(t, "shop-new")) }
-	require.Equal(t, []string{"scope: 1 item is not in the files but not pruned, because it is outside your scope: flag other0"},
-		f.pruneFiles(editor, files()))
+	require.Empty(t, f.pruneFiles(editor, files())[1:], "only the flag in scope is named")
 	require.Len(t, f.env(dev).Flags(), 2)
-	for i := 1; i < 20; i++ {
-		f.putFlags(dev, booleanFlag(t, fmt.Sprint("other", i)))
-	}
-	requireLines(t, 0, f.pruneFiles(editor, files()), " more")
-	f.putFlags(dev, booleanFlag(t, "other20"))
-	requireLines(t, 1, f.pruneFiles(editor, files()), " and 1 more")
-	require.Empty(t, f.pruneFiles(f.admin, files()))
+	require.Equal(t, []string{"flag/other0"}, operations.ItemsOutsideScope(f.state(), f.env(dev), editor.Actor))
+	requireLines(t, 1, f.pruneFiles(f.admin, files()), "overwritten: flag other0 was created by")
 }
 
 func TestManifestApply_KeepsShippedVariant(t *testing.T) {
@@ -293,7 +287,7 @@ func TestManifestDiff_ReviewsChangesWithoutWriting(t *testing.T) {
 	requireLines(t, 1, changed.GetChanges()[0].GetLines(), "default")
 	require.Contains(t, changed.GetEffect().GetSummary(), "Everyone gets `off`")
 	require.NotNil(t, changed.GetImpact().GetPosition())
-	require.Empty(t, changed.GetWarnings())
+	requireLines(t, 1, manifestWarningLines(changed.GetWarnings()), "overwritten: flag pay was created by")
 
 	foreign := diff(f.caller("editor", model.RoleEditor, "key:shop-*"), false, flagServing(t, "pay", "off"))
 	requireLines(t, 1, manifestWarningLines(foreign.GetWarnings()), "scope: you could not apply these changes")
@@ -316,6 +310,6 @@ func TestManifestPrune_DeletesCycleOfArchivedFlags(t *testing.T) {
 	f.apply(fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.PutFlag{Flag: first}, fsm.PutFlag{Flag: second}}})
 	f.putFlags(dev, booleanFlag(t, "pay"))
 	f.apply(fsm.Kill{Scope: dev, Key: "pay", Reason: "incident"})
-	require.Len(t, f.pruneFiles(f.admin, manifestOfFlags()), 1)
+	requireLines(t, 1, f.pruneFiles(f.admin, manifestOfFlags()), "killed: ")
 	require.Len(t, f.env(dev).Flags(), 1)
 }

@@ -4,88 +4,133 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/drift"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/apierror"
 )
 
-// manifestWarnings describes the changes made since the manifest was last applied, and whether each is kept or overwritten.
-func manifestWarnings(env *fsm.Environment, files fsm.Content, overtaken []fsm.OutOfBandWrite) (out []*hoistv1.ManifestWarning) {
-	for _, o := range overtaken {
-		day := time.UnixMilli(o.At).UTC().Format(time.DateOnly)
-		w := &hoistv1.ManifestWarning{Flag: o.Flag, Kind: "overwritten"}
-		if o.Kept {
-			w.Kind = "kept"
-			unserved := ""
-			if o.Seat != model.TargetEnabled && slices.ContainsFunc(files.Flags, func(f *evaluator.Flag) bool {
-				return f.Key == o.Flag && !f.Enabled && f.Kind != evaluator.KindConfig
-			}) {
-				unserved = ", but no user gets it, because the files disable the flag"
-			}
-			w.Message = fmt.Sprintf(
-				"%s since %s on %s; this is newer than the files and is kept%s. "+
-					"Run \"hoist export -f FOLDER -e %s\" to update the files, or use --force to overwrite it",
-				describeServed(o), describeWriter(env, o), day, unserved, env.Key(),
-			)
-		} else {
-			object, did := "flag "+o.Flag, "changed"
-			if o.Segment != "" {
-				object = "segment " + o.Segment
-			}
-			if o.Record == nil {
-				did = "deleted"
-			}
-			by := cmp.Or(o.Actor.Email, o.Actor.ID, o.Actor.Owner, "an unknown actor")
-			if o.Verb == "guard.revert" {
-				did, by = "reverted", "a guard"
-			} else if o.Actor.Kind == model.ActorSystem {
-				by = "a scheduled change"
-			}
-			w.Message = fmt.Sprintf("%s was %s by %s on %s, after the files were last applied; the files overwrite it",
-				object, did, by, day)
-		}
-		out = append(out, w)
-	}
-	return out
+// maxListedDrift limits the items or values that one message lists.
+const maxListedDrift = 20
+
+// driftReport describes the drift that an apply keeps or overwrites.
+type driftReport struct {
+	driftNamer
+	options   drift.Options
+	items     []drift.Item
+	isWritten map[string]bool // by node
 }
 
-// describeServed describes the value that a rollout, experiment or schedule wrote.
-func describeServed(o fsm.OutOfBandWrite) string {
-	rule, isRule := strings.CutPrefix(o.Seat, model.TargetRule)
-	switch {
-	case o.Seat == model.TargetEnabled:
-		return fmt.Sprintf("flag %s is %s", o.Flag, o.Serve)
-	case isRule:
-		return fmt.Sprintf("rule %s of flag %s serves %s", rule, o.Flag, o.Serve)
-	}
-	return fmt.Sprintf("flag %s serves %s", o.Flag, o.Serve)
-}
-
-// describeWriter describes what wrote a value that is newer than the manifest: a shipped experiment, a completed rollout, or else a
-// schedule.
-func describeWriter(env *fsm.Environment, o fsm.OutOfBandWrite) string {
-	if o.Verb == (fsm.TransitionExperiment{Move: model.ExperimentShip}).Verb() {
-		// Archiving moves an experiment's revision, so the match is the one that ran last before the write.
-		var shipped *model.Experiment
-		for _, x := range env.Experiments() {
-			if x.Flag == o.Flag && x.Controls == o.Seat && x.Winner == o.Serve && x.StartedAt <= o.At &&
-				(shipped == nil || x.StartedAt > shipped.StartedAt) {
-				shipped = x
+// manifestWarnings returns a warning for each write that is overwritten, and for each kept write that may surprise the author of the
+// files. The other items with drift share one warning.
+func (r *driftReport) manifestWarnings(merged fsm.Content) (warnings []*hoistv1.ManifestWarning) {
+	var unedited []string
+	for _, it := range r.items {
+		kind, key := it.Object()
+		if kind != model.ObjectFlag {
+			key = drift.FlagOfSchedule(it.Node)
+		}
+		warn := func(kind, text string) {
+			warnings = append(warnings, &hoistv1.ManifestWarning{Flag: key, Kind: kind, Message: text})
+		}
+		for _, w := range it.Reverts {
+			warn(drift.WarningReverted, r.describeWrite(it, w)+"; it stays reverted until the files change what it serves")
+		}
+		for _, w := range it.Kept {
+			switch {
+			case w.RolloutTarget != "":
+				warn(drift.WarningKept, r.describeAutomaticWrite(key, w, merged))
+			case it.IsEdited || w.Deletes:
+				warn(drift.WarningKept, r.describeWrite(it, w)+"; this is kept, so it differs from "+r.filesName())
+			default:
+				unedited = append(unedited, nodeText(it.Node))
 			}
 		}
-		if shipped == nil {
-			return "an experiment was shipped"
-		}
-		return fmt.Sprintf("experiment %s was shipped", shipped.Key)
-	}
-	for _, r := range env.Rollouts() {
-		if r.Flag == o.Flag && r.Seat == o.Seat && r.Revision == o.Revision {
-			return fmt.Sprintf("rollout %s completed", r.ID)
+		if r.isWritten[it.Node] {
+			for _, w := range it.Overwritten {
+				warn(drift.WarningOverwritten, r.describeOverwrite(it, w))
+			}
 		}
 	}
-	return "a schedule wrote it"
+	if unedited = slices.Compact(unedited); len(unedited) > 0 {
+		warnings = append(warnings, &hoistv1.ManifestWarning{Kind: drift.WarningKept, Message: fmt.Sprintf("drift is kept in %s: %s; %s",
+			message.Counted(len(unedited), "item"), joinFirst(unedited, maxListedDrift), r.updateAdvice())})
+	}
+	return warnings
+}
+
+// joinFirst lists the first names, and counts the others.
+func joinFirst(names []string, limit int) string {
+	if len(names) <= limit {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
+}
+
+func (r *driftReport) filesName() string { return cmp.Or(r.options.Source, "the files") }
+
+func (r *driftReport) updateAdvice() string {
+	if r.options.Source != "" {
+		return "to resolve the drift, make the same edit in " + r.options.Source
+	}
+	return "to update the files: hoist export -f FOLDER -e " + r.env.Key()
+}
+
+// describeAutomaticWrite describes the result of a rollout, an experiment or a schedule that an apply keeps without being asked to.
+func (r *driftReport) describeAutomaticWrite(flag string, w drift.Write, merged fsm.Content) string {
+	served, unserved := fmt.Sprintf("flag %s serves %s", flag, w.Serve), ""
+	if rule, isRule := strings.CutPrefix(w.RolloutTarget, model.TargetRule); isRule {
+		served = fmt.Sprintf("rule %s of %s", rule, served)
+	}
+	isDisabled := func(f *evaluator.Flag) bool { return f.Key == flag && !f.Enabled && f.Kind != evaluator.KindConfig }
+	if w.RolloutTarget == model.TargetEnabled {
+		served = fmt.Sprintf("flag %s is %s", flag, w.Serve)
+	} else if slices.ContainsFunc(merged.Flags, isDisabled) {
+		unserved = ", but no user gets it, because the files disable the flag"
+	}
+	advice := fmt.Sprintf(`. Run "hoist export -f FOLDER -e %s" to update the files, or use --force to overwrite it`, r.env.Key())
+	if r.options.Source != "" {
+		advice = "; " + r.updateAdvice()
+	}
+	writer, action := r.automaticWriter(flag, w)
+	return fmt.Sprintf("%s since %s %s on %s; this is newer than %s and is kept%s%s",
+		served, writer, action, time.UnixMilli(w.At).UTC().Format(time.DateOnly), r.filesName(), unserved, advice)
+}
+
+// explainFailure adds to the rejection of an apply the drift that is involved, if any.
+func (r *driftReport) explainFailure(err error) error {
+	if clause := r.involvedDrift(err); clause != "" {
+		return withMoreDetail(err, clause)
+	}
+	return err
+}
+
+// involvedDrift describes the drift of the items that a rejection names, as its target or as the other end of a reference. It returns ""
+// if they have none.
+func (r *driftReport) involvedDrift(err error) string {
+	rejection := apierror.From(err)
+	if rejection == nil || !slices.Contains([]model.Kind{model.KindInvalid, model.KindConflict, model.KindNotFound}, rejection.Kind) {
+		return ""
+	}
+	var writes []string
+	text := rejection.Error()
+	for _, it := range r.items {
+		_, key := it.Object()
+		if strings.Contains(text, strconv.Quote(cmp.Or(drift.FlagOfSchedule(it.Node), key))) || strings.Contains(text, it.Node) {
+			for _, w := range slices.Concat(it.Reverts, it.Kept, it.Overwritten) {
+				writes = append(writes, r.describeWrite(it, w))
+			}
+		}
+	}
+	if len(writes) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("this involves drift: %s; %s", joinFirst(writes, maxListedDrift), r.updateAdvice())
 }

@@ -27,6 +27,9 @@ type Request struct {
 
 	changeNotes *string // notes for the approvers if the write becomes a change request; set by the command builder, and may be nil
 
+	isFromFiles bool // the write is an apply of a manifest
+	prunesFlags bool // that apply deletes the flags that the manifest lacks
+
 	objects namedObjects // what the write asks for, if its command omits the objects that need no change
 }
 

@@ -74,8 +74,8 @@ func findEqualChange(state *fsm.State, open fsm.OpenChange, req Request) string 
 			!model.SameApprover(c.Author, req.Caller.Actor) || guard != c.Guard && (guard == nil || c.Guard == nil || *guard != *c.Guard) {
 			continue
 		}
-		held, heldErr := fsm.EncodeCommand(fsm.Batch{Scope: open.Scope, Commands: c.Commands()})
-		sent, sentErr := fsm.EncodeCommand(fsm.Batch{Scope: open.Scope, Commands: open.Commands})
+		held, heldErr := fsm.EncodeCommand(fsm.Batch{Scope: open.Scope, Commands: c.Commands(), Record: c.FileRecord()})
+		sent, sentErr := fsm.EncodeCommand(fsm.Batch{Scope: open.Scope, Commands: open.Commands, Record: open.Record})
 		if heldErr == nil && sentErr == nil && bytes.Equal(held, sent) && (!c.Files || storesItsDefinitions(state, env, c)) &&
 			!slices.ContainsFunc(
 				state.Blockers(env, c, req.Caller.Actor),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/drift"
 	"github.com/hoistflags/hoist/rollout"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -82,18 +83,20 @@ func TestErrorText_NamesObjectAndProblem(t *testing.T) {
 
 func TestManifestWarnings_NameWriteAndWriter(t *testing.T) {
 	t.Parallel()
-	record, user := []byte("{}"), model.Actor{Kind: model.ActorUser, ID: "editor"}
-	ship := fsm.TransitionExperiment{Move: model.ExperimentShip}.Verb()
-	for want, write := range map[string]fsm.OutOfBandWrite{
-		"segment beta was changed by editor on 1970-01-01": {Segment: "beta", Version: fsm.Version{Actor: user, Record: record}},
-		"flag pay was deleted by editor":                   {Flag: "pay", Version: fsm.Version{Actor: user}},
-		"flag pay was reverted by a guard":                 {Flag: "pay", Version: fsm.Version{Verb: "guard.revert", Record: record}},
-		"flag pay was deleted by a scheduled change":       {Flag: "pay", Version: fsm.Version{Actor: model.Actor{Kind: model.ActorSystem}}},
-		"flag pay is disabled since a schedule wrote it":   {Flag: "pay", Kept: true, Seat: model.TargetEnabled, Serve: "disabled"},
-		"rule staff of flag pay serves on since an experiment was shipped": {Flag: "pay", Kept: true, Seat: model.TargetRule + "staff",
-			Serve: "on", Version: fsm.Version{Verb: ship}},
+	report := driftReport{driftNamer: driftNamer{state: &fsm.State{}, env: &fsm.Environment{}}}
+	authors, ship := []model.Actor{{ID: "ann"}, {ID: "bob"}}, fsm.TransitionExperiment{Move: model.ExperimentShip}.Verb()
+	advance := fsm.AdvanceSchedule{}.Verb()
+	for want, write := range map[string]drift.Write{
+		`flag pay was changed by ann and bob at 1970-01-01T00:00:00Z ("why")`: {Authors: authors, Reason: "why"},
+		"flag pay was deleted by ann":                                         {Authors: authors, Deletes: true},
+		"flag pay was reverted by a guard":                                    {Verb: "guard.revert", IsUndo: true},
+		"flag pay was changed by the end date of a target":                    {Verb: advance, IsAutomatic: true, EndsTarget: true},
+		"flag pay is disabled since a schedule wrote it":                      {Verb: advance, RolloutTarget: model.TargetEnabled, Serve: "disabled"},
+		"rule staff of flag pay serves on since an experiment was shipped":    {Verb: ship, RolloutTarget: model.TargetRule + "staff", Serve: "on"},
 	} {
-		require.Contains(t, manifestWarnings(&fsm.Environment{}, fsm.Content{}, []fsm.OutOfBandWrite{write})[0].GetMessage(), want)
+		write.Revision = 1
+		report.items = []drift.Item{{Node: "flag/pay", Kept: []drift.Write{write}, IsEdited: true}}
+		require.Contains(t, report.manifestWarnings(fsm.Content{})[0].GetMessage(), want)
 	}
 }
 

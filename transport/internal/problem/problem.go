@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/drift"
 	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -65,7 +66,8 @@ const (
 	NotDelivered  Code = "not-delivered"         // a stop may not reach a server, an edge or a proxy
 	Emergency     Code = "emergency"             // the write skipped approval, and is reviewed afterwards
 
-	DisabledInFiles Code = "disabled-in-files" // the next apply would disable a flag that a start has enabled
+	DiffersFromFiles Code = "differs-from-files"      // the next apply of flag files will overwrite the write
+	OverwritesDrift  Code = drift.CodeOverwritesDrift // a request from flag files undoes a write
 )
 
 // The codes of errors that are more specific than their model.Kind.

@@ -68,6 +68,7 @@ before(async () => {
     [2, "production"],
   ]) {
     await hoist.call("ManifestService/Apply", {
+      oneTime: true,
       environment,
       manifest: { flags: flagsOf(column).map((f) => Buffer.from(JSON.stringify(f)).toString("base64")) },
     });

@@ -114,6 +114,12 @@ func TestCIExamples_FollowMainBranch_Long(t *testing.T) {
 			review := r.commitFlag("feature", "wishlist", "on")
 			review.kind = "review"
 			require.Contains(t, run(review, 0).log, "wishlist")
+			if platform == "gitlab" { // GitHub checks out the merged result itself
+				r.git(r.origin, "checkout", "main")
+				run(r.commitFlag("main", "taxes", "on"), 0)
+				applyOnlyRequest()
+				require.NotContains(t, run(review, 0).log, "- flag taxes", "the branch began before that merge")
+			}
 			review.fork = true
 			require.NotContains(t, run(review, 0).log, "wishlist")
 			invalid := r.commitFlag("feature", "wishlist", "typo")

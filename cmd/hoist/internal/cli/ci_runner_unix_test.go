@@ -262,7 +262,7 @@ func (r *ciRunner) runGitLab(e ciEvent) (result ciResult) {
 	})
 	if e.kind == "review" {
 		maps.Copy(variables, map[string]string{
-			"CI_PIPELINE_SOURCE": "merge_request_event", "CI_COMMIT_BRANCH": "",
+			"CI_PIPELINE_SOURCE": "merge_request_event", "CI_COMMIT_BRANCH": "", "CI_MERGE_REQUEST_TARGET_BRANCH_NAME": "main",
 			"CI_MERGE_REQUEST_PROJECT_ID": "20", "CI_MERGE_REQUEST_SOURCE_PROJECT_ID": project,
 		})
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -56,8 +57,10 @@ func TestScope_TwoTeamsShareAnEnvironment(t *testing.T) {
 	stolen := hoisttest.WriteTempFile(t, "stolen.yaml", teamManifest+strings.Replace(otherTeamFlag, "search", "payments", 1))
 	require.Contains(t, hoisttest.Run(t, "diff", "-f", stolen).Stderr, "you could not apply these changes")
 	mustFail(t, failure.ExitDenied, "outside your scope", "apply", "-f", stolen)
-	require.Contains(t, output("apply", "-f", hoisttest.WriteTempFile(t, "own.yaml", teamManifest), "--prune", "--yes"),
-		"outside your scope: flag rank")
+	own := hoisttest.WriteTempFile(t, "own.yaml", teamManifest)
+	require.NotContains(t, output("apply", "-f", own, "--prune", "--yes"), "flag rank")
+	require.Contains(t, output("export", "-f", filepath.Dir(own)), "already matches", "it adds no flag of another team")
+	require.Contains(t, output("export"), "key: rank")
 	require.Equal(t, "fee\nrank\n", mustRun(t, "flag", "list", "-o", "name"))
 
 	const warning = "other teams: segment vip is used by search (rank)"

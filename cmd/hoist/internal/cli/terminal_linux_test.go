@@ -88,7 +88,7 @@ func assertScreen(t *testing.T, name string, args ...string) {
 
 func TestTerminal_ShowsFlagsAndSegments(t *testing.T) {
 	startDevServer(t)
-	mustRun(t, "apply", shopExampleDir)
+	mustRun(t, "apply", shopExampleDir, "--keep-drift")
 	assertScreen(t, "flag-list", "flag", "list")
 	assertScreen(t, "flag-get", "flag", "get", "banner-text")
 	assertScreen(t, "flag-get-split", "flag", "get", "supplier-limit")

@@ -187,6 +187,7 @@ func (in *installation) applyFlagFile(ctx context.Context, team string, placehol
 		done, err := command.Send(ctx, newQuietApp(), writingFor(environment, reason),
 			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
 				return n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{
+					OneTime:     true,
 					Environment: environment,
 					Manifest:    flagfiles.Manifest(content),
 					Write:       o,

@@ -41,7 +41,7 @@ func TestImport_ScopedEditor(t *testing.T) {
 	MustRun(t, flagdImportArgs(flagdExampleFile, "--owner", "search")...)
 	again := Run(t, flagdImportArgs(flagdExampleFile, "--prune")...)
 	require.Contains(t, again.Stdout, ": no change", "the owners are kept")
-	require.Contains(t, again.Stderr, "outside your scope: flag theirs")
+	MustRun(t, "flag", "get", "theirs")
 }
 
 func TestImport_FullMigration(t *testing.T) {

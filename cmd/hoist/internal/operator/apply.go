@@ -12,6 +12,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/drift"
 	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -50,28 +51,18 @@ func (o *operator) apply(ctx context.Context, set *flagSet, all []*flagSet) (str
 		message.Counted(len(content.Segments), "segment"),
 		env,
 	)
-	if !set.deleted() {
-		if warning := set.Spec.booleanWarning(); warning != "" {
-			status += "; " + warning
-		}
-		diff, err := o.hoist.Manifest.Diff(ctx, &hoistv1.DiffRequest{Environment: env, Manifest: manifest, Read: linearizable})
-		if err != nil {
-			return "", err
-		}
-		if len(diff.GetChanges()) > 0 {
-			if err := o.checkNotReverted(ctx, set); err != nil {
-				return "", err
-			}
-		}
-		if err := o.put(ctx, set, manifest, len(diff.GetChanges()) > 0); err != nil {
-			return "", err
-		}
-		for _, warning := range diff.GetWarnings() {
-			if warning.GetKind() == "kept" {
-				status += "; " + warning.GetMessage()
-			} else {
-				o.log.Warn(set.String(), "message", warning.GetMessage())
-			}
+	if warning := set.Spec.booleanWarning(); warning != "" {
+		status += "; " + warning
+	}
+	warnings, err := o.put(ctx, set, manifest)
+	if err != nil && (!set.deleted() || connect.CodeOf(err) != connect.CodeNotFound) { // a missing environment has nothing to prune
+		return "", err
+	}
+	for _, warning := range warnings {
+		if warning.GetKind() == drift.WarningKept {
+			status += "; " + warning.GetMessage()
+		} else if warning.GetKind() != drift.WarningReverted {
+			o.log.Warn(set.String(), "message", warning.GetMessage())
 		}
 	}
 	killed, err := o.prune(ctx, set, all)
@@ -83,6 +74,9 @@ func (o *operator) apply(ctx context.Context, set *flagSet, all []*flagSet) (str
 		if status += "; " + warning; set.deleted() { // a deleted FlagSet has no status
 			o.log.Warn(set.String(), "message", warning)
 		}
+	}
+	if reverted := flagfiles.Warnings(warnings, drift.WarningReverted); len(reverted) > 0 && pendingApproval(set) == nil {
+		return "", notReady{"Reverted", strings.Join(reverted, "; ")}
 	}
 	return status, pendingApproval(set)
 }
@@ -131,24 +125,33 @@ func checkOwners(set *flagSet, all []*flagSet) (conflict error) {
 	return conflict
 }
 
-// put writes the definitions and marks them as managed by the FlagSet.
-func (o *operator) put(ctx context.Context, set *flagSet, manifest *hoistv1.Manifest, differs bool) (err error) {
-	apply := func(ctx context.Context, options *hoistv1.WriteOptions) (writeResponse, error) {
-		return o.hoist.Manifest.Apply(ctx, &hoistv1.ApplyRequest{Environment: set.Spec.Environment, Manifest: manifest, Write: options})
+// put writes and records the definitions, and marks them as managed by the FlagSet. It returns the warnings of their diff.
+func (o *operator) put(ctx context.Context, set *flagSet, manifest *hoistv1.Manifest) ([]*hoistv1.ManifestWarning, error) {
+	spec := set.Spec
+	diff, err := flagfiles.Diff(ctx, o.hoist, &hoistv1.DiffRequest{
+		Environment: spec.Environment, Manifest: manifest, KeepDrift: spec.KeepDrift, Source: set.String(), Read: linearizable,
+	})
+	if err != nil {
+		return nil, err
 	}
-	switch {
-	case differs:
-		err = o.writeOrPropose(ctx, set, apply)
-	case !set.applied():
-		// The spec may now match a completed rollout. hoist must record that, or it would mistake a later revert for an outdated spec.
-		if err = o.write(ctx, set, apply); isProtected(err) {
-			err = nil // nothing to approve
+	differs := len(diff.GetChanges()) > 0
+	if differs && !spec.KeepDrift { // otherwise the server leaves out the reverted items
+		if err := o.checkNotReverted(ctx, set); err != nil {
+			return nil, err
 		}
+	}
+	// A cluster that is still being upgraded never reports that it needs a record, so each new generation is sent.
+	if differs || diff.GetNeedsRecord() || set.Status.ObservedGeneration != set.Generation {
+		err = o.writeOrPropose(ctx, set, func(ctx context.Context, options *hoistv1.WriteOptions) (writeResponse, error) {
+			return flagfiles.Apply(ctx, o.hoist, &hoistv1.ApplyRequest{
+				Environment: spec.Environment, Manifest: manifest, KeepDrift: spec.KeepDrift, Source: set.String(), Write: options,
+			})
+		})
 	}
 	if err == nil && pendingApproval(set) == nil {
 		set.Status.Managed = slices.Concat(set.declared(), set.removed())
 	}
-	return err
+	return diff.GetWarnings(), err
 }
 
 // prune stops managing objects that were removed from the spec. With spec.prune it deletes them, unless they have moved to another FlagSet.

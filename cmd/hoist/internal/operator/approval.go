@@ -8,6 +8,8 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
+	"github.com/hoistflags/hoist/internal/drift"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -23,8 +25,42 @@ func isOutdatedChange(err error) bool {
 func origin(set *flagSet) string { return fmt.Sprintf("%.160s, generation %d", set, set.Generation) }
 
 func (o *operator) write(ctx context.Context, set *flagSet, call writeFunc) error {
-	_, err := command.Send(ctx, o.app, &command.Writing{Comment: origin(set)}, call)
+	_, err := o.send(ctx, set, &command.Writing{Comment: origin(set)}, call)
 	return err
+}
+
+// send performs a write, logs its effect and warnings, and creates an event for each write that it overwrites or asks to overwrite.
+func (o *operator) send(ctx context.Context, set *flagSet, w *command.Writing, call writeFunc) (*hoistv1.Receipt, error) {
+	w.Quiet = true
+	done, err := command.Send(ctx, o.app, w, call)
+	if err != nil {
+		return nil, err
+	}
+	receipt := done.GetReceipt()
+	if summary := receipt.GetEffect().GetSummary(); summary != "" && receipt.GetItems() > 0 {
+		o.log.Info(set.String(), "effect", summary)
+	}
+	for _, warning := range receipt.GetWarnings() {
+		o.log.Warn(set.String(), "message", warning)
+	}
+	applied, _ := done.(*hoistv1.ApplyResponse)
+	overwritten := flagfiles.Warnings(applied.GetWarnings(), drift.WarningOverwritten)
+	for _, warning := range receipt.GetWarningDetails() {
+		if warning.GetCode() == drift.CodeOverwritesDrift {
+			overwritten = append(overwritten, warning.GetMessage())
+		}
+	}
+	reason := "DriftOverwritten"
+	if w.Change != "" || w.EditChange != "" {
+		reason = "DriftOverwriteRequested"
+	}
+	for _, message := range overwritten {
+		if err := o.store.createWarningEvent(context.WithoutCancel(ctx), set, reason, message); err != nil {
+			o.log.Warn("cannot create an event for "+set.String()+"; grant the RBAC rules of deploy/kubernetes/operator.yaml",
+				"message", message, "error", err)
+		}
+	}
+	return receipt, nil
 }
 
 // writeOrPropose writes directly if possible. In a protected environment it collects a FlagSet's writes in one change request.
@@ -36,9 +72,9 @@ func (o *operator) writeOrPropose(ctx context.Context, set *flagSet, call writeF
 		}
 		proposal.Change = origin(set)
 	}
-	done, err := command.Send(ctx, o.app, proposal, call)
-	if err == nil {
-		set.Status.Change = changeRequest{ID: done.GetReceipt().GetChangeId(), Generation: set.Generation}
+	receipt, err := o.send(ctx, set, proposal, call)
+	if receipt.GetChangeId() != "" {
+		set.Status.Change = changeRequest{ID: receipt.GetChangeId(), Generation: set.Generation}
 	}
 	return err
 }

@@ -27,8 +27,8 @@ func Command(a *command.App) *cobra.Command {
 		Use:   "operator",
 		Short: "Continuously apply the FlagSet resources of a Kubernetes cluster",
 		Long: `Watch the FlagSet resources of a Kubernetes cluster and apply each as "hoist apply" would. The result is written to its status.
-Manual edits are overwritten. Kills, rollouts and experiments are preserved. In a protected environment the operator opens a change
-request, and applies it when it is approved.`,
+Manual edits are overwritten and reported in events, unless spec.keepDrift is true. Kills, rollouts and experiments are preserved.
+In a protected environment the operator opens a change request, and applies it when it is approved.`,
 		Example: "  hoist operator --namespace shop\n  hoist operator --all-namespaces --interval 5m",
 		Args:    command.Takes(),
 	}
@@ -50,8 +50,15 @@ request, and applies it when it is approved.`,
 			namespace = cmp.Or(namespace, cluster.Namespace)
 		}
 		o := &operator{
-			store: store{api: cluster.Resource(resource), namespace: namespace, timeout: a.Timeout},
-			app:   a, hoist: n, log: slog.New(slog.NewTextHandler(a.Stderr, nil)),
+			store: store{
+				api:       cluster.Resource(resource),
+				events:    cluster.Resource(eventResource),
+				namespace: namespace,
+				timeout:   a.Timeout,
+			},
+			app:   a,
+			hoist: n,
+			log:   slog.New(slog.NewTextHandler(a.Stderr, nil)),
 		}
 		// Exit on a configuration error, so that it is noticed immediately. Later failures are retried.
 		if _, _, err := o.store.list(ctx); err != nil {

@@ -95,7 +95,11 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 		require.Contains(t, hoisttest.MustRun(t, "eval", "new-checkout", "-c", "targetingKey=user-7"), "true")
 
 		hoisttest.MustRun(t, "flag", "kill", "new-checkout", "--reason", "errors")
-		hoisttest.MustRun(t, "flag", "disable", "new-checkout")
+		require.Contains(t, hoisttest.Run(t, "flag", "disable", "new-checkout", "--comment", "double charges").Stderr,
+			"FlagSet default/checkout manages flag new-checkout")
+		hoisttest.WaitFor(t, "an event names the edit", func() bool {
+			return strings.Contains(k.Kubectl(t, "", "describe", "flagset", "checkout"), "double charges")
+		})
 		hoisttest.WaitFor(t, "the edit by hand is overwritten", func() bool {
 			return strings.Contains(exportEnvironment(t, "dev"), "enabled: true")
 		})

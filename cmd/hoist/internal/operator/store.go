@@ -10,6 +10,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
@@ -23,12 +24,15 @@ import (
 
 var resource = schema.GroupVersionResource{Group: "hoistflags.github.io", Version: "v1", Resource: "flagsets"}
 
+var eventResource = schema.GroupVersionResource{Version: "v1", Resource: "events"}
+
 // finalizer keeps a deleted FlagSet until its flags are deleted too.
 const finalizer = "hoistflags.github.io/prune"
 
 // store reads and writes FlagSets in Kubernetes.
 type store struct {
 	api       dynamic.NamespaceableResourceInterface
+	events    dynamic.NamespaceableResourceInterface
 	namespace string        // empty for all namespaces
 	timeout   time.Duration // per request
 }
@@ -117,6 +121,23 @@ func (s store) setFinalizer(ctx context.Context, set *flagSet, present bool) err
 // saveStatus succeeds even if the spec was edited meanwhile, because the record of what was written to hoist must not be lost.
 func (s store) saveStatus(ctx context.Context, set *flagSet) error {
 	return s.patch(ctx, set, []operation{{"test", "/metadata/uid", set.UID}, {"add", "/status", set.Status}}, "status")
+}
+
+// createWarningEvent creates an event that "kubectl describe flagset" shows.
+func (s store) createWarningEvent(ctx context.Context, set *flagSet, reason, message string) error {
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	now := time.Now().UTC().Format(time.RFC3339)
+	_, err := s.events.Namespace(set.Namespace).Create(ctx, &unstructured.Unstructured{Object: map[string]any{
+		"apiVersion": "v1", "kind": "Event", "metadata": map[string]any{"generateName": "flagset-"},
+		"involvedObject": map[string]any{
+			"apiVersion": resource.GroupVersion().String(), "kind": "FlagSet",
+			"namespace": set.Namespace, "name": set.Name, "uid": string(set.UID),
+		},
+		"type": "Warning", "reason": reason, "message": message, "source": map[string]any{"component": "hoist-operator"},
+		"firstTimestamp": now, "lastTimestamp": now, "count": int64(1),
+	}}, metav1.CreateOptions{FieldManager: kube.FieldManager})
+	return err
 }
 
 // operation is one step of a JSON patch.

@@ -121,6 +121,7 @@ func (d *devFiles) send(ctx context.Context, a *command.App, n *remote.Node, sta
 			Environment: n.Environment,
 			Manifest:    flagfiles.Manifest(content),
 			Prune:       prune,
+			OneTime:     true, // an edit lasts until the file of its item changes
 			Write:       o,
 		})
 	})

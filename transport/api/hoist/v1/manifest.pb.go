@@ -122,7 +122,9 @@ type ManifestChange struct {
 	Object string `protobuf:"bytes,2,opt,name=object,proto3" json:"object,omitempty"`
 	Key    string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
 	// Human-readable differences, one per line: "rule beta: weight new 25% → 50%".
-	Lines         []string `protobuf:"bytes,4,rep,name=lines,proto3" json:"lines,omitempty"`
+	Lines []string `protobuf:"bytes,4,rep,name=lines,proto3" json:"lines,omitempty"`
+	// JSON of the flag or segment that is written. Set only if it differs from the manifest, because drift is kept.
+	Merged        []byte `protobuf:"bytes,5,opt,name=merged,proto3" json:"merged,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -185,17 +187,25 @@ func (x *ManifestChange) GetLines() []string {
 	return nil
 }
 
+func (x *ManifestChange) GetMerged() []byte {
+	if x != nil {
+		return x.Merged
+	}
+	return nil
+}
+
 // ManifestWarning identifies a flag that was modified outside its files since they were last
 // applied, or carries a warning that Apply would return in its receipt.
 type ManifestWarning struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Flag  string                 `protobuf:"bytes,1,opt,name=flag,proto3" json:"flag,omitempty"`
-	// kept: a rollout or schedule modified the flag and the files are older, so it is left unchanged.
-	// overwritten: an operator edited the flag, and the files differ.
+	// kept: a write since the last apply stays, although the files differ.
+	// overwritten: the files overwrite or prune a write since the last apply.
+	// reverted: only with keep_drift; an earlier apply of the item was reverted, so the item is not written.
 	// clients: only from Diff, and without a flag; see Receipt.warnings.
 	// killed: the flag is killed, so it, or an item that it depends on, is not pruned.
 	// scheduled: a schedule that is not in the files overrides what they declare for the flag.
-	// scope: without a flag; items that are outside the caller's scope.
+	// scope: without a flag; the files change items that are outside the caller's scope.
 	// request: without a flag; an open change request or promotion would make items differ from the files.
 	Kind          string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
@@ -262,6 +272,13 @@ type ApplyRequest struct {
 	Prune bool `protobuf:"varint,3,opt,name=prune,proto3" json:"prune,omitempty"`
 	// Also overwrites flags that a rollout or schedule modified since the last apply.
 	Force bool `protobuf:"varint,4,opt,name=force,proto3" json:"force,omitempty"`
+	// Writes only what the manifest has changed since its last apply, and prunes only what it once had.
+	// The caller should treat a warning of the kind "reverted" as a failure.
+	KeepDrift bool `protobuf:"varint,5,opt,name=keep_drift,json=keepDrift,proto3" json:"keep_drift,omitempty"`
+	// Names a controller that always sends all of its items, such as "FlagSet shop/checkout". Warnings quote it.
+	Source string `protobuf:"bytes,6,opt,name=source,proto3" json:"source,omitempty"`
+	// True if the manifest will not be applied again, as in an import. Later writes are then not warned about it.
+	OneTime bool `protobuf:"varint,7,opt,name=one_time,json=oneTime,proto3" json:"one_time,omitempty"`
 	// expected_revision is that of the environment, as Diff returned it.
 	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -322,6 +339,27 @@ func (x *ApplyRequest) GetPrune() bool {
 func (x *ApplyRequest) GetForce() bool {
 	if x != nil {
 		return x.Force
+	}
+	return false
+}
+
+func (x *ApplyRequest) GetKeepDrift() bool {
+	if x != nil {
+		return x.KeepDrift
+	}
+	return false
+}
+
+func (x *ApplyRequest) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *ApplyRequest) GetOneTime() bool {
+	if x != nil {
+		return x.OneTime
 	}
 	return false
 }
@@ -404,7 +442,11 @@ type DiffRequest struct {
 	// Same as ApplyRequest.force.
 	Force bool `protobuf:"varint,4,opt,name=force,proto3" json:"force,omitempty"`
 	// Also compares the results for recent contexts. It needs the permission of EvaluationService.Preview.
-	Impact        bool         `protobuf:"varint,5,opt,name=impact,proto3" json:"impact,omitempty"`
+	Impact bool `protobuf:"varint,5,opt,name=impact,proto3" json:"impact,omitempty"`
+	// Same as ApplyRequest.keep_drift.
+	KeepDrift bool `protobuf:"varint,6,opt,name=keep_drift,json=keepDrift,proto3" json:"keep_drift,omitempty"`
+	// Same as ApplyRequest.source.
+	Source        string       `protobuf:"bytes,7,opt,name=source,proto3" json:"source,omitempty"`
 	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -475,6 +517,20 @@ func (x *DiffRequest) GetImpact() bool {
 	return false
 }
 
+func (x *DiffRequest) GetKeepDrift() bool {
+	if x != nil {
+		return x.KeepDrift
+	}
+	return false
+}
+
+func (x *DiffRequest) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
 func (x *DiffRequest) GetRead() *ReadOptions {
 	if x != nil {
 		return x.Read
@@ -489,8 +545,10 @@ type DiffResponse struct {
 	EnvironmentRevision uint64             `protobuf:"varint,2,opt,name=environment_revision,json=environmentRevision,proto3" json:"environment_revision,omitempty"`
 	Warnings            []*ManifestWarning `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// Set if the request asked for it.
-	Impact   *PreviewResponse `protobuf:"bytes,4,opt,name=impact,proto3" json:"impact,omitempty"`
-	Position *Position        `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	Impact *PreviewResponse `protobuf:"bytes,4,opt,name=impact,proto3" json:"impact,omitempty"`
+	// True if an Apply would record what the manifest specifies for an item that it does not write.
+	NeedsRecord bool      `protobuf:"varint,5,opt,name=needs_record,json=needsRecord,proto3" json:"needs_record,omitempty"`
+	Position    *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	// What applying the changes would do to users. Absent if there are none, or if applying them would fail.
 	Effect        *Effect `protobuf:"bytes,40,opt,name=effect,proto3" json:"effect,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -553,6 +611,13 @@ func (x *DiffResponse) GetImpact() *PreviewResponse {
 		return x.Impact
 	}
 	return nil
+}
+
+func (x *DiffResponse) GetNeedsRecord() bool {
+	if x != nil {
+		return x.NeedsRecord
+	}
+	return false
 }
 
 func (x *DiffResponse) GetPosition() *Position {
@@ -625,9 +690,11 @@ type ExportResponse struct {
 	state               protoimpl.MessageState `protogen:"open.v1"`
 	Manifest            *Manifest              `protobuf:"bytes,1,opt,name=manifest,proto3" json:"manifest,omitempty"`
 	EnvironmentRevision uint64                 `protobuf:"varint,2,opt,name=environment_revision,json=environmentRevision,proto3" json:"environment_revision,omitempty"`
-	Position            *Position              `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// The flags, segments and templates of the manifest that are outside the caller's scope, such as "flag/checkout".
+	OutsideScope  []string  `protobuf:"bytes,3,rep,name=outside_scope,json=outsideScope,proto3" json:"outside_scope,omitempty"`
+	Position      *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExportResponse) Reset() {
@@ -674,6 +741,13 @@ func (x *ExportResponse) GetEnvironmentRevision() uint64 {
 	return 0
 }
 
+func (x *ExportResponse) GetOutsideScope() []string {
+	if x != nil {
+		return x.OutsideScope
+	}
+	return nil
+}
+
 func (x *ExportResponse) GetPosition() *Position {
 	if x != nil {
 		return x.Position
@@ -692,46 +766,56 @@ const file_hoist_v1_manifest_proto_rawDesc = "" +
 	"\tschedules\x18\x03 \x03(\fR\tschedules\x12)\n" +
 	"\x10states_schedules\x18\x04 \x01(\bR\x0fstatesSchedules\x12\x1c\n" +
 	"\ttemplates\x18\x05 \x03(\fR\ttemplates\x12)\n" +
-	"\x10states_templates\x18\x06 \x01(\bR\x0fstatesTemplates\"h\n" +
+	"\x10states_templates\x18\x06 \x01(\bR\x0fstatesTemplates\"\x80\x01\n" +
 	"\x0eManifestChange\x12\x16\n" +
 	"\x06action\x18\x01 \x01(\tR\x06action\x12\x16\n" +
 	"\x06object\x18\x02 \x01(\tR\x06object\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x14\n" +
-	"\x05lines\x18\x04 \x03(\tR\x05lines\"S\n" +
+	"\x05lines\x18\x04 \x03(\tR\x05lines\x12\x16\n" +
+	"\x06merged\x18\x05 \x01(\fR\x06merged\"S\n" +
 	"\x0fManifestWarning\x12\x12\n" +
 	"\x04flag\x18\x01 \x01(\tR\x04flag\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x18\n" +
-	"\amessage\x18\x03 \x01(\tR\amessage\"\xba\x01\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\"\x8c\x02\n" +
 	"\fApplyRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12.\n" +
 	"\bmanifest\x18\x02 \x01(\v2\x12.hoist.v1.ManifestR\bmanifest\x12\x14\n" +
 	"\x05prune\x18\x03 \x01(\bR\x05prune\x12\x14\n" +
-	"\x05force\x18\x04 \x01(\bR\x05force\x12,\n" +
+	"\x05force\x18\x04 \x01(\bR\x05force\x12\x1d\n" +
+	"\n" +
+	"keep_drift\x18\x05 \x01(\bR\tkeepDrift\x12\x16\n" +
+	"\x06source\x18\x06 \x01(\tR\x06source\x12\x19\n" +
+	"\bone_time\x18\a \x01(\bR\aoneTime\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xa7\x01\n" +
 	"\rApplyResponse\x122\n" +
 	"\achanges\x18\x01 \x03(\v2\x18.hoist.v1.ManifestChangeR\achanges\x125\n" +
 	"\bwarnings\x18\x02 \x03(\v2\x19.hoist.v1.ManifestWarningR\bwarnings\x12+\n" +
-	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"\xce\x01\n" +
+	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"\x85\x02\n" +
 	"\vDiffRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12.\n" +
 	"\bmanifest\x18\x02 \x01(\v2\x12.hoist.v1.ManifestR\bmanifest\x12\x14\n" +
 	"\x05prune\x18\x03 \x01(\bR\x05prune\x12\x14\n" +
 	"\x05force\x18\x04 \x01(\bR\x05force\x12\x16\n" +
-	"\x06impact\x18\x05 \x01(\bR\x06impact\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xb9\x02\n" +
+	"\x06impact\x18\x05 \x01(\bR\x06impact\x12\x1d\n" +
+	"\n" +
+	"keep_drift\x18\x06 \x01(\bR\tkeepDrift\x12\x16\n" +
+	"\x06source\x18\a \x01(\tR\x06source\x12)\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xdc\x02\n" +
 	"\fDiffResponse\x122\n" +
 	"\achanges\x18\x01 \x03(\v2\x18.hoist.v1.ManifestChangeR\achanges\x121\n" +
 	"\x14environment_revision\x18\x02 \x01(\x04R\x13environmentRevision\x125\n" +
 	"\bwarnings\x18\x03 \x03(\v2\x19.hoist.v1.ManifestWarningR\bwarnings\x121\n" +
-	"\x06impact\x18\x04 \x01(\v2\x19.hoist.v1.PreviewResponseR\x06impact\x12.\n" +
+	"\x06impact\x18\x04 \x01(\v2\x19.hoist.v1.PreviewResponseR\x06impact\x12!\n" +
+	"\fneeds_record\x18\x05 \x01(\bR\vneedsRecord\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\x12(\n" +
 	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\"\\\n" +
 	"\rExportRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xa3\x01\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xc8\x01\n" +
 	"\x0eExportResponse\x12.\n" +
 	"\bmanifest\x18\x01 \x01(\v2\x12.hoist.v1.ManifestR\bmanifest\x121\n" +
-	"\x14environment_revision\x18\x02 \x01(\x04R\x13environmentRevision\x12.\n" +
+	"\x14environment_revision\x18\x02 \x01(\x04R\x13environmentRevision\x12#\n" +
+	"\routside_scope\x18\x03 \x03(\tR\foutsideScope\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition2\xbf\x01\n" +
 	"\x0fManifestService\x128\n" +
 	"\x05Apply\x12\x16.hoist.v1.ApplyRequest\x1a\x17.hoist.v1.ApplyResponse\x125\n" +

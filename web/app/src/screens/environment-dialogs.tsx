@@ -54,7 +54,7 @@ async function copyContent(source: string, target: string): Promise<string> {
   if (definitions.length + segments.length + templates.length === 0) {
     return `Created: ${target}`;
   }
-  const request = { environment: target, manifest: { flags: definitions, segments, templates } };
+  const request = { environment: target, manifest: { flags: definitions, segments, templates }, oneTime: true };
   const killed = await killedFlags(source);
   if ((await write("ManifestService/Apply", request, `Clone ${source}`)).proposed) {
     const killsNote = killed.length > 0 ? ` It does not include the kills of ${killed.join(", ")}.` : "";

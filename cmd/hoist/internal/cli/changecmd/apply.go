@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/drift"
 	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"google.golang.org/protobuf/proto"
@@ -24,7 +25,8 @@ import (
 func Apply(a *command.App) *cobra.Command {
 	var w *command.Writing
 	var src flagfiles.Source
-	var prune, force, supersede bool
+	var options applyOptions
+	var supersede bool
 	c := &cobra.Command{
 		Use:         "apply",
 		Annotations: command.Subject("DIR|FILE", "file"),
@@ -33,19 +35,23 @@ func Apply(a *command.App) *cobra.Command {
 --prune is set. Templates are pruned only if a file has a templates list.
 If any file has errors, nothing is written, unless --skip-invalid is set.
 
-Changes by a rollout, an experiment or a schedule since the last apply are kept, with a warning, unless the file changed the same part.
-"hoist export" copies them to the files, and --force overwrites them. Manual edits are overwritten, with a warning.
+Every apply records what the files specify. Whatever differs from that record is drift, and "hoist export" copies it to the files.
+By default, an apply keeps the results of rollouts, experiments and schedules, and overwrites all other drift. With --keep-drift it writes
+only what the files have changed, and prunes only what they once had. Where the files changed the same value, they win.
+A warning names each overwritten write with its author, time and reason.
+
+With --keep-drift, an item whose apply was reverted stays reverted until the files change what it serves. The other items are applied, and
+the exit code is 6.
 
 A warning also names each open change request that would move the environment away from the files. With --change TITLE --supersede, a
 pipeline keeps at most one open request: other content replaces it, the same content keeps it, and files without differences cancel it.`,
 		Example: "  hoist apply -f examples/shop\n  hoist apply -f examples/shop -e staging --prune --dry-run\n" +
-			"  hoist apply -f examples/shop -e production --prune --change \"Shop flags\" --supersede\n" +
+			"  hoist apply -f examples/shop -e production --prune --keep-drift --change \"Shop flags\" --supersede\n" +
 			"  hoist apply -f examples/cloudbees --format cloudbees",
 		Args: command.Takes(),
 	}
 	src.AddFlags(c)
-	addPruneFlag(c, &prune)
-	addForceFlag(c, &force)
+	options.addFlags(c)
 	history := c.Flags().Bool("history", false,
 		"apply each new git commit of the folder in order, and record its author and message in the audit log")
 	since := c.Flags().String("since", "", "with --history: start after this commit instead of the last applied one")
@@ -54,8 +60,11 @@ pipeline keeps at most one open request: other content replaces it, the same con
 		if supersede && (w.Change == "" || w.EditChange != "") {
 			return failure.Usage(cmd, "--supersede needs --change TITLE, and cannot be combined with --edit-change")
 		}
+		if err := options.check(cmd); err != nil {
+			return err
+		}
 		if *history {
-			return (&historyApply{app: a, write: w, files: src, prune: prune, force: force}).run(cmd, *since)
+			return (&historyApply{app: a, write: w, files: src, options: options}).run(cmd, *since)
 		} else if *since != "" {
 			return failure.Usage(cmd, "--since needs --history")
 		}
@@ -63,12 +72,11 @@ pipeline keeps at most one open request: other content replaces it, the same con
 		if err != nil {
 			return err
 		}
-		content, prune := flagfiles.Manifest(l.Content), flagfiles.ShouldPrune(a, prune, l.Findings)
-		if len(content.GetFlags()) >= 500 { // a large apply takes noticeable time
+		if len(l.Content.Flags) >= 500 { // a large apply takes noticeable time
 			a.Notef("applying %s …", l.Summary)
 		}
 		w.Quiet = supersede // supersedeRequests prints the warnings that still apply
-		response, err := sendManifest(cmd.Context(), a, n, w, &hoistv1.ApplyRequest{Manifest: content, Prune: prune, Force: force})
+		response, err := sendManifest(cmd.Context(), a, n, w, options.request(a, l))
 		if err != nil {
 			return err
 		}
@@ -77,10 +85,11 @@ pipeline keeps at most one open request: other content replaces it, the same con
 			notSuperseded = supersedeRequests(cmd.Context(), a, n, w, response)
 		}
 		showApplyWarnings(a, response.GetWarnings())
-		return cmp.Or(a.Report(cmd.Context(), n, w, response, flagfiles.Applied(response)+" in "+n.Environment), notSuperseded)
+		return cmp.Or(a.Report(cmd.Context(), n, w, response, flagfiles.Applied(response)+" in "+n.Environment), notSuperseded,
+			revertedItemsError(response.GetWarnings()))
 	}
 	c, w = a.Changing(c, fsm.Batch{})
-	return command.Required(a.Confirming(c, w, func() bool { return prune && !*history }), "file")
+	return command.Required(a.Confirming(c, w, func() bool { return options.prune && !*history }), "file")
 }
 
 // sendManifest sends an apply to the environment of n, and prints what it changes.
@@ -89,7 +98,7 @@ func sendManifest(
 ) (*hoistv1.ApplyResponse, error) {
 	response, err := command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
 		r.Environment, r.Write = n.Environment, o
-		return n.Manifest.Apply(ctx, r)
+		return flagfiles.Apply(ctx, n, r)
 	})
 	if err == nil {
 		if w.Quiet && a.Output == "table" {
@@ -100,12 +109,36 @@ func sendManifest(
 	return response, err
 }
 
-func addPruneFlag(c *cobra.Command, prune *bool) {
-	c.Flags().BoolVar(prune, "prune", false, "delete objects that are not in the files")
+// applyOptions select what an apply or a diff does with drift and with the items that the files lack.
+type applyOptions struct{ prune, force, keepDrift bool }
+
+func (o *applyOptions) addFlags(c *cobra.Command) {
+	c.Flags().BoolVar(&o.prune, "prune", false, "delete objects that are not in the files")
+	c.Flags().BoolVar(&o.force, "force", false, "also overwrite changes made by a rollout or schedule since the last apply")
+	c.Flags().BoolVar(&o.keepDrift, "keep-drift", false, "write only what the files have changed since their last apply")
 }
 
-func addForceFlag(c *cobra.Command, force *bool) {
-	c.Flags().BoolVar(force, "force", false, "also overwrite changes made by a rollout or schedule since the last apply")
+func (o *applyOptions) check(cmd *cobra.Command) error {
+	if o.force && o.keepDrift {
+		return failure.Usage(cmd, "--force overwrites all drift, so it cannot be combined with --keep-drift")
+	}
+	return nil
+}
+
+// request returns the apply of loaded files, without its environment and write options.
+func (o *applyOptions) request(a *command.App, l *flagfiles.Loaded) *hoistv1.ApplyRequest {
+	return &hoistv1.ApplyRequest{Manifest: flagfiles.Manifest(l.Content), Prune: flagfiles.ShouldPrune(a, o.prune, l.Findings),
+		Force: o.force, KeepDrift: o.keepDrift}
+}
+
+// revertedItemsError returns an error if an apply leaves out an item because its earlier apply was reverted.
+func revertedItemsError(warnings []*hoistv1.ManifestWarning) error {
+	if len(flagfiles.Warnings(warnings, drift.WarningReverted)) == 0 {
+		return nil
+	}
+	return &failure.Error{Code: failure.ExitRolledBack,
+		Message: "the files still have an edit that was reverted, so the items named above were left out",
+		Try:     "correct or revert that commit; to write the same edit again, apply only that item without --keep-drift"}
 }
 
 // showApplyWarnings prints the warnings of an apply or a diff.
@@ -139,7 +172,8 @@ func connectAndLoad(
 // Diff returns the "hoist diff" command.
 func Diff(a *command.App) *cobra.Command {
 	var src flagfiles.Source
-	var prune, force, impact bool
+	var options applyOptions
+	var impact bool
 	c := &cobra.Command{
 		Use:         "diff",
 		Annotations: command.Subject("DIR|FILE", "file"),
@@ -153,6 +187,9 @@ The comparison includes every acknowledged write; without a quorum it fails with
 			"  hoist diff -f examples/shop -e production --impact -o markdown",
 		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := options.check(cmd); err != nil {
+				return err
+			}
 			a.Target.Linearizable = true // scripts rely on the exit code, so it must not be stale
 			n, l, err := connectAndLoad(cmd.Context(), a, &src, nil)
 			if err != nil {
@@ -160,8 +197,22 @@ The comparison includes every acknowledged write; without a quorum it fails with
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), a.Timeout)
 			defer cancel()
-			response, err := n.Manifest.Diff(ctx, &hoistv1.DiffRequest{Environment: n.Environment, Manifest: flagfiles.Manifest(l.Content),
-				Prune: flagfiles.ShouldPrune(a, prune, l.Findings), Force: force, Impact: impact})
+			response, err := flagfiles.Diff(
+				ctx,
+				n,
+				&hoistv1.DiffRequest{
+					Environment: n.Environment,
+					Manifest:    flagfiles.Manifest(l.Content),
+					Prune: flagfiles.ShouldPrune(
+						a,
+						options.prune,
+						l.Findings,
+					),
+					Force:     options.force,
+					KeepDrift: options.keepDrift,
+					Impact:    impact,
+				},
+			)
 			if err != nil {
 				return err
 			}
@@ -169,8 +220,7 @@ The comparison includes every acknowledged write; without a quorum it fails with
 		},
 	}
 	src.AddFlags(c)
-	addPruneFlag(c, &prune)
-	addForceFlag(c, &force)
+	options.addFlags(c)
 	c.Flags().BoolVar(&impact, "impact", false, "report which recent contexts would get another result; requires the role editor")
 	return command.Required(a.PrintingEffect(a.Scoped(c), "table", "json", "yaml", "markdown"), "file")
 }
@@ -190,6 +240,10 @@ func showDiff(ctx context.Context, a *command.App, n *remote.Node, response *hoi
 		}
 	}
 	showApplyWarnings(a, response.GetWarnings())
+	if revertedItemsError(response.GetWarnings()) != nil {
+		a.Notef("an apply would leave out the reverted items, and fail")
+		return &failure.Error{Code: failure.ExitDifferent}
+	}
 	if len(response.GetChanges()) == 0 && len(response.GetWarnings()) > 0 {
 		a.Notef("there is nothing to apply to %s", n.Environment)
 		return nil
@@ -198,7 +252,7 @@ func showDiff(ctx context.Context, a *command.App, n *remote.Node, response *hoi
 		a.Notef("%s matches the %s in %s", n.Environment, l.Summary, path)
 		return nil
 	}
-	a.Notef("%s; run hoist apply to write them", message.Counted(len(response.GetChanges()), "difference"))
+	a.Notef("%s between %s and %s", message.Counted(len(response.GetChanges()), "difference"), path, n.Environment)
 	return &failure.Error{Code: failure.ExitDifferent}
 }
 
@@ -238,7 +292,9 @@ func buildFullDiff(response *hoistv1.DiffResponse, before, after fsm.Content) ma
 	for _, c := range response.GetChanges() {
 		name := c.GetObject() + " " + c.GetKey()
 		entry := diffEntry{Action: c.GetAction(), Object: c.GetObject(), Key: c.GetKey(), Lines: c.GetLines(), Before: oldDefinitions[name]}
-		if c.GetAction() != "delete" {
+		if merged := c.GetMerged(); len(merged) > 0 {
+			entry.After = json.RawMessage(merged)
+		} else if c.GetAction() != "delete" {
 			entry.After = newDefinitions[name]
 		}
 		changes = append(changes, entry)

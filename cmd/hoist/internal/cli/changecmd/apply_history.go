@@ -24,12 +24,13 @@ const commitPrefix = "commit "
 
 // historyApply implements "hoist apply --history". Its progress is recorded only in the audit log, so any machine can resume it.
 type historyApply struct {
-	app          *command.App
-	write        *command.Writing
-	files        flagfiles.Source
-	prune, force bool
-	node         *remote.Node
-	history      *flagfiles.History
+	app      *command.App
+	write    *command.Writing
+	files    flagfiles.Source
+	options  applyOptions
+	reverted error // of the last applied commit; a later commit may correct the edit
+	node     *remote.Node
+	history  *flagfiles.History
 }
 
 func (h *historyApply) run(cmd *cobra.Command, since string) (err error) {
@@ -88,7 +89,7 @@ func (h *historyApply) applyAll(ctx context.Context, commits []flagfiles.Commit)
 			return err
 		}
 	}
-	return nil
+	return h.reverted
 }
 
 // correlation returns the correlation ID of the audit events that this folder's commits create.
@@ -142,13 +143,12 @@ func (h *historyApply) apply(ctx context.Context, c flagfiles.Commit, l *flagfil
 	if err := h.files.InheritFrom(ctx, h.node, l.Content, h.write); err != nil {
 		return err
 	}
-	request := &hoistv1.ApplyRequest{Environment: h.node.Environment, Manifest: flagfiles.Manifest(l.Content),
-		Prune: flagfiles.ShouldPrune(h.app, h.prune, l.Findings), Force: h.force}
+	request := h.options.request(h.app, l)
 	response, err := command.Send(ctx, h.app, h.write, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
 		ctx, call := connect.NewClientContext(ctx)
 		call.RequestHeader().Set("X-Correlation-Id", h.correlation())
-		request.Write = o
-		return h.node.Manifest.Apply(ctx, request)
+		request.Environment, request.Write = h.node.Environment, o
+		return flagfiles.Apply(ctx, h.node, request)
 	})
 	if client.Info(err).GetCode() == "ENV_PROTECTED" { // the usual hint, --change, works only for a single write
 		rejection := failure.From(err)
@@ -159,6 +159,7 @@ func (h *historyApply) apply(ctx context.Context, c flagfiles.Commit, l *flagfil
 		return err
 	}
 	showApplyWarnings(h.app, response.GetWarnings())
+	h.reverted = revertedItemsError(response.GetWarnings())
 	return h.app.Report(ctx, h.node, h.write, response,
 		fmt.Sprintf("commit %.12s: %s in %s", c.ID, flagfiles.Applied(response), h.node.Environment))
 }

@@ -1,6 +1,7 @@
 package changecmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -86,25 +87,26 @@ a different diff. To add a write to a single flag, use the flag's own command wi
 // ID of an open one.
 func applyAsChangeRequest(a *command.App, c *cobra.Command, selectRequest func(w *command.Writing, args []string)) *cobra.Command {
 	var src flagfiles.Source
-	var prune, force bool
+	var options applyOptions
 	var w *command.Writing
 	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := options.check(cmd); err != nil {
+			return err
+		}
 		selectRequest(w, args)
 		n, l, err := connectAndLoad(cmd.Context(), a, &src, w)
 		if err != nil {
 			return err
 		}
-		content, prune := flagfiles.Manifest(l.Content), flagfiles.ShouldPrune(a, prune, l.Findings)
-		response, err := sendManifest(cmd.Context(), a, n, w, &hoistv1.ApplyRequest{Manifest: content, Prune: prune, Force: force})
+		response, err := sendManifest(cmd.Context(), a, n, w, options.request(a, l))
 		if err != nil {
 			return err
 		}
 		showApplyWarnings(a, response.GetWarnings())
-		return a.Report(cmd.Context(), n, w, response, flagfiles.Applied(response))
+		return cmp.Or(a.Report(cmd.Context(), n, w, response, flagfiles.Applied(response)), revertedItemsError(response.GetWarnings()))
 	}
 	src.AddFlags(c)
-	addPruneFlag(c, &prune)
-	addForceFlag(c, &force)
+	options.addFlags(c)
 	c, w = a.Changing(c, fsm.OpenChange{})
 	return command.Required(c, "file")
 }

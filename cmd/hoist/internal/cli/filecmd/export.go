@@ -37,7 +37,7 @@ func Export(a *command.App) *cobra.Command {
 		Long: `Print all flags, segments and templates of an environment, or write them to a file or folder.
 
 In a folder that has flag files, each item is updated in the file that defines it, and comments are kept. New items go into flags.yaml, and
-deleted items are removed. A single file is overwritten.
+deleted items are removed. An existing folder gains only the items in the token's scope. A single file is overwritten.
 
 A CloudBees tree is written to a folder, one file per flag, and a flag that already has a file stays in that file. Anything that the
 CloudBees format cannot express is reported with its flag and field, and nothing is written unless --skip-invalid is set.
@@ -63,11 +63,16 @@ CloudBees format cannot express is reported with its flag and field, and nothing
 			if err != nil {
 				return err
 			}
-			content, err := flagfiles.Declared(cmd.Context(), a, n)
+			exported, err := n.Manifest.Export(cmd.Context(), &hoistv1.ExportRequest{Environment: n.Environment})
+			if err != nil {
+				return err
+			}
+			content, err := flagfiles.Content(exported.GetManifest())
 			if err != nil {
 				return err
 			}
 			noteOmittedSchedules(cmd.Context(), a, n)
+			noteOmittedKills(cmd.Context(), a, n)
 			switch {
 			case src.Format == flagfiles.FormatCloudBees && (src.Path == "" || src.Path == "-"):
 				return failure.Usage(cmd, "a CloudBees tree is written to a folder: specify it with --file")
@@ -78,7 +83,7 @@ CloudBees format cannot express is reported with its flag and field, and nothing
 			case prune || src.SkipInvalid:
 				return failure.Usage(cmd, "--prune and --skip-invalid apply only to a CloudBees tree")
 			}
-			return exportNative(cmd.Context(), a, &src, content)
+			return exportNative(cmd.Context(), a, &src, content, exported.GetOutsideScope())
 		},
 	}
 	src.AddFlags(c)
@@ -104,15 +109,30 @@ func noteOmittedSchedules(ctx context.Context, a *command.App, n *remote.Node) {
 	}
 }
 
+// noteOmittedKills warns about the killed flags, because a copy of the environment would serve their definitions.
+func noteOmittedKills(ctx context.Context, a *command.App, n *remote.Node) {
+	response, err := n.Flags.List(ctx, &hoistv1.ListFlagsRequest{Environment: n.Environment, Killed: new(true)})
+	if err != nil {
+		a.Notef("warning: cannot check whether the exported flags are killed: %s", failure.From(err).Message)
+	}
+	for _, state := range response.GetFlags() {
+		a.Notef("warning: the export omits the kill of flag %s, so a copy can serve something else", state.GetFlag().GetKey())
+	}
+	if response.GetNextPageToken() != "" {
+		a.Notef("warning: the export omits the kills of further flags")
+	}
+}
+
 // exportNative prints the content in hoist's own format, writes it to a file, or updates the flag files of a folder.
-func exportNative(ctx context.Context, a *command.App, src *flagfiles.Source, content fsm.Content) error {
+func exportNative(ctx context.Context, a *command.App, src *flagfiles.Source, content fsm.Content, outsideScope []string) error {
 	if _, err := src.Options(); err != nil {
 		return err
 	}
 	if info, err := os.Stat(src.Path); err == nil && info.IsDir() && src.Path != "-" {
-		if updated, err := updateFolder(ctx, a, src.Path, content); updated || err != nil {
+		if updated, err := updateFolder(ctx, a, src.Path, content, outsideScope); updated || err != nil {
 			return err
 		}
+		content, _ = partitionByScope(content, outsideScope, nil)
 	}
 	out, err := encodeNative(a, content)
 	if err != nil {

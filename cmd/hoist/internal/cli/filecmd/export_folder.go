@@ -9,20 +9,29 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles/rewrite"
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/atomicfile"
 	"github.com/hoistflags/hoist/internal/message"
 )
 
 // updateFolder edits the flag files of a folder so that they define content. It reports false if the folder has no flag files. It checks
-// all edits before it writes the first file.
-func updateFolder(ctx context.Context, a *command.App, folder string, content fsm.Content) (hasFiles bool, err error) {
+// all edits before it writes the first file. It adds none of the items in outsideScope.
+func updateFolder(
+	ctx context.Context,
+	a *command.App,
+	folder string,
+	content fsm.Content,
+	outsideScope []string,
+) (hasFiles bool, err error) {
 	tree, err := os.OpenRoot(folder)
 	if err != nil {
 		return false, failure.New("another folder", "%v", err)
@@ -49,6 +58,7 @@ func updateFolder(ctx context.Context, a *command.App, folder string, content fs
 		return true, failure.New("another environment with -e, or delete the files",
 			"the environment is empty, so every item in %s would be removed; nothing was written", folder)
 	}
+	content, others := partitionByScope(content, outsideScope, defined)
 	changed, err := rewrite.Files(sources, content, filepath.Join(folder, "flags."+a.Output))
 	if err != nil {
 		return true, failure.New("make this edit by hand; hoist diff shows it", "%v; nothing was written", err)
@@ -56,7 +66,7 @@ func updateFolder(ctx context.Context, a *command.App, folder string, content fs
 	unchanged := slices.DeleteFunc(sources, func(s manifest.Source) bool {
 		return slices.ContainsFunc(changed, func(c manifest.Source) bool { return c.Name == s.Name })
 	})
-	if err := validateSources(ctx, a, append(unchanged, changed...)); err != nil {
+	if err := validateSources(ctx, a, append(unchanged, changed...), others); err != nil {
 		return true, err
 	}
 	for _, source := range changed {
@@ -73,15 +83,48 @@ func updateFolder(ctx context.Context, a *command.App, folder string, content fs
 			a.Notef("removed %s, which is not in the environment", name)
 		}
 	}
+	for _, name := range slices.Sorted(maps.Keys(flagfiles.Definitions(content))) {
+		if defined[name] == nil {
+			a.Notef("added %s", name)
+		}
+	}
 	return true, nil
 }
 
-// validateSources runs the checks of "hoist validate" on files that are not written yet.
-func validateSources(ctx context.Context, a *command.App, sources []manifest.Source) error {
+// partitionByScope separates the items that are outside the caller's scope, and that its files do not define, from the rest.
+func partitionByScope(all fsm.Content, outsideScope []string, defined map[string]any) (own, others fsm.Content) {
+	isOther := map[string]bool{}
+	for _, node := range outsideScope {
+		name := strings.Replace(node, "/", " ", 1)
+		isOther[name] = defined[name] == nil
+	}
+	own = all
+	own.Flags, others.Flags = partition(all.Flags, func(f *evaluator.Flag) bool { return isOther["flag "+f.Key] })
+	own.Segments, others.Segments = partition(all.Segments, func(s *evaluator.Segment) bool { return isOther["segment "+s.Key] })
+	own.Schedules, _ = partition(all.Schedules, func(s *model.Schedule) bool { return isOther["flag "+s.Flag] })
+	own.Templates, _ = partition(all.Templates, func(t *model.PlanTemplate) bool { return isOther["template "+t.Key] })
+	return own, others
+}
+
+func partition[T any](all []T, isOther func(T) bool) (own, others []T) {
+	for _, item := range all {
+		if isOther(item) {
+			others = append(others, item)
+		} else {
+			own = append(own, item)
+		}
+	}
+	return own, others
+}
+
+// validateSources runs the checks of "hoist validate" on files that are not written yet. They may refer to the external items.
+func validateSources(ctx context.Context, a *command.App, sources []manifest.Source, external fsm.Content) error {
 	l := flagfiles.ParseSources(sources...)
 	findings := l.Findings
 	if !findings.Failed() {
-		_, err := dryRunContent(ctx, l.Content)
+		all := l.Content
+		all.Flags, all.Segments = slices.Concat(all.Flags, external.Flags), slices.Concat(all.Segments, external.Segments)
+		_, err := dryRunContent(ctx, all)
 		if err == nil {
 			return nil
 		}

@@ -1,0 +1,217 @@
+package fsm
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/drift"
+	"github.com/hoistflags/hoist/internal/merge"
+)
+
+// This file finds the writes behind an item's drift in its history. Apply must never reach it. Its functions take definitions as canonical
+// JSON, and nil for an item that does not exist.
+
+// itemHistory is the history of an existing or deleted flag or segment.
+type itemHistory struct {
+	kind     model.ObjectKind
+	node     string
+	versions []*itemVersion // oldest first
+	current  []byte
+	created  uint64 // 0 if the item does not exist
+}
+
+func (d *definitions) historyOf(kind model.ObjectKind, key string) itemHistory {
+	h := itemHistory{kind: kind, node: nodeName(kind, key), versions: d.versions(kind, key)}
+	if it, exists := d.item(kind, key); exists {
+		h.current, h.created = it.fullVersion().Record, it.Created
+	}
+	return h
+}
+
+func (h itemHistory) definitionAt(index int) []byte { return h.versions[index].fullVersion().Record }
+
+func mustDecodeFlag(canonical []byte) *evaluator.Flag { return mustDecode(evaluator.FlagOf(canonical)) }
+
+func mustDecodeSegment(canonical []byte) *evaluator.Segment {
+	return mustDecode(evaluator.SegmentOf(canonical))
+}
+
+// normalize returns a definition as it would be stored over another; see normalizeForComparison.
+func (h itemHistory) normalize(definition, stored []byte) []byte {
+	switch {
+	case definition == nil || stored == nil || bytes.Equal(definition, stored):
+		return definition
+	case h.kind == model.ObjectSegment:
+		return merge.SegmentInStoredOrder(mustDecodeSegment(definition), mustDecodeSegment(stored)).Canonical()
+	}
+	return normalizeForComparison(mustDecodeFlag(definition), mustDecodeFlag(stored)).Canonical()
+}
+
+// matches reports whether writing a definition over another would change nothing.
+func (h itemHistory) matches(definition, stored []byte) bool {
+	return bytes.Equal(h.normalize(definition, stored), stored)
+}
+
+func (h itemHistory) differences(before, after []byte) []merge.Difference {
+	switch {
+	case bytes.Equal(before, after):
+		return nil
+	case before == nil || after == nil:
+		return []merge.Difference{{}}
+	case h.kind == model.ObjectSegment:
+		return merge.SegmentDifferences(mustDecodeSegment(before), mustDecodeSegment(after))
+	}
+	old := mustDecodeFlag(before)
+	return merge.FlagDifferences(old, inStoredOrder(mustDecodeFlag(after), old))
+}
+
+// changesAt returns the parts that a version changed. The oldest version counts as having set every part.
+func (h itemHistory) changesAt(index int) []merge.Difference {
+	if index == 0 {
+		return []merge.Difference{{}}
+	}
+	return h.differences(h.definitionAt(index-1), h.definitionAt(index))
+}
+
+// attribution is a version, with the parts of which it is the last writer.
+type attribution struct {
+	index int
+	parts []merge.Difference
+}
+
+// attribute returns the last writers of parts, newest first. It looks no further back than a version that equals the record.
+func (h itemHistory) attribute(parts []merge.Difference, record []byte) (writers []attribution) {
+	rewritten := merge.PathSet{}
+	for i := len(h.versions) - 1; i >= 0 && len(parts) > 0 && !bytes.Equal(h.definitionAt(i), record); i-- {
+		changed := h.changesAt(i)
+		if own := slices.DeleteFunc(merge.Intersect(parts, changed), rewritten.Covers); len(own) > 0 {
+			writers = append(writers, attribution{i, own})
+		}
+		rewritten.Add(changed)
+		parts = slices.DeleteFunc(slices.Clone(parts), rewritten.Covers)
+	}
+	return writers
+}
+
+// overwrittenWrites returns the writes since a record that storing a result would undo.
+func (h itemHistory) overwrittenWrites(record, result []byte) (writes []drift.Write) {
+	drifted := h.differences(record, h.current)
+	if len(drifted) == 0 {
+		return nil
+	}
+	changed := h.differences(h.current, result)
+	for _, writer := range h.attribute(merge.Intersect(changed, drifted), record) {
+		w, own := h.writeAt(writer.index), merge.NewPathSet(writer.parts)
+		w.EndsTarget = w.Verb == verbAdvanceSchedule && strings.HasPrefix(writer.parts[0].Path, merge.TargetPath(""))
+		for _, d := range changed {
+			if d.Path != "" && own.Overlaps(d) {
+				w.Values = append(w.Values, drift.Value{Label: d.Label, Before: d.Before, After: d.After})
+			}
+		}
+		writes = append(writes, w)
+	}
+	return writes
+}
+
+// keptWrites returns the writes because of which a result differs from the files.
+func (h itemHistory) keptWrites(record, files, result []byte) (writes []drift.Write) {
+	for _, writer := range h.attribute(merge.Intersect(h.differences(result, files), h.differences(record, h.current)), record) {
+		writes = append(writes, h.writeAt(writer.index))
+	}
+	return writes
+}
+
+func (h itemHistory) writeAt(index int) drift.Write {
+	v := h.versions[index]
+	w := drift.Write{
+		Revision: v.Revision, At: v.At, Authors: []model.Actor{v.Actor}, Verb: v.Verb, Reason: v.comment,
+		Creates: v.Revision == h.created, Deletes: v.Record == nil, IsUndo: v.isUndo(), IsAutomatic: v.isAutomatic(),
+	}
+	w.MayBeEarlier = index == 0 && !w.Creates && !w.Deletes
+	return withChangeOrigin(w, v.Origin)
+}
+
+// withChangeOrigin returns a write with the authors and the reason of its change request. o is nil for a direct write.
+func withChangeOrigin(w drift.Write, o *ChangeOrigin) drift.Write {
+	if o != nil {
+		w.Authors, w.ChangeID, w.Reason = o.Authors, o.ChangeID, cmp.Or(o.Reason, o.Title)
+	}
+	return w
+}
+
+func (v *itemVersion) isUndo() bool {
+	return v.writer == writerUndo || v.Verb == auditGuardRevert || v.firstRevision() != v.Revision
+}
+
+func (v *itemVersion) isApply() bool {
+	return v.writer == writerApply || v.Files || v.isMergedFromFiles()
+}
+
+// withoutRevertedApplies returns a record without the edits of the applies that are still reverted, and those reverts. Relative to the
+// result, files that still have such an edit make it again, and files that have withdrawn it change nothing.
+func (h itemHistory) withoutRevertedApplies(record []byte, a drift.Applier) (base []byte, reverts []drift.Write) {
+	if base = record; !slices.ContainsFunc(h.versions, (*itemVersion).isUndo) {
+		return base, nil
+	}
+	for _, writer := range h.attribute(h.differences(record, h.current), record) {
+		if !h.versions[writer.index].isUndo() {
+			continue
+		}
+		if earlier := h.withoutAppliesUndoneBy(writer, base, a); !bytes.Equal(earlier, base) {
+			base, reverts = earlier, append(reverts, h.writeAt(writer.index))
+		}
+	}
+	return base, reverts
+}
+
+// withoutAppliesUndoneBy reverses in a record the edit of each apply that had set a part of an undo to its recorded value.
+func (h itemHistory) withoutAppliesUndoneBy(undo attribution, record []byte, a drift.Applier) []byte {
+	v, parts := h.versions[undo.index], undo.parts
+	if undo.index == 0 && len(h.versions) < maxVersions { // a large item has already lost the undone write, which may have been an apply
+		return h.definitionAt(0)
+	}
+	hasRestoredVersion := v.firstRevision() != v.Revision
+	for i := undo.index - 1; i >= 0 && len(parts) > 0 && (!hasRestoredVersion || h.versions[i].Revision > v.firstRevision()); i-- {
+		changed := h.changesAt(i)
+		isOutdated := merge.NewPathSet(h.differences(record, h.definitionAt(i))).Covers
+		if h.versions[i].isApply() && len(slices.DeleteFunc(merge.Intersect(parts, changed), isOutdated)) > 0 {
+			before := h.definitionAt(undo.index)
+			if earlier := fileRecordOf(h.versions[:i]).of(a); earlier != nil {
+				before = earlier.definition()
+			}
+			record = h.applyEdit(fileRecordOf(h.versions[:i+1]).of(a).definition(), before, record)
+		}
+		if !hasRestoredVersion { // a merged revert undoes only the last write of each part
+			parts = slices.DeleteFunc(slices.Clone(parts), merge.NewPathSet(changed).Covers)
+		}
+	}
+	return record
+}
+
+// driftBase returns the definition relative to which an apply names the writes that it undoes. That is its record, unless the last apply
+// is known to be a hotfix from other files.
+func (h itemHistory) driftBase(a drift.Applier, files []byte) []byte {
+	r := fileRecordOf(h.versions)
+	if own := r.keepDrift.definition(); own != nil && h.matches(files, own) {
+		return own
+	}
+	for n := len(h.versions); n > 0 && a.Source != ""; n-- {
+		if f := fileRecordOf(h.versions[:n]).of(a); f != nil && f.Source == a.Source {
+			return h.recordedDefinition(f)
+		}
+	}
+	return h.recordedDefinition(r.of(a))
+}
+
+// recordedDefinition returns the definition in a record, which may be nil. The record of an item that left its files without being
+// deleted still counts, so that the item keeps its drift when it returns or moves to another source.
+func (h itemHistory) recordedDefinition(f *fileDefinition) []byte {
+	if f != nil && h.current != nil && h.created < f.revision {
+		return f.canonical
+	}
+	return f.definition()
+}

@@ -1,0 +1,126 @@
+// Package drift holds the data of an apply of flag files: the record that it logs, and the result of its merge.
+//
+// The record of an item is the definition that the files had at their last apply. Drift is whatever differs from the record. "Flag files"
+// in fsm/DESIGN.md explains how records are stored and merged.
+package drift
+
+import (
+	"strings"
+
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// ObjectSchedule is the kind of a file-defined schedule. Its key is that of the flag, followed by "/" and the rule if it has one.
+const ObjectSchedule model.ObjectKind = "schedule"
+
+// The kinds of the warnings about drift in the response of an apply or a diff.
+const (
+	WarningKept        = "kept"
+	WarningOverwritten = "overwritten"
+	WarningReverted    = "reverted"
+)
+
+// CodeOverwritesDrift is the code of the warning about overwritten drift in a receipt or on a change request.
+const CodeOverwritesDrift = "overwrites-drift"
+
+// Applier describes how files are applied. The zero value is "hoist apply" without options. It is part of the log.
+type Applier struct {
+	Source     string `json:"source,omitzero"`     // such as "FlagSet shop/checkout"; a named source always applies all of its items
+	KeepsDrift bool   `json:"keepsDrift,omitzero"` // the apply writes only what the files have changed
+	IsOneTime  bool   `json:"isOneTime,omitzero"`  // no further apply is expected, as after an import
+}
+
+// Record is what a write records about the files. A flag or segment that a batch from files writes needs no entry if the files have
+// exactly the written definition. It is part of the log.
+type Record struct {
+	Applier Applier `json:"applier,omitzero"`
+	// Base is the revision at which the items of a write without commands were compared. An item that was recorded since is skipped.
+	Base    uint64  `json:"base,omitzero"`
+	Entries []Entry `json:"entries,omitempty"`
+}
+
+// Entry is the new record of one item. Without further fields, the files have the definition that was stored at Record.Base.
+type Entry struct {
+	Node       string `json:"node"`                // such as "flag/checkout"
+	Definition string `json:"definition,omitzero"` // canonical JSON
+	IsRemoved  bool   `json:"isRemoved,omitzero"`  // the files no longer have the item
+	IsStart    bool   `json:"isStart,omitzero"`    // only starts the record of applies that keep drift, as a copy of the ordinary one
+}
+
+// Options are the options of an apply or a diff.
+type Options struct {
+	Applier
+	Actor        model.Actor // its scope limits what is recorded and pruned
+	Prune, Force bool
+}
+
+// Item is the result of merging one flag, segment, schedule or template with the files.
+type Item struct {
+	Node        string
+	Kept        []Write // the drift that stays, newest first
+	Overwritten []Write // the drift that the files undo, newest first
+	Reverts     []Write // the reverts of an apply because of which the item is not written
+
+	Merged     []byte // canonical JSON of the result, if that differs from both the files and the stored definition
+	IsPruned   bool   // the files lack the item, and delete it
+	IsRetained bool   // the files lack the item, but it must not be pruned
+	IsEdited   bool   // the files have changed since the record
+	Entry      *Entry // the new record, or nil if it is unchanged
+	NeedsStart bool   // see Entry.IsStart
+}
+
+// Object returns the kind and the key of the item.
+func (it Item) Object() (model.ObjectKind, string) {
+	kind, key, _ := strings.Cut(it.Node, "/")
+	return model.ObjectKind(kind), key
+}
+
+// Write is a write that the files do not contain. Its revision is 0 if nothing is known about it.
+type Write struct {
+	Revision uint64
+	At       int64         // unix ms
+	Authors  []model.Actor // for a change request its authors, and not the user who applied it
+	Verb     string
+	Reason   string
+	ChangeID string // of its change request or promotion
+
+	Creates, Deletes bool
+	IsUndo           bool
+	IsAutomatic      bool // the result of a rollout, an experiment or a schedule
+	EndsTarget       bool // the end date of an individual target
+	MayBeEarlier     bool // the history ends here, so an earlier write may have set the values
+
+	Values []Value // what the files overwrite
+
+	// RolloutTarget and Serve describe an automatic write that is kept by an apply that overwrites all other drift.
+	RolloutTarget, Serve string
+}
+
+// Value is a part of a definition that an apply overwrites.
+type Value struct {
+	Label         string // such as `the result of rule "staff"`
+	Before, After string // JSON; empty if the part is absent
+}
+
+// Departure is an item in which the next apply will overwrite a write.
+type Departure struct {
+	Node     string
+	Source   string // see Applier.Source
+	Revision uint64 // of the last write to a flag or segment
+	Disables bool   // the write disables a flag that is not killed, or one of its rules
+}
+
+// ScheduleNode returns the node of the file-defined schedule of a flag's default, or of a rule if that is not empty.
+func ScheduleNode(flag, rule string) string {
+	return strings.TrimSuffix(string(ObjectSchedule)+"/"+flag+"/"+rule, "/")
+}
+
+// FlagOfSchedule returns the key of the flag in the node of a schedule, and "" for any other node.
+func FlagOfSchedule(node string) string {
+	key, isSchedule := strings.CutPrefix(node, string(ObjectSchedule)+"/")
+	if !isSchedule {
+		return ""
+	}
+	flag, _, _ := strings.Cut(key, "/")
+	return flag
+}

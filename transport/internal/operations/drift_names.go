@@ -1,0 +1,157 @@
+package operations
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/drift"
+	"github.com/hoistflags/hoist/transport/internal/problem"
+)
+
+// driftNamer names the writes behind drift with their authors, times and reasons.
+type driftNamer struct {
+	state   *fsm.State
+	env     *fsm.Environment
+	reasons map[uint64]string // of the retained audit events, by revision; filled on first use
+}
+
+// nodeText returns a node such as "flag/checkout" as "flag checkout".
+func nodeText(node string) string { return strings.Replace(node, "/", " ", 1) }
+
+// describeOverwrite describes a write that the files undo, and the values that they replace.
+func (n *driftNamer) describeOverwrite(it drift.Item, w drift.Write) string {
+	text := n.describeWrite(it, w)
+	switch {
+	case it.IsPruned:
+		return text + "; the files do not have it, so it is pruned"
+	case len(w.Values) == 0:
+		return text + "; the files overwrite it"
+	}
+	values := make([]string, len(w.Values))
+	for i, v := range w.Values {
+		values[i] = describeValue(v)
+	}
+	return text + "; the files overwrite it: " + joinFirst(values, maxListedDrift)
+}
+
+func describeValue(v drift.Value) string {
+	switch isObject := strings.HasPrefix(v.Before+v.After, "{"); {
+	case isObject && v.Before == "":
+		return v.Label + " is added"
+	case isObject && v.After == "":
+		return v.Label + " is removed"
+	}
+	return fmt.Sprintf("%s %s → %s", v.Label, partText(v.Before, v.After), partText(v.After, v.Before))
+}
+
+// partText shortens the JSON of a part for a message. other is the part on the other side of the change.
+func partText(value, other string) string {
+	if value == "" && other == "true" { // definitions omit the options that are false
+		return "false"
+	}
+	if variant, ok := strings.CutPrefix(value, `{"variant":`); ok && !strings.Contains(variant, ",") {
+		return strings.TrimSuffix(variant, "}")
+	}
+	if short := fmt.Sprintf("%.160s", value); short != value {
+		return short + "…"
+	}
+	return cmp.Or(value, "(none)")
+}
+
+// describeWrite returns a clause such as `flag pay was changed by olga at 2030-12-01T06:00:00Z ("double charges")`.
+func (n *driftNamer) describeWrite(it drift.Item, w drift.Write) string {
+	action := "changed"
+	switch {
+	case w.IsUndo:
+		action = "reverted"
+	case w.Deletes:
+		action = "deleted"
+	case w.Creates:
+		action = "created"
+	}
+	text := fmt.Sprintf("%s was %s by ", nodeText(it.Node), action)
+	if w.Revision == 0 {
+		return text + "an earlier write, which hoist audit list shows"
+	}
+	writer, reason := n.writerAndReason(it, w)
+	if text += writer + " at " + problem.TimeText(w.At); reason != "" {
+		text += fmt.Sprintf(" (%.300q)", reason)
+	}
+	if w.MayBeEarlier {
+		text += ", or by an earlier write that its history no longer has"
+	}
+	return text
+}
+
+func (n *driftNamer) writerAndReason(it drift.Item, w drift.Write) (writer, reason string) {
+	if w.Verb == "guard.revert" {
+		for _, g := range n.env.Guards() {
+			if g.EndRevision == w.Revision {
+				return "a guard", fsm.Reword(g.Reason)
+			}
+		}
+		return "a guard", ""
+	}
+	if _, key := it.Object(); w.IsAutomatic {
+		writer, _ = n.automaticWriter(key, w)
+		return writer, w.Reason
+	}
+	var names []string
+	for _, a := range w.Authors {
+		names = append(names, cmp.Or(a.Email, a.ID, a.Owner, "an unknown actor"))
+	}
+	writer = strings.Join(names, " and ")
+	if review, ok := n.env.Opened(w.Revision); ok && review.Kind == fsm.ChangeReview {
+		writer += " in an emergency change"
+	} else if w.ChangeID != "" {
+		if c, ok := n.env.Change(w.ChangeID); ok && c.Kind == fsm.ChangePromotion {
+			writer += " in a promotion from " + c.Promotion.Source
+		}
+	}
+	if w.Reason == "" {
+		return writer, n.auditedReason(w.Revision)
+	}
+	return writer, w.Reason
+}
+
+// auditedReason returns the comment of a write whose versions do not store it, because the write is large or precedes state version 8.
+func (n *driftNamer) auditedReason(revision uint64) string {
+	if n.reasons == nil {
+		n.reasons = map[uint64]string{}
+		for _, event := range n.state.Audit(0, math.MaxInt) {
+			n.reasons[event.Index] = cmp.Or(n.reasons[event.Index], event.Reason)
+		}
+	}
+	return n.reasons[revision]
+}
+
+// automaticWriter names the experiment, rollout or schedule that wrote to a flag, and what it did.
+func (n *driftNamer) automaticWriter(flag string, w drift.Write) (writer, action string) {
+	switch w.Verb {
+	case fsm.TransitionExperiment{Move: model.ExperimentShip}.Verb():
+		// Archiving moves an experiment's revision, so the match is the one that ran last before the write.
+		writer, startedAt := "an experiment", int64(0)
+		for _, x := range n.env.Experiments() {
+			isWinner := x.Winner != "" && (w.RolloutTarget == "" || x.Controls == w.RolloutTarget && x.Winner == w.Serve)
+			if x.Flag == flag && isWinner && x.StartedAt <= w.At && x.StartedAt > startedAt {
+				writer, startedAt = "experiment "+x.Key, x.StartedAt
+			}
+		}
+		return writer, "was shipped"
+	case fsm.AdvanceSchedule{}.Verb():
+		if w.EndsTarget {
+			return "the end date of a target", "passed"
+		}
+		return "a schedule", "wrote it"
+	}
+	for _, r := range n.env.Rollouts() {
+		if r.Flag == flag && r.Revision == w.Revision {
+			return "rollout " + r.ID, "completed"
+		}
+	}
+	return "a rollout", "completed"
+}

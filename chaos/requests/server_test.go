@@ -145,6 +145,10 @@ func (s *server) mustApply(t *testing.T, stdin string, args ...string) {
 // response has the fields that the test reads from any response of the API, or from the CLI's JSON output.
 type response struct {
 	evaluation // of OFREP
+	Flags      []struct {
+		Key, Reason string
+		Value       json.RawMessage
+	}
 
 	Code, Message     string // of an error
 	Change, Promotion *storedRequest

@@ -143,11 +143,11 @@ func showGuard(a *command.App, g *hoistv1.Guard) error {
 		{"summary", g.GetSummary()},
 		{"change", g.GetChangeId()},
 		{"comment", g.GetComment()},
-		{"reason", g.GetReason()},
+		{"reason", reasonBeyondSummary(g)},
 		{"not reverted", g.GetConflict()},
 	}
 	for _, row := range details {
-		if row[1] != "" && (row[0] != "reason" || !strings.Contains(g.GetSummary(), row[1])) {
+		if row[1] != "" {
 			a.Print("%s: %s\n", row[0], row[1])
 		}
 	}

@@ -2,6 +2,7 @@ package rolloutcmd
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,9 +26,7 @@ func addGuard(p *output.Page, g *hoistv1.Guard, nextStep string, now time.Time) 
 		total := g.GetUntil().AsTime().Sub(g.GetStartedAt().AsTime())
 		p.Field("Progress", output.ProgressBar(1-float64(remaining)/float64(total))+" "+sentence.FormatDuration(remaining)+" left")
 	}
-	if !strings.Contains(g.GetSummary(), g.GetReason()) {
-		p.Field("Reason", g.GetReason())
-	}
+	p.Field("Reason", reasonBeyondSummary(g))
 	if !strings.Contains(g.GetSummary(), g.GetConflict()) {
 		p.Field("Conflict", g.GetConflict())
 	}
@@ -36,6 +35,12 @@ func addGuard(p *output.Page, g *hoistv1.Guard, nextStep string, now time.Time) 
 	p.Field("Comment", g.GetComment())
 	p.Field("Request", g.GetChangeId())
 	p.Field("Template", guardTemplateText(g))
+}
+
+// reasonBeyondSummary returns the sentences of a guard's reason that its summary does not repeat.
+func reasonBeyondSummary(g *hoistv1.Guard) string {
+	isRepeated := func(text string) bool { return strings.Contains(g.GetSummary(), text) }
+	return strings.Join(slices.DeleteFunc(strings.Split(g.GetReason(), ". "), isRepeated), ". ")
 }
 
 func outcomeStyle(g *hoistv1.Guard) output.Style {

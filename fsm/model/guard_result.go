@@ -82,13 +82,22 @@ func (m *GuardMetric) HasFailed() bool {
 		!m.FailingBefore && m.Spec.NoData == NoDataFail && over(m.State.ConsecutiveErrors, m.Spec.ErrorLimit())
 }
 
+// HasMissedRecovery reports whether the recheck of a metric that had failed is over, and has not shown a recovery. Missing data is no
+// recovery, and the failureLimit does not apply again.
+func (g *Guard) HasMissedRecovery(m *GuardMetric) bool {
+	last := m.State.Newest()
+	return m.Discounted > 0 && last.At >= g.Recheck.Until && m.HealthyAt < g.Recheck.Until &&
+		(last.Verdict == VerdictFailed || m.HealthyAt < g.Recheck.From)
+}
+
 // isFailedBy reports whether the failure of a metric ends the guard's measurements. After a failing baseline they continue, because the
 // leader compares each of them with that baseline, unless a Suspect write fails after a recovery.
 func (g *Guard) isFailedBy(m *GuardMetric) bool {
 	if g.StartVersion < stateversion.GuardVerdicts {
 		return m.HasFailed()
 	}
-	return m.HasFailed() && (m.Before == nil || m.Before.Verdict != VerdictFailed || m.Repaired && g.Suspect != "")
+	return (m.HasFailed() || g.HasMissedRecovery(m)) &&
+		(m.Before == nil || m.Before.Verdict != VerdictFailed || m.Repaired && g.Suspect != "")
 }
 
 // HealthySince reports whether the newest measurement of every deciding metric is a success from after the given time.

@@ -85,7 +85,7 @@ func factsOf(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) Facts {
 	case g.Mitigation, m.Recovered > 0, m.Before != nil && m.Before.Verdict == model.VerdictSuccessful:
 		f.Before = Healthy // Assess gives a mitigation FailingBefore unless its baseline is healthy
 	}
-	if f.Fails = counted.HasFailed() || hasMissedRecovery(g, m); !f.Fails {
+	if f.Fails = counted.HasFailed() || g.HasMissedRecovery(m); !f.Fails {
 		return f
 	}
 	f.FailsAtEnd = last.At >= g.Until && isFailure(m, last)

@@ -83,7 +83,7 @@ func lateFailureOf(g *model.Guard, now int64) (f lateFailure, ok bool) {
 	for i := range g.Metrics {
 		m := &g.Metrics[i]
 		last, window := m.State.Newest(), querywindow.Of(g.Args, &m.Spec)
-		if m.State.DryRun || last == nil || !isFailure(m, last) && !hasMissedRecovery(g, m) {
+		if m.State.DryRun || last == nil || !isFailure(m, last) && !g.HasMissedRecovery(m) {
 			continue
 		}
 		if !isEstablished(g, m) {
@@ -103,14 +103,6 @@ func EstablishedAt(g *model.Guard, m *model.GuardMetric) int64 {
 // isEstablished reports whether a metric has been healthy over a whole window in which users got the write.
 func isEstablished(g *model.Guard, m *model.GuardMetric) bool {
 	return m.HealthyAfter.Of() >= querywindow.Of(g.Args, &m.Spec).PresumedLength()
-}
-
-// hasMissedRecovery reports whether the recheck of a metric that had failed is over, and has not shown a recovery. Missing data is none,
-// and the failureLimit does not apply again.
-func hasMissedRecovery(g *model.Guard, m *model.GuardMetric) bool {
-	last := m.State.Newest()
-	return m.Discounted > 0 && last.At >= g.Recheck.Until && m.HealthyAt < g.Recheck.Until && isEstablished(g, m) &&
-		(isFailure(m, last) || m.HealthyAt < g.Recheck.From)
 }
 
 // firstStageResult returns the last revert or rollback that may have removed the cause of a failure, unless the guard has already

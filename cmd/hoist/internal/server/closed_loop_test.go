@@ -153,6 +153,12 @@ func TestClosedLoop_StopsPartialRepetition(t *testing.T) {
 	}
 }
 
+// In this seed, the job of a bad commit runs again just before the recheck of the older guards ends.
+func TestClosedLoop_SparesOlderWritesFromRepeatedJob(t *testing.T) {
+	l := runScenario(t, startCLIBridge(t), 298, fsm.StateVersion, (*closedLoop).releaseFromSeveralTeams)
+	require.Empty(t, l.violations, l.transcript.String())
+}
+
 // These seeds retry a repaired candidate within the window of its query, and while the SDK remembers its users.
 func TestClosedLoop_CompletesRepairedRetry(t *testing.T) {
 	cli := startCLIBridge(t)

@@ -114,9 +114,9 @@ func (q guardQuery) measureWrite(env *fsm.Environment, now time.Time) model.Metr
 	case whole.Verdict == model.VerdictSuccessful && left <= time.Duration(spec.FailureLimit)*spec.Interval.Of():
 		out.Measurement = q.confirmSuccess(whole, period) // early enough to exceed the failureLimit
 	case out.Measurement.Verdict == model.VerdictUndecided && q.hasHealthyBaseline():
-		// No earlier failure was measured, so the whole window decides if the time since the write cannot. Just after a rescue the guard
-		// waits for that data, because the errors that prompted the rescue may not have been scraped in time for the baseline.
-		isEmpty := out.Measurement.Recent == model.VerdictNoData && guardrule.RescueBefore(env, g, guardrule.TrendSpan) == 0
+		// No earlier failure was measured, so the whole window decides if the time since the write cannot. What may be a quick repair gets
+		// until the end of its guard for that data.
+		isEmpty := out.Measurement.Recent == model.VerdictNoData && !guardrule.MayFollowUnseenFailure(env, g)
 		if isEmpty || left <= 0 && out.Measurement.Recent != model.VerdictSuccessful {
 			out.Measurement = whole
 		}

@@ -1,6 +1,7 @@
 package rollout_test
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -136,6 +137,23 @@ func TestGuard_ShortGuardUsesDataThatExists(t *testing.T) {
 				w.advanceTime(25 * time.Second)
 				assert.Equal(t, c.want, w.guards()[0].Status, w.guards()[0].Reason)
 			})
+		})
+	}
+}
+
+// The errors of the first write reach the metric only after the second one.
+func TestGuard_QuickRepairWaitsForItsOwnData(t *testing.T) {
+	for ratio, want := range map[float64]model.GuardStatus{0: model.GuardRunning, 0.5: model.GuardReverted} {
+		withController(t, func(w *world) {
+			w.guardAllWritesWith(windowedGuardPlan())
+			w.mustApply(fsm.EndGuard{Scope: dev, ID: w.writeTimeout("1ms", "", 0).ID, Cancel: true})
+			w.writeTimeout("30s", "", 0)
+			w.setMetricProvider(ratioByWindow(map[string]float64{"60s": 0.5}, math.NaN()))
+			w.advanceTime(20 * time.Second)
+			require.Equal(t, model.GuardRunning, w.guards()[0].Status)
+			w.setMetricProvider(ratioByWindow(map[string]float64{"60s": 0.5}, ratio))
+			w.advanceTime(6 * time.Second)
+			assert.Equal(t, want, w.guards()[0].Status)
 		})
 	}
 }

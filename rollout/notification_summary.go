@@ -81,7 +81,9 @@ func (o *outbox) summaryOf(state *fsm.State, n *fsm.Notification) string {
 		switch {
 		case n.Kind == "guard.started" || n.Kind == "guard.restarted":
 			return sentence.GuardStarted(g)
-		case n.Kind == "guard.already-failing" || n.Kind == "guard.worsened":
+		case n.Kind == "guard.worsened":
+			return sentence.GuardExcused(g) + nextStepOf(state, env, g)
+		case n.Kind == "guard.already-failing":
 			return sentence.GuardExcused(g)
 		case n.Kind == "guard.relapsed" || n.Kind == "guard.data-stopped":
 			return "The change is still live: " + data.Why + "." + nextStepOf(state, env, g)

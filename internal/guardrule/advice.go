@@ -20,6 +20,9 @@ func NextCommand(state *fsm.State, env *fsm.Environment, g *model.Guard) (purpos
 	case g.Status == model.GuardRunning && lacksData(g):
 		purpose, command = undoCommand(state, env, g)
 		return purpose + ", if it has stopped the data", command
+	case g.Status == model.GuardRunning && !g.Mitigation && slices.ContainsFunc(g.Metrics, isStillWorse):
+		purpose, command = undoCommand(state, env, g)
+		return purpose + ", if it has made the incident worse", command
 	case g.Settled() || g.Status == model.GuardRunning || IsOutdated(env, g):
 		return "", ""
 	case g.Status == model.GuardConflict, g.FailingAndLive() && !g.Mitigation && !mayBeEarlierIncident(g):
@@ -52,6 +55,8 @@ func Alternative(state *fsm.State, env *fsm.Environment, g *model.Guard) string 
 	}
 	return condition + ", the write may be the cause; " + purpose + ": `" + undo + "`"
 }
+
+func isStillWorse(m model.GuardMetric) bool { return m.Worsened && !hasImproved(&m) }
 
 // lacksData reports whether a guard has reported a loss of data that still lasts.
 func lacksData(g *model.Guard) bool {

@@ -31,7 +31,18 @@ func Alarms(env *fsm.Environment, g *model.Guard) (relapse, dataStopped string) 
 				cmp.Or(m.State.Newest().Detail, WithoutData) + "), so the guard cannot tell whether the write does harm"
 		}
 	}
-	return relapse, dataStopped
+	return withConcurrent(relapse, env, g), withConcurrent(dataStopped, env, g)
+}
+
+// withConcurrent adds the other releases that may be its cause to an alarm, which may be empty.
+func withConcurrent(alarm string, env *fsm.Environment, g *model.Guard) string {
+	if alarm == "" {
+		return ""
+	}
+	if others := describeConcurrent(env, g); others != "" {
+		return alarm + "; the cause may be another release: " + others
+	}
+	return alarm
 }
 
 // hasLostData reports whether a metric had a value before the write or since, and now has none. One empty window is enough, because it

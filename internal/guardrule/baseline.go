@@ -74,6 +74,17 @@ func RescueBefore(env *fsm.Environment, g *model.Guard, span time.Duration) int6
 	return at
 }
 
+// MayFollowUnseenFailure reports whether a write came so soon after a rescue, or after another change of its objects, that a healthy
+// baseline may have missed errors which had not been scraped yet. The write may then be their repair.
+func MayFollowUnseenFailure(env *fsm.Environment, g *model.Guard) bool {
+	const longestScrapeInterval = time.Minute
+	isJustBefore := func(v fsm.Version) bool {
+		return v.Revision < g.Revision && g.Started-v.At < longestScrapeInterval.Milliseconds()
+	}
+	return RescueBefore(env, g, longestScrapeInterval) > 0 ||
+		slices.ContainsFunc(g.Objects, func(object string) bool { return slices.ContainsFunc(historyOf(env, object), isJustBefore) })
+}
+
 // A count of events shrinks with its window, whereas a ratio does not, and hoist cannot tell which of them a query returns. The next two
 // functions therefore trust a shorter window only if a steady count would not give its value. factor is the ratio of the two lengths.
 

@@ -30,7 +30,7 @@ func GuardRecheck(g *model.Guard) string {
 
 // AfterRevert returns the next step for the author of a reverted write, as an instruction in lower case.
 func AfterRevert(g *model.Guard) string {
-	if g.SecondStage {
+	if g.SecondStage || wasFailingBefore(g) && g.Suspect == "" {
 		return "find out which release or outage caused the failure, and repeat this write if it was not the cause"
 	}
 	return "fix the change before you repeat it; if it came from flag files, revert the commit, or the next apply repeats it"
@@ -55,6 +55,8 @@ func describeGuardStatus(g *model.Guard) string {
 		return join("The metrics were healthy at the end, so the change stays.", GuardExcused(g))
 	case g.Status == model.GuardPassed:
 		return "All metrics stayed healthy, so the change stays."
+	case g.Status == model.GuardReverted && wasFailingBefore(g):
+		return join("A metric failed, so the change was reverted.", guardMetrics(g).describe(), "It was already failing before the change.")
 	case g.Status == model.GuardReverted:
 		return join("A metric failed, so the change was reverted.", guardMetrics(g).describe())
 	case g.Undone:
@@ -117,6 +119,13 @@ func OutcomeWords(outcome string) string {
 		return "failing and still live"
 	}
 	return outcome
+}
+
+// wasFailingBefore reports whether a metric that has failed a guard had a failing baseline.
+func wasFailingBefore(g *model.Guard) bool {
+	return slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool {
+		return m.State.Phase == model.RunFailed && m.Before != nil && m.Before.Verdict == model.VerdictFailed
+	})
 }
 
 func hasFailedMeasurements(g *model.Guard) bool {

@@ -82,12 +82,12 @@ test("quorum loss: the UI shows a banner and still shows flags", async (t) => {
   await page.goto(`${url}/ui/?env=dev`);
   await page.getByText("All 3 servers are healthy").waitFor(); // health is visible without a click
   await Promise.all(others.map((server) => server.stop()));
-  await page.getByText("Nothing can be changed right now.").waitFor();
+  await page.getByText("This server cannot store changes right now.").waitFor();
   await page.getByRole("link", { name: "checkout" }).click();
   const servesOn = page.getByRole("button", { name: "Serve on by default", pressed: true });
   await servesOn.waitFor();
   await page.reload();
-  await page.getByText("Nothing can be changed right now.").waitFor();
+  await page.getByText("This server cannot store changes right now.").waitFor();
   await servesOn.waitFor();
 });
 

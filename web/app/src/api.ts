@@ -72,13 +72,24 @@ async function send<Response>(procedure: string, request: object, signal?: Abort
   );
 }
 
-/** read sends a query once, without retries. */
-function read<P extends ReadProcedure>(
+/** The number of servers that a query or a sign-in tries. Behind a load balancer, each attempt can reach another server. */
+export const maxServerAttempts = 5;
+
+/** read sends a query. It repeats the query only if the server is not ready, for example because it does not know a new session. */
+async function read<P extends ReadProcedure>(
   procedure: P,
   request: Procedures[P]["request"],
   signal?: AbortSignal,
 ): Promise<Procedures[P]["response"]> {
-  return send(procedure, request, signal);
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await send(procedure, request, signal);
+    } catch (e) {
+      if (attempt === maxServerAttempts || !(e instanceof ApiError) || e.code !== "NOT_READY") {
+        throw e;
+      }
+    }
+  }
 }
 
 /** readAs sends a query with another token than the user's. */

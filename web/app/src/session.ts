@@ -1,5 +1,5 @@
 // Sign-in and sign-out. The session is an HttpOnly cookie, so it survives a reload and scripts cannot read it.
-import { ApiError, token } from "./api";
+import { ApiError, maxServerAttempts, token } from "./api";
 
 /**
  * keepsCookies reports whether the browser accepts a cookie like the session cookie. Browsers reject it on plain HTTP, some even on
@@ -16,6 +16,7 @@ function keepsCookies(): boolean {
 
 interface SessionResponse extends SignInOptions {
   token?: string;
+  code?: string;
   detail?: string;
 }
 
@@ -31,8 +32,12 @@ async function sendRequest(
 }
 
 /** signIn exchanges a token or a sign-in code for a session. If no session can be created, it keeps the token in memory. */
-export async function signIn(credential: string): Promise<void> {
+export async function signIn(credential: string, attempt = 1): Promise<void> {
   const { status, body } = await sendRequest("session", "POST", credential, { noCookies: !keepsCookies() });
+  // Another server may succeed. NO_QUORUM takes over a second, and is repeated only once.
+  if (status === 503 && attempt < (body.code === "NO_QUORUM" ? 2 : maxServerAttempts)) {
+    return signIn(credential, attempt + 1);
+  }
   if (status === 401 || status === 403) {
     throw new ApiError(body.detail ?? "The server rejected this token.");
   }

@@ -186,7 +186,8 @@ function Banner() {
     <div class="note loud" role="status">
       <Icon name="warn" />
       <div>
-        <b>Nothing can be changed right now.</b> {text} SDKs and edges keep serving the flags that they already have.
+        <b>This server cannot store changes right now.</b> {text} Behind a load balancer, a kill is retried on the other servers. SDKs and
+        edges keep serving the flags that they already have.
       </div>
     </div>
   ) : null;

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-A7YRJZUZ.js";import"./chunk-N52QFLT2.js";import"./chunk-R6J4JTRD.js";import"./chunk-UVYZHRAU.js";import"./chunk-T2CAEDWN.js";import"./chunk-YGSYYFRW.js";import"./chunk-3XZNVTAB.js";import"./chunk-IJXBJBI2.js";export{b as Checklist,a as NewFlagButton};

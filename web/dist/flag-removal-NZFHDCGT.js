@@ -1,1 +1,0 @@
-import{a}from"./chunk-ZLURZLNT.js";import"./chunk-LEWPWGF3.js";import"./chunk-XHS73BO4.js";import"./chunk-6JAHJBXZ.js";import"./chunk-GZPXHOVC.js";import"./chunk-CW4EADN6.js";import"./chunk-YGSYYFRW.js";import"./chunk-3XZNVTAB.js";import"./chunk-IJXBJBI2.js";export{a as removeFlags};

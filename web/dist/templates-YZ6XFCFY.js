@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-O6PIVSE4.js";import"./chunk-WQFYZX42.js";import"./chunk-R6J4JTRD.js";import"./chunk-EJATBT22.js";import"./chunk-LFE7KN3Q.js";import"./chunk-GJTLDC6M.js";import"./chunk-T2CAEDWN.js";import"./chunk-YGSYYFRW.js";import"./chunk-3XZNVTAB.js";import"./chunk-IJXBJBI2.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

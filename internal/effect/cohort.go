@@ -66,7 +66,11 @@ var unnamedCohort = []cohort{{}}
 // entering returns the cohorts that match all clauses of to, and not all clauses of from.
 func (c *comparison) entering(from, to []evaluator.Clause, d direction) (cohorts []cohort) {
 	for i, failed := range from {
-		if slices.ContainsFunc(to, failed.Equal) && !c.referencesChanged(clauseReferences(from[i:i+1])) {
+		implies := func(x evaluator.Clause) bool {
+			x.IfMissing = x.IfMissing || failed.IfMissing // the option only adds users
+			return failed.Equal(x)
+		}
+		if slices.ContainsFunc(to, implies) && !c.referencesChanged(clauseReferences(from[i:i+1])) {
 			continue
 		}
 		at := slices.IndexFunc(to, failed.Equal)

@@ -421,6 +421,14 @@ func TestDescribe_EditedPrerequisite(t *testing.T) {
 			putF("on", adultsBlue),
 		),
 		newCase(
+			"ifMissing takes no user out of a rule",
+			"Users who do not get `off` from flag `api` (or while it is killed or disabled) and who now match the rule "+
+				"(`flag api serves off (or while it is killed or disabled)`) get `on` instead of `off`.",
+			putAPI("off", proOn),
+			putFMatching(servesJSON("api", "off")),
+			putFMatching(`{"ifMissing":true,`+servesJSON("api", "off")[1:]),
+		),
+		newCase(
 			"a negated clause about a flag that changes",
 			"Users who now match the rule (`flag api does not serve on (unless it is killed or disabled)`) get `on` instead of `off`. "+
 				"Users who no longer match the rule (`flag api does not serve on (unless it is killed or disabled)`) get `off` instead of `on`.",

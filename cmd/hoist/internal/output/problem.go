@@ -1,6 +1,7 @@
 package output
 
 import (
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -59,7 +60,9 @@ func Warnings(m warned, targetOptions string) []string {
 			texts[i] = Problem(p.GetField(), p.GetMessage())
 		}
 		texts[i] = WithLocalTimes(texts[i], p.GetTimes())
-		if p.GetCommand() != "" && !slices.Contains(commandsWithoutTarget, p.GetCommand()) {
+		if strings.HasPrefix(p.GetCommand(), "hoist change approve ") { // it finds the request in any environment
+			texts[i] += environmentOption.ReplaceAllString(targetOptions, "")
+		} else if p.GetCommand() != "" && !slices.Contains(commandsWithoutTarget, p.GetCommand()) {
 			texts[i] += targetOptions
 		}
 	}
@@ -78,6 +81,8 @@ func WarningCodes(m warned) []string {
 	}
 	return codes
 }
+
+var environmentOption = regexp.MustCompile(`^ -e \S+`)
 
 // commandsWithoutTarget are the commands in warnings that accept no environment.
 var commandsWithoutTarget = []string{"hoist validate", "hoist token list"}

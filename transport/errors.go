@@ -52,6 +52,7 @@ func (s *Server) reject(w http.ResponseWriter, r *http.Request, err *model.Error
 	case isGRPC(r):
 		rejectGRPC(w, r, s.connectError(err))
 	case isRPC(r):
+		reconnect.After(err.Kind, w.Header())
 		_ = rpcErrors.Write(apierror.Unfailing{ResponseWriter: w}, r, s.connectError(err)) // the client may have disconnected
 	default:
 		s.writeProblem(w, r, err)

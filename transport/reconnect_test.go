@@ -3,18 +3,22 @@ package transport_test
 import (
 	"errors"
 	"io"
+	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
 func TestServer_ClosesConnectionIfItCannotForward(t *testing.T) {
 	for kind, closes := range map[model.Kind]bool{
-		model.KindNoQuorum: true, model.KindNotLeader: true, model.KindUnknownOutcome: true, model.KindOverloaded: false,
+		model.KindNoQuorum: true, model.KindNotLeader: true, model.KindUnknownOutcome: true, apierror.KindNotReady: true,
+		model.KindOverloaded: false,
 	} {
 		n := apitest.NewNodeAtNewestVersion(t)
 		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
@@ -29,4 +33,17 @@ func TestServer_ClosesConnectionIfItCannotForward(t *testing.T) {
 			require.Equal(t, closes, response.Close, "%s at %s", kind, path)
 		}
 	}
+}
+
+func TestAuthenticate_StaleServerDoesNotRejectNewToken(t *testing.T) {
+	n := apitest.NewNodeAtNewestVersion(t)
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
+	n.CreateToken(t, "ann", model.Grant{Role: model.RoleOperator})
+	kill := func() apitest.Response {
+		return apitest.Post(t, web.URL+"/api/v1/config/feature-flags/checkout/kill", "{}",
+			apitest.BearerHeader(apitest.TokenCredential(model.TokenBreakGlass, "new"))...)
+	}
+	require.Equal(t, http.StatusUnauthorized, kill().Status)
+	n.SetAge(time.Minute)
+	apitest.RequireHTTPError(t, kill(), http.StatusServiceUnavailable, "NOT_READY")
 }

@@ -26,7 +26,8 @@ func (s *Server) unwrapSession(r *http.Request) {
 	}
 	state := s.cfg.Store.State()
 	opened, _ := strconv.ParseUint(r.Header.Get(credential.RevisionHeader), 10, 64) // 0 on error, so the lookup does not wait
-	if revision := max(opened, web.Unwrap(r, state.ClusterID())); revision > state.Index() {
+	if revision := max(opened, web.Unwrap(r, state.ClusterID())); revision > state.Index() &&
+		s.source.Age(model.Scope{}) <= currentWithin { // a server that is cut off would wait in vain
 		ctx, cancel := context.WithTimeout(r.Context(), sessionWait)
 		defer cancel()
 		_ = s.source.Await(ctx, model.Scope{}, revision) // on timeout, authentication reports the unknown session

@@ -204,6 +204,9 @@ func workloadSessionEnded() *model.Error {
 	}
 }
 
+// tokensCurrentWithin is the age of a server's state above which the cluster may have tokens and sessions that the server lacks.
+const tokensCurrentWithin = 5 * time.Second
+
 func unknownToken() *model.Error {
 	return &model.Error{
 		Kind:   model.KindUnknownToken,
@@ -215,8 +218,8 @@ func unknownToken() *model.Error {
 
 // Authenticate returns the token of a request. Errors are *model.Error with an AUTH_… kind or NOT_READY.
 //
-// An unknown token is rejected only if this server's tokens are current. While it has none yet or is catching up, the error is NOT_READY,
-// which clients retry; they give up after an authentication error.
+// An unknown token is rejected only if this server's tokens are current. While it has none yet, is catching up or is cut off, the error is
+// NOT_READY, which clients retry; they give up after an authentication error.
 func (a *Authenticator) Authenticate(h http.Header) (*Token, error) {
 	p, err := a.AuthenticateOnce(h)
 	if err == nil && p.Session != nil && p.Session.Once {
@@ -255,6 +258,10 @@ func (a *Authenticator) AuthenticateOnce(h http.Header) (*Token, error) {
 		kind, _, err := model.ParseCredential(text)
 		if err != nil {
 			return nil, &model.Error{Kind: apierror.KindMalformedToken, Op: "read", Target: "token", Detail: err.Error()}
+		}
+		if !b.Unread() && !a.from.Behind() && a.store != nil && a.from.Age(model.Scope{}) > tokensCurrentWithin {
+			return nil, &model.Error{Kind: apierror.KindNotReady, Op: "read", Target: "token",
+				Detail: "the token is not known here, but may be new: this server is cut off from the leader; try another server"}
 		}
 		if kind == model.CredentialSession && !b.Unread() && !a.from.Behind() {
 			if ok && b.ByID[model.CredentialID(text)].Record.Workload {

@@ -9,11 +9,14 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
+// kindNotReady is apierror.KindNotReady, whose package imports this one.
+const kindNotReady model.Kind = "NOT_READY"
+
 // After closes the connection of a response if its error shows that this server cannot reach the leader, or lags behind it. For
 // HTTP/2, net/http sends GOAWAY instead of the header, and lets the other streams finish.
 func After(kind model.Kind, response http.Header) {
 	switch kind {
-	case model.KindNotLeader, model.KindNoQuorum, model.KindUnknownOutcome, model.KindBehind:
+	case model.KindNotLeader, model.KindNoQuorum, model.KindUnknownOutcome, model.KindBehind, kindNotReady:
 		response.Set("Connection", "close")
 	}
 }

@@ -94,7 +94,7 @@ func (p *pool) withReconnects(call connect.UnaryFunc) connect.UnaryFunc {
 		for connections := 1; ; connections++ {
 			began := time.Now()
 			response, err := call(ctx, request)
-			if code := client.Info(err).GetCode(); code != "NO_QUORUM" && code != "NOT_LEADER" {
+			if code := client.Info(err).GetCode(); code != "NO_QUORUM" && code != "NOT_LEADER" && code != "NOT_READY" {
 				return response, err
 			}
 			(&http.Client{Transport: p.next}).CloseIdleConnections() // they may lead to the same server

@@ -24,7 +24,7 @@ func TestServer_ClosesConnectionIfItCannotForward(t *testing.T) {
 		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
 		n.ProposeErr = &model.Error{Kind: kind}
 		web, _ := apitest.StartServer(t, n)
-		for path, body := range map[string]string{"/hoist.v1.FlagService/Kill": `{"key":"checkout"}`, "/api/v1/flags/checkout/kill": "{}"} {
+		for path, body := range map[string]string{"/hoist.v1.FlagService/Kill": `{"key":"checkout"}`, "/api/v1/config/feature-flags/checkout/kill": "{}"} {
 			response, err := web.Client().Post(web.URL+path, "application/json", strings.NewReader(body))
 			require.NoError(t, err)
 			text, err := io.ReadAll(response.Body)

@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -48,9 +49,23 @@ func (r *reconciler) applyWithFallback(ctx context.Context, w desiredRoute, now 
 		r.checkTargets(ctx, w.split)
 	}
 	if chooseTarget() != tried {
-		return r.apply(ctx, w.split, state)
+		state, err = r.apply(ctx, w.split, state)
+	}
+	if _, hasTarget := routetarget.ForKill(desired.Nobody, w.Fallbacks, r.targets[w.Key].has); isOff && !hasTarget {
+		err = errors.Join(err, r.removeMatches(ctx, state.Split, w.split))
 	}
 	return state, err
+}
+
+// removeMatches applies the part of a kill that needs no target: no header or cookie selects a version any more.
+func (r *reconciler) removeMatches(ctx context.Context, active, kill *Split) error {
+	if active == nil || len(active.Matches) == 0 || active.Epoch != kill.Epoch || active.Revision > kill.Revision {
+		return nil
+	}
+	unmatched := *active
+	unmatched.Matches = nil
+	_, err := r.write(ctx, &unmatched)
+	return err
 }
 
 // checkTargets updates the known targets of a route. After an error, the last result stays.

@@ -35,6 +35,7 @@ func TestReconciler_KillUsesFirstTargetThatProxyHas(t *testing.T) {
 	route := Route{Route: &model.Route{Fallbacks: []string{"v3", "v2"}, RoutePlan: model.RoutePlan{Key: "shop", Flag: "checkout", User: "X",
 		Targets: []model.RouteTarget{{Variant: "stable", Target: "v1"}, {Variant: "b", Target: "v2"}, {Variant: "c", Target: "v3"},
 			{Variant: "canary", Target: "v4"}}}}}
+	route.Matches = []model.RouteMatch{{On: "X-Canary", Value: "yes", Variant: "canary"}}
 	flag, err := evaluator.DecodeFlag([]byte(
 		`{"key":"checkout","type":"string","off":"stable","variants":[{"key":"stable","value":"s"}],"default":{"variant":"stable"}}`))
 	require.NoError(t, err)
@@ -60,6 +61,7 @@ func TestReconciler_KillUsesFirstTargetThatProxyHas(t *testing.T) {
 		output.backends = strings.ReplaceAll(c.backends, " ", "\n") // the last check is now outdated
 		r.runPass(t.Context(), []Route{route}, c.next)
 		require.Equal(t, []string{c.want}, mustParseShopSplit(t, output.lines["shop"]).Used())
+		require.Equal(t, c.next == disabled, len(mustParseShopSplit(t, output.lines["shop"]).Matches) == 0)
 		require.Equal(t, c.problem, k.reports[reportKey{"web-1", "shop"}].Problem)
 	}
 }

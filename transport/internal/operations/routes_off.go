@@ -40,14 +40,16 @@ func offVariant(env *fsm.Environment, key string) string {
 
 // releaseHistory describes the versions of a service that a route has served, by their targets.
 type releaseHistory struct {
-	stable     []string // the targets that have been the stable version and were not withdrawn, oldest first
-	candidates []string // the targets of an unfinished release
-	servedOff  bool     // the default has served the off variant since the route was written
+	stable      []string // the targets that have been the stable version and were not withdrawn, oldest first
+	candidates  []string // the targets that were tried since the current version became stable, and have not replaced it
+	stableSince uint64   // the revision at which the current version became stable
+	servedOff   bool     // the default has served the off variant since the route was written
 }
 
 // readReleases derives the history from the defaults that a flag has served until its kill.
 func readReleases(env *fsm.Environment, route *model.Route, off string) (h releaseHistory) {
 	killedAt, versions := killRevision(env.Overrides(route.Flag)), env.History(model.ObjectFlag, route.Flag)
+	wasDisabled := false
 	for i, version := range slices.Backward(versions) { // oldest first
 		f, err := evaluator.FlagOf(version.Record)
 		switch {
@@ -56,8 +58,11 @@ func readReleases(env *fsm.Environment, route *model.Route, off string) (h relea
 		case f.Enabled && f.Default != nil && (killedAt == 0 || version.Revision <= killedAt):
 			weights := routetarget.Weights(f.Default)
 			h.servedOff = h.servedOff || weights[off] > 0 && (i == 0 || versions[i-1].Revision > route.Revision)
-			h.addDefault(route, weights)
+			_, overrides, _ := env.At(model.ObjectFlag, route.Flag, version.Revision-1)
+			wasStopped := (wasDisabled || model.Killed(overrides)) && !h.hadCandidate(env, route.Flag, version.Revision)
+			h.addDefault(servedTargets(route, weights), version.Revision, wasStopped)
 		}
+		wasDisabled = err == nil && !f.Enabled
 	}
 	for _, variant := range h.releasedVariants(env, route) {
 		if routetarget.Has(&route.RoutePlan, variant) && !h.isCurrent(route.Target(variant)) {
@@ -67,21 +72,36 @@ func readReleases(env *fsm.Environment, route *model.Route, off string) (h relea
 	return h
 }
 
-// addDefault records the next default of the flag. Its stable version is its oldest one, or else its largest. The others are candidates.
-func (h *releaseHistory) addDefault(route *model.Route, weights map[string]model.Percent) {
-	var served []string
+// servedTargets returns the targets that get requests, the largest first.
+func servedTargets(route *model.Route, weights map[string]model.Percent) (served []string) {
 	byWeight := func(a, b model.RouteTarget) int { return cmp.Compare(weights[b.Variant], weights[a.Variant]) }
 	for _, t := range slices.SortedStableFunc(slices.Values(route.Targets), byWeight) {
 		if weights[t.Variant] > 0 {
 			served = append(served, t.Target)
 		}
 	}
+	return served
+}
+
+// addDefault records the next default of the flag. Its stable version is its oldest one, or else its largest. A version is withdrawn if
+// the default returns to an older one, or if it is replaced while a kill or a disable has stopped it.
+func (h *releaseHistory) addDefault(served []string, revision uint64, wasStopped bool) {
 	if at := slices.IndexFunc(h.stable, func(target string) bool { return slices.Contains(served, target) }); at >= 0 {
-		h.stable = h.stable[:at+1]
+		h.stable, h.candidates = h.stable[:at+1], slices.Concat(h.candidates, h.stable[at+1:], served)
 	} else if len(served) > 0 {
-		h.stable = append(h.stable, served[0])
+		if wasStopped && len(h.stable) > 1 { // the first version had no fallback, so nothing has stopped it
+			h.stable = h.stable[:len(h.stable)-1]
+		}
+		h.stable, h.candidates, h.stableSince = append(h.stable, served[0]), served, revision
 	}
-	h.candidates = slices.DeleteFunc(served, h.isCurrent)
+	h.candidates = slices.DeleteFunc(h.candidates, h.isCurrent)
+}
+
+// hadCandidate reports whether a release has begun on top of the current version before a revision. A kill then stopped that release.
+func (h *releaseHistory) hadCandidate(env *fsm.Environment, flag string, revision uint64) bool {
+	return len(h.candidates) > 0 || slices.ContainsFunc(env.Rollouts(), func(r *model.Rollout) bool {
+		return r.Flag == flag && h.stableSince <= r.Created && r.Created < revision
+	})
 }
 
 func (h *releaseHistory) isCurrent(target string) bool {
@@ -115,8 +135,8 @@ func (h *releaseHistory) releasedVariants(env *fsm.Environment, route *model.Rou
 	return variants
 }
 
-// fallbacks returns the targets to which a kill may send traffic, newest first. If no release is unfinished, the current version is the
-// one that is killed.
+// fallbacks returns the targets to which a kill may send traffic, newest first. Without a candidate, the current version is the one that
+// is killed.
 func (h *releaseHistory) fallbacks() (targets []string) {
 	for _, target := range slices.Backward(h.stable) {
 		if !slices.Contains(h.candidates, target) && (len(h.candidates) > 0 || !h.isCurrent(target)) {

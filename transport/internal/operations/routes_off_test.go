@@ -20,17 +20,23 @@ func TestWithOffTarget_KillAvoidsCandidate(t *testing.T) {
 	targets := []model.RouteTarget{{Variant: "v3", Target: "pool-3"}, {Variant: "v1", Target: "pool-1"}, {Variant: "v2", Target: "pool-2"}}
 	for steps, want := range map[string]string{
 		// The target of the off variant, and then the fallbacks.
-		"v2 kill":               "pool-2",
-		"v1 v2 rollout kill":    "pool-2 pool-1",
-		"v1 v2 rollout disable": "pool-2 pool-1",
-		"v1 v2 rollout kill v3": "pool-2 pool-1",
-		"v1 v2 split kill":      "pool-2 pool-1",
-		"v3 v2 rollout kill":    "pool-2",
-		"v1 v2 v3 kill":         "pool-1 pool-2",
-		"v1 v2 v1 v3 kill":      "pool-1",
-		"v2 v3 kill":            "pool-2",
-		"v2 v3 v2 kill":         "pool-2",
-		"v1 v2 kill":            "pool-1",
+		"v2 kill":                           "pool-2",
+		"v1 v2 rollout kill":                "pool-2 pool-1",
+		"v1 v2 rollout disable":             "pool-2 pool-1",
+		"v1 v2 rollout kill v3":             "pool-2 pool-1",
+		"v1 v2 split kill":                  "pool-2 pool-1",
+		"v3 v2 rollout kill":                "pool-2",
+		"v1 v2 v3 kill":                     "pool-1 pool-2",
+		"v1 v2 v1 v3 kill":                  "pool-1",
+		"v1 v2 v3 v2 kill":                  "pool-2 pool-1",
+		"v1 v2 split v2 kill":               "pool-2 pool-1",
+		"v1 v2 kill v3 unkill kill":         "pool-1",
+		"v1 v2 disable v3 kill":             "pool-1",
+		"v1 v2 kill unkill v3 kill":         "pool-1 pool-2",
+		"v1 v2 rollout kill v3 unkill kill": "pool-1 pool-2",
+		"v2 v3 kill":                        "pool-2",
+		"v2 v3 v2 kill":                     "pool-2",
+		"v1 v2 kill":                        "pool-1",
 	} {
 		t.Run(steps, func(t *testing.T) {
 			t.Parallel()
@@ -43,6 +49,8 @@ func TestWithOffTarget_KillAvoidsCandidate(t *testing.T) {
 				switch step {
 				case "kill":
 					f.apply(fsm.Kill{Scope: dev, Key: "shop"})
+				case "unkill":
+					f.apply(fsm.Unkill{Scope: dev, Key: "shop"})
 				case "disable":
 					f.apply(fsm.SetEnabled{Scope: dev, Key: "shop"})
 				case "split":

@@ -81,7 +81,19 @@ test("quorum loss: the UI shows a banner and still shows flags", async (t) => {
   const page = await context.newPage();
   await page.goto(`${url}/ui/?env=dev`);
   await page.getByText("All 3 servers are healthy").waitFor(); // health is visible without a click
-  await Promise.all(others.map((server) => server.stop()));
+  await others[0].stop();
+  const runCli = (...args) => execFileSync(binary, [...args, "--addr", url], { encoding: "utf8", stdio: "pipe" });
+  runCli("flag", "create", "search", "--default", "on", "--enabled");
+  await eventually("a suspect server", () => /suspect|dead/.test(runCli("cluster", "members")));
+  await page.goto(`${url}/ui/?env=dev&flag=search`);
+  await page.getByRole("button", { name: /^Kill/ }).first().click();
+  await page.getByRole("button", { name: "Kill now" }).click();
+  await page
+    .locator(".write-warnings")
+    .getByText(/node-1 .* out of the load balancer/)
+    .waitFor();
+  await page.goto(`${url}/ui/?env=dev`);
+  await others[1].stop();
   await page.getByText("This server cannot store changes right now.").waitFor();
   await page.getByRole("link", { name: "checkout" }).click();
   const servesOn = page.getByRole("button", { name: "Serve on by default", pressed: true });

@@ -67,10 +67,14 @@ const headings: Record<string, string | undefined> = {
 export const warningsOf = (of: { warnings?: string[]; warningDetails?: ProblemJson[] } | undefined): ProblemJson[] =>
   of?.warningDetails ?? of?.warnings?.map((message) => ({ message })) ?? [];
 
+/** The warnings whose remedy is complete without its command. */
+const standaloneRemedies = new Set(["not-delivered", "stops-matching"]);
+
 /** describeWarning returns a warning as a sentence. It omits a remedy that is a command. */
 export function describeWarning(p: ProblemJson): string {
   const text = [headings[p.code ?? ""], describeProblem(p)].filter(Boolean).join(": ");
-  return asSentence(withLocalTimes(p.remedy && !p.command ? `${text}; ${p.remedy}` : text, p.times));
+  const hasRemedy = p.remedy && (!p.command || standaloneRemedies.has(p.code ?? ""));
+  return asSentence(withLocalTimes(hasRemedy ? `${text}; ${p.remedy}` : text, p.times));
 }
 
 /** describeFailure returns a blocker, or the cause of a failure, as a sentence. It omits the remedy, which is a button. */

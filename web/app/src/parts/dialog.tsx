@@ -222,7 +222,7 @@ function WriteWarnings({ warnings, alone }: { warnings: ProblemJson[]; alone: bo
   return (
     <div class="write-warnings">
       <Icon name="warn" />
-      <details open={failedBefore(warnings).length > 0}>
+      <details open={failedBefore(warnings).length > 0 || warnings.some((w) => w.code === "not-delivered")}>
         <summary>Your change has {counted(warnings.length, "warning")}</summary>
         <ul>
           {warnings.map((warning) => (

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-5ZZPBUZJ.js";import"./chunk-4ZTIDLVK.js";import"./chunk-XXGZR7CZ.js";import"./chunk-UVYZHRAU.js";import"./chunk-A3GCFDYA.js";import"./chunk-CQ2WTVJK.js";import"./chunk-7QR46KN5.js";import"./chunk-TQH63AJB.js";export{b as Checklist,a as NewFlagButton};

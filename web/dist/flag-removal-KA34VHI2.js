@@ -1,1 +1,0 @@
-import{a}from"./chunk-WFCBGMLC.js";import"./chunk-JF3UU4VM.js";import"./chunk-426P5NBF.js";import"./chunk-657Y4FWB.js";import"./chunk-66GOXPEG.js";import"./chunk-U7QABEWJ.js";import"./chunk-CQ2WTVJK.js";import"./chunk-7QR46KN5.js";import"./chunk-TQH63AJB.js";export{a as removeFlags};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-WQEM3JRY.js";import"./chunk-C5BBBP6E.js";import"./chunk-XXGZR7CZ.js";import"./chunk-WWGHSMTA.js";import"./chunk-RW7MYZCL.js";import"./chunk-CGRZU5JT.js";import"./chunk-A3GCFDYA.js";import"./chunk-CQ2WTVJK.js";import"./chunk-7QR46KN5.js";import"./chunk-TQH63AJB.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

@@ -6,9 +6,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/effect"
 	"github.com/hoistflags/hoist/internal/message"
 	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/internal/problem"
@@ -102,10 +105,11 @@ func (a audience) describeUnreporting() string {
 }
 
 // checkReaders warns about each changed flag that a connected client cannot read, and each other flag that it can no longer read.
-func (checker *Checker) checkReaders(scope model.Scope, c *changes, a audience) (out findings) {
+func (checker *Checker) checkReaders(state *fsm.State, env *fsm.Environment, c *changes, a audience) (out findings) {
 	if len(a.names) == 0 {
 		return out
 	}
+	scope := model.Scope{Tenant: env.Tenant(), Environment: env.Key()}
 	written := map[string]bool{}
 	for _, f := range c.flags {
 		written[f.Key()] = true
@@ -121,6 +125,7 @@ func (checker *Checker) checkReaders(scope model.Scope, c *changes, a audience) 
 		} else {
 			reasons = checker.catalogs.omittedFlags(catalogID{scope, r.protocol}, c, written)
 		}
+		r.addScheduledLosses(reasons, state, env, c.scheduled)
 		count, keys := message.Counted(len(names), "connected client"), slices.Sorted(maps.Keys(reasons))
 		for ; len(keys) > 0 && len(out.warnings) < maxPerCheck; keys = keys[1:] {
 			out.warnings = append(out.warnings, problem.New(problem.Unreadable, "%s cannot read flag %s (%s): %s",
@@ -144,6 +149,26 @@ func (c *changes) tooNewFlags(r reader, written map[string]bool) map[string]stri
 		}
 	}
 	return reasons
+}
+
+// addScheduledLosses adds a reason for each of the flags that the reader loses at a later step, which has no caller to warn.
+func (r reader) addScheduledLosses(reasons map[string]string, state *fsm.State, env *fsm.Environment, keys []string) {
+	if len(keys) == 0 {
+		return
+	}
+	lostAt := effect.SearchTimelines(state, env, time.Now(), func(then *fsm.Environment, key string) bool {
+		f, _, ok := then.Snapshot().Flag(key)
+		return ok && r.lacksFeature(then.Snapshot(), f)
+	})
+	consequence := fmt.Sprintf("it cannot be translated for %s clients, so they use the default in their code", r.protocol)
+	if r.protocol == clients.Sync {
+		consequence = fmt.Sprintf("it needs a newer schema version than %d; upgrade them first", r.schemaVersion)
+	}
+	for _, key := range keys {
+		if at := lostAt(key); reasons[key] == "" && !at.IsZero() {
+			reasons[key] = fmt.Sprintf("from the scheduled step at %s, %s", at.Format(time.RFC3339), consequence)
+		}
+	}
 }
 
 // joinKeys lists as many keys as fit into a header, and counts the rest.

@@ -53,7 +53,7 @@ func (checker *Checker) Written(ctx context.Context, state *fsm.State, w Write) 
 // check checks a write against the clients, the trigger tokens and the flags of other teams.
 func (checker *Checker) check(ctx context.Context, state *fsm.State, w Write, committed bool) problem.List {
 	c := w.changes()
-	return slices.Concat(omissionWarnings(w), c.renameWarnings(), checker.checkClients(ctx, w, &c, committed),
+	return slices.Concat(omissionWarnings(w), c.renameWarnings(), checker.checkClients(ctx, state, w, &c, committed),
 		triggerWarnings(state, w, &c), templateWarnings(w), teamWarnings(state, w))
 }
 
@@ -64,7 +64,7 @@ type findings struct {
 	caveats  problem.List // warnings that are exempt from maxPerCheck
 }
 
-func (checker *Checker) checkClients(ctx context.Context, w Write, c *changes, committed bool) problem.List {
+func (checker *Checker) checkClients(ctx context.Context, state *fsm.State, w Write, c *changes, committed bool) problem.List {
 	scope := model.Scope{Tenant: w.Before.Tenant(), Environment: w.Before.Key()}
 	var checks []func(context.Context) findings
 	if removals := c.removals(); len(removals) > 0 {
@@ -85,10 +85,10 @@ func (checker *Checker) checkClients(ctx context.Context, w Write, c *changes, c
 			}), sync.OnceValue(func() audience { return connected(ctx) }))
 		})
 	}
-	if lacksFeature := c.mayBeUnreadable(); lacksFeature || c.mayExceedSizeLimit() {
+	if lacksFeature := c.mayBeUnreadable(); lacksFeature || len(c.scheduled) > 0 || c.mayExceedSizeLimit() {
 		checks = append(checks, func(ctx context.Context) findings {
 			a := connected(ctx)
-			found := checker.checkReaders(scope, c, a)
+			found := checker.checkReaders(state, w.After, c, a)
 			if lacksFeature { // otherwise every write would have a warning while a server is down
 				found.gaps = a.gaps
 			}

@@ -2,6 +2,7 @@ package impact
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
@@ -32,6 +33,7 @@ type changes struct {
 	flags         []*evaluator.Compiled
 	segments      []*evaluator.CompiledSegment // without edits of the include list, which can be huge and contain no rules
 	editsMembers  bool                         // the write has such an edit
+	scheduled     []string                     // the written flags that have an unfinished schedule
 	deleted       []string
 }
 
@@ -65,6 +67,16 @@ func (w Write) changes() changes {
 		_, _, exists := c.after.Flag(key)
 		if _, byLaterWrite := slices.BinarySearch(later.RemovedFlags, key); !exists && !byLaterWrite {
 			c.deleted = append(c.deleted, key)
+		}
+	}
+	isUnfinished := func(x model.Override) bool { return x.Schedule != nil && !x.Done() }
+	for _, node := range c.write.WrittenNodes() {
+		if key, isFlag := strings.CutPrefix(
+			node,
+			string(model.ObjectFlag)+"/",
+		); isFlag &&
+			slices.ContainsFunc(w.After.Overrides(key), isUnfinished) {
+			c.scheduled = append(c.scheduled, key)
 		}
 	}
 	for _, r := range w.After.LiveRollouts() {

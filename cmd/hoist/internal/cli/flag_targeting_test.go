@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -216,4 +217,20 @@ func TestApply_WarnsIfRenamedFlagLosesItsSalt(t *testing.T) {
 	apply("first", "salt: s, ")
 	require.NotContains(t, apply("second", "salt: s, "), "anew")
 	require.Contains(t, apply("third", ""), "new flag third has the split of deleted flag second, but assigns its users anew")
+}
+
+func TestFlagTarget_ParallelCommandsAllSucceed(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "checkout", "--enabled")
+	var commands sync.WaitGroup
+	users := []string{"e2e-1", "e2e-2", "e2e-3", "e2e-4", "e2e-5", "e2e-6"}
+	for _, user := range users {
+		commands.Go(func() { mustRun(t, "flag", "target", "checkout", "on", user) })
+	}
+	commands.Wait()
+	for _, user := range users {
+		require.Contains(t, mustRun(t, "eval", "checkout", "-c", "targetingKey="+user), "true")
+	}
+	mustFail(t, 5, "revision", "flag", "target", "checkout", "on", "late", "--if-revision", "1")
 }

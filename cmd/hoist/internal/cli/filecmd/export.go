@@ -151,7 +151,7 @@ func writeExport(a *command.App, name, defaultName string, out []byte) error {
 		name = filepath.Join(name, defaultName)
 	}
 	if err := os.WriteFile(name, out, 0o644); err != nil {
-		return failure.New("another file", "%v", err)
+		return failure.New("a writable file in an existing folder", "%v", err)
 	}
 	fmt.Fprintln(a.Stdout, name)
 	return nil

@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/merge"
+	"github.com/hoistflags/hoist/transport/client"
 )
 
 func flagTargetCommand(a *command.App) *cobra.Command {
@@ -27,7 +28,7 @@ func flagTargetCommand(a *command.App) *cobra.Command {
 		Short: "Serve a variant to individual users, such as one customer",
 		Long: `Serve a variant to the users with these targeting keys. Each variant has one list of targets. A new list precedes all rules, and a
 rule that you later put before a list overrides it. A user who is a target of another variant is moved, and a removal fails if the user would
-stay listed. The write fails if the flag was edited concurrently. The USER - reads one key per line from standard input.
+stay listed. After a concurrent edit, the command reads the flag again. The USER - reads one key per line from standard input.
 
 To select users by another attribute, use "hoist flag rule add". For long lists, use a segment.`,
 		Example: `  hoist flag target new-checkout on acme-corp
@@ -44,7 +45,7 @@ To select users by another attribute, use "hoist flag rule add". For long lists,
 		if err != nil {
 			return err
 		}
-		return editTargeting(a, cmd, w, args[0], func(flag *evaluator.Flag) (string, error) {
+		return editTargets(a, cmd, w, args[0], func(flag *evaluator.Flag) (string, error) {
 			if err := requireVariant(flag, variant); err != nil {
 				return "", err
 			}
@@ -80,6 +81,20 @@ To select users by another attribute, use "hoist flag rule add". For long lists,
 	}
 	c, w = a.Changing(c, fsm.PutFlag{})
 	return c
+}
+
+// editTargets is editTargeting, repeated after a concurrent edit unless the caller has specified a revision. Unlike the position of a rule,
+// a target means the same in every version of the flag, and parallel test runs add theirs at the same time.
+func editTargets(a *command.App, cmd *cobra.Command, w *command.Writing, key string, edit func(*evaluator.Flag) (string, error)) error {
+	const maxAttempts = 50
+	options, lastRevision := *w, w.IfRevision
+	for attempt := 1; ; attempt++ {
+		err := editTargeting(a, cmd, w, key, edit)
+		if client.Info(err).GetCode() != string(model.KindConflict) || w.IfRevision == lastRevision || attempt == maxAttempts {
+			return err
+		}
+		lastRevision, *w = w.IfRevision, options
+	}
 }
 
 // readTargets returns the targeting keys that the arguments name. A key that looks mistyped can only be removed.

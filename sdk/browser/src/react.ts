@@ -1,9 +1,11 @@
 "use client";
-import { OpenFeatureProvider } from "@openfeature/react-sdk";
-import { OpenFeature, type Client, type EvaluationContext } from "@openfeature/web-sdk";
+import { OpenFeatureProvider, useOpenFeatureClient } from "@openfeature/react-sdk";
+import { OpenFeature, type Client, type EvaluationContext, type TrackingEventDetails } from "@openfeature/web-sdk";
 import {
   createElement,
-  Fragment,
+  createContext,
+  useCallback,
+  useContext,
   useEffect,
   useLayoutEffect,
   useMemo,
@@ -40,6 +42,9 @@ function clientForMount(options: Options, context: EvaluationContext): Client {
 
 /** React before version 19 warns about a layout effect on a server. */
 const useCommitEffect = inPage() ? useLayoutEffect : useEffect;
+
+/** The prop `context` of `Flags`, as JSON. It is empty outside `Flags`. */
+const RenderContext = createContext("");
 
 function pageProvider(): HoistProvider | undefined {
   const provider = OpenFeature.getProvider();
@@ -106,7 +111,25 @@ export function Flags({ context, children, ...options }: FlagsProps): ReactEleme
     OpenFeatureProvider,
     { client },
     createElement(BeforeChildren, { commit, version: contextJson + bootstrapJson }),
-    createElement(Fragment, null, children), // React would clean up a removed direct child before its siblings
+    createElement(RenderContext.Provider, { value: contextJson }, children), // React would clean up a removed direct child too early
     createElement(AfterChildren),
   );
+}
+
+/**
+ * Like OpenFeature's `useTrack`, but `track` reports for the prop `context` of this render, even if it is called after a logout. It is a
+ * new function whenever that context changes. Outside `Flags`, as below a test provider, it calls OpenFeature's client.
+ */
+export function useTrack(): { track: (event: string, details?: TrackingEventDetails) => void } {
+  const client = useOpenFeatureClient();
+  const contextJson = useContext(RenderContext);
+  const track = useCallback(
+    (event: string, details?: TrackingEventDetails) => {
+      const provider = pageProvider();
+      if (provider && contextJson) provider.track(event, JSON.parse(contextJson) as EvaluationContext, details);
+      else client.track(event, details);
+    },
+    [client, contextJson],
+  );
+  return { track };
 }

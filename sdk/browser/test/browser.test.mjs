@@ -420,6 +420,8 @@ describe("browser SDK", { concurrency: 3 }, () => {
         if (context.team > 0) shown.push(`${nameOf(context)} ${await variantOf(context)}`);
         await until(() => shown.every((exposure) => exposures().includes(exposure)));
       }
+      await waitIn(page, (count) => window.lateOutcomes.length === count, sessions.length);
+      await page.evaluate(() => window.lateOutcomes.forEach((report) => report()));
       await page.evaluate((context) => show({ context, signedIn: true, suspends: true }), sessions[1]);
       await waitIn(page, () => window.suspended);
       await page.getByRole("button").click();
@@ -430,7 +432,7 @@ describe("browser SDK", { concurrency: 3 }, () => {
         proxy.outcomes().filter(({ event, units }) => !event.endsWith(` ${nameOf(units)}`)),
         [],
       );
-      assert.equal(new Set(proxy.outcomes().map(({ id }) => id)).size, 4 * sessions.length - 1);
+      assert.equal(new Set(proxy.outcomes().map(({ id }) => id)).size, 5 * sessions.length - 1);
     });
   }
 

@@ -2,7 +2,7 @@
 import { Suspense, startTransition, use, useEffect, useLayoutEffect } from "react";
 import { createRoot } from "react-dom/client";
 import { OpenFeature, useStringFlagValue, useTrack } from "@openfeature/react-sdk";
-import { Flags } from "hoistflags-browser/react";
+import { Flags, useTrack as useBoundTrack } from "hoistflags-browser/react";
 
 const never = new Promise(() => {});
 const Button = () => useStringFlagValue("button", "none");
@@ -12,6 +12,8 @@ function Page({ name, signedIn, suspends }) {
   const report = (phase) => () => (track(`${phase} ${name}`), () => track(`${phase}-cleanup ${name}`));
   useLayoutEffect(report("layout"), [name]);
   useEffect(report("passive"), [name]);
+  const bound = useBoundTrack();
+  useEffect(() => void window.lateOutcomes.push(() => bound.track(`late ${name}`)), [bound.track]);
   if (suspends) {
     window.suspended = true;
     use(never);
@@ -37,4 +39,4 @@ function show({ context, bootstrap, ...page }) {
   );
 }
 
-Object.assign(window, { show, flags: OpenFeature.getClient() });
+Object.assign(window, { show, lateOutcomes: [], flags: OpenFeature.getClient() });

@@ -41,7 +41,7 @@ const CLOSED = "the client is closed but still in use, so its flags are stale an
 export class Client {
   readonly #source: Source;
   readonly #whenStale: Result | undefined;
-  readonly #hooks: Options["hooks"];
+  #hooks: Options["hooks"];
   readonly #startTimeoutMs: number;
   #closed = false;
   /** Set from the first `close` until the warning about it. */
@@ -149,7 +149,7 @@ export class Client {
   clientFlags(context?: Context): ClientFlags | undefined {
     const source = this.#source;
     const { copy } = source;
-    if (this.#warnWhenStale) this.#checkClosed();
+    this.#checkClosed();
     if (copy.epoch === "" || (this.#whenStale && source.stale)) return undefined;
     try {
       const wrong = checkContext(context ?? {});
@@ -209,13 +209,15 @@ export class Client {
 
   /** Unsubscribes, sends pending events and usage, and saves the cache file, so that the process can exit. Evaluations keep working. */
   close(): Promise<void> {
-    if (!this.#closed) this.#warnWhenStale = !(this.#source instanceof Offline);
-    this.#closed = true;
+    if (!this.#closed && !(this.#source instanceof Offline)) {
+      this.#closed = this.#warnWhenStale = true;
+      this.#hooks = [...(this.#hooks ?? []), () => this.#checkClosed()]; // as a hook, the check costs an open client nothing
+    }
     return this.#source.close();
   }
 
   #checkClosed(): void {
-    if (!this.#source.stale) return;
+    if (!this.#warnWhenStale || !this.#source.stale) return;
     this.#warnWhenStale = false;
     this.#source.events.warn("closed", CLOSED);
   }
@@ -232,7 +234,6 @@ export class Client {
   }
 
   #evaluate(key: string, type: Type, context: Context | undefined): Result {
-    if (this.#warnWhenStale) this.#checkClosed();
     const result = this.#resolve(key, type, context);
     if (result !== NOT_READY) this.#source.count(key, result.variant ?? "", context);
     if (result.errorCode !== undefined) this.#report(key, result);

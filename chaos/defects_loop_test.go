@@ -19,7 +19,7 @@ func closedLoopDefects() []defect {
 			symptom: "a repaired retry is rolled back for the errors of the previous attempt",
 			folder:  "rollout",
 			edits: []sourceEdit{
-				{"if w.length == 0 || age >= w.length {", "if PLANTED || w.length == 0 || age >= w.length {"},
+				{"if w.Length == 0 || age >= w.Length {", "if PLANTED || w.Length == 0 || age >= w.Length {"},
 			},
 			testFolder: folder,
 			test:       "TestClosedLoop_CompletesRepairedRetry",

@@ -76,7 +76,7 @@ func (u *planUpdate) addTo(ctx context.Context, v *verdict.Change, planned []*fs
 	for _, old := range planned {
 		c, _ := u.after.Change(old.ID)
 		was, is := coverage.Of(u.stateBefore, u.before, old, u.now), coverage.Of(u.stateAfter, u.after, c, u.now)
-		if ctx.Err() != nil || c.Status != fsm.ChangeScheduled || was.Inputs() == is.Inputs() {
+		if ctx.Err() != nil || c.Status != fsm.ChangeScheduled || editOtherKeys(u.request, c) || was.Inputs() == is.Inputs() {
 			continue
 		}
 		isEntitled := u.stateAfter.ApprovalsSatisfy(u.after, u.request, c)
@@ -93,6 +93,23 @@ func (u *planUpdate) addTo(ctx context.Context, v *verdict.Change, planned []*fs
 			return
 		}
 	}
+}
+
+// editOtherKeys reports whether two requests only add or remove different keys of one segment, so that neither adds to the effect of the
+// other. A plan can have dozens of such requests, and comparing each would play all the others.
+func editOtherKeys(a, b *fsm.Change) bool {
+	segments, keys := map[string]bool{}, map[string]bool{}
+	for _, command := range slices.Concat(a.Commands(), b.Commands()) {
+		edit, ok := command.(fsm.EditMembers)
+		edited := slices.Concat(edit.Add, edit.Remove)
+		if !ok || slices.ContainsFunc(edited, func(key string) bool { return keys[key] }) {
+			return false
+		}
+		for _, key := range edited {
+			segments[edit.Key], keys[key] = true, true
+		}
+	}
+	return len(segments) == 1 && a.Kind == b.Kind
 }
 
 // yieldsTo reports whether the request stays unscheduled rather than cost another request its approvals.

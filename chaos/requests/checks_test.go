@@ -13,7 +13,7 @@ func (e *episode) observe() map[probe]evaluation {
 	e.refresh()
 	served := map[probe]evaluation{}
 	for _, p := range e.model.probes() {
-		served[p] = e.server.evaluate(e.t, p)
+		served[p] = e.evaluate(p)
 		if got, want := served[p].result(), e.model.evaluate(p, e.now); got != want {
 			e.failf("lost edit: %s gets %s, but the applied edits give %s", p, got, want)
 		}
@@ -21,6 +21,22 @@ func (e *episode) observe() map[probe]evaluation {
 	e.checkConfig()
 	e.requireOnTime()
 	return served
+}
+
+// evaluate returns what a user is served, and remembers the user's side of a split.
+func (e *episode) evaluate(p probe) evaluation {
+	served := e.server.evaluate(e.t, p)
+	if served.result() == split {
+		e.splitResults[p] = evaluation{Value: served.Value}.result()
+	}
+	return served
+}
+
+// haveSameValue reports whether one result is a split that has been seen to give a user the other. An effect omits such a user.
+func (e *episode) haveSameValue(p probe, a, b result) bool {
+	e.evaluate(p)
+	side, isKnown := e.splitResults[p]
+	return isKnown && (a == split && b == side || b == split && a == side)
 }
 
 // predictResults returns the results that an approval of the request covers now. These are the results that users would get with the
@@ -82,7 +98,7 @@ func (e *episode) checkApprovalCovers(r *request, before model) {
 	for at := e.now; at <= lastSlot; at++ {
 		for _, p := range e.model.probes() {
 			old, got := before.evaluateWithoutKills(p, at), e.model.evaluateWithoutKills(p, at)
-			if got != old && !r.wasShown(outcome{p, got}) {
+			if got != old && !r.wasShown(outcome{p, got}) && !e.haveSameValue(p, old, got) {
 				e.failf("not shown: with %s, %s gets %s instead of %s in slot %d", r.ID, p, got, old, at)
 			}
 			if got > old && r.rescued[p.flag] {

@@ -29,6 +29,8 @@ type episode struct {
 	planned  map[string]bool // the schedules and promotions that were requested; a flag gets at most one of each
 	counts   *counts
 
+	splitResults map[probe]result // on or off, for the users who were last seen in a split
+
 	now        slot
 	firstSlot  time.Time
 	interval   time.Duration // between slots

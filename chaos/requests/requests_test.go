@@ -74,7 +74,7 @@ func runEpisode(t *testing.T, s *server, seed uint64, total *counts) {
 	for attempt := range maxAttempts {
 		suffix := fmt.Sprintf("-%d%c", seed, 'a'+attempt)
 		e := &episode{server: s, random: rand.New(rand.NewPCG(seed, 0)), disjoint: seed%4 == 3, counts: total, planned: map[string]bool{},
-			flags: [2]string{"search" + suffix, "banner" + suffix}, segment: "trial" + suffix}
+			flags: [2]string{"search" + suffix, "banner" + suffix}, segment: "trial" + suffix, splitResults: map[probe]result{}}
 		e.isPlan, e.hasScopes = seed%5 == 0 || seed%5 == 4, seed%10 == 0
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			e.t = t

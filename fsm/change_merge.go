@@ -118,6 +118,7 @@ func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []stri
 			m.conflicts = append(m.conflicts, x)
 		}
 	}
+	m.conflicts = append(m.conflicts, e.missedEnds(c, m.commands)...)
 	if len(m.conflicts) > 0 && e.OnlyReducesExposure(m.commands) {
 		m.conflicts = nil
 	}
@@ -225,7 +226,8 @@ func writesOf[T any](e *Environment, c *Change, versions []*itemVersion, decode 
 		if v.Origin != nil { // the actor does not matter, because the preview of a due request must count as well
 			earlier, ok := e.Change(v.Origin.ChangeID)
 			w.IsEarlierStage = ok && earlier.NotBefore != 0 && earlier.NotBefore <= c.StartTime()
-			w.IsFirstStep = ok && earlier.NotBefore == 0 && earlier.Created < c.Base && earlier.Executed == v.Revision &&
+			w.IsNewer = ok && earlier.Created > c.Base
+			w.IsFirstStep = ok && earlier.NotBefore == 0 && !w.IsNewer && earlier.Executed == v.Revision &&
 				earlier.Reverts == "" && v.At < c.StartTime()
 		}
 		writes = append(writes, w)

@@ -122,3 +122,27 @@ func TestScheduledChange_RunsAfterItLostItsApprovalsAtItsTime(t *testing.T) {
 		require.Equal(t, fsm.ChangeApplied, w.onlyChange().Status)
 	})
 }
+
+func TestRecheckChanges_AnnouncesAWeakenedRemoval(t *testing.T) {
+	withSubscriber(t, func(w *world, c *subscriber) {
+		w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
+		w.mustApply(putBooleanCommand(t, "f", `,"enabled":true`))
+		end := putBooleanCommand(t, "f", `,"enabled":true`)
+		end.Flag.Default.Variant = "off"
+		w.mustApply(
+			fsm.OpenChange{
+				Scope:    dev,
+				Title:    "end",
+				StartAt:  w.Now().Add(time.Hour).UnixMilli(),
+				Shown:    new(""),
+				Commands: []fsm.Command{end},
+			},
+		)
+		w.approveAsBob(w.onlyChange().ID)
+		w.mustApply(putBooleanCommand(t, "f",
+			`,"enabled":true,"rules":[{"id":"r","if":[{"attribute":"plan","operator":"in","values":["pro"]}],"then":{"variant":"on"}}]`))
+		w.advanceTime(3 * time.Second)
+		require.Contains(t, c.newestNotification(t, "change.weakened").Changes[0].Reason, "fewer users")
+		require.Equal(t, fsm.ChangeScheduled, w.onlyChange().Status)
+	})
+}

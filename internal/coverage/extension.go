@@ -38,9 +38,15 @@ func (e *Effect) AddedSince(earlier *Effect) string {
 	changed, shown := rowsOf(l, plan, true)
 	added := l.subtract(shown, shownBefore, now)
 	added = append(added, l.subtract(changed, slices.Concat(changedBefore, added), now)...)
-	text, err := l.encode(added, nil)
+	text, err := l.encode(added, l.subtract(e.removals(l, plan), earlier.removals(l, earlierPlan), 0))
 	if len(added) == 0 || err != nil || l.hasFailed {
 		return ""
 	}
 	return text
+}
+
+// StaysWithin reports whether the effect is known to have no result that an earlier effect of the same request lacks.
+func (e *Effect) StaysWithin(earlier *Effect) bool {
+	c := e.compare(earlier.Rows())
+	return c.isKnown && len(c.uncovered) == 0
 }

@@ -173,3 +173,61 @@ func TestWeakening_IsAnnouncedOncePerUser(t *testing.T) {
 	n.mustRun(end)
 	require.Equal(t, "off", n.variantOf("acme"))
 }
+
+func TestWeakening_DoesNotDependOnTheOrderOfApprovals(t *testing.T) {
+	for name, approveEnd := range map[string]func(*node) string{
+		"the end is approved before its start": func(n *node) string {
+			n.write(globexLeaves)
+			start := n.open(atOnce, fsm.EditMembers{Scope: dev, Key: "trial", Add: []string{"globex"}})
+			end := n.approved(monday, globexLeaves)
+			require.NoError(t, n.approveAs(approver, start, n.effect(start).ReviewHash()))
+			n.mustRun(start)
+			return end
+		},
+		"an earlier end is cancelled": func(n *node) string {
+			first, end := n.approved(friday, globexLeaves), n.approved(monday, globexLeaves)
+			n.write(action(first, fsm.ChangeActionCancel))
+			return end
+		},
+	} {
+		n := newNode(t)
+		n.write(segment("trial", "acme", "globex"), flag("f", true, "off", trial))
+		end := approveEnd(n)
+		require.Empty(t, n.recheck(), name)
+		n.write(flag("f", true, "off", targets("globex"), trial))
+		require.Equal(t, []string{end}, n.recheck(), name)
+	}
+}
+
+func TestPlan_StepIsNotPostponedPastItsSuccessor(t *testing.T) {
+	for name, c := range map[string]struct {
+		first, second fsm.Command
+		isAllowed     bool
+	}{
+		"a trial":     {flag("f", true, "off", targets("acme")), flag("f", true, "off"), false},
+		"a ramp":      {flag("f", true, "10"), flag("f", true, "on"), false},
+		"other users": {flag("f", true, "off", targets("acme")), flag("f", true, "off", staff), true},
+	} {
+		n := newNode(t)
+		n.write(flag("f", true, "off"))
+		first, second := n.approved(friday, c.first), n.approved(monday, c.second)
+		n.schedule(first, friday.Add(time.Hour))
+		late := action(first, fsm.ChangeActionSchedule)
+		if late.At = monday.Add(time.Hour).UnixMilli(); !c.isAllowed {
+			require.ErrorContains(t, n.propose(author, late), second, name)
+			n.schedule(second, monday.Add(2*time.Hour))
+		}
+		require.NoError(t, n.propose(author, late), name)
+	}
+}
+
+func TestPlan_StartConflictsWithAnEndThatHasRun(t *testing.T) {
+	for key, conflicts := range map[string]bool{"globex": true, "hooli": false} {
+		n := newNode(t)
+		n.write(segment("trial", "acme"), flag("f", true, "off", trial))
+		start := n.approved(atOnce, fsm.EditMembers{Scope: dev, Key: "trial", Add: []string{key}})
+		n.mustRun(n.approved(monday, globexLeaves))
+		require.Equal(t, conflicts, n.run(start) != nil, key)
+		require.Equal(t, conflicts, n.variantOf(key) == "off", key)
+	}
+}

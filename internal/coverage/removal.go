@@ -37,12 +37,24 @@ func (e *Effect) removals(l *lists, plan []effect.FlagPlan) (rows []flagRows) {
 		if !ok {
 			continue
 		}
-		wasOff, isOff := newTranslator(l, s.Before, s.After).offResults(f.Key), newTranslator(l, s.After, s.Before).offResults(f.Key)
-		if users := l.combine(unless, isOff, wasOff); !l.isEmpty(users) {
+		isOff := newTranslator(l, s.After, s.Before).offResults(f.Key)
+		removedToday := l.combine(where, isOff, l.movedOff(e.presentStage(), f.Key)) // the request that removes them first can be cancelled
+		if users := l.combine(orElse, l.movedOff(s, f.Key), removedToday); !l.isEmpty(users) {
 			rows = append(rows, flagRows{Key: f.Key, Periods: []period{{Results: users}}})
 		}
 	}
 	return rows
+}
+
+// movedOff returns the users who get a flag's off variant only with the request.
+func (l *lists) movedOff(s effect.Stage, key string) diagram {
+	return l.combine(unless, newTranslator(l, s.After, s.Before).offResults(key), newTranslator(l, s.Before, s.After).offResults(key))
+}
+
+// presentStage returns the stage that applying the request now would have. The plan must be complete.
+func (e *Effect) presentStage() effect.Stage {
+	preview, _ := e.preview()
+	return effect.Stage{Before: e.env.Snapshot(), After: preview.Snapshot()}
 }
 
 // Weakening returns the users who keep a feature although the last approver was shown that they lose it. It returns nil if all such users
@@ -53,11 +65,17 @@ func (e *Effect) Weakening() *verdict.Weakening {
 		return nil
 	}
 	r, err := decodeRecord(shown.Approved[len(shown.Approved)-1].Rows)
-	if err != nil || len(r.Removals) == 0 {
+	if err != nil {
 		return nil
 	}
 	l := r.newLists()
 	_, removals := l.load(r)
+	for _, text := range e.state.ApprovedExtensions(e.env, e.request) { // an end can be approved before its start
+		if extension, err := decodeRecord(text); err == nil {
+			_, more := l.load(extension)
+			removals = append(removals, more...)
+		}
+	}
 	kept := e.keptUsers(l, removals)
 	unannounced := l.subtract(kept, l.loadAll(shown.Weakened), 0)
 	if len(unannounced) == 0 || l.hasFailed || e.isBlocked() {
@@ -77,9 +95,8 @@ func (e *Effect) keptUsers(l *lists, removals []flagRows) (kept []flagRows) {
 	if !complete {
 		return nil
 	}
-	preview, _ := e.preview() // a complete plan has one
 	for i, f := range removals {
-		s := effect.Stage{Before: e.env.Snapshot(), After: preview.Snapshot()} // for a flag that the request no longer affects
+		s := e.presentStage() // for a flag that the request no longer affects
 		if at := slices.IndexFunc(plan, func(p effect.FlagPlan) bool { return p.Key == f.Key }); at >= 0 {
 			if start, ok := e.startOf(plan[at]); ok {
 				s = start

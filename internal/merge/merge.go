@@ -37,8 +37,9 @@ type Write[T any] struct {
 	// the rest of their changes.
 	IsEarlierStage bool
 	// IsFirstStep is set if the edit has a start time, and the write is a request that was opened before the edit and applied at once. The
-	// edit may replace the same parts as after an earlier stage, but sets nothing back.
+	// edit may replace the same parts as after an earlier stage, but sets back only values.
 	IsFirstStep bool
+	IsNewer     bool // the request of the write was opened after the edit
 }
 
 // Conflict is a part that both the edit and a write have set, to different values.
@@ -111,15 +112,18 @@ func compare[T any](edit Edit[T], writes []Write[T], divide func(*T) parts) comp
 		)
 	}
 	named, isUnchanged := setOf(edit.Named), len(c.edited) == 0
-	setsBack := func(path string) bool {
-		if root, _, _ := strings.Cut(path, "/"); IsValuePath(path) { // an unchanged value can have no other purpose
-			return isUnchanged && (len(named) == 0 || named[root])
+	setsBack := func(w Write[T], path string) bool {
+		root, _, _ := strings.Cut(path, "/")
+		if !IsValuePath(path) {
+			return w.IsEarlierStage && len(ownChanges) == 0 && len(named) == 0
 		}
-		return len(ownChanges) == 0 && len(named) == 0
+		// An unchanged value can have no other purpose, but its author cannot have meant the fields of a newer request.
+		isMeant := w.IsFirstStep || w.IsEarlierStage && (!w.IsNewer || path == PathValue && own[path].isStep)
+		return isMeant && isUnchanged && (len(named) == 0 || named[root])
 	}
 	for i, w := range writes {
 		for _, path := range changedPaths(history[i], history[i+1]) {
-			c.edited[path] = c.edited[path] || isNamed(named, path) || w.IsEarlierStage && setsBack(path)
+			c.edited[path] = c.edited[path] || isNamed(named, path) || setsBack(w, path)
 		}
 	}
 	for i, w := range writes {
@@ -131,7 +135,7 @@ func compare[T any](edit Edit[T], writes []Write[T], divide func(*T) parts) comp
 			if after.value == "" {
 				after = before
 			}
-			mayReplace := (w.IsEarlierStage || w.IsFirstStep) && after.isStep || w.IsEarlierStage && setsBack(path)
+			mayReplace := (w.IsEarlierStage || w.IsFirstStep) && after.isStep || setsBack(w, path)
 			if !mayReplace {
 				c.conflicts[path] = Conflict{path, after.label, own[path].value, history[len(writes)][path].value}
 			}

@@ -65,3 +65,16 @@ func TestFlag_RevertKeepsValuesWhole(t *testing.T) {
 	_, conflicts := merge.Flag(edit, []merge.Write[evaluator.Flag]{{Definition: decodeFlag(t, `"value":{"a":2,"b":1}`)}})
 	require.Equal(t, "value", conflictPaths(conflicts))
 }
+
+func TestFlag_UnchangedValueSetsBackOnlyOlderRequests(t *testing.T) {
+	base := decodeFlag(t, `"value":{"a":1,"b":1}`)
+	merged, conflicts := merge.Flag(
+		merge.Edit[evaluator.Flag]{Base: base, Edited: base, Named: []string{"value"}},
+		[]merge.Write[evaluator.Flag]{
+			{Definition: decodeFlag(t, `"value":{"a":2,"b":1}`), IsFirstStep: true},
+			{Definition: decodeFlag(t, `"value":{"a":2,"b":2}`), IsEarlierStage: true, IsNewer: true},
+		},
+	)
+	require.Empty(t, conflicts)
+	require.Equal(t, `{"a":1,"b":2}`, string(merged.Value.AppendJSON(nil)))
+}

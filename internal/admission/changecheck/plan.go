@@ -36,8 +36,7 @@ func addPlanVerdict(ctx context.Context, state *fsm.State, p *fsm.Proposal, now 
 		env.ScheduledChanges(),
 		func(other *fsm.Change) bool { return other.Shown == nil || len(other.Approvals) == 0 },
 	)
-	// Moving a scheduled request extends nothing, because no approver has seen the results in the time that it leaves.
-	if len(planned) == 0 || c.Status == fsm.ChangeScheduled || c.Oversized() {
+	if len(planned) == 0 || c.Oversized() || c.Status == fsm.ChangeScheduled && action.Move != fsm.ChangeActionSchedule {
 		return
 	}
 	after, _, err := simulateValidated(ctx, state, p)
@@ -57,7 +56,13 @@ func addPlanVerdict(ctx context.Context, state *fsm.State, p *fsm.Proposal, now 
 	ctx, cancel := context.WithTimeout(ctx, maxPlanTime)
 	defer cancel()
 	p.Verdict.Inputs = state.EffectInputs(env, c)
-	u.addTo(ctx, p.Verdict, planned)
+	if action.Move == fsm.ChangeActionSchedule {
+		p.Verdict.LaterConflict = u.reorderConflict(c, planned)
+	}
+	// Moving a scheduled request extends nothing, because no approver has seen the results in the time that it leaves.
+	if c.Status != fsm.ChangeScheduled && p.Verdict.LaterConflict == "" {
+		u.addTo(ctx, p.Verdict, planned)
+	}
 }
 
 // planUpdate is an action that schedules or applies a request.
@@ -93,6 +98,24 @@ func (u *planUpdate) addTo(ctx context.Context, v *verdict.Change, planned []*fs
 			return
 		}
 	}
+}
+
+// reorderConflict returns why the request must not be postponed past a planned request, or "". old is the request before the action. Its
+// own approvals may cover any later time, but the approvers of the other request have approved that it ends or replaces this one.
+func (u *planUpdate) reorderConflict(old *fsm.Change, planned []*fsm.Change) string {
+	at := slices.IndexFunc(planned, func(c *fsm.Change) bool {
+		step := due.OfChange(u.before, c)
+		return c.ID != old.ID && due.Compare(due.OfChange(u.before, old), step) < 0 &&
+			due.Compare(step, due.OfChange(u.after, u.request)) < 0 &&
+			!editOtherKeys(old, c) &&
+			u.stateBefore.EffectInputs(u.before, c) != u.stateAfter.EffectInputs(u.after, c)
+	})
+	if at < 0 || u.request.Required == 0 ||
+		u.effect.StaysWithin(coverage.Of(u.stateBefore, u.before, old, u.now)) {
+		return ""
+	}
+	return fmt.Sprintf("it would then run after request %s (%q), and users would get results that were not planned; "+
+		"postpone or cancel that request first, or open a new request for the later time", planned[at].ID, planned[at].Title)
 }
 
 // editOtherKeys reports whether two requests only add or remove different keys of one segment, so that neither adds to the effect of the

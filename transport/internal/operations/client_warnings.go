@@ -157,7 +157,10 @@ func (p *changePreview) warnings(ctx context.Context, check writeCheck, state *f
 		StartTime: p.change.StartTime(),
 	}), p.change)
 	if before, after, ok := plannedStart(state, p.before, p.change); ok {
-		warnings = append(withTargetingAtStart(warnings, before, after, p.change), replacedValueWarnings(after, p.change)...)
+		warnings = withTargetingAtStart(warnings, before, after, p.change)
+		if replaced := replacedValueWarnings(after, p.change); len(replaced) > 0 && state.CertainConflict(p.before, p.change) == nil {
+			warnings = append(warnings, replaced...)
+		}
 	}
 	return append(applyWarnings(ctx, state, p.before, p.change), warnings...)
 }

@@ -248,3 +248,25 @@ func TestEditChange_NamedRemedyResolvesTheConflict(t *testing.T) {
 		mustRun(t, "change", "apply", id)
 	}
 }
+
+func TestChangeApprove_ByTheTeamOfAnEarlierRequestSchedulesALaterOne(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	approver := func(key string) string {
+		return strings.TrimSpace(
+			mustRun(t, "token", "create", "--kind", "admin", "--role", "approver", "--owner", key, "--scope", "key:"+key),
+		)
+	}
+	ofFlag, ofSegment := approver("beta"), approver("pilot")
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	mustRun(t, "segment", "set", "pilot", "--include", "acme")
+	mustRun(t, "env", "policy", "-e", "dev", "--protected")
+	launch := openRequest(t, "flag", "rule", "add", "beta", "--if", "in segment pilot", "--then", "on", "--start-at", "2090-11-10T00:00Z")
+	mustRun(t, "change", "approve", launch, "--token", ofFlag)
+	joins := openRequest(t, "segment", "add", "pilot", "globex", "--start-at", "2090-11-12T00:00Z")
+	mustFail(t, failure.ExitDenied, "outside your scope", "change", "approve", joins, "--token", ofFlag)
+	require.Contains(t, mustRun(t, "change", "approve", joins, "--token", ofSegment), launch)
+	require.Equal(t, "on off", betaVariantOn(t, "13", "acme")+" "+betaVariantOn(t, "13", "globex"))
+	mustRun(t, "change", "approve", joins, "--token", ofFlag)
+	require.Equal(t, "on", betaVariantOn(t, "13", "globex"))
+}

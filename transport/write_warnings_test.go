@@ -141,6 +141,9 @@ func TestWarnings_RemovingFlagInUse(t *testing.T) {
 				check(review.GetChange().GetWarnings(), err)
 				require.Contains(t, f.mustRequest("GET", "a/api/v1/config/approvals/"+id, "").Body, "in use: flag checkout")
 
+				_, err = hoistv1connect.NewChangeServiceClient(f.network.httpClient, "http://a").Move(t.Context(),
+					&hoistv1.MoveChangeRequest{Id: id, Move: "cancel"}) // the write would name it as blocked
+				require.NoError(t, err)
 				receipt, err := write(f, nil)
 				check(receipt.GetWarnings(), err)
 			})

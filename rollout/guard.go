@@ -75,6 +75,11 @@ func endOfGuard(env *fsm.Environment, g *model.Guard, now time.Time) (end *fsm.E
 	if v == nil {
 		return nil, step
 	}
+	if warning := guardrule.RevertWarning(env, g); warning != "" && v.Status == model.GuardReverted {
+		if v.Reason += "; " + warning; g.Reason == "" { // the event of a revert is not critical, so guard.failed precedes it
+			return nil, guardrule.Decision{Wait: v.Reason}
+		}
+	}
 	v.Reason, v.Conflict, end.Verdict = sanitize(v.Reason, maxGuardReason), sanitize(v.Conflict, maxGuardReason), v
 	v.Concurrent = sanitize(v.Concurrent, maxGuardReason)
 	return end, step

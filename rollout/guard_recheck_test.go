@@ -157,3 +157,19 @@ func TestGuard_QuickRepairWaitsForItsOwnData(t *testing.T) {
 		})
 	}
 }
+
+func TestGuard_AlarmsIfRevertMayRestoreTheCause(t *testing.T) {
+	for gap, alarms := range map[time.Duration]int{14 * time.Second: 1, 2 * time.Minute: 0} {
+		withController(t, func(w *world) {
+			w.createFlagServingOff("f")
+			w.mustApply(putBooleanCommand(t, "f", `,"enabled":false`))
+			w.guardAllWritesForOneMinute("webhook:unread")
+			w.advanceTime(gap)
+			w.setMetricProvider(constantProvider(0.5))
+			w.mustApply(putBooleanCommand(t, "f", `,"enabled":true,"rules":[{"id":"all","then":{"variant":"on"}}]`))
+			w.advanceTime(time.Second)
+			require.Equal(t, model.GuardReverted, w.guards()[0].Status)
+			assert.Len(t, w.notificationsOf("guard.failed"), alarms)
+		})
+	}
+}

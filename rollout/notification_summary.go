@@ -88,6 +88,8 @@ func (o *outbox) summaryOf(state *fsm.State, n *fsm.Notification) string {
 		case n.Kind == "guard.relapsed" || n.Kind == "guard.data-stopped":
 			return "The change is still live: " + data.Why + "." + nextStepOf(state, env, g)
 		case data.Status == model.GuardRunning && n.Revision == g.EndRevision: // it has ended as failing and still live
+		case data.Status == model.GuardRunning && guardrule.RevertWarning(env, g) != "":
+			return "Check whether the revert of this change helps: " + data.Why + "."
 		case data.Status == model.GuardRunning:
 			return sentence.GuardFailed(g)
 		case data.Status == model.GuardAccepted:

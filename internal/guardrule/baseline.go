@@ -17,6 +17,8 @@ const (
 	// TrendSpan is how far the samples of a baseline reach back to show whether a metric is rising, unless its interval is long.
 	TrendSpan = time.Minute
 
+	// longestScrapeInterval is how long errors may take to show in a metric.
+	longestScrapeInterval = time.Minute
 	// noticeably is the factor by which two values differ by more than noise.
 	noticeably = 1.25
 )
@@ -77,7 +79,6 @@ func RescueBefore(env *fsm.Environment, g *model.Guard, span time.Duration) int6
 // MayFollowUnseenFailure reports whether a write came so soon after a rescue, or after another change of its objects, that a healthy
 // baseline may have missed errors which had not been scraped yet. The write may then be their repair.
 func MayFollowUnseenFailure(env *fsm.Environment, g *model.Guard) bool {
-	const longestScrapeInterval = time.Minute
 	isJustBefore := func(v fsm.Version) bool {
 		return v.Revision < g.Revision && g.Started-v.At < longestScrapeInterval.Milliseconds()
 	}

@@ -42,6 +42,7 @@ func offVariant(env *fsm.Environment, key string) string {
 type releaseHistory struct {
 	stable      []string // the targets that have been the stable version and were not withdrawn, oldest first
 	candidates  []string // the targets that were tried since the current version became stable, and have not replaced it
+	suspect     []string // the earlier stable versions that were, or may have been, replaced while they were stopped
 	stableSince uint64   // the revision at which the current version became stable
 	servedOff   bool     // the default has served the off variant since the route was written
 }
@@ -49,7 +50,8 @@ type releaseHistory struct {
 // readReleases derives the history from the defaults that a flag has served until its kill.
 func readReleases(env *fsm.Environment, route *model.Route, off string) (h releaseHistory) {
 	killedAt, versions := killRevision(env.Overrides(route.Flag)), env.History(model.ObjectFlag, route.Flag)
-	wasDisabled := false
+	record, _ := env.Flag(route.Flag)
+	wasDisabled, isTruncated := false, len(versions) > 0 && versions[len(versions)-1].Revision > record.Created
 	for i, version := range slices.Backward(versions) { // oldest first
 		f, err := evaluator.FlagOf(version.Record)
 		switch {
@@ -58,9 +60,15 @@ func readReleases(env *fsm.Environment, route *model.Route, off string) (h relea
 		case f.Enabled && f.Default != nil && (killedAt == 0 || version.Revision <= killedAt):
 			weights := routetarget.Weights(f.Default)
 			h.servedOff = h.servedOff || weights[off] > 0 && (i == 0 || versions[i-1].Revision > route.Revision)
-			_, overrides, _ := env.At(model.ObjectFlag, route.Flag, version.Revision-1)
-			wasStopped := (wasDisabled || model.Killed(overrides)) && !h.hadCandidate(env, route.Flag, version.Revision)
+			overrides, isKnown := env.OverridesAt(route.Flag, version.Revision-1)
+			wasAlone := !h.hadCandidate(env, route.Flag, version.Revision)
+			wasStopped := wasAlone && (wasDisabled || model.Killed(overrides))
+			// An evicted history hides a kill, or the versions before the one that seems to be the first.
+			if len(h.stable) > 0 && (wasAlone && !isKnown || wasStopped) && (len(h.stable) > 1 || isTruncated) {
+				h.suspect = append(h.suspect, h.stable[len(h.stable)-1])
+			}
 			h.addDefault(servedTargets(route, weights), version.Revision, wasStopped)
+			h.suspect = slices.DeleteFunc(h.suspect, h.isCurrent)
 		}
 		wasDisabled = err == nil && !f.Enabled
 	}
@@ -139,7 +147,8 @@ func (h *releaseHistory) releasedVariants(env *fsm.Environment, route *model.Rou
 // is killed.
 func (h *releaseHistory) fallbacks() (targets []string) {
 	for _, target := range slices.Backward(h.stable) {
-		if !slices.Contains(h.candidates, target) && (len(h.candidates) > 0 || !h.isCurrent(target)) {
+		if !slices.Contains(h.candidates, target) && !slices.Contains(h.suspect, target) &&
+			(len(h.candidates) > 0 || !h.isCurrent(target)) {
 			targets = append(targets, target)
 		}
 	}

@@ -120,3 +120,48 @@ func TestWithOffTarget_LeavesRouteWithoutFlagUnchanged(t *testing.T) {
 	require.Same(t, route, operations.WithOffTarget(env, route))
 	require.Empty(t, operations.RouteWarnings(env, route))
 }
+
+func TestWithOffTarget_EvictedHistoryHidesNoKill(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		killsV2      bool
+		kills, edits int // after v3 has replaced v2
+		want         []string
+	}{
+		"the kill is evicted":          {killsV2: true, kills: 11, want: []string{"v1"}},
+		"the first version is evicted": {killsV2: true, edits: 18},
+		"v2 was healthy":               {edits: 18, want: []string{"v2"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			serve := func(variant, description string) {
+				f.putFlags(dev, decodeFlag(t, `{"key":"shop","type":"number","enabled":true,"off":"v0","description":"`+description+
+					`","default":{"variant":"`+variant+`"},"variants":[{"key":"v0","value":0},{"key":"v1","value":1},`+
+					`{"key":"v2","value":2},{"key":"v3","value":3}]}`))
+			}
+			kill, unkill := fsm.Kill{Scope: dev, Key: "shop"}, fsm.Unkill{Scope: dev, Key: "shop"}
+			serve("v1", "")
+			serve("v2", "")
+			if c.killsV2 {
+				f.apply(kill)
+			}
+			serve("v3", "")
+			if c.killsV2 {
+				f.apply(unkill)
+			}
+			for range c.kills {
+				f.apply(kill)
+				f.apply(unkill)
+			}
+			for i := range c.edits {
+				serve("v3", strings.Repeat("x", i+1))
+			}
+			route := &model.Route{RoutePlan: model.RoutePlan{Key: "web", Flag: "shop"}}
+			for _, v := range []string{"v0", "v1", "v2", "v3"} {
+				route.Targets = append(route.Targets, model.RouteTarget{Variant: v, Target: v})
+			}
+			require.Equal(t, c.want, operations.WithOffTarget(f.env(dev), route).Fallbacks)
+		})
+	}
+}

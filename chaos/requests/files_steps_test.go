@@ -36,13 +36,10 @@ func (h *gitHistory) step() {
 		h.merge(h.withRandomValue(h.withRandomValue(h.head(), h.choose(valueKeys...)), h.choose(valueKeys...)))
 	case choice < 6:
 		h.revertCommit()
-	case choice < 9:
-		flag := h.choose(variantFlags...)
-		h.completeRollout(flag)
-		if h.random.IntN(2) == 0 { // as the warning of each apply advises
-			h.export()
-			h.followExportedRollout(flag)
-		}
+	case choice < 8:
+		h.completeRollout(h.choose(variantFlags...))
+	case choice == 8:
+		h.releaseAndExport()
 	case choice == 9:
 		h.export()
 	case choice == 10:
@@ -141,13 +138,18 @@ func (h *gitHistory) completeRollout(flag string) {
 	h.live[key], h.drift[key] = variant, namedRollout
 }
 
-// followExportedRollout continues with the next version of a flag, or reverts the commit because the new version has proved bad.
-func (h *gitHistory) followExportedRollout(flag string) {
-	if h.random.IntN(2) == 0 {
+// releaseAndExport completes a rollout of each flag, and exports the results as the warnings advise. One flag then gets its next version,
+// while the other has proved bad, so a commit restores its default.
+func (h *gitHistory) releaseAndExport() {
+	good, earlier := h.random.IntN(2), h.head()
+	for _, flag := range variantFlags {
 		h.completeRollout(flag)
-	} else {
-		h.merge(h.commits[len(h.commits)-2])
 	}
+	h.export()
+	h.completeRollout(variantFlags[good])
+	commit, bad := maps.Clone(h.head()), variantFlags[1-good]+"/default"
+	commit[bad] = earlier[bad]
+	h.merge(commit)
 }
 
 func (h *gitHistory) writePlan(flag, variant string) string {

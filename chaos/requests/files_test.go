@@ -60,6 +60,9 @@ func runHistories(t *testing.T, kubernetes *flagSetCluster) {
 			for i, seed := range seeds {
 				t.Run(fmt.Sprintf("seed %d keep-drift=%t", seed, seed&2 != 0), func(t *testing.T) {
 					h := startHistory(t, s, seed, kubernetes)
+					if seed%8 == 1 { // this step is too rare for the default seeds
+						h.releaseAndExport()
+					}
 					for range stepsPerHistory {
 						h.step()
 					}

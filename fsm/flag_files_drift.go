@@ -35,6 +35,7 @@ func (s *State) DriftOf(before, after *Environment, c *Change) (undone []drift.I
 		case isFromFiles && isItem:
 			h, result := before.historyOf(kind, key), after.historyOf(kind, key).current
 			it.Overwritten = h.overwrittenWrites(h.driftBase(recording.Applier, result), result)
+			before.addPrunedSchedules(&it)
 		case isFromFiles:
 			if record := r.of(recording.Applier); !bytes.Equal(before.unversionedDefinition(node), record.definition()) {
 				it.Overwritten = []drift.Write{s.lastUnversionedWrite(before, node, record)}
@@ -43,6 +44,7 @@ func (s *State) DriftOf(before, after *Environment, c *Change) (undone []drift.I
 		case last.isRemoved:
 			if last.Source != "" && isItem && it.IsPruned { // a named source prunes with separate deletions
 				it.Overwritten = before.historyOf(kind, key).overwrittenWrites(last.canonical, nil)
+				before.addPrunedSchedules(&it)
 			}
 		case last.KeepsDrift:
 		case isItem && before.departsFromRecord(after, node, last.canonical),
@@ -55,6 +57,20 @@ func (s *State) DriftOf(before, after *Environment, c *Change) (undone []drift.I
 		}
 	}
 	return undone, departures
+}
+
+// addPrunedSchedules adds to the overwritten writes of a pruned flag the schedules that users have created and that are still to run.
+func (e *Environment) addPrunedSchedules(it *drift.Item) {
+	kind, key := it.Object()
+	if !it.IsPruned || kind != model.ObjectFlag {
+		return
+	}
+	for _, x := range e.Overrides(key) {
+		if x.Schedule != nil && !x.Schedule.Declared() && x.ScheduleStatus() != "ended" {
+			w := drift.Write{Revision: x.Revision, At: x.At, Authors: []model.Actor{x.By}, Reason: x.Reason, ScheduleID: x.Schedule.ID}
+			it.Overwritten = append(it.Overwritten, withChangeOrigin(w, e.AppliedAt(x.Revision)))
+		}
+	}
 }
 
 // nodesWrittenIn returns the flags, segments, file-defined schedules and templates that differ in a later environment. It omits the

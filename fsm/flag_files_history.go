@@ -84,9 +84,18 @@ type attribution struct {
 }
 
 // attribute returns the last writers of parts, newest first. It looks no further back than a version that equals the record.
-func (h itemHistory) attribute(parts []merge.Difference, record []byte) (writers []attribution) {
+func (h itemHistory) attribute(parts []merge.Difference, record []byte) []attribution {
+	first := len(h.versions)
+	for first > 0 && !bytes.Equal(h.definitionAt(first-1), record) {
+		first--
+	}
+	return h.attributeSince(parts, first)
+}
+
+// attributeSince is attribute for the versions from an index on.
+func (h itemHistory) attributeSince(parts []merge.Difference, first int) (writers []attribution) {
 	rewritten := merge.PathSet{}
-	for i := len(h.versions) - 1; i >= 0 && len(parts) > 0 && !bytes.Equal(h.definitionAt(i), record); i-- {
+	for i := len(h.versions) - 1; i >= first && len(parts) > 0; i-- {
 		changed := h.changesAt(i)
 		if own := slices.DeleteFunc(merge.Intersect(parts, changed), rewritten.Covers); len(own) > 0 {
 			writers = append(writers, attribution{i, own})
@@ -97,32 +106,65 @@ func (h itemHistory) attribute(parts []merge.Difference, record []byte) (writers
 	return writers
 }
 
-// overwrittenWrites returns the writes since a record that storing a result would undo.
+// overwrittenWrites returns the writes that storing a result would undo, except those that the files have adopted.
+//
+// That includes a write that has restored the recorded value, although it is not drift. For example, a flag is enabled and exported, and is
+// then disabled in an incident before the export is merged.
 func (h itemHistory) overwrittenWrites(record, result []byte) (writes []drift.Write) {
-	drifted := h.differences(record, h.current)
-	if len(drifted) == 0 {
+	if bytes.Equal(record, h.current) && (result == nil || !h.hasOtherWriters()) {
 		return nil
 	}
-	changed := h.differences(h.current, result)
+	changed, drifted := h.differences(h.current, result), h.differences(record, h.current)
+	partsByVersion := make([][]merge.Difference, len(h.versions))
 	for _, writer := range h.attribute(merge.Intersect(changed, drifted), record) {
-		w, own := h.writeAt(writer.index), merge.NewPathSet(writer.parts)
-		w.EndsTarget = w.Verb == verbAdvanceSchedule && strings.HasPrefix(writer.parts[0].Path, merge.TargetPath(""))
-		for _, d := range changed {
-			if d.Path != "" && own.Overlaps(d) {
-				w.Values = append(w.Values, drift.Value{Label: d.Label, Before: d.Before, After: d.After})
-			}
+		partsByVersion[writer.index] = writer.parts
+	}
+	for _, writer := range h.attributeSince(changed, 1) {
+		if result != nil && h.versions[writer.index].isOtherWrite() {
+			r := fileRecordOf(h.versions[:writer.index])
+			earlier := cmp.Or(r.keepDrift, r.ordinary, &fileDefinition{})
+			isAdopted := merge.NewPathSet(h.differences(earlier.canonical, record)).Overlaps
+			partsByVersion[writer.index] = append(partsByVersion[writer.index], slices.DeleteFunc(writer.parts, isAdopted)...)
 		}
-		writes = append(writes, w)
+	}
+	for i, parts := range slices.Backward(partsByVersion) {
+		if len(parts) > 0 {
+			writes = append(writes, h.writeOf(attribution{i, parts}, changed))
+		}
 	}
 	return writes
 }
 
+// hasOtherWriters reports whether a version after the oldest one may not come from the files.
+func (h itemHistory) hasOtherWriters() bool {
+	return len(h.versions) > 1 && slices.ContainsFunc(h.versions[1:], (*itemVersion).isOtherWrite)
+}
+
+// isOtherWrite reports whether the version is not from an apply, or may be from a hotfix.
+func (v *itemVersion) isOtherWrite() bool {
+	own := v.fileRecord.keepDrift
+	return !v.isApply() || own != nil && own.revision != v.Revision
+}
+
 // keptWrites returns the writes because of which a result differs from the files.
 func (h itemHistory) keptWrites(record, files, result []byte) (writes []drift.Write) {
-	for _, writer := range h.attribute(merge.Intersect(h.differences(result, files), h.differences(record, h.current)), record) {
-		writes = append(writes, h.writeAt(writer.index))
+	kept := h.differences(result, files)
+	for _, writer := range h.attribute(merge.Intersect(kept, h.differences(record, h.current)), record) {
+		writes = append(writes, h.writeOf(writer, kept))
 	}
 	return writes
+}
+
+// writeOf returns a write with those of the differences that concern its parts.
+func (h itemHistory) writeOf(writer attribution, differences []merge.Difference) drift.Write {
+	w, own := h.writeAt(writer.index), merge.NewPathSet(writer.parts)
+	w.EndsTarget = w.Verb == verbAdvanceSchedule && strings.HasPrefix(writer.parts[0].Path, merge.TargetPath(""))
+	for _, d := range differences {
+		if d.Path != "" && own.Overlaps(d) {
+			w.Values = append(w.Values, drift.Value{Label: d.Label, Before: d.Before, After: d.After})
+		}
+	}
+	return w
 }
 
 func (h itemHistory) writeAt(index int) drift.Write {
@@ -162,7 +204,7 @@ func (h itemHistory) withoutRevertedApplies(record []byte, a drift.Applier) (bas
 			continue
 		}
 		if earlier := h.withoutAppliesUndoneBy(writer, base, a); !bytes.Equal(earlier, base) {
-			base, reverts = earlier, append(reverts, h.writeAt(writer.index))
+			base, reverts = earlier, append(reverts, h.writeOf(writer, h.differences(h.current, record)))
 		}
 	}
 	return base, reverts

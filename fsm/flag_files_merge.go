@@ -18,7 +18,11 @@ import (
 func (s *State) MergeFiles(e *Environment, files Content, o drift.Options) (Content, []drift.Item) {
 	m := newFilesMerger(&e.definitions, o, s.scopeFor(o.Actor, verbPutFlag, e.key))
 	merged := m.mergeItems(files)
-	return unversionedMerger{m, s, e}.mergeAll(merged), m.items
+	for i := range m.items {
+		e.addPrunedSchedules(&m.items[i])
+	}
+	merged = unversionedMerger{m, s, e}.mergeAll(merged)
+	return merged, m.items
 }
 
 // filesMerger holds the state of one merge.
@@ -61,8 +65,9 @@ func mergeDefinitions[T interface{ Canonical() []byte }](
 		r := fileRecordOf(h.versions)
 		m.inFiles[h.node] = true
 		m.hasOwnRecords = m.hasOwnRecords || r.keepDrift != nil && m.isInScope(h.node)
-		if len(h.versions) == 0 || h.current != nil && m.isRecorded(r, h.current) && (m.KeepsDrift || r.keepDrift == nil) {
-			merged = append(merged, definition) // there is no drift, so nothing needs to be decoded
+		hasNoDrift := h.current != nil && m.isRecorded(r, h.current) && (m.KeepsDrift || r.keepDrift == nil)
+		if len(h.versions) == 0 || hasNoDrift && !h.hasOtherWriters() {
+			merged = append(merged, definition) // there is no write to keep or name, so nothing needs to be decoded
 			continue
 		}
 		written := definition.Canonical()
@@ -204,13 +209,32 @@ func (h itemHistory) applyEdit(base, edited, stored []byte) []byte {
 	return merged.Canonical()
 }
 
-// keepAllWrites returns the current definition with what the files have changed since base. A deleted item returns only if the files
-// change what it serves.
+// keepAllWrites returns the current definition with what the files have changed since base. A deleted item or rule returns only if the
+// files change what it serves.
 func (h itemHistory) keepAllWrites(base, files []byte) []byte {
 	if h.current == nil && h.servesSame(files, base) {
 		return nil
 	}
+	if h.kind == model.ObjectFlag && base != nil && h.current != nil {
+		files = withoutDescriptionsOfRemovedRules(mustDecodeFlag(base), mustDecodeFlag(files), mustDecodeFlag(h.current)).Canonical()
+	}
 	return h.applyEdit(base, files, h.current)
+}
+
+// withoutDescriptionsOfRemovedRules undoes in edited each edit of nothing but the description of a rule that current lacks. A merge would
+// restore the whole rule for it. It returns edited.
+func withoutDescriptionsOfRemovedRules(base, edited, current *evaluator.Flag) *evaluator.Flag {
+	for i, r := range normalizeForComparison(edited, base).Rules {
+		hasSameID := func(other evaluator.Rule) bool { return other.ID == r.ID }
+		at := slices.IndexFunc(base.Rules, hasSameID)
+		if at < 0 || slices.ContainsFunc(current.Rules, hasSameID) {
+			continue
+		}
+		if r.Description = base.Rules[at].Description; bytes.Equal(mustEncode(r), mustEncode(base.Rules[at])) {
+			edited.Rules[i].Description = r.Description
+		}
+	}
+	return edited
 }
 
 // keepAutomaticWrites returns the files with what rollouts, experiments and schedules have written since base, unless the files have

@@ -231,7 +231,7 @@ func (h *gitHistory) merge(files valueSet) []string {
 	require.Equal(h.t, mustFail, failed, "VIOLATION: only a reverted item fails the job")
 	for _, key := range slices.Sorted(maps.Keys(h.drift)) {
 		for _, report := range reports {
-			if before[key] != expected[key] && before[key] != previous[key] && !strings.Contains(report, h.drift[key]) {
+			if before[key] != expected[key] && !strings.Contains(report, h.drift[key]) {
 				h.t.Errorf("VIOLATION: a write was undone in silence: %s (%s)", key, h.drift[key])
 			}
 		}

@@ -63,7 +63,7 @@ jobs:
         if: github.event_name == 'push'
         run: hoist apply flags -e production --prune --keep-drift --change "Flag files" --supersede --comment "$(git rev-parse HEAD)"
 
-      # Without --keep-drift, the diff reports all drift.
+      # With --force, all drift is a difference, including the results of rollouts.
       - name: Check for drift
         if: github.event_name == 'schedule'
-        run: hoist diff flags -e production --prune
+        run: hoist diff flags -e production --prune --force

@@ -52,4 +52,4 @@ flags-drift:
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule" && $CI_COMMIT_BRANCH == "main"
   script:
-    - hoist diff flags -e production --prune # without --keep-drift, the diff reports all drift
+    - hoist diff flags -e production --prune --force # all drift is a difference, including the results of rollouts

@@ -84,19 +84,21 @@ type Write struct {
 	Reason   string
 	ChangeID string // of its change request or promotion
 
+	ScheduleID string // set if the write created or last changed a schedule that is pruned with its flag
+
 	Creates, Deletes bool
 	IsUndo           bool
 	IsAutomatic      bool // the result of a rollout, an experiment or a schedule
 	EndsTarget       bool // the end date of an individual target
 	MayBeEarlier     bool // the history ends here, so an earlier write may have set the values
 
-	Values []Value // what the files overwrite
+	Values []Value // where the files differ from the write
 
 	// RolloutTarget and Serve describe an automatic write that is kept by an apply that overwrites all other drift.
 	RolloutTarget, Serve string
 }
 
-// Value is a part of a definition that an apply overwrites.
+// Value is a part of a definition, as it is stored and as the files have it.
 type Value struct {
 	Label         string // such as `the result of rule "staff"`
 	Before, After string // JSON; empty if the part is absent

@@ -24,18 +24,22 @@ func nodeText(node string) string { return strings.Replace(node, "/", " ", 1) }
 
 // describeOverwrite describes a write that the files undo, and the values that they replace.
 func (n *driftNamer) describeOverwrite(it drift.Item, w drift.Write) string {
-	text := n.describeWrite(it, w)
-	switch {
-	case it.IsPruned:
-		return text + "; the files do not have it, so it is pruned"
-	case len(w.Values) == 0:
-		return text + "; the files overwrite it"
+	if it.IsPruned {
+		return n.describeWrite(it, w) + "; the files do not have it, so it is pruned"
+	}
+	return n.describeWrite(it, w) + "; the files overwrite it" + listValues(": ", w, describeValue)
+}
+
+// listValues returns a prefix and the values of a write, or "" if the write concerns its item as a whole.
+func listValues(prefix string, w drift.Write, describe func(drift.Value) string) string {
+	if len(w.Values) == 0 {
+		return ""
 	}
 	values := make([]string, len(w.Values))
 	for i, v := range w.Values {
-		values[i] = describeValue(v)
+		values[i] = describe(v)
 	}
-	return text + "; the files overwrite it: " + joinFirst(values, maxListedDrift)
+	return prefix + joinFirst(values, maxListedDrift)
 }
 
 func describeValue(v drift.Value) string {
@@ -66,6 +70,8 @@ func partText(value, other string) string {
 func (n *driftNamer) describeWrite(it drift.Item, w drift.Write) string {
 	action := "changed"
 	switch {
+	case w.ScheduleID != "":
+		action = "given the schedule " + w.ScheduleID
 	case w.IsUndo:
 		action = "reverted"
 	case w.Deletes:

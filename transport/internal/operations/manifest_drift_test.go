@@ -63,7 +63,7 @@ func (f *fixture) runTierStep(t *testing.T, step string) []string {
 	flag := tieredFlag(t, serves)
 	switch action {
 	case "describe":
-		flag.Description = "new"
+		flag.Description, flag.Rules[0].Description = "new", "new"
 		return f.applyKeepingDrift(manifestOfFlags(flag))
 	case "merge":
 		return f.applyKeepingDrift(manifestOfFlags(flag))
@@ -105,6 +105,12 @@ func TestManifestApply_MergesWithRecord(t *testing.T) {
 		"the same value":             {"merge a a, edit b a, merge c a", "c a", `^overwritten: .*edit b a.*the default "b" → "c"$`},
 		"each write is named":        {"plain a a, edit b a, edit c a, edit c b, plain a a", "a a", `^.*edit c b.*\n.*edit c a.*$`},
 		"one rule ID":                {"merge a, edit a b, merge a c", "a c", `^overwritten: .*rule "pro"`},
+		"edit after an export":       {"merge a a, edit b a, edit a a, merge a c, merge b c", "b c", `^overwritten: .*edit a a.*"a" → "b"$`},
+		"undo after an export":       {"plain a a, edit b a, undo, plain b a", "b a", `^overwritten: flag tier was reverted`},
+		"deletion after an export":   {"edit a a, delete, merge a a", "a a", `^overwritten: flag tier was deleted`},
+		"removed rule":               {"merge a b, edit a, describe a b, describe a b", "a", `^kept.*$`},
+		"edit of a removed rule":     {"merge a b, edit a, describe a c", "a c", `^overwritten: .*rule "pro" is added$`},
+		"hotfix after an export":     {"merge a a, edit b a, plain a a, merge b a", "b a", `^overwritten.*$`},
 		"no record":                  {"edit b a, merge a a", "a a", `^overwritten: flag tier was created by admin`},
 		"revert of an export":        {"merge a a, edit b a, request b a, merge a a", "a a", `^$`},
 		"the ordinary record":        {"plain a a, edit b a, merge a c", "b c", `^kept`},
@@ -120,7 +126,7 @@ func TestManifestApply_MergesWithRecord(t *testing.T) {
 		"deleted item is added back": {"merge a a, delete, drop, merge a a", "a a", `^$`},
 		"item of a user":             {"edit a a, drop", "a a", `^kept`},
 		"pruned edit":                {"merge a a, edit b a, drop", "", `^overwritten: .*edit b a.*pruned$`},
-		"reverted apply":             {"merge a a, merge b a, undo, describe b a", "a a", `^reverted: flag tier was reverted`},
+		"reverted apply":             {"merge a a, merge b a, undo, describe b a", "a a", `^reverted: .*edit: the default "a" → "b"$`},
 		"corrected apply":            {"merge a a, merge b a, undo, merge b a, merge b c", "b c", `^overwritten: .*reverted.*"a" → "b"$`},
 		"withdrawn apply":            {"merge a a, edit c a, merge b a, undo, merge a a, merge a a", "c a", `^kept.*$`},
 		"repeated apply":             {"merge a a, merge b a, undo, plain b a, merge b a", "b a", `^$`},
@@ -191,6 +197,19 @@ func TestManifestApply_NamesDriftInInvalidResult(t *testing.T) {
 	flag.Variants = flag.Variants[:2]
 	_, err = f.tryKeepingDrift(files(flag))
 	require.ErrorContains(t, err, `"edit c a"`)
+}
+
+func TestManifestPrune_NamesScheduleOfPrunedFlag(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.runTierStep(t, "merge a")
+	f.apply(
+		fsm.PutSchedule{
+			Scope:    dev,
+			Schedule: &model.Schedule{Flag: "tier", Action: model.ActionDisable, Start: "2099-01-01T00:00:00.000Z"},
+		},
+	)
+	requireLines(t, 1, f.runTierStep(t, "drop"), "overwritten: flag tier was given the schedule")
 }
 
 func TestManifestPrune_KeepsItemOfHotfix(t *testing.T) {

@@ -41,14 +41,16 @@ func (r *driftReport) manifestWarnings(merged fsm.Content) (warnings []*hoistv1.
 			warnings = append(warnings, &hoistv1.ManifestWarning{Flag: key, Kind: kind, Message: text})
 		}
 		for _, w := range it.Reverts {
-			warn(drift.WarningReverted, r.describeWrite(it, w)+"; it stays reverted until the files change what it serves")
+			warn(drift.WarningReverted, r.describeWrite(it, w)+"; it stays reverted until the files change what it serves"+
+				listValues(", which also repeats the reverted edit: ", w, describeValue))
 		}
 		for _, w := range it.Kept {
 			switch {
 			case w.RolloutTarget != "":
 				warn(drift.WarningKept, r.describeAutomaticWrite(key, w, merged))
 			case it.IsEdited || w.Deletes:
-				warn(drift.WarningKept, r.describeWrite(it, w)+"; this is kept, so it differs from "+r.filesName())
+				warn(drift.WarningKept, r.describeWrite(it, w)+"; this is kept, so it differs from "+r.filesName()+
+					listValues(" in ", w, func(v drift.Value) string { return v.Label }))
 			default:
 				unedited = append(unedited, nodeText(it.Node))
 			}

@@ -138,7 +138,7 @@ func revertedItemsError(warnings []*hoistv1.ManifestWarning) error {
 	}
 	return &failure.Error{Code: failure.ExitRolledBack,
 		Message: "the files still have an edit that was reverted, so the items named above were left out",
-		Try:     "correct or revert that commit; to write the same edit again, apply only that item without --keep-drift"}
+		Try:     "correct the values named above in the files, or accept the revert with hoist export -f FOLDER"}
 }
 
 // showApplyWarnings prints the warnings of an apply or a diff.

@@ -134,7 +134,7 @@ func TestDiskFull_AdmitsWritesByPriority(t *testing.T) {
 			require.True(t, model.Killed(env.Overrides(key)))
 			err := propose(m, newProposal(t, fsm.Unkill{Scope: dev, Key: key}))
 			require.Equal(t, model.KindReadOnlyDisk, errorKind(err))
-			require.ErrorContains(t, err, "kills, disables, aborts and evaluations keep working")
+			require.ErrorContains(t, err, "kills, disables, aborts, reductions of exposure, stops of scheduled work and evaluations keep")
 		}
 
 		setFree(almostFullFreeBytes)

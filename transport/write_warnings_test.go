@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -124,6 +125,7 @@ func TestWarnings_RemovingFlagInUse(t *testing.T) {
 				check := func(warnings []string, err error) {
 					t.Helper()
 					require.NoError(t, err)
+					warnings = slices.DeleteFunc(warnings, func(w string) bool { return strings.HasSuffix(w, "so it is pruned") })
 					require.Len(t, withoutPartialDataWarning(warnings), 1)
 					require.Contains(t, warnings[0], inUse)
 				}
@@ -283,8 +285,9 @@ func TestWarnings_UnreadableForConnectedClients(t *testing.T) {
 				Manifest: &hoistv1.Manifest{Segments: [][]byte{[]byte(`{"key":"even","rules":[{"if":[` + modulo + `]}]}`)}},
 			})
 		require.NoError(t, err)
-		require.Len(t, diff.GetWarnings(), 1, "the flag early is not touched")
-		require.Regexp(t, "cannot read flag dependent .* newer schema version than 2", diff.GetWarnings()[0].GetMessage())
+		require.Len(t, diff.GetWarnings(), 2, "the flag early is not touched")
+		require.Equal(t, "overwritten", diff.GetWarnings()[0].GetKind())
+		require.Regexp(t, "cannot read flag dependent .* newer schema version than 2", diff.GetWarnings()[1].GetMessage())
 	})
 }
 

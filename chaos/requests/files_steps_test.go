@@ -223,7 +223,7 @@ func (h *gitHistory) expectedAfter(files valueSet) (expected valueSet, fails boo
 // merge commits and applies files, and checks what is served and reported. It returns the reports.
 func (h *gitHistory) merge(files valueSet) []string {
 	expected, mustFail := h.expectedAfter(files)
-	previous, before := h.head(), h.live
+	before := h.live
 	h.commit(files)
 	reports, failed := h.applyHead()
 	h.live = expected

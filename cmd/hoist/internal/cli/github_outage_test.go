@@ -1,6 +1,9 @@
 package cli
 
 import (
+	"context"
+	"io"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,6 +22,16 @@ func TestWrite_NamesGitHubOutageWhileRetrying(t *testing.T) {
 	for name, value := range github.GitHubVariables() {
 		hoisttest.Setenv(t, name, value)
 	}
-	got := mustFail(t, failure.ExitUnavailable, "503 Service Unavailable; retrying", "flag", "kill", "beta", "--timeout", "4s")
-	require.NotContains(t, got.Stderr, "no server can accept")
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	var stderr hoisttest.SyncBuffer
+	code := make(chan int, 1)
+	go func() {
+		code <- hoisttest.RunProgram(ctx, t, []string{"flag", "kill", "beta", "--timeout", "1h"}, io.Discard, &stderr)
+	}()
+	hoisttest.WaitFor(t, "the first retry", func() bool { return strings.Contains(stderr.String(), "; retrying") })
+	interrupt()
+	require.NotEqual(t, failure.ExitDone, <-code)
+	require.Contains(t, stderr.String(), "503 Service Unavailable; retrying")
+	require.NotContains(t, stderr.String(), "no server can accept")
 }

@@ -158,8 +158,9 @@ func (p *changePreview) warnings(ctx context.Context, check writeCheck, state *f
 	}), p.change)
 	if before, after, ok := plannedStart(state, p.before, p.change); ok {
 		warnings = withTargetingAtStart(warnings, before, after, p.change)
-		if replaced := replacedValueWarnings(after, p.change); len(replaced) > 0 && state.CertainConflict(p.before, p.change) == nil {
-			warnings = append(warnings, replaced...)
+		ofValues := append(replacedValueWarnings(after, p.change), unchangedValueWarning(p.before, before, after, p.change)...)
+		if len(ofValues) > 0 && state.CertainConflict(p.before, p.change) == nil {
+			warnings = append(warnings, ofValues...)
 		}
 	}
 	return append(applyWarnings(ctx, state, p.before, p.change), warnings...)

@@ -83,8 +83,9 @@ func (h *gitHistory) runScript(script string) {
 		"$APPROVER": h.server.tokens[approver],
 		"$NAME":     "test-" + h.encode(h.counter),
 		"$PLAN":     h.writePlan("other", "b"),
+		// The first hold keeps the controller from raising the weight while a merge is being checked.
 		"$GATED": h.writeFile(".gated.yaml", "{kind: RolloutPlan, name: gated, flag: other, target: {variant: b}, analysis: none, "+
-			"steps: [{gates: [{name: review, approval: {count: 1}}]}, {setWeight: 50}, {hold: 1h}]}"),
+			"steps: [{gates: [{name: review, approval: {count: 1}}]}, {hold: 1h}, {setWeight: 50}, {hold: 1h}]}"),
 		"$FLAGD": h.writeFile(
 			".flagd.json",
 			`{"flags": {"other": {"state": "ENABLED", "variants": {"a": "a", "b": "b"}, "defaultVariant": "b"}}}`,

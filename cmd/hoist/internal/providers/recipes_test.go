@@ -217,8 +217,8 @@ func (r recipe) testRolloutAgainstSource(t *testing.T, s sourceScenario, source 
 	}
 }
 
-// runRollout acts as the controller of a rollout for eight intervals of virtual time, verifies that each measurement replays, and returns
-// the rollout.
+// runRollout acts as the controller of a rollout for at least eight intervals of virtual time, verifies that each measurement replays, and
+// returns the rollout.
 func runRollout(t *testing.T, sources rollout.Sources, plan *model.Plan) *model.Rollout {
 	store, scope, now := fsm.NewStore(), model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}, time.Now()
 	apply := func(p fsm.Proposal, c fsm.Command) fsm.Receipt {
@@ -242,7 +242,8 @@ func runRollout(t *testing.T, sources rollout.Sources, plan *model.Plan) *model.
 	plan.Steps[1].Hold.For = 3*interval + plan.Metrics()[0].InitialDelay
 	id := model.RolloutID(plan.Name, apply(fsm.Proposal{}, fsm.StartRollout{Scope: scope, Plan: plan}).Revision)
 	verifier := rollout.Verifier{Plan: plan, Read: Parse}
-	for end := now.Add(8 * interval.Of()); ; {
+	const firstData = 3 * time.Minute // longer than a new rollout waits for its series
+	for end := now.Add(max(8*interval.Of(), firstData)); ; {
 		env, _ := store.State().Environment(scope.Tenant, scope.Environment)
 		r, _ := env.Rollout(id)
 		if !r.Phase.Live() || now.After(end) {

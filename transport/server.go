@@ -324,8 +324,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // fast path of package fasthttp1.
 func (s *Server) Serve(l net.Listener) error {
 	s.usage.start()
+	s.fastMu.Lock() // first, because the listener serves at once, and Close must find it from then on
 	fast := fasthttp1.Listen(l, fastpath.ListenerConfig(s, s.logger, s.cfg.NoFastPath))
-	s.fastMu.Lock()
 	s.fast = append(s.fast, fast)
 	s.fastMu.Unlock()
 	return ignoreClosed(s.http.Serve(fast))

@@ -23,7 +23,9 @@ TEST = $(GO) test -vet=off
 
 # With the same settings everywhere, tests use what the build has compiled.
 export CGO_ENABLED = 0
-export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
+# Neither the binary nor the tests are linked with debug information, so the compiler need not generate it.
+SHARED_FLAGS = -trimpath -gcflags=all=-dwarf=false
+export GOFLAGS := $(SHARED_FLAGS) $(filter-out $(SHARED_FLAGS),$(shell $(GO) env GOFLAGS))
 
 .DEFAULT_GOAL := build
 .PHONY: check units openfeature test-long sim sim-bugs help help-all build install demo chaos test race conformance bench benchdocs sizing lint fmt generate checkgenerate report clean

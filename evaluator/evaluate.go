@@ -16,11 +16,11 @@ const (
 // A Result is 19 words, and copying it is a significant part of the cost. Evaluate and EvaluateCompiled therefore copy the flag's
 // precomputed result exactly once, into the return value.
 func (s *Snapshot) Evaluate(key string, c *Context) (r Result) {
-	f := valueOf[Compiled](s.flags.table.find(key, hashText(key)))
-	if f == nil || f.archived {
+	e := s.flags.find(key, hashText(key))
+	if e == nil || e.value.archived {
 		return Result{Reason: ReasonError, ErrorCode: ErrorFlagNotFound, Revision: s.revision}
 	}
-	r = *s.Outcome(f, c)
+	r = *s.Outcome(e.value, c)
 	r.Revision = s.revision
 	return r
 }
@@ -188,17 +188,17 @@ func (ev *evaluation) serveDefault(t *target) *Result {
 
 // otherFlag evaluates a referenced flag. It returns nil if the flag is unknown, archived or not enabled, or if a limit is exceeded.
 func (ev *evaluation) otherFlag(flag reference, depth int) *Result {
-	f := valueOf[Compiled](ev.snapshot.flags.table.find(flag.key, flag.hash))
-	if f == nil || !f.enabled || f.archived || depth >= maxFlagDepth || !ev.visit() {
+	e := ev.snapshot.flags.find(flag.key, flag.hash)
+	if e == nil || !e.value.enabled || e.value.archived || depth >= maxFlagDepth || !ev.visit() {
 		return nil
 	}
 	// The referenced flag is evaluated without the trace, because an explanation covers one flag. The visit count carries over, because its
 	// limit applies to the whole evaluation.
 	inner := evaluation{snapshot: ev.snapshot, context: ev.context, key: ev.key, visits: ev.visits, onPrerequisite: ev.onPrerequisite}
-	r := inner.evaluateFlag(f, depth+1)
+	r := inner.evaluateFlag(e.value, depth+1)
 	ev.visits = inner.visits
 	if ev.onPrerequisite != nil {
-		ev.onPrerequisite(f, r)
+		ev.onPrerequisite(e.value, r)
 	}
 	return r
 }
@@ -255,8 +255,8 @@ func (ev *evaluation) relationHolds(c *clause, depth, level int) clauseState {
 // inSegments reports whether the context belongs to one of the segments. An unknown segment has no members.
 func (ev *evaluation) inSegments(segments []reference, depth, level int) bool {
 	for i := range segments {
-		s := valueOf[CompiledSegment](ev.snapshot.segments.table.find(segments[i].key, segments[i].hash))
-		if s != nil && level < maxSegmentDepth && ev.visit() && ev.inSegment(s, depth, level) {
+		e := ev.snapshot.segments.find(segments[i].key, segments[i].hash)
+		if e != nil && level < maxSegmentDepth && ev.visit() && ev.inSegment(e.value, depth, level) {
 			return true
 		}
 	}

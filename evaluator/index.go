@@ -1,91 +1,139 @@
 package evaluator
 
-// The compiler repeats the methods of a generic type, for each type argument, in every package that can reach the type through a field.
-// Most of hoist reaches a dozen kinds of Index through fsm.State. The methods in this file therefore only convert values, and leave the
-// work to hashTable, which is compiled once.
+// A page splits when it has pageSize entries, and a directory sheet points to 2^sheetBits pages. A write copies one page, one sheet and the
+// list of sheets: about 3 KiB in total, at 10,000 entries as at 250,000.
+const (
+	pageSize  = 64
+	sheetBits = 7
+)
+
+// maxDirectory limits the directory to 2^22 pages. Only deliberately colliding keys reach it; their page then grows instead of splitting.
+const maxDirectory = 22
 
 // Index is a persistent hash table with string keys. A write copies one page and the path to it, so a reader holds a version of the whole
 // table through one pointer and never locks. Each entry records the revision of its last change and each page its highest revision, so
 // Since skips unchanged pages. The zero Index is empty.
-type Index[T any] struct{ table hashTable }
+//
+// It uses extendible hashing: the upper bits of a key's hash select a page in the directory, a full page splits on the next bit, and the
+// directory doubles when a page needs more bits than the directory has. The directory is divided into sheets so that a write does not copy
+// all of it.
+//
+//	upper bits   00  01  10  11
+//	page          A   A   B   C      A uses only one bit, so two directory slots point to it
+type Index[T any] struct {
+	directory []sheet[T] // one sheet of 2^depth slots, or several of 2^sheetBits
+	depth     uint8
+	len       int
+}
+
+// sheet is a section of the directory. A page with a smaller depth than the directory occupies several adjacent slots.
+type sheet[T any] []*page[T]
+
+// page holds the entries whose hashes share a prefix, with a small hash table over them. Only the Owner that created a page may modify it,
+// because readers may hold any other page.
+type page[T any] struct {
+	slots   []uint16 // open addressing: entry index + 1, or 0 if free; the length is a power of two
+	entries []entry[T]
+	highest uint64 // highest revision written to the page
+	depth   uint8
+	owner   *Owner // the creator, which may modify the page in place
+}
+
+type entry[T any] struct {
+	key      string
+	value    T
+	revision uint64 // revision of the last Put
+}
 
 // Len returns the number of entries.
-func (i *Index[T]) Len() int { return i.table.len }
+func (i *Index[T]) Len() int { return i.len }
 
 // Get returns the value stored under key.
 func (i *Index[T]) Get(key string) (value T, ok bool) {
-	stored, ok := i.table.get(key)
-	value, _ = stored.(T) // stored is nil if the key is absent, or if its value is a nil interface
-	return value, ok
+	if e := i.find(key, hashText(key)); e != nil {
+		return e.value, true
+	}
+	return value, false
+}
+
+// find returns the entry of key, whose hash is given, or nil.
+func (i *Index[T]) find(key string, hash uint64) *entry[T] {
+	if len(i.directory) == 0 {
+		return nil
+	}
+	return i.page(hash).find(key, hash)
+}
+
+// page returns the page for hash. The index must not be empty.
+func (i *Index[T]) page(hash uint64) *page[T] {
+	slot := hash >> (64 - i.depth)
+	return i.directory[slot>>sheetBits][slot&(1<<sheetBits-1)]
+}
+
+func (p *page[T]) find(key string, hash uint64) *entry[T] {
+	// All entries of a page share the upper bits of the hash, so the lower bits select the slot.
+	mask := uint64(len(p.slots) - 1)
+	for i := hash & mask; ; i = (i + 1) & mask {
+		slot := p.slots[i]
+		if slot == 0 {
+			return nil
+		}
+		if e := &p.entries[slot-1]; e.key == key {
+			return e
+		}
+	}
 }
 
 // All calls yield for every entry in no particular order until it returns false.
 func (i *Index[T]) All(yield func(key string, value T, revision uint64) bool) {
-	walkAs(&i.table, 0, true, yield)
+	i.walk(0, true, yield)
 }
 
 // Since calls yield for every entry whose revision is higher than the given one, in no particular order, until it
 // returns false. Its cost grows with the pages that changed, not with the entries.
 func (i *Index[T]) Since(revision uint64, yield func(key string, value T, revision uint64) bool) {
-	walkAs(&i.table, revision, false, yield)
+	i.walk(revision, false, yield)
 }
 
-// walkAs is hashTable.walk for values of type T. Inlining would compile its closure again for every caller.
-//
-//go:noinline
-func walkAs[T any](t *hashTable, since uint64, all bool, yield func(string, T, uint64) bool) {
-	t.walk(since, all, func(key string, stored any, revision uint64) bool {
-		value, _ := stored.(T)
-		return yield(key, value, revision)
-	})
+func (i *Index[T]) walk(revision uint64, all bool, yield func(string, T, uint64) bool) {
+	var last *page[T]
+	for _, sheet := range i.directory {
+		for _, p := range sheet {
+			// The directory slots of one page are adjacent, so comparing with the previous page skips repeats.
+			if p == last || (!all && p.highest <= revision) {
+				continue
+			}
+			last = p
+			if !p.walk(revision, all, yield) {
+				return
+			}
+		}
+	}
+}
+
+func (p *page[T]) walk(revision uint64, all bool, yield func(string, T, uint64) bool) bool {
+	for i := range p.entries {
+		e := &p.entries[i]
+		if (all || e.revision > revision) && !yield(e.key, e.value, e.revision) {
+			return false
+		}
+	}
+	return true
 }
 
 // With returns an index that holds value under key and is otherwise the same. The receiver does not change.
 func (i *Index[T]) With(key string, value T, revision uint64) *Index[T] {
-	return &Index[T]{i.table.with(key, value, revision)}
+	e := i.Edit()
+	e.Put(key, value, revision)
+	return e.Done()
 }
 
 // Without returns an index without key. It is the receiver itself when key is not there.
 func (i *Index[T]) Without(key string) *Index[T] {
-	if _, ok := i.table.get(key); !ok {
+	if i.find(key, hashText(key)) == nil {
 		return i
 	}
-	return &Index[T]{i.table.without(key)}
+	e := i.Edit()
+	e.Delete(key)
+	return e.Done()
 }
-
-// Edit batches writes into one new Index, copying each touched page and sheet once. It is not safe for concurrent use and ends with Done.
-type Edit[T any] struct{ edit tableEdit }
-
-// Owner identifies a sequence of edits of which only the last result is kept. Each edit modifies in place the pages that an earlier one
-// copied, so an intermediate result must not be read once the next edit has begun.
-type Owner struct{ _ byte }
-
-// Edit starts an edit. The receiver does not change.
-func (i *Index[T]) Edit() *Edit[T] { return i.EditAs(nil) }
-
-// EditAs starts an edit for an owner; a nil owner is equivalent to Edit. If an edit of the same owner produced the receiver, the receiver
-// is modified.
-func (i *Index[T]) EditAs(owner *Owner) *Edit[T] {
-	e := new(Edit[T])
-	e.edit.begin(&i.table, owner)
-	return e
-}
-
-// Done returns the edited index; the edit must not be used again.
-func (e *Edit[T]) Done() *Index[T] { return &Index[T]{e.edit.finish()} }
-
-// Get returns the value stored under key, as edited so far.
-func (e *Edit[T]) Get(key string) (value T, ok bool) {
-	stored, ok := e.edit.next.get(key)
-	value, _ = stored.(T)
-	return value, ok
-}
-
-// Put stores value under key with the revision of this change.
-func (e *Edit[T]) Put(key string, value T, revision uint64) { e.edit.put(key, value, revision) }
-
-// Reserve makes room for at least the given total number of entries, if that is several times the current number.
-func (e *Edit[T]) Reserve(entries int) { e.edit.reserve(entries) }
-
-// Delete removes key and reports whether it was there.
-func (e *Edit[T]) Delete(key string) bool { return e.edit.delete(key) }

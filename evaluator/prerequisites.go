@@ -19,7 +19,7 @@ func (s *Snapshot) mayReachFlags(refs *References) bool {
 		return false
 	}
 	for _, ref := range refs.Segments {
-		if segment, ok := s.segments.Get(ref.Segment); ok && segment.references != nil {
+		if e := s.segments.find(ref.Segment, hashText(ref.Segment)); e != nil && e.value.references != nil {
 			return true
 		}
 	}

@@ -54,12 +54,12 @@ func (sb *snapshotBuilder) updateReferrers(evalContext string, old, new []FlagRe
 		sb.refs = sb.old.referrers.Edit()
 	}
 	for _, r := range old {
-		if set, ok := sb.refs.Get(r.Flag); ok {
+		if set, ok := sb.refs.next.Get(r.Flag); ok {
 			sb.refs.Put(r.Flag, set.Without(evalContext), 0)
 		}
 	}
 	for _, r := range new {
-		set, ok := sb.refs.Get(r.Flag)
+		set, ok := sb.refs.next.Get(r.Flag)
 		if !ok {
 			set = &referrers{}
 		}

@@ -85,16 +85,16 @@ func (s *Snapshot) Len() int { return s.flags.Len() }
 
 // Flag returns a flag and the revision of its last change.
 func (s *Snapshot) Flag(key string) (f *Compiled, revision uint64, ok bool) {
-	if e := s.flags.table.find(key, hashText(key)); e != nil {
-		return valueOf[Compiled](e), e.revision, true
+	if e := s.flags.find(key, hashText(key)); e != nil {
+		return e.value, e.revision, true
 	}
 	return nil, 0, false
 }
 
 // Segment returns a segment and the revision of its last change.
 func (s *Snapshot) Segment(key string) (segment *CompiledSegment, revision uint64, ok bool) {
-	if e := s.segments.table.find(key, hashText(key)); e != nil {
-		return valueOf[CompiledSegment](e), e.revision, true
+	if e := s.segments.find(key, hashText(key)); e != nil {
+		return e.value, e.revision, true
 	}
 	return nil, 0, false
 }

@@ -5,50 +5,46 @@ import (
 	"slices"
 )
 
-// tableEdit implements Edit for values of any type.
-type tableEdit struct {
-	next          hashTable
+// Edit batches writes into one new Index, copying each touched page and sheet once. It is not safe for concurrent use and ends with Done.
+type Edit[T any] struct {
+	next          Index[T]
 	owner         *Owner // identifies the pages that this edit may modify in place
 	privateSheets []bool // which sheets of next are private copies; nil while the directory itself is shared
 	defaultOwner  Owner
 }
 
-// begin starts an edit of t. A nil owner stands for this edit alone.
-func (e *tableEdit) begin(t *hashTable, owner *Owner) {
-	e.next, e.owner = *t, owner
+// Owner identifies a sequence of edits of which only the last result is kept. Each edit modifies in place the pages that an earlier one
+// copied, so an intermediate result must not be read once the next edit has begun.
+type Owner struct{ _ byte }
+
+// Edit starts an edit. The receiver does not change.
+func (i *Index[T]) Edit() *Edit[T] { return i.EditAs(nil) }
+
+// EditAs starts an edit for an owner; a nil owner is equivalent to Edit. If an edit of the same owner produced the receiver, the receiver
+// is modified.
+func (i *Index[T]) EditAs(owner *Owner) *Edit[T] {
+	e := &Edit[T]{next: *i, owner: owner}
 	if owner == nil {
 		e.owner = &e.defaultOwner
 	}
-	if len(t.directory) == 0 {
-		e.next.directory, e.privateSheets = []sheet{{newPage(0, 1, e.owner)}}, []bool{true}
+	if len(i.directory) == 0 {
+		e.next.directory, e.privateSheets = []sheet[T]{{newPage[T](0, 1, e.owner)}}, []bool{true}
 	}
+	return e
 }
 
-// finish returns the edited table.
-func (e *tableEdit) finish() hashTable {
-	edited := e.next
-	e.next.directory = nil // another put now panics, instead of changing a page that readers hold
-	return edited
+// Done returns the edited index; the edit must not be used again.
+func (e *Edit[T]) Done() *Index[T] {
+	x := e.next
+	e.next.directory = nil // another Put now panics, instead of changing a page that readers hold
+	return &x
 }
 
-// with returns a copy of the table that holds value under key.
-func (t *hashTable) with(key string, value any, revision uint64) hashTable {
-	var e tableEdit
-	e.begin(t, nil)
-	e.put(key, value, revision)
-	return e.finish()
-}
+// Get returns the value stored under key, as edited so far.
+func (e *Edit[T]) Get(key string) (value T, ok bool) { return e.next.Get(key) }
 
-// without returns a copy of the table without key.
-func (t *hashTable) without(key string) hashTable {
-	var e tableEdit
-	e.begin(t, nil)
-	e.delete(key)
-	return e.finish()
-}
-
-// put stores value under key with the revision of this change.
-func (e *tableEdit) put(key string, value any, revision uint64) {
+// Put stores value under key with the revision of this change.
+func (e *Edit[T]) Put(key string, value T, revision uint64) {
 	hash := hashText(key)
 	p := e.writablePage(hash)
 	p.highest = max(p.highest, revision)
@@ -61,38 +57,39 @@ func (e *tableEdit) put(key string, value any, revision uint64) {
 		p = e.writablePage(hash)
 		p.highest = max(p.highest, revision)
 	}
-	p.insert(entry{key: key, value: value, revision: revision}, hash)
+	p.insert(entry[T]{key: key, value: value, revision: revision}, hash)
 	e.next.len++
 }
 
-// reserve creates the pages for a total number of entries at once. Splitting pages as they fill would move each entry several times.
-func (e *tableEdit) reserve(entries int) {
+// Reserve makes room for at least the given total number of entries, if that is several times the current number. Splitting pages as they
+// fill would move each entry several times.
+func (e *Edit[T]) Reserve(entries int) {
 	const minEntries, meanLoad = 16 * pageSize, pageSize * 3 / 4 // few pages exceed the mean by a third
 	if entries < minEntries || entries < 4*e.next.len {
 		return
 	}
 	old := e.next
 	depth := uint8(min(bits.Len(uint(entries/meanLoad)), maxDirectory))
-	pages := make([]*page, 1<<depth)
+	pages := make([]*page[T], 1<<depth)
 	for i := range pages {
-		pages[i] = newPage(depth, min(entries>>depth*4/3, pageSize), e.owner)
+		pages[i] = newPage[T](depth, min(entries>>depth*4/3, pageSize), e.owner)
 	}
-	e.next = hashTable{depth: depth}
+	e.next = Index[T]{depth: depth}
 	e.setDirectory(pages)
-	old.walk(0, true, func(key string, value any, revision uint64) bool {
-		e.put(key, value, revision)
+	old.All(func(key string, value T, revision uint64) bool {
+		e.Put(key, value, revision)
 		return true
 	})
 }
 
-// delete removes key and reports whether it was there.
-func (e *tableEdit) delete(key string) bool {
+// Delete removes key and reports whether it was there.
+func (e *Edit[T]) Delete(key string) bool {
 	hash := hashText(key)
 	if e.next.find(key, hash) == nil {
 		return false
 	}
 	p := e.writablePage(hash)
-	i := slices.IndexFunc(p.entries, func(one entry) bool { return one.key == key })
+	i := slices.IndexFunc(p.entries, func(one entry[T]) bool { return one.key == key })
 	p.entries = slices.Delete(p.entries, i, i+1)
 	// The deletion shifted later entries, and clearing one slot would break probe sequences, so rebuild the slots.
 	p.rehash(len(p.slots))
@@ -101,19 +98,19 @@ func (e *tableEdit) delete(key string) bool {
 }
 
 // writablePage returns the page for hash, copying it first unless this edit's owner created it.
-func (e *tableEdit) writablePage(hash uint64) *page {
+func (e *Edit[T]) writablePage(hash uint64) *page[T] {
 	p := e.next.page(hash)
 	if p.owner == e.owner {
 		return p
 	}
-	mine := &page{slots: slices.Clone(p.slots), highest: p.highest, depth: p.depth, owner: e.owner}
-	mine.entries = append(make([]entry, 0, len(p.entries)+1), p.entries...) // most edits add one
+	mine := &page[T]{slots: slices.Clone(p.slots), highest: p.highest, depth: p.depth, owner: e.owner}
+	mine.entries = append(make([]entry[T], 0, len(p.entries)+1), p.entries...) // most edits add one
 	e.replace(hash, mine)
 	return mine
 }
 
 // replace stores p in every directory slot that its hash prefix covers.
-func (e *tableEdit) replace(hash uint64, p *page) {
+func (e *Edit[T]) replace(hash uint64, p *page[T]) {
 	if e.privateSheets == nil {
 		e.next.directory, e.privateSheets = slices.Clone(e.next.directory), make([]bool, len(e.next.directory))
 	}
@@ -130,11 +127,11 @@ func (e *tableEdit) replace(hash uint64, p *page) {
 }
 
 // split replaces page p, which contains hash, with two pages whose depth is one greater.
-func (e *tableEdit) split(p *page, hash uint64) {
+func (e *Edit[T]) split(p *page[T], hash uint64) {
 	if p.depth == e.next.depth {
 		e.growDirectory()
 	}
-	halves := [2]*page{newPage(p.depth+1, pageSize/2, e.owner), newPage(p.depth+1, pageSize/2, e.owner)}
+	halves := [2]*page[T]{newPage[T](p.depth+1, pageSize/2, e.owner), newPage[T](p.depth+1, pageSize/2, e.owner)}
 	for _, one := range p.entries {
 		h := hashText(one.key)
 		// The next most significant bit of the hash selects the half.
@@ -148,8 +145,8 @@ func (e *tableEdit) split(p *page, hash uint64) {
 }
 
 // growDirectory increases the directory's depth by one, so that every page occupies twice as many slots.
-func (e *tableEdit) growDirectory() {
-	slots := make([]*page, 0, 2<<e.next.depth)
+func (e *Edit[T]) growDirectory() {
+	slots := make([]*page[T], 0, 2<<e.next.depth)
 	for _, sheet := range e.next.directory {
 		for _, p := range sheet {
 			slots = append(slots, p, p)
@@ -160,7 +157,7 @@ func (e *tableEdit) growDirectory() {
 }
 
 // setDirectory divides the pages into sheets that this edit owns.
-func (e *tableEdit) setDirectory(slots []*page) {
+func (e *Edit[T]) setDirectory(slots []*page[T]) {
 	e.next.directory = nil
 	for one := range slices.Chunk(slots, 1<<sheetBits) {
 		e.next.directory = append(e.next.directory, one)
@@ -168,8 +165,8 @@ func (e *tableEdit) setDirectory(slots []*page) {
 	e.privateSheets = slices.Repeat([]bool{true}, len(e.next.directory))
 }
 
-func newPage(depth uint8, buf int, owner *Owner) *page {
-	p := &page{depth: depth, owner: owner, entries: make([]entry, 0, buf)}
+func newPage[T any](depth uint8, buf int, owner *Owner) *page[T] {
+	p := &page[T]{depth: depth, owner: owner, entries: make([]entry[T], 0, buf)}
 	p.slots = make([]uint16, slotsFor(buf))
 	return p
 }
@@ -184,7 +181,7 @@ func slotsFor(entries int) int {
 }
 
 // insert adds an entry whose key is not in the page yet.
-func (p *page) insert(one entry, hash uint64) {
+func (p *page[T]) insert(one entry[T], hash uint64) {
 	p.entries = append(p.entries, one)
 	if 2*len(p.entries) > len(p.slots) {
 		p.rehash(2 * len(p.slots))
@@ -194,7 +191,7 @@ func (p *page) insert(one entry, hash uint64) {
 }
 
 // rehash rebuilds the page's hash table with the given number of slots.
-func (p *page) rehash(slots int) {
+func (p *page[T]) rehash(slots int) {
 	p.slots = make([]uint16, slots)
 	for i := range p.entries {
 		p.occupy(hashText(p.entries[i].key), i+1)
@@ -202,7 +199,7 @@ func (p *page) rehash(slots int) {
 }
 
 // occupy stores place in the first free slot of hash's linear probe sequence.
-func (p *page) occupy(hash uint64, place int) {
+func (p *page[T]) occupy(hash uint64, place int) {
 	mask := uint64(len(p.slots) - 1)
 	i := hash & mask
 	for p.slots[i] != 0 {

@@ -262,6 +262,7 @@ func TestKill_NamesLostEdgeOfAnyServer(t *testing.T) {
 		f.startServerOnNode("b", f.node, "")
 		warnings := func() string {
 			time.Sleep(2 * time.Second)
+			synctest.Wait() // the servers check their edges at this very instant
 			killed, err := hoistv1connect.NewFlagServiceClient(f.network.httpClient, "http://b").
 				Kill(t.Context(), &hoistv1.KillRequest{Environment: "dev", Key: "checkout"})
 			require.NoError(t, err)

@@ -113,13 +113,13 @@ func compare[T any](edit Edit[T], writes []Write[T], divide func(*T) parts) comp
 	}
 	named, isUnchanged := setOf(edit.Named), len(c.edited) == 0
 	setsBack := func(w Write[T], path string) bool {
-		root, _, _ := strings.Cut(path, "/")
 		if !IsValuePath(path) {
 			return w.IsEarlierStage && len(ownChanges) == 0 && len(named) == 0
 		}
 		// An unchanged value can have no other purpose, but its author cannot have meant the fields of a newer request.
 		isMeant := w.IsFirstStep || w.IsEarlierStage && (!w.IsNewer || path == PathValue && own[path].isStep)
-		return isMeant && isUnchanged && (len(named) == 0 || named[root])
+		isNamedField := path != PathValue && isNamed(named, path) && own[path].value == history[0][path].value
+		return isMeant && (isNamedField || isUnchanged && coversWholeValues(edit.Named))
 	}
 	for i, w := range writes {
 		for _, path := range changedPaths(history[i], history[i+1]) {

@@ -18,6 +18,28 @@ func IsValuePath(path string) bool {
 	return path == PathValue || strings.HasPrefix(path, PathValue+"/") || strings.HasPrefix(path, pathVariants+"/")
 }
 
+// FieldPath returns the path of a field in the value of a config, or else in the variant that is the first of the names.
+func FieldPath(isConfig bool, names []string) string {
+	elements := []string{pathVariants}
+	if isConfig {
+		elements[0] = PathValue
+	}
+	for _, name := range names {
+		elements = append(elements, escape(name))
+	}
+	return strings.Join(elements, "/")
+}
+
+// SetsBackValues reports whether an edit with a start time sets back every field that its earlier steps change in the flag's values.
+func SetsBackValues(edit Edit[evaluator.Flag]) bool {
+	return coversWholeValues(edit.Named) && len(ChangedFlagPaths(edit.Base, edit.Edited)) == 0
+}
+
+// coversWholeValues reports whether the named paths stand for the whole definition, the whole value or all variants.
+func coversWholeValues(named []string) bool {
+	return len(named) == 0 || slices.Contains(named, PathValue) || slices.Contains(named, pathVariants)
+}
+
 // valueLayout decides how one value is divided, by looking at all its versions. It has fields only if every version is an object, so
 // the removal of an object conflicts with an edit inside it.
 type valueLayout struct {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/effect"
@@ -85,33 +84,4 @@ func replacedValueWarnings(after *fsm.Environment, c *fsm.Change) (warnings prob
 		}
 	}
 	return warnings.Limit(maxFlagWarnings, "%d more values of earlier requests are replaced")
-}
-
-// unchangedValueWarning reports a request that only sends an object unchanged, although no older request edits that object. It looks like
-// the end of a temporary edit, but sets back no field of a request that is opened later. before and after enclose its start.
-func unchangedValueWarning(now, before, after *fsm.Environment, c *fsm.Change) problem.List {
-	commands := c.Commands()
-	if len(commands) != 1 {
-		return nil
-	}
-	put, ok := commands[0].(fsm.PutFlag)
-	if !ok || put.Flag.Type != evaluator.TypeObject {
-		return nil
-	}
-	key := put.Flag.Key
-	was, existed := before.Flag(key)
-	is, exists := after.Flag(key)
-	isOlderEdit := func(other *fsm.Change) bool {
-		return isPending(other) && other.ID != c.ID && other.Created <= c.Base && other.Footprint != nil &&
-			slices.Contains(writtenFlags(other), key)
-	}
-	if !existed || !exists || !bytes.Equal(was.Record, is.Record) || slices.ContainsFunc(now.Changes(), isOlderEdit) {
-		return nil
-	}
-	warning := problem.New(
-		problem.Ignored,
-		"this request changes no field of %s, and does not set back a request that is opened later",
-		key,
-	)
-	return problem.List{warning.About(model.ObjectFlag, key).WithRemedy("to end a temporary edit, request the edit first and then its end")}
 }

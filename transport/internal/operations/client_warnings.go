@@ -158,7 +158,7 @@ func (p *changePreview) warnings(ctx context.Context, check writeCheck, state *f
 	}), p.change)
 	if before, after, ok := plannedStart(state, p.before, p.change); ok {
 		warnings = withTargetingAtStart(warnings, before, after, p.change)
-		ofValues := append(replacedValueWarnings(after, p.change), unchangedValueWarning(p.before, before, after, p.change)...)
+		ofValues := replacedValueWarnings(after, p.change)
 		if len(ofValues) > 0 && state.CertainConflict(p.before, p.change) == nil {
 			warnings = append(warnings, ofValues...)
 		}

@@ -119,7 +119,7 @@ func (wr *writer) executeOnce(ctx context.Context, w *checkedWrite) (fsm.Receipt
 		cmd, err = withStartTime(cmd, req.Options.GetStartAt())
 	}
 	if err == nil {
-		err = wr.checkEndsProtected(ctx, state, w, cmd)
+		err = cmp.Or(checkSetBackIsClear(state, cmd, req), wr.checkEndsProtected(ctx, state, w, cmd))
 	}
 	if err != nil && !dryRun {
 		return wr.recordRejection(ctx, req, p, err)

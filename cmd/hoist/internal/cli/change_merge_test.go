@@ -189,19 +189,6 @@ func TestScheduledRequests_EditAConfigByField(t *testing.T) {
 	require.Contains(t, mustRun(t, "change", "get", request("16", `{"export":{"maxRows":1000},"third":1}`)), "cannot be applied")
 }
 
-func TestScheduledRequests_WarnOfAnEndThatPrecedesItsEdit(t *testing.T) {
-	t.Parallel()
-	startDevServer(t)
-	mustRun(t, "flag", "create", "quota", "--kind", "config", "--type", "object", "--value", `{"rows":1}`)
-	review := func(day, value string) string {
-		return mustRun(t, "change", "get", openRequest(t, "flag", "set", "quota", "--value", value, "--start-at", "2090-11-"+day+"T00:00Z"))
-	}
-	require.Contains(t, review("12", `{"rows":1}`), "changes no field")
-	require.NotContains(t, review("10", `{"rows":9}`), "changes no field")
-	require.NotContains(t, review("13", `{"rows":1}`), "changes no field")
-	require.Contains(t, mustRun(t, "eval", "quota", "--at", "2090-11-14"), `{"rows":1}`)
-}
-
 func TestRuleRemove_EndsARuleThatIsOnlyRequested(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)

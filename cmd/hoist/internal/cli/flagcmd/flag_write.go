@@ -205,7 +205,7 @@ func putFlag(flag *hoistv1.Flag, pastTense string) flagWrite {
 
 // flagSetCommand does a read-modify-write, because the API accepts only whole definitions.
 func flagSetCommand(a *command.App) *cobra.Command {
-	d := &definitionOptions{}
+	d, fields := &definitionOptions{}, &fieldOptions{}
 	var w *command.Writing
 	c := &cobra.Command{
 		Use:   "set KEY",
@@ -214,10 +214,12 @@ func flagSetCommand(a *command.App) *cobra.Command {
 definition, and only --if-revision guards against concurrent edits.`,
 		Example: `  hoist flag set search-v2 --split on=25%,off=75% --comment "quarter"
   hoist flag set query.timeout --value 60s
+  hoist flag set quota --field export.maxRows=9000
   hoist flag get theme -o json | jq .state.flag | hoist flag set theme -f -`,
 		Args: command.Takes("KEY"),
 	}
 	d.addFlags(c)
+	fields.addFlags(c)
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		n, err := a.Connect()
 		if err != nil {
@@ -231,6 +233,9 @@ definition, and only --if-revision guards against concurrent edits.`,
 			return err
 		}
 		w.Named = namedFields(cmd)
+		if err := fields.apply(cmd, flag, w); err != nil {
+			return err
+		}
 		w.ChoosesVariant = d.file == "" && slices.Contains(w.Named, "default") && !slices.Contains(w.Named, "variants")
 		write := putFlag(flag, "changed")
 		write.hidesFlag = cmd.Flags().Changed("enabled") && !flag.GetEnabled()

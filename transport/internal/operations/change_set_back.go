@@ -1,0 +1,86 @@
+package operations
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/merge"
+	"github.com/hoistflags/hoist/transport/auth"
+)
+
+// An object that is sent unchanged with a start time ends a temporary edit: the merge sets back the fields of the older requests. It does
+// not say which fields its author means, so it is accepted only if the open requests leave no choice.
+
+// checkSetBackIsClear rejects a request that sends an object unchanged while no open request edits it, or several edit different fields.
+func checkSetBackIsClear(state *fsm.State, cmd fsm.Command, req Request) error {
+	request, ok := cmd.(fsm.OpenChange)
+	edit, isEdit := cmd.(fsm.EditChange)
+	if _, held, found := state.Change(edit.Tenant, edit.ID); isEdit && found {
+		request, ok = fsm.OpenChange{Scope: edit.Scope, Commands: edit.Commands, Named: edit.Named, StartAt: held.StartTime()}, true
+		if edit.StartAt != nil {
+			request.StartAt = *edit.StartAt
+		}
+	}
+	env, exists := state.Environment(request.Tenant, request.Environment)
+	if !ok || !exists || request.StartAt == 0 || req.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {
+		return nil
+	}
+	for _, command := range request.Commands {
+		put, isPut := command.(fsm.PutFlag)
+		if !isPut || put.Flag == nil || put.Flag.Type != evaluator.TypeObject {
+			continue
+		}
+		stored, isStored := env.Flag(put.Flag.Key)
+		named := merge.PathsOf(request.Named, string(model.ObjectFlag)+"/"+put.Flag.Key)
+		if !isStored || !merge.SetsBackValues(merge.Edit[evaluator.Flag]{Base: stored.Flag(), Edited: put.Flag, Named: named}) {
+			continue
+		}
+		isAboutValue := len(named) > 0 || put.Flag.Kind == evaluator.KindConfig // a whole flag may end an edit of its rules instead
+		switch edits := requestedFieldEdits(env, put.Flag.Key, edit.ID); {
+		case len(edits) > 1:
+			return unclearSetBack(put.Flag.Key, fmt.Sprintf("open requests edit different fields (%.300s)", strings.Join(edits, "; ")))
+		case len(edits) == 0 && isAboutValue && len(request.Commands) == 1:
+			return unclearSetBack(put.Flag.Key, "no open request edits it")
+		}
+	}
+	return nil
+}
+
+func unclearSetBack(key, reason string) error {
+	return FieldProblem("/write/namedPaths", "change.unchanged", fmt.Sprintf("the value of %s is unchanged, and %s; to end a temporary "+
+		"edit, name the fields to set back (--field PATH=JSON on the command line)", key, reason))
+}
+
+// requestedFieldEdits returns the distinct sets of fields that open requests change in the values of a flag, each as one text.
+func requestedFieldEdits(env *fsm.Environment, key, exceptID string) (edits []string) {
+	history := env.History(model.ObjectFlag, key) // newest first
+	for _, c := range env.Changes() {
+		base := slices.IndexFunc(history, func(v fsm.Version) bool { return v.Revision <= c.Base })
+		if !isPending(c) || c.ID == exceptID || base < 0 || history[base].Record == nil { // without its base, a request cannot run
+			continue
+		}
+		for _, command := range c.Commands() {
+			if put, ok := command.(fsm.PutFlag); ok && put.Flag.Key == key {
+				edits = append(edits, changedFields((&fsm.FlagRecord{Record: history[base].Record}).Flag(), put.Flag))
+			}
+		}
+	}
+	slices.Sort(edits)
+	return slices.DeleteFunc(slices.Compact(edits), func(fields string) bool { return fields == "" })
+}
+
+// changedFields lists the fields in which the values of two definitions differ, such as "export.maxRows, seats".
+func changedFields(before, after *evaluator.Flag) string {
+	var fields []string
+	for _, path := range merge.ChangedFlagPaths(before, after) {
+		if _, field, _ := strings.Cut(path, "/"); merge.IsValuePath(path) {
+			fields = append(fields, strings.ReplaceAll(field, "/", "."))
+		}
+	}
+	slices.Sort(fields)
+	return strings.Join(fields, ", ")
+}

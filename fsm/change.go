@@ -45,6 +45,8 @@ type Change struct {
 	// Named lists the values that belong to the edit even if they are unchanged, such as "flag/search/default". Since state version 7.
 	Named []string `json:"named,omitempty"`
 
+	Direct bool `json:"direct,omitzero"` // it is a direct write with a start time; see change_direct.go. Since state version 8
+
 	Guard *model.GuardOptions `json:"guard,omitzero"` // for the entry that applies the request; nil selects the policy's default
 
 	Correlation string `json:"correlationId"` // set on all audit events of the change; defaults to its ID

@@ -24,6 +24,7 @@ type OpenChange struct {
 	Since    uint64    `json:"since,omitzero"`   // revision on which the commands are based; 0 means the current one
 	Files    bool      `json:"files,omitzero"`   // the commands come from flag files; see flag_files.go
 	StartAt  int64     `json:"startAt,omitzero"` // unix ms; the last approval schedules the request for this time
+	Direct   bool      `json:"direct,omitzero"`  // see Change.Direct
 	Named    []string  `json:"named,omitempty"`  // see Change.Named
 	Shown    *string   `json:"shown,omitzero"`   // the rows of its effect, which the server sets; since state version 7
 	Commands []Command `json:"-"`
@@ -45,19 +46,25 @@ func (c OpenChange) target() model.Target            { return c.Target(model.Obj
 func (c OpenChange) nestedCommands(*State) []Command { return c.Commands }
 func (c OpenChange) minStateVersion() int {
 	return max(minVersionForFilesInChange(c.Files), minVersionForNested(c.Commands), minVersionForStartTime(c.StartAt != 0),
-		minVersionForNamed(c.Named), minVersionForShown(c.Shown), minVersionForRecord(c.Record))
+		minVersionForNamed(c.Named), minVersionForShown(c.Shown), minVersionForRecord(c.Record), minVersionForDirect(c.Direct))
 }
 
 func (c OpenChange) apply(d *draft) error {
 	m, err := newChange(d, c, &Change{Kind: ChangeEdit, Title: c.Title, Notes: cmp.Or(c.Notes, d.notesWithComment("")),
-		Author: d.proposal.Actor, Base: d.state.index, Files: c.Files, Named: c.Named})
+		Author: d.proposal.Actor, Base: d.state.index, Files: c.Files, Named: c.Named, Direct: c.Direct})
 	if err != nil {
 		return err
+	}
+	if c.Direct && m.change.Notes == c.Title { // the comment is its title
+		m.change.Notes = ""
 	}
 	if err := m.setStartTime(c.StartAt); err != nil {
 		return err
 	}
 	if err := m.setCommands(c.Commands, c.Record, nil, c.Since); err != nil {
+		return err
+	}
+	if err := m.checkOpenedDirectly(); err != nil {
 		return err
 	}
 	m.setOpenedEffect(c.Shown)

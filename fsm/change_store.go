@@ -40,7 +40,7 @@ func newChange(d *draft, c Command, change *Change) (*changeTransition, error) {
 	}
 	change.Created, change.CreatedAt = s.index, s.now
 	change.Correlation = cmp.Or(d.proposal.Correlation, change.ID)
-	change.Required = max(d.policies().governance().RequiredApprovals, minApprovals(change))
+	change.Required = d.state.requiredApprovals(d.env, change)
 	return &changeTransition{draft: d, command: c, change: change, action: ChangeActionOpen, reason: change.Notes}, nil
 }
 
@@ -79,6 +79,10 @@ func (ct *changeTransition) setCommands(commands []Command, record *drift.Record
 	hash.Write(encoded)
 	ct.change.Hash = digest(hash.Sum(nil)).Hex()
 	ct.change.detail = detail
+	if ct.change.Direct {
+		ct.change.merge = nil // it holds the earlier commands
+		ct.change.Required = ct.draft.state.requiredApprovals(ct.draft.env, ct.change)
+	}
 	ct.change.Status, ct.change.Approvals, ct.change.Dependencies = ChangePending, nil, nil
 	if err := ct.draft.policies().checkLaunchOrder(ct.change.detail.commands); err != nil {
 		return err

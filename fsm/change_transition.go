@@ -166,21 +166,15 @@ func beginChange(d *draft, cmd Command, id string, move ChangeAction, reason str
 // WithRequiredApprovals returns the change request with Required set from the current policy, which may have changed since the request's
 // last transition.
 func (s *State) WithRequiredApprovals(e *Environment, c *Change) *Change {
-	g, ok := s.Governance(e.tenant, e.key)
-	if needed := max(g.RequiredApprovals, minApprovals(c)); ok && c.Open() && needed != c.Required {
+	if _, ok := s.Environment(e.tenant, e.key); !ok || !c.Open() {
+		return c
+	}
+	if needed := s.requiredApprovals(e, c); needed != c.Required {
 		copied := *c
 		copied.Required = needed
 		return &copied
 	}
 	return c
-}
-
-// minApprovals returns the approvals required regardless of the policy: one for an emergency review, otherwise none.
-func minApprovals(c *Change) int {
-	if c.Kind == ChangeReview {
-		return 1
-	}
-	return 0
 }
 
 func (ct *changeTransition) actor() model.Actor { return ct.draft.proposal.Actor }

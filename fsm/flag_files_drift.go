@@ -16,8 +16,7 @@ import (
 // DriftOf compares the environments before and after a write or a preview. c is the change request that makes the write, or nil.
 //
 // undone lists the drift that the write overwrites on behalf of files. departures lists the items in which the next apply will overwrite
-// the
-// write.
+// the write.
 func (s *State) DriftOf(before, after *Environment, c *Change) (undone []drift.Item, departures []drift.Departure) {
 	c = cmp.Or(c, &Change{})
 	recording := newFileRecording(c.FileRecord())

@@ -135,7 +135,7 @@ func parameters(query map[string]jsontext.Value) document {
 		"Correlation": header("X-Correlation-ID", "Groups related requests in the audit log. At most 128 bytes."),
 		"Comment":     header("Hoist-Comment", "Reason for the audit log. It is truncated to 512 bytes."),
 		"Change":      header(auth.HeaderChange, "Open a change request with this title instead of writing."),
-		"StartAt":     header(auth.HeaderStartAt, "The start time of the change request or promotion, in RFC 3339. none removes it."),
+		"StartAt":     header(auth.HeaderStartAt, "When to apply the write, change request or promotion, in RFC 3339. none removes it."),
 		"ChangeID":    header(auth.HeaderChangeID, "Add the write to the open change request with this id."),
 		"Guard": header(auth.HeaderGuard,
 			"Guard a write of flags, configs or segments for this duration, such as 15m. off overrides the default of the policy."),

@@ -19,6 +19,11 @@ import (
 
 // checkEndsProtected rejects a command with which a caller who is not an approver would keep such a request from running at its time.
 func (wr *writer) checkEndsProtected(ctx context.Context, state *fsm.State, w *checkedWrite, cmd fsm.Command) error {
+	if content, ok := unreviewedContent(state, cmd); ok {
+		if err := wr.checkEndsProtected(ctx, state, w, content); err != nil {
+			return err
+		}
+	}
 	t := fsm.TargetOf(cmd)
 	env, ok := state.Environment(t.Tenant, t.Environment)
 	if !ok || t.Object != model.ObjectChange && (!mayLaunch(cmd) || w.isUrgent) {

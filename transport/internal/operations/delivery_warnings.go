@@ -24,7 +24,7 @@ func (wr *writer) deliveryWarnings(w *checkedWrite) problem.List {
 		}
 	}
 	env, ok := w.after.Environment(target.Tenant, target.Environment)
-	if !ok || !isStop || options.GetChangeTitle() != "" || options.GetChangeId() != "" {
+	if !ok || !isStop || goesIntoRequest(options) {
 		return nil
 	}
 	switch {

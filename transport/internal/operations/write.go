@@ -88,7 +88,7 @@ func (wr *writer) executeOnce(ctx context.Context, w *checkedWrite) (fsm.Receipt
 		return out.Receipt, out.Err
 	}
 	// A dry run is evaluated locally, and a change request is compared or merged with the stored ones.
-	if w.builder.readsState || dryRun || req.Options.GetChangeId() != "" || req.Options.GetChangeTitle() != "" {
+	if w.builder.readsState || dryRun || goesIntoRequest(req.Options) {
 		if err := wr.awaitAcknowledged(ctx); err != nil {
 			return fsm.Receipt{}, err
 		}

@@ -17,6 +17,10 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 	if req.Options.GetReplaceChange() && id == "" {
 		return nil, FieldProblem("/write/replaceChange", "change.id", "requires changeId, the change request whose content is replaced")
 	}
+	isDirect := isScheduledWrite(cmd, req.Options)
+	if isDirect {
+		title = scheduledWriteTitle(cmd, req.Options.GetComment())
+	}
 	if title == "" && id == "" {
 		return cmd, nil
 	}
@@ -49,7 +53,7 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 	}
 	switch c := cmd.(type) {
 	case fsm.OpenChange:
-		c.Notes, c.Named = notes, named
+		c.Notes, c.Named, c.Direct = notes, named, isDirect
 		return c, nil
 	case fsm.EditChange:
 		c.Notes, c.Named = notes, named
@@ -135,7 +139,7 @@ func withStartTime(cmd fsm.Command, text string) (fsm.Command, error) {
 	return nil, FieldProblem(
 		field,
 		"change.start",
-		"only a change request or a promotion has a start time; add a title for a change request",
+		"none removes the start time of a change request; name that request, or omit the option",
 	)
 }
 

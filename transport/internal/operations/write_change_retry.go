@@ -20,7 +20,7 @@ func (wr *writer) withoutRepeatedChange(
 ) fsm.Command {
 	req := w.request
 	open, ok := cmd.(fsm.OpenChange)
-	if !ok || req.Options.GetDryRun() || req.Options.GetChangeTitle() == "" {
+	if !ok || req.Options.GetDryRun() || !opensRequest(req.Options) {
 		return cmd
 	}
 	id := findEqualChange(state, open, req)
@@ -67,7 +67,10 @@ func findEqualChange(state *fsm.State, open fsm.OpenChange, req Request) string 
 		return "" // the write reports the error
 	}
 	for _, c := range env.Changes() {
-		if c.StartAt != open.StartAt || !slices.Equal(c.Named, open.Named) {
+		if c.StartAt != open.StartAt || c.Direct != open.Direct || !slices.Equal(c.Named, open.Named) {
+			continue
+		}
+		if open.Direct && (c.Status != fsm.ChangeScheduled || c.NotBefore != open.StartAt) { // it was stopped or postponed
 			continue
 		}
 		if c.Kind != fsm.ChangeEdit || !c.Open() || c.Status == fsm.ChangeRequested || c.Title != open.Title || c.Files != open.Files ||
@@ -110,7 +113,7 @@ func storesItsDefinitions(state *fsm.State, env *fsm.Environment, c *fsm.Change)
 // request is looked up again.
 func (wr *writer) repeatedChangeID(w *checkedWrite) string {
 	req := w.request
-	if !w.receipt.GetReplayed() || req.Options.GetChangeTitle() == "" {
+	if !w.receipt.GetReplayed() || !opensRequest(req.Options) {
 		return w.repeatedChange
 	}
 	state := wr.store.State()

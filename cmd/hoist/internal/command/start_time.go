@@ -13,7 +13,7 @@ type startTime string
 const noStartTime = "none"
 
 func (s *startTime) addFlag(c *cobra.Command) {
-	c.Flags().Var(s, "start-at", "start time that is reviewed with the request, such as 2030-12-01T06:00+01:00; none removes it")
+	c.Flags().Var(s, "start-at", "apply the write at this time, such as 2030-12-01T06:00+01:00; none removes the time of a request")
 }
 
 func (s *startTime) isSet() bool { return *s != "" && *s != noStartTime }

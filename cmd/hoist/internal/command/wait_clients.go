@@ -41,7 +41,7 @@ func AddWaitFor(c *cobra.Command, w *Writing) {
 
 // checkWaitFor rejects a wait for a write that will not be applied.
 func (w *Writing) checkWaitFor() error {
-	if w.WaitForClients && (w.Change != "" || w.EditChange != "") {
+	if w.WaitForClients && w.GoesIntoRequest() {
 		return &failure.Error{
 			Code:    failure.ExitUsage,
 			Message: "--wait-for clients: a change request reaches no client until it is applied; nothing was written",

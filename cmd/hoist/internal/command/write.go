@@ -55,6 +55,8 @@ type Writing struct {
 
 	Conditional bool // --if-revision was given, or the command guards its write with the revision that it read
 
+	opensOwnRequest bool // the command itself opens a change request or a promotion, without --change
+
 	terminal io.Reader // the operator who confirms the removal of a flag in use; nil in a script. See Confirming
 }
 
@@ -87,6 +89,7 @@ func WriteFlags(c *cobra.Command, sends fsm.Command) *Writing {
 	}
 	switch sends.(type) {
 	case fsm.OpenChange, fsm.OpenPromotion:
+		w.opensOwnRequest = true
 		w.startAt.addFlag(c)
 	default:
 		if f.Lookup("change") != nil {
@@ -118,6 +121,17 @@ func (a *App) addWriteOptions(c *cobra.Command, sends fsm.Command) (*cobra.Comma
 	return a.PrintingEffect(c, "table", "json", "yaml"), w
 }
 
+// GoesIntoRequest reports whether the write is stored in a change request instead of being applied now.
+func (w *Writing) GoesIntoRequest() bool { return w.Change != "" || w.MayStartLater() }
+
+// StartOption returns --start-at as it was given, with a leading space, or "".
+func (w *Writing) StartOption() string {
+	if w.startAt == "" {
+		return ""
+	}
+	return " --start-at " + string(w.startAt)
+}
+
 // ExtendsChange reports whether the write continues from the content of an open change request.
 func (w *Writing) ExtendsChange() bool { return w.EditChange != "" && !w.ReplaceChange }
 
@@ -140,7 +154,7 @@ func (w *Writing) options() *hoistv1.WriteOptions {
 	if w.Conditional {
 		o.ExpectedRevision = &w.IfRevision
 	}
-	if w.Change != "" || w.EditChange != "" {
+	if w.GoesIntoRequest() {
 		o.NamedPaths = w.Named
 	}
 	return o
@@ -314,6 +328,11 @@ func (a *App) printResult(ctx context.Context, n *remote.Node, w *Writing, done 
 		return a.ShowMessage(done)
 	}
 	if id := receipt.GetChangeId(); id != "" {
+		if w.startAt.isSet() && w.Change == "" && w.EditChange == "" && !w.opensOwnRequest {
+			a.Print("change request %s scheduled for %s\n", id, w.startAt)
+			a.Notef("it needs no approval; to cancel it: hoist change cancel %s%s", id, a.Target.Options)
+			return nil
+		}
 		done := "opened"
 		if w.EditChange != "" {
 			done = "changed"

@@ -42,7 +42,7 @@ func (s *Source) InheritFrom(ctx context.Context, n *remote.Node, content fsm.Co
 	if err != nil {
 		return err
 	}
-	if Inherit(present, content) && w != nil && !w.Conditional && w.Change == "" && w.EditChange == "" {
+	if Inherit(present, content) && w != nil && !w.Conditional && !w.GoesIntoRequest() {
 		w.Conditional, w.IfRevision = true, revision
 	}
 	return nil

@@ -66,7 +66,7 @@ func (j *job) readEnvironment(ctx context.Context) (*remote.Node, fsm.Content, e
 		return nil, fsm.Content{}, err
 	}
 	content, revision, err := flagfiles.DeclaredAt(ctx, n)
-	if w := j.writing; !w.Conditional && w.Change == "" && w.EditChange == "" {
+	if w := j.writing; !w.Conditional && !w.GoesIntoRequest() {
 		w.Conditional, w.IfRevision = true, revision
 	}
 	return n, content, err

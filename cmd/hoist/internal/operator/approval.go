@@ -51,7 +51,7 @@ func (o *operator) send(ctx context.Context, set *flagSet, w *command.Writing, c
 		}
 	}
 	reason := "DriftOverwritten"
-	if w.Change != "" || w.EditChange != "" {
+	if w.GoesIntoRequest() {
 		reason = "DriftOverwriteRequested"
 	}
 	for _, message := range overwritten {

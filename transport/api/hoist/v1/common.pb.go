@@ -173,10 +173,11 @@ type WriteOptions struct {
 	ReplaceChange bool `protobuf:"varint,14,opt,name=replace_change,json=replaceChange,proto3" json:"replace_change,omitempty"`
 	// With change_title or change_id, or for a new promotion: the start time, in RFC 3339. It is reviewed with the content, and the last
 	// approval schedules the request for it. With change_id, empty keeps the start time, and "none" removes it.
+	// Without either, a write that needs no approval is scheduled for this time, as a change request whose title is the comment.
 	StartAt string `protobuf:"bytes,16,opt,name=start_at,json=startAt,proto3" json:"start_at,omitempty"`
-	// With change_title or change_id, for the write of a whole flag or segment: the values that belong to the edit even if they are
-	// unchanged, so that the request sets them whatever runs before it. Each is a top-level field such as default, targets/USER, rules/ID or
-	// keys/KEY. In USER and KEY, ~ is written ~0 and / is written ~1.
+	// In a change request, for the write of a whole flag or segment: the values that belong to the edit even if they are
+	// unchanged, so that the request sets them whatever runs before it. Each is a top-level field such as default, targets/USER, rules/ID,
+	// keys/KEY or value/FIELD. In USER, KEY and FIELD, ~ is written ~0 and / is written ~1.
 	NamedPaths []string `protobuf:"bytes,17,rep,name=named_paths,json=namedPaths,proto3" json:"named_paths,omitempty"`
 	// Guards the write for this duration, such as 15m (see GuardService). "off" overrides the default of the policy. A change request or
 	// promotion stores the option, and its guard starts when it is applied.

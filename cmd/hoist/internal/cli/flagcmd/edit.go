@@ -313,6 +313,7 @@ func (s *editSession) keepText(ctx context.Context, err error) error {
 // resumeCommand returns the command line that continues with the edited file.
 func (s *editSession) resumeCommand() string {
 	line := fmt.Sprintf("hoist %s edit %s -e %s%s --resume %s", s.noun, s.key, s.node.Environment, s.node.Options, s.path)
+	line += s.write.StartOption()
 	switch {
 	case s.write.EditChange != "":
 		if s.write.ReplaceChange {

@@ -54,7 +54,7 @@ func checkUndoIsIntended(
 	default:
 		return nil
 	}
-	if w.DryRun || w.Change != "" || w.EditChange != "" {
+	if w.DryRun || w.GoesIntoRequest() {
 		return nil
 	}
 	return a.AskToContinue(ctx, terminal, anyway+", to skip the question")

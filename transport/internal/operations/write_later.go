@@ -1,0 +1,79 @@
+package operations
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/admission/freetext"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// This file handles a direct write that has a start time. It becomes a change request that needs no approval; see fsm.Change.Direct.
+
+// opensRequest reports whether a write is stored in a new change request instead of being applied.
+func opensRequest(o *hoistv1.WriteOptions) bool {
+	return o.GetChangeId() == "" && (o.GetChangeTitle() != "" || o.GetStartAt() != "" && o.GetStartAt() != noStartTime)
+}
+
+// goesIntoRequest reports whether a write is stored in a new or an open change request instead of being applied.
+func goesIntoRequest(o *hoistv1.WriteOptions) bool { return opensRequest(o) || o.GetChangeId() != "" }
+
+// isScheduledWrite reports whether a command is a direct write with a start time. Requests and promotions have start times of their own.
+func isScheduledWrite(cmd fsm.Command, o *hoistv1.WriteOptions) bool {
+	switch cmd.(type) {
+	case fsm.OpenChange, fsm.EditChange, fsm.OpenPromotion:
+		return false
+	}
+	return opensRequest(o) && o.GetChangeTitle() == ""
+}
+
+// scheduledWriteTitle returns the comment of a write as a title, or else a description such as "Enable flag search".
+func scheduledWriteTitle(cmd fsm.Command, comment string) string {
+	if comment == "" {
+		comment = describeCommand(cmd)
+	}
+	title, _ := freetext.Normalize(comment, freetext.Title) // the notes keep the whole comment
+	return title
+}
+
+func describeCommand(cmd fsm.Command) string {
+	target := fsm.TargetOf(cmd)
+	_, action, _ := strings.Cut(cmd.Verb(), ".")
+	switch c := cmd.(type) {
+	case fsm.Batch:
+		if len(c.Commands) == 1 {
+			return describeCommand(c.Commands[0])
+		}
+		return fmt.Sprintf("Make %d changes", len(c.Commands))
+	case fsm.EditMembers:
+		if len(c.Add) == 1 && len(c.Remove) == 0 {
+			return fmt.Sprintf("Add %s to segment %s", c.Add[0], c.Key)
+		}
+		if len(c.Add) == 0 && len(c.Remove) == 1 {
+			return fmt.Sprintf("Remove %s from segment %s", c.Remove[0], c.Key)
+		}
+		action = "edit"
+	}
+	if action == "put" || action == "" {
+		action = "edit"
+	}
+	return fmt.Sprintf("%s%s %s %s", strings.ToUpper(action[:1]), action[1:], target.Object, target.Key)
+}
+
+// unreviewedContent returns the write that a command schedules without a review, if there is one. The limits of direct writes
+// apply to that content.
+func unreviewedContent(state *fsm.State, cmd fsm.Command) (content fsm.Command, ok bool) {
+	var batch fsm.Batch
+	switch c := cmd.(type) {
+	case fsm.OpenChange:
+		batch, ok = fsm.Batch{Scope: c.Scope, Commands: c.Commands}, c.Direct
+	case fsm.EditChange:
+		_, held, found := state.Change(c.Tenant, c.ID)
+		batch, ok = fsm.Batch{Scope: c.Scope, Commands: c.Commands}, found && held.Direct
+	}
+	if len(batch.Commands) == 1 {
+		return batch.Commands[0], ok
+	}
+	return batch, ok
+}

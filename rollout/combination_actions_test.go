@@ -395,7 +395,13 @@ func (o *operator) overlapRequests() {
 // submitChangeRequest opens a change request for a command, and usually applies or schedules it. It returns the frame that opened the
 // request.
 func (o *operator) submitChangeRequest(c fsm.Command, text string) *frame {
-	f := o.sendWithRandomGuard(must(fsm.AsChangeRequest(c, "title", "")), "%s --change title", text)
+	open := must(fsm.AsChangeRequest(c, "title", "")).(fsm.OpenChange)
+	if o.lastFrame().state.CheckSupported(fsm.OpenChange{Direct: true}) == nil && o.chance(20) {
+		delay := pick(o.random, 5*time.Second, 40*time.Second)
+		open.Direct, open.StartAt = true, time.Now().Add(delay).UnixMilli()
+		return o.sendWithRandomGuard(open, "%s --start-at NOW+%s", text, delay)
+	}
+	f := o.sendWithRandomGuard(open, "%s --change title", text)
 	if change, ok := f.env.Opened(f.revision); ok && o.chance(85) {
 		o.applyOrSchedule(change)
 	}

@@ -31,21 +31,19 @@ func (e *episode) setField(name string, value int) edit {
 		apply: func(m model, _ slot) { m.fields[name] = value }}
 }
 
+// setFieldBack names a field with today's value. Until the edit that it ends is approved, it has no effect, and so no subject.
+func (e *episode) setFieldBack(name string) edit {
+	option, apply := "--remove-field=limits."+name, func(m model, _ slot) { delete(m.fields, name) }
+	if value, exists := e.model.fields[name]; exists {
+		option, apply = fmt.Sprintf("--field=limits.%s=%d", name, value), func(m model, _ slot) { m.fields[name] = value }
+	}
+	return edit{command: []string{"flag", "set", e.configKey(), option}, flag: e.configKey(), apply: apply}
+}
+
 func (e *episode) workOnPlan() {
 	e.model.fields = map[string]int{"maxRows": 1, "seats": 1}
-	e.server.mustApply(
-		e.t,
-		"",
-		"flag",
-		"create",
-		e.configKey(),
-		"--kind",
-		"config",
-		"--type",
-		"object",
-		"--value",
-		encodeConfig(e.model.fields),
-	)
+	value := encodeConfig(e.model.fields)
+	e.server.mustApply(e.t, "", "flag", "create", e.configKey(), "--kind", "config", "--type", "object", "--value", value)
 	leaving := pick(e, "globex", "wonka")
 	others := slices.DeleteFunc(slices.Clone(users), func(u user) bool { return u.key() == leaving })
 	writes := []func(){
@@ -58,9 +56,12 @@ func (e *episode) workOnPlan() {
 	for _, i := range e.random.Perm(len(others))[:2] {
 		writes = append(writes, func() { e.open(e.generateUserEdit(e.model, others[i].key()), e.pickStart()) })
 	}
-	for _, i := range e.random.Perm(len(configFields))[:2] {
-		writes = append(writes, func() { e.open(e.setField(configFields[i], 2+i), e.pickStart()) })
-	}
+	fields := e.random.Perm(len(configFields))
+	writes = append(writes, func() { e.open(e.setField(configFields[fields[0]], 2), e.pickStart()) }, func() {
+		temporary := configFields[fields[1]]
+		e.open(e.setField(temporary, 3), pick[slot](e, 0, 1))
+		e.open(e.setFieldBack(temporary), pick[slot](e, 2, 3))
+	})
 	for n, i := range e.random.Perm(len(writes)) {
 		writes[i]()
 		e.observe()
@@ -74,7 +75,7 @@ func (e *episode) workOnPlan() {
 
 func (e *episode) approveForPlan(r *request) {
 	d := r.edits[0]
-	if d.flag == e.configKey() && !strings.Contains(r.Effect.Summary, fmt.Sprintf("`limits.%s`", d.subject)) {
+	if d.flag == e.configKey() && d.subject != "" && !strings.Contains(r.Effect.Summary, fmt.Sprintf("`limits.%s`", d.subject)) {
 		e.failf("not shown: the effect of %s does not name its field: %s", r.ID, r.Effect.Summary)
 	}
 	if d.flag == "" && e.hasScopes {
@@ -98,8 +99,7 @@ func (e *episode) checkConfig() {
 }
 
 // wasShown reports whether a result of a request was shown to its own approver, or to an entitled approver of a request that joined the
-// plan
-// while it was scheduled, and that is still scheduled or has been applied.
+// plan while it was scheduled, and that is still scheduled or has been applied.
 func (r *request) wasShown(o outcome) bool {
 	return r.shown[o] || slices.ContainsFunc(r.joinedBy, func(other *request) bool {
 		isEntitled := other.approver != segmentApprover || r.edits[0].flag == ""

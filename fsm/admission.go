@@ -113,7 +113,11 @@ func (s *State) countsAsOneKill(c Command) bool {
 
 // authorizeAll checks the actor's permission for the command and for every nested command.
 func authorizeAll(s *State, actor model.Actor, c Command) error {
-	verb := permissionVerb(c)
+	return authorizeNested(s, actor, nil, c)
+}
+
+func authorizeNested(s *State, actor model.Actor, outer, c Command) error {
+	verb := s.nestedVerb(outer, c)
 	if s.countsAsOneKill(c) {
 		verb = verbKill
 	}
@@ -121,7 +125,7 @@ func authorizeAll(s *State, actor model.Actor, c Command) error {
 		return err
 	}
 	for _, inner := range nestedCommands(s, c) {
-		if err := authorizeAll(s, actor, inner); err != nil {
+		if err := authorizeNested(s, actor, c, inner); err != nil {
 			return err
 		}
 	}

@@ -128,7 +128,7 @@ func (ct *changeTransition) authorizeContent(actor model.Actor) error {
 	}
 	err := Can(ct.draft.state, actor, verb, ct.command.target())
 	for _, inner := range ct.change.Commands() {
-		err = cmp.Or(err, Can(ct.draft.state, actor, permissionVerb(inner), inner.target()))
+		err = cmp.Or(err, Can(ct.draft.state, actor, ct.authorVerb(permissionVerb(inner)), inner.target()))
 	}
 	return cmp.Or(err, ct.checkScope(actor, ""))
 }

@@ -47,6 +47,9 @@ type Change struct {
 
 	Direct bool `json:"direct,omitzero"` // it is a direct write with a start time; see change_direct.go. Since state version 8
 
+	// ProposesUnkill is set if the request has an unkill that its author or last editor may not run. Since state version 8.
+	ProposesUnkill bool `json:"proposesUnkill,omitzero"`
+
 	Guard *model.GuardOptions `json:"guard,omitzero"` // for the entry that applies the request; nil selects the policy's default
 
 	Correlation string `json:"correlationId"` // set on all audit events of the change; defaults to its ID

@@ -197,6 +197,9 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 	} else if m.change.ValidApprovals() >= m.change.Required { // the count alone suggests that it is approved
 		add(m.nameLapsedApprovals(m.checkScopedApprovals()))
 	}
+	if c.Status == ChangeApproved || c.Status == ChangeScheduled {
+		add(m.checkUnkillAuthorized())
+	}
 	_, err := s.RequestedGuard(m.command, nil)
 	add(err)
 	found := e.conflicts(s.version, c)

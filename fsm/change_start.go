@@ -50,9 +50,11 @@ func (ct *changeTransition) setStartTime(at int64) error {
 	return ct.checkFuture("/startAt", at)
 }
 
-// hasEnoughApprovals reports whether the request has the number of approvals, and those of the teams, that the policy requires.
+// hasEnoughApprovals reports whether the request has the number of approvals, and those of the teams, that the policy requires, and an
+// operator for a proposed unkill.
 func (ct *changeTransition) hasEnoughApprovals() bool {
-	return ct.change.countValidApprovals(ct.draft.state.sameApprover) >= ct.change.Required && ct.checkScopedApprovals() == nil
+	return ct.change.countValidApprovals(ct.draft.state.sameApprover) >= ct.change.Required && ct.checkScopedApprovals() == nil &&
+		ct.checkUnkillAuthorized() == nil
 }
 
 // markApproved sets the status of a request that has its approvals. It schedules the request for its start time, unless that has passed,

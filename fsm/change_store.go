@@ -83,6 +83,7 @@ func (ct *changeTransition) setCommands(commands []Command, record *drift.Record
 		ct.change.merge = nil // it holds the earlier commands
 		ct.change.Required = ct.draft.state.requiredApprovals(ct.draft.env, ct.change)
 	}
+	ct.change.ProposesUnkill = ct.proposesUnkill()
 	ct.change.Status, ct.change.Approvals, ct.change.Dependencies = ChangePending, nil, nil
 	if err := ct.draft.policies().checkLaunchOrder(ct.change.detail.commands); err != nil {
 		return err

@@ -355,7 +355,7 @@ func (ct *changeTransition) scheduleApproved(c TransitionChange) error {
 // checkReady repeats the checks before a request is applied: the author and the approvers still have their permissions and, for a
 // promotion, the diff is the approved one and the target is not frozen.
 func (ct *changeTransition) checkReady() error {
-	if err := cmp.Or(ct.checkAuthorPermission(), ct.checkApprovalCount()); err != nil {
+	if err := cmp.Or(ct.checkAuthorPermission(), ct.checkApprovalCount(), ct.checkUnkillAuthorized()); err != nil {
 		return err
 	}
 	if ct.change.Kind != ChangePromotion {

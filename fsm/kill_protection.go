@@ -149,10 +149,7 @@ func (d *draft) deletionLiftsKill(del DeleteFlag) bool {
 		}
 		authors = c.Authors()
 	}
-	unkill := Unkill(del)
-	return !slices.ContainsFunc(authors, func(a model.Actor) bool {
-		return Can(d.state, a, verbUnkill, unkill.target()) != nil || d.state.CheckScope(d.before, a, unkill) != nil
-	})
+	return !slices.ContainsFunc(authors, func(a model.Actor) bool { return !d.mayUnkill(a, Unkill(del)) })
 }
 
 // renewKill makes a repeated kill the flag's kill if an open change request would end the earlier one. The request then conflicts with it,

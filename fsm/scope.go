@@ -68,16 +68,18 @@ type scopeSubjectList struct {
 }
 
 // addCommand adds the subjects of a command and of its nested commands. A target of an unknown kind becomes a subject that is in no scope.
-func (l *scopeSubjectList) addCommand(c Command) {
+func (l *scopeSubjectList) addCommand(c Command) { l.addNested(nil, c) }
+
+func (l *scopeSubjectList) addNested(outer, c Command) {
 	if scopeRules[c.Verb()] != scopeIgnored {
 		first := len(l.list)
 		l.addTarget(c)
 		for i := first; i < len(l.list); i++ {
-			l.list[i].verb, l.list[i].affectsDependents = permissionVerb(c), affectsDependents(c)
+			l.list[i].verb, l.list[i].affectsDependents = l.state.nestedVerb(outer, c), affectsDependents(c)
 		}
 	}
 	for _, inner := range nestedCommands(l.state, c) {
-		l.addCommand(inner)
+		l.addNested(c, inner)
 	}
 }
 

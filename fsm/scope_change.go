@@ -40,7 +40,7 @@ func (ct *changeTransition) checkScope(actor model.Actor, verb string) error {
 		return nil
 	}
 	for _, x := range ct.scopeSubjects() {
-		p := ct.draft.state.permissionIn(ifElse(verb == "", x.verb, verb), ct.draft.env.tenant, ct.draft.env.key)
+		p := ct.draft.state.permissionIn(ifElse(verb == "", ct.authorVerb(x.verb), verb), ct.draft.env.tenant, ct.draft.env.key)
 		if scope := t.scopeFor(p, ct.draft.env.key); !x.inScope(scope) {
 			return ct.newError(model.KindDenied, "%s", x.outOfScopeText(scope))
 		}

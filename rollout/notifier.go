@@ -313,6 +313,9 @@ func neededApprovals(state *fsm.State, row *model.Audit, id string) string {
 	if teams := state.MissingTeams(env, c); len(teams) > 0 {
 		needs = append(needs, "the approval of each of these teams: "+clip(strings.Join(teams, ", ")))
 	}
+	if state.NeedsOperator(env, c, model.Actor{Kind: model.ActorSystem}) {
+		needs = append(needs, "an operator to approve or apply the unkill")
+	}
 	if len(needs) == 0 && c.Status == fsm.ChangePending && len(c.Approvals) > 0 {
 		needs = append(needs, "the approval of another approver group")
 	}

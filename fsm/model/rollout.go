@@ -50,6 +50,8 @@ type Rollout struct {
 
 	Gates GateVerdicts `json:"gates,omitempty"` // verdicts of the current step, if it is a gate step
 
+	Series []MetricSeries `json:"series,omitempty"` // of the current attempt; since state version 8
+
 	Comparison // empty unless the plan has an outcomes metric
 
 	plan           *planRecord

@@ -382,6 +382,9 @@ func (r *Rollout) addMeasurements(list []MetricMeasured, now int64, version int)
 			Raw:         x.Raw,
 			StableRaw:   x.StableRaw,
 		})
+		if version >= stateversion.MetricSeries {
+			r.addToSeries(&taken[len(taken)-1])
+		}
 	}
 	for i := range r.Runs {
 		if run := &r.Runs[i]; len(taken) > 0 && run.Phase.isOpen() {

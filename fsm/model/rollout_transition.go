@@ -344,6 +344,7 @@ func (t *Transition) retry() error {
 	// The stable variant may have changed since the rollout started.
 	t.Rollout.Stable = stable
 	t.Rollout.Attempt++
+	t.Rollout.Series = nil
 	if t.context.Version >= stateversion.RetriedBy {
 		t.Rollout.RetriedBy = t.context.Actor
 	}

@@ -134,6 +134,9 @@ const (
 	ResolvedAlerts  = 8 // a trigger stores which of its alerts have not resolved
 	ScrapeGrace     = 8 // missing data pauses a new rollout only when its series has had time for two scrapes
 
+	ProposedUnkills = 8 // an editor can propose an unkill, which runs after an operator has approved, applied or scheduled it
+	MetricSeries    = 8 // a rollout stores a bounded series of each metric
+
 	RequestPlans = 8 // the approval of a request covers what it adds to scheduled requests, and a weakened removal is announced
 
 	ScheduledWrites = 8 // a write that needs no approval now can be scheduled without one

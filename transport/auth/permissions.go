@@ -36,7 +36,7 @@ var Procedures = map[string]Permission{
 	hoistv1connect.FlagServiceEditTagsProcedure:    {Verb: fsm.PutFlag{}.Verb()},
 	hoistv1connect.FlagServiceSetArchivedProcedure: {Verb: fsm.SetArchived{}.Verb()},
 	hoistv1connect.FlagServiceKillProcedure:        {Verb: fsm.Kill{}.Verb()},
-	hoistv1connect.FlagServiceUnkillProcedure:      {Verb: fsm.Unkill{}.Verb()},
+	hoistv1connect.FlagServiceUnkillProcedure:      {Verb: fsm.Unkill{}.Verb(), ByApply: true},
 	hoistv1connect.FlagServiceDeleteProcedure:      {Verb: fsm.DeleteFlag{}.Verb()},
 	hoistv1connect.FlagServiceHistoryProcedure:     {Verb: fsm.VerbReadConfig},
 	hoistv1connect.FlagServiceMergeProcedure:       {Verb: fsm.VerbReadConfig},

@@ -115,6 +115,8 @@ func (s promotionService) Compare(ctx context.Context, r *hoistv1.ComparePromoti
 		out.Items = append(out.Items,
 			operations.ChangedItem(fsm.ChangeItem{Kind: e.Kind, Key: e.Key, Change: e.Change, Before: e.Target, After: e.Source}))
 	}
+	source, target := caller.Scope(r.GetSourceEnvironment()), caller.Scope(r.GetTargetEnvironment())
+	operations.AddLastWrites(state, target.Tenant, source.Environment, target.Environment, out.GetItems())
 	return out, nil
 }
 

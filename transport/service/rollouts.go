@@ -10,6 +10,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/measurement"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/wire"
@@ -31,12 +32,17 @@ func (s rolloutService) Get(ctx context.Context, r *hoistv1.GetRolloutRequest) (
 	}
 	scope := caller.Scope(r.GetEnvironment())
 	m, err := s.ops.Get(scope, r.GetId())
-	if env, ok := s.store.State().Environment(scope.Tenant, scope.Environment); ok && err == nil && r.GetRecords() {
-		if one, ok := env.Rollout(r.GetId()); ok {
+	out := &hoistv1.GetRolloutResponse{Rollout: m, Position: s.position(s.store.State())}
+	if env, ok := s.store.State().Environment(scope.Tenant, scope.Environment); ok && err == nil {
+		one, exists := env.Rollout(r.GetId())
+		if exists && r.GetRecords() {
 			m.Records, m.RecordHead = wire.EncodeRecords(one)
 		}
+		if exists && r.GetSeries() {
+			out.Series = measurement.EncodeSeries(one)
+		}
 	}
-	return &hoistv1.GetRolloutResponse{Rollout: m, Position: s.position(s.store.State())}, err
+	return out, err
 }
 
 // List returns the rollouts of an environment, without their plans and events.

@@ -2,7 +2,9 @@
 package measurement
 
 import (
+	"cmp"
 	"math"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -43,6 +45,22 @@ func EncodeRecord(r *model.Rollout, record []byte) (list []*hoistv1.NamedMeasure
 		}
 	}
 	return list, nil
+}
+
+// EncodeSeries returns the series of a rollout's metrics.
+func EncodeSeries(r *model.Rollout) (list []*hoistv1.MetricSeries) {
+	for _, series := range r.Series {
+		metric := findMetric(r, &model.MeasuredRecord{Metric: series.Name, Kind: series.Kind, Step: series.Step})
+		points := slices.Concat(series.Others.Points, series.Failures.Points)
+		slices.SortStableFunc(points, func(a, b model.SeriesPoint) int { return cmp.Compare(a.At, b.At) })
+		out := &hoistv1.MetricSeries{Metric: series.Name}
+		for _, p := range points {
+			x := Encode(metric, &model.Measurement{At: p.At, Verdict: p.Verdict, Value: p.Value, Stable: p.Stable})
+			out.Points = append(out.Points, &hoistv1.SeriesPoint{Measurement: x, Count: int32(p.Count), Weight: float64(p.Weight) / 1000})
+		}
+		list = append(list, out)
+	}
+	return list
 }
 
 // findMetric returns the metric of a logged measurement, or nil if the plan lacks it.

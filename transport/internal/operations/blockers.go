@@ -53,6 +53,11 @@ func (v *ChangeView) MissingTeams() []string {
 	return v.State.MissingTeams(v.Environment, v.Change)
 }
 
+// NeedsOperator reports whether the request has a proposed unkill that waits for an operator.
+func (v *ChangeView) NeedsOperator() bool {
+	return v.State.NeedsOperator(v.Environment, v.Change, model.Actor{Kind: model.ActorSystem})
+}
+
 // allBlockers is State.Blockers, including the leader's check of the plan and the schemas of values. The request's own values were
 // validated when it was written, so only a merged value, or the value of a later rollout or schedule, can violate one.
 func allBlockers(state *fsm.State, env *fsm.Environment, c *fsm.Change, caller auth.Caller) []*model.Error {
@@ -160,6 +165,11 @@ func blockerText(e *model.Error) string {
 // AllowedActions returns the names of the actions that the request's status allows at the cluster's state version.
 func (v *ChangeView) AllowedActions() []string {
 	names := v.Change.ActionNames()
+	if v.State.NeedsOperator(v.Environment, v.Change, v.caller.Actor) {
+		names = slices.DeleteFunc(names, func(name string) bool { // a proposed start time can still be moved
+			return name == string(fsm.ChangeActionApply) || name == string(fsm.ChangeActionSchedule) && v.Change.StartAt == 0
+		})
+	}
 	if v.State.ClusterVersion() >= stateversion.ScheduledReviews {
 		return names
 	}

@@ -21,6 +21,9 @@ func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hois
 	for _, item := range state.Items(env, c) {
 		out = append(out, ChangedItem(item))
 	}
+	if c.Kind == fsm.ChangePromotion && c.Open() {
+		AddLastWrites(state, env.Tenant(), c.Promotion.Source, env.Key(), out)
+	}
 	commands := c.Commands()
 	var skipped []int
 	if c.Open() {

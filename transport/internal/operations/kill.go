@@ -2,12 +2,14 @@ package operations
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -45,7 +47,23 @@ func (items Items) UpdateKill(
 
 // Unkill removes the kill override of the selected flags.
 func (items Items) Unkill(ctx context.Context, req Request, scope model.Scope, flags Selection) (*hoistv1.FlagReceipt, error) {
+	if err := authorizeUnkill(req, scope); err != nil {
+		return nil, err
+	}
 	return items.writeSelection(ctx, req, scope, flags, true, func(key string) fsm.Command { return fsm.Unkill{Scope: scope, Key: key} })
+}
+
+// authorizeUnkill requires the permission to unkill, or for a change request the permission to open one.
+func authorizeUnkill(req Request, scope model.Scope) error {
+	mayPropose := req.Caller.May(auth.Permission{Verb: fsm.OpenChange{}.Verb()}, scope.Environment)
+	if req.Options.GetChangeTitle() != "" || req.Options.GetChangeId() != "" {
+		return mayPropose
+	}
+	err := req.Caller.May(auth.Permission{Verb: fsm.Unkill{}.Verb()}, scope.Environment)
+	if denied, ok := errors.AsType[*model.Error](err); ok && mayPropose == nil {
+		denied.Hint = "propose the unkill in a change request (--change TITLE), and ask an operator to approve it"
+	}
+	return err
 }
 
 // writeSelection kills or unkills the selected flags atomically. A selection by tag or all includes only the flags whose kill state equals

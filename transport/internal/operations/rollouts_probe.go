@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -24,7 +25,7 @@ const probeTimeout = 5 * time.Second
 // addProbes runs the queries of a dry run whose command c the state machine has accepted, and adds their results and warnings to out.
 //
 // The queries use the server's credentials, so they run only for a caller who could start this very plan now, and who would then see the
-// same results in the rollout. Being allowed to open a change request is not enough.
+// same results in the rollout. Being allowed to open a change request is enough only in the cases of mayProbeProposal.
 func (rollouts Rollouts) addProbes(ctx context.Context, req Request, c rolloutStart, out *hoistv1.StartRolloutResponse) {
 	names, metrics, uncounted := queriedMetrics(c.Plan)
 	for _, name := range uncounted {
@@ -95,16 +96,11 @@ func queriedMetrics(p *model.Plan) (names []string, metrics []*model.Metric, unc
 }
 
 // trialRollout returns the rollout that c would start, at its first weight. It fails if the caller could not run c as a direct write.
-//
-// The exception is a start that needs approval only because it enables a protected flag. Its queries may go to named sources, which the
-// caller could query through a rollout of any enabled flag.
 func (rollouts Rollouts) trialRollout(ctx context.Context, req Request, c rolloutStart, metrics []*model.Metric) (*model.Rollout, error) {
 	receipt, err := rollouts.simulate(ctx, fsm.Proposal{RequestID: "probe", Actor: req.Caller.Actor}, c.command(), &checkedWrite{})
-	if known, ok := errors.AsType[*model.Error](err); ok && known.Kind == model.KindProtected &&
-		c.enabled != nil && !slices.ContainsFunc(metrics, hasOwnAddress) {
-		if g, _ := rollouts.store.State().Governance(c.Tenant, c.Environment); g.Rollouts == model.RolloutsDirect {
-			receipt, err = fsm.Receipt{Changed: true, Revision: c.since + 1}, nil // the dry run of the request has validated c
-		}
+	if known, ok := errors.AsType[*model.Error](err); ok && known.Kind == model.KindProtected && rollouts.mayProbeProposal(c, metrics) {
+		// The dry run of the request has validated c.
+		receipt, err = fsm.Receipt{Changed: true, Revision: rollouts.store.State().Index() + 1}, nil
 	}
 	if err != nil {
 		return nil, err
@@ -129,6 +125,58 @@ func (rollouts Rollouts) trialRollout(ctx context.Context, req Request, c rollou
 	}
 	return r, nil
 }
+
+// mayProbeProposal reports whether the queries of a start that needs approval may run before it. Each must be one that a template or an
+// earlier rollout of the environment has. If the start needs approval only because it enables a protected flag, it may also query named
+// sources, as the caller could through a rollout of any enabled flag.
+func (rollouts Rollouts) mayProbeProposal(c rolloutStart, metrics []*model.Metric) bool {
+	state := rollouts.store.State()
+	env, ok := state.Environment(c.Tenant, c.Environment)
+	if !ok {
+		return false
+	}
+	policy, _ := state.Governance(c.Tenant, c.Environment)
+	mayQuerySources, known := c.enabled != nil && policy.Rollouts == model.RolloutsDirect, knownQueries(env, policy)
+	return !slices.ContainsFunc(metrics, func(m *model.Metric) bool {
+		return !known[queryIdentity(c.Plan, m)] && (!mayQuerySources || hasOwnAddress(m))
+	})
+}
+
+// knownQueries returns the queryIdentity of each query in the templates and rollouts of an environment.
+func knownQueries(env *fsm.Environment, policy model.Governance) map[string]bool {
+	known := map[string]bool{}
+	add := func(p *model.Plan) {
+		_, metrics, _ := queriedMetrics(p)
+		for _, m := range metrics {
+			known[queryIdentity(p, m)] = true
+		}
+	}
+	if policy.Protected || policy.Rollouts == model.RolloutsTemplates { // otherwise a template is written without approval
+		for _, t := range env.Templates() {
+			add(t.PlanFor("", "", model.PlanTarget{}))
+		}
+	}
+	for _, r := range env.Rollouts() {
+		add(r.Plan())
+	}
+	return known
+}
+
+// queryIdentity returns the provider settings of a metric, with the plan's own arguments filled in.
+func queryIdentity(p *model.Plan, m *model.Metric) string {
+	settings := string(planJSON([]any{m.Prometheus, m.Web, m.BurnRate}))
+	return argumentPattern.ReplaceAllStringFunc(settings, func(placeholder string) string {
+		value, ok := p.Analysis.Args[argumentPattern.FindStringSubmatch(placeholder)[1]]
+		if !ok {
+			return placeholder
+		}
+		quoted := planJSON(value)
+		return string(quoted[1 : len(quoted)-1])
+	})
+}
+
+// argumentPattern matches a placeholder in a JSON string, where white space may be escaped.
+var argumentPattern = regexp.MustCompile(`\{\{(?: |\\[tnrf])*args\.([\w-]+)(?: |\\[tnrf])*\}\}`)
 
 // hasOwnAddress reports whether the metric queries an address from the plan, instead of a named source.
 func hasOwnAddress(m *model.Metric) bool {

@@ -60,7 +60,7 @@ func itemRoutes(ops operations.Items, places *source.ServedEnvironments) (out []
 		rest.On("POST "+flags.path+"/{key}/evaluate", auth.Permission{Verb: fsm.VerbExplain}, flags.evaluate),
 		rest.On("POST "+flags.path+"/{key}/toggle", auth.Permission{Verb: fsm.SetEnabled{}.Verb()}, flags.toggle),
 		rest.On("POST "+flags.path+"/{key}/kill", auth.Permission{Verb: fsm.Kill{}.Verb()}, flags.kill),
-		rest.On("POST "+flags.path+"/{key}/unkill", auth.Permission{Verb: fsm.Unkill{}.Verb()}, flags.unkill),
+		rest.On("POST "+flags.path+"/{key}/unkill", auth.Permission{Verb: fsm.Unkill{}.Verb(), ByApply: true}, flags.unkill),
 		rest.On("GET "+configPath+"/stale", read, flags.listStale),
 		rest.On("GET "+configs.path+"/export", read, configs.export),
 		rest.On("POST "+configs.path+"/import", auth.Permission{Verb: fsm.Batch{}.Verb()}, configs.importConfigs),

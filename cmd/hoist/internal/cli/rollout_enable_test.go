@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -71,11 +72,14 @@ func TestRolloutStart_EnableWithOneApproval(t *testing.T) {
 			mustRun(t, "env", "policy", "--protected", "--approvals", "1", "--rollouts", policy)
 			start := []string{"rollout", "start", "--flag", "beta", "--variant", "on", "--enable"}
 
-			require.Contains(t, runHoist(t, append(start, "--dry-run", "--change", "test", "--template", "address")...).Stderr,
-				"no query was run")
+			unapproved := slices.Concat(start, []string{"--dry-run", "--change", "test", "--arg", "service=other"})
+			require.Contains(t, runHoist(t, append(unapproved, "--template", "address")...).Stderr, "no query was run")
 			require.Zero(t, requests.Load())
-			mustRun(t, append(start, "--dry-run", "--change", "test")...)
+			mustRun(t, unapproved...)
 			require.Equal(t, policy == "direct", requests.Load() == 1, "a named source is queried unless the plan needs approval")
+			before := requests.Load()
+			mustRun(t, append(start, "--dry-run", "--change", "test", "--template", "address")...)
+			require.Equal(t, before+1, requests.Load(), "the unchanged query of a template is approved")
 
 			id := requireRejectedThenOpenChange(t, start...)
 			require.Regexp(t, `everyone +off +10 % on\n`, mustRun(t, "change", "get", id))

@@ -180,5 +180,15 @@ func TestScope_EditorKillsOnlyWhereThePolicyAllowsIt(t *testing.T) {
 	mustRun(t, "flag", "kill", "fee", "-e", "staging", "--reason", "errors")
 	require.Contains(t, mustRun(t, "flag", "get", "fee", "-e", "staging"), "killed")
 	mustFail(t, failure.ExitDenied, "this needs operator", "flag", "kill", "fee", "-e", "staging", "--update")
-	mustFail(t, failure.ExitDenied, "this needs operator", "flag", "unkill", "fee", "-e", "staging", "--change", "Fixed")
+	mustFail(t, failure.ExitDenied, "propose the unkill", "flag", "unkill", "fee", "-e", "staging")
+	mustFail(t, failure.ExitDenied, "outside your scope", "flag", "unkill", "rank", "-e", "staging", "--change", "Fixed")
+	mustRun(t, "flag", "unkill", "fee", "-e", "staging", "--change", "Fixed")
+	id := strings.TrimSpace(mustRun(t, "change", "list", "-o", "name"))
+	require.Contains(t, mustRun(t, "change", "get", id), "an operator")
+
+	useToken(t, root)
+	mustRun(t, "change", "approve", id)
+	useToken(t, editor)
+	mustRun(t, "change", "apply", id)
+	require.NotContains(t, mustRun(t, "flag", "list", "-e", "staging"), "killed")
 }

@@ -72,6 +72,8 @@ type Change struct {
 	Guard *ChangeGuard `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`
 	// While it is open: the keys of the first 1,000 flags that it writes.
 	WrittenFlags []string `protobuf:"bytes,31,rep,name=written_flags,json=writtenFlags,proto3" json:"written_flags,omitempty"`
+	// It has an unkill that its author may only propose, and no operator has approved or scheduled it.
+	NeedsOperator bool `protobuf:"varint,35,opt,name=needs_operator,json=needsOperator,proto3" json:"needs_operator,omitempty"`
 	// What applying it now would do to users, or what it did. Only Get sets it.
 	Effect *Effect `protobuf:"bytes,40,opt,name=effect,proto3" json:"effect,omitempty"`
 	// The warnings as data, in the same order.
@@ -329,6 +331,13 @@ func (x *Change) GetWrittenFlags() []string {
 	return nil
 }
 
+func (x *Change) GetNeedsOperator() bool {
+	if x != nil {
+		return x.NeedsOperator
+	}
+	return false
+}
+
 func (x *Change) GetEffect() *Effect {
 	if x != nil {
 		return x.Effect
@@ -511,7 +520,11 @@ type ChangedItem struct {
 	// See before_start.
 	AfterStart []byte `protobuf:"bytes,11,opt,name=after_start,json=afterStart,proto3" json:"after_start,omitempty"`
 	// The times that the lines name.
-	Times         []*NamedTime `protobuf:"bytes,41,rep,name=times,proto3" json:"times,omitempty"`
+	Times []*NamedTime `protobuf:"bytes,41,rep,name=times,proto3" json:"times,omitempty"`
+	// In a comparison or an open promotion: the last write to the item in either environment.
+	LastWrite *ItemWrite `protobuf:"bytes,12,opt,name=last_write,json=lastWrite,proto3" json:"last_write,omitempty"`
+	// Likewise: the newest write in the target that promoting the item would undo, if it is newer than the source's change of that field.
+	UndoneWrite   *ItemWrite `protobuf:"bytes,13,opt,name=undone_write,json=undoneWrite,proto3" json:"undone_write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -630,6 +643,90 @@ func (x *ChangedItem) GetTimes() []*NamedTime {
 	return nil
 }
 
+func (x *ChangedItem) GetLastWrite() *ItemWrite {
+	if x != nil {
+		return x.LastWrite
+	}
+	return nil
+}
+
+func (x *ChangedItem) GetUndoneWrite() *ItemWrite {
+	if x != nil {
+		return x.UndoneWrite
+	}
+	return nil
+}
+
+// ItemWrite identifies a write to a flag or segment.
+type ItemWrite struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
+	At          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
+	By          *Actor                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	// The write restored an earlier definition.
+	Rollback      bool `protobuf:"varint,4,opt,name=rollback,proto3" json:"rollback,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ItemWrite) Reset() {
+	*x = ItemWrite{}
+	mi := &file_hoist_v1_change_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ItemWrite) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ItemWrite) ProtoMessage() {}
+
+func (x *ItemWrite) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_change_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ItemWrite.ProtoReflect.Descriptor instead.
+func (*ItemWrite) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ItemWrite) GetEnvironment() string {
+	if x != nil {
+		return x.Environment
+	}
+	return ""
+}
+
+func (x *ItemWrite) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *ItemWrite) GetBy() *Actor {
+	if x != nil {
+		return x.By
+	}
+	return nil
+}
+
+func (x *ItemWrite) GetRollback() bool {
+	if x != nil {
+		return x.Rollback
+	}
+	return false
+}
+
 // ChangedDetail is one fact about the plan or the action of a changed item.
 type ChangedDetail struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -644,7 +741,7 @@ type ChangedDetail struct {
 
 func (x *ChangedDetail) Reset() {
 	*x = ChangedDetail{}
-	mi := &file_hoist_v1_change_proto_msgTypes[4]
+	mi := &file_hoist_v1_change_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -656,7 +753,7 @@ func (x *ChangedDetail) String() string {
 func (*ChangedDetail) ProtoMessage() {}
 
 func (x *ChangedDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[4]
+	mi := &file_hoist_v1_change_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -669,7 +766,7 @@ func (x *ChangedDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangedDetail.ProtoReflect.Descriptor instead.
 func (*ChangedDetail) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{4}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ChangedDetail) GetCode() string {
@@ -708,7 +805,7 @@ type ChangeApproval struct {
 
 func (x *ChangeApproval) Reset() {
 	*x = ChangeApproval{}
-	mi := &file_hoist_v1_change_proto_msgTypes[5]
+	mi := &file_hoist_v1_change_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -720,7 +817,7 @@ func (x *ChangeApproval) String() string {
 func (*ChangeApproval) ProtoMessage() {}
 
 func (x *ChangeApproval) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[5]
+	mi := &file_hoist_v1_change_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -733,7 +830,7 @@ func (x *ChangeApproval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeApproval.ProtoReflect.Descriptor instead.
 func (*ChangeApproval) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ChangeApproval) GetBy() *Actor {
@@ -782,7 +879,7 @@ type ChangeEvent struct {
 
 func (x *ChangeEvent) Reset() {
 	*x = ChangeEvent{}
-	mi := &file_hoist_v1_change_proto_msgTypes[6]
+	mi := &file_hoist_v1_change_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -794,7 +891,7 @@ func (x *ChangeEvent) String() string {
 func (*ChangeEvent) ProtoMessage() {}
 
 func (x *ChangeEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[6]
+	mi := &file_hoist_v1_change_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -807,7 +904,7 @@ func (x *ChangeEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeEvent.ProtoReflect.Descriptor instead.
 func (*ChangeEvent) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ChangeEvent) GetRevision() uint64 {
@@ -869,7 +966,7 @@ type GetChangeRequest struct {
 
 func (x *GetChangeRequest) Reset() {
 	*x = GetChangeRequest{}
-	mi := &file_hoist_v1_change_proto_msgTypes[7]
+	mi := &file_hoist_v1_change_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -881,7 +978,7 @@ func (x *GetChangeRequest) String() string {
 func (*GetChangeRequest) ProtoMessage() {}
 
 func (x *GetChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[7]
+	mi := &file_hoist_v1_change_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -894,7 +991,7 @@ func (x *GetChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetChangeRequest.ProtoReflect.Descriptor instead.
 func (*GetChangeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetChangeRequest) GetId() string {
@@ -921,7 +1018,7 @@ type GetChangeResponse struct {
 
 func (x *GetChangeResponse) Reset() {
 	*x = GetChangeResponse{}
-	mi := &file_hoist_v1_change_proto_msgTypes[8]
+	mi := &file_hoist_v1_change_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -933,7 +1030,7 @@ func (x *GetChangeResponse) String() string {
 func (*GetChangeResponse) ProtoMessage() {}
 
 func (x *GetChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[8]
+	mi := &file_hoist_v1_change_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -946,7 +1043,7 @@ func (x *GetChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetChangeResponse.ProtoReflect.Descriptor instead.
 func (*GetChangeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetChangeResponse) GetChange() *Change {
@@ -977,7 +1074,7 @@ type ListChangesRequest struct {
 
 func (x *ListChangesRequest) Reset() {
 	*x = ListChangesRequest{}
-	mi := &file_hoist_v1_change_proto_msgTypes[9]
+	mi := &file_hoist_v1_change_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -989,7 +1086,7 @@ func (x *ListChangesRequest) String() string {
 func (*ListChangesRequest) ProtoMessage() {}
 
 func (x *ListChangesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[9]
+	mi := &file_hoist_v1_change_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1002,7 +1099,7 @@ func (x *ListChangesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChangesRequest.ProtoReflect.Descriptor instead.
 func (*ListChangesRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListChangesRequest) GetEnvironment() string {
@@ -1044,7 +1141,7 @@ type ListChangesResponse struct {
 
 func (x *ListChangesResponse) Reset() {
 	*x = ListChangesResponse{}
-	mi := &file_hoist_v1_change_proto_msgTypes[10]
+	mi := &file_hoist_v1_change_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1056,7 +1153,7 @@ func (x *ListChangesResponse) String() string {
 func (*ListChangesResponse) ProtoMessage() {}
 
 func (x *ListChangesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[10]
+	mi := &file_hoist_v1_change_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1069,7 +1166,7 @@ func (x *ListChangesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChangesResponse.ProtoReflect.Descriptor instead.
 func (*ListChangesResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListChangesResponse) GetChanges() []*Change {
@@ -1109,7 +1206,7 @@ type MoveChangeRequest struct {
 
 func (x *MoveChangeRequest) Reset() {
 	*x = MoveChangeRequest{}
-	mi := &file_hoist_v1_change_proto_msgTypes[11]
+	mi := &file_hoist_v1_change_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1121,7 +1218,7 @@ func (x *MoveChangeRequest) String() string {
 func (*MoveChangeRequest) ProtoMessage() {}
 
 func (x *MoveChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[11]
+	mi := &file_hoist_v1_change_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1134,7 +1231,7 @@ func (x *MoveChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveChangeRequest.ProtoReflect.Descriptor instead.
 func (*MoveChangeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *MoveChangeRequest) GetId() string {
@@ -1203,7 +1300,7 @@ type MoveChangeResponse struct {
 
 func (x *MoveChangeResponse) Reset() {
 	*x = MoveChangeResponse{}
-	mi := &file_hoist_v1_change_proto_msgTypes[12]
+	mi := &file_hoist_v1_change_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1215,7 +1312,7 @@ func (x *MoveChangeResponse) String() string {
 func (*MoveChangeResponse) ProtoMessage() {}
 
 func (x *MoveChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[12]
+	mi := &file_hoist_v1_change_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1228,7 +1325,7 @@ func (x *MoveChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveChangeResponse.ProtoReflect.Descriptor instead.
 func (*MoveChangeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{12}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *MoveChangeResponse) GetChange() *Change {
@@ -1249,7 +1346,7 @@ var File_hoist_v1_change_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_change_proto_rawDesc = "" +
 	"\n" +
-	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xcb\n" +
+	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xf2\n" +
 	"\n" +
 	"\x06Change\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
@@ -1285,7 +1382,8 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\rmissing_teams\x18\x1c \x03(\tR\fmissingTeams\x122\n" +
 	"\x15reverted_promotion_id\x18\x1d \x01(\tR\x13revertedPromotionId\x12+\n" +
 	"\x05guard\x18\x1e \x01(\v2\x15.hoist.v1.ChangeGuardR\x05guard\x12#\n" +
-	"\rwritten_flags\x18\x1f \x03(\tR\fwrittenFlags\x12(\n" +
+	"\rwritten_flags\x18\x1f \x03(\tR\fwrittenFlags\x12%\n" +
+	"\x0eneeds_operator\x18# \x01(\bR\rneedsOperator\x12(\n" +
 	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\x12:\n" +
 	"\x0fwarning_details\x18) \x03(\v2\x11.hoist.v1.ProblemR\x0ewarningDetails\x124\n" +
 	"\fcause_detail\x18* \x01(\v2\x11.hoist.v1.ProblemR\vcauseDetail\"m\n" +
@@ -1297,7 +1395,7 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\rChangeBlocker\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12)\n" +
-	"\x06detail\x18\x03 \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\xf2\x02\n" +
+	"\x06detail\x18\x03 \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\xde\x03\n" +
 	"\vChangedItem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x16\n" +
@@ -1312,7 +1410,15 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	" \x01(\fR\vbeforeStart\x12\x1f\n" +
 	"\vafter_start\x18\v \x01(\fR\n" +
 	"afterStart\x12)\n" +
-	"\x05times\x18) \x03(\v2\x13.hoist.v1.NamedTimeR\x05times\"U\n" +
+	"\x05times\x18) \x03(\v2\x13.hoist.v1.NamedTimeR\x05times\x122\n" +
+	"\n" +
+	"last_write\x18\f \x01(\v2\x13.hoist.v1.ItemWriteR\tlastWrite\x126\n" +
+	"\fundone_write\x18\r \x01(\v2\x13.hoist.v1.ItemWriteR\vundoneWrite\"\x96\x01\n" +
+	"\tItemWrite\x12 \n" +
+	"\venvironment\x18\x01 \x01(\tR\venvironment\x12*\n" +
+	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x1f\n" +
+	"\x02by\x18\x03 \x01(\v2\x0f.hoist.v1.ActorR\x02by\x12\x1a\n" +
+	"\brollback\x18\x04 \x01(\bR\brollback\"U\n" +
 	"\rChangedDetail\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
@@ -1373,76 +1479,81 @@ func file_hoist_v1_change_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_change_proto_rawDescData
 }
 
-var file_hoist_v1_change_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_hoist_v1_change_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_hoist_v1_change_proto_goTypes = []any{
 	(*Change)(nil),                // 0: hoist.v1.Change
 	(*ChangeGuard)(nil),           // 1: hoist.v1.ChangeGuard
 	(*ChangeBlocker)(nil),         // 2: hoist.v1.ChangeBlocker
 	(*ChangedItem)(nil),           // 3: hoist.v1.ChangedItem
-	(*ChangedDetail)(nil),         // 4: hoist.v1.ChangedDetail
-	(*ChangeApproval)(nil),        // 5: hoist.v1.ChangeApproval
-	(*ChangeEvent)(nil),           // 6: hoist.v1.ChangeEvent
-	(*GetChangeRequest)(nil),      // 7: hoist.v1.GetChangeRequest
-	(*GetChangeResponse)(nil),     // 8: hoist.v1.GetChangeResponse
-	(*ListChangesRequest)(nil),    // 9: hoist.v1.ListChangesRequest
-	(*ListChangesResponse)(nil),   // 10: hoist.v1.ListChangesResponse
-	(*MoveChangeRequest)(nil),     // 11: hoist.v1.MoveChangeRequest
-	(*MoveChangeResponse)(nil),    // 12: hoist.v1.MoveChangeResponse
-	(*Actor)(nil),                 // 13: hoist.v1.Actor
-	(*timestamppb.Timestamp)(nil), // 14: google.protobuf.Timestamp
-	(*Effect)(nil),                // 15: hoist.v1.Effect
-	(*Problem)(nil),               // 16: hoist.v1.Problem
-	(*RolloutStep)(nil),           // 17: hoist.v1.RolloutStep
-	(*NamedTime)(nil),             // 18: hoist.v1.NamedTime
-	(*ReadOptions)(nil),           // 19: hoist.v1.ReadOptions
-	(*Position)(nil),              // 20: hoist.v1.Position
-	(*WriteOptions)(nil),          // 21: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 22: hoist.v1.Receipt
+	(*ItemWrite)(nil),             // 4: hoist.v1.ItemWrite
+	(*ChangedDetail)(nil),         // 5: hoist.v1.ChangedDetail
+	(*ChangeApproval)(nil),        // 6: hoist.v1.ChangeApproval
+	(*ChangeEvent)(nil),           // 7: hoist.v1.ChangeEvent
+	(*GetChangeRequest)(nil),      // 8: hoist.v1.GetChangeRequest
+	(*GetChangeResponse)(nil),     // 9: hoist.v1.GetChangeResponse
+	(*ListChangesRequest)(nil),    // 10: hoist.v1.ListChangesRequest
+	(*ListChangesResponse)(nil),   // 11: hoist.v1.ListChangesResponse
+	(*MoveChangeRequest)(nil),     // 12: hoist.v1.MoveChangeRequest
+	(*MoveChangeResponse)(nil),    // 13: hoist.v1.MoveChangeResponse
+	(*Actor)(nil),                 // 14: hoist.v1.Actor
+	(*timestamppb.Timestamp)(nil), // 15: google.protobuf.Timestamp
+	(*Effect)(nil),                // 16: hoist.v1.Effect
+	(*Problem)(nil),               // 17: hoist.v1.Problem
+	(*RolloutStep)(nil),           // 18: hoist.v1.RolloutStep
+	(*NamedTime)(nil),             // 19: hoist.v1.NamedTime
+	(*ReadOptions)(nil),           // 20: hoist.v1.ReadOptions
+	(*Position)(nil),              // 21: hoist.v1.Position
+	(*WriteOptions)(nil),          // 22: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 23: hoist.v1.Receipt
 }
 var file_hoist_v1_change_proto_depIdxs = []int32{
-	13, // 0: hoist.v1.Change.author:type_name -> hoist.v1.Actor
-	5,  // 1: hoist.v1.Change.approvals:type_name -> hoist.v1.ChangeApproval
+	14, // 0: hoist.v1.Change.author:type_name -> hoist.v1.Actor
+	6,  // 1: hoist.v1.Change.approvals:type_name -> hoist.v1.ChangeApproval
 	3,  // 2: hoist.v1.Change.items:type_name -> hoist.v1.ChangedItem
-	14, // 3: hoist.v1.Change.created_at:type_name -> google.protobuf.Timestamp
-	14, // 4: hoist.v1.Change.scheduled_at:type_name -> google.protobuf.Timestamp
-	14, // 5: hoist.v1.Change.executed_at:type_name -> google.protobuf.Timestamp
-	6,  // 6: hoist.v1.Change.events:type_name -> hoist.v1.ChangeEvent
+	15, // 3: hoist.v1.Change.created_at:type_name -> google.protobuf.Timestamp
+	15, // 4: hoist.v1.Change.scheduled_at:type_name -> google.protobuf.Timestamp
+	15, // 5: hoist.v1.Change.executed_at:type_name -> google.protobuf.Timestamp
+	7,  // 6: hoist.v1.Change.events:type_name -> hoist.v1.ChangeEvent
 	2,  // 7: hoist.v1.Change.blockers:type_name -> hoist.v1.ChangeBlocker
-	13, // 8: hoist.v1.Change.editors:type_name -> hoist.v1.Actor
-	14, // 9: hoist.v1.Change.start_at:type_name -> google.protobuf.Timestamp
+	14, // 8: hoist.v1.Change.editors:type_name -> hoist.v1.Actor
+	15, // 9: hoist.v1.Change.start_at:type_name -> google.protobuf.Timestamp
 	1,  // 10: hoist.v1.Change.guard:type_name -> hoist.v1.ChangeGuard
-	15, // 11: hoist.v1.Change.effect:type_name -> hoist.v1.Effect
-	16, // 12: hoist.v1.Change.warning_details:type_name -> hoist.v1.Problem
-	16, // 13: hoist.v1.Change.cause_detail:type_name -> hoist.v1.Problem
-	16, // 14: hoist.v1.ChangeBlocker.detail:type_name -> hoist.v1.Problem
-	17, // 15: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
-	4,  // 16: hoist.v1.ChangedItem.details:type_name -> hoist.v1.ChangedDetail
-	18, // 17: hoist.v1.ChangedItem.times:type_name -> hoist.v1.NamedTime
-	13, // 18: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
-	14, // 19: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
-	14, // 20: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
-	13, // 21: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
-	19, // 22: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 23: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
-	20, // 24: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
-	19, // 25: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 26: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
-	20, // 27: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
-	14, // 28: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	21, // 29: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 30: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
-	22, // 31: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
-	7,  // 32: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
-	9,  // 33: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
-	11, // 34: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
-	8,  // 35: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
-	10, // 36: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
-	12, // 37: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
-	35, // [35:38] is the sub-list for method output_type
-	32, // [32:35] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	16, // 11: hoist.v1.Change.effect:type_name -> hoist.v1.Effect
+	17, // 12: hoist.v1.Change.warning_details:type_name -> hoist.v1.Problem
+	17, // 13: hoist.v1.Change.cause_detail:type_name -> hoist.v1.Problem
+	17, // 14: hoist.v1.ChangeBlocker.detail:type_name -> hoist.v1.Problem
+	18, // 15: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
+	5,  // 16: hoist.v1.ChangedItem.details:type_name -> hoist.v1.ChangedDetail
+	19, // 17: hoist.v1.ChangedItem.times:type_name -> hoist.v1.NamedTime
+	4,  // 18: hoist.v1.ChangedItem.last_write:type_name -> hoist.v1.ItemWrite
+	4,  // 19: hoist.v1.ChangedItem.undone_write:type_name -> hoist.v1.ItemWrite
+	15, // 20: hoist.v1.ItemWrite.at:type_name -> google.protobuf.Timestamp
+	14, // 21: hoist.v1.ItemWrite.by:type_name -> hoist.v1.Actor
+	14, // 22: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
+	15, // 23: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
+	15, // 24: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
+	14, // 25: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
+	20, // 26: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 27: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
+	21, // 28: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
+	20, // 29: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 30: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
+	21, // 31: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
+	15, // 32: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	22, // 33: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 34: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
+	23, // 35: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
+	8,  // 36: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
+	10, // 37: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
+	12, // 38: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
+	9,  // 39: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
+	11, // 40: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
+	13, // 41: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
+	39, // [39:42] is the sub-list for method output_type
+	36, // [36:39] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_change_proto_init() }
@@ -1458,7 +1569,7 @@ func file_hoist_v1_change_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_change_proto_rawDesc), len(file_hoist_v1_change_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -2423,7 +2423,9 @@ type GetRolloutRequest struct {
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
 	Id          string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	// Includes the canonical records of the events.
-	Records       bool         `protobuf:"varint,3,opt,name=records,proto3" json:"records,omitempty"`
+	Records bool `protobuf:"varint,3,opt,name=records,proto3" json:"records,omitempty"`
+	// Includes the series of the metrics.
+	Series        bool         `protobuf:"varint,4,opt,name=series,proto3" json:"series,omitempty"`
 	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2480,6 +2482,13 @@ func (x *GetRolloutRequest) GetRecords() bool {
 	return false
 }
 
+func (x *GetRolloutRequest) GetSeries() bool {
+	if x != nil {
+		return x.Series
+	}
+	return false
+}
+
 func (x *GetRolloutRequest) GetRead() *ReadOptions {
 	if x != nil {
 		return x.Read
@@ -2488,9 +2497,11 @@ func (x *GetRolloutRequest) GetRead() *ReadOptions {
 }
 
 type GetRolloutResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Rollout       *Rollout               `protobuf:"bytes,1,opt,name=rollout,proto3" json:"rollout,omitempty"`
-	Position      *Position              `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Rollout *Rollout               `protobuf:"bytes,1,opt,name=rollout,proto3" json:"rollout,omitempty"`
+	// Set on request. Measurements from before cluster version 8 are missing.
+	Series        []*MetricSeries `protobuf:"bytes,2,rep,name=series,proto3" json:"series,omitempty"`
+	Position      *Position       `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2532,11 +2543,136 @@ func (x *GetRolloutResponse) GetRollout() *Rollout {
 	return nil
 }
 
+func (x *GetRolloutResponse) GetSeries() []*MetricSeries {
+	if x != nil {
+		return x.Series
+	}
+	return nil
+}
+
 func (x *GetRolloutResponse) GetPosition() *Position {
 	if x != nil {
 		return x.Position
 	}
 	return nil
+}
+
+// MetricSeries covers one metric over the whole current attempt of a rollout.
+type MetricSeries struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Metric string                 `protobuf:"bytes,1,opt,name=metric,proto3" json:"metric,omitempty"`
+	// Up to 100 failed and 100 other measurements, oldest first. If there were more, each represents a period.
+	Points        []*SeriesPoint `protobuf:"bytes,2,rep,name=points,proto3" json:"points,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MetricSeries) Reset() {
+	*x = MetricSeries{}
+	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MetricSeries) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MetricSeries) ProtoMessage() {}
+
+func (x *MetricSeries) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MetricSeries.ProtoReflect.Descriptor instead.
+func (*MetricSeries) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *MetricSeries) GetMetric() string {
+	if x != nil {
+		return x.Metric
+	}
+	return ""
+}
+
+func (x *MetricSeries) GetPoints() []*SeriesPoint {
+	if x != nil {
+		return x.Points
+	}
+	return nil
+}
+
+// SeriesPoint is one measurement of a series.
+type SeriesPoint struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Without detail and digest.
+	Measurement *RolloutMeasurement `protobuf:"bytes,1,opt,name=measurement,proto3" json:"measurement,omitempty"`
+	// The number of failed measurements that a failed one represents, including itself. Likewise for the others.
+	Count int32 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	// The candidate's weight at that time, in percent.
+	Weight        float64 `protobuf:"fixed64,3,opt,name=weight,proto3" json:"weight,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SeriesPoint) Reset() {
+	*x = SeriesPoint{}
+	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SeriesPoint) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SeriesPoint) ProtoMessage() {}
+
+func (x *SeriesPoint) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SeriesPoint.ProtoReflect.Descriptor instead.
+func (*SeriesPoint) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *SeriesPoint) GetMeasurement() *RolloutMeasurement {
+	if x != nil {
+		return x.Measurement
+	}
+	return nil
+}
+
+func (x *SeriesPoint) GetCount() int32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *SeriesPoint) GetWeight() float64 {
+	if x != nil {
+		return x.Weight
+	}
+	return 0
 }
 
 type RolloutHistoryRequest struct {
@@ -2554,7 +2690,7 @@ type RolloutHistoryRequest struct {
 
 func (x *RolloutHistoryRequest) Reset() {
 	*x = RolloutHistoryRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2566,7 +2702,7 @@ func (x *RolloutHistoryRequest) String() string {
 func (*RolloutHistoryRequest) ProtoMessage() {}
 
 func (x *RolloutHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2579,7 +2715,7 @@ func (x *RolloutHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutHistoryRequest.ProtoReflect.Descriptor instead.
 func (*RolloutHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{25}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RolloutHistoryRequest) GetEnvironment() string {
@@ -2629,7 +2765,7 @@ type RolloutHistoryResponse struct {
 
 func (x *RolloutHistoryResponse) Reset() {
 	*x = RolloutHistoryResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2641,7 +2777,7 @@ func (x *RolloutHistoryResponse) String() string {
 func (*RolloutHistoryResponse) ProtoMessage() {}
 
 func (x *RolloutHistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2654,7 +2790,7 @@ func (x *RolloutHistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutHistoryResponse.ProtoReflect.Descriptor instead.
 func (*RolloutHistoryResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{26}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RolloutHistoryResponse) GetRows() []*RolloutHistoryRow {
@@ -2695,7 +2831,7 @@ type RolloutHistoryRow struct {
 
 func (x *RolloutHistoryRow) Reset() {
 	*x = RolloutHistoryRow{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2707,7 +2843,7 @@ func (x *RolloutHistoryRow) String() string {
 func (*RolloutHistoryRow) ProtoMessage() {}
 
 func (x *RolloutHistoryRow) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2720,7 +2856,7 @@ func (x *RolloutHistoryRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutHistoryRow.ProtoReflect.Descriptor instead.
 func (*RolloutHistoryRow) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{27}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RolloutHistoryRow) GetRow() *AuditRow {
@@ -2755,7 +2891,7 @@ type NamedMeasurement struct {
 
 func (x *NamedMeasurement) Reset() {
 	*x = NamedMeasurement{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2767,7 +2903,7 @@ func (x *NamedMeasurement) String() string {
 func (*NamedMeasurement) ProtoMessage() {}
 
 func (x *NamedMeasurement) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2780,7 +2916,7 @@ func (x *NamedMeasurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedMeasurement.ProtoReflect.Descriptor instead.
 func (*NamedMeasurement) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{28}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *NamedMeasurement) GetMetric() string {
@@ -2811,7 +2947,7 @@ type ListRolloutsRequest struct {
 
 func (x *ListRolloutsRequest) Reset() {
 	*x = ListRolloutsRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2823,7 +2959,7 @@ func (x *ListRolloutsRequest) String() string {
 func (*ListRolloutsRequest) ProtoMessage() {}
 
 func (x *ListRolloutsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2836,7 +2972,7 @@ func (x *ListRolloutsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolloutsRequest.ProtoReflect.Descriptor instead.
 func (*ListRolloutsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{29}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListRolloutsRequest) GetEnvironment() string {
@@ -2878,7 +3014,7 @@ type ListRolloutsResponse struct {
 
 func (x *ListRolloutsResponse) Reset() {
 	*x = ListRolloutsResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2890,7 +3026,7 @@ func (x *ListRolloutsResponse) String() string {
 func (*ListRolloutsResponse) ProtoMessage() {}
 
 func (x *ListRolloutsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2903,7 +3039,7 @@ func (x *ListRolloutsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolloutsResponse.ProtoReflect.Descriptor instead.
 func (*ListRolloutsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{30}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListRolloutsResponse) GetRollouts() []*Rollout {
@@ -2935,7 +3071,7 @@ type MoveRolloutRequest struct {
 
 func (x *MoveRolloutRequest) Reset() {
 	*x = MoveRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2947,7 +3083,7 @@ func (x *MoveRolloutRequest) String() string {
 func (*MoveRolloutRequest) ProtoMessage() {}
 
 func (x *MoveRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2960,7 +3096,7 @@ func (x *MoveRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveRolloutRequest.ProtoReflect.Descriptor instead.
 func (*MoveRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{31}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *MoveRolloutRequest) GetEnvironment() string {
@@ -3008,7 +3144,7 @@ type MoveRolloutResponse struct {
 
 func (x *MoveRolloutResponse) Reset() {
 	*x = MoveRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3020,7 +3156,7 @@ func (x *MoveRolloutResponse) String() string {
 func (*MoveRolloutResponse) ProtoMessage() {}
 
 func (x *MoveRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3033,7 +3169,7 @@ func (x *MoveRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveRolloutResponse.ProtoReflect.Descriptor instead.
 func (*MoveRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{32}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *MoveRolloutResponse) GetRollout() *Rollout {
@@ -3060,7 +3196,7 @@ type WatchRolloutRequest struct {
 
 func (x *WatchRolloutRequest) Reset() {
 	*x = WatchRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3072,7 +3208,7 @@ func (x *WatchRolloutRequest) String() string {
 func (*WatchRolloutRequest) ProtoMessage() {}
 
 func (x *WatchRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3085,7 +3221,7 @@ func (x *WatchRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRolloutRequest.ProtoReflect.Descriptor instead.
 func (*WatchRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{33}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *WatchRolloutRequest) GetEnvironment() string {
@@ -3112,7 +3248,7 @@ type WatchRolloutResponse struct {
 
 func (x *WatchRolloutResponse) Reset() {
 	*x = WatchRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3124,7 +3260,7 @@ func (x *WatchRolloutResponse) String() string {
 func (*WatchRolloutResponse) ProtoMessage() {}
 
 func (x *WatchRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3137,7 +3273,7 @@ func (x *WatchRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRolloutResponse.ProtoReflect.Descriptor instead.
 func (*WatchRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{34}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *WatchRolloutResponse) GetRollout() *Rollout {
@@ -3165,7 +3301,7 @@ type KillRolloutsRequest struct {
 
 func (x *KillRolloutsRequest) Reset() {
 	*x = KillRolloutsRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3177,7 +3313,7 @@ func (x *KillRolloutsRequest) String() string {
 func (*KillRolloutsRequest) ProtoMessage() {}
 
 func (x *KillRolloutsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3190,7 +3326,7 @@ func (x *KillRolloutsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRolloutsRequest.ProtoReflect.Descriptor instead.
 func (*KillRolloutsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{35}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *KillRolloutsRequest) GetEnvironment() string {
@@ -3229,7 +3365,7 @@ type KillRolloutsResponse struct {
 
 func (x *KillRolloutsResponse) Reset() {
 	*x = KillRolloutsResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3241,7 +3377,7 @@ func (x *KillRolloutsResponse) String() string {
 func (*KillRolloutsResponse) ProtoMessage() {}
 
 func (x *KillRolloutsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3254,7 +3390,7 @@ func (x *KillRolloutsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRolloutsResponse.ProtoReflect.Descriptor instead.
 func (*KillRolloutsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{36}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *KillRolloutsResponse) GetEnded() []string {
@@ -3303,7 +3439,7 @@ type FreezeRequest struct {
 
 func (x *FreezeRequest) Reset() {
 	*x = FreezeRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3315,7 +3451,7 @@ func (x *FreezeRequest) String() string {
 func (*FreezeRequest) ProtoMessage() {}
 
 func (x *FreezeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3328,7 +3464,7 @@ func (x *FreezeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeRequest.ProtoReflect.Descriptor instead.
 func (*FreezeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{37}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FreezeRequest) GetEnvironment() string {
@@ -3392,7 +3528,7 @@ type UnfreezeRequest struct {
 
 func (x *UnfreezeRequest) Reset() {
 	*x = UnfreezeRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[38]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3404,7 +3540,7 @@ func (x *UnfreezeRequest) String() string {
 func (*UnfreezeRequest) ProtoMessage() {}
 
 func (x *UnfreezeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[38]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3417,7 +3553,7 @@ func (x *UnfreezeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnfreezeRequest.ProtoReflect.Descriptor instead.
 func (*UnfreezeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{38}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UnfreezeRequest) GetEnvironment() string {
@@ -3459,7 +3595,7 @@ type FreezeResponse struct {
 
 func (x *FreezeResponse) Reset() {
 	*x = FreezeResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[39]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3471,7 +3607,7 @@ func (x *FreezeResponse) String() string {
 func (*FreezeResponse) ProtoMessage() {}
 
 func (x *FreezeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[39]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3484,7 +3620,7 @@ func (x *FreezeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeResponse.ProtoReflect.Descriptor instead.
 func (*FreezeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{39}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FreezeResponse) GetFreeze() *Freeze {
@@ -3726,15 +3862,24 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\arollout\x18\x01 \x01(\v2\x11.hoist.v1.RolloutR\arollout\x12\x1a\n" +
 	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x12.\n" +
 	"\x06probes\x18\x03 \x03(\v2\x16.hoist.v1.RolloutProbeR\x06probes\x12+\n" +
-	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"\x8a\x01\n" +
+	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"\xa2\x01\n" +
 	"\x11GetRolloutRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
-	"\arecords\x18\x03 \x01(\bR\arecords\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"q\n" +
+	"\arecords\x18\x03 \x01(\bR\arecords\x12\x16\n" +
+	"\x06series\x18\x04 \x01(\bR\x06series\x12)\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xa1\x01\n" +
 	"\x12GetRolloutResponse\x12+\n" +
 	"\arollout\x18\x01 \x01(\v2\x11.hoist.v1.RolloutR\arollout\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xa2\x01\n" +
+	"\x06series\x18\x02 \x03(\v2\x16.hoist.v1.MetricSeriesR\x06series\x12.\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"U\n" +
+	"\fMetricSeries\x12\x16\n" +
+	"\x06metric\x18\x01 \x01(\tR\x06metric\x12-\n" +
+	"\x06points\x18\x02 \x03(\v2\x15.hoist.v1.SeriesPointR\x06points\"{\n" +
+	"\vSeriesPoint\x12>\n" +
+	"\vmeasurement\x18\x01 \x01(\v2\x1c.hoist.v1.RolloutMeasurementR\vmeasurement\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\x05R\x05count\x12\x16\n" +
+	"\x06weight\x18\x03 \x01(\x01R\x06weight\"\xa2\x01\n" +
 	"\x15RolloutHistoryRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n" +
@@ -3826,7 +3971,7 @@ func file_hoist_v1_rollout_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_rollout_proto_rawDescData
 }
 
-var file_hoist_v1_rollout_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_hoist_v1_rollout_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_hoist_v1_rollout_proto_goTypes = []any{
 	(*Rollout)(nil),                   // 0: hoist.v1.Rollout
 	(*RolloutGate)(nil),               // 1: hoist.v1.RolloutGate
@@ -3853,141 +3998,146 @@ var file_hoist_v1_rollout_proto_goTypes = []any{
 	(*StartRolloutResponse)(nil),      // 22: hoist.v1.StartRolloutResponse
 	(*GetRolloutRequest)(nil),         // 23: hoist.v1.GetRolloutRequest
 	(*GetRolloutResponse)(nil),        // 24: hoist.v1.GetRolloutResponse
-	(*RolloutHistoryRequest)(nil),     // 25: hoist.v1.RolloutHistoryRequest
-	(*RolloutHistoryResponse)(nil),    // 26: hoist.v1.RolloutHistoryResponse
-	(*RolloutHistoryRow)(nil),         // 27: hoist.v1.RolloutHistoryRow
-	(*NamedMeasurement)(nil),          // 28: hoist.v1.NamedMeasurement
-	(*ListRolloutsRequest)(nil),       // 29: hoist.v1.ListRolloutsRequest
-	(*ListRolloutsResponse)(nil),      // 30: hoist.v1.ListRolloutsResponse
-	(*MoveRolloutRequest)(nil),        // 31: hoist.v1.MoveRolloutRequest
-	(*MoveRolloutResponse)(nil),       // 32: hoist.v1.MoveRolloutResponse
-	(*WatchRolloutRequest)(nil),       // 33: hoist.v1.WatchRolloutRequest
-	(*WatchRolloutResponse)(nil),      // 34: hoist.v1.WatchRolloutResponse
-	(*KillRolloutsRequest)(nil),       // 35: hoist.v1.KillRolloutsRequest
-	(*KillRolloutsResponse)(nil),      // 36: hoist.v1.KillRolloutsResponse
-	(*FreezeRequest)(nil),             // 37: hoist.v1.FreezeRequest
-	(*UnfreezeRequest)(nil),           // 38: hoist.v1.UnfreezeRequest
-	(*FreezeResponse)(nil),            // 39: hoist.v1.FreezeResponse
-	nil,                               // 40: hoist.v1.TemplateStart.ArgsEntry
-	(*timestamppb.Timestamp)(nil),     // 41: google.protobuf.Timestamp
-	(*Actor)(nil),                     // 42: hoist.v1.Actor
-	(*structpb.Struct)(nil),           // 43: google.protobuf.Struct
-	(*structpb.Value)(nil),            // 44: google.protobuf.Value
-	(*WriteOptions)(nil),              // 45: hoist.v1.WriteOptions
-	(*Receipt)(nil),                   // 46: hoist.v1.Receipt
-	(*ReadOptions)(nil),               // 47: hoist.v1.ReadOptions
-	(*Position)(nil),                  // 48: hoist.v1.Position
-	(*AuditRow)(nil),                  // 49: hoist.v1.AuditRow
+	(*MetricSeries)(nil),              // 25: hoist.v1.MetricSeries
+	(*SeriesPoint)(nil),               // 26: hoist.v1.SeriesPoint
+	(*RolloutHistoryRequest)(nil),     // 27: hoist.v1.RolloutHistoryRequest
+	(*RolloutHistoryResponse)(nil),    // 28: hoist.v1.RolloutHistoryResponse
+	(*RolloutHistoryRow)(nil),         // 29: hoist.v1.RolloutHistoryRow
+	(*NamedMeasurement)(nil),          // 30: hoist.v1.NamedMeasurement
+	(*ListRolloutsRequest)(nil),       // 31: hoist.v1.ListRolloutsRequest
+	(*ListRolloutsResponse)(nil),      // 32: hoist.v1.ListRolloutsResponse
+	(*MoveRolloutRequest)(nil),        // 33: hoist.v1.MoveRolloutRequest
+	(*MoveRolloutResponse)(nil),       // 34: hoist.v1.MoveRolloutResponse
+	(*WatchRolloutRequest)(nil),       // 35: hoist.v1.WatchRolloutRequest
+	(*WatchRolloutResponse)(nil),      // 36: hoist.v1.WatchRolloutResponse
+	(*KillRolloutsRequest)(nil),       // 37: hoist.v1.KillRolloutsRequest
+	(*KillRolloutsResponse)(nil),      // 38: hoist.v1.KillRolloutsResponse
+	(*FreezeRequest)(nil),             // 39: hoist.v1.FreezeRequest
+	(*UnfreezeRequest)(nil),           // 40: hoist.v1.UnfreezeRequest
+	(*FreezeResponse)(nil),            // 41: hoist.v1.FreezeResponse
+	nil,                               // 42: hoist.v1.TemplateStart.ArgsEntry
+	(*timestamppb.Timestamp)(nil),     // 43: google.protobuf.Timestamp
+	(*Actor)(nil),                     // 44: hoist.v1.Actor
+	(*structpb.Struct)(nil),           // 45: google.protobuf.Struct
+	(*structpb.Value)(nil),            // 46: google.protobuf.Value
+	(*WriteOptions)(nil),              // 47: hoist.v1.WriteOptions
+	(*Receipt)(nil),                   // 48: hoist.v1.Receipt
+	(*ReadOptions)(nil),               // 49: hoist.v1.ReadOptions
+	(*Position)(nil),                  // 50: hoist.v1.Position
+	(*AuditRow)(nil),                  // 51: hoist.v1.AuditRow
 }
 var file_hoist_v1_rollout_proto_depIdxs = []int32{
 	4,  // 0: hoist.v1.Rollout.steps:type_name -> hoist.v1.RolloutStep
-	41, // 1: hoist.v1.Rollout.created_at:type_name -> google.protobuf.Timestamp
-	41, // 2: hoist.v1.Rollout.since:type_name -> google.protobuf.Timestamp
-	41, // 3: hoist.v1.Rollout.hold_end:type_name -> google.protobuf.Timestamp
-	41, // 4: hoist.v1.Rollout.ended_at:type_name -> google.protobuf.Timestamp
-	42, // 5: hoist.v1.Rollout.by:type_name -> hoist.v1.Actor
-	42, // 6: hoist.v1.Rollout.approvals:type_name -> hoist.v1.Actor
+	43, // 1: hoist.v1.Rollout.created_at:type_name -> google.protobuf.Timestamp
+	43, // 2: hoist.v1.Rollout.since:type_name -> google.protobuf.Timestamp
+	43, // 3: hoist.v1.Rollout.hold_end:type_name -> google.protobuf.Timestamp
+	43, // 4: hoist.v1.Rollout.ended_at:type_name -> google.protobuf.Timestamp
+	44, // 5: hoist.v1.Rollout.by:type_name -> hoist.v1.Actor
+	44, // 6: hoist.v1.Rollout.approvals:type_name -> hoist.v1.Actor
 	5,  // 7: hoist.v1.Rollout.runs:type_name -> hoist.v1.RolloutRun
-	43, // 8: hoist.v1.Rollout.plan:type_name -> google.protobuf.Struct
+	45, // 8: hoist.v1.Rollout.plan:type_name -> google.protobuf.Struct
 	9,  // 9: hoist.v1.Rollout.events:type_name -> hoist.v1.RolloutEvent
 	11, // 10: hoist.v1.Rollout.freeze:type_name -> hoist.v1.Freeze
 	3,  // 11: hoist.v1.Rollout.receivers:type_name -> hoist.v1.NoticeReceiver
 	2,  // 12: hoist.v1.Rollout.waits:type_name -> hoist.v1.RolloutWait
 	1,  // 13: hoist.v1.Rollout.gates:type_name -> hoist.v1.RolloutGate
-	44, // 14: hoist.v1.Rollout.value:type_name -> google.protobuf.Value
+	46, // 14: hoist.v1.Rollout.value:type_name -> google.protobuf.Value
 	6,  // 15: hoist.v1.Rollout.metrics:type_name -> hoist.v1.RolloutMetric
 	9,  // 16: hoist.v1.Rollout.end_event:type_name -> hoist.v1.RolloutEvent
-	41, // 17: hoist.v1.Rollout.unrecorded_since:type_name -> google.protobuf.Timestamp
-	42, // 18: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
-	41, // 19: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
-	41, // 20: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
-	41, // 21: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
-	41, // 22: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
-	41, // 23: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
-	42, // 24: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
+	43, // 17: hoist.v1.Rollout.unrecorded_since:type_name -> google.protobuf.Timestamp
+	44, // 18: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
+	43, // 19: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
+	43, // 20: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
+	43, // 21: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
+	43, // 22: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
+	43, // 23: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
+	44, // 24: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
 	6,  // 25: hoist.v1.RolloutRun.metrics:type_name -> hoist.v1.RolloutMetric
 	7,  // 26: hoist.v1.RolloutMetric.measurements:type_name -> hoist.v1.RolloutMeasurement
-	41, // 27: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
+	43, // 27: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
 	8,  // 28: hoist.v1.RolloutMeasurement.result:type_name -> hoist.v1.MetricResult
 	8,  // 29: hoist.v1.RolloutMeasurement.stable_result:type_name -> hoist.v1.MetricResult
-	41, // 30: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
-	42, // 31: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
+	43, // 30: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
+	44, // 31: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
 	10, // 32: hoist.v1.RolloutEvent.evidence:type_name -> hoist.v1.RolloutEvidence
 	1,  // 33: hoist.v1.RolloutEvent.gates:type_name -> hoist.v1.RolloutGate
 	6,  // 34: hoist.v1.RolloutEvidence.metric:type_name -> hoist.v1.RolloutMetric
-	42, // 35: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
-	41, // 36: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
-	41, // 37: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
-	41, // 38: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
+	44, // 35: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
+	43, // 36: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
+	43, // 37: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
+	43, // 38: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
 	12, // 39: hoist.v1.SetBudgetRequest.expected:type_name -> hoist.v1.Budget
-	45, // 40: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
+	47, // 40: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
 	12, // 41: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	46, // 42: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
-	47, // 43: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
+	48, // 42: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
+	49, // 43: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
 	12, // 44: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
 	11, // 45: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
-	48, // 46: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
+	50, // 46: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
 	20, // 47: hoist.v1.StartRolloutRequest.from_template:type_name -> hoist.v1.TemplateStart
-	45, // 48: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	44, // 49: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
-	40, // 50: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
+	47, // 48: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	46, // 49: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
+	42, // 50: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
 	8,  // 51: hoist.v1.RolloutProbe.result:type_name -> hoist.v1.MetricResult
 	8,  // 52: hoist.v1.RolloutProbe.stable_result:type_name -> hoist.v1.MetricResult
 	0,  // 53: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
 	21, // 54: hoist.v1.StartRolloutResponse.probes:type_name -> hoist.v1.RolloutProbe
-	46, // 55: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	47, // 56: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
+	48, // 55: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	49, // 56: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
 	0,  // 57: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	48, // 58: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
-	47, // 59: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	27, // 60: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
-	48, // 61: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
-	49, // 62: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
-	28, // 63: hoist.v1.RolloutHistoryRow.measurements:type_name -> hoist.v1.NamedMeasurement
-	7,  // 64: hoist.v1.NamedMeasurement.measurement:type_name -> hoist.v1.RolloutMeasurement
-	47, // 65: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 66: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
-	48, // 67: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
-	45, // 68: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 69: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	46, // 70: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	0,  // 71: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	48, // 72: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
-	45, // 73: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
-	46, // 74: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
-	45, // 75: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	45, // 76: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	11, // 77: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
-	46, // 78: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
-	19, // 79: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
-	23, // 80: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
-	29, // 81: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
-	31, // 82: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
-	33, // 83: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
-	25, // 84: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
-	35, // 85: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
-	37, // 86: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
-	38, // 87: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
-	15, // 88: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
-	17, // 89: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
-	13, // 90: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
-	22, // 91: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
-	24, // 92: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
-	30, // 93: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
-	32, // 94: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
-	34, // 95: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
-	26, // 96: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
-	36, // 97: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
-	39, // 98: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
-	39, // 99: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
-	16, // 100: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
-	18, // 101: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
-	14, // 102: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
-	91, // [91:103] is the sub-list for method output_type
-	79, // [79:91] is the sub-list for method input_type
-	79, // [79:79] is the sub-list for extension type_name
-	79, // [79:79] is the sub-list for extension extendee
-	0,  // [0:79] is the sub-list for field type_name
+	25, // 58: hoist.v1.GetRolloutResponse.series:type_name -> hoist.v1.MetricSeries
+	50, // 59: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
+	26, // 60: hoist.v1.MetricSeries.points:type_name -> hoist.v1.SeriesPoint
+	7,  // 61: hoist.v1.SeriesPoint.measurement:type_name -> hoist.v1.RolloutMeasurement
+	49, // 62: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	29, // 63: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
+	50, // 64: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
+	51, // 65: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
+	30, // 66: hoist.v1.RolloutHistoryRow.measurements:type_name -> hoist.v1.NamedMeasurement
+	7,  // 67: hoist.v1.NamedMeasurement.measurement:type_name -> hoist.v1.RolloutMeasurement
+	49, // 68: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 69: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
+	50, // 70: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
+	47, // 71: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 72: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	48, // 73: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	0,  // 74: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	50, // 75: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
+	47, // 76: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
+	48, // 77: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
+	47, // 78: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	47, // 79: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	11, // 80: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
+	48, // 81: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
+	19, // 82: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
+	23, // 83: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
+	31, // 84: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
+	33, // 85: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
+	35, // 86: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
+	27, // 87: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
+	37, // 88: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
+	39, // 89: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
+	40, // 90: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
+	15, // 91: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
+	17, // 92: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
+	13, // 93: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
+	22, // 94: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
+	24, // 95: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
+	32, // 96: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
+	34, // 97: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
+	36, // 98: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
+	28, // 99: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
+	38, // 100: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
+	41, // 101: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
+	41, // 102: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
+	16, // 103: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
+	18, // 104: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
+	14, // 105: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
+	94, // [94:106] is the sub-list for method output_type
+	82, // [82:94] is the sub-list for method input_type
+	82, // [82:82] is the sub-list for extension type_name
+	82, // [82:82] is the sub-list for extension extendee
+	0,  // [0:82] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_rollout_proto_init() }
@@ -4004,7 +4154,7 @@ func file_hoist_v1_rollout_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_rollout_proto_rawDesc), len(file_hoist_v1_rollout_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   41,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -70,7 +70,7 @@ func (o *approvalOptions) approve(
 func (r reviewSubject) awaitsApproval() bool {
 	m := r.message
 	return slices.Contains(m.GetAllowed(), "approve") &&
-		(countApprovals(m.GetApprovals()) < int(m.GetRequiredApprovals()) || len(m.GetMissingTeams()) > 0)
+		(countApprovals(m.GetApprovals()) < int(m.GetRequiredApprovals()) || len(m.GetMissingTeams()) > 0 || needsOperator(m))
 }
 
 // actionCommand returns the command line of an action. noun is the command's group.

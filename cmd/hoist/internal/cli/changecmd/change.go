@@ -211,6 +211,7 @@ func showChangeRequest(a *command.App, c *hoistv1.Change) {
 	showReviewers(a, c.GetReviewers())
 	showApprovals(a, c.GetApprovals(), c.GetRequiredApprovals())
 	showMissingTeams(a, c.GetMissingTeams())
+	showMissingOperator(a, c)
 	if cause := resetCauseText(c.GetEvents()); cause != "" {
 		a.Print("approvals %s\n", cause)
 	}
@@ -259,6 +260,12 @@ func showApprovals(a *command.App, list []*hoistv1.ChangeApproval, required int3
 func showMissingTeams(a *command.App, teams []string) {
 	if len(teams) > 0 {
 		a.Print("teams that must still approve: %s\n", strings.Join(teams, ", "))
+	}
+}
+
+func showMissingOperator(a *command.App, c *hoistv1.Change) {
+	if c.GetNeedsOperator() {
+		a.Print("an operator must approve or apply the unkill\n")
 	}
 }
 
@@ -330,6 +337,23 @@ func addItems(p *output.Page, items []*hoistv1.ChangedItem) {
 		for _, line := range lines {
 			p.Item(output.Plain.Of("      "), output.Plain.Of(line))
 		}
+		addLastWrites(p, item)
+	}
+}
+
+// addLastWrites adds which environment changed the item of a promotion last, and the write in the target that the promotion undoes.
+func addLastWrites(p *output.Page, item *hoistv1.ChangedItem) {
+	describe := func(w *hoistv1.ItemWrite) string {
+		return fmt.Sprintf("in %s %s at %s", w.GetEnvironment(), output.ByActor(w.GetBy()), output.Time(w.GetAt()))
+	}
+	indent, last, undone := output.Plain.Of("      "), item.GetLastWrite(), item.GetUndoneWrite()
+	if item.GetChange() == "modified" && last.GetEnvironment() != undone.GetEnvironment() {
+		p.Item(indent, output.Plain.Of("changed last "+describe(last)))
+	}
+	if undone.GetRollback() {
+		p.Item(indent, output.Attention.Style.Of("undoes a rollback "+describe(undone)))
+	} else if undone != nil {
+		p.Item(indent, output.Attention.Style.Of("undoes a newer edit "+describe(undone)))
 	}
 }
 
@@ -378,6 +402,7 @@ func transitionChange(
 	}
 	c := response.GetChange()
 	showMissingTeams(a, c.GetMissingTeams())
+	showMissingOperator(a, c)
 	if c.GetStartAt() != nil {
 		showStartTime(a, c)
 	}

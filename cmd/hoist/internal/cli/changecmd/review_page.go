@@ -107,6 +107,9 @@ func (r reviewSubject) addNextStep(p *output.Page, m reviewMessage, noun, option
 		p.Text(output.Plain.Of("It waits for its author to edit it."))
 	case r.status == "DRAFT" || r.status == "INVALID" || isStale(m):
 		advancing = []string{"validate"}
+	case needsOperator(m):
+		p.Text(output.Plain.Of("It ends a kill, so it waits for an operator to approve or apply it."))
+		advancing = []string{"approve", "apply"}
 	case missing > 0 && slices.Contains(m.GetAllowed(), "approve"):
 		p.Text(output.Plain.Of("It waits for " + output.Count(missing, "approval") + ". Its author cannot approve it."))
 		advancing = []string{"approve"}
@@ -123,6 +126,11 @@ func (r reviewSubject) addNextStep(p *output.Page, m reviewMessage, noun, option
 		}
 	}
 	p.Field("Actions", strings.Join(others, ", "))
+}
+
+func needsOperator(m reviewMessage) bool {
+	change, ok := m.(*hoistv1.Change)
+	return ok && change.GetNeedsOperator()
 }
 
 func isStale(m reviewMessage) bool {

@@ -73,9 +73,10 @@ hold them, run "hoist env freeze".`,
 // environment.
 func flagUnkillCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use:     "unkill KEY...",
-		Short:   "End a kill: evaluate the flag's rules again",
-		Long:    "End the kill of flags, so that their rules are evaluated again. Several keys, --tag and --all are one atomic write, and one change request if approval is required.",
+		Use:   "unkill KEY...",
+		Short: "End a kill: evaluate the flag's rules again",
+		Long: "End the kill of flags, so that their rules are evaluated again. Several keys, --tag and --all are one atomic write, and one change request if approval is required.\n\n" +
+			"An unkill needs the operator role. An editor can propose it with --change, and it runs after an operator has approved or applied the request.",
 		Example: "  hoist flag unkill new-checkout\n  hoist flag unkill --all -e production --change \"incident 7 is over\"",
 	}
 	c, w := killSwitchCommand(a, c, fsm.Unkill{},

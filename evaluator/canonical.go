@@ -138,7 +138,7 @@ func appendFlag(dst []byte, f *Flag, prose bool) []byte {
 // hasDescriptiveFields reports whether f has a field that appendFlag omits when prose is false.
 func (f *Flag) hasDescriptiveFields() bool {
 	return f.Name != "" || f.Description != "" || f.Owner != "" || len(f.Tags) > 0 || len(f.Annotations) > 0 || f.Schema != nil ||
-		slices.ContainsFunc(f.Rules, func(r Rule) bool { return r.Description != "" })
+		len(f.Until) > 0 || slices.ContainsFunc(f.Rules, func(r Rule) bool { return r.Description != "" })
 }
 
 func (w *jsonWriter) descriptiveFields(f *Flag) {
@@ -150,6 +150,7 @@ func (w *jsonWriter) descriptiveFields(f *Flag) {
 	w.stringList("tags", slices.Compact(tags))
 	w.annotations(f.Annotations)
 	w.value("schema", f.Schema)
+	w.endDates(f.Until)
 }
 
 func (w *jsonWriter) annotations(annotations map[string]string) {
@@ -310,6 +311,7 @@ func appendSegment(dst []byte, s *Segment, prose bool) []byte {
 		w.optionalString("description", s.Description, "")
 		w.optionalString("owner", s.Owner, "")
 		w.annotations(s.Annotations)
+		w.endDates(s.Until)
 	}
 	w.optionalString("by", s.By, targetingKey)
 	w.stringList("include", s.Include)

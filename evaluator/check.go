@@ -43,6 +43,13 @@ const (
 
 // Check validates the flag in isolation and returns all problems, not only the first. A flag without problems compiles.
 func (f *Flag) Check() Problems {
+	c := checker{owner: "flag", problems: f.checkWithoutEndDates()}
+	c.checkTargetDates(f)
+	return c.problems
+}
+
+// checkWithoutEndDates validates an effective flag, whose overrides may have replaced the rules that list its dated keys.
+func (f *Flag) checkWithoutEndDates() Problems {
 	c := checker{owner: "flag"}
 	root := fieldPath{}
 	c.checkKey(root.at("key"), f.Key)
@@ -400,6 +407,7 @@ func (s *Segment) Check() Problems {
 	}
 	c.checkMembers(root.at("include"), s.Include)
 	c.checkMembers(root.at("exclude"), s.Exclude)
+	c.checkEndDates(s.Until, s.Include, s.Exclude)
 	exclude := root.at("exclude")
 	included := &stringSet{}
 	if len(s.Exclude) > 0 {

@@ -68,7 +68,7 @@ func Compile(f *Flag) (*Compiled, error) { return CompileOf(f, nil) }
 // CompileOf is like Compile for a caller that already holds f.Canonical() as record. The caller must never modify record, because the
 // result shares it if the flag has no descriptive fields.
 func CompileOf(f *Flag, record []byte) (*Compiled, error) {
-	if problems := f.Check(); len(problems) > 0 {
+	if problems := f.checkWithoutEndDates(); len(problems) > 0 {
 		return nil, problems
 	}
 	// Reuse the caller's record only if it meets the contract of Record.
@@ -187,7 +187,7 @@ func (c *Compiled) Kind() Kind { return c.kind }
 
 // Record returns the canonical JSON of the effective flag, as it is sent to subscribers: salts and ranges filled in, and without disabled
 // rules or the descriptive fields (name, description, owner, tags, annotations, schema). Decoding and compiling it gives an equal Compiled.
-// The caller must not modify the bytes.
+// It has no end dates either. The caller must not modify the bytes.
 func (c *Compiled) Record() []byte { return c.record }
 
 // Metadata is the flag's own metadata, sorted by name. The slice must not be changed.

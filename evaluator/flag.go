@@ -44,6 +44,8 @@ type Flag struct {
 	Tags        []string          `json:"tags,omitempty"`        // Labels to filter lists by. Stored sorted and without duplicates.
 	Annotations map[string]string `json:"annotations,omitempty"` // Facts about the source, written by importers.
 	Schema      *Value            `json:"schema,omitzero"`       // JSON Schema that every value must match. SDKs do not receive it.
+	// End dates of individual targets, by key, in RFC 3339. A write keeps the dates that it omits, and "none" removes one.
+	Until map[string]string `json:"until,omitempty"`
 	// Booleans, strings and numbers that are returned with every evaluation.
 	Metadata      map[string]Value `json:"metadata,omitempty"`
 	Temporary     bool             `json:"temporary,omitzero"`     // The flag is meant to be removed. Requires expires.
@@ -162,6 +164,8 @@ type Segment struct {
 	Include     []string          `json:"include,omitempty"`     // Keys that are members, regardless of the rules.
 	Exclude     []string          `json:"exclude,omitempty"`     // Keys that are not members, regardless of the rules.
 	Rules       []SegmentRule     `json:"rules,omitempty"`       // Other users are members if any one rule matches.
+	// End dates of listed keys, by key, in RFC 3339. A write keeps the dates that it omits, and "none" removes one.
+	Until map[string]string `json:"until,omitempty"`
 }
 
 // SegmentRule matches when every clause of If is true.

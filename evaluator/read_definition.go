@@ -65,10 +65,13 @@ func (r *reader) descriptiveFields(f *Flag) {
 		f.Tags = r.stringList()
 	}
 	if r.field("annotations") {
-		f.Annotations = r.annotations()
+		f.Annotations = r.stringMap()
 	}
 	if r.field("schema") {
 		f.Schema = r.pointer()
+	}
+	if r.field("until") {
+		f.Until = r.stringMap()
 	}
 	if r.field("metadata") {
 		f.Metadata = r.metadata()
@@ -278,7 +281,10 @@ func (r *reader) segment(s *Segment) {
 		s.Owner = r.text()
 	}
 	if r.field("annotations") {
-		s.Annotations = r.annotations()
+		s.Annotations = r.stringMap()
+	}
+	if r.field("until") {
+		s.Until = r.stringMap()
 	}
 	if r.field("by") {
 		s.By = r.text()

@@ -187,7 +187,7 @@ func (r *reader) values() []Value {
 	return exactCopy(list)
 }
 
-func (r *reader) annotations() map[string]string {
+func (r *reader) stringMap() map[string]string {
 	members := map[string]string{}
 	for more := r.begin('{'); more; more = r.next('}') {
 		name := r.text()

@@ -93,7 +93,7 @@ func (e *Environment) laterWrites(stateVersion int, change *Change) (found []con
 					t.Key, string(x.Progress.State), x.Revision)})
 		}
 		versions, base := e.versions(t.Object, t.Key), change.baseOf(nodeName(t.Object, t.Key))
-		if len(versions) == 0 || versions[len(versions)-1].Revision <= base {
+		if !isEditedAfter(versions, base, inner) {
 			if revision := e.switchedAfter(t.Key, base); revision > 0 && t.Object == model.ObjectFlag {
 				found = append(found, conflict{command: i, revision: revision,
 					summary: textf("flag %q was switched against its schedule at revision %d", t.Key, revision)})

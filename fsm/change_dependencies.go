@@ -88,7 +88,7 @@ func (e *Environment) usedDefinitions(edits []*itemEdit) map[string]bool {
 	}
 	for ; len(queue) > 0; queue = queue[1:] {
 		if it, ok := e.itemByNode(queue[0]); ok && !seen[queue[0]] {
-			seen[queue[0]], used[queue[0]+" "+it.newestVersion().digest.Hex()] = true, true
+			seen[queue[0]], used[queue[0]+" "+it.inputDigest().Hex()] = true, true
 			queue = append(queue, it.referencedNodes()...)
 		}
 	}

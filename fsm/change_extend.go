@@ -89,6 +89,9 @@ func pathsSetBy(c Command) (paths []string) {
 		for _, key := range slices.Concat(c.Add, c.Remove) {
 			paths = append(paths, node+merge.KeyPath(key))
 		}
+		for _, key := range c.endDates().Keys() {
+			paths = append(paths, node+merge.EndDatePath(key))
+		}
 	}
 	return paths
 }

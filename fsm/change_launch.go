@@ -186,7 +186,7 @@ func (e *Environment) launchConflict(stateVersion int, c Command, base uint64) (
 	default:
 		return 0, messageText{}
 	}
-	if it, ok := e.item(model.ObjectFlag, flag); ok && it.Revision > base {
+	if it, ok := e.item(model.ObjectFlag, flag); ok && isEditedAfter(it.versions, base, c) {
 		return it.Revision, textf("flag %q changed at revision %d", flag, it.Revision)
 	}
 	return 0, messageText{}

@@ -102,8 +102,8 @@ func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []stri
 		if !isMergeable(command) || command.Verb() == verbKill || command.Verb() == verbUnkill {
 			continue
 		}
-		if versions := e.versions(t.Object, t.Key); len(versions) == 0 || versions[len(versions)-1].Revision <= c.Base {
-			continue
+		if !isEditedAfter(e.versions(t.Object, t.Key), c.Base, command) {
+			continue // the write leaves out the keys that have expired since
 		}
 		merged, values, reason := e.mergeCommand(c, command, resolved)
 		if revision := e.switchedAfter(t.Key, c.baseOf(nodeOf(command))); revision > 0 && t.Object == model.ObjectFlag {
@@ -222,7 +222,7 @@ func writesRecord(c Command, it *item) bool {
 // writesOf decodes versions for a merge with a request.
 func writesOf[T any](e *Environment, c *Change, versions []*itemVersion, decode func([]byte) (*T, error)) (writes []merge.Write[T]) {
 	for _, v := range versions {
-		w := merge.Write[T]{Definition: mustDecode(decode(v.fullVersion().Record))}
+		w := merge.Write[T]{Definition: mustDecode(decode(v.fullVersion().Record)), IsExpiry: isExpiry(v.Verb)}
 		if v.Origin != nil { // the actor does not matter, because the preview of a due request must count as well
 			earlier, ok := e.Change(v.Origin.ChangeID)
 			w.IsEarlierStage = ok && earlier.NotBefore != 0 && earlier.NotBefore <= c.StartTime()
@@ -314,9 +314,7 @@ func mergeSegmentCommand(c *Change, command Command, history []merge.Write[evalu
 	switch command := command.(type) {
 	case EditMembers:
 		edit.Edited = command.On(edit.Base)
-		for _, key := range slices.Concat(command.Add, command.Remove) {
-			edit.Named = append(edit.Named, merge.KeyPath(key))
-		}
+		edit.Named = merge.PathsOf(pathsSetBy(command), nodeOf(command))
 	case PutSegment:
 		edit.Edited, edit.Named = command.Segment, c.namedPaths(nodeOf(command))
 	}

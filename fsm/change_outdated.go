@@ -13,6 +13,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/enddate"
 )
 
 // This file carries a write over to the open change requests that it concerns. A request without shown effects (change_shown.go)
@@ -74,9 +75,10 @@ func (d *draft) dependenciesPutToUse(t *itemEdit, w *WriteEffect, seen map[strin
 	return d.env.unseenDependencies(roots, seen)
 }
 
-// isEdit reports whether the draft edits a definition. The last step of a rollout and the run of a permanent schedule are not edits.
+// isEdit reports whether the draft edits a definition. The last step of a rollout, the run of a permanent schedule and an
+// expiry are not edits.
 func (d *draft) isEdit(t *itemEdit) bool {
-	return t.before != t.after && (d.appliedChange != nil ||
+	return t.before != t.after && (d.appliedChange != nil || !isExpiry(t.verb) &&
 		t.verb != verbAdvanceSchedule && t.verb != (TransitionRollout{Move: model.RolloutActionComplete}).Verb())
 }
 
@@ -88,7 +90,7 @@ func (ie *itemEdit) changesExposure(stateVersion int, w *WriteEffect) bool {
 // maxComparedKeyBytes is the size up to which includeDifference decodes a segment that is not stored as a delta.
 const maxComparedKeyBytes = 1 << 20
 
-// includeDifference returns the keys that the edit adds to or removes from a segment. ok is false if it changes anything else.
+// includeDifference returns the keys that the edit adds, removes or dates in a segment. ok is false if it changes anything else.
 func (ie *itemEdit) includeDifference() (keys []string, ok bool) {
 	if ie.kind != model.ObjectSegment || ie.before == nil || ie.after == nil {
 		return nil, false
@@ -96,13 +98,21 @@ func (ie *itemEdit) includeDifference() (keys []string, ok bool) {
 	if delta := ie.precomputed.delta; delta != nil {
 		return slices.Concat(delta.Append, delta.Remove), true
 	}
+	if isExpiry(ie.verb) {
+		return ie.expiredKeys().Keys(), true
+	}
 	if max(ie.before.newestVersion().maxSize(), len(ie.after.Record)) > maxComparedKeyBytes {
 		return nil, false
 	}
 	previous, now := ie.before.segmentRecord().Segment(), mustDecode(evaluator.SegmentOf(ie.after.Record))
 	common := commonKeys(previous.Include, now.Include)
 	keys = slices.DeleteFunc(slices.Concat(previous.Include, now.Include), func(key string) bool { return common[key] })
-	previous.Include, now.Include = nil, nil
+	for _, key := range enddate.Dates(previous.Until).With(now.Until).Keys() {
+		if previous.Until[key] != now.Until[key] {
+			keys = append(keys, key)
+		}
+	}
+	previous.Include, now.Include, previous.Until, now.Until = nil, nil, nil, nil
 	return keys, bytes.Equal(previous.Canonical(), now.Canonical())
 }
 

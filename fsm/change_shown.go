@@ -207,7 +207,7 @@ func (e *Environment) appendInput(b []byte, node string) []byte {
 	if !exists {
 		return b
 	}
-	b = binary.AppendUvarint(appendString(b, node), it.newestVersion().Revision)
+	b = binary.AppendUvarint(appendString(b, node), lastAuthoredRevision(it.versions))
 	key, isFlag := flagKey(node)
 	if !isFlag {
 		return b

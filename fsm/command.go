@@ -132,6 +132,7 @@ func commandDescriptors() []*commandDescriptor {
 		&reencryptTargetsDescriptor,
 		&setWorkloadsDescriptor,
 		&signInWorkloadDescriptor,
+		&expireKeysDescriptor,
 	}
 }
 

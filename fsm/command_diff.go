@@ -111,6 +111,9 @@ func (restore Restore) diff(env *Environment, d *CommandDiff) {
 
 func (em EditMembers) diff(_ *Environment, d *CommandDiff) {
 	d.Lines = append(keyLines("adds", em.Add), keyLines("removes", em.Remove)...)
+	if em.Until != "" {
+		d.Lines = append(d.Lines, "end date of the added keys: "+em.Until)
+	}
 	if d.Before != nil { // otherwise an earlier command of the same batch creates the segment
 		d.After.Segments = []*evaluator.Segment{em.On((&SegmentRecord{Record: d.Before}).Segment())}
 	}

@@ -24,6 +24,7 @@ type definitions struct {
 	sortedCache  *sortedRecords // never nil, and not shared with clones
 
 	unversionedRecords *evaluator.Index[fileRecord] // of schedules and templates, by node name; see flag_files_record.go
+	expiries           *expiryIndex
 }
 
 func newDefinitions(created uint64) definitions {
@@ -36,6 +37,7 @@ func newDefinitions(created uint64) definitions {
 		sortedCache:      &sortedRecords{},
 
 		unversionedRecords: &evaluator.Index[fileRecord]{},
+		expiries:           newExpiryIndex(&evaluator.Index[int64]{}),
 	}
 }
 
@@ -233,6 +235,7 @@ type itemVersion struct {
 	fileRecord fileRecord // read it with fileRecordOf
 	comment    string     // of the write
 	writer     writerKind
+	expiries   *expiryHistory
 }
 
 // recordInfo caches frequently needed facts about a record, to avoid parsing it again. It is zero for a deletion.

@@ -150,7 +150,7 @@ func compareRevision(c Command, expected, current uint64) error {
 func (d *draft) validate() (evaluator.Changes, error) {
 	d.protectKills()
 	d.schedules().endOpposingOccurrences()
-	d.schedules().dropEndsWithoutTarget()
+	d.settleEndDates()
 	d.recorder().flush()
 	if err := d.references().checkChanges(); err != nil {
 		return evaluator.Changes{}, err

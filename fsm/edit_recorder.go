@@ -65,6 +65,7 @@ func (r editRecorder) flush() {
 	r.deferredEdit = r.deferrableEdit()
 	w.flushDefinitions()
 	w.flushOverrides()
+	w.flushExpiries()
 	w.updateReferrers() // reference validation reads both directions
 }
 

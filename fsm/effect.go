@@ -225,9 +225,10 @@ func servesAlike(a, b model.Override) bool {
 	return a.Schedule == nil || b.Schedule == nil || a.Schedule.Equal(b.Schedule) && a.Progress.State == b.Progress.State
 }
 
-// segmentMembership returns the end of a segment's record, which decides who is a member. The descriptive fields precede it.
+// segmentMembership returns the end of a segment's record, which decides who is a member, and until when. The descriptive fields precede
+// it.
 func segmentMembership(record []byte) []byte {
-	return canonical.From(record, "by", "include", "exclude", "rules")
+	return canonical.From(record, "until", "by", "include", "exclude", "rules")
 }
 
 // MemberEdit returns the keys that the write added to and removed from a long include list, if it changed nothing else in the segment.

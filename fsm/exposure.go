@@ -117,9 +117,12 @@ func onlyMovesUsersOff(stateVersion int, before, after *evaluator.Flag, override
 	if slices.ContainsFunc(after.Rules, func(r evaluator.Rule) bool { return r.Disabled && !hasRule(before, r) }) {
 		return false
 	}
+	if !datesOnlyMoveUsersOff(stateVersion, before, after, overrides) {
+		return false
+	}
 	before, after = before.WithoutDisabledRules(), after.WithoutDisabledRules()
 	rest := *before
-	rest.Enabled, rest.Rules, rest.Default = before.Enabled && after.Enabled, after.Rules, after.Default
+	rest.Enabled, rest.Rules, rest.Default, rest.Until = before.Enabled && after.Enabled, after.Rules, after.Default, after.Until
 	if !bytes.Equal(rest.Canonical(), after.Canonical()) || (before.Default == nil) != (after.Default == nil) {
 		return false
 	}

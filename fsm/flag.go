@@ -123,6 +123,9 @@ func (put PutFlag) minStateVersion() int {
 	if put.Flag == nil {
 		return OldestStateVersion
 	}
+	if len(put.Flag.Until) > 0 {
+		return max(stateversion.EndDates, put.Flag.SchemaVersion())
+	}
 	if hasDisabledRules(put.Flag) {
 		return max(stateversion.DisabledRules, put.Flag.SchemaVersion())
 	}
@@ -390,6 +393,9 @@ func decodePutSegment(body []byte) (Command, error) {
 func (put PutSegment) minStateVersion() int {
 	if put.Segment == nil {
 		return OldestStateVersion
+	}
+	if len(put.Segment.Until) > 0 {
+		return max(stateversion.EndDates, put.Segment.SchemaVersion())
 	}
 	if put.Segment.Owner != "" { // subscribers never receive the owner, so it does not affect the form
 		return max(stateversion.Scopes, put.Segment.SchemaVersion())

@@ -101,7 +101,7 @@ func (d *definitions) Merge(files Content, force bool) (Content, []OutOfBandWrit
 				OutOfBandWrite{Flag: key, Version: versionOfWrite(history, w), Seat: w.RolloutTarget, Serve: w.Serve, Kept: true},
 			)
 		}
-		// The only automatic write that no apply keeps is the end of a target.
+		// The only automatic write that no apply keeps is the end of a target in state version 7.
 		newest := slices.IndexFunc(it.Overwritten, func(w drift.Write) bool { return !w.IsAutomatic || w.EndsTarget })
 		if newest >= 0 && fileRecordOf(history).ordinary != nil {
 			o.Version = versionOfWrite(history, it.Overwritten[newest])

@@ -109,8 +109,6 @@ func (e *Environment) departsFromRecord(after *Environment, node string, files [
 	}
 	history, written := e.versions(kind, key), it.newestVersion()
 	switch {
-	case kind == model.ObjectFlag && e.endsRecordedTarget(after, key, files):
-		return true
 	case written.digest == history[len(history)-1].digest || written.isApply():
 		return false
 	case kind == model.ObjectSegment && (written.delta != nil || len(files)+len(written.Record) > maxComparedSegment):
@@ -119,7 +117,8 @@ func (e *Environment) departsFromRecord(after *Environment, node string, files [
 		files = withoutAssignments(mustDecodeFlag(files)).Canonical()
 	}
 	h := itemHistory{kind: kind, versions: append(slices.Clip(history), written), current: written.Record}
-	result, _ := h.keepAutomaticWrites(fileRecordOf(history).ordinary.canonical, files)
+	dated := h.resolveEndDates(files, fileRecordOf(history).ordinary.canonical, drift.Options{Now: written.At})
+	result, _ := h.keepAutomaticWrites(dated.record, dated.files)
 	return len(merge.Intersect(h.changesAt(len(history)), h.differences(h.current, result))) > 0
 }
 
@@ -133,15 +132,6 @@ func (e *Environment) isDisabledIn(after *Environment, key string) bool {
 	old, now := earlier.Flag(), later.Flag()
 	return old.Enabled && !now.Enabled ||
 		len(old.Rules) == len(now.Rules) && len(old.WithoutDisabledRules().Rules) > len(now.WithoutDisabledRules().Rules)
-}
-
-// endsRecordedTarget reports whether a write has given an end date to an individual target that the files list.
-func (e *Environment) endsRecordedTarget(after *Environment, key string, files []byte) bool {
-	return slices.ContainsFunc(after.Overrides(key), func(x model.Override) bool {
-		isOld := slices.ContainsFunc(e.Overrides(key), func(old model.Override) bool { return old.Owner == x.Owner })
-		return !isOld && x.Schedule != nil && endsTarget(x.Schedule) &&
-			TargetedVariant(mustDecodeFlag(files), x.Schedule.TargetingKey) != ""
-	})
 }
 
 // withoutAssignments removes the ranges and the default salts from the splits of f, because files usually omit them. It returns f.

@@ -128,7 +128,7 @@ func (h itemHistory) overwrittenWrites(record, result []byte) (writes []drift.Wr
 		}
 	}
 	for i, parts := range slices.Backward(partsByVersion) {
-		if len(parts) > 0 {
+		if len(parts) > 0 && !isExpiry(h.versions[i].Verb) { // files bring back an expired key only on purpose
 			writes = append(writes, h.writeOf(attribution{i, parts}, changed))
 		}
 	}
@@ -158,7 +158,7 @@ func (h itemHistory) keptWrites(record, files, result []byte) (writes []drift.Wr
 // writeOf returns a write with those of the differences that concern its parts.
 func (h itemHistory) writeOf(writer attribution, differences []merge.Difference) drift.Write {
 	w, own := h.writeAt(writer.index), merge.NewPathSet(writer.parts)
-	w.EndsTarget = w.Verb == verbAdvanceSchedule && strings.HasPrefix(writer.parts[0].Path, merge.TargetPath(""))
+	w.EndsTarget = isExpiry(w.Verb) || w.Verb == verbAdvanceSchedule && strings.HasPrefix(writer.parts[0].Path, merge.TargetPath(""))
 	for _, d := range differences {
 		if d.Path != "" && own.Overlaps(d) {
 			w.Values = append(w.Values, drift.Value{Label: d.Label, Before: d.Before, After: d.After})
@@ -171,7 +171,7 @@ func (h itemHistory) writeAt(index int) drift.Write {
 	v := h.versions[index]
 	w := drift.Write{
 		Revision: v.Revision, At: v.At, Authors: []model.Actor{v.Actor}, Verb: v.Verb, Reason: v.comment,
-		Creates: v.Revision == h.created, Deletes: v.Record == nil, IsUndo: v.isUndo(), IsAutomatic: v.isAutomatic(),
+		Creates: v.Revision == h.created, Deletes: v.Record == nil, IsUndo: v.isUndo(), IsAutomatic: v.isAutomatic() || isExpiry(v.Verb),
 	}
 	w.MayBeEarlier = index == 0 && !w.Creates && !w.Deletes
 	return withChangeOrigin(w, v.Origin)

@@ -7,6 +7,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/drift"
+	"github.com/hoistflags/hoist/internal/enddate"
 	"github.com/hoistflags/hoist/internal/merge"
 )
 
@@ -16,6 +17,7 @@ import (
 // MergeFiles returns the files together with the drift that an apply keeps. The second result describes each item that has drift or needs
 // a new record. The merged definitions are not validated.
 func (s *State) MergeFiles(e *Environment, files Content, o drift.Options) (Content, []drift.Item) {
+	o.Now = max(o.Now, s.now)
 	m := newFilesMerger(&e.definitions, o, s.scopeFor(o.Actor, verbPutFlag, e.key))
 	merged := m.mergeItems(files)
 	for i := range m.items {
@@ -56,21 +58,20 @@ func (m *filesMerger) mergeItems(files Content) Content {
 	return files
 }
 
-func mergeDefinitions[T interface{ Canonical() []byte }](
-	m *filesMerger, kind model.ObjectKind, files []T, keyOf func(T) string, decode func([]byte) T,
-) []T {
-	merged := make([]T, 0, len(files))
+func mergeDefinitions[T any](m *filesMerger, kind model.ObjectKind, files []*T, keyOf func(*T) string, decode func([]byte) *T) []*T {
+	merged := make([]*T, 0, len(files))
 	for _, definition := range files {
 		h := m.stored.historyOf(kind, keyOf(definition))
 		r := fileRecordOf(h.versions)
 		m.inFiles[h.node] = true
 		m.hasOwnRecords = m.hasOwnRecords || r.keepDrift != nil && m.isInScope(h.node)
 		hasNoDrift := h.current != nil && m.isRecorded(r, h.current) && (m.KeepsDrift || r.keepDrift == nil)
-		if len(h.versions) == 0 || hasNoDrift && !h.hasOtherWriters() {
+		isDated := len(enddate.Of(definition).Dates()) > 0 || h.hasEndDates()
+		if !isDated && (len(h.versions) == 0 || hasNoDrift && !h.hasOtherWriters()) {
 			merged = append(merged, definition) // there is no write to keep or name, so nothing needs to be decoded
 			continue
 		}
-		written := definition.Canonical()
+		written := enddate.Of(definition).Canonical()
 		if result := m.mergeItem(h, r, written); bytes.Equal(result, written) {
 			merged = append(merged, definition)
 		} else if result != nil {
@@ -107,6 +108,8 @@ func (m *filesMerger) mergeItem(h itemHistory, r fileRecord, files []byte) (resu
 	if it.IsEdited = !h.matches(files, record); !it.IsEdited {
 		recorded = record
 	}
+	declared, dated := files, h.resolveEndDates(files, record, m.Options)
+	files, record, it.Ended = dated.files, dated.record, dated.ended
 	base, reverts := h.withoutRevertedApplies(record, m.Applier)
 	switch {
 	case m.Force:
@@ -121,9 +124,9 @@ func (m *filesMerger) mergeItem(h itemHistory, r fileRecord, files []byte) (resu
 			it.Kept = h.keptWrites(record, files, result)
 		}
 	}
-	isWritten, hasDrift := !h.matches(result, h.current), !bytes.Equal(result, files)
+	isWritten, hasDrift := !h.matches(result, h.current), !bytes.Equal(result, declared)
 	if isWritten {
-		it.Overwritten = h.overwrittenWrites(h.driftBase(m.Applier, files), result)
+		it.Overwritten = h.overwrittenWrites(h.driftBase(m.Applier, declared), result)
 		it.Merged = ifElse(hasDrift, result, nil)
 	}
 	if hasDrift && it.Reverts == nil && (isWritten || !m.isRecorded(r, recorded)) {

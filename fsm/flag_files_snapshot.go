@@ -38,6 +38,9 @@ func (l hashLeaf) fileRecord(r fileRecord) hashLeaf {
 
 // annotations adds what annotateVersion has set. It adds nothing for a version from before state version 8.
 func (l hashLeaf) annotations(v *itemVersion) hashLeaf {
+	if v.expiries != nil {
+		l = l.digest(digestOf(v.expiries.encode()))
+	}
 	if v.writer == writerOther && v.comment == "" && v.fileRecord == (fileRecord{}) {
 		return l
 	}
@@ -57,6 +60,7 @@ func (w *snapshotWriter) writeAnnotations(v *itemVersion, saved *savedDefinition
 	if w.version >= stateversion.FileRecords {
 		*saved = append(*saved, v)
 		w.writeNumbers(uint64(v.writer)).writeStrings(v.comment).writeFileRecord(v.fileRecord, saved)
+		w.writeBytes(v.expiries.encode())
 	}
 }
 
@@ -64,6 +68,7 @@ func (l *snapshotLoader) readAnnotations(r *recordReader, v *itemVersion, saved 
 	if l.state.version >= stateversion.FileRecords {
 		*saved = append(*saved, v)
 		v.writer, v.comment, v.fileRecord = writerKind(r.Uvarint()), r.Text(), readFileRecord(r, saved)
+		v.expiries = readExpiryHistory(r)
 	}
 }
 

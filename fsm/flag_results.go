@@ -54,7 +54,7 @@ func partsServing(f *evaluator.Flag, served func(evaluator.Serve) []string) *eva
 	out.Name, out.Description, out.Owner, out.Tags, out.Annotations, out.Schema, out.Temporary, out.Expires =
 		"", "", "", nil, nil, nil, false, ""
 	if out.Rules = slices.Clone(f.WithoutDisabledRules().Rules); !f.Enabled {
-		out.Prerequisites, out.Rules, out.Default = nil, nil, nil
+		out.Prerequisites, out.Rules, out.Default, out.Until = nil, nil, nil, nil
 	}
 	used := []string{f.Off}
 	if out.Default != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/enddate"
 )
 
 // Fork is a private copy of an environment in which time can pass. It runs the state machine's own transitions, and nothing that it does
@@ -179,6 +180,18 @@ func (f *Fork) Remove(flag, owner string) error {
 		}
 		t := d.editOf(model.ObjectFlag, flag)
 		t.overrides = slices.DeleteFunc(slices.Clone(t.overrides), ownedBy(owner))
+		return d.finish(c)
+	})
+}
+
+// Expire is ExpireKeys for some keys of a node.
+func (f *Fork) Expire(node string, keys enddate.Dates) error {
+	c := ExpireKeys{Scope: f.scope, Node: node}
+	return f.write(func(d *draft) error {
+		if err := d.openEnvironment(c); err != nil {
+			return err
+		}
+		d.editOf(splitNode(node)).expire(keys)
 		return d.finish(c)
 	})
 }

@@ -40,6 +40,7 @@ func resultsDigest(kind model.ObjectKind, record []byte) string {
 // assignment of users to the weights of a split, which can differ when the same file is applied again.
 func normalizeResults(f *evaluator.Flag) *evaluator.Flag {
 	out, values := evaluatedParts(withoutRedundantRules(f)), map[string]string{}
+	out.Until = nil // a failed definition is the same with another end date
 	for _, v := range f.Variants {
 		values[v.Key] = string(mustEncode(v.Value))
 	}

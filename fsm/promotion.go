@@ -353,10 +353,13 @@ func (p *promotionPlan) hash() string {
 	h, b := sha256.New(), []byte(nil)
 	for i := range p.steps {
 		s := &p.steps[i]
+		if s.differsOnlyInEndedKeys(p.state.now) {
+			continue
+		}
 		b = appendString(appendString(appendString(b[:0], string(s.kind)), s.key), string(s.change))
 		for _, it := range []*item{s.source, s.target} {
 			if it != nil {
-				d := it.digest()
+				d := it.editedDigest()
 				b = append(b, d[:]...)
 			}
 		}
@@ -424,6 +427,7 @@ func (ct *changeTransition) promoteItem(p *promotionPlan, s *promotionStep) (und
 			t.flag, t.after.Record, t.precomputed = f, record, precomputedItem{}
 		}
 	}
+	t.leaveOutEndedKeys(ct.draft.state.now)
 	out.after = t.digest()
 	return out, nil
 }

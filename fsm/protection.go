@@ -172,7 +172,7 @@ func weightsOf(s evaluator.Serve) map[string]int {
 func (d policyDraft) checkFlag(t *itemEdit) error {
 	p := d.env.policy
 	if p == nil || p.MaxStep == nil && p.TemporaryOwner == nil || t.kind != model.ObjectFlag || t.after == nil ||
-		t.before == t.after || d.isExemptCompletion(t) || t.verb == auditGuardRevert {
+		t.before == t.after || d.isExemptCompletion(t) || t.verb == auditGuardRevert || isExpiry(t.verb) {
 		return nil
 	}
 	g := d.governance()

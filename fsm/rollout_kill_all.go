@@ -20,14 +20,14 @@ func (d rolloutDraft) killAll(c KillRollouts) error {
 			d.halt(r, reason)
 		}
 	}
-	var flags []string
+	flags := d.before.datedFlags()
 	d.before.overrides.All(func(flag string, _ []model.Override, _ uint64) bool {
 		flags = append(flags, flag)
 		return true
 	})
 	// Sort, so that every server writes the audit events in the same order.
 	slices.Sort(flags)
-	for _, flag := range flags {
+	for _, flag := range slices.Compact(flags) {
 		t := d.editOf(model.ObjectFlag, flag)
 		d.experiments().pauseAllOf(flag, reason, func(x model.Override) bool { return d.servesMoreOff(t, x) })
 		before := t.overrides

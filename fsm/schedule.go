@@ -10,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/enddate"
 	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
@@ -399,7 +400,12 @@ func (d scheduleDraft) writeDefinition(t *itemEdit, s *model.Schedule) error {
 	case s.RolloutTarget() == model.TargetEnabled:
 		f.Enabled = s.Action == model.ActionEnable
 	case endsTarget(s):
-		f.Rules = t.rulesWithoutTarget(s.TargetingKey)
+		ended := enddate.Dates{s.TargetingKey: s.Start}
+		if f.Until[s.TargetingKey] != "" {
+			t.expire(ended)
+			return nil
+		}
+		f = *enddate.Of(&f).WithoutKeys(ended, controlledRules(t.overrides)...).Flag // in state version 7
 	case s.Value != nil:
 		f.Value = s.Value
 	default:

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/enddate"
 )
 
 // This file creates, deletes, pauses and resumes schedules. schedule.go advances them over time.
@@ -105,7 +106,11 @@ func (d scheduleDraft) checkNew(s *model.Schedule, t *itemEdit) evaluator.Proble
 		return withField(changed.Check(), "/schedule/targetValue")
 	case s.Value != nil:
 		return problem("/schedule/targetValue", "schedule.value", "a flag serves variants: name one of them")
-	case s.RolloutTarget() == model.TargetEnabled, endsTarget(s):
+	case endsTarget(s):
+		it := enddate.Of(f)
+		dated := it.WithDates(it.Listed(it.Dates().With(enddate.Dates{s.TargetingKey: s.Start})))
+		return ifElse(len(f.Until) > 0, withField(dated.Flag.Check(), "/schedule/targetValue"), nil) // for the limit of dates
+	case s.RolloutTarget() == model.TargetEnabled:
 		return nil
 	}
 	return fillDefaults(s, f)
@@ -183,7 +188,7 @@ func blockingOverride(list []model.Override, s *model.Schedule) (model.Override,
 
 func countAPISchedules(list []model.Override) (n int) {
 	for _, x := range list {
-		if x.Schedule != nil && !x.Schedule.Declared() {
+		if x.Schedule != nil && !x.Schedule.Declared() && !isDerivedEnd(x) {
 			n++
 		}
 	}
@@ -210,7 +215,11 @@ func (d scheduleDraft) drop(c DropSchedule) error {
 		return missingItemError(c)
 	}
 	owner := scheduleOwner(c.Rule, c.ID)
-	if slices.ContainsFunc(t.overrides, ownedBy(owner)) {
+	d.storeDerivedEnd(t, c.ID)
+	if at := slices.IndexFunc(t.overrides, ownedBy(owner)); at >= 0 {
+		if x := t.overrides[at]; isPendingEnd(x) {
+			d.setEndDates(t, verbPutFlag, enddate.Dates{x.Schedule.TargetingKey: evaluator.NoEndDate})
+		}
 		t.setOverrides(c, "", slices.DeleteFunc(slices.Clone(t.overrides), ownedBy(owner)))
 	}
 	return nil
@@ -219,6 +228,7 @@ func (d scheduleDraft) drop(c DropSchedule) error {
 // find returns the flag's item edit and the index of the schedule's override.
 func (d scheduleDraft) find(c Command, flag, rule, id string) (*itemEdit, int, error) {
 	t := d.editOf(model.ObjectFlag, flag)
+	d.storeDerivedEnd(t, id)
 	at := slices.IndexFunc(t.overrides, ownedBy(scheduleOwner(rule, id)))
 	if t.after == nil || at < 0 {
 		return nil, 0, notFoundError(c, textf("flag %q has no such schedule any more", flag))

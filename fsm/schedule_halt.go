@@ -17,7 +17,7 @@ func (d scheduleDraft) haltAll(t *itemEdit, since int) {
 		d.suspend(t)
 		return
 	}
-	t.overrides = slices.Clone(t.overrides)
+	t.overrides = slices.Concat(t.overrides, d.endsOfExclusions(t))
 	for i, x := range t.overrides {
 		t.overrides[i] = d.halt(t, x)
 	}
@@ -49,7 +49,11 @@ func (d scheduleDraft) halt(t *itemEdit, x model.Override) model.Override {
 
 // excludesTarget reports whether an individual target gets the value of the off variant.
 func excludesTarget(f *evaluator.Flag, key string) bool {
-	return offWeight(f, evaluator.Serve{Variant: TargetedVariant(f, key)}) > 0
+	return hasOffValue(f, TargetedVariant(f, key))
+}
+
+func hasOffValue(f *evaluator.Flag, variant string) bool {
+	return offWeight(f, evaluator.Serve{Variant: variant}) > 0
 }
 
 // haltReason returns the text with which a schedule's history records that halt paused it.

@@ -6,65 +6,189 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/enddate"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
-// The end date of an individual target is a permanent schedule that removes one key. This file links that schedule to its target. Such
-// schedules exist since stateversion.TargetEnds, so their rules need no further gate.
+// The API also presents the end date of a target as a schedule with the action REMOVE_TARGET. Such a schedule is stored only if it holds
+// more than the definition does: it is paused or suspended, or it was created as a schedule and so has an ID of its own. It then runs in
+// place of ExpireKeys. In state version 7, the schedule was the only record of the date.
 
-// isTargetList reports whether a rule holds individual targets. Apply uses it, so it cannot follow the corrections of package merge.
-func isTargetList(r evaluator.Rule) bool {
-	return strings.HasPrefix(r.ID, "targets-") && len(r.If) == 1 && r.Then.Variant != "" &&
-		r.If[0].Attribute == "targetingKey" && r.If[0].Operator == evaluator.OpIn && !r.If[0].Negate
-}
+// derivedIDPrefix starts the ID of a schedule that is derived from a definition.
+const derivedIDPrefix = "end-"
 
-func isKey(key string) func(evaluator.Value) bool {
-	return func(v evaluator.Value) bool { return v.Kind() == evaluator.KindString && v.AsString() == key }
-}
+// auditMigrateFlag is the verb of the version that copies the dates of state version 7 into a definition.
+const auditMigrateFlag = "flag.migrate"
 
 // TargetedVariant returns the variant of which a targeting key is an individual target, or "" if there is none.
 func TargetedVariant(f *evaluator.Flag, key string) string {
-	for _, r := range f.Rules {
-		if isTargetList(r) && slices.ContainsFunc(r.If[0].Values, isKey(key)) {
-			return r.Then.Variant
+	for target, variant := range enddate.Targets(f) {
+		if target == key {
+			return variant
 		}
 	}
 	return ""
 }
 
-// rulesWithoutTarget returns the flag's rules without an individual target. A list that becomes empty is removed, unless an override
-// controls it.
-func (ie *itemEdit) rulesWithoutTarget(key string) (rules []evaluator.Rule) {
-	for _, r := range ie.flagDefinition().Rules {
-		if isTargetList(r) && slices.ContainsFunc(r.If[0].Values, isKey(key)) {
-			r.If = slices.Clone(r.If)
-			r.If[0].Values = slices.DeleteFunc(slices.Clone(r.If[0].Values), isKey(key))
-			controlsList := func(x model.Override) bool { return x.Seat == model.TargetRule+r.ID }
-			if len(r.If[0].Values) == 0 && !slices.ContainsFunc(ie.overrides, controlsList) {
-				continue
-			}
-		}
-		rules = append(rules, r)
-	}
-	return rules
-}
-
 // endsTarget reports whether s is the end date of an individual target. s may be nil.
 func endsTarget(s *model.Schedule) bool { return s != nil && s.Action == model.ActionRemoveTarget }
 
-// dropEndsWithoutTarget deletes the pending end dates of the keys that are no longer targets. It runs after all commands, so that the order
-// within a batch is free.
-func (d scheduleDraft) dropEndsWithoutTarget() {
-	for _, t := range d.edits {
-		lacksTarget := func(x model.Override) bool {
-			return endsTarget(x.Schedule) && x.Progress.Reached == 0 && TargetedVariant(t.flagDefinition(), x.Schedule.TargetingKey) == ""
+func isPendingEnd(x model.Override) bool { return endsTarget(x.Schedule) && x.Progress.Reached == 0 }
+
+func isDerivedEnd(x model.Override) bool {
+	return endsTarget(x.Schedule) && strings.HasPrefix(x.Schedule.ID, derivedIDPrefix)
+}
+
+// scheduledEnds returns the dates of the pending REMOVE_TARGET schedules among some overrides.
+func scheduledEnds(overrides []model.Override) enddate.Dates {
+	dates := enddate.Dates{}
+	for _, x := range overrides {
+		if isPendingEnd(x) {
+			dates[x.Schedule.TargetingKey] = enddate.Format(enddate.Parse(x.Schedule.Start))
 		}
-		if t.after != nil && slices.ContainsFunc(t.overrides, lacksTarget) {
-			t.overrides = slices.DeleteFunc(slices.Clone(t.overrides), lacksTarget)
+	}
+	return dates
+}
+
+func withoutScheduledEnds(dates enddate.Dates, overrides []model.Override) enddate.Dates {
+	if !slices.ContainsFunc(overrides, isPendingEnd) {
+		return dates
+	}
+	scheduled := scheduledEnds(overrides)
+	return dates.Filter(func(key string) bool { return scheduled[key] == "" })
+}
+
+// deriveEndSchedules returns a waiting schedule for each date of a flag, sorted by key. Each has the author and the revision of v.
+func deriveEndSchedules(flag string, dates enddate.Dates, v Version) (list []model.Override) {
+	for _, key := range dates.Keys() {
+		s := &model.Schedule{ID: derivedIDPrefix + digestOf([]byte(flag + "/" + key)).Hex()[:12], Flag: flag,
+			Action: model.ActionRemoveTarget, TargetingKey: key, Start: model.Instant(dates.At(key)), Land: true}
+		list = append(list, model.Override{Flag: flag, Owner: s.Owner(), Seat: s.RolloutTarget(), Schedule: s, Progress: &model.Progress{},
+			Revision: v.Revision, At: v.At, By: v.Actor})
+	}
+	return list
+}
+
+// EndDateSchedules returns a schedule for each end date of a flag that Scheduled does not list. An empty key selects all flags.
+func (e *Environment) EndDateSchedules(flag string) (list []model.Override) {
+	for _, key := range e.datedFlags() {
+		if it, ok := e.item(model.ObjectFlag, key); ok && (flag == "" || flag == key) {
+			list = append(
+				list,
+				deriveEndSchedules(key, withoutScheduledEnds(it.endDates(), e.Overrides(key)), it.newestVersion().Version)...)
+		}
+	}
+	return list
+}
+
+// derivedEnds is EndDateSchedules for some dates of an edited flag.
+func (d scheduleDraft) derivedEnds(t *itemEdit, dates enddate.Dates) []model.Override {
+	v := Version{Revision: d.state.index, At: d.state.now, Actor: d.proposal.Actor}
+	return deriveEndSchedules(t.key, withoutScheduledEnds(dates, t.overrides), v)
+}
+
+// storeDerivedEnd stores the derived schedule with an ID, if there is one, so that a command can pause or delete it.
+func (d scheduleDraft) storeDerivedEnd(t *itemEdit, id string) {
+	if t.after == nil || !strings.HasPrefix(id, derivedIDPrefix) {
+		return
+	}
+	for _, x := range d.derivedEnds(t, t.flagDefinition().Until) {
+		if x.Schedule.ID == id {
+			t.overrides = append(slices.Clip(t.overrides), x)
 		}
 	}
 }
 
-// withLaterEnds returns the undo data of a guarded write as if the flag's current end dates had existed then. Each end date belongs to
+// endsOfExclusions returns the derived schedules of the targets that get the off value, which a kill suspends.
+func (d scheduleDraft) endsOfExclusions(t *itemEdit) []model.Override {
+	f, dates := t.flagDefinition(), enddate.Dates{}
+	isOffList := func(r evaluator.Rule) bool { return r.IsTargetList() && hasOffValue(f, r.Then.Variant) }
+	if len(f.Until) == 0 || !slices.ContainsFunc(f.Rules, isOffList) {
+		return nil
+	}
+	for key, variant := range enddate.Of(f).Listings(f.Until) {
+		if hasOffValue(f, variant) {
+			dates[key] = f.Until[key]
+		}
+	}
+	return d.derivedEnds(t, dates)
+}
+
+// setEndDates writes the dates of schedules to the definition, as far as their keys are targets.
+func (d scheduleDraft) setEndDates(t *itemEdit, verb string, dates enddate.Dates) {
+	if d.state.version < stateversion.EndDates {
+		return
+	}
+	if it := t.datedItem(); len(dates) > 0 {
+		t.verb = ifElse(t.before == t.after || isExpiry(t.verb), verb, t.verb)
+		t.amendDefinition(it.WithDates(it.Dates().With(it.Listed(dates))))
+	}
+}
+
+// syncEndSchedules gives the definition the dates of the schedules that the command has created or restored.
+func (d scheduleDraft) syncEndSchedules(t *itemEdit) {
+	isNew := func(x model.Override) bool {
+		return isPendingEnd(x) && !isDerivedEnd(x) && !slices.ContainsFunc(t.oldOverrides, ownedBy(x.Owner))
+	}
+	if slices.ContainsFunc(t.overrides, isNew) {
+		added := slices.DeleteFunc(slices.Clone(t.overrides), func(x model.Override) bool { return !isNew(x) })
+		d.setEndDates(t, verbPutFlag, scheduledEnds(added))
+	}
+}
+
+// dropOutdatedEndSchedules deletes the schedules whose target or date is gone, and the derived schedules that are no longer stopped.
+func (d scheduleDraft) dropOutdatedEndSchedules(t *itemEdit) {
+	if !slices.ContainsFunc(t.overrides, func(x model.Override) bool { return endsTarget(x.Schedule) }) {
+		return
+	}
+	it := t.datedItem()
+	was, is, scheduled := t.before.endDates(), it.Dates(), it.Listed(scheduledEnds(t.overrides))
+	t.overrides = slices.DeleteFunc(slices.Clone(t.overrides), func(x model.Override) bool {
+		if !isPendingEnd(x) {
+			return isDerivedEnd(x)
+		}
+		key := x.Schedule.TargetingKey
+		isRedated := was[key]+is[key] != "" && is.At(key) != scheduled.At(key)
+		return scheduled[key] == "" || isRedated || isDerivedEnd(x) && x.Progress.State == ""
+	})
+}
+
+// migrateEndDates copies the dates of the pending REMOVE_TARGET schedules into their definitions. The schedules keep their IDs and states.
+func (s *State) migrateEndDates() error {
+	for _, tenant := range s.tenantList {
+		for _, e := range tenant.environments {
+			d := &draft{state: s, proposal: &Proposal{Actor: model.Actor{Kind: model.ActorSystem}},
+				before: e, env: e.clone(), editsByNode: map[string]*itemEdit{}}
+			for _, x := range e.Scheduled() {
+				if isPendingEnd(x) && d.editsByNode[nodeName(model.ObjectFlag, x.Flag)] == nil {
+					d.schedules().setEndDates(d.editOf(model.ObjectFlag, x.Flag), auditMigrateFlag, scheduledEnds(e.Overrides(x.Flag)))
+				}
+			}
+			if err := d.storeMigration(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// storeMigration is finish for edits that change no result, now or later. No policy may reject them, and they outdate no request.
+func (d *draft) storeMigration() error {
+	if d.recorder().flush(); len(d.changedEdits) == 0 {
+		return nil
+	}
+	changes, err := d.compile()
+	if err != nil {
+		return err
+	}
+	d.recorder().record()
+	d.recorder().storeDeferred()
+	d.env.revision, d.env.snapshot = d.state.index, d.env.snapshot.With(changes)
+	d.state.replaceEnvironment(d.env)
+	return nil
+}
+
+// withLaterEnds returns the undo data of a guarded write as if the flag's stored end schedules had existed then. Each belongs to
 // one key, so a revert keeps those that were set or deleted since.
 func (u overrideUndo) withLaterEnds(current []model.Override) overrideUndo {
 	isEnd := func(x model.Override) bool { return endsTarget(x.Schedule) }

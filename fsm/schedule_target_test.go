@@ -37,6 +37,10 @@ func addSampleTargetEnds(n *node) {
 	end := targetEnd("acme", 0)
 	end.Start = model.Instant(n.now + 3_600_000)
 	n.createSchedule(end)
+	n.mustApply(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "trials", Include: []string{"globex"}}})
+	n.mustApply(fsm.EditMembers{Scope: dev, Key: "trials", Add: []string{"acme"}, Until: model.Instant(n.now + 60_000)})
+	n.now += 60_000
+	require.NoError(n.t, n.applyAsSystem(fsm.ExpireKeys{Scope: dev, Node: "segment/trials"}))
 	id := n.openChangeAsUser(
 		"ann",
 		dev,
@@ -49,7 +53,9 @@ func TestTargetEnd_RemovesOnlyItsKeyAfterOtherEditsAndKills(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagTargeting("on", `"acme"`, "off"))
 	acme := n.createSchedule(targetEnd("acme", 10))
-	n.putFlags(flagTargeting("on", `"globex","acme"`, "off"))
+	extended := decodeFlag(t, flagTargeting("on", `"globex","acme"`, "off"))
+	extended.Until = map[string]string{"acme": instantAfterMinutes(10)}
+	n.mustApply(fsm.PutFlag{Scope: dev, Flag: extended})
 	globex := n.createSchedule(targetEnd("globex", 20))
 	n.mustApply(fsm.Kill{Scope: dev, Key: "trial"})
 	n.mustApply(fsm.Unkill{Scope: dev, Key: "trial"})
@@ -95,12 +101,12 @@ func checkKillSuspendsEnd(t *testing.T, flag string) {
 	require.Equal(t, "on", n.trialVariant("acme"))
 }
 
-func TestTargetEnd_IsReportedWhenFilesRestoreItsTarget(t *testing.T) {
+func TestTargetEnd_IsKeptByUnchangedFiles(t *testing.T) {
 	n, files := newNode(t), fsm.Content{Flags: []*evaluator.Flag{decodeFlag(t, flagTargeting("on", `"acme"`, "off"))}}
 	n.applyFilesAndReportDrift(files, false)
 	n.advanceScheduleAtMinute(10, "trial", n.createSchedule(targetEnd("acme", 10)))
-	require.Contains(t, n.applyFilesAndReportDrift(files, false), "overwrites")
 	require.Empty(t, n.applyFilesAndReportDrift(files, false))
+	require.Equal(t, "off", n.trialVariant("acme"))
 }
 
 func TestTargetEnd_RejectsInvalidSchedules(t *testing.T) {

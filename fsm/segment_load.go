@@ -30,7 +30,7 @@ const (
 // segmentCommands are the numbers of the commands that can write a segment. SegmentLoad decodes no others.
 var segmentCommands = []uint64{putSegmentDescriptor.number, deleteSegmentDescriptor.number, editMembersDescriptor.number,
 	restoreDescriptor.number, batchDescriptor.number, stageDescriptor.number, commitDescriptor.number, openChangeDescriptor.number,
-	editChangeDescriptor.number, transitionChangeDescriptor.number, endGuardDescriptor.number}
+	editChangeDescriptor.number, transitionChangeDescriptor.number, endGuardDescriptor.number, expireKeysDescriptor.number}
 
 // SegmentLoad returns the load of applying an encoded command to this state.
 func (s *State) SegmentLoad(encoded []byte) SegmentLoad {
@@ -64,7 +64,7 @@ func (s *State) SegmentLoad(encoded []byte) SegmentLoad {
 func (em EditMembers) staysIncremental(e *Environment) bool {
 	it, stored := e.item(model.ObjectSegment, em.Key)
 	served, _, ok := e.snapshot.Segment(em.Key)
-	if !stored || !ok || len(em.Add)+len(em.Remove) > lightEditKeys {
+	if !stored || !ok || len(em.Add)+len(em.Remove) > lightEditKeys || em.editsEndDates(it) {
 		return false
 	}
 	const pendingKeys = MaxLightSegmentWrites * lightEditKeys
@@ -90,6 +90,10 @@ func (s *State) segmentBytes(e *Environment, c Command) (bytes int) {
 		return 1 + e.storedBytes(c.Segment.Key) + keyBytes(c.Segment.Include) + keyBytes(c.Segment.Exclude)
 	case EditMembers:
 		return 1 + e.storedBytes(c.Key) + keyBytes(c.Add) + keyBytes(c.Remove)
+	case ExpireKeys:
+		if kind, key := splitNode(c.Node); kind == model.ObjectSegment {
+			return 1 + e.storedBytes(key)
+		}
 	case DeleteSegment:
 		return 1 + e.storedBytes(c.Key)
 	case Restore:

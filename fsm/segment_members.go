@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/enddate"
 	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
@@ -21,6 +22,8 @@ type EditMembers struct {
 	Key    string   `json:"key"`
 	Add    []string `json:"add,omitempty"`
 	Remove []string `json:"remove,omitempty"`
+	// Until is the end date of the keys in Add, or evaluator.NoEndDate. If it is empty, they keep their dates. Since state version 8.
+	Until string `json:"until,omitzero"`
 }
 
 const verbEditMembers = "segment.members"
@@ -38,12 +41,24 @@ func (EditMembers) Verb() string { return verbEditMembers }
 func (EditMembers) descriptor() *commandDescriptor      { return &editMembersDescriptor }
 func (em EditMembers) target() model.Target             { return em.Target(model.ObjectSegment, em.Key) }
 func (em EditMembers) scopedTo(s model.Scope) batchable { em.Scope = s; return em }
-func (EditMembers) minStateVersion() int                { return stateversion.MemberEdits }
+
+func (em EditMembers) minStateVersion() int {
+	if em.Until != "" {
+		return stateversion.EndDates
+	}
+	return stateversion.MemberEdits
+}
 
 func (em EditMembers) check() evaluator.Problems {
 	problems := checkKey("/key", em.Key)
 	if len(em.Add)+len(em.Remove) == 0 {
 		problems = append(problems, problem("/add", "command.required", "name at least one key to add or remove")...)
+	}
+	if em.Until != "" && len(em.Add) == 0 {
+		problems = append(problems, problem("/until", "command.required", "an end date applies to the keys in add; name at least one")...)
+	} else if em.Until != "" {
+		dated := EditMembers{Add: []string{"key"}, Until: em.Until}.On(&evaluator.Segment{Key: "key"})
+		problems = append(problems, withField(dated.Check(), "/until")...)
 	}
 	added := commonKeys(em.Add, em.Remove)
 	for i, key := range em.Remove {
@@ -79,7 +94,7 @@ func (em EditMembers) apply(d *draft) error {
 		return missingItemError(em)
 	}
 	served, _, ok := d.env.snapshot.Segment(em.Key)
-	if !ok || t.after != t.before {
+	if !ok || t.after != t.before || em.editsEndDates(t.before) {
 		return d.putSegment(em, em.applyToEdit(t))
 	}
 	plan := em.plan(t.precomputeCache, served)
@@ -102,6 +117,24 @@ func (em EditMembers) apply(d *draft) error {
 	ready.recordInfo, ready.delta = next.recordInfo, next.delta
 	t.after, t.verb, t.precomputed = newItem(t.key, next.Record, served.References()), em.Verb(), ready
 	return nil
+}
+
+// editsEndDates reports whether the edit can change the dates of a stored segment, which a delta cannot hold.
+func (em EditMembers) editsEndDates(stored *item) bool {
+	dates := stored.endDates()
+	return em.Until != "" || slices.ContainsFunc(em.Remove, func(key string) bool { return dates[key] != "" })
+}
+
+// endDates returns the dates that the edit sets or removes explicitly.
+func (em EditMembers) endDates() enddate.Dates {
+	if em.Until == "" {
+		return nil
+	}
+	dates := make(enddate.Dates, len(em.Add))
+	for _, key := range em.Add {
+		dates[key] = em.Until
+	}
+	return dates
 }
 
 // memberEditPlan is the effect of an EditMembers on a served segment. It is immutable.
@@ -165,7 +198,8 @@ func (em EditMembers) On(s *evaluator.Segment) *evaluator.Segment {
 			delete(missing, key)
 		}
 	}
-	return &next
+	it := enddate.Of(&next)
+	return it.WithDates(it.Listed(it.Dates().With(em.endDates()))).Segment
 }
 
 // Copying, hashing and archiving a million keys would dominate the cost of a small edit. A version of a long list therefore stores only a

@@ -163,11 +163,12 @@ func (l *snapshotLoader) storeItem(o *pendingItem) {
 type itemIndexes struct {
 	flags, segments *evaluator.Edit[*item]
 	referrers       map[string]*evaluator.Edit[struct{}]
+	expiries        *evaluator.Edit[int64]
 }
 
 func newItemIndexes() itemIndexes {
 	return itemIndexes{flags: new(evaluator.Index[*item]).Edit(), segments: new(evaluator.Index[*item]).Edit(),
-		referrers: map[string]*evaluator.Edit[struct{}]{}}
+		referrers: map[string]*evaluator.Edit[struct{}]{}, expiries: new(evaluator.Index[int64]).Edit()}
 }
 
 // put adds an item and its references. The reverse index is not saved, so it is rebuilt here.
@@ -177,6 +178,9 @@ func (i *itemIndexes) put(kind model.ObjectKind, it *item) {
 		edit = i.segments
 	}
 	edit.Put(indexKey(kind, it.Key), it, it.Revision)
+	if first := it.endDates().First(); first != 0 {
+		i.expiries.Put(nodeName(kind, it.Key), first, 0)
+	}
 	for _, target := range it.referencedNodes() {
 		set, ok := i.referrers[target]
 		if !ok {
@@ -188,7 +192,7 @@ func (i *itemIndexes) put(kind model.ObjectKind, it *item) {
 }
 
 func (i *itemIndexes) storeIn(e *Environment) {
-	e.flags, e.segments = i.flags.Done(), i.segments.Done()
+	e.flags, e.segments, e.expiries = i.flags.Done(), i.segments.Done(), newExpiryIndex(i.expiries.Done())
 	referrers := e.referrers.Edit()
 	for target, set := range i.referrers {
 		referrers.Put(target, set.Done(), 0)

@@ -94,6 +94,9 @@ func (raise RaiseVersion) apply(d *draft) error {
 	if begins(stateversion.Waits) || begins(stateversion.Keyless) {
 		d.state.rolloutTable().updateAllVisibility()
 	}
+	if begins(stateversion.EndDates) {
+		return d.state.migrateEndDates()
+	}
 	return nil
 }
 

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -40,6 +41,9 @@ func (restore Restore) scopedTo(s model.Scope) batchable { restore.Scope = s; re
 func (restore Restore) minStateVersion() int {
 	if restore.Record == "" {
 		return OldestStateVersion
+	}
+	if strings.Contains(restore.Record, `"until"`) && len(writtenItem(restore.suppliedWrite()).Dates()) > 0 {
+		return stateversion.EndDates
 	}
 	if restore.Object == model.ObjectFlag {
 		if put, ok := restore.suppliedWrite().(PutFlag); ok && hasDisabledRules(put.Flag) {

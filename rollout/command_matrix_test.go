@@ -413,6 +413,28 @@ func commandMatrix() map[string]commandRow {
 			return fsm.AdvanceSchedule{Scope: env, Flag: "f", ID: id}
 		}), policy: appliesApprovedChange, frozen: frozen, apply: applyKeeps, audit: "schedule.move schedule.move", webhook: "changes"},
 
+		"flag.expire": {prepare: func(f *matrixFixture) fsm.Command {
+			flag := matrixFlag("old")
+			isAcme := evaluator.Clause{
+				Attribute: "targetingKey",
+				Operator:  evaluator.OpIn,
+				Values:    []evaluator.Value{evaluator.String("acme")},
+			}
+			flag.Rules = append(
+				flag.Rules,
+				evaluator.Rule{ID: "targets-new", If: []evaluator.Clause{isAcme}, Then: evaluator.Serve{Variant: "new"}},
+			)
+			flag.Until = map[string]string{"acme": at}
+			f.mustApply(fsm.PutFlag{Scope: env, Flag: flag})
+			f.now += 60_000
+			return fsm.ExpireKeys{Scope: env, Node: "flag/f"}
+		}, policy: appliesApprovedChange, frozen: frozen, audit: "flag.expire", webhook: "flag.changed"},
+		"segment.expire": {prepare: func(f *matrixFixture) fsm.Command {
+			f.mustApply(fsm.EditMembers{Scope: env, Key: "s", Add: []string{"acme"}, Until: at})
+			f.now += 60_000
+			return fsm.ExpireKeys{Scope: env, Node: "segment/s"}
+		}, policy: appliesApprovedChange, frozen: frozen, audit: "segment.expire", webhook: "segment.changed"},
+
 		"template.put": {prepare: after(template), policy: isEdit, audit: "template.put", webhook: "template.created"},
 		"template.delete": {
 			prepare: after(template, fsm.DeleteTemplate{Scope: env, Key: "standard"}), policy: isEdit,

@@ -12,7 +12,7 @@ import (
 	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
-// This file runs an environment's due schedules, change requests and promotions, in the order of package due.
+// This file runs an environment's due schedules, expiries, change requests and promotions, in the order of package due.
 
 // maxDueSteps limits the steps that one pass executes in one environment, so that a backlog delays no rollback.
 const maxDueSteps = 64
@@ -21,7 +21,7 @@ const maxDueSteps = 64
 type dueCache struct {
 	revision     uint64
 	freezes      []*model.Frozen
-	nextSchedule time.Time            // of the first run
+	nextSchedule time.Time            // of the first run or expiry
 	retryAt      map[string]time.Time // by the ID of a rejected step
 }
 
@@ -34,6 +34,11 @@ func (s *session) dueCacheOf(now time.Time, env *fsm.Environment) *dueCache {
 	c := &dueCache{revision: env.Revision(), freezes: env.Freezes(), nextSchedule: now.AddDate(1, 0, 0), retryAt: map[string]time.Time{}}
 	if next, ok := env.NextSchedule(); ok {
 		c.nextSchedule = cmp.Or(next.At, time.Unix(0, 0)) // the first time of a recurring schedule is computed at once
+	}
+	if expiries, next := env.DueExpiries(now.UnixMilli()); len(expiries) > 0 {
+		c.nextSchedule = earliest(c.nextSchedule, now)
+	} else if next != due.Never {
+		c.nextSchedule = earliest(c.nextSchedule, time.UnixMilli(next))
 	}
 	s.dueCaches[at] = c
 	return c
@@ -97,6 +102,9 @@ func (s *session) runStep(now time.Time, env *fsm.Environment, step due.Step) (a
 	if step.Change != nil {
 		return s.applyScheduledChange(env, step.Change)
 	}
+	if step.Expiry != "" {
+		return s.expireKeys(env, step.Expiry)
+	}
 	return s.advanceSchedule(now, env, dueScheduleOf(step.Schedule))
 }
 
@@ -107,9 +115,12 @@ func (s *session) mayOvertake(now time.Time, env *fsm.Environment, step due.Step
 		return false
 	}
 	var command fsm.Command
-	if step.Change != nil {
+	switch {
+	case step.Change != nil:
 		command = dueChangeCommand(env, step.Change)
-	} else {
+	case step.Expiry != "":
+		command = expiryCommand(env, step.Expiry)
+	default:
 		command = advanceCommand(now, env, dueScheduleOf(step.Schedule))
 	}
 	return priority.Of(s.controller.Store.State(), command) == priority.Emergency
@@ -119,6 +130,9 @@ func stepID(step due.Step) string {
 	if step.Change != nil {
 		return step.Change.ID
 	}
+	if step.Expiry != "" {
+		return step.Expiry
+	}
 	return step.Schedule.Flag + " " + step.Schedule.Owner
 }
 
@@ -126,6 +140,8 @@ func stepID(step due.Step) string {
 func stepNodes(step due.Step) (nodes []string) {
 	flagNode := func(key string) string { return string(model.ObjectFlag) + "/" + key }
 	switch c := step.Change; {
+	case step.Expiry != "":
+		return []string{step.Expiry}
 	case c == nil:
 		return []string{flagNode(step.Schedule.Flag)}
 	case c.Footprint != nil:

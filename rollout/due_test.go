@@ -296,3 +296,23 @@ func TestFullDisk_RequestThatLowersAPercentageOvertakesRejectedRaise(t *testing.
 		}
 	})
 }
+
+func TestController_RemovesKeyOnceAtItsEndDate(t *testing.T) {
+	withObservedController(t, fsm.StateVersion, nil, func(w *observedWorld) {
+		until := map[string]string{"acme": instantIn(time.Second), "globex": instantIn(3 * time.Second)}
+		w.mustApply(
+			fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "trials", Include: []string{"acme", "globex"}, Until: until}},
+		)
+		expiriesAfter := func(d time.Duration) int {
+			w.advanceTime(d)
+			return len(proposedCommands[fsm.ExpireKeys](w))
+		}
+		require.Equal(t, 0, expiriesAfter(900*time.Millisecond))
+		require.Equal(t, 1, expiriesAfter(200*time.Millisecond))
+		w.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
+		require.Equal(t, 1, expiriesAfter(5*time.Second))
+		w.mustApply(fsm.Unfreeze{Scope: dev})
+		require.Equal(t, 2, expiriesAfter(time.Second))
+		require.Equal(t, 2, expiriesAfter(time.Minute))
+	})
+}

@@ -79,7 +79,7 @@ var eventActions = map[string]string{
 	"ship": "shipped", "keep": "kept", "drop": "dropped",
 	"move": "moved", "revoke": "revoked", "bootstrap": "created", "members": "changed", "guardrail-failed": "guardrail_failed",
 	"revert": "reverted", "offboard": "offboarded", "update": "changed", "request-review": "review_requested",
-	"recover": "recovered", "comment": "commented", "configure": "configured",
+	"recover": "recovered", "comment": "commented", "configure": "configured", "expire": "changed", "migrate": "changed",
 	"reset-approvals": "approvals_reset", "block": "blocked", "weaken": "weakened", partialApproval: "approval_added",
 }
 

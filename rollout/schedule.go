@@ -44,17 +44,35 @@ func (s *session) advanceSchedule(now time.Time, env *fsm.Environment, due fsm.D
 		return 0
 	}
 	s.rejectedIDs[id] = id != ""
+	return s.retryDelay(env, "a schedule", slog.String("flag", due.Flag), err)
+}
+
+func expiryCommand(env *fsm.Environment, node string) fsm.ExpireKeys {
+	return fsm.ExpireKeys{Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, Node: node}
+}
+
+// expireKeys proposes the removal of a node's due keys, and returns the delay before a retry, or 0 on success. A date is removed together
+// with its key, so a new leader cannot repeat the removal.
+func (s *session) expireKeys(env *fsm.Environment, node string) (again time.Duration) {
+	receipt, err := s.controller.proposeWithID(s.ctx, "", s.term, nil, expiryCommand(env, node))
+	if err == nil && receipt.Changed {
+		return 0
+	}
+	return s.retryDelay(env, "an end date", slog.String("item", node), err)
+}
+
+// retryDelay returns when to repeat a step that had no effect, and logs an unexpected error. err may be nil.
+func (s *session) retryDelay(env *fsm.Environment, step string, item slog.Attr, err error) time.Duration {
 	var e *model.Error
 	switch {
 	case err == nil:
 	case errors.As(err, &e) && e.Kind == model.KindNotFound, isExpectedRejection(err):
 	case e != nil && (e.Kind == model.KindInvalid || e.Kind == model.KindDenied || e.Kind == model.KindInternal):
-		s.controller.Logger.Error("cannot execute a schedule; it will be retried", slog.String("flag", due.Flag),
+		s.controller.Logger.Error("cannot execute "+step+"; it will be retried", item,
 			slog.String("environment", env.Key()), slog.Any("error", err))
 		return idle // every attempt costs a log entry
 	default:
-		s.controller.Logger.Warn("a schedule could not be executed", slog.String("flag", due.Flag),
-			slog.String("environment", env.Key()), slog.Any("error", err))
+		s.controller.Logger.Warn(step+" could not be executed", item, slog.String("environment", env.Key()), slog.Any("error", err))
 	}
 	return retryAfter
 }

@@ -24,7 +24,7 @@ const (
 var layers = [][]string{
 	{"internal", "web", "docs", "examples"}, // utilities and embedded files
 	{"evaluator"},
-	{"internal/stateversion", "fsm/zone"},
+	{"internal/stateversion", "fsm/zone", "internal/enddate"},
 	{"fsm/model", "internal/calendar"},
 	// the rules that fsm shares with higher layers
 	{
@@ -87,7 +87,8 @@ var restrictions = []restriction{
 	{folder: "evaluator", imports: []string{"evaluator", "internal/message", "internal/pattern", "internal/unicode15"},
 		modules: []string{semverModule, strictJSONModule, "github.com/twmb/murmur3"}, pure: true},
 	{folder: "internal/cleanup", imports: []string{"evaluator", "fsm/model", "internal/message"}, modules: noImports, pure: true},
-	{folder: "internal/merge", imports: []string{"evaluator"}, modules: []string{strictJSONModule}, pure: true},
+	{folder: "internal/enddate", imports: []string{"evaluator", "internal/canonical"}, modules: noImports, pure: true},
+	{folder: "internal/merge", imports: []string{"evaluator", "internal/enddate"}, modules: []string{strictJSONModule}, pure: true},
 	{folder: "internal/verdict", imports: []string{"evaluator", "fsm/model"}, modules: noImports, pure: true},
 	{folder: "internal/valuediff", imports: []string{"evaluator"}, modules: noImports, pure: true},
 	{folder: "internal/drift", imports: []string{"fsm/model"}, modules: noImports, pure: true},
@@ -100,6 +101,7 @@ var restrictions = []restriction{
 		"internal/cleanup",
 		"internal/drift",
 		"internal/duration",
+		"internal/enddate",
 		"internal/merge",
 		"internal/message",
 		"internal/pattern",

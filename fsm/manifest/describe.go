@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/enddate"
 	"github.com/hoistflags/hoist/internal/message"
 	"github.com/hoistflags/hoist/internal/valuediff"
 )
@@ -25,6 +26,7 @@ func Describe(from, to fsm.Content, prune bool) []string {
 		case old == nil:
 			d.addLine("new, %s", flagSummary(now))
 			d.describeNewTargeting(now)
+			d.describeEndDates(nil, enddate.Of(now))
 		case now != nil:
 			old = old.WithRanges(nil) // fills in only the defaults of a first commit
 			d.describeFlag(old, now.WithRanges(old))
@@ -123,6 +125,7 @@ func (d *diffDescriber) describeFlag(old, now *evaluator.Flag) {
 	d.addChange("off variant", old.Off, now.Off)
 	d.describePrerequisites(old.Prerequisites, now.Prerequisites)
 	d.describeRules(old.Rules, now.Rules)
+	d.describeEndDates(old.Until, enddate.Of(now))
 	d.describeServe("default", old.Default, now.Default)
 	d.descriptiveFields(old, now)
 	if len(d.lines) == before {

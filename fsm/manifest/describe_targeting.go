@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/internal/effect"
+	"github.com/hoistflags/hoist/internal/enddate"
 	"github.com/hoistflags/hoist/internal/percent"
 )
 
@@ -201,6 +202,7 @@ func (d *diffDescriber) describeServe(target string, old, now *evaluator.Serve) 
 func (d *diffDescriber) describeSegmentContent(old, now *evaluator.Segment) {
 	d.describeList("included", old.Include, now.Include)
 	d.describeList("excluded", old.Exclude, now.Exclude)
+	d.describeEndDates(old.Until, enddate.Of(now))
 	if len(old.Rules) == len(now.Rules) {
 		for i := range now.Rules {
 			d.describeConditions("rule "+strconv.Itoa(i+1), old.Rules[i].If, now.Rules[i].If)
@@ -274,4 +276,14 @@ func (s *keySample) describe(verb string) []string {
 		text += fmt.Sprintf(" and %d more", more)
 	}
 	return []string{text}
+}
+
+// describeEndDates adds a line for each listed key whose end date differs.
+func (d *diffDescriber) describeEndDates(old enddate.Dates, now enddate.Item) {
+	dates := now.Dates()
+	for _, key := range now.Listed(old.With(dates)).Keys() {
+		if old.At(key) != dates.At(key) {
+			d.addChange("end date of "+strconv.Quote(key), old[key], dates[key])
+		}
+	}
 }

@@ -2,7 +2,10 @@
 // as the methods Canonical of package evaluator return it. Its first field, the key, is never found.
 package canonical
 
-import "bytes"
+import (
+	"bytes"
+	"slices"
+)
 
 // From returns the end of a record, from the comma before the first top-level field that has one of the names, or nil if there is none.
 func From(record []byte, names ...string) []byte {
@@ -15,6 +18,25 @@ func From(record []byte, names ...string) []byte {
 		}
 	}
 	return nil
+}
+
+// EndDates returns the field until of a record, with its comma, or nil. It reads no further than the fields that can precede it.
+func EndDates(record []byte) []byte {
+	rest := From(record, "until", "value", "enabled", "variants", "by", "include", "exclude", "rules")
+	if !bytes.HasPrefix(rest, []byte(`,"until":`)) {
+		return nil
+	}
+	return rest[:nextField(rest[:len(rest)-len("}")], 1)]
+}
+
+// WithoutEndDates returns a copy of a record without the field until, or the record itself if it has none.
+func WithoutEndDates(record []byte) []byte {
+	dates := EndDates(record)
+	if dates == nil {
+		return record
+	}
+	rest := From(record, "until")
+	return slices.Concat(record[:len(record)-len(rest)], rest[len(dates):])
 }
 
 // SameField reports whether two records have the same value in a top-level field, or both lack the field.

@@ -163,7 +163,7 @@ func (e *Effect) exceeds(shown verdict.Shown, extensions ...string) string {
 	const maxNamed = 3
 	c := e.compare(shown.Rows, extensions...)
 	switch n := len(c.uncovered); {
-	case !c.isKnown && e.hasInputsOf(shown), c.isKnown && n == 0:
+	case c.isKnown && n == 0, (!c.isKnown || e.followsExpiries(c.uncovered)) && e.hasInputsOf(shown):
 		return ""
 	case !c.isKnown:
 		return "the effect of the request may have grown since its approval; it cannot be compared with the approved effect"
@@ -173,6 +173,13 @@ func (e *Effect) exceeds(shown verdict.Shown, extensions ...string) string {
 		return fmt.Sprintf("the effect of the request on the flags %s has grown since its approval", strings.Join(c.uncovered, ", "))
 	}
 	return fmt.Sprintf("the effect of the request on flag %s has grown since its approval", c.uncovered[0])
+}
+
+// followsExpiries reports whether an expiry has changed each of the flags. The rows of an item with many end dates omit the unedited ones,
+// so its expiries can make an effect grow without any edit.
+func (e *Effect) followsExpiries(flags []string) bool {
+	plan, _ := e.plan()
+	return !slices.ContainsFunc(plan, func(p effect.FlagPlan) bool { return slices.Contains(flags, p.Key) && !p.FollowsExpiry() })
 }
 
 // isBlocked reports whether the request has a conflict, is a stale promotion, or has content that is no longer valid.

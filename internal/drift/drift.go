@@ -18,6 +18,7 @@ const (
 	WarningKept        = "kept"
 	WarningOverwritten = "overwritten"
 	WarningReverted    = "reverted"
+	WarningEnded       = "ended" // not drift: a key is left out because its end date has passed
 )
 
 // CodeOverwritesDrift is the code of the warning about overwritten drift in a receipt or on a change request.
@@ -52,6 +53,9 @@ type Options struct {
 	Applier
 	Actor        model.Actor // its scope limits what is recorded and pruned
 	Prune, Force bool
+
+	Now           int64 // unix ms; the keys whose end dates have passed by then are left out
+	OmitsEndDates bool  // the client does not know end dates, so their absence from the files removes none
 }
 
 // Item is the result of merging one flag, segment, schedule or template with the files.
@@ -60,6 +64,8 @@ type Item struct {
 	Kept        []Write // the drift that stays, newest first
 	Overwritten []Write // the drift that the files undo, newest first
 	Reverts     []Write // the reverts of an apply because of which the item is not written
+
+	Ended map[string]string // the end dates because of which keys of the files are left out
 
 	Merged     []byte // canonical JSON of the result, if that differs from both the files and the stored definition
 	IsPruned   bool   // the files lack the item, and delete it
@@ -89,7 +95,7 @@ type Write struct {
 	Creates, Deletes bool
 	IsUndo           bool
 	IsAutomatic      bool // the result of a rollout, an experiment or a schedule
-	EndsTarget       bool // the end date of an individual target
+	EndsTarget       bool // the end date of a target or of a segment's key has passed
 	MayBeEarlier     bool // the history ends here, so an earlier write may have set the values
 
 	Values []Value // where the files differ from the write

@@ -1,8 +1,9 @@
 // Package due defines the order in which the runs of schedules, scheduled change requests and scheduled promotions happen. The controller
 // and the timeline of package effect both follow it, so a forecast has the order of the server.
 //
-// Steps run in the order of their times. At one time, ends run before starts, and within each group schedules run before requests. The
-// steps of rollouts follow all of them. The state machine does not enforce the order, so a correction needs no state version.
+// Steps run in the order of their times. At one time, ends run before starts, and within each group expiries and schedules run before
+// requests. The steps of rollouts follow all of them. The state machine does not enforce the order, so a correction needs no state
+// version.
 package due
 
 import (
@@ -14,16 +15,19 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/calendar"
+	"github.com/hoistflags/hoist/internal/enddate"
 )
 
 // Never is the time of the next step if there is none.
 const Never = math.MaxInt64
 
-// Step is the next run of a schedule, or a scheduled change request or promotion. Exactly one of Schedule and Change is set.
+// Step is the next run of a schedule, a scheduled change request or promotion, or an expiry. Exactly one of Schedule, Change and Expiry
+// is set.
 type Step struct {
 	At       int64 // unix ms; 0 for a recurring schedule whose first time is not computed yet
 	Schedule *model.Override
 	Change   *fsm.Change
+	Expiry   string // the node whose keys reach their end date, such as "segment/trials"
 
 	isEnd bool
 }
@@ -46,6 +50,9 @@ func OfSchedule(x model.Override, now int64) Step {
 	}
 	return step
 }
+
+// OfExpiry returns the step that removes keys at their end date.
+func OfExpiry(x enddate.Expiry) Step { return Step{At: x.At, Expiry: x.Node, isEnd: true} }
 
 // OfChange returns the step of a request or promotion that has a start time. Whether it is an end depends on env.
 func OfChange(env *fsm.Environment, c *fsm.Change) Step {
@@ -78,6 +85,9 @@ func Compare(a, b Step) int {
 	if a.Change != nil {
 		return cmp.Compare(a.Change.Created, b.Change.Created)
 	}
+	if a.Expiry != "" || b.Expiry != "" {
+		return cmp.Compare(a.Expiry, b.Expiry)
+	}
 	return cmp.Or(cmp.Compare(a.Schedule.Flag, b.Schedule.Flag), cmp.Compare(a.Schedule.Owner, b.Schedule.Owner))
 }
 
@@ -94,7 +104,10 @@ func (s Step) rank() (rank int) {
 // List returns the steps of an environment that are due at the time now, in order, and the time of the first step that is not due yet. It
 // omits the steps that a freeze holds. Times are unix ms.
 func List(env *fsm.Environment, now int64) (steps []Step, next int64) {
-	next = Never
+	expiries, next := env.DueExpiries(now)
+	for _, x := range expiries {
+		steps = append(steps, OfExpiry(x))
+	}
 	for _, x := range schedulesOf(env) {
 		if at, unknown := x.NextTime(); !unknown && (at == "" || env.FrozenFor(x.Flag) != nil) {
 			continue

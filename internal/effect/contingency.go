@@ -31,7 +31,7 @@ func (c contingency) kind() string {
 
 // contingenciesOf returns what can happen to the pending changes on both sides of the write.
 func (f *future) contingenciesOf(p *pending) (list []contingency) {
-	write, editsLater := f.present.write, len(p.requests) > 0
+	write, editsLater := f.present.write, len(p.requests)+len(p.dated) > 0
 	mayWait := len(p.requests) > 0 // a request can start a rollout
 	for _, flag := range p.flags {
 		for _, x := range slices.Concat(write.Before.Flag(flag).Overrides, write.After.Flag(flag).Overrides) {
@@ -64,7 +64,7 @@ func (f *future) contingenciesOf(p *pending) (list []contingency) {
 	}
 	scope := f.scope()
 	holdsChanges := func(x *model.Frozen) bool {
-		return x.Until == 0 && (len(p.requests) > 0 || slices.ContainsFunc(p.flags, x.Covers))
+		return x.Until == 0 && (len(p.requests)+len(p.dated) > 0 || slices.ContainsFunc(p.flags, x.Covers))
 	}
 	if env, ok := f.state.Environment(scope.Tenant, scope.Environment); ok && slices.ContainsFunc(env.Freezes(), holdsChanges) {
 		list = append(list, contingency{owner: ownerFreeze})

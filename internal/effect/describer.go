@@ -52,7 +52,7 @@ func (d *describer) dependencies(key string) (flags []string, known bool) {
 			known = known && !view.Flag(flags[next]).Unknown
 			for _, node := range view.References(flags[next]) {
 				key, isFlag := splitNode(node)
-				reach := segmentReach{[]string{key}, true}
+				reach := segmentReach{flags: []string{key}, known: true}
 				if !isFlag {
 					reach = d.segmentReach(key)
 				}

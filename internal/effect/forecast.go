@@ -54,6 +54,7 @@ func ForecastAt(
 	ctx context.Context, state *fsm.State, env *fsm.Environment, q ForecastQuery, visit func(FlagForecast) error,
 ) (assumptions []string, err error) {
 	f := &forecaster{future: newOutlookFuture(state, env, q.Now), ctx: ctx, env: env, query: q}
+	f.user = q.User
 	groups, err := f.groupFlags()
 	if err != nil {
 		return nil, err
@@ -199,6 +200,11 @@ func (t *timeline) assumptions(p *pending, until int64) (list []string) {
 			add("a freeze still holds %s.", ownerText(requestOwner(c)))
 		default:
 			add("%s is not applied, because it is blocked.", ownerText(requestOwner(c)))
+		}
+	}
+	for _, node := range p.dated {
+		if env.FreezeOfExpiry(node) != nil && len(env.PendingEndDates(node).Due(until)) > 0 {
+			add("a freeze still holds the end dates of %s.", ownerText(node))
 		}
 	}
 	for _, flag := range p.flags {

@@ -7,9 +7,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/calendar"
+	"github.com/hoistflags/hoist/internal/enddate"
 )
 
 // The work on timelines is counted in comparisons of one flag at one moment. The reference states the limits.
@@ -44,11 +46,15 @@ type future struct {
 	ofRequest map[int]*pending    // of the flags that a request writes, by its index
 	calendars map[*model.Schedule]*calendar.Calendar
 	delivery  delivery
+
+	user    *evaluator.Context       // of a forecast; otherwise nil
+	skipped map[string]enddate.Dates // the cache of skippedDates, with an entry for each dated node of a timeline
 }
 
 // pending is everything that is going to change what a flag serves. Flags with the same pending changes share one value.
 type pending struct {
 	flags    []string // the flags that have overrides, or that a request writes
+	dated    []string // the nodes that have end dates
 	requests []fsm.ScheduledChange
 	nodes    []string // those flags, and the items that they and the requests depend on
 
@@ -116,20 +122,22 @@ func (f *future) findPending(flags []string) *pending {
 	return f.pendingFor(flags, requests)
 }
 
-// pendingFor returns the pending changes that consist of the overrides of some flags and of some requests, or nil if there are none.
+// pendingFor returns the pending changes that consist of the overrides and end dates of some flags and of some requests, or nil.
 func (f *future) pendingFor(flags []string, requests []int) *pending {
-	var changing, roots []string
+	var changing []string
+	dated := f.datedNodes(flags)
+	roots := slices.Clone(dated)
 	for _, key := range flags {
 		was, is := f.present.write.Before.Flag(key), f.present.write.After.Flag(key)
 		if len(f.writers[flagNode(key)])+len(was.Overrides)+len(is.Overrides) > 0 {
 			changing, roots = append(changing, key), append(roots, flagNode(key))
 		}
 	}
-	if len(changing)+len(requests) == 0 {
+	if len(changing)+len(requests)+len(dated) == 0 {
 		return nil
 	}
 	slices.Sort(changing)
-	p, names := &pending{flags: changing, timelines: map[string]*timeline{}}, slices.Clone(changing)
+	p, names := &pending{flags: changing, dated: dated, timelines: map[string]*timeline{}}, slices.Concat(changing, dated)
 	for _, i := range requests {
 		r := f.requests[i]
 		p.requests, names = append(p.requests, r), append(names, requestOwner(cmp.Or(r.After, r.Before)))
@@ -141,9 +149,10 @@ func (f *future) pendingFor(flags []string, requests []int) *pending {
 	}
 	if f.pending == nil {
 		f.pending, f.calendars = map[string]*pending{}, map[*model.Schedule]*calendar.Calendar{}
+		f.skipped = map[string]enddate.Dates{}
 	}
 	for _, node := range slices.Sorted(maps.Keys(reachable(roots, f.referencesOf))) {
-		if _, isFlag := splitNode(node); isFlag || len(requests) > 0 { // only a request reads a segment, which can be large
+		if _, isFlag := splitNode(node); isFlag || len(requests) > 0 || slices.Contains(dated, node) { // a segment can be large
 			p.nodes = append(p.nodes, node)
 		}
 	}

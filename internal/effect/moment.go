@@ -58,7 +58,7 @@ type Stage struct {
 func (f *future) compareAt(m *moment) *describer {
 	if m.describer == nil {
 		m.describer = &describer{write: &fsm.WriteEffect{Before: m.sides[beforeSide].view, After: m.sides[afterSide].view}}
-		if len(f.requests) == 0 { // nothing else changes a segment
+		if len(f.requests)+len(f.skipped) == 0 { // only requests and expiries change a segment
 			if f.present.segments == nil {
 				f.present.segments = map[string]*segmentPair{}
 			}

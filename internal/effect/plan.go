@@ -17,6 +17,9 @@ type FlagPlan struct {
 	Key         string
 	Timelines   [][]PlannedStage // the planned one, and those of addTimelines
 	Recurrences string           // identifies the recurring schedules of the timelines
+
+	// FollowsExpiry reports whether an expiry was the last write to the flag, or to an item that it depends on.
+	FollowsExpiry func() bool
 }
 
 // PlannedStage is a moment of a timeline. The steps of rollouts and the runs of recurring schedules end no stage, so stages can overlap.
@@ -50,6 +53,7 @@ func Plan(state *fsm.State, before, after *fsm.Environment, request *fsm.Change,
 	for _, a := range affected {
 		dependencies, known := f.present.dependencies(a.Key)
 		p := planner{FlagPlan: FlagPlan{Key: a.Key}, future: f, isPartial: !known}
+		p.FollowsExpiry = func() bool { return f.followsExpiry(a.Key) }
 		if pending := f.pendingOf(dependencies); pending != nil {
 			p.addTimelines(pending, before, after, request)
 		} else if f.proposed == nil {

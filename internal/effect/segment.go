@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/canonical"
 )
 
 // maxComparedBytes is the size up to which the lists of a segment are decoded to find the keys that a write changed.
@@ -16,8 +17,9 @@ const maxComparedBytes = 1 << 20
 // costs the same for a million keys as for one.
 type segmentOutline struct {
 	evaluator.Segment
-	record []byte // nil if it lacks edits
-	refs   evaluator.References
+	record  []byte // nil if it lacks edits
+	refs    evaluator.References
+	isDated bool // it has end dates, which the outline omits
 }
 
 func (s *segmentOutline) references() evaluator.References {
@@ -45,7 +47,7 @@ func outlineOf(record []byte, exact bool) (*segmentOutline, error) {
 		}
 		short = slices.Concat(record[:first], record[rules:])
 	}
-	s, err := evaluator.SegmentOf(short)
+	s, err := evaluator.SegmentOf(canonical.WithoutEndDates(short))
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +61,7 @@ func outlineOf(record []byte, exact bool) (*segmentOutline, error) {
 	if first >= 0 && len(s.Rules) > 0 && bytes.Contains(record[first:], []byte(`,"exclude":[`)) {
 		s.Exclude = []string{"excluded"}
 	}
-	outline := &segmentOutline{Segment: *s, refs: s.References()}
+	outline := &segmentOutline{Segment: *s, refs: s.References(), isDated: canonical.EndDates(short) != nil}
 	if exact {
 		outline.record = record
 	}
@@ -81,7 +83,8 @@ type segmentPair struct {
 // segmentReach is what a segment and its nested segments refer to, before or after the write.
 type segmentReach struct {
 	flags []string
-	known bool // false if the history lacks one of the segments
+	dated []string // the nodes of the segments that have end dates
+	known bool     // false if the history lacks one of the segments
 }
 
 // segmentReach walks the nested segments once per write, however many flags use them.
@@ -89,7 +92,11 @@ func (d *describer) segmentReach(key string) segmentReach {
 	pair := d.segment(key)
 	if pair.reach == nil {
 		before, after := d.sideReach(key, false), d.sideReach(key, true)
-		pair.reach = &segmentReach{without(slices.Concat(before.flags, after.flags), nil), before.known && after.known}
+		pair.reach = &segmentReach{
+			flags: without(slices.Concat(before.flags, after.flags), nil),
+			dated: slices.Concat(before.dated, after.dated),
+			known: before.known && after.known,
+		}
 	}
 	return *pair.reach
 }
@@ -104,14 +111,18 @@ func (d *describer) sideReach(key string, isAfter bool) segmentReach {
 	if *cached == nil {
 		reach, refs := &segmentReach{known: pair.known}, outline.references()
 		*cached = reach
+		if outline != nil && outline.isDated {
+			reach.dated = []string{string(model.ObjectSegment) + "/" + key}
+		}
 		for _, r := range refs.Flags {
 			reach.flags = append(reach.flags, r.Flag)
 		}
 		for _, r := range refs.Segments {
 			nested := d.sideReach(r.Segment, isAfter)
 			reach.flags, reach.known = append(reach.flags, nested.flags...), reach.known && nested.known
+			reach.dated = append(reach.dated, nested.dated...)
 		}
-		reach.flags = without(reach.flags, nil)
+		reach.flags, reach.dated = without(reach.flags, nil), without(reach.dated, nil)
 	}
 	return **cached
 }

@@ -74,6 +74,7 @@ func OutlookOf(state *fsm.State, env *fsm.Environment, key string, now time.Time
 			o.addTimeline(f.timelineOf(p, []contingency{c}), key, &c, p.conditionText(c, key))
 		}
 	}
+	o.Complete = o.Complete && !slices.ContainsFunc(p.dated, func(node string) bool { return len(f.skipped[node]) > 0 })
 	if len(o.Upcoming) > maxUpcoming {
 		o.Upcoming, o.Complete = o.Upcoming[:maxUpcoming], false
 	}

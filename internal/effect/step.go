@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/calendar"
 	"github.com/hoistflags/hoist/internal/due"
+	"github.com/hoistflags/hoist/internal/enddate"
 )
 
 // This file stands in for the controller: it finds what is due in a fork, and proposes the commands. The state machine executes them.
@@ -22,12 +23,13 @@ const (
 	scheduleRun
 	requestRun
 	rolloutStep
+	expiry
 )
 
-// step is the next action of a schedule, a scheduled request, a rollout or a freeze.
+// step is the next action of a schedule, a scheduled request, a rollout, a freeze or the end dates of an item.
 type step struct {
 	kind   stepKind
-	flag   string // empty for a request and a freeze
+	flag   string // empty for a request, a freeze and a segment
 	owner  string // such as "schedule/s4", "change/ID", "promotion/ID" or "rollout/ID"
 	due    int64  // unix ms
 	zone   string
@@ -36,7 +38,8 @@ type step struct {
 	schedule  *model.Schedule
 	request   *fsm.Change
 	rollout   *model.Rollout
-	completes bool // the step ends the rollout
+	completes bool          // the step ends the rollout
+	dates     enddate.Dates // of an expiry, including the later ones
 }
 
 func (s step) id() string { return s.flag + " " + s.owner }
@@ -45,7 +48,7 @@ func (s step) recurs() bool { return s.schedule != nil && s.schedule.Cron != "" 
 
 // editsDefinition reports whether the step writes a definition, which an override can hide.
 func (s step) editsDefinition() bool {
-	return s.request != nil || s.completes || s.schedule != nil && s.schedule.Land
+	return s.request != nil || s.kind == expiry || s.completes || s.schedule != nil && s.schedule.Land
 }
 
 // branch is one side of a timeline.
@@ -53,6 +56,7 @@ type branch struct {
 	*fsm.Fork
 	future   *future
 	flags    []string
+	dated    []string          // see pending.dated
 	requests []*fsm.Change     // those that have not run yet
 	origins  map[string]string // by the ID of a step; see step.origin
 	promotes bool              // operators end every wait of a rollout at once
@@ -78,6 +82,11 @@ func (b *branch) steps() (steps []step) {
 			}
 		}
 	}
+	for _, node := range b.dated {
+		if s, ok := b.expiryOf(env, node); ok {
+			add(s, env.FreezeOfExpiry(node))
+		}
+	}
 	for _, c := range b.requests {
 		add(step{kind: requestRun, owner: requestOwner(c), due: c.NotBefore, zone: c.Zone, request: c}, env.HoldingFreeze(c))
 	}
@@ -92,7 +101,7 @@ func (b *branch) firstStep(steps []step, now int64) step {
 	}
 	first, order := -1, due.Step{}
 	for i, s := range steps {
-		if s.kind != scheduleRun && s.kind != requestRun {
+		if s.kind == freezeEnd || s.kind == rolloutStep {
 			continue
 		}
 		if own := b.orderOf(s, now); first < 0 || due.Compare(own, order) < 0 {
@@ -110,6 +119,9 @@ func (b *branch) orderOf(s step, now int64) due.Step {
 	env := b.Environment()
 	if s.kind == requestRun {
 		return due.OfChange(env, s.request)
+	}
+	if s.kind == expiry {
+		return due.OfExpiry(enddate.Expiry{Node: s.expiringNode(), At: s.due})
 	}
 	overrides := env.Overrides(s.flag)
 	return due.OfSchedule(overrides[slices.IndexFunc(overrides, func(x model.Override) bool { return x.Owner == s.owner })], now)
@@ -175,6 +187,8 @@ func (b *branch) run(s step, now int64) (ran bool, err error) {
 		err := b.Run(c)
 		b.dropUnscheduled()
 		return true, err
+	case expiry:
+		return true, b.expire(s, now)
 	case requestRun:
 		if s.request.Oversized() || !b.future.spend(len(s.request.Commands())) {
 			return false, errTooLarge
@@ -187,6 +201,7 @@ func (b *branch) run(s step, now int64) (ran bool, err error) {
 		before := b.Environment()
 		err := b.Run(c)
 		b.recordOrigins(before, s.owner)
+		b.addDatedWrites(before)
 		b.dropUnscheduled()
 		after, ok := b.Environment().Change(c.ID)
 		return ok && after.Executed > 0, err

@@ -51,7 +51,7 @@ func (t *timeline) fork(p *pending, scenario []contingency) error {
 		if !f.spend(stepCost + len(p.nodes)/10) {
 			return errTooLarge
 		}
-		b := &branch{future: f, flags: p.flags, origins: map[string]string{}}
+		b := &branch{future: f, flags: p.flags, dated: p.dated, origins: map[string]string{}}
 		for _, r := range p.requests {
 			if c := []*fsm.Change{r.Before, r.After}[side]; c != nil {
 				b.requests = append(b.requests, c)

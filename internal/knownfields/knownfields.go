@@ -16,8 +16,11 @@ const Header = "Hoist-Known-Fields"
 // RuleDisabled names the field disabled of a flag's rules.
 const RuleDisabled = "rules.disabled"
 
+// EndDates names the field until of flags and segments. Responses omit it for a client that would fail on it.
+const EndDates = "until"
+
 // All is the value that the clients of this release send. The web UI repeats it in web/app/src/api.ts.
-const All = RuleDisabled
+const All = RuleDisabled + ", " + EndDates
 
 // Has reports whether the headers of a request name a field.
 func Has(h http.Header, field string) bool {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/enddate"
 )
 
 // The paths of a flag that commands name. Any other top-level field is named by its JSON name too.
@@ -29,6 +30,7 @@ func RuleDisabledPath(id string) string { return RulePath(id) + "/disabled" }
 // Flag returns the last of the writes with the edit applied. A part that conflicts has the value of the edit, unless the edit yields it.
 // The result is not validated.
 func Flag(edit Edit[evaluator.Flag], writes []Write[evaluator.Flag]) (*evaluator.Flag, []Conflict) {
+	edit, writes = prepareEndDates(edit, writes, TargetPath)
 	edit = withDistinctRuleIDs(edit, writes)
 	all := edit.definitions(writes)
 	l, stored := newLayout(all), all[len(all)-1]
@@ -41,6 +43,7 @@ func Flag(edit Edit[evaluator.Flag], writes []Write[evaluator.Flag]) (*evaluator
 	merged.Annotations = mergeMap(c, "annotations", edit.Edited.Annotations, stored.Annotations)
 	merged.Metadata = mergeMap(c, "metadata", edit.Edited.Metadata, stored.Metadata)
 	merged.Rules = l.mergeRules(c, edit.Edited, stored)
+	merged = mergeEndDates(c, enddate.Of(merged), enddate.Of(edit.Edited), enddate.Of(stored)).Flag
 	return merged, c.sortedConflicts()
 }
 
@@ -130,8 +133,9 @@ func newLayout(all []*evaluator.Flag) *layout {
 
 func (l *layout) divide(f *evaluator.Flag) parts {
 	rest := *f
-	rest.Rules, rest.Default = nil, nil
+	rest.Rules, rest.Default, rest.Until = nil, nil, nil
 	all := fieldParts(rest.Canonical())
+	divideEndDates(all, f.Until)
 	if !l.isRevert {
 		l.values.divide(all, f)
 	}

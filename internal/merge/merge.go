@@ -40,6 +40,7 @@ type Write[T any] struct {
 	// edit may replace the same parts as after an earlier stage, but sets back only values.
 	IsFirstStep bool
 	IsNewer     bool // the request of the write was opened after the edit
+	IsExpiry    bool // the write only removed keys whose end dates had passed
 }
 
 // Conflict is a part that both the edit and a write have set, to different values.
@@ -55,7 +56,7 @@ func (c Conflict) CanBeNamed() bool {
 	root, _, _ := strings.Cut(c.Path, "/")
 	return slices.Contains(
 		[]string{PathEnabled, PathArchived, PathValue, PathDefault, pathVariants, "targets", "keys", "name", "description",
-			"owner", "tags", "off", "schema"},
+			"owner", "tags", "off", "schema", pathEndDates},
 		root,
 	) &&
 		c.Path != "keys"

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/enddate"
 )
 
 // KeyPath returns the path of a key's place in the lists of a segment.
@@ -15,6 +16,7 @@ func KeyPath(key string) string { return "keys/" + escape(key) }
 // Segment is Flag for a segment. Its rules have no IDs, so together they are one part, unless only the values of their "in" clauses
 // differ.
 func Segment(edit Edit[evaluator.Segment], writes []Write[evaluator.Segment]) (*evaluator.Segment, []Conflict) {
+	edit, writes = prepareEndDates(edit, writes, KeyPath)
 	all := edit.definitions(writes)
 	own, stored := all[0], all[len(all)-1]
 	isRekeyed, isReshaped := segmentLayout(all)
@@ -35,6 +37,7 @@ func Segment(edit Edit[evaluator.Segment], writes []Write[evaluator.Segment]) (*
 		merged.Include = mergeSet(c, own.Include, stored.Include, KeyPath)
 		merged.Exclude = mergeSet(c, own.Exclude, stored.Exclude, KeyPath)
 	}
+	merged = mergeEndDates(c, enddate.Of(merged), enddate.Of(own), enddate.Of(stored)).Segment
 	return merged, c.sortedConflicts()
 }
 
@@ -84,8 +87,9 @@ func keyAttribute(s *evaluator.Segment) string {
 
 func divideSegment(s *evaluator.Segment, isRekeyed, isReshaped bool, isCommon func(key string) bool) parts {
 	rest := *s
-	rest.By, rest.Include, rest.Exclude, rest.Rules = "", nil, nil, nil
+	rest.By, rest.Include, rest.Exclude, rest.Rules, rest.Until = "", nil, nil, nil, nil
 	all := fieldParts(rest.Canonical())
+	divideEndDates(all, s.Until)
 	if !isReshaped {
 		for i, r := range s.Rules {
 			divideValues(all, RulePath(strconv.Itoa(i)), "rule "+strconv.Itoa(i+1), r.If)

@@ -142,4 +142,6 @@ const (
 	ScheduledWrites = 8 // a write that needs no approval now can be scheduled without one
 
 	FileRecords = 8 // every apply records what the flag files have, and a version stores the comment of its write
+
+	EndDates = 8 // the end dates of targets and of a segment's keys are part of the definition
 )

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
@@ -42,7 +43,7 @@ func (s segmentService) List(ctx context.Context, r *hoistv1.ListSegmentsRequest
 			continue
 		}
 		summary := &hoistv1.SegmentSummary{Included: int32(len(segment.Include)), Excluded: int32(len(segment.Exclude))}
-		segment.Include, segment.Exclude = nil, nil
+		segment.Include, segment.Exclude, segment.Until = nil, nil, nil
 		summary.State = wire.EncodeSegmentState(record, segment, env.Referrers(model.ObjectSegment, record.Key))
 		out.Segments = append(out.Segments, summary)
 	}
@@ -101,7 +102,8 @@ func (s segmentService) EditMembers(ctx context.Context, r *hoistv1.EditMembersR
 	if err != nil {
 		return nil, err
 	}
-	receipt, err := s.ops.EditMembers(ctx, req, scope, r.GetKey(), r.GetAdd(), r.GetRemove())
+	edit := fsm.EditMembers{Scope: scope, Key: r.GetKey(), Add: r.GetAdd(), Remove: r.GetRemove(), Until: r.GetUntil()}
+	receipt, err := s.ops.EditMembers(ctx, req, edit)
 	return &hoistv1.SegmentReceipt{Receipt: receipt}, err
 }
 

@@ -101,6 +101,7 @@ const maxManifestBody = 64 << 20
 
 // Connect returns the Connect services. A new service needs a line here, and an entry in auth.Procedures for each procedure.
 func (s *Services) Connect(common ...connect.HandlerOption) []Mounted {
+	common = append(slices.Clip(common), connect.WithInterceptors(connect.UnaryInterceptorFunc(hideUnknownEndDates)))
 	large := append(slices.Clip(common), connect.WithReadMaxBytes(maxManifestBody))
 	common = append(slices.Clip(common), connect.WithInterceptors(connect.UnaryInterceptorFunc(s.reserveForMessage)))
 	h, ops := s.handler, s.ops

@@ -21,7 +21,7 @@ func DecodeFlag(m *hoistv1.Flag) (*evaluator.Flag, error) {
 	f := &evaluator.Flag{
 		Key: m.GetKey(), Kind: evaluator.Kind(m.GetKind()), Type: evaluator.Type(m.GetType()),
 		Name: m.GetName(), Description: m.GetDescription(), Owner: m.GetOwner(),
-		Tags: m.GetTags(), Annotations: m.GetAnnotations(),
+		Tags: m.GetTags(), Annotations: m.GetAnnotations(), Until: m.GetUntil(),
 		Temporary: m.GetTemporary(), Expires: m.GetExpires(),
 		Archived: m.GetArchived(), ClientVisible: m.GetClientVisible(),
 		Enabled: m.GetEnabled(), Off: m.GetOff(),
@@ -143,7 +143,7 @@ func decodeServe(m *hoistv1.Serve) evaluator.Serve {
 func EncodeFlag(f *evaluator.Flag) *hoistv1.Flag {
 	m := &hoistv1.Flag{
 		Key: f.Key, Kind: string(f.Kind), Type: string(f.Type), Name: f.Name, Description: f.Description, Owner: f.Owner,
-		Tags: f.Tags, Annotations: f.Annotations, Metadata: encodeMetadata(f.Metadata), Temporary: f.Temporary,
+		Tags: f.Tags, Annotations: f.Annotations, Until: f.Until, Metadata: encodeMetadata(f.Metadata), Temporary: f.Temporary,
 		Expires: f.Expires, Archived: f.Archived, ClientVisible: f.ClientVisible, Value: encodeOptional(f.Value),
 		Enabled: f.Enabled, Off: f.Off, Schema: encodeOptional(f.Schema),
 	}

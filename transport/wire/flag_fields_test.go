@@ -88,7 +88,7 @@ func requireEveryFieldSupported[T any, D interface {
 func requireValidSchemaVersion(t *testing.T, name string, form int) {
 	assert.LessOrEqual(t, form, evaluator.NewestSchemaVersion, "%s: raise NewestSchemaVersion in evaluator/schema_version_current.go", name)
 	// These are never sent to subscribers; the put commands require their state version.
-	if name == "Flag.Schema" || name == "Rule.Disabled" || name == "Segment.Owner" {
+	if slices.Contains([]string{"Flag.Schema", "Flag.Until", "Rule.Disabled", "Segment.Owner", "Segment.Until"}, name) {
 		return
 	}
 	for released, names := range releasedFields {

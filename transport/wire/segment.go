@@ -15,7 +15,7 @@ func DecodeSegment(m *hoistv1.Segment) (*evaluator.Segment, error) {
 	s := &evaluator.Segment{
 		Key: m.GetKey(), Name: m.GetName(), Description: m.GetDescription(), Owner: m.GetOwner(),
 		Annotations: m.GetAnnotations(), By: m.GetBy(),
-		Include: m.GetInclude(), Exclude: m.GetExclude(),
+		Include: m.GetInclude(), Exclude: m.GetExclude(), Until: m.GetUntil(),
 	}
 	for i, r := range m.GetRules() {
 		clauses, err := decodeClauses(r.GetIf(), fmt.Sprintf("/rules/%d/if", i))
@@ -31,7 +31,7 @@ func DecodeSegment(m *hoistv1.Segment) (*evaluator.Segment, error) {
 func EncodeSegment(s *evaluator.Segment) *hoistv1.Segment {
 	m := &hoistv1.Segment{
 		Key: s.Key, Name: s.Name, Description: s.Description, Owner: s.Owner, Annotations: s.Annotations,
-		By: s.By, Include: s.Include, Exclude: s.Exclude,
+		By: s.By, Include: s.Include, Exclude: s.Exclude, Until: s.Until,
 	}
 	for _, r := range s.Rules {
 		m.Rules = append(m.Rules, &hoistv1.SegmentRule{If: encodeClauses(r.If)})

@@ -63,6 +63,8 @@ func Of(state *fsm.State, command fsm.Command) Level {
 		return emergencyIf(c.Rollout != "", Supporting)
 	case fsm.AdvanceSchedule:
 		return emergencyIf(takesFeatureAway(state, c), Supporting)
+	case fsm.ExpireKeys:
+		return emergencyIf(endsTrial(state, c), Supporting)
 
 	case fsm.SignIn, fsm.SignInWorkload, fsm.OpenSession, fsm.EvaluateGates, fsm.BudgetMeasured, fsm.ReportRoutes,
 		fsm.EnqueueNotifications, fsm.RecordDeliveries:

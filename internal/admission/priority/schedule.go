@@ -7,6 +7,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/enddate"
 )
 
 // takesFeatureAway reports whether the due run of a schedule serves off to more users, or ends a target or a window that has not kept users
@@ -38,6 +39,26 @@ func takesFeatureAway(state *fsm.State, c fsm.AdvanceSchedule) bool {
 	before := offWeight(record.Flag(), overrides, run.Seat)
 	after := offWeight(record.Flag(), append(slices.Delete(slices.Clone(overrides), at, at+1), run), run.Seat)
 	return after > before || endsWindow && after == before
+}
+
+// endsTrial reports whether an expiry removes keys from a segment, or a target that does not get the off variant.
+func endsTrial(state *fsm.State, c fsm.ExpireKeys) bool {
+	env, ok := state.Environment(c.Tenant, c.Environment)
+	target := fsm.TargetOf(c)
+	if !ok || target.Object != model.ObjectFlag {
+		return ok
+	}
+	record, exists := env.Flag(target.Key)
+	if !exists {
+		return false
+	}
+	flag, dates := record.Flag(), env.PendingEndDates(c.Node)
+	for _, variant := range enddate.Of(flag).Listings(dates.Due(max(dates.First(), time.Now().UnixMilli()))) {
+		if variant != flag.Off {
+			return true
+		}
+	}
+	return false
 }
 
 // offWeight returns the weight of the users who get the off variant from a part of a flag, as if the flag were not killed.

@@ -71,7 +71,7 @@ func TestChangeWarnings_ReportChangedOrder(t *testing.T) {
 	f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", "user-0")})
 	f.putFlags(dev, booleanFlag(t, "pay"))
 	add := func(key string, options *writeOptions) string {
-		return f.accepted(f.Items.EditMembers(t.Context(), f.request(f.admin, options), dev, "beta", []string{key}, nil)).GetChangeId()
+		return f.accepted(f.editMembers(f.request(f.admin, options), dev, "beta", []string{key}, nil)).GetChangeId()
 	}
 	add("user-1", startingIn("fixed", 4))
 	f.mustSetEnabled(dev, "pay", false, startingIn("unrelated", 5))
@@ -91,7 +91,7 @@ func TestChangeWarnings_ReportChangedOrder(t *testing.T) {
 	requireLines(
 		t,
 		0,
-		f.accepted(f.Items.EditMembers(t.Context(), removeTime, dev, "beta", []string{"user-3"}, nil)).GetWarnings(),
+		f.accepted(f.editMembers(removeTime, dev, "beta", []string{"user-3"}, nil)).GetWarnings(),
 		warning,
 	)
 }
@@ -140,7 +140,7 @@ func TestOutdatedWarning_NamesRequestThatLosesApprovals(t *testing.T) {
 	f.moveChange(f.admin, id, fsm.ChangeActionApprove)
 	first, retry := f.racedRetry(func() *hoistv1.Receipt {
 		req := f.request(f.admin, &writeOptions{RequestId: "edit"})
-		return f.accepted(f.Items.EditMembers(t.Context(), req, staging, "beta", []string{"user-2"}, []string{"absent"}))
+		return f.accepted(f.editMembers(req, staging, "beta", []string{"user-2"}, []string{"absent"}))
 	})
 	requireLines(t, 1, first.GetWarnings(), "open request:")
 	require.Empty(t, retry.GetWarnings())
@@ -301,7 +301,7 @@ func TestOutdatedWarning_OmitsRequestThatTheApprovalCovers(t *testing.T) {
 		id := f.mustPut(dev, flagForSegment(t, "pay", "pilot"), startingIn("pilot", 2)).GetChangeId()
 		f.moveChange(f.caller("bob", model.RoleApprover), id, fsm.ChangeActionApprove)
 		req := f.request(f.admin, startingIn("globex", hours))
-		receipt := f.accepted(f.Items.EditMembers(t.Context(), req, dev, "pilot", []string{"globex"}, nil))
+		receipt := f.accepted(f.editMembers(req, dev, "pilot", []string{"globex"}, nil))
 		requireLines(t, 0, receipt.GetWarnings(), "open request:")
 		receipt = f.moveChange(f.caller("lead", model.RoleApprover), receipt.GetChangeId(), fsm.ChangeActionApprove)
 		require.Empty(t, receipt.GetWarnings())
@@ -368,7 +368,7 @@ func TestOutdatedWarning_DependsOnGrowthOfEffect(t *testing.T) {
 			if c.approved {
 				f.moveChange(f.caller("bob", model.RoleApprover), id, fsm.ChangeActionApprove)
 			}
-			receipt := f.accepted(f.Items.EditMembers(t.Context(), f.request(f.admin), staging, "beta", c.add, c.remove))
+			receipt := f.accepted(f.editMembers(f.request(f.admin), staging, "beta", c.add, c.remove))
 			requireWarning(t, strings.Replace(c.want, "ID", id, 1), receipt, problem.OpenRequest)
 		})
 	}
@@ -392,7 +392,7 @@ func TestOutdatedWarning_NamesRequestsThatAreReturnedInTurn(t *testing.T) {
 		f.moveChange(approver, f.mustPut(staging, flag, startingIn("step", hours+1)).GetChangeId(), fsm.ChangeActionApprove)
 	}
 	for _, options := range []*writeOptions{{DryRun: true}, {}} {
-		receipt := f.accepted(f.Items.EditMembers(t.Context(), f.request(f.admin, options), staging, "beta", []string{"user-2"}, nil))
+		receipt := f.accepted(f.editMembers(f.request(f.admin, options), staging, "beta", []string{"user-2"}, nil))
 		requireLines(t, 2, receipt.GetWarnings(), "must then be approved again")
 	}
 }
@@ -402,7 +402,7 @@ func TestOutdatedWarning_NamesWeakenedRemoval(t *testing.T) {
 	f := newFixture(t)
 	f.apply(fsm.PutSegment{Scope: staging, Segment: segmentOfKeys("beta", "user-1")})
 	f.putFlags(staging, flagForSegment(t, "pay", "beta"))
-	end := f.accepted(f.Items.EditMembers(t.Context(), f.request(f.admin, startingIn("end", 1)), staging, "beta", nil, []string{"user-1"}))
+	end := f.accepted(f.editMembers(f.request(f.admin, startingIn("end", 1)), staging, "beta", nil, []string{"user-1"}))
 	f.moveChange(f.caller("bob", model.RoleApprover), end.GetChangeId(), fsm.ChangeActionApprove)
 	require.Empty(t, warningsWithCode(f.mustPut(staging, withName(flagForSegment(t, "pay", "beta"))), problem.Weakened))
 	requireLines(t, 1, warningsWithCode(f.mustPut(staging, flagServing(t, "pay", "on")), problem.Weakened), end.GetChangeId())

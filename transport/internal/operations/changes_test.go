@@ -98,7 +98,7 @@ func TestChangeView_ReplayOmitsCurrentBlockersAndTeams(t *testing.T) {
 	f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{TeamApproval: new(true)}})
 	edit := func() *hoistv1.Receipt {
 		req := f.request(f.admin, &writeOptions{ChangeTitle: "more users", RequestId: "open"})
-		return f.accepted(f.Items.EditMembers(t.Context(), req, dev, "beta", []string{"user-2"}, nil))
+		return f.accepted(f.editMembers(req, dev, "beta", []string{"user-2"}, nil))
 	}
 	opened := edit()
 	requireLines(t, 1, opened.GetWarnings(), "too few approvers: dev requires 1 approval for ")

@@ -137,6 +137,9 @@ func (n *driftNamer) auditedReason(revision uint64) string {
 
 // automaticWriter names the experiment, rollout or schedule that wrote to a flag, and what it did.
 func (n *driftNamer) automaticWriter(flag string, w drift.Write) (writer, action string) {
+	if w.EndsTarget {
+		return "the end date of a target", "passed"
+	}
 	switch w.Verb {
 	case fsm.TransitionExperiment{Move: model.ExperimentShip}.Verb():
 		// Archiving moves an experiment's revision, so the match is the one that ran last before the write.
@@ -149,9 +152,6 @@ func (n *driftNamer) automaticWriter(flag string, w drift.Write) (writer, action
 		}
 		return writer, "was shipped"
 	case fsm.AdvanceSchedule{}.Verb():
-		if w.EndsTarget {
-			return "the end date of a target", "passed"
-		}
 		return "a schedule", "wrote it"
 	}
 	for _, r := range n.env.Rollouts() {

@@ -71,6 +71,9 @@ func (items Items) PutFlag(ctx context.Context, req Request, scope model.Scope, 
 	}
 	put := fsm.PutFlag{Scope: scope, Flag: flag}
 	builder := putBuilder(req, ItemRef{scope, model.ObjectFlag, flag.Key, KindOf(flag)}, put)
+	if len(flag.Rules)+len(flag.Until) > 0 {
+		builder = keepingEndDates(req, builder)
+	}
 	if !req.KnowsDisabledRules && len(flag.Rules) > 0 {
 		builder = keepingRulesDisabled(put, builder)
 	}
@@ -86,7 +89,8 @@ func (items Items) PutSegment(ctx context.Context, req Request, scope model.Scop
 		}
 	}
 	put := fsm.PutSegment{Scope: scope, Segment: segment}
-	return items.writeDefinition(ctx, req, scope, put, putBuilder(req, ItemRef{scope, model.ObjectSegment, segment.Key, ""}, put))
+	builder := putBuilder(req, ItemRef{scope, model.ObjectSegment, segment.Key, ""}, put)
+	return items.writeDefinition(ctx, req, scope, put, keepingEndDates(req, builder))
 }
 
 // putBuilder builds c, on condition that the item exists if the request requires that.
@@ -131,10 +135,8 @@ func (items Items) Delete(ctx context.Context, req Request, item ItemRef) (*hois
 
 // EditMembers edits the include list of a segment. A cluster that is still being upgraded gets the whole segment, guarded against edits in
 // between.
-func (items Items) EditMembers(
-	ctx context.Context, req Request, scope model.Scope, key string, add, remove []string,
-) (*hoistv1.Receipt, error) {
-	edit := fsm.EditMembers{Scope: scope, Key: key, Add: add, Remove: remove}
+func (items Items) EditMembers(ctx context.Context, req Request, edit fsm.EditMembers) (*hoistv1.Receipt, error) {
+	scope, key := edit.Scope, edit.Key
 	if items.store.State().CheckSupported(edit) == nil {
 		return items.writeDefinition(ctx, req, scope, edit, fixedCommand(edit))
 	}

@@ -76,7 +76,7 @@ func TestEditMembers_WorksAtEveryStateVersion(t *testing.T) {
 		f := newFixtureAtVersion(t, version)
 		f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", "007", "b")})
 		edit := func(scope model.Scope, key string, add, remove []string) (*hoistv1.Receipt, error) {
-			return f.Items.EditMembers(t.Context(), f.request(f.admin), scope, key, add, remove)
+			return f.editMembers(f.request(f.admin), scope, key, add, remove)
 		}
 		warnings := f.accepted(edit(dev, "beta", []string{"c "}, []string{"7", "b"})).GetWarnings()
 		requireLines(t, 1, warnings, `1 of the keys to remove are not in the include list, such as "7"`)
@@ -103,7 +103,7 @@ func TestEditMembers_KeepsConcurrentEditOnceClusterIsUpgraded(t *testing.T) {
 			f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("beta", "before-"+key)})
 			return nil
 		}
-		return f.Items.EditMembers(t.Context(), f.request(f.admin), dev, "beta", []string{key}, nil)
+		return f.editMembers(f.request(f.admin), dev, "beta", []string{key}, nil)
 	}
 	_, err := add("b")
 	requireRejected(t, err, model.KindConflict, "")
@@ -304,4 +304,8 @@ func TestMergeSegment_LimitsRulesOfDraft(t *testing.T) {
 	}
 	require.NoError(t, merge(2*evaluator.MaxRules))
 	requireProblemAt(t, merge(2*evaluator.MaxRules+1), "/edited/rules", "too many rules")
+}
+
+func (f *fixture) editMembers(req operations.Request, scope model.Scope, key string, add, remove []string) (*hoistv1.Receipt, error) {
+	return f.Items.EditMembers(f.t.Context(), req, fsm.EditMembers{Scope: scope, Key: key, Add: add, Remove: remove})
 }

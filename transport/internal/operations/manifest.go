@@ -40,7 +40,7 @@ func (m Manifests) Apply(ctx context.Context, req Request, r *hoistv1.ApplyReque
 	out := &hoistv1.ApplyResponse{}
 	var plan *filesPlan
 	build := func(state *fsm.State) (fsm.Command, error) {
-		p, err := m.planFiles(state, req.Caller, content, r)
+		p, err := m.planFiles(ctx, state, req.Caller, content, r)
 		if err != nil {
 			return nil, err
 		}
@@ -82,7 +82,7 @@ func (m Manifests) Diff(ctx context.Context, state *fsm.State, caller auth.Calle
 	if err != nil {
 		return nil, err
 	}
-	p, err := m.planFiles(state, caller, content, r)
+	p, err := m.planFiles(ctx, state, caller, content, r)
 	if err != nil {
 		return nil, err
 	}

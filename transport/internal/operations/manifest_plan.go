@@ -32,13 +32,16 @@ type filesPlan struct {
 }
 
 // planFiles merges the files with an environment, and computes the commands that store the result.
-func (m Manifests) planFiles(state *fsm.State, caller auth.Caller, files fsm.Content, r filesRequest) (p filesPlan, err error) {
+func (m Manifests) planFiles(
+	ctx context.Context, state *fsm.State, caller auth.Caller, files fsm.Content, r filesRequest,
+) (p filesPlan, err error) {
 	p.state, p.scope = state, caller.Scope(r.GetEnvironment())
 	if p.env, err = source.FindEnvironment(state, p.scope); err != nil {
 		return p, err
 	}
 	apply, _ := r.(*hoistv1.ApplyRequest)
 	p.options = drift.Options{Actor: caller.Actor, Prune: r.GetPrune(), Force: r.GetForce(),
+		Now: currentTime(state).UnixMilli(), OmitsEndDates: omitsEndDates(ctx),
 		Applier: drift.Applier{Source: r.GetSource(), KeepsDrift: r.GetKeepDrift(), IsOneTime: apply.GetOneTime()}}
 	if err := p.checkOptions(files); err != nil {
 		return p, err

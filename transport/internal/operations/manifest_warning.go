@@ -40,6 +40,9 @@ func (r *driftReport) manifestWarnings(merged fsm.Content) (warnings []*hoistv1.
 		warn := func(kind, text string) {
 			warnings = append(warnings, &hoistv1.ManifestWarning{Flag: key, Kind: kind, Message: text})
 		}
+		if len(it.Ended) > 0 {
+			warn(drift.WarningEnded, leftOutText(it.Node, it.Ended))
+		}
 		for _, w := range it.Reverts {
 			warn(drift.WarningReverted, r.describeWrite(it, w)+"; it stays reverted until the files change what it serves"+
 				listValues(", which also repeats the reverted edit: ", w, describeValue))

@@ -127,7 +127,7 @@ func addDraftEffect(c *impact.Comparison, state *fsm.State, caller auth.Caller, 
 	if err != nil {
 		return err
 	}
-	if after, rejection := state.AfterCommands(env, caller.Actor, []fsm.Command{put}); rejection == nil {
+	if after, rejection := state.AfterCommands(env, caller.Actor, []fsm.Command{withStoredEndDates(env, nil, put)}); rejection == nil {
 		c.AddEffect(state, fsm.EffectBetween(env, after), nil)
 	}
 	return nil

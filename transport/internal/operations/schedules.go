@@ -114,7 +114,7 @@ func (s Schedules) scheduleAfter(scope model.Scope, id string, receipt *hoistv1.
 		return out
 	}
 	_, then, _ := env.At(model.ObjectFlag, now.Flag, receipt.GetRevision())
-	for _, x := range then {
+	for _, x := range append(env.EndDateSchedules(now.Flag), then...) {
 		if x.Owner == now.Owner {
 			out.Schedule = wire.EncodeSchedule(env.Key(), x)
 		}
@@ -139,7 +139,7 @@ func fileSchedules(env *fsm.Environment) (found []model.Override) {
 }
 
 func findSchedule(env *fsm.Environment, id string) (model.Override, error) {
-	for _, x := range append(env.Scheduled(), fileSchedules(env)...) {
+	for _, x := range slices.Concat(env.Scheduled(), fileSchedules(env), env.EndDateSchedules("")) {
 		if wire.ScheduleID(x.Schedule) == id {
 			return x, nil
 		}
@@ -153,7 +153,7 @@ func findSchedule(env *fsm.Environment, id string) (model.Override, error) {
 func ListSchedules(env *fsm.Environment, flag, status string) ([]*hoistv1.Schedule, error) {
 	var out []*hoistv1.Schedule
 	stopped := slices.DeleteFunc(fileSchedules(env), func(x model.Override) bool { return x.Progress.State == "" })
-	for _, x := range append(env.Scheduled(), stopped...) {
+	for _, x := range slices.Concat(env.Scheduled(), stopped, env.EndDateSchedules(flag)) {
 		if (flag == "" || x.Flag == flag) && (status == "" || strings.EqualFold(x.ScheduleStatus(), status)) {
 			out = append(out, currentSchedule(env, x))
 		}

@@ -7,9 +7,9 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/merge"
+	"github.com/hoistflags/hoist/internal/enddate"
+	"github.com/hoistflags/hoist/internal/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/source"
 )
 
 // PutFlagWithEnds is PutFlag together with the end dates of individual targets. Both are one write, and need one approval.
@@ -19,63 +19,26 @@ func (items Items) PutFlagWithEnds(
 	if len(ends) == 0 {
 		return items.PutFlag(ctx, req, scope, flag)
 	}
-	if len(req.Options.GetNamedPaths()) > 0 {
-		return nil, FieldProblem("/write/namedPaths", "change.named", "cannot be combined with targetEnds; send two writes")
-	}
-	put, expected := fsm.PutFlag{Scope: scope, Flag: flag}, expectedRevision(req.Options)
-	if expected != nil { // it is that of the flag, and a batch would compare it with that of the environment
-		req.Options.ExpectedRevision = nil
-	}
-	return items.writeDefinition(ctx, req, scope, put, computedCommand(func(state *fsm.State) (fsm.Command, error) {
-		env, err := source.FindEnvironment(state, scope)
-		if err == nil {
-			err = fsm.Check(put)
-		}
-		if err == nil && expected != nil {
-			err = env.CheckRevision(put, *expected)
-		}
-		if err != nil {
-			return nil, err
-		}
-		if stored, exists := env.Flag(flag.Key); exists {
-			flag = merge.FlagInStoredOrder(flag, stored.Flag())
-		}
-		commands, err := targetEndCommands(env, flag, ends)
-		return fsm.Batch{Scope: scope, Since: env.Revision(), Commands: append([]fsm.Command{fsm.PutFlag{Scope: scope, Flag: flag}},
-			commands...)}, err
-	}))
-}
-
-// targetEndCommands returns the commands that give the targets of a flag their end dates. It omits the dates that are already set.
-func targetEndCommands(env *fsm.Environment, flag *evaluator.Flag, ends []*hoistv1.TargetEnd) (commands []fsm.Command, _ error) {
-	scope, pending, seen := model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, map[string]model.Override{}, map[string]bool{}
-	for _, x := range env.Overrides(flag.Key) {
-		if x.Schedule != nil && x.Schedule.Action == model.ActionRemoveTarget && x.Progress.Reached == 0 {
-			pending[x.Schedule.TargetingKey] = x
-		}
-	}
+	dates := enddate.Dates{}
 	for i, end := range ends {
-		key, field := end.GetKey(), fmt.Sprintf("/targetEnds/%d", i)
-		if seen[key] {
-			return nil, FieldProblem(field+"/key", "target.end", fmt.Sprintf("%q is listed twice; a target has one end date", key))
+		key, field := end.GetKey(), fmt.Sprintf("/targetEnds/%d/key", i)
+		if dates[key] != "" {
+			return nil, FieldProblem(field, "target.end", fmt.Sprintf("%q is listed twice; a target has one end date", key))
 		}
-		seen[key] = true
-		old, hasEnd := pending[key]
-		if end.GetAt() == nil {
-			if hasEnd {
-				commands = append(commands, fsm.DropSchedule{Scope: scope, Flag: flag.Key, ID: old.Schedule.ID})
-			}
+		if dates[key] = evaluator.NoEndDate; end.GetAt() == nil {
 			continue
 		}
-		if err := checkTargeted(field+"/key", flag, key); err != nil {
+		if err := checkTargeted(field, flag, key); err != nil {
 			return nil, err
 		}
-		if at := model.Instant(end.GetAt().AsTime().UnixMilli()); !hasEnd || old.Next() != at {
-			commands = append(commands, fsm.PutSchedule{Scope: scope,
-				Schedule: &model.Schedule{Flag: flag.Key, Action: model.ActionRemoveTarget, TargetingKey: key, Start: at, Land: true}})
-		}
+		dates[key] = enddate.Format(end.GetAt().AsTime().UnixMilli())
 	}
-	return commands, nil
+	if items.store.State().ClusterVersion() < stateversion.EndDates {
+		return items.putFlagWithEndSchedules(ctx, req, scope, flag, ends)
+	}
+	dated := *flag
+	dated.Until = enddate.Dates(flag.Until).With(dates)
+	return items.PutFlag(ctx, req, scope, &dated)
 }
 
 // checkTargeted rejects an end date for a key that is not an individual target of the flag.

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
@@ -61,7 +62,11 @@ func TestPutFlagWithEnds_OneApprovalCoversTargetAndEnd(t *testing.T) {
 
 func TestPutFlagWithEnds_SetsKeepsAndDeletesDates(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t)
+	t.Run("as schedules", func(t *testing.T) { checkTargetEnds(t, newFixtureAtVersion(t, stateversion.TargetEnds)) })
+	t.Run("in the definition", func(t *testing.T) { checkTargetEnds(t, newFixture(t)) })
+}
+
+func checkTargetEnds(t *testing.T, f *fixture) {
 	at := timestamppb.New(time.Now().Add(time.Hour))
 	put := func(options *hoistv1.WriteOptions, ends ...*hoistv1.TargetEnd) (*hoistv1.Receipt, error) {
 		return f.Items.PutFlagWithEnds(t.Context(), f.request(f.admin, options), dev, trialFlag(t, `"acme"`), ends)
@@ -72,26 +77,26 @@ func TestPutFlagWithEnds_SetsKeepsAndDeletesDates(t *testing.T) {
 		receipt, err := put(nil, &hoistv1.TargetEnd{Key: "acme", At: at})
 		require.NoError(t, err)
 		require.Equal(t, changes, receipt.GetChanged())
-		require.Len(t, f.env(dev).Scheduled(), 1)
+		require.Len(t, f.listedSchedules(), 1)
 	}
 	stored, _ := f.env(dev).Flag("trial")
 	f.putFlags(dev, booleanFlag(t, "other"))
 	_, err = put(&hoistv1.WriteOptions{ExpectedRevision: new(stored.Revision)},
 		&hoistv1.TargetEnd{Key: "acme", At: timestamppb.New(hoursAhead(2))})
 	require.NoError(t, err, "the expected revision is that of the flag")
-	require.Len(t, f.env(dev).Scheduled(), 1)
-	require.Equal(t, model.Instant(hoursAhead(2).UnixMilli()), f.env(dev).Scheduled()[0].Next())
+	require.Len(t, f.listedSchedules(), 1)
+	require.Equal(t, hoursAhead(2).UnixMilli(), f.listedSchedules()[0].GetNext().AsTime().UnixMilli())
 
 	_, err = put(&hoistv1.WriteOptions{ExpectedRevision: new(uint64(1))}, &hoistv1.TargetEnd{Key: "acme"})
 	requireRejected(t, err, model.KindConflict, "expected at revision 1")
 	_, err = put(nil, &hoistv1.TargetEnd{Key: "acme"})
 	require.NoError(t, err)
-	require.Empty(t, f.env(dev).Scheduled())
+	require.Empty(t, f.listedSchedules())
 }
 
 func TestPutFlagWithEnds_RejectsInvalidRequests(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t)
+	f := newFixtureAtVersion(t, stateversion.TargetEnds)
 	flag, end := trialFlag(t, `"acme"`), &hoistv1.TargetEnd{Key: "acme", At: timestamppb.New(hoursAhead(1))}
 	put := func(options *writeOptions, ends ...*hoistv1.TargetEnd) error {
 		_, err := f.Items.PutFlagWithEnds(t.Context(), f.request(f.admin, options), dev, flag, ends)

@@ -70,6 +70,7 @@ func (w *checkedWrite) buildCommand(state *fsm.State) (fsm.Command, error) {
 	}
 	w.guard.noteObjects(cmd)
 	w.commandWarnings = revisionWarnings(cmd, w.proposal.ExpectedRevision)
+	w.commandWarnings = append(w.commandWarnings, endDateWarnings(state, cmd, w.request.Options.GetStartAt())...)
 	if w.request.changeNotes == nil { // a revert has the risks in its notes
 		w.commandWarnings, w.schedules = append(w.commandWarnings, undoWarnings(state.UndoRisksOf(cmd))...), scheduleNotesOf(state, cmd)
 	}

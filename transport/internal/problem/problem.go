@@ -24,6 +24,8 @@ const (
 	InUse            Code = phrase.CodeInUse
 	PossiblyInUse    Code = phrase.CodePossiblyInUse
 	PartialData      Code = "partial-data"
+	EndDatePassed    Code = "end-date-passed"
+	EndDateRemoved   Code = "end-date-removed"
 	UsageUnknown     Code = phrase.CodeUsageUnknown
 	UnknownAttribute Code = "unknown-attribute"
 	AttributeType    Code = "attribute-type"

@@ -57,7 +57,10 @@ type Flag struct {
 	// Served when no rule matches.
 	Default *Serve `protobuf:"bytes,20,opt,name=default,proto3" json:"default,omitempty"`
 	// A JSON Schema, as an object, that every value of the flag must match. SDKs do not receive it.
-	Schema        *structpb.Value `protobuf:"bytes,21,opt,name=schema,proto3" json:"schema,omitempty"`
+	Schema *structpb.Value `protobuf:"bytes,21,opt,name=schema,proto3" json:"schema,omitempty"`
+	// End dates of individual targets, by key, in RFC 3339; at most 1,000. The cluster removes each key at its time. A write keeps the
+	// stored date of a key that it lists without one, and the value "none" removes a date. SDKs do not receive them.
+	Until         map[string]string `protobuf:"bytes,22,rep,name=until,proto3" json:"until,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -235,6 +238,13 @@ func (x *Flag) GetDefault() *Serve {
 func (x *Flag) GetSchema() *structpb.Value {
 	if x != nil {
 		return x.Schema
+	}
+	return nil
+}
+
+func (x *Flag) GetUntil() map[string]string {
+	if x != nil {
+		return x.Until
 	}
 	return nil
 }
@@ -1066,7 +1076,7 @@ type UpcomingChange struct {
 	At *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
 	// IANA time zone in which the time was given; empty for UTC.
 	Zone string `protobuf:"bytes,3,opt,name=zone,proto3" json:"zone,omitempty"`
-	// schedule/ID, change/ID, promotion/ID, rollout/ID, or kill for the end of a kill.
+	// schedule/ID, change/ID, promotion/ID, rollout/ID, kill for the end of a kill, or until/flag/KEY or until/segment/KEY for an end date.
 	Cause string `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"`
 	// The flag that the schedule, rollout or kill belongs to, if that is a prerequisite.
 	CauseFlag string `protobuf:"bytes,5,opt,name=cause_flag,json=causeFlag,proto3" json:"cause_flag,omitempty"`
@@ -1958,8 +1968,7 @@ func (x *PutFlagRequest) GetWrite() *WriteOptions {
 	return nil
 }
 
-// TargetEnd is the end date of an individual target. It is stored as a schedule with the action REMOVE_TARGET, which is deleted together
-// with the target.
+// TargetEnd is the end date of an individual target. It takes precedence over the same key in Flag.until.
 type TargetEnd struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The targeting key.
@@ -3089,7 +3098,7 @@ var File_hoist_v1_flag_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\n" +
-	"\x13hoist/v1/flag.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xf5\x06\n" +
+	"\x13hoist/v1/flag.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xe0\a\n" +
 	"\x04Flag\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
@@ -3112,13 +3121,18 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\rprerequisites\x18\x12 \x03(\v2\x16.hoist.v1.PrerequisiteR\rprerequisites\x12$\n" +
 	"\x05rules\x18\x13 \x03(\v2\x0e.hoist.v1.RuleR\x05rules\x12)\n" +
 	"\adefault\x18\x14 \x01(\v2\x0f.hoist.v1.ServeR\adefault\x12.\n" +
-	"\x06schema\x18\x15 \x01(\v2\x16.google.protobuf.ValueR\x06schema\x1a>\n" +
+	"\x06schema\x18\x15 \x01(\v2\x16.google.protobuf.ValueR\x06schema\x12/\n" +
+	"\x05until\x18\x16 \x03(\v2\x19.hoist.v1.Flag.UntilEntryR\x05until\x1a>\n" +
 	"\x10AnnotationsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aS\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
-	"\x05value\x18\x02 \x01(\v2\x16.google.protobuf.ValueR\x05value:\x028\x01\"I\n" +
+	"\x05value\x18\x02 \x01(\v2\x16.google.protobuf.ValueR\x05value:\x028\x01\x1a8\n" +
+	"\n" +
+	"UntilEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"I\n" +
 	"\aVariant\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
 	"\x05value\x18\x02 \x01(\v2\x16.google.protobuf.ValueR\x05value\">\n" +
@@ -3381,7 +3395,7 @@ func file_hoist_v1_flag_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_flag_proto_rawDescData
 }
 
-var file_hoist_v1_flag_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_hoist_v1_flag_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_hoist_v1_flag_proto_goTypes = []any{
 	(*Flag)(nil),                  // 0: hoist.v1.Flag
 	(*Variant)(nil),               // 1: hoist.v1.Variant
@@ -3422,115 +3436,117 @@ var file_hoist_v1_flag_proto_goTypes = []any{
 	(*RestoreRequest)(nil),        // 36: hoist.v1.RestoreRequest
 	nil,                           // 37: hoist.v1.Flag.AnnotationsEntry
 	nil,                           // 38: hoist.v1.Flag.MetadataEntry
-	(*structpb.Value)(nil),        // 39: google.protobuf.Value
-	(*timestamppb.Timestamp)(nil), // 40: google.protobuf.Timestamp
-	(*Problem)(nil),               // 41: hoist.v1.Problem
-	(*Actor)(nil),                 // 42: hoist.v1.Actor
-	(*ChangeOrigin)(nil),          // 43: hoist.v1.ChangeOrigin
-	(*Effect)(nil),                // 44: hoist.v1.Effect
-	(*ReadOptions)(nil),           // 45: hoist.v1.ReadOptions
-	(*Position)(nil),              // 46: hoist.v1.Position
-	(*WriteOptions)(nil),          // 47: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 48: hoist.v1.Receipt
+	nil,                           // 39: hoist.v1.Flag.UntilEntry
+	(*structpb.Value)(nil),        // 40: google.protobuf.Value
+	(*timestamppb.Timestamp)(nil), // 41: google.protobuf.Timestamp
+	(*Problem)(nil),               // 42: hoist.v1.Problem
+	(*Actor)(nil),                 // 43: hoist.v1.Actor
+	(*ChangeOrigin)(nil),          // 44: hoist.v1.ChangeOrigin
+	(*Effect)(nil),                // 45: hoist.v1.Effect
+	(*ReadOptions)(nil),           // 46: hoist.v1.ReadOptions
+	(*Position)(nil),              // 47: hoist.v1.Position
+	(*WriteOptions)(nil),          // 48: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 49: hoist.v1.Receipt
 }
 var file_hoist_v1_flag_proto_depIdxs = []int32{
 	37, // 0: hoist.v1.Flag.annotations:type_name -> hoist.v1.Flag.AnnotationsEntry
 	38, // 1: hoist.v1.Flag.metadata:type_name -> hoist.v1.Flag.MetadataEntry
-	39, // 2: hoist.v1.Flag.value:type_name -> google.protobuf.Value
+	40, // 2: hoist.v1.Flag.value:type_name -> google.protobuf.Value
 	1,  // 3: hoist.v1.Flag.variants:type_name -> hoist.v1.Variant
 	2,  // 4: hoist.v1.Flag.prerequisites:type_name -> hoist.v1.Prerequisite
 	3,  // 5: hoist.v1.Flag.rules:type_name -> hoist.v1.Rule
 	4,  // 6: hoist.v1.Flag.default:type_name -> hoist.v1.Serve
-	39, // 7: hoist.v1.Flag.schema:type_name -> google.protobuf.Value
-	39, // 8: hoist.v1.Variant.value:type_name -> google.protobuf.Value
-	8,  // 9: hoist.v1.Rule.if:type_name -> hoist.v1.Clause
-	4,  // 10: hoist.v1.Rule.then:type_name -> hoist.v1.Serve
-	5,  // 11: hoist.v1.Serve.split:type_name -> hoist.v1.Split
-	6,  // 12: hoist.v1.Split.weights:type_name -> hoist.v1.Weight
-	7,  // 13: hoist.v1.Split.ranges:type_name -> hoist.v1.Range
-	39, // 14: hoist.v1.Clause.values:type_name -> google.protobuf.Value
-	8,  // 15: hoist.v1.Clause.clauses:type_name -> hoist.v1.Clause
-	0,  // 16: hoist.v1.FlagState.flag:type_name -> hoist.v1.Flag
-	40, // 17: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
-	12, // 18: hoist.v1.FlagState.exposures:type_name -> hoist.v1.Exposure
-	41, // 19: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
-	42, // 20: hoist.v1.FlagState.updated_by:type_name -> hoist.v1.Actor
-	43, // 21: hoist.v1.FlagState.origin:type_name -> hoist.v1.ChangeOrigin
-	40, // 22: hoist.v1.FlagState.serves_from:type_name -> google.protobuf.Timestamp
-	11, // 23: hoist.v1.FlagTimeline.upcoming:type_name -> hoist.v1.UpcomingChange
-	40, // 24: hoist.v1.UpcomingChange.at:type_name -> google.protobuf.Timestamp
-	40, // 25: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
-	42, // 26: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
-	40, // 27: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
-	42, // 28: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
-	43, // 29: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
-	44, // 30: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
-	0,  // 31: hoist.v1.MergeFlagRequest.base:type_name -> hoist.v1.Flag
-	0,  // 32: hoist.v1.MergeFlagRequest.edited:type_name -> hoist.v1.Flag
-	0,  // 33: hoist.v1.MergeFlagRequest.stored:type_name -> hoist.v1.Flag
-	0,  // 34: hoist.v1.MergeFlagResponse.flag:type_name -> hoist.v1.Flag
-	16, // 35: hoist.v1.MergeFlagResponse.conflicts:type_name -> hoist.v1.MergeConflict
-	45, // 36: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 37: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
-	46, // 38: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
-	45, // 39: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 40: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
-	10, // 41: hoist.v1.GetFlagResponse.timeline:type_name -> hoist.v1.FlagTimeline
-	46, // 42: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
-	0,  // 43: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
-	22, // 44: hoist.v1.PutFlagRequest.target_ends:type_name -> hoist.v1.TargetEnd
-	47, // 45: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	40, // 46: hoist.v1.TargetEnd.at:type_name -> google.protobuf.Timestamp
-	47, // 47: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
-	47, // 48: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
-	47, // 49: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
-	47, // 50: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
-	47, // 51: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
-	47, // 52: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	9,  // 53: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
-	48, // 54: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
-	45, // 55: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
-	32, // 56: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
-	46, // 57: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
-	40, // 58: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
-	33, // 59: hoist.v1.StaleFlag.constant:type_name -> hoist.v1.ConstantResult
-	39, // 60: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
-	45, // 61: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	13, // 62: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
-	46, // 63: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
-	47, // 64: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
-	39, // 65: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
-	30, // 66: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
-	17, // 67: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
-	19, // 68: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
-	21, // 69: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
-	23, // 70: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
-	24, // 71: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
-	25, // 72: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
-	26, // 73: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
-	27, // 74: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
-	28, // 75: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
-	34, // 76: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
-	36, // 77: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
-	14, // 78: hoist.v1.FlagService.Merge:input_type -> hoist.v1.MergeFlagRequest
-	31, // 79: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
-	18, // 80: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
-	20, // 81: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
-	29, // 82: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
-	29, // 83: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
-	29, // 84: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
-	29, // 85: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
-	29, // 86: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
-	29, // 87: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
-	29, // 88: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
-	35, // 89: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
-	29, // 90: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
-	15, // 91: hoist.v1.FlagService.Merge:output_type -> hoist.v1.MergeFlagResponse
-	79, // [79:92] is the sub-list for method output_type
-	66, // [66:79] is the sub-list for method input_type
-	66, // [66:66] is the sub-list for extension type_name
-	66, // [66:66] is the sub-list for extension extendee
-	0,  // [0:66] is the sub-list for field type_name
+	40, // 7: hoist.v1.Flag.schema:type_name -> google.protobuf.Value
+	39, // 8: hoist.v1.Flag.until:type_name -> hoist.v1.Flag.UntilEntry
+	40, // 9: hoist.v1.Variant.value:type_name -> google.protobuf.Value
+	8,  // 10: hoist.v1.Rule.if:type_name -> hoist.v1.Clause
+	4,  // 11: hoist.v1.Rule.then:type_name -> hoist.v1.Serve
+	5,  // 12: hoist.v1.Serve.split:type_name -> hoist.v1.Split
+	6,  // 13: hoist.v1.Split.weights:type_name -> hoist.v1.Weight
+	7,  // 14: hoist.v1.Split.ranges:type_name -> hoist.v1.Range
+	40, // 15: hoist.v1.Clause.values:type_name -> google.protobuf.Value
+	8,  // 16: hoist.v1.Clause.clauses:type_name -> hoist.v1.Clause
+	0,  // 17: hoist.v1.FlagState.flag:type_name -> hoist.v1.Flag
+	41, // 18: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
+	12, // 19: hoist.v1.FlagState.exposures:type_name -> hoist.v1.Exposure
+	42, // 20: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
+	43, // 21: hoist.v1.FlagState.updated_by:type_name -> hoist.v1.Actor
+	44, // 22: hoist.v1.FlagState.origin:type_name -> hoist.v1.ChangeOrigin
+	41, // 23: hoist.v1.FlagState.serves_from:type_name -> google.protobuf.Timestamp
+	11, // 24: hoist.v1.FlagTimeline.upcoming:type_name -> hoist.v1.UpcomingChange
+	41, // 25: hoist.v1.UpcomingChange.at:type_name -> google.protobuf.Timestamp
+	41, // 26: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
+	43, // 27: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
+	41, // 28: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
+	43, // 29: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
+	44, // 30: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
+	45, // 31: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
+	0,  // 32: hoist.v1.MergeFlagRequest.base:type_name -> hoist.v1.Flag
+	0,  // 33: hoist.v1.MergeFlagRequest.edited:type_name -> hoist.v1.Flag
+	0,  // 34: hoist.v1.MergeFlagRequest.stored:type_name -> hoist.v1.Flag
+	0,  // 35: hoist.v1.MergeFlagResponse.flag:type_name -> hoist.v1.Flag
+	16, // 36: hoist.v1.MergeFlagResponse.conflicts:type_name -> hoist.v1.MergeConflict
+	46, // 37: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 38: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
+	47, // 39: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
+	46, // 40: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 41: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
+	10, // 42: hoist.v1.GetFlagResponse.timeline:type_name -> hoist.v1.FlagTimeline
+	47, // 43: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
+	0,  // 44: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
+	22, // 45: hoist.v1.PutFlagRequest.target_ends:type_name -> hoist.v1.TargetEnd
+	48, // 46: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	41, // 47: hoist.v1.TargetEnd.at:type_name -> google.protobuf.Timestamp
+	48, // 48: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
+	48, // 49: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
+	48, // 50: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
+	48, // 51: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
+	48, // 52: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
+	48, // 53: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	9,  // 54: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
+	49, // 55: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
+	46, // 56: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
+	32, // 57: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
+	47, // 58: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
+	41, // 59: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
+	33, // 60: hoist.v1.StaleFlag.constant:type_name -> hoist.v1.ConstantResult
+	40, // 61: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
+	46, // 62: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	13, // 63: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
+	47, // 64: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
+	48, // 65: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
+	40, // 66: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
+	30, // 67: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
+	17, // 68: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
+	19, // 69: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
+	21, // 70: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
+	23, // 71: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
+	24, // 72: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
+	25, // 73: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
+	26, // 74: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
+	27, // 75: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
+	28, // 76: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
+	34, // 77: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
+	36, // 78: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
+	14, // 79: hoist.v1.FlagService.Merge:input_type -> hoist.v1.MergeFlagRequest
+	31, // 80: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
+	18, // 81: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
+	20, // 82: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
+	29, // 83: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
+	29, // 84: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
+	29, // 85: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
+	29, // 86: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
+	29, // 87: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
+	29, // 88: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
+	29, // 89: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
+	35, // 90: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
+	29, // 91: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
+	15, // 92: hoist.v1.FlagService.Merge:output_type -> hoist.v1.MergeFlagResponse
+	80, // [80:93] is the sub-list for method output_type
+	67, // [67:80] is the sub-list for method input_type
+	67, // [67:67] is the sub-list for extension type_name
+	67, // [67:67] is the sub-list for extension extendee
+	0,  // [0:67] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_flag_proto_init() }
@@ -3547,7 +3563,7 @@ func file_hoist_v1_flag_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_flag_proto_rawDesc), len(file_hoist_v1_flag_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   39,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -37,7 +37,10 @@ type Segment struct {
 	// Metadata that importers preserve from the source system.
 	Annotations map[string]string `protobuf:"bytes,8,rep,name=annotations,proto3" json:"annotations,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The responsible team, which the scope term owner:NAME matches.
-	Owner         string `protobuf:"bytes,9,opt,name=owner,proto3" json:"owner,omitempty"`
+	Owner string `protobuf:"bytes,9,opt,name=owner,proto3" json:"owner,omitempty"`
+	// End dates of included or excluded keys, by key, in RFC 3339; at most 1,000. The cluster removes each key at its time. A write keeps the
+	// stored date of a key that it lists without one, and the value "none" removes a date. SDKs do not receive them.
+	Until         map[string]string `protobuf:"bytes,10,rep,name=until,proto3" json:"until,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -133,6 +136,13 @@ func (x *Segment) GetOwner() string {
 		return x.Owner
 	}
 	return ""
+}
+
+func (x *Segment) GetUntil() map[string]string {
+	if x != nil {
+		return x.Until
+	}
+	return nil
 }
 
 // SegmentRule matches when every clause is true.
@@ -393,8 +403,10 @@ type EditMembersRequest struct {
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
 	Key         string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// Keys that are already on the list keep their position.
-	Add           []string      `protobuf:"bytes,3,rep,name=add,proto3" json:"add,omitempty"`
-	Remove        []string      `protobuf:"bytes,4,rep,name=remove,proto3" json:"remove,omitempty"`
+	Add    []string `protobuf:"bytes,3,rep,name=add,proto3" json:"add,omitempty"`
+	Remove []string `protobuf:"bytes,4,rep,name=remove,proto3" json:"remove,omitempty"`
+	// The end date of the keys in add, in RFC 3339, or "none" to remove their dates. If it is empty, they keep their dates.
+	Until         string        `protobuf:"bytes,5,opt,name=until,proto3" json:"until,omitempty"`
 	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -456,6 +468,13 @@ func (x *EditMembersRequest) GetRemove() []string {
 		return x.Remove
 	}
 	return nil
+}
+
+func (x *EditMembersRequest) GetUntil() string {
+	if x != nil {
+		return x.Until
+	}
+	return ""
 }
 
 func (x *EditMembersRequest) GetWrite() *WriteOptions {
@@ -616,7 +635,7 @@ func (x *ListSegmentsResponse) GetPosition() *Position {
 // SegmentSummary is a segment without its member lists, which can hold a million keys.
 type SegmentSummary struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Without include and exclude.
+	// Without include, exclude and until.
 	State         *SegmentState `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
 	Included      int32         `protobuf:"varint,2,opt,name=included,proto3" json:"included,omitempty"`
 	Excluded      int32         `protobuf:"varint,3,opt,name=excluded,proto3" json:"excluded,omitempty"`
@@ -956,7 +975,7 @@ var File_hoist_v1_segment_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_segment_proto_rawDesc = "" +
 	"\n" +
-	"\x16hoist/v1/segment.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x13hoist/v1/flag.proto\"\xde\x02\n" +
+	"\x16hoist/v1/segment.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x13hoist/v1/flag.proto\"\xcc\x03\n" +
 	"\aSegment\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -966,8 +985,14 @@ const file_hoist_v1_segment_proto_rawDesc = "" +
 	"\aexclude\x18\x06 \x03(\tR\aexclude\x12+\n" +
 	"\x05rules\x18\a \x03(\v2\x15.hoist.v1.SegmentRuleR\x05rules\x12D\n" +
 	"\vannotations\x18\b \x03(\v2\".hoist.v1.Segment.AnnotationsEntryR\vannotations\x12\x14\n" +
-	"\x05owner\x18\t \x01(\tR\x05owner\x1a>\n" +
+	"\x05owner\x18\t \x01(\tR\x05owner\x122\n" +
+	"\x05until\x18\n" +
+	" \x03(\v2\x1c.hoist.v1.Segment.UntilEntryR\x05until\x1a>\n" +
 	"\x10AnnotationsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +
+	"\n" +
+	"UntilEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"/\n" +
 	"\vSegmentRule\x12 \n" +
@@ -988,12 +1013,13 @@ const file_hoist_v1_segment_proto_rawDesc = "" +
 	"keepStored\"z\n" +
 	"\x14MergeSegmentResponse\x12+\n" +
 	"\asegment\x18\x01 \x01(\v2\x11.hoist.v1.SegmentR\asegment\x125\n" +
-	"\tconflicts\x18\x02 \x03(\v2\x17.hoist.v1.MergeConflictR\tconflicts\"\xa0\x01\n" +
+	"\tconflicts\x18\x02 \x03(\v2\x17.hoist.v1.MergeConflictR\tconflicts\"\xb6\x01\n" +
 	"\x12EditMembersRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x10\n" +
 	"\x03add\x18\x03 \x03(\tR\x03add\x12\x16\n" +
-	"\x06remove\x18\x04 \x03(\tR\x06remove\x12,\n" +
+	"\x06remove\x18\x04 \x03(\tR\x06remove\x12\x14\n" +
+	"\x05until\x18\x05 \x01(\tR\x05until\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xd0\x01\n" +
 	"\x13ListSegmentsRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x14\n" +
@@ -1050,7 +1076,7 @@ func file_hoist_v1_segment_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_segment_proto_rawDescData
 }
 
-var file_hoist_v1_segment_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_hoist_v1_segment_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_hoist_v1_segment_proto_goTypes = []any{
 	(*Segment)(nil),               // 0: hoist.v1.Segment
 	(*SegmentRule)(nil),           // 1: hoist.v1.SegmentRule
@@ -1067,61 +1093,63 @@ var file_hoist_v1_segment_proto_goTypes = []any{
 	(*DeleteSegmentRequest)(nil),  // 12: hoist.v1.DeleteSegmentRequest
 	(*SegmentReceipt)(nil),        // 13: hoist.v1.SegmentReceipt
 	nil,                           // 14: hoist.v1.Segment.AnnotationsEntry
-	(*Clause)(nil),                // 15: hoist.v1.Clause
-	(*timestamppb.Timestamp)(nil), // 16: google.protobuf.Timestamp
-	(*MergeConflict)(nil),         // 17: hoist.v1.MergeConflict
-	(*WriteOptions)(nil),          // 18: hoist.v1.WriteOptions
-	(*ReadOptions)(nil),           // 19: hoist.v1.ReadOptions
-	(*Position)(nil),              // 20: hoist.v1.Position
-	(*Receipt)(nil),               // 21: hoist.v1.Receipt
-	(*HistoryRequest)(nil),        // 22: hoist.v1.HistoryRequest
-	(*RestoreRequest)(nil),        // 23: hoist.v1.RestoreRequest
-	(*HistoryResponse)(nil),       // 24: hoist.v1.HistoryResponse
+	nil,                           // 15: hoist.v1.Segment.UntilEntry
+	(*Clause)(nil),                // 16: hoist.v1.Clause
+	(*timestamppb.Timestamp)(nil), // 17: google.protobuf.Timestamp
+	(*MergeConflict)(nil),         // 18: hoist.v1.MergeConflict
+	(*WriteOptions)(nil),          // 19: hoist.v1.WriteOptions
+	(*ReadOptions)(nil),           // 20: hoist.v1.ReadOptions
+	(*Position)(nil),              // 21: hoist.v1.Position
+	(*Receipt)(nil),               // 22: hoist.v1.Receipt
+	(*HistoryRequest)(nil),        // 23: hoist.v1.HistoryRequest
+	(*RestoreRequest)(nil),        // 24: hoist.v1.RestoreRequest
+	(*HistoryResponse)(nil),       // 25: hoist.v1.HistoryResponse
 }
 var file_hoist_v1_segment_proto_depIdxs = []int32{
 	1,  // 0: hoist.v1.Segment.rules:type_name -> hoist.v1.SegmentRule
 	14, // 1: hoist.v1.Segment.annotations:type_name -> hoist.v1.Segment.AnnotationsEntry
-	15, // 2: hoist.v1.SegmentRule.if:type_name -> hoist.v1.Clause
-	0,  // 3: hoist.v1.SegmentState.segment:type_name -> hoist.v1.Segment
-	16, // 4: hoist.v1.SegmentState.updated_at:type_name -> google.protobuf.Timestamp
-	0,  // 5: hoist.v1.MergeSegmentRequest.base:type_name -> hoist.v1.Segment
-	0,  // 6: hoist.v1.MergeSegmentRequest.edited:type_name -> hoist.v1.Segment
-	0,  // 7: hoist.v1.MergeSegmentRequest.stored:type_name -> hoist.v1.Segment
-	0,  // 8: hoist.v1.MergeSegmentResponse.segment:type_name -> hoist.v1.Segment
-	17, // 9: hoist.v1.MergeSegmentResponse.conflicts:type_name -> hoist.v1.MergeConflict
-	18, // 10: hoist.v1.EditMembersRequest.write:type_name -> hoist.v1.WriteOptions
-	19, // 11: hoist.v1.ListSegmentsRequest.read:type_name -> hoist.v1.ReadOptions
-	8,  // 12: hoist.v1.ListSegmentsResponse.segments:type_name -> hoist.v1.SegmentSummary
-	20, // 13: hoist.v1.ListSegmentsResponse.position:type_name -> hoist.v1.Position
-	2,  // 14: hoist.v1.SegmentSummary.state:type_name -> hoist.v1.SegmentState
-	19, // 15: hoist.v1.GetSegmentRequest.read:type_name -> hoist.v1.ReadOptions
-	2,  // 16: hoist.v1.GetSegmentResponse.state:type_name -> hoist.v1.SegmentState
-	20, // 17: hoist.v1.GetSegmentResponse.position:type_name -> hoist.v1.Position
-	0,  // 18: hoist.v1.PutSegmentRequest.segment:type_name -> hoist.v1.Segment
-	18, // 19: hoist.v1.PutSegmentRequest.write:type_name -> hoist.v1.WriteOptions
-	18, // 20: hoist.v1.DeleteSegmentRequest.write:type_name -> hoist.v1.WriteOptions
-	21, // 21: hoist.v1.SegmentReceipt.receipt:type_name -> hoist.v1.Receipt
-	6,  // 22: hoist.v1.SegmentService.List:input_type -> hoist.v1.ListSegmentsRequest
-	9,  // 23: hoist.v1.SegmentService.Get:input_type -> hoist.v1.GetSegmentRequest
-	11, // 24: hoist.v1.SegmentService.Put:input_type -> hoist.v1.PutSegmentRequest
-	12, // 25: hoist.v1.SegmentService.Delete:input_type -> hoist.v1.DeleteSegmentRequest
-	22, // 26: hoist.v1.SegmentService.History:input_type -> hoist.v1.HistoryRequest
-	23, // 27: hoist.v1.SegmentService.Restore:input_type -> hoist.v1.RestoreRequest
-	5,  // 28: hoist.v1.SegmentService.EditMembers:input_type -> hoist.v1.EditMembersRequest
-	3,  // 29: hoist.v1.SegmentService.Merge:input_type -> hoist.v1.MergeSegmentRequest
-	7,  // 30: hoist.v1.SegmentService.List:output_type -> hoist.v1.ListSegmentsResponse
-	10, // 31: hoist.v1.SegmentService.Get:output_type -> hoist.v1.GetSegmentResponse
-	13, // 32: hoist.v1.SegmentService.Put:output_type -> hoist.v1.SegmentReceipt
-	13, // 33: hoist.v1.SegmentService.Delete:output_type -> hoist.v1.SegmentReceipt
-	24, // 34: hoist.v1.SegmentService.History:output_type -> hoist.v1.HistoryResponse
-	13, // 35: hoist.v1.SegmentService.Restore:output_type -> hoist.v1.SegmentReceipt
-	13, // 36: hoist.v1.SegmentService.EditMembers:output_type -> hoist.v1.SegmentReceipt
-	4,  // 37: hoist.v1.SegmentService.Merge:output_type -> hoist.v1.MergeSegmentResponse
-	30, // [30:38] is the sub-list for method output_type
-	22, // [22:30] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	15, // 2: hoist.v1.Segment.until:type_name -> hoist.v1.Segment.UntilEntry
+	16, // 3: hoist.v1.SegmentRule.if:type_name -> hoist.v1.Clause
+	0,  // 4: hoist.v1.SegmentState.segment:type_name -> hoist.v1.Segment
+	17, // 5: hoist.v1.SegmentState.updated_at:type_name -> google.protobuf.Timestamp
+	0,  // 6: hoist.v1.MergeSegmentRequest.base:type_name -> hoist.v1.Segment
+	0,  // 7: hoist.v1.MergeSegmentRequest.edited:type_name -> hoist.v1.Segment
+	0,  // 8: hoist.v1.MergeSegmentRequest.stored:type_name -> hoist.v1.Segment
+	0,  // 9: hoist.v1.MergeSegmentResponse.segment:type_name -> hoist.v1.Segment
+	18, // 10: hoist.v1.MergeSegmentResponse.conflicts:type_name -> hoist.v1.MergeConflict
+	19, // 11: hoist.v1.EditMembersRequest.write:type_name -> hoist.v1.WriteOptions
+	20, // 12: hoist.v1.ListSegmentsRequest.read:type_name -> hoist.v1.ReadOptions
+	8,  // 13: hoist.v1.ListSegmentsResponse.segments:type_name -> hoist.v1.SegmentSummary
+	21, // 14: hoist.v1.ListSegmentsResponse.position:type_name -> hoist.v1.Position
+	2,  // 15: hoist.v1.SegmentSummary.state:type_name -> hoist.v1.SegmentState
+	20, // 16: hoist.v1.GetSegmentRequest.read:type_name -> hoist.v1.ReadOptions
+	2,  // 17: hoist.v1.GetSegmentResponse.state:type_name -> hoist.v1.SegmentState
+	21, // 18: hoist.v1.GetSegmentResponse.position:type_name -> hoist.v1.Position
+	0,  // 19: hoist.v1.PutSegmentRequest.segment:type_name -> hoist.v1.Segment
+	19, // 20: hoist.v1.PutSegmentRequest.write:type_name -> hoist.v1.WriteOptions
+	19, // 21: hoist.v1.DeleteSegmentRequest.write:type_name -> hoist.v1.WriteOptions
+	22, // 22: hoist.v1.SegmentReceipt.receipt:type_name -> hoist.v1.Receipt
+	6,  // 23: hoist.v1.SegmentService.List:input_type -> hoist.v1.ListSegmentsRequest
+	9,  // 24: hoist.v1.SegmentService.Get:input_type -> hoist.v1.GetSegmentRequest
+	11, // 25: hoist.v1.SegmentService.Put:input_type -> hoist.v1.PutSegmentRequest
+	12, // 26: hoist.v1.SegmentService.Delete:input_type -> hoist.v1.DeleteSegmentRequest
+	23, // 27: hoist.v1.SegmentService.History:input_type -> hoist.v1.HistoryRequest
+	24, // 28: hoist.v1.SegmentService.Restore:input_type -> hoist.v1.RestoreRequest
+	5,  // 29: hoist.v1.SegmentService.EditMembers:input_type -> hoist.v1.EditMembersRequest
+	3,  // 30: hoist.v1.SegmentService.Merge:input_type -> hoist.v1.MergeSegmentRequest
+	7,  // 31: hoist.v1.SegmentService.List:output_type -> hoist.v1.ListSegmentsResponse
+	10, // 32: hoist.v1.SegmentService.Get:output_type -> hoist.v1.GetSegmentResponse
+	13, // 33: hoist.v1.SegmentService.Put:output_type -> hoist.v1.SegmentReceipt
+	13, // 34: hoist.v1.SegmentService.Delete:output_type -> hoist.v1.SegmentReceipt
+	25, // 35: hoist.v1.SegmentService.History:output_type -> hoist.v1.HistoryResponse
+	13, // 36: hoist.v1.SegmentService.Restore:output_type -> hoist.v1.SegmentReceipt
+	13, // 37: hoist.v1.SegmentService.EditMembers:output_type -> hoist.v1.SegmentReceipt
+	4,  // 38: hoist.v1.SegmentService.Merge:output_type -> hoist.v1.MergeSegmentResponse
+	31, // [31:39] is the sub-list for method output_type
+	23, // [23:31] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_segment_proto_init() }
@@ -1137,7 +1165,7 @@ func file_hoist_v1_segment_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_segment_proto_rawDesc), len(file_hoist_v1_segment_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   15,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,112 @@
+package fsm
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/enddate"
+)
+
+// expiryIndex holds the earliest end date of each dated flag and segment, so that a write to another item does no work for them. It is
+// immutable, and is rebuilt when a snapshot is loaded.
+type expiryIndex struct {
+	byNode *evaluator.Index[int64]
+	sorted func() []enddate.Expiry // earliest first
+}
+
+func newExpiryIndex(byNode *evaluator.Index[int64]) *expiryIndex {
+	return &expiryIndex{byNode: byNode, sorted: sync.OnceValue(func() []enddate.Expiry {
+		list := make([]enddate.Expiry, 0, byNode.Len())
+		byNode.All(func(node string, at int64, _ uint64) bool {
+			list = append(list, enddate.Expiry{Node: node, At: at})
+			return true
+		})
+		slices.SortFunc(list, func(a, b enddate.Expiry) int { return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Node, b.Node)) })
+		return list
+	})}
+}
+
+func (f *tableFlusher) flushExpiries() {
+	var index *evaluator.Edit[int64]
+	for _, t := range f.changedEdits {
+		if !t.changesEndDates() {
+			continue
+		}
+		if index == nil {
+			index = f.env.expiries.byNode.Edit()
+		}
+		if index.Delete(t.node); t.after == nil {
+			continue
+		}
+		if first := enddate.InRecord(t.after.Record).First(); first != 0 {
+			index.Put(t.node, first, 0)
+		}
+	}
+	if index != nil {
+		f.env.expiries = newExpiryIndex(index.Done())
+	}
+}
+
+// datedFlags returns the keys of the flags that have end dates, in the order of their first dates.
+func (d *definitions) datedFlags() (keys []string) {
+	for _, x := range d.expiries.sorted() {
+		if key, isFlag := flagKey(x.Node); isFlag {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// DueExpiries returns the items from which ExpireKeys would remove keys at the time now, and the time at which to ask again, or
+// math.MaxInt64. Times are unix ms.
+func (e *Environment) DueExpiries(now int64) (due []enddate.Expiry, next int64) {
+	next = math.MaxInt64
+	for _, x := range e.expiries.sorted() {
+		if x.At > now {
+			return due, min(next, x.At)
+		}
+		if e.FreezeOfExpiry(x.Node) != nil { // an unfreeze changes the state, which wakes the caller
+			continue
+		}
+		if key, isFlag := flagKey(x.Node); isFlag && slices.ContainsFunc(e.Overrides(key), isPendingEnd) {
+			x.At = e.PendingEndDates(x.Node).First()
+		}
+		if x.At > now {
+			next = min(next, x.At)
+		} else if x.At != 0 {
+			due = append(due, x)
+		}
+	}
+	return due, next
+}
+
+// FreezeOfExpiry returns the freeze that delays the end dates of a node such as "flag/reports", or nil.
+func (e *Environment) FreezeOfExpiry(node string) *model.Frozen {
+	if key, isFlag := flagKey(node); isFlag {
+		return e.FrozenFor(key)
+	}
+	return e.Frozen()
+}
+
+// PendingEndDates returns the dates of a node that ExpireKeys executes. It omits those that have a stored schedule.
+func (e *Environment) PendingEndDates(node string) enddate.Dates {
+	it, _ := e.itemByNode(node)
+	if key, isFlag := flagKey(node); isFlag {
+		return withoutScheduledEnds(it.endDates(), e.Overrides(key))
+	}
+	return it.endDates()
+}
+
+// DatedRecord returns a record that has the end dates of a node, or nil if the node does not exist. See Segment for its keys. hasExpired
+// reports whether the last write to the node was an expiry.
+func (v *EnvironmentView) DatedRecord(node string) (record []byte, hasExpired bool) {
+	version, _ := v.version(splitNode(node))
+	if version == nil {
+		return nil, false
+	}
+	return withBase([]*itemVersion{version})[0].Record, isExpiry(version.Verb)
+}

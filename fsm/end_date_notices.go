@@ -1,0 +1,111 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/enddate"
+)
+
+// This file finds what a write does to end dates, for warnings.
+
+// writtenItem returns the definition that a command puts, if it is a PutFlag or a PutSegment.
+func writtenItem(c Command) enddate.Item {
+	flag, _ := c.(PutFlag)
+	segment, _ := c.(PutSegment)
+	return enddate.Item{Flag: flag.Flag, Segment: segment.Segment}
+}
+
+// EndDateNotices returns the keys that a command leaves out at the time now, in unix ms, and the dates that it removes as a side effect.
+// For an action on a request or promotion, it describes their content.
+func (s *State) EndDateNotices(c Command, now int64) []enddate.Notice {
+	e, ok := s.Environment(c.target().Tenant, c.target().Environment)
+	if !ok {
+		return nil
+	}
+	f := &noticeFinder{state: s, env: e, now: now}
+	if move, isAction := c.(TransitionChange); isAction {
+		f.addAction(move)
+	} else {
+		f.addCommands(append(slices.Clip(nestedCommands(s, c)), c))
+	}
+	return f.notices
+}
+
+type noticeFinder struct {
+	state   *State
+	env     *Environment
+	now     int64
+	notices []enddate.Notice
+}
+
+func (f *noticeFinder) addCommands(commands []Command) {
+	isRevert := slices.ContainsFunc(commands, func(c Command) bool { return c.Verb() == verbRevert })
+	for _, c := range commands {
+		switch c := c.(type) {
+		case EditMembers:
+			f.add(nodeOf(c), c.endDates(), nil)
+		case Restore:
+			if v := c.keptVersion(f.env); v != nil {
+				f.addCopy(c.Object, c.Key, v.fullVersion().Record)
+			} else {
+				f.addCopy(c.Object, c.Key, writtenItem(c.suppliedWrite()).Canonical())
+			}
+		case PutFlag, PutSegment:
+			if it := writtenItem(c); isRevert {
+				f.addCopy(c.target().Object, c.target().Key, it.Canonical())
+			} else if len(it.Dates()) > 0 {
+				f.add(nodeOf(c), it.Dates(), nil)
+			}
+		}
+	}
+}
+
+func (f *noticeFinder) addAction(move TransitionChange) {
+	change, ok := f.env.Change(move.ID)
+	actions := []ChangeAction{ChangeActionValidate, ChangeActionApprove, ChangeActionSchedule, ChangeActionApply, ChangeActionRollback}
+	if !ok || !slices.Contains(actions, move.Move) {
+		return
+	}
+	switch f.now = max(f.now, change.StartTime()); {
+	case change.detail != nil && (move.Move == ChangeActionRollback || change.Reverts != ""):
+		for _, m := range change.detail.images {
+			f.addCopy(m.kind, m.key, m.record())
+		}
+	case change.Kind != ChangePromotion:
+		f.addCommands(change.Commands())
+	default:
+		f.addPromotion(change)
+	}
+}
+
+func (f *noticeFinder) addPromotion(c *Change) {
+	source, ok := f.state.Environment(f.env.tenant, c.Promotion.Source)
+	if !ok || source.expiries.byNode.Len()+f.env.expiries.byNode.Len() == 0 {
+		return
+	}
+	p, _ := planPromotion(f.state, f.env, c) // its source exists
+	for _, s := range p.steps {
+		if s.change != ChangeRemoved {
+			f.addCopy(s.kind, s.key, s.source.fullVersion().Record)
+		}
+	}
+}
+
+// addCopy adds the notice of a write that copies a record from another version or environment.
+func (f *noticeFinder) addCopy(kind model.ObjectKind, key string, record []byte) {
+	stored, _ := f.env.item(kind, key)
+	dates := enddate.InRecord(record)
+	removed := stored.endDates().Filter(func(key string) bool { return dates[key] == "" })
+	if len(removed) > 0 {
+		removed = decodeDatedItem(kind, record).Listed(removed)
+	}
+	f.add(nodeName(kind, key), dates, removed)
+}
+
+func (f *noticeFinder) add(node string, written, removed enddate.Dates) {
+	stored, _ := f.env.itemByNode(node)
+	if leftOut := written.LeftOut(stored.endDates(), f.now); len(leftOut)+len(removed) > 0 {
+		f.notices = append(f.notices, enddate.Notice{Node: node, LeftOut: leftOut, Removed: removed})
+	}
+}

@@ -1,0 +1,59 @@
+package fsm
+
+import (
+	"cmp"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/drift"
+	"github.com/hoistflags/hoist/internal/enddate"
+)
+
+// This file decides what flag files mean for end dates. Apply must never reach it.
+
+// hasEndDates reports whether the item has dates, or has had some that still matter to its files.
+func (h itemHistory) hasEndDates() bool {
+	return len(h.endedKeys())+len(enddate.InRecord(h.current)) > 0
+}
+
+func (h itemHistory) endedKeys() enddate.Dates {
+	if len(h.versions) == 0 {
+		return nil
+	}
+	return h.versions[len(h.versions)-1].endedKeys()
+}
+
+// datedFiles is an item of the files and its record, each as it would be written now. Neither an expiry nor a date that the files omit
+// is then a difference from the stored definition, so neither is drift.
+type datedFiles struct {
+	files, record []byte
+	ended         enddate.Dates // the keys of the files that are left out
+}
+
+// resolveEndDates returns the files and their record, which may be nil, with the stored dates that they omit and without the ended keys.
+func (h itemHistory) resolveEndDates(files, record []byte, o drift.Options) datedFiles {
+	if !h.hasEndDates() && len(enddate.InRecord(files))+len(enddate.InRecord(record)) == 0 {
+		return datedFiles{files: files, record: record}
+	}
+	own, recorded, current := decodeDatedItem(h.kind, files), decodeDatedItem(h.kind, record), decodeDatedItem(h.kind, h.current)
+	stored, expired := current.Dates(), h.endedKeys()
+	ended := own.Dates().LeftOut(stored, o.Now)
+	if !o.Force {
+		ended = own.Unedited(recorded, expired).With(ended)
+	}
+	undeclared := stored.Filter(func(key string) bool { return o.OmitsEndDates || recorded.Dates()[key] != stored[key] })
+	own = own.Inherit(current.WithDates(undeclared)).WithoutKeys(ended, emptyTargetLists(current)...)
+
+	expired = expired.With(recorded.Dates().LeftOut(stored, o.Now))
+	recorded = recorded.WithDates(recorded.Listed(stored).With(recorded.Dates())).WithoutKeys(expired, emptyTargetLists(current)...)
+	return datedFiles{files: own.Canonical(), record: recorded.Canonical(), ended: ended}
+}
+
+// emptyTargetLists returns the IDs of the lists of targets that an expiry has left in place, because an override controls them.
+func emptyTargetLists(current enddate.Item) (ids []string) {
+	for _, r := range cmp.Or(current.Flag, &evaluator.Flag{}).Rules {
+		if r.IsTargetList() && len(r.If[0].Values) == 0 {
+			ids = append(ids, r.ID)
+		}
+	}
+	return ids
+}

@@ -26,6 +26,9 @@ func UpcomingTime(u *hoistv1.UpcomingChange) string {
 
 // UpcomingCause returns the cause of a pending change, such as "schedule s4 of flag checkout".
 func UpcomingCause(u *hoistv1.UpcomingChange) string {
+	if node, isExpiry := strings.CutPrefix(u.GetCause(), "until/"); isExpiry {
+		return "end date in " + strings.Replace(node, "/", " ", 1)
+	}
 	text := strings.Replace(strings.Replace(u.GetCause(), "change/", "change request/", 1), "/", " ", 1)
 	if u.GetCauseFlag() != "" {
 		text += " of flag " + u.GetCauseFlag()

@@ -24,6 +24,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/enddate"
 	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
@@ -238,7 +239,7 @@ func (s *editSession) preview(ctx context.Context, edited fsm.Content) error {
 	var receipt *hoistv1.Receipt
 	var err error
 	if s.noun == "flag" {
-		put := putFlag(wire.EncodeFlag(edited.Flags[0]), "")
+		put := putFlag(s.encodeFlag(edited), "")
 		var response *hoistv1.FlagReceipt
 		response, err = command.Send(ctx, s.app, &dryRun, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
 			return put.call(ctx, s.node, s.key, o)
@@ -263,8 +264,16 @@ func (s *editSession) preview(ctx context.Context, edited fsm.Content) error {
 	return nil
 }
 
+// encodeFlag returns the edited flag with a removal for each end date that the user has deleted.
+func (s *editSession) encodeFlag(edited fsm.Content) *hoistv1.Flag {
+	flag := wire.EncodeFlag(edited.Flags[0])
+	flag.Until = enddate.Dates(flag.GetUntil()).Replacing(s.stored.Flags[0].Until)
+	return flag
+}
+
 func (s *editSession) putSegment(edited fsm.Content) func(context.Context, *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error) {
 	segment := wire.EncodeSegment(edited.Segments[0])
+	segment.Until = enddate.Dates(segment.GetUntil()).Replacing(s.stored.Segments[0].Until)
 	return func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error) {
 		return s.node.Segments.Put(ctx, &hoistv1.PutSegmentRequest{Environment: s.node.Environment, Segment: segment, Write: o})
 	}
@@ -282,7 +291,7 @@ func (s *editSession) send(ctx context.Context, edited fsm.Content) error {
 		}
 	}
 	if s.noun == "flag" {
-		return writeFlag(ctx, s.app, s.node, s.write, s.key, putFlag(wire.EncodeFlag(edited.Flags[0]), "changed"))
+		return writeFlag(ctx, s.app, s.node, s.write, s.key, putFlag(s.encodeFlag(edited), "changed"))
 	}
 	return writeSegment(ctx, s.app, s.node, s.write, s.key, "changed", s.putSegment(edited))
 }

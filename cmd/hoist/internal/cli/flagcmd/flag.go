@@ -209,6 +209,7 @@ func flagGetCommand(a *command.App) *cobra.Command {
 			if overrides := overridesText(response.GetState()); overrides != "" && a.Output == "table" {
 				a.Notef("overrides: %s", overrides)
 			}
+			showEndDates(a, response.GetState().GetFlag().GetUntil())
 			showUpcoming(a, response.GetTimeline())
 			return nil
 		}),

@@ -53,6 +53,7 @@ func showFlagPage(ctx context.Context, a *command.App, n *remote.Node, response 
 		}
 		p.Rows(definitionRows(f, definition))
 		p.Gap()
+		p.Field("End dates", endDateLines(definition.Until)...)
 		addUpcoming(p, timeline)
 		var resumeCommands []string
 		for _, schedule := range suspended {

@@ -16,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/enddate"
 	"github.com/hoistflags/hoist/internal/merge"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -30,8 +31,11 @@ func flagTargetCommand(a *command.App) *cobra.Command {
 rule that you later put before a list overrides it. A user who is a target of another variant is moved, and a removal fails if the user would
 stay listed. After a concurrent edit, the command reads the flag again. The USER - reads one key per line from standard input.
 
+With --until, the cluster removes the users at that time. Without it, a user who is already a target keeps the end date.
+
 To select users by another attribute, use "hoist flag rule add". For long lists, use a segment.`,
 		Example: `  hoist flag target new-checkout on acme-corp
+  hoist flag target new-checkout on acme-corp --until 14d
   hoist flag target new-checkout on acme-corp --remove
   hoist flag target new-checkout on acme-corp -e production --change "Acme pilot"`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -39,7 +43,13 @@ To select users by another attribute, use "hoist flag rule add". For long lists,
 		},
 	}
 	c.Flags().BoolVar(&remove, "remove", false, "remove the users from the targets of the variant, so that the rules apply to them")
+	addUntilOption(c)
+	c.MarkFlagsMutuallyExclusive("remove", "until")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
+		until, err := readUntilOption(cmd)
+		if err != nil {
+			return err
+		}
 		variant := args[1]
 		users, err := readTargets(cmd, a, args[2:], remove)
 		if err != nil {
@@ -56,6 +66,7 @@ To select users by another attribute, use "hoist flag rule add". For long lists,
 				}
 			}
 			if !remove {
+				w.Named = append(w.Named, setEndDates(flag, users, until)...)
 				noteRuleBeforeTargets(a, flag, addTargets(flag, variant, users))
 				return "changed", nil
 			}
@@ -81,6 +92,22 @@ To select users by another attribute, use "hoist flag rule add". For long lists,
 	}
 	c, w = a.Changing(c, fsm.PutFlag{})
 	return c
+}
+
+// setEndDates gives users an end date, unless until is empty. It returns the paths of the dates that were already as requested.
+func setEndDates(flag *evaluator.Flag, users []string, until string) (unchanged []string) {
+	if until == "" {
+		return nil
+	}
+	dates := enddate.Dates(flag.Until).With(nil)
+	for _, user := range users {
+		if dates.At(user) == enddate.Parse(until) {
+			unchanged = append(unchanged, merge.EndDatePath(user))
+		}
+		dates[user] = until
+	}
+	flag.Until = dates
+	return unchanged
 }
 
 // editTargets is editTargeting, repeated after a concurrent edit unless the caller has specified a revision. Unlike the position of a rule,

@@ -106,6 +106,7 @@ func segmentGetCommand(a *command.App) *cobra.Command {
 				a.ShowPage(func(p *output.Page) { addSegment(p, n.Environment, state, definition) })
 				return nil
 			}
+			defer showEndDates(a, definition.Until)
 			return a.Show(output.View{Message: response, Names: []string{segment.GetKey()},
 				Header: []string{"KEY", "INCLUDED", "EXCLUDED", "RULES", "REVISION", "OWNER", "USED BY", "UPDATED"}, Wide: 2,
 				Rows: [][]string{{segment.GetKey(), fmt.Sprint(len(segment.GetInclude())), fmt.Sprint(len(segment.GetExclude())),
@@ -267,7 +268,15 @@ func segmentMembersCommand(a *command.App, verb, short string, name func(r *hois
 		},
 	}
 	keys.addFlags(c)
+	if verb == "add" {
+		addUntilOption(c)
+		c.Example += "\n  hoist segment add beta-users acme-corp --until 14d"
+	}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
+		until, err := readUntilOption(cmd)
+		if err != nil {
+			return err
+		}
 		members, err := keys.keyArguments(cmd, args[1:])
 		if err != nil {
 			return err
@@ -281,7 +290,7 @@ func segmentMembersCommand(a *command.App, verb, short string, name func(r *hois
 		}
 		return writeKeys(cmd, a, w, args[0], "changed", len(members),
 			func(ctx context.Context, n *remote.Node, o *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error) {
-				r := &hoistv1.EditMembersRequest{Environment: n.Environment, Key: args[0], Write: o}
+				r := &hoistv1.EditMembersRequest{Environment: n.Environment, Key: args[0], Until: until, Write: o}
 				name(r, members)
 				return n.Segments.EditMembers(ctx, r)
 			})

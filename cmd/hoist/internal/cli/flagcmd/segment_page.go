@@ -28,6 +28,7 @@ func addSegment(p *output.Page, environment string, state *hoistv1.SegmentState,
 	p.Gap()
 	p.Field("Included", output.Enumerate(s.Include, maxListed))
 	p.Field("Excluded", output.Enumerate(s.Exclude, maxListed))
+	p.Field("End dates", endDateLines(s.Until)...)
 	p.Field("Listed by", s.By)
 	p.Field("Used by", cmp.Or(output.Enumerate(state.GetReferrers(), maxListed), "No flag or segment"))
 	p.Field("Changed", fmt.Sprintf("%s at revision %d", output.Ago(state.GetUpdatedAt(), time.Now()), state.GetRevision()))

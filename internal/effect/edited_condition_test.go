@@ -415,7 +415,7 @@ func TestDescribe_EditedPrerequisite(t *testing.T) {
 		),
 		newCase(
 			"a prerequisite is removed",
-			"Users who failed prerequisite `api` get `on` instead of `off`, unless `age` is at least `18`.",
+			"Users who failed prerequisite `api` get `on` instead of `off`, unless `age` is at least `18` (then `blue`).",
 			putAPI("off", proOn),
 			putEnabled("f", requiresField("api", "on"), "on", adultsBlue),
 			putF("on", adultsBlue),

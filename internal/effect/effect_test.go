@@ -138,7 +138,7 @@ func TestDescribe_Sentences(t *testing.T) {
 		"Users whose `age is at least 18 (or missing)` get `off` instead of `on`.": {
 			putBooleanCommand("f", enabledServingOn),
 			putBooleanCommand("f", rulesField(strings.Replace(adultsRule, `[18]`, `[18],"ifMissing":true`, 1))+enabledServingOn)},
-		"10 % of users whose `age` is at least `18` get `on` (before: 0 %), unless `plan` is `pro`.": {
+		"10 % of users whose `age` is at least `18` get `on` (before: 0 %), unless `plan` is `pro` (then `on`).": {
 			putBooleanCommand("f", rulesField(adultsRule, proPlanRule)+enabledWithSplit(10)),
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(10))},
 		"Users whose `age` is at least `18` but less than `21` get `on` instead of `off`.": {

@@ -74,7 +74,7 @@ func (d *difference) rowOf(c *claim) Row {
 	if c.before != nil {
 		r.Before = d.serveText(*c.before)
 	}
-	unless := exceptionsText(c.unless) + d.keylessText(c)
+	unless := exceptionsText(c.unless) + d.switchedExceptionsText(c) + d.keylessText(c)
 	r.Sentence = upperFirst(d.predicateText(c, users, r)) + users.proviso + unless + ifTrue(isReassigned, "; users are assigned anew") + "."
 	r.After += ifTrue(isReassigned, ", assigned anew") + unless
 	if d.created {
@@ -90,18 +90,9 @@ func (d *difference) predicateText(c *claim, users userGroup, r Row) string {
 	switch {
 	case len(r.fields) > 0:
 		variant := c.after.ranges[0].result.variant
-		r.After, before = choose(
-			variant == "",
-			"the value",
-			quote(variant),
-		)+choose(
-			variant+r.fields[0].Path == "",
-			" ",
-			" with ",
-		)+fieldsText(
-			r.fields,
-			true,
-		), ""
+		subject := choose(variant == "", "the value", quote(variant))
+		separator := choose(variant+r.fields[0].Path == "", " ", " with ")
+		r.After, before = subject+separator+fieldsText(r.fields, true), ""
 	case !isSplit && c.before != nil && len(c.before.ranges) == 1:
 		before = " instead of " + r.Before
 	case !isSplit || len(list) != 1 || users.keys != nil:
@@ -114,6 +105,22 @@ func (d *difference) predicateText(c *claim, users userGroup, r Row) string {
 	}
 	return users.subject() + choose(r.Who == everyone || len(users.keys) == 1, " gets ", " get ") +
 		ifTrue(isSplit, "the split ") + r.After + before
+}
+
+// switchedExceptionsText states the results of the exceptions if they can turn the feature on or off. Users who no longer match a rule
+// reach the rules behind it, and "unless" alone would read as if their result stayed the same.
+func (d *difference) switchedExceptionsText(c *claim) string {
+	switches := func(e *decision) bool {
+		return e.kind != prerequisiteDecision && (c.before == nil || e.serve.sizeOf(d.off) != c.before.sizeOf(d.off))
+	}
+	if !c.users.isPast() || !slices.ContainsFunc(c.unless, switches) {
+		return ""
+	}
+	var results []string
+	for _, e := range c.unless {
+		results = appendOnce(results, d.serveText(e.serve))
+	}
+	return " (then " + joinFirst(results, "or") + ")"
 }
 
 // keylessText states the result of users without a split's own bucketing attribute, if the row would otherwise mislead about them: it

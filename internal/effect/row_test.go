@@ -228,7 +228,7 @@ func TestDescribe_NamesEarlierDecisions(t *testing.T) {
 		newCase(
 			"an earlier rule is removed too",
 			"Users whose `country` is `de` get `off` instead of `blue`, unless `age` is at least `18`. "+
-				"Users whose `plan` is `pro` get `off`, unless `age` is at least `18`.",
+				"Users whose `plan` is `pro` get `off`, unless `age` is at least `18` (then `red`).",
 			putF("off", ruleJSON("adults", "red", isAdult), german, pro),
 			putF("off", ruleJSON("adults", "red", isAdult)),
 		),
@@ -522,7 +522,7 @@ func TestDescribe_UsersWhoLeaveRule(t *testing.T) {
 		),
 		remaining(
 			"a remaining split that includes the default",
-			"Users whose `plan` is `pro` get `off` instead of `red`, unless `age` is `10`.",
+			"Users whose `plan` is `pro` get `off` instead of `red`, unless `age` is `10` (then 50 % `blue`).",
 			"off",
 			"blue=50,off=50",
 		),
@@ -537,7 +537,7 @@ func TestDescribe_UsersWhoLeaveRule(t *testing.T) {
 		newCase(
 			"an earlier rule with another result is removed too",
 			"Users whose `age` is at least `18` get `off` instead of `on`, unless `country` is `de`. "+
-				"Users whose `plan` is `pro` get `off`, unless `country` is `de`.",
+				"Users whose `plan` is `pro` get `off`, unless `country` is `de` (then `blue`).",
 			putF("off", ruleJSON("adults", "on", isAdult), ruleJSON("r", "red", isPro), german),
 			putF("off", german),
 		),
@@ -549,7 +549,7 @@ func TestDescribe_UsersWhoLeaveRule(t *testing.T) {
 			putF("off", german, ruleJSON("adults", "on", isAdult), ruleJSON("r", "red", isPro)),
 		),
 		remaining("a default with the same result after four rules",
-			"Users whose `plan` is `pro` get `red`, unless `age` is `10` or `age` is `20` or `age` is `30` or `age` is `40`.",
+			"Users whose `plan` is `pro` get `red`, unless `age` is `10` or `age` is `20` or `age` is `30` or `age` is `40` (then `blue`).",
 			"red", "blue blue blue blue"),
 	)
 }

@@ -270,3 +270,13 @@ func TestChangeApprove_ByTheTeamOfAnEarlierRequestSchedulesALaterOne(t *testing.
 	mustRun(t, "change", "approve", joins, "--token", ofFlag)
 	require.Equal(t, "on", betaVariantOn(t, "13", "globex"))
 }
+
+func TestRuleRemove_ShowsTheReleaseThroughALaterRule(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--enabled", "--split", "on=25%,off=75%")
+	mustRun(t, "flag", "rule", "add", "beta", "--if", "country in DE", "--then", "off", "--id", "germany")
+	mustRun(t, "flag", "rule", "add", "beta", "--if", "plan in pro", "--then", "on")
+	id := openRequest(t, "flag", "rule", "remove", "beta", "germany")
+	require.Contains(t, mustRun(t, "change", "get", id), "unless plan is pro (then on)")
+}

@@ -2,6 +2,7 @@ package operations
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/merge"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
@@ -44,6 +46,12 @@ func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hois
 		}
 		if len(item.GetLines()) == 0 && item.GetBefore() != nil && bytes.Equal(item.GetBefore(), item.GetAfter()) {
 			item.Lines = []string{"no difference from the version that the author saw"}
+			target := fsm.TargetOf(command)
+			for _, path := range merge.PathsOf(c.Named, string(target.Object)+"/"+target.Key) {
+				if path != merge.PathValue && merge.IsValuePath(path) {
+					item.Lines = append(item.Lines, fmt.Sprintf("sets %q back to that version", strings.ReplaceAll(path, "/", ".")))
+				}
+			}
 		}
 		out = append(out, item)
 	}

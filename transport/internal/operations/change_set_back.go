@@ -15,7 +15,7 @@ import (
 // An object that is sent unchanged with a start time ends a temporary edit: the merge sets back the fields of the older requests. It does
 // not say which fields its author means, so it is accepted only if the open requests leave no choice.
 
-// checkSetBackIsClear rejects a request that sends an object unchanged while no open request edits it, or several edit different fields.
+// checkSetBackIsClear rejects a request that sends an object unchanged unless it ends its author's edit, and no other.
 func checkSetBackIsClear(state *fsm.State, cmd fsm.Command, req Request) error {
 	request, ok := cmd.(fsm.OpenChange)
 	edit, isEdit := cmd.(fsm.EditChange)
@@ -40,9 +40,11 @@ func checkSetBackIsClear(state *fsm.State, cmd fsm.Command, req Request) error {
 			continue
 		}
 		isAboutValue := len(named) > 0 || put.Flag.Kind == evaluator.KindConfig // a whole flag may end an edit of its rules instead
-		switch edits := requestedFieldEdits(env, put.Flag.Key, edit.ID); {
+		switch edits, hasOwn := requestedFieldEdits(env, put.Flag.Key, edit.ID, req.Caller.Actor); {
 		case len(edits) > 1:
 			return unclearSetBack(put.Flag.Key, fmt.Sprintf("open requests edit different fields (%.300s)", strings.Join(edits, "; ")))
+		case len(edits) == 1 && !hasOwn:
+			return unclearSetBack(put.Flag.Key, fmt.Sprintf("it would set back another author's edit (%.300s)", edits[0]))
 		case len(edits) == 0 && isAboutValue && len(request.Commands) == 1:
 			return unclearSetBack(put.Flag.Key, "no open request edits it")
 		}
@@ -56,7 +58,8 @@ func unclearSetBack(key, reason string) error {
 }
 
 // requestedFieldEdits returns the distinct sets of fields that open requests change in the values of a flag, each as one text.
-func requestedFieldEdits(env *fsm.Environment, key, exceptID string) (edits []string) {
+// hasOwn reports whether author has opened one of these requests.
+func requestedFieldEdits(env *fsm.Environment, key, exceptID string, author model.Actor) (edits []string, hasOwn bool) {
 	history := env.History(model.ObjectFlag, key) // newest first
 	for _, c := range env.Changes() {
 		base := slices.IndexFunc(history, func(v fsm.Version) bool { return v.Revision <= c.Base })
@@ -65,12 +68,14 @@ func requestedFieldEdits(env *fsm.Environment, key, exceptID string) (edits []st
 		}
 		for _, command := range c.Commands() {
 			if put, ok := command.(fsm.PutFlag); ok && put.Flag.Key == key {
-				edits = append(edits, changedFields((&fsm.FlagRecord{Record: history[base].Record}).Flag(), put.Flag))
+				if fields := changedFields((&fsm.FlagRecord{Record: history[base].Record}).Flag(), put.Flag); fields != "" {
+					edits, hasOwn = append(edits, fields), hasOwn || model.SameApprover(c.Author, author)
+				}
 			}
 		}
 	}
 	slices.Sort(edits)
-	return slices.DeleteFunc(slices.Compact(edits), func(fields string) bool { return fields == "" })
+	return slices.Compact(edits), hasOwn
 }
 
 // changedFields lists the fields in which the values of two definitions differ, such as "export.maxRows, seats".

@@ -85,6 +85,7 @@ func TestScheduledRequests_UnchangedObjectMustEndExactlyOneEdit(t *testing.T) {
 		mustRun(t, setQuotaOn(days[0], "--field export.rows=9")...)
 		mustRun(t, setQuotaOn(days[1], unchanged)...)
 	}
+	mustFail(t, failure.ExitFailed, "another author's edit", setQuotaOn("18", unchanged+" --token "+createToken(t, "ann", "editor"))...)
 	mustRun(t, setQuotaOn("11", "--field seats=5")...)
 	mustFail(t, failure.ExitFailed, "export.rows; seats", setQuotaOn("18", unchanged)...)
 	require.Contains(t, mustRun(t, "eval", "quota", "--at", "2090-11-19"), `"rows":1},"seats":5}`)

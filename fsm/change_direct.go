@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/stateversion"
@@ -54,4 +55,19 @@ func (ct *changeTransition) checkOpenedDirectly() error {
 			"(`--change TITLE` on the command line, the header Hoist-Change over REST)", missing.Detail)
 	}
 	return err
+}
+
+// checkDirectActor rejects an actor who would edit, move, apply or cancel a direct request without the permission for its content. No
+// approver sees such an action, so an editor could otherwise stop an operator's kill, or run it early.
+func (ct *changeTransition) checkDirectActor() error {
+	limited := []ChangeAction{ChangeActionEdit, ChangeActionSchedule, ChangeActionApply, ChangeActionCancel}
+	if !ct.change.Direct || !slices.Contains(limited, ct.action) {
+		return nil
+	}
+	for _, c := range ct.change.Commands() {
+		if err := Can(ct.draft.state, ct.actor(), permissionVerb(c), c.target()); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -157,7 +157,7 @@ func beginChange(d *draft, cmd Command, id string, move ChangeAction, reason str
 	if err := m.acceptVerdict(); err != nil {
 		return nil, err
 	}
-	if err := m.checkActorScope(); err != nil {
+	if err := cmp.Or(m.checkActorScope(), m.checkDirectActor()); err != nil {
 		return nil, err
 	}
 	return m, nil

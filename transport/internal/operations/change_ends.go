@@ -30,7 +30,10 @@ func (wr *writer) checkEndsProtected(ctx context.Context, state *fsm.State, w *c
 		return nil
 	}
 	policy, _ := state.Governance(t.Tenant, t.Environment)
-	approved := slices.DeleteFunc(env.ScheduledChanges(), func(c *fsm.Change) bool { return c.ValidApprovals() == 0 })
+	approved := slices.DeleteFunc(env.ScheduledChanges(), func(c *fsm.Change) bool {
+		isOthersDirectWrite := c.Direct && !model.SameApprover(c.Author, w.proposal.Actor) // such as a kill, which needs no approval
+		return c.ValidApprovals() == 0 && !isOthersDirectWrite
+	})
 	if !policy.Protected || len(approved) == 0 {
 		return nil
 	}

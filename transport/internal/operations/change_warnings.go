@@ -26,8 +26,12 @@ func (*writer) changeWarnings(_ context.Context, w *checkedWrite) (warnings prob
 		if options := w.request.Options; options.GetChangeId() != "" && !options.GetReplaceChange() {
 			warnings = replacedWriteWarnings(env, old, c, w.target)
 		}
-		if len(old.Approvals) > 0 && len(c.Approvals) == 0 && c.Status == fsm.ChangePending {
-			text := "the request must be approved again"
+		if (len(old.Approvals) > 0 || old.Status == fsm.ChangeScheduled && c.Required > 0) &&
+			len(c.Approvals) == 0 && c.Status == fsm.ChangePending {
+			text := "the request must be approved"
+			if len(old.Approvals) > 0 {
+				text += " again"
+			}
 			if old.Status == fsm.ChangeScheduled {
 				text += ", and is not scheduled until then"
 			}

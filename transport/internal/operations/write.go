@@ -131,6 +131,9 @@ func (wr *writer) executeOnce(ctx context.Context, w *checkedWrite) (fsm.Receipt
 		p.ExpectedRevision = w.builder.flagRevision
 	}
 	cmd = wr.withoutRepeatedChange(ctx, state, w, &p, cmd)
+	if err := wr.checkScheduledWriteCanRun(ctx, p, cmd); err != nil {
+		return fsm.Receipt{}, err
+	}
 	if err := wr.prepareGuard(ctx, w, &p, cmd); err != nil {
 		return fsm.Receipt{}, err
 	}

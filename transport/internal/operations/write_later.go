@@ -1,12 +1,15 @@
 package operations
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/freetext"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // This file handles a direct write that has a start time. It becomes a change request that needs no approval; see fsm.Change.Direct.
@@ -46,6 +49,8 @@ func describeCommand(cmd fsm.Command) string {
 			return describeCommand(c.Commands[0])
 		}
 		return fmt.Sprintf("Make %d changes", len(c.Commands))
+	case fsm.StartRollout:
+		action = "roll out"
 	case fsm.EditMembers:
 		if len(c.Add) == 1 && len(c.Remove) == 0 {
 			return fmt.Sprintf("Add %s to segment %s", c.Add[0], c.Key)
@@ -76,4 +81,33 @@ func unreviewedContent(state *fsm.State, cmd fsm.Command) (content fsm.Command, 
 		return batch.Commands[0], ok
 	}
 	return batch, ok
+}
+
+// checkScheduledWriteCanRun rejects a direct write that would conflict at its start time. No reviewer would notice that it is blocked.
+func (wr *writer) checkScheduledWriteCanRun(ctx context.Context, p fsm.Proposal, cmd fsm.Command) error {
+	open, _ := cmd.(fsm.OpenChange)
+	if !open.Direct || len(open.Commands) > maxTargetingChecks || fsm.Check(cmd) != nil {
+		return nil
+	}
+	trial := &checkedWrite{}
+	if receipt, err := wr.simulate(ctx, p, cmd, trial); err == nil { // otherwise the write itself reports the error, and stores it
+		env, _ := trial.simulated.Environment(open.Tenant, open.Environment)
+		if c, ok := env.Opened(receipt.Revision); ok {
+			if conflict := trial.simulated.CertainConflict(env, c); conflict != nil {
+				return &model.Error{Kind: model.KindConflict, Op: cmd.Verb(), Target: fsm.TargetOf(cmd).String(), Hint: conflict.Hint,
+					Detail: "nothing was scheduled, because the write would fail at its start time: " + conflict.Detail}
+			}
+		}
+	}
+	return nil
+}
+
+// emptyScheduleWarnings reports a write with a start time that has scheduled nothing, such as flag files that match today's flags.
+func (*writer) emptyScheduleWarnings(_ context.Context, w *checkedWrite) problem.List {
+	options := w.request.Options
+	if !w.isEmptyBatch || !opensRequest(options) || options.GetStartAt() == "" {
+		return nil
+	}
+	warning := problem.New(problem.Ignored, "nothing was scheduled, because the write does not differ from today's flags")
+	return problem.List{warning.WithRemedy("to end a planned change, schedule a command that names the value, such as hoist flag set")}
 }

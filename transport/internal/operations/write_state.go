@@ -23,9 +23,10 @@ type checkedWrite struct {
 	target            model.Target
 	launch            fsm.Command // the command, if mayLaunch reports true for it
 	setsPolicy        bool
-	movesEnvironments bool         // it reorders or deletes environments
-	isUrgent          bool         // an emergency write, whose caller must not wait for any check
-	isStop            bool         // an emergency write, or one that reduces a release
+	movesEnvironments bool // it reorders or deletes environments
+	isUrgent          bool // an emergency write, whose caller must not wait for any check
+	isStop            bool // an emergency write, or one that reduces a release
+	isEmptyBatch      bool
 	changesOnlyItems  bool         // see the function of that name
 	kills             bool         // the command is a kill, or fires a trigger
 	commandWarnings   problem.List // follow from the command alone
@@ -54,6 +55,8 @@ func (w *checkedWrite) buildCommand(state *fsm.State) (fsm.Command, error) {
 	w.builtFrom, w.target, w.isUrgent, w.isStop = state, fsm.TargetOf(cmd), level == priority.Emergency, level >= priority.Stopping
 	_, w.setsPolicy = cmd.(fsm.SetPolicy)
 	w.movesEnvironments = cmd.Verb() == fsm.OrderEnvironments{}.Verb() || cmd.Verb() == fsm.DeleteEnvironment{}.Verb()
+	batch, isBatch := cmd.(fsm.Batch)
+	w.isEmptyBatch = isBatch && len(batch.Commands) == 0
 	w.changesOnlyItems = changesOnlyItems(cmd)
 	switch cmd.(type) {
 	case fsm.Kill, fsm.KillRollouts, fsm.FireTrigger:

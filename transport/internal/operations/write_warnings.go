@@ -24,6 +24,7 @@ var warningChecks = []warningCheck{
 	(*writer).routeWarnings,
 	(*writer).scheduleWarnings,
 	(*writer).changeWarnings,
+	(*writer).emptyScheduleWarnings,
 	(*writer).outdatedWarnings,
 	(*writer).stoppedWarnings,
 	(*writer).defaultPolicyWarnings,

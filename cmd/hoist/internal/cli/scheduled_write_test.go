@@ -52,7 +52,7 @@ func TestStartAt_DoesNotBypassProtection(t *testing.T) {
 
 	id := scheduleWrite(t, "flag kill beta --reason over")
 	require.Equal(t, "on off", betaVariantOn(t, "09", "acme")+" "+betaVariantOn(t, "11", "acme"))
-	mustRun(t, "flag", "disable", "beta", "--edit-change", id, "--replace-change")
+	mustRunWithStderr(t, "not scheduled", "flag", "disable", "beta", "--edit-change", id, "--replace-change")
 	require.Equal(t, "on", betaVariantOn(t, "11", "acme"), "the new content needs approval")
 }
 
@@ -76,4 +76,32 @@ func TestStartAt_ChecksTheAuthorAtItsTime(t *testing.T) {
 	expiring := strings.Fields(mustRun(t, "token", "create", "--kind", "admin", "--role", "editor", "--owner", "ann", "--expires", "1h"))[0]
 	mustRunWithStderr(t, "expire", later("flag enable beta --token "+expiring)...)
 	require.Equal(t, "off", betaVariantOn(t, "11", "acme"))
+}
+
+func TestStartAt_EditorCannotStopOrMoveAnothersKill(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--enabled")
+	editor, id := createToken(t, "ann", "editor"), scheduleWrite(t, "flag kill beta --reason over")
+	for _, policy := range []string{"--editors-may-kill=false", "--editors-may-kill --protected"} {
+		mustRun(t, strings.Fields("env policy -e dev "+policy)...)
+		for _, action := range []string{"change cancel", "change schedule --at 2090-11-01T00:00:00Z", "flag disable beta --edit-change"} {
+			mustFail(t, failure.ExitDenied, "", append(strings.Fields(action), id, "--token", editor)...)
+		}
+	}
+	require.Equal(t, "on off", betaVariantOn(t, "09", "acme")+" "+betaVariantOn(t, "11", "acme"))
+	mustRun(t, "change", "cancel", id)
+	mustRun(t, "change", "cancel", scheduleWrite(t, "flag kill beta --reason mine --token "+editor), "--token", editor)
+	require.Equal(t, "on", betaVariantOn(t, "11", "acme"))
+}
+
+func TestStartAt_ReportsAWriteThatWouldNotHappen(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	createQuota(t)
+	mustRunWithStderr(t, "nothing was scheduled", later("apply "+writeTempFile(t, "flags.yaml", mustRun(t, "export")))...)
+	mustRun(t, setQuotaOn("05", "--field export.formats=[1]")...)
+	mustFail(t, failure.ExitConflict, "nothing was scheduled", later("flag set quota --field export.formats=[2]")...)
+	scheduleWrite(t, "flag set quota --field export.rows=2")
+	require.Contains(t, mustRun(t, "eval", "quota", "--at", "2090-11-11"), `"formats":[1],"rows":2`)
 }

@@ -124,6 +124,11 @@ func (a *App) addWriteOptions(c *cobra.Command, sends fsm.Command) (*cobra.Comma
 // GoesIntoRequest reports whether the write is stored in a change request instead of being applied now.
 func (w *Writing) GoesIntoRequest() bool { return w.Change != "" || w.MayStartLater() }
 
+// isScheduledDirectly reports whether the write has a start time, and asks for no review.
+func (w *Writing) isScheduledDirectly() bool {
+	return w.startAt.isSet() && w.Change == "" && w.EditChange == "" && !w.opensOwnRequest
+}
+
 // StartOption returns --start-at as it was given, with a leading space, or "".
 func (w *Writing) StartOption() string {
 	if w.startAt == "" {
@@ -328,7 +333,7 @@ func (a *App) printResult(ctx context.Context, n *remote.Node, w *Writing, done 
 		return a.ShowMessage(done)
 	}
 	if id := receipt.GetChangeId(); id != "" {
-		if w.startAt.isSet() && w.Change == "" && w.EditChange == "" && !w.opensOwnRequest {
+		if w.isScheduledDirectly() {
 			a.Print("change request %s scheduled for %s\n", id, w.startAt)
 			a.Notef("it needs no approval; to cancel it: hoist change cancel %s%s", id, a.Target.Options)
 			return nil
@@ -349,7 +354,11 @@ func (a *App) printResult(ctx context.Context, n *remote.Node, w *Writing, done 
 		} else if w.EditChange != "" {
 			then += " (unless it has a start time)"
 		}
-		a.Notef("review it: hoist change get %s\nan approver runs: hoist change approve %s\n%s", id, id, then)
+		who := "an approver runs"
+		if w.EditChange != "" {
+			who = "if it needs approval, " + who
+		}
+		a.Notef("review it: hoist change get %s\n%s: hoist change approve %s\n%s", id, who, id, then)
 		return nil
 	}
 	switch {

@@ -146,6 +146,7 @@ type timedRequest interface {
 	GetStartAt() *timestamppb.Timestamp
 	GetScheduledAt() *timestamppb.Timestamp
 	GetTimezone() string
+	GetRequiredApprovals() int32
 }
 
 func showStartTime(a *command.App, r timedRequest) {
@@ -164,6 +165,8 @@ func startTimeText(r timedRequest) string {
 		return "its start time " + output.TimeIn(start, r.GetTimezone()) + " has passed, so it does not start by itself"
 	case r.GetStatus() == string(fsm.ChangeApproved):
 		return "not scheduled, so it does not start by itself at " + output.TimeIn(start, r.GetTimezone())
+	case r.GetRequiredApprovals() == 0:
+		return "starts at " + output.TimeIn(start, r.GetTimezone()) + ", once it is scheduled"
 	default:
 		return "starts at " + output.TimeIn(start, r.GetTimezone()) + ", once it has its approvals"
 	}

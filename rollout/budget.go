@@ -38,9 +38,12 @@ func (s Sources) MeasureBudget(ctx context.Context, environment string, b *model
 		return model.Burn{Failing: clip(partialResponsePrefix + r.partial)}
 	}
 	out := model.Burn{
-		Numbers: fmt.Sprintf("%.1f%% of the budget of %s for %g%% spent%s; burn rates %s",
+		Numbers: fmt.Sprintf("%.1f%% of the budget of %s for %g%% spent%s",
 			spent*100, formatDays(b.Span().Of()), b.Objective*100,
-			r.coverageNote(ctx, b.Span().Of()), summary),
+			r.coverageNote(ctx, b.Span().Of())),
+	}
+	if spent < 1 { // the rates do not explain why an exhausted budget rejects a write
+		out.Numbers += "; burn rates " + summary
 	}
 	switch {
 	case spent >= 1:

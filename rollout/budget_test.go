@@ -202,7 +202,7 @@ func TestMeasureBudget_Results(t *testing.T) {
 			responses: map[string]any{"[1d]": 0.04, "[2h]": 0.04}, tier: model.BurnTicket, long: 24 * time.Hour,
 		},
 		"a burn that has ended":                  {responses: map[string]any{"[1h]": 0.15}},
-		"exhausted":                              {responses: map[string]any{period: 0.02}, tier: model.BurnExhausted},
+		"exhausted":                              {responses: map[string]any{period: 0.02}, tier: model.BurnExhausted, numbers: "spent$"},
 		"no requests":                            {responses: map[string]any{period: math.NaN()}, numbers: "^no requests in 30 days$"},
 		"the period fails":                       {responses: map[string]any{period: down}, failing: "connection refused"},
 		"a long window fails":                    {responses: map[string]any{"[1h]": down}, failing: "connection refused"},

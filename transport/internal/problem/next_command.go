@@ -14,7 +14,7 @@ var (
 	// environmentPattern matches the environment in the formats of model.Target.String.
 	environmentPattern = regexp.MustCompile(`^(?:environment|[a-z]+ "[^"]*" in) [^\s/]+/([\w.-]+)$`)
 	// unfreezePattern matches model.Frozen.UnfreezeCommand in the hint of an error.
-	unfreezePattern = regexp.MustCompile(`hoist env (?:unfreeze|budget)[^;]*`)
+	unfreezePattern = regexp.MustCompile(`hoist env unfreeze[^;]*`)
 	killedPattern   = regexp.MustCompile(`\bflag "([\w.-]+)" is killed; unkill it first`)
 	// objectPattern matches Problem.Object if its key is safe in a shell.
 	objectPattern = regexp.MustCompile(`^([a-z]+)/(\w[\w.-]*)$`)
@@ -48,6 +48,8 @@ func nextCommand(e *model.Error, p Problem) (purpose, command string) {
 	}
 	killed := killedPattern.FindStringSubmatch(e.Detail)
 	switch {
+	case e.Kind == model.KindFrozen && strings.Contains(e.Hint, showBudget):
+		return "to see the budget; if you cannot wait for it to recover, an admin can delete it with " + showBudget + " --remove", showBudget
 	case e.Kind == model.KindFrozen:
 		return "to end the freeze, if you cannot wait", unfreezePattern.FindString(e.Hint)
 	case killed != nil:
@@ -63,6 +65,8 @@ func nextCommand(e *model.Error, p Problem) (purpose, command string) {
 	}
 	return "to see its current state and revision", "hoist " + string(kind) + " get " + key
 }
+
+const showBudget = "hoist env budget"
 
 // showChange begins the only command that finds its object in any environment.
 const showChange = "hoist change get "

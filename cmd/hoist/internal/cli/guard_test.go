@@ -278,3 +278,15 @@ func TestKill_RepeatedForAllFlagsWithBreakGlassToken(t *testing.T) {
 	}
 	assert.Contains(t, mustRun(t, "eval", "beta"), "false")
 }
+
+func TestGuard_FailingWriteShowsInFlagAndDoctor(t *testing.T) {
+	const warning = "failing and still live"
+	startDevWithBetaAndGuardTemplates(t)
+	mustRun(t, "flag", "enable", "beta")
+	mustFail(t, failure.ExitPaused, warning, "flag", "disable", "beta", "--guard", "1s", "--guard-template", "failing", "--wait")
+	mustRunWithStderr(t, warning, "flag", "get", "beta")
+	assert.Contains(t, runHoist(t, "doctor").Stdout, warning)
+
+	mustRun(t, "flag", "kill", "beta", "--reason", "errors")
+	assert.NotContains(t, mustRunWithStderr(t, "by admin: errors", "flag", "get", "beta").Stderr, warning)
+}

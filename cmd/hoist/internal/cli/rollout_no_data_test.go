@@ -28,5 +28,8 @@ analysis: {background: {metrics: [{name: errors, scope: global, interval: 1s, su
 	mustRun(t, "rollout", "pause", id)
 	require.Contains(t, mustRun(t, "rollout", "resume", id), "resumed", "the manual pause has ended")
 	mustRun(t, "rollout", "abort", id)
+	mustRun(t, "flag", "kill", "beta")
+	require.Contains(t, runHoist(t, "rollout", "retry", id).Stderr, "try: hoist flag unkill beta -e dev")
+	mustRun(t, "flag", "unkill", "beta")
 	mustRun(t, "rollout", "retry", id)
 }

@@ -241,3 +241,12 @@ func (a *App) GuardNextStep(g *hoistv1.Guard) string {
 func GuardOutcome(g *hoistv1.Guard) string {
 	return cmp.Or(sentence.OutcomeWords(g.GetOutcome()), output.StatusWords(g.GetStatus()))
 }
+
+// ListFailingWrites returns the guards of an environment whose writes are failing and still live, and have not been changed since.
+func ListFailingWrites(ctx context.Context, n *remote.Node, environment string) ([]*hoistv1.Guard, error) {
+	list, err := n.Guards.List(ctx, &hoistv1.ListGuardsRequest{Environment: environment, Status: sentence.OutcomeFailingAndLive})
+	if code := connect.CodeOf(err); code == connect.CodeUnimplemented || code == connect.CodeInvalidArgument {
+		return nil, nil // a server of an earlier release does not know that outcome
+	}
+	return slices.DeleteFunc(list.GetGuards(), func(g *hoistv1.Guard) bool { return g.GetNextCommand() == "" }), err
+}

@@ -114,7 +114,7 @@ func auditListCommand(a *command.App) *cobra.Command {
 			v := output.View{
 				Message: response,
 				Header:  []string{"SEQ", "AT", "ACTOR", "VERB", "TARGET", "ENVIRONMENT", "REASON", "REVISION", "TOKEN", "CORRELATION"},
-				Wide:    3,
+				Wide:    2,
 			}
 			for _, r := range response.GetRows() {
 				v.Names = append(v.Names, fmt.Sprint(r.GetSeq()))

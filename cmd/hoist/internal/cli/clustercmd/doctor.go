@@ -183,6 +183,7 @@ func (d *diagnosis) checkEnvironments(ctx context.Context, n *remote.Node, sourc
 				perEnvironment[i].add(cluster.SeverityWarning, gap.Fix, "%s", gap.Problem)
 			}
 			perEnvironment[i].checkSources(ctx, n, env, sources)
+			perEnvironment[i].checkGuards(ctx, n, env.GetKey())
 			perEnvironment[i].checkRoutes(ctx, n, env.GetKey())
 			gaps[i] = perEnvironment[i].checkClients(ctx, n, env.GetKey())
 		})
@@ -192,6 +193,19 @@ func (d *diagnosis) checkEnvironments(ctx context.Context, n *remote.Node, sourc
 		d.findings = append(d.findings, result.findings...)
 	}
 	d.reportClientGaps(slices.Concat(gaps...))
+}
+
+// checkGuards reports the writes of an environment that are failing and still live.
+func (d *diagnosis) checkGuards(ctx context.Context, n *remote.Node, environment string) {
+	guards, err := command.ListFailingWrites(ctx, n, environment)
+	if err != nil {
+		d.add(cluster.SeverityWarning, "hoist guard list -e "+environment,
+			"the guards of %s were not checked: %s", environment, failure.From(err).Message)
+	}
+	for _, g := range guards {
+		d.add(cluster.SeverityWarning, "hoist guard get "+g.GetId(),
+			"the write of guard %s in %s is failing and still live", g.GetId(), environment)
+	}
 }
 
 // checkQuorum checks how many servers may fail. It warns about an even number of voters, because the last one adds no failure tolerance.

@@ -117,7 +117,7 @@ func listResultChanges(
 	v := output.View{
 		Message: response,
 		Header:  []string{"AT", "KEY", "BEFORE", "AFTER", "CAUSE", "ACTOR", "SEQ", "REVISION", "RULE", "COMMENT"},
-		Wide:    3,
+		Wide:    2,
 	}
 	for _, f := range response.GetFlags() {
 		v.Names = append(v.Names, f.GetKey())

@@ -3,6 +3,7 @@ package flagcmd
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -173,6 +174,19 @@ func servesText(s *hoistv1.FlagState) string {
 	return cmp.Or(s.GetServes(), "-") // a server of an earlier release sends none
 }
 
+// warnOfFailingWrites prints a warning for each write of a flag that is failing and still live.
+func warnOfFailingWrites(ctx context.Context, a *command.App, n *remote.Node, key string) {
+	guards, err := command.ListFailingWrites(ctx, n, n.Environment)
+	if err != nil {
+		a.Notef("note: the guards of the flag were not checked: %s", failure.From(err).Message)
+	}
+	for _, g := range guards {
+		if slices.Contains(g.GetObjects(), "flag/"+key) {
+			a.Notef("warning: a write of this flag is failing and still live; see hoist guard get %s%s", g.GetId(), a.Target.Options)
+		}
+	}
+}
+
 // overridesText lists the overrides of a flag, such as "kill, schedule/s4 (suspended)".
 func overridesText(s *hoistv1.FlagState) string {
 	var owners []string
@@ -197,6 +211,9 @@ func flagGetCommand(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if a.ShowsTable() {
+				defer warnOfFailingWrites(ctx, a, n, args[0])
+			}
 			if a.ShowsPages() {
 				return showFlagPage(ctx, a, n, response)
 			}
@@ -210,6 +227,9 @@ func flagGetCommand(a *command.App) *cobra.Command {
 				a.Notef("overrides: %s", overrides)
 			}
 			showEndDates(a, response.GetState().GetFlag().GetUntil())
+			if kill := killOf(response.GetState()); kill != nil && a.ShowsTable() {
+				a.Notef("%s", describeKill(kill, time.Now()))
+			}
 			showUpcoming(a, response.GetTimeline())
 			return nil
 		}),

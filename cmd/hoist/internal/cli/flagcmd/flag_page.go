@@ -84,11 +84,7 @@ func ownerFact(owner string) output.Cell {
 // addOverrides adds a line for the kill and for each rollout and experiment of a flag. It returns the IDs of its schedules.
 func addOverrides(p *output.Page, s *hoistv1.FlagState, now time.Time) (schedules []string) {
 	if kill := killOf(s); kill != nil {
-		text := "Killed " + output.Ago(kill.GetAt(), now) + " " + output.ByActor(kill.GetBy())
-		if kill.GetReason() != "" {
-			text += ": " + kill.GetReason()
-		}
-		p.Marked(output.Failed, text)
+		p.Marked(output.Failed, describeKill(kill, now))
 	}
 	for _, x := range s.GetExposures() {
 		switch kind, id, _ := strings.Cut(x.GetOwner(), "/"); {
@@ -102,6 +98,14 @@ func addOverrides(p *output.Page, s *hoistv1.FlagState, now time.Time) (schedule
 		}
 	}
 	return schedules
+}
+
+func describeKill(kill *hoistv1.Exposure, now time.Time) string {
+	text := "Killed " + output.Ago(kill.GetAt(), now) + " " + output.ByActor(kill.GetBy())
+	if kill.GetReason() != "" {
+		text += ": " + kill.GetReason()
+	}
+	return text
 }
 
 // addUpcoming adds the time and cause of each pending change, and below it what the flag serves afterwards.

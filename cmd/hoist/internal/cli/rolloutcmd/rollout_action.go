@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/client"
 )
 
 // rolloutActionCommand returns the command for one manual transition.
@@ -75,6 +77,10 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 				f.Try = restart
 				return f
 			}
+			if f := failure.From(err); before != nil && slices.ContainsFunc(client.Info(err).GetProblems(), isKilledFlag) {
+				f.Try = fmt.Sprintf("hoist flag unkill %s -e %s%s  # then retry", before.GetFlag(), n.Environment, a.Target.Options)
+				return f
+			}
 			return err
 		}
 		if noData := string(model.ReasonNoData); before.GetReason() == noData && response.GetRollout().GetReason() == noData {
@@ -84,10 +90,13 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 				Try:     restart + "; or hoist rollout promote, to advance without data",
 			})
 		}
+		receipt := response.GetReceipt()
+		followsRetry := action() == "retry" && w.Wait && !receipt.GetDryRun() && receipt.GetChangeId() == ""
+		w.Wait = w.Wait && !followsRetry // it then waits for the rollout, and not for the servers
 		if err := a.Report(ctx, n, w, response, "rollout "+args[0]+" "+pastTense); err != nil {
 			return err
 		}
-		if receipt := response.GetReceipt(); action() == "retry" && w.Wait && !receipt.GetDryRun() && receipt.GetChangeId() == "" {
+		if followsRetry {
 			return a.AwaitRetriedRollout(ctx, n, response, a.WaitLimit(c))
 		}
 		for _, x := range response.GetRollout().GetWaits() {
@@ -103,3 +112,5 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 	}
 	return c
 }
+
+func isKilledFlag(p *hoistv1.Problem) bool { return p.GetCode() == "rollout.killed" }

@@ -17,7 +17,7 @@ import (
 // RepeatedFailures returns the earlier failures that a later or previewed state of the environment serves again, at most one for each
 // object. now is in unix ms.
 func (e *Environment) RepeatedFailures(after *Environment, now int64) (failures []verdict.Failure) {
-	if len(e.marking) == 0 && len(e.rollouts.allIDs) == 0 {
+	if len(e.marking) == 0 && len(e.rollouts.allIDs) == 0 && now-e.LastRescue() >= alertKillLifetime {
 		return nil
 	}
 	f := newFailureFinder(StateVersion, e, now, after.resultsOf)
@@ -37,9 +37,35 @@ func (e *Environment) RepeatedFailures(after *Environment, now int64) (failures 
 		}
 		if failure, ok := f.find(change); ok {
 			failures = append(failures, failure)
+		} else if kill := f.killByAlert(change); kill != nil {
+			failures = append(failures, verdict.Failure{Object: change.kind, Key: key, At: kill.At, Kill: kill})
 		}
 	}
 	return failures
+}
+
+// alertKillLifetime is how long a definition that an alert has killed gets a warning, in milliseconds.
+const alertKillLifetime = 24 * 3_600_000
+
+// killByAlert returns the recent kill with which an alert stopped the definition that a change writes again, or nil. An alert can kill
+// several flags for one cause, so this only warns, and does not affect guards.
+func (f *failureFinder) killByAlert(change objectChange) *model.Override {
+	if change.kind != model.ObjectFlag || change.after == nil {
+		return nil
+	}
+	past, _ := f.env.overrideHistory.Get(change.key)
+	for _, set := range slices.Backward(past) {
+		kill := findKill(set.overrides)
+		if kill == nil || kill.By.Kind != model.ActorTrigger || f.now-kill.At >= alertKillLifetime {
+			continue
+		}
+		history, written := historyUpTo(f.env.versions(change.kind, change.key), kill.Revision), f.results(change.node).digest
+		wasKilled := len(history) > 0 && resultsDigest(change.kind, history[len(history)-1].Record) == written
+		if wasKilled && written != itemResults(change.kind, change.before).digest && change.after.Flag().Enabled {
+			return kill
+		}
+	}
+	return nil
 }
 
 // ServedFailure returns the newest guard whose whole failed write is being served, including its change of an object, or nil.

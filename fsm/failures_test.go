@@ -256,3 +256,19 @@ func TestRepeatedFailures_CountsUnwrittenObjectsOfFailedWrite(t *testing.T) {
 	assert.False(t, n.isSuspect(split), "half of the write")
 	assert.True(t, n.isSuspect(timeout), "it completes the write")
 }
+
+func TestRepeatedFailures_KnowsKillsByAlerts(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
+	n.fireTrigger(n.createTrigger("t", model.TriggerKill, "a"), alertStartingAt("x", 1))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "b"})
+	n.putFlags(flagServingOff("a"), flagServingOff("b"))
+	n.unkillFlag("a")
+	repeat := putFlagCommand(t, flagServingOn("a", ""))
+	require.Len(t, n.repeatedFailures(repeat), 1)
+	require.Equal(t, `alert "Errors"`, n.repeatedFailures(repeat)[0].Kill.Reason)
+	require.Empty(t, n.repeatedFailures(putFlagCommand(t, withDefaultOff(flagServingOn("a", ruleOnForTesters)))), "another definition")
+	require.Empty(t, n.repeatedFailures(putFlagCommand(t, flagServingOn("b", ""))), "a manual kill")
+	n.now += 24 * 3_600_000
+	require.Empty(t, n.repeatedFailures(repeat), "a day later")
+}

@@ -116,6 +116,9 @@ type GuardObservation struct {
 	Recheck     model.GuardRecheck `json:"recheck,omitzero"`      // the guard continues, because another release was reverted
 	Relapse     string             `json:"relapse,omitempty"`     // describes a repaired metric that fails again
 	DataStopped string             `json:"dataStopped,omitempty"` // describes a metric that has no data any more
+	Blocked     bool               `json:"blocked,omitzero"`      // announces Wait
+
+	Postponed []verdict.Postponement `json:"postponed,omitempty"` // the guard continues, because its write may be a repair
 }
 
 // update calls change with a running guard and a clone of its environment, and stores the clone if change returns true.
@@ -157,6 +160,7 @@ func (d guardDraft) storeMeasurements(c Measured) {
 		d.update(x.Scope, x.ID, func(e *Environment, old *storedGuard) bool { return d.storeBaselines(e, old, x) })
 		d.update(x.Scope, x.ID, func(e *Environment, old *storedGuard) bool { return d.storeAlarms(e, old, x) })
 		d.update(x.Scope, x.ID, func(e *Environment, old *storedGuard) bool { return d.startRecheck(e, old, x.Recheck) })
+		d.update(x.Scope, x.ID, func(e *Environment, old *storedGuard) bool { return d.postponeRevert(e, old, x.Postponed) })
 	}
 	var failed []RolloutMeasured
 	for _, x := range c.Guards {

@@ -46,7 +46,7 @@ func (end EndGuard) target() model.Target       { return end.Target(model.Object
 func (end EndGuard) apply(d *draft) error       { return d.guards().end(end) }
 
 func (end EndGuard) minStateVersion() int {
-	if v := end.Verdict; v != nil && (v.SecondStage || v.Concurrent != "") {
+	if v := end.Verdict; v != nil && (v.SecondStage || v.Concurrent != "" || len(v.Cleared) > 0) {
 		return stateversion.StagedReverts
 	}
 	return ifElse(end.Verdict != nil, stateversion.GuardVerdicts, stateversion.Guards)
@@ -230,7 +230,7 @@ func GuardNotification(g *model.Guard, row *model.Audit) Notification {
 	kind := cmp.Or(runningGuardEvents[row.Verb], guardEvents[status].notice)
 	needsHuman := status == model.GuardConflict || status == model.GuardNoData || status == model.GuardInconclusive ||
 		row.Verb == eventGuardWorsen || row.Verb == eventGuardRelapse || row.Verb == eventGuardDataStop ||
-		row.Verb == eventGuardFail && row.Index == g.EndRevision && endsByVerdict(g)
+		row.Verb == eventGuardFail && failureNeedsHuman(g, row)
 	data := struct {
 		Guard      string            `json:"guard"`
 		Status     model.GuardStatus `json:"status"`
@@ -245,4 +245,13 @@ func GuardNotification(g *model.Guard, row *model.Audit) Notification {
 		needsHuman, row.Reason}
 	return Notification{Kind: kind, At: row.At, Tenant: row.Tenant, Environment: row.Environment, Subject: row.Target,
 		Revision: row.Index, Actor: row.Actor, Data: mustEncode(data)}
+}
+
+// failureNeedsHuman reports whether an event guard.fail leaves a decision to an operator. Older guards also send it at the start of
+// every wait for a later guard.
+func failureNeedsHuman(g *model.Guard, row *model.Audit) bool {
+	if g.StartVersion >= stateversion.StagedReverts {
+		return true
+	}
+	return row.Index == g.EndRevision && endsByVerdict(g)
 }

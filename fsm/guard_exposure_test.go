@@ -133,8 +133,8 @@ func TestGuard_IgnoresLaggingClientsIfNoResultChanges(t *testing.T) {
 	}
 }
 
-func TestGuard_FailureIsAnnouncedAndWaitIsBounded(t *testing.T) {
-	n := nodeWithGuardTemplateAndFlagsAB(t)
+func TestGuard_OfVersion7AnnouncesFailureAndBoundsWait(t *testing.T) {
+	n := guardNodeOfVersion(t, 7)
 	n.mustApply(putSplitOfFlagA(t, "r", "on", 10))
 	first, second := n.applyWithOneMinuteGuard(
 		putSplitOfFlagA(t, "r", "on", 50),

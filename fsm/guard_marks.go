@@ -273,3 +273,15 @@ func (d guardDraft) updateMarks(update func(node string, mark model.GuardDefinit
 		}
 	}
 }
+
+// clearMarks ends all marks of the guards with the given IDs.
+func (d guardDraft) clearMarks(ids []string) {
+	for _, g := range d.env.marking {
+		if slices.Contains(ids, g.ID) {
+			old, _ := d.env.guards.get(g.ID)
+			next := *g
+			next.Definitions = nil
+			putGuard(d.state, d.env, old, &storedGuard{Guard: &next, undo: old.undo})
+		}
+	}
+}

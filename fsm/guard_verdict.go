@@ -44,6 +44,7 @@ func (d guardDraft) applyVerdict(c EndGuard, old *storedGuard) error {
 			g.Metrics[i].State.Phase = model.RunFailed
 		}
 	}
+	d.clearMarks(v.Cleared)
 	if v.Revert == nil {
 		d.storeEnded(old, g, old.undo)
 		return nil
@@ -175,7 +176,9 @@ func (d guardDraft) storeAssessment(e *Environment, old *storedGuard, x GuardObs
 		if g.Reason, changed = x.Wait, true; g.Failed == 0 {
 			g.Failed = d.state.now
 		}
-		d.auditAndNotify(e, &g, eventGuardFail, x.Wait)
+		if g.StartVersion < stateversion.StagedReverts { // otherwise the leader decides that; see storeAlarms
+			d.auditAndNotify(e, &g, eventGuardFail, x.Wait)
+		}
 	}
 	if changed {
 		putGuard(d.state, e, old, &storedGuard{Guard: &g, undo: old.undo})
@@ -194,7 +197,11 @@ func (d guardDraft) storeAlarms(e *Environment, old *storedGuard, x GuardObserva
 		g.DataStopped = true
 		d.auditAndNotify(e, &g, eventGuardDataStop, x.DataStopped)
 	}
-	changed := g.Relapsed != old.Relapsed || g.DataStopped != old.DataStopped
+	if x.Blocked && !g.Blocked {
+		g.Blocked = true
+		d.auditAndNotify(e, &g, eventGuardFail, x.Wait)
+	}
+	changed := g.Blocked != old.Blocked || g.Relapsed != old.Relapsed || g.DataStopped != old.DataStopped
 	if changed {
 		putGuard(d.state, e, old, &storedGuard{Guard: &g, undo: old.undo})
 	}
@@ -220,12 +227,36 @@ func (d guardDraft) startRecheck(e *Environment, old *storedGuard, recheck model
 	return true
 }
 
+// postponeRevert lets a guard measure its failed metrics until they have had time to recover, and announces that. It reports whether the
+// guard has changed.
+func (d guardDraft) postponeRevert(e *Environment, old *storedGuard, list []verdict.Postponement) bool {
+	g, reason := *old.Guard, ""
+	g.Metrics = slices.Clone(g.Metrics)
+	for _, p := range list {
+		if p.Index < 0 || p.Index >= len(g.Metrics) {
+			continue
+		}
+		if m := &g.Metrics[p.Index]; m.RecoverBy == 0 && m.State.Newest() != nil {
+			m.RecoverBy, m.EarlierEdit, m.State.Phase = p.Until, p.Edit, model.RunRunning
+			g.Until, reason = max(g.Until, p.Until), p.Reason
+		}
+	}
+	if reason == "" {
+		return false
+	}
+	g.Failed, g.Reason = 0, ""
+	g.Extension += model.Duration(g.Until - old.Until)
+	putGuard(d.state, e, old, &storedGuard{Guard: &g, undo: old.undo})
+	d.auditAndNotify(e, &g, eventGuardFail, reason)
+	return true
+}
+
 // needsStagedReverts reports whether the command has a field of the gate StagedReverts.
 func (measured Measured) needsStagedReverts() bool {
-	hasRecent := func(m model.MetricMeasured) bool { return m.Measurement.Recent != "" }
+	hasRecent := func(m model.MetricMeasured) bool { return m.Measurement.Recent != "" || m.Dip != "" }
 	return slices.ContainsFunc(measured.Guards, func(g RolloutMeasured) bool { return slices.ContainsFunc(g.Metrics, hasRecent) }) ||
 		slices.ContainsFunc(measured.Observations, func(x GuardObservation) bool {
-			return x.Recheck.From > 0 || x.Relapse != "" || x.DataStopped != ""
+			return x.Recheck.From > 0 || x.Relapse != "" || x.DataStopped != "" || x.Blocked || len(x.Postponed) > 0
 		})
 }
 

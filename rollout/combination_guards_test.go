@@ -228,13 +228,20 @@ func (g guardedWrite) failureDeadline() (at time.Time, ok bool) {
 // longestWait is how long a failed guard may wait for later guards.
 const longestWait = 2*metricInterval + reactionTime
 
+// longestPostponement is how long after a possible repair its metric may take to recover.
+const longestPostponement = 6 * time.Minute
+
 func checkFailureIsAnnounced(g guardedWrite) error {
 	failed, ok := g.failureDeadline()
 	hasTime := (g.ByPolicy || guardrule.Applies(g.Guard)) && !g.hasHealthyBaseline() || g.Mitigation && g.Metrics[0].Before == nil
 	if !ok || hasTime { // checkFinalFailureIsAnnounced covers those
 		return nil
 	}
-	if waited := g.end.at.Sub(failed); waited > longestWait {
+	due := failed.Add(longestWait)
+	if g.Metrics[0].RecoverBy > 0 { // the alarm is still due at once
+		due = g.write.at.Add(longestPostponement + longestWait)
+	}
+	if waited := g.end.at.Sub(failed); g.end.at.After(due) {
 		return fmt.Errorf("only %s after its metric had failed", waited.Round(time.Second))
 	}
 	endedEarly := g.Status == model.GuardCancelled && g.end.at.Before(failed) || g.EndRevision == g.Revision // it had nothing to measure

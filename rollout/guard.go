@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/guardrule"
+	"github.com/hoistflags/hoist/internal/verdict"
 )
 
 // guardRun is the run ID in the metricKey of a guard's metric. The runs of rollouts count from 1.
@@ -38,9 +39,12 @@ func (s *session) reconcileGuards(now time.Time, env *fsm.Environment) time.Time
 		case step.Recheck != nil:
 			next = earliest(next, s.startRecheck(now, env, g, step.Recheck))
 			continue
-		case step.Wait != "" && g.Reason == "":
+		case len(step.Postponed) > 0:
+			next = earliest(next, s.postponeRevert(now, env, g, step.Postponed))
+			continue
+		case step.Wait != "" && g.Reason == "", step.Blocked && !g.Blocked:
 			next = earliest(next, s.proposeObservations(now, env, []fsm.GuardObservation{{Scope: scopeOfEnvironment(env), ID: g.ID,
-				Revision: g.Exposure.Revision, Wait: sanitize(step.Wait, maxGuardReason)}}))
+				Revision: g.Exposure.Revision, Wait: sanitize(step.Wait, maxGuardReason), Blocked: step.Blocked}}))
 			continue
 		case end != nil || g.Decided(now.UnixMilli()): // the wait for clients or for later guards is limited
 			next = earliest(next, now.Add(time.Second))
@@ -75,14 +79,18 @@ func endOfGuard(env *fsm.Environment, g *model.Guard, now time.Time) (end *fsm.E
 	if v == nil {
 		return nil, step
 	}
-	if warning := guardrule.RevertWarning(env, g); warning != "" && v.Status == model.GuardReverted {
-		if v.Reason += "; " + warning; g.Reason == "" { // the event of a revert is not critical, so guard.failed precedes it
-			return nil, guardrule.Decision{Wait: v.Reason}
-		}
-	}
 	v.Reason, v.Conflict, end.Verdict = sanitize(v.Reason, maxGuardReason), sanitize(v.Conflict, maxGuardReason), v
 	v.Concurrent = sanitize(v.Concurrent, maxGuardReason)
 	return end, step
+}
+
+// postponeRevert stores that failed metrics of a guard get time to recover, and returns when to continue.
+func (s *session) postponeRevert(now time.Time, env *fsm.Environment, g *model.Guard, list []verdict.Postponement) time.Time {
+	for i := range list {
+		list[i].Reason = sanitize(list[i].Reason, maxGuardReason)
+	}
+	x := fsm.GuardObservation{Scope: scopeOfEnvironment(env), ID: g.ID, Revision: g.Exposure.Revision, Postponed: list}
+	return s.proposeObservations(now, env, []fsm.GuardObservation{x})
 }
 
 // endGuard proposes the end of a guard. The state machine rejects a second attempt.

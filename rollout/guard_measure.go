@@ -28,6 +28,7 @@ type guardQuery struct {
 	metric *model.GuardMetric
 	window querywindow.Window
 	query  metricQuery
+	past   guardrule.PastQuery // nil unless the metric is a Prometheus query that can be shortened
 }
 
 func (s Sources) newGuardQuery(ctx context.Context, environment string, g *model.Guard, index int) guardQuery {
@@ -35,7 +36,25 @@ func (s Sources) newGuardQuery(ctx context.Context, environment string, g *model
 	query := func(spec *model.Metric, maxBurnWindow time.Duration, into *model.MetricMeasured) {
 		s.queryMetric(ctx, spec, args, args, maxBurnWindow, into)
 	}
-	return guardQuery{guard: g, index: index, metric: m, window: querywindow.Of(g.Args, &m.Spec), query: query}
+	q := guardQuery{guard: g, index: index, metric: m, window: querywindow.Of(g.Args, &m.Spec), query: query}
+	if m.Spec.Prometheus != nil && q.window.CanShorten() {
+		q.past = func(end time.Time, length time.Duration) model.Measurement {
+			earlier := Sources{Prometheus: pastSource{source: s.source(m.Spec.Provider().Name), at: end}}
+			return queryRecent(q.window, length, earlier.newGuardQuery(ctx, environment, g, index).query).Measurement
+		}
+	}
+	return q
+}
+
+// pastSource evaluates all queries at one time.
+type pastSource struct {
+	source Source
+	at     time.Time
+}
+
+func (p pastSource) Query(ctx context.Context, q Query) (Response, error) {
+	q.At = p.at
+	return p.source.Query(ctx, q)
 }
 
 // measureWhole measures the whole window. Guards are not replayed, so it drops the raw response.
@@ -120,6 +139,9 @@ func (q guardQuery) measureWrite(env *fsm.Environment, now time.Time) model.Metr
 		if isEmpty || left <= 0 && out.Measurement.Recent != model.VerdictSuccessful {
 			out.Measurement = whole
 		}
+	}
+	if out.Measurement.Verdict == model.VerdictFailed && q.past != nil {
+		out.Dip = guardrule.FindDip(g, q.metric, now, q.past)
 	}
 	if !guardrule.HasStages(g) {
 		out.Measurement.Recent = ""

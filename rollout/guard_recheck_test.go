@@ -27,13 +27,13 @@ func (w *world) writeEstablishedFlags(keys ...string) {
 func TestGuard_RevertsInTwoStages(t *testing.T) {
 	lingering, failing := ratioByWindow(map[string]float64{"60s": 0.5}, 0), ratioByWindow(nil, 0.5)
 	for name, c := range map[string]struct {
-		afterRevert, afterWindow sourceFunc
-		staysAtFirst, stays      bool
+		afterRevert, afterWindow       sourceFunc
+		staysAtFirst, stays, isCleared bool
 	}{
-		"the metric recovers":             {lingering, ratioByWindow(nil, 0), true, true},
-		"the time since the revert fails": {failing, failing, false, false},
-		"the whole window keeps failing":  {lingering, lingering, true, false},
-		"there is no data":                {constantProvider(), constantProvider(), true, false},
+		"the metric recovers":             {lingering, ratioByWindow(nil, 0), true, true, false},
+		"the time since the revert fails": {failing, failing, false, false, true},
+		"the whole window keeps failing":  {lingering, lingering, true, false, true},
+		"there is no data":                {constantProvider(), constantProvider(), true, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
@@ -49,6 +49,7 @@ func TestGuard_RevertsInTwoStages(t *testing.T) {
 				w.setMetricProvider(c.afterWindow)
 				w.advanceTime(42 * time.Second)
 				assert.Equal(t, []bool{c.stays, c.stays}, []bool{w.servesFlag("oldest"), w.servesFlag("older")})
+				assert.Equal(t, c.isCleared, len(w.guards()[0].Definitions) == 0, "the first revert did not help")
 				for _, g := range w.guards()[1:] {
 					assert.Equal(t, c.stays, g.Status == model.GuardPassed, g.Reason)
 					assert.Empty(t, g.Definitions, "it is not remembered as having failed")
@@ -154,22 +155,6 @@ func TestGuard_QuickRepairWaitsForItsOwnData(t *testing.T) {
 			w.setMetricProvider(ratioByWindow(map[string]float64{"60s": 0.5}, ratio))
 			w.advanceTime(6 * time.Second)
 			assert.Equal(t, want, w.guards()[0].Status)
-		})
-	}
-}
-
-func TestGuard_AlarmsIfRevertMayRestoreTheCause(t *testing.T) {
-	for gap, alarms := range map[time.Duration]int{14 * time.Second: 1, 2 * time.Minute: 0} {
-		withController(t, func(w *world) {
-			w.createFlagServingOff("f")
-			w.mustApply(putBooleanCommand(t, "f", `,"enabled":false`))
-			w.guardAllWritesForOneMinute("webhook:unread")
-			w.advanceTime(gap)
-			w.setMetricProvider(constantProvider(0.5))
-			w.mustApply(putBooleanCommand(t, "f", `,"enabled":true,"rules":[{"id":"all","then":{"variant":"on"}}]`))
-			w.advanceTime(time.Second)
-			require.Equal(t, model.GuardReverted, w.guards()[0].Status)
-			assert.Len(t, w.notificationsOf("guard.failed"), alarms)
 		})
 	}
 }

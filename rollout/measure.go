@@ -41,6 +41,8 @@ type Query struct {
 	Post        bool   // web only: send a POST request
 	Body        string // of that request
 	ContentType string // of Body
+
+	At time.Time // Prometheus only: the time at which to evaluate the query; zero for now
 }
 
 // Response is a provider's response.

@@ -86,18 +86,18 @@ func (o *outbox) summaryOf(state *fsm.State, n *fsm.Notification) string {
 		case n.Kind == "guard.already-failing":
 			return sentence.GuardExcused(g)
 		case n.Kind == "guard.relapsed" || n.Kind == "guard.data-stopped":
-			return "The change is still live: " + data.Why + "." + nextStepOf(state, env, g)
+			return describeAlarm(state, env, g, data.Why)
 		case data.Status == model.GuardRunning && n.Revision == g.EndRevision: // it has ended as failing and still live
-		case data.Status == model.GuardRunning && guardrule.RevertWarning(env, g) != "":
-			return "Check whether the revert of this change helps: " + data.Why + "."
+		case data.Status == model.GuardRunning && guardrule.HasStages(g) && !g.Blocked: // its revert is postponed
+			return describeAlarm(state, env, g, data.Why)
 		case data.Status == model.GuardRunning:
-			return sentence.GuardFailed(g)
+			return sentence.GuardFailed(g) + nextStepOf(state, env, g)
 		case data.Status == model.GuardAccepted:
 			return sentence.GuardAccepted(g)
 		case data.Status != g.Status: // it was measured again or accepted since; the field why still has the reason
 			return ""
 		}
-		return sentence.Guard(g) + o.describeRevert(state, env, g) + nextStepOf(state, env, g)
+		return sentence.Guard(g) + describeRestoredKills(env, g) + o.describeRevert(state, env, g) + nextStepOf(state, env, g)
 	}
 	if r, ok := env.Rollout(id); ok && kind == string(model.ObjectRollout) {
 		if at := slices.IndexFunc(r.History(), func(e model.Event) bool { return e.Seq == data.Event }); at >= 0 {
@@ -105,6 +105,11 @@ func (o *outbox) summaryOf(state *fsm.State, n *fsm.Notification) string {
 		}
 	}
 	return ""
+}
+
+// describeAlarm returns the summary of an event that leaves a guard running, and asks an operator to decide.
+func describeAlarm(state *fsm.State, env *fsm.Environment, g *model.Guard, why string) string {
+	return "The change is still live: " + why + "." + nextStepOf(state, env, g)
 }
 
 // nextStepOf returns the sentences with an operator's next step for a guard, after a space, or "".
@@ -117,6 +122,17 @@ func nextStepOf(state *fsm.State, env *fsm.Environment, g *model.Guard) (text st
 	}
 	if purpose, command := guardrule.NextCommand(state, env, g); command != "" {
 		text += " Next, " + purpose + ": `" + command + "`"
+	}
+	return text
+}
+
+// describeRestoredKills names the flags that the revert of an unkill has killed again, after a space, or returns "".
+func describeRestoredKills(env *fsm.Environment, g *model.Guard) (text string) {
+	for _, object := range g.Objects {
+		key, isFlag := strings.CutPrefix(object, string(model.ObjectFlag)+"/")
+		if kill, _ := env.KillOf(key); isFlag && kill != nil && g.Status == model.GuardReverted && kill.Revision == g.EndRevision {
+			text += " Flag " + key + " is killed again."
+		}
 	}
 	return text
 }
@@ -163,8 +179,7 @@ func (o *outbox) isFollowUp(n *fsm.Notification) bool {
 		return false
 	}
 	var change ChangeNotification
-	return n.Kind == "guard.inconclusive" ||
-		json.Unmarshal(n.Data, &change) == nil && change.Count > 0 && change.Severity != Critical.String()
+	return n.Kind == "guard.inconclusive" || json.Unmarshal(n.Data, &change) == nil && change.Count > 0
 }
 
 // screenParameters maps the kind of an object to the query parameter that selects its screen in the web UI.

@@ -249,3 +249,17 @@ func TestNotifier_NamesEdgeThatLacksRevert(t *testing.T) {
 		require.Contains(t, c.newestNotification(t, "guard.reverted").Summary, "may still get the change: not confirmed by edge eu-1.")
 	})
 }
+
+func TestNotification_RevertedUnkillIsOneOutcome(t *testing.T) {
+	withSubscriber(t, func(w *world, c *subscriber) {
+		w.createFlagServingOff("f")
+		w.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+		w.guardAllWritesForOneMinute()
+		w.advanceTime(10 * time.Second)
+		assert.False(t, c.newestNotification(t, "flag.killed").FollowUp)
+		w.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
+		w.holdRatio(0.5)
+		assert.Contains(t, c.newestNotification(t, "guard.reverted").Summary, "Flag f is killed again.")
+		assert.True(t, c.newestNotification(t, "flag.killed").FollowUp)
+	})
+}

@@ -120,11 +120,12 @@ type Guard struct {
 
 	RescuedAt   int64        `json:"rescuedAt,omitzero"`   // the last kill, disable, revert or similar action before the write
 	Recheck     GuardRecheck `json:"recheck,omitzero"`     // the last time that another release was reverted in place of the write
-	Extension   Duration     `json:"extension,omitzero"`   // how far rechecks have postponed Until
+	Extension   Duration     `json:"extension,omitzero"`   // how far rechecks and postponed reverts have moved Until
 	SecondStage bool         `json:"secondStage,omitzero"` // it has failed, but a newer release was the likelier cause
 	Concurrent  string       `json:"concurrent,omitempty"` // names the other writes and the rollouts that ran during the guard
 	Relapsed    bool         `json:"relapsed,omitzero"`    // it has reported that a repaired metric fails again
 	DataStopped bool         `json:"dataStopped,omitzero"` // it has reported that a metric has no data any more
+	Blocked     bool         `json:"blocked,omitzero"`     // it has reported that its revert waits for the guard of a later write
 }
 
 // GuardRecheck is the period in which a metric has to recover after the revert of another release.
@@ -195,6 +196,11 @@ type GuardMetric struct {
 	Repaired bool `json:"repaired,omitzero"`
 	// Discounted is the number of failed measurements before the repair or the last recheck. They no longer count against the write.
 	Discounted int `json:"discounted,omitzero"`
+	// RecoverBy is the time until which the revert is postponed, because the failure may be that of EarlierEdit.
+	RecoverBy   int64  `json:"recoverBy,omitzero"`
+	EarlierEdit string `json:"earlierEdit,omitempty"` // such as "revision 42 of flag checkout"
+	// Dip is the value to which a failing metric had fallen at the time of the write, if it rose again afterwards.
+	Dip string `json:"dip,omitempty"`
 }
 
 // GuardID returns the ID of the guard of the write at a revision.

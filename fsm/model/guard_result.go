@@ -43,7 +43,8 @@ func (g *Guard) Measured(list []MetricMeasured, now int64) *Guard {
 				m.Recovered = now
 			}
 		}
-		g.trackRecovery(m)
+		m.Dip = cmp.Or(m.Dip, x.Dip)
+		next.trackRecovery(m)
 		if g.isFailedBy(m) {
 			if m.State.Phase = RunFailed; !m.State.DryRun {
 				next.Failed = now
@@ -56,7 +57,7 @@ func (g *Guard) Measured(list []MetricMeasured, now int64) *Guard {
 	return &next
 }
 
-// trackRecovery updates HealthyAt, HealthyAfter and Repaired after a new measurement of a metric.
+// trackRecovery updates HealthyAt, HealthyAfter and Repaired after a new measurement of a metric. It changes g.
 func (g *Guard) trackRecovery(m *GuardMetric) {
 	if g.StartVersion < stateversion.StagedReverts {
 		return
@@ -65,13 +66,33 @@ func (g *Guard) trackRecovery(m *GuardMetric) {
 		m.HealthyAt, m.HealthyAfter = last.At, Duration(cmp.Or(g.Exposure.Since, last.At)-g.Started)-g.Exposure.Missed
 	}
 	first := len(m.State.Last) - recoveryMeasurements
-	if m.Repaired || m.Before == nil || m.Before.Verdict != VerdictFailed || first < 0 {
+	if m.Repaired || !m.mayHaveFailedBefore() || first < 0 {
 		return
 	}
 	isUnhealthy := func(x Measurement) bool { return x.Verdict != VerdictSuccessful && x.Recent != VerdictSuccessful }
 	if !slices.ContainsFunc(m.State.Last[first:], isUnhealthy) {
 		m.Repaired, m.Discounted = true, m.State.Failed
+		if m.RecoverBy > 0 {
+			g.trimExtension(m.State.Newest().At)
+		}
 	}
+}
+
+// mayHaveFailedBefore reports whether the metric had a failing baseline, or has shown a failure that may predate the write.
+func (m *GuardMetric) mayHaveFailedBefore() bool {
+	return m.RecoverBy > 0 || m.Before != nil && m.Before.Verdict == VerdictFailed
+}
+
+// trimExtension removes the part of the guard's extension that no metric needs any more.
+func (g *Guard) trimExtension(now int64) {
+	planned := g.Until - int64(g.Extension)
+	g.Until = max(planned, g.Recheck.Until, min(now, g.Until))
+	for i := range g.Metrics {
+		if m := &g.Metrics[i]; !m.Repaired {
+			g.Until = max(g.Until, m.RecoverBy)
+		}
+	}
+	g.Extension = Duration(g.Until - planned)
 }
 
 // HasFailed reports whether the metric has exceeded its limits. Provider errors count as missing data, and so fail it only with
@@ -96,8 +117,7 @@ func (g *Guard) isFailedBy(m *GuardMetric) bool {
 	if g.StartVersion < stateversion.GuardVerdicts {
 		return m.HasFailed()
 	}
-	return (m.HasFailed() || g.HasMissedRecovery(m)) &&
-		(m.Before == nil || m.Before.Verdict != VerdictFailed || m.Repaired && g.Suspect != "")
+	return (m.HasFailed() || g.HasMissedRecovery(m)) && (!m.mayHaveFailedBefore() || m.Repaired && g.Suspect != "")
 }
 
 // HealthySince reports whether the newest measurement of every deciding metric is a success from after the given time.
@@ -181,7 +201,9 @@ func (g *Guard) recoveredWithInterruption() bool {
 	}
 	interrupted := g.Exposure.Missed > 0 || g.Exposure.Since > 0
 	return interrupted &&
-		slices.ContainsFunc(g.Metrics, func(m GuardMetric) bool { return !m.State.DryRun && m.Recovered > 0 && m.Excused > 0 })
+		slices.ContainsFunc(g.Metrics, func(m GuardMetric) bool {
+			return !m.State.DryRun && (m.Recovered > 0 && m.Excused > 0 || m.RecoverBy > 0)
+		})
 }
 
 // toleratedFailures describes the failed measurements of a guard that passes, or returns "" if there were none.

@@ -321,6 +321,8 @@ type MetricMeasured struct {
 	Measurement Measurement  `json:"measurement"`
 	Raw         *RawResponse `json:"raw,omitzero"`       // as the provider gave it; the state does not keep it
 	StableRaw   *RawResponse `json:"stableRaw,omitzero"` // of the stable cohort
+
+	Dip string `json:"dip,omitempty"` // sets GuardMetric.Dip; since state version 8
 }
 
 // RawResponse is a provider's raw response, possibly truncated.

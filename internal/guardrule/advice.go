@@ -17,6 +17,12 @@ func NextCommand(state *fsm.State, env *fsm.Environment, g *model.Guard) (purpos
 	case g.Relapsed && (g.Status == model.GuardRunning || g.FailingAndLive() && !IsOutdated(env, g)):
 		purpose, command = undoCommand(state, env, g)
 		return purpose + ", only if it has caused the new failure", command
+	case g.Status == model.GuardRunning && g.Blocked && g.Failed > 0:
+		purpose, command = undoCommand(state, env, g)
+		return purpose + " without waiting for the guard of a later write", command
+	case g.Status == model.GuardRunning && slices.ContainsFunc(g.Metrics, awaitsRecovery):
+		purpose, command = undoCommand(state, env, g)
+		return purpose + " now, unless it is a repair", command
 	case g.Status == model.GuardRunning && lacksData(g):
 		purpose, command = undoCommand(state, env, g)
 		return purpose + ", if it has stopped the data", command

@@ -2,8 +2,6 @@ package guardrule
 
 import (
 	"cmp"
-	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -41,42 +39,10 @@ func withConcurrent(alarm string, env *fsm.Environment, g *model.Guard) string {
 	if alarm == "" {
 		return ""
 	}
-	if others := describeConcurrent(env, g); others != "" {
+	if others := describeConcurrent(env, g, true); others != "" {
 		return alarm + "; the cause may be another release: " + others
 	}
 	return alarm
-}
-
-// RevertWarning returns a warning if the revert of a failed write may restore the cause of the failure, and otherwise "". That is so if the
-// write replaced an unguarded edit whose errors need not have been scraped yet, and the query cannot be shortened to tell the two apart.
-func RevertWarning(env *fsm.Environment, g *model.Guard) string {
-	isAmbiguous := func(m model.GuardMetric) bool {
-		return !m.State.DryRun && m.State.Phase == model.RunFailed && m.Spec.Prometheus != nil && !hasFailingBaseline(&m) &&
-			m.HealthyAfter.Of() < longestScrapeInterval && !querywindow.Of(g.Args, &m.Spec).CanShorten()
-	}
-	if !HasStages(g) || g.Suspect != "" || !slices.ContainsFunc(g.Metrics, isAmbiguous) {
-		return ""
-	}
-	for _, object := range g.Objects {
-		history := historyOf(env, object)
-		at := slices.IndexFunc(history, func(v fsm.Version) bool { return v.Revision < g.Revision })
-		if at < 0 || at == len(history)-1 { // there is no earlier edit
-			continue
-		}
-		edit := history[at]
-		isOfGuard := func(other *model.Guard) bool {
-			return other.Revision == edit.Revision || other.EndRevision == edit.Revision
-		}
-		if age := model.Duration(g.Started - edit.At); age.Of() < longestScrapeInterval && !slices.ContainsFunc(env.Guards(), isOfGuard) {
-			return fmt.Sprintf(
-				"the revert restores revision %d of %s, which was written without a guard less than a minute earlier, and may "+
-					"be the real cause; if the metric keeps failing, repeat the reverted write with --guard off",
-				edit.Revision,
-				strings.Replace(object, "/", " ", 1),
-			)
-		}
-	}
-	return ""
 }
 
 // hasLostData reports whether a metric had a value before the write or since, and now has none. One empty window is enough, because it

@@ -17,8 +17,6 @@ const (
 	// TrendSpan is how far the samples of a baseline reach back to show whether a metric is rising, unless its interval is long.
 	TrendSpan = time.Minute
 
-	// longestScrapeInterval is how long errors may take to show in a metric.
-	longestScrapeInterval = time.Minute
 	// noticeably is the factor by which two values differ by more than noise.
 	noticeably = 1.25
 )
@@ -74,16 +72,6 @@ func RescueBefore(env *fsm.Environment, g *model.Guard, span time.Duration) int6
 		return 0
 	}
 	return at
-}
-
-// MayFollowUnseenFailure reports whether a write came so soon after a rescue, or after another change of its objects, that a healthy
-// baseline may have missed errors which had not been scraped yet. The write may then be their repair.
-func MayFollowUnseenFailure(env *fsm.Environment, g *model.Guard) bool {
-	isJustBefore := func(v fsm.Version) bool {
-		return v.Revision < g.Revision && g.Started-v.At < longestScrapeInterval.Milliseconds()
-	}
-	return RescueBefore(env, g, longestScrapeInterval) > 0 ||
-		slices.ContainsFunc(g.Objects, func(object string) bool { return slices.ContainsFunc(historyOf(env, object), isJustBefore) })
 }
 
 // A count of events shrinks with its window, whereas a ratio does not, and hoist cannot tell which of them a query returns. The next two

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -19,29 +20,39 @@ const clearly = 2
 // Applies reports whether the table decides for a guard. For one that started before state version 7, the state machine does.
 func Applies(g *model.Guard) bool { return g.StartVersion >= stateversion.GuardVerdicts }
 
-// Decision is the next step of a running guard. At most one field is set; with none, the guard continues.
+// Decision is the next step of a running guard. At most one step is set; with none, the guard continues.
 type Decision struct {
 	Verdict *verdict.Guard // ends the guard
 	Wait    string         // the write has failed, and its revert waits for the guard of a later write to the same objects
+	Blocked bool           // set with Wait if users still get the write, and the wait has outlasted quietWait
 	Recheck *Recheck       // another release was reverted, and the metric gets time to recover
+
+	Postponed []verdict.Postponement // the write may have repaired an earlier edit, and these metrics get time to recover
 }
 
 // Judge returns the next step of a running guard. now is in unix ms.
 func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 	v := &verdict.Guard{Started: g.Started, Revision: env.Revision()}
 	var row Row
+	var postponed []verdict.Postponement
 	for i := range g.Metrics {
 		m := &g.Metrics[i]
 		own := Decide(factsOf(env, g, m))
 		if m.State.DryRun || own == NoFailure {
 			continue
 		}
+		if own.Reverts() {
+			if p, ok := postponementOf(env, g, i, now); ok {
+				postponed = append(postponed, p)
+				continue
+			}
+		}
 		if v.Failing = append(v.Failing, i); row == NoFailure || own.Reverts() && !row.Reverts() {
 			row, v.Reason, v.Blamed = own, reasonOf(own, g, m), own.Reverts() && hasEvidence(g, m)
 		}
 	}
-	if !row.Reverts() && !g.Decided(now) {
-		return Decision{}
+	if !row.Reverts() && (len(postponed) > 0 || !g.Decided(now)) {
+		return Decision{Postponed: postponed}
 	}
 	result, running := env.GuardResult(g.ID)
 	if !running {
@@ -51,15 +62,17 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 	if !result.Undone && (stage.waits || stage.recheck != nil) {
 		return Decision{Recheck: stage.recheck}
 	}
-	if v.Failed, v.Concurrent = row.Reverts(), describeConcurrent(env, g); v.Failed && stage != (revertStage{}) {
+	if v.Failed, v.Concurrent = row.Reverts(), describeConcurrent(env, g, row != NoFailure); v.Failed && stage != (revertStage{}) {
 		v.SecondStage, v.Blamed, v.Reason = true, false, v.Reason+"; "+stage.reason
+		if v.Cleared = clearedGuards(env, g); len(v.Cleared) > 0 {
+			v.Reason += ", so the writes that were reverted first are no longer remembered as having failed"
+		}
 	}
 	switch {
 	case result.Undone:
 		v.Status, v.Reason, v.Undone = result.Status, result.Reason, true
 	case row.Reverts():
-		v, wait := withRevert(v, env, g, now)
-		return Decision{Verdict: v, Wait: wait}
+		return withRevert(v, env, g, now)
 	case row != NoFailure:
 		v.Status = model.GuardInconclusive
 	default:
@@ -71,13 +84,14 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 // factsOf returns the facts about one metric of a guard.
 func factsOf(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) Facts {
 	f, last := Facts{Rising: m.Rising, Mitigation: g.Mitigation, Repeats: g.Suspect != ""}, m.State.Newest()
+	f.Postponed = awaitsRecovery(*m)
 	counted := *m
 	switch {
 	case m.Repaired:
 		f.Before, counted.FailingBefore, counted.Excused = Recovered, false, 0
 	case m.FailingBefore:
 		counted.FailingBefore, counted.Excused = false, 0
-		if hasFailingBaseline(m) {
+		if hasFailingBaseline(m) && m.Dip == "" {
 			f.Before = Failing
 		}
 	case hasFailingBaseline(m):
@@ -126,8 +140,11 @@ func replacesFailedWrite(env *fsm.Environment, g *model.Guard) bool {
 }
 
 // hasEvidence reports whether a reverted write is remembered as having failed. It is not if nothing is known of the time before it, or if
-// it may have been a partial repair of a failure that outlasted a rescue.
+// it may have been a partial repair of a failure that outlasted a rescue or a dip.
 func hasEvidence(g *model.Guard, m *model.GuardMetric) bool {
+	if m.Dip != "" {
+		return false
+	}
 	if m.Lingering && m.State.Successful == 0 && m.State.Newest().At < g.Until && !IsNoticeablyWorse(&m.Spec, m.Before, m.State.Newest()) {
 		return false // the measurement may hold only errors from before the rescue
 	}
@@ -155,7 +172,7 @@ func RepeatRevert(env *fsm.Environment, ended *model.Guard, now int64) *verdict.
 	if !ok || !Applies(g) {
 		return nil
 	}
-	v, _ := withRevert(&verdict.Guard{Started: g.Started, Revision: env.Revision(), Failed: true, Blamed: ended.Blamed}, env, g, now)
+	v := withRevert(&verdict.Guard{Started: g.Started, Revision: env.Revision(), Failed: true, Blamed: ended.Blamed}, env, g, now).Verdict
 	if v == nil || v.Status != model.GuardReverted || len(v.Revert.Merged)+len(v.Revert.Kept) == 0 {
 		return nil
 	}
@@ -163,21 +180,27 @@ func RepeatRevert(env *fsm.Environment, ended *model.Guard, now int64) *verdict.
 	return v
 }
 
+// quietWait is how long a revert may wait for a later guard without an alarm. The guards of stacked writes usually fail within that time.
+const quietWait = 6 * time.Second
+
 // withRevert completes the verdict on a write that has failed.
-func withRevert(v *verdict.Guard, env *fsm.Environment, g *model.Guard, now int64) (_ *verdict.Guard, wait string) {
+func withRevert(v *verdict.Guard, env *fsm.Environment, g *model.Guard, now int64) Decision {
 	plan := env.PlanRevert(g.ID)
 	var isLive bool
 	if plan.Obstacle == "" {
 		plan.Obstacle, isLive = coverage.CheckRevert(&plan)
 	}
+	leavesLivePart := (isLive || plan.KeepsPart) && plan.Left != ""
 	if later := awaitedGuard(plan.Later, cmp.Or(g.Failed, now), now); later != nil && plan.Obstacle+plan.Left != "" {
-		return nil, fmt.Sprintf("%s; the revert waits up to %s for guard %s of a later write", v.Reason, later.NextResultWithin(), later.ID)
+		wait := fmt.Sprintf("%s; the revert waits up to %s for guard %s of a later write", v.Reason, later.NextResultWithin(), later.ID)
+		isReplaced := plan.Obstacle == "" && !leavesLivePart && plan.Revert == nil
+		return Decision{Wait: wait, Blocked: HasStages(g) && !isReplaced && now-cmp.Or(g.Failed, now) >= quietWait.Milliseconds()}
 	}
 	v.Status, v.Revert, v.Retained = model.GuardReverted, plan.Revert, len(plan.Later) > 0
 	switch {
 	case plan.Obstacle != "":
 		v.Status, v.Revert, v.Conflict = model.GuardConflict, nil, plan.Obstacle
-	case (isLive || plan.KeepsPart) && plan.Left != "":
+	case leavesLivePart:
 		if v.Status, v.Conflict = model.GuardConflict, plan.Left; plan.Revert != nil {
 			v.Conflict += "; the rest of the write was reverted"
 		}
@@ -187,7 +210,7 @@ func withRevert(v *verdict.Guard, env *fsm.Environment, g *model.Guard, now int6
 	case plan.Left != "":
 		v.Reason += "; a later change was kept" + parenthesized(plan.Left)
 	}
-	return v, ""
+	return Decision{Verdict: v}
 }
 
 func parenthesized(text string) string {

@@ -3,18 +3,18 @@ package guardrule
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/sentence"
+	"github.com/hoistflags/hoist/internal/verdict"
 )
 
 // This file words the result of a guard. A reason reports only what was measured.
 
-// reasonOf explains a row with a failure.
-func reasonOf(row Row, g *model.Guard, m *model.GuardMetric) string {
+// describeFailure describes the newest measurement of a metric that has failed.
+func describeFailure(m *model.GuardMetric) string {
 	last := m.State.Newest()
 	failure := cmp.Or(last.Detail, last.Value)
 	if text := sentence.Failure(&m.Spec, last); text != "" {
@@ -27,12 +27,30 @@ func reasonOf(row Row, g *model.Guard, m *model.GuardMetric) string {
 	case last.Recent == model.VerdictFailed:
 		reason += ", in the time since the write"
 	}
+	return reason
+}
+
+// postponementReason explains why a failure does not revert the write yet.
+func postponementReason(m *model.GuardMetric, p verdict.Postponement, now int64) string {
+	return fmt.Sprintf("%s; the cause may be %s, which had no guard, and which a revert would serve again; "+
+		"the write is reverted in %s unless the metric recovers", describeFailure(m), p.Edit, model.Duration((p.Until-now)/1000*1000))
+}
+
+// reasonOf explains a row with a failure.
+func reasonOf(row Row, g *model.Guard, m *model.GuardMetric) string {
+	reason, last := describeFailure(m), m.State.Newest()
 	before := "it was not measured as healthy before the write"
 	if hasFailingBaseline(m) {
 		before = "it was already failing before the write (" + baselineText(m) + ")"
 	}
 	switch row {
 	case NewFailure:
+		if m.RecoverBy > 0 {
+			reason += "; it has not recovered, although its window no longer includes " + m.EarlierEdit
+		}
+		if m.Dip != "" {
+			reason += "; " + before + ", but had fallen to " + sentence.FormatResult(m.Dip, &m.Spec) + ", and rose again after the write"
+		}
 		if hasPresumedRecovery(m) {
 			reason += "; its earlier failure (" + baselineText(m) + ") was presumed to have ended with the last kill, disable or revert"
 		}
@@ -42,6 +60,9 @@ func reasonOf(row Row, g *model.Guard, m *model.GuardMetric) string {
 	case MitigationStays:
 		return reason + "; " + before + ", and a write that turns something off or undoes a change is then not reverted"
 	case RepairStays:
+		if m.RecoverBy > 0 {
+			return reason + "; it had recovered after the write replaced " + m.EarlierEdit + ", so the write was not reverted"
+		}
 		return reason + "; " + before + " and recovered after it, so the write was not reverted"
 	case RepeatedFailure:
 		return reason + "; " + before + ", but " + fsm.Reword(g.Suspect)
@@ -74,6 +95,8 @@ func otherFailureReason(result *model.Guard) string {
 			return undecidedReason(m)
 		case result.Status == model.GuardInconclusive && m.FailingBefore && !hasFailingBaseline(m) && last.Verdict != model.VerdictSuccessful:
 			return "metric " + m.Spec.Name + " was not measured as healthy before the write, or at the end"
+		case result.Status == model.GuardPassed && m.RecoverBy > 0:
+			return "metric " + m.Spec.Name + " failed for a while, and recovered after the write replaced " + m.EarlierEdit
 		case result.Status == model.GuardPassed && result.Recheck.From > 0 && m.Discounted > 0:
 			return "metric " + m.Spec.Name + " failed for a while, and recovered after the revert of " + result.Recheck.Release
 		case result.Status == model.GuardPassed && hasFailingBaseline(m) && (m.HasFailed() || result.Relapsed):
@@ -106,44 +129,4 @@ func undecidedReason(m *model.GuardMetric) string {
 
 func baselineText(m *model.GuardMetric) string {
 	return cmp.Or(sentence.FormatResult(m.Before.Value, &m.Spec), "no data")
-}
-
-// maxConcurrent limits how many other releases a result names.
-const maxConcurrent = 5
-
-// describeConcurrent names the other guarded writes and the rollouts that ran during a guard, those that failed first. It returns "" if
-// there were none.
-func describeConcurrent(env *fsm.Environment, g *model.Guard) string {
-	if !HasStages(g) {
-		return ""
-	}
-	var failed, others []string
-	for _, other := range env.Guards() {
-		if other.ID == g.ID || other.Status != model.GuardRunning && (other.Ended <= g.Started || other.EndRevision == other.Revision) {
-			continue
-		}
-		name := "guard " + other.ID + " (" + strings.Replace(other.Objects[0], "/", " ", 1)
-		if other.Count > 1 {
-			name += fmt.Sprintf(" and %d more", other.Count-1)
-		}
-		name += " by " + cmp.Or(other.Actor.ID, other.Actor.Kind)
-		if other.Status == model.GuardReverted {
-			failed = append(failed, name+", reverted)")
-		} else {
-			others = append(others, name+")")
-		}
-	}
-	for _, r := range env.Rollouts() {
-		switch {
-		case r.Phase == model.PhaseRolledBack && r.EndedAt > g.Started:
-			failed = append(failed, "rollout "+r.ID+" (rolled back)")
-		case r.Phase.Live() || r.EndedAt > g.Started:
-			others = append(others, "rollout "+r.ID)
-		}
-	}
-	names := slices.Concat(failed, others)
-	if rest := len(names) - maxConcurrent; rest > 0 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxConcurrent], ", "), rest)
-	}
-	return strings.Join(names, ", ")
 }

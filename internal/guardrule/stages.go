@@ -131,6 +131,20 @@ func firstStageResult(env *fsm.Environment, g *model.Guard, f lateFailure) (last
 	return last, hasConflict
 }
 
+// clearedGuards returns the IDs of the guards that were blamed for a failure which has outlasted their reverts.
+func clearedGuards(env *fsm.Environment, g *model.Guard) (ids []string) {
+	for _, other := range env.Guards() {
+		hasOutlasted := func(m model.GuardMetric) bool {
+			return !m.State.DryRun && m.Discounted > 0 && m.HealthyAt < other.Ended && m.State.Newest().Verdict == model.VerdictFailed
+		}
+		wasRechecked := other.Status == model.GuardReverted && other.Template == g.Template && other.Ended <= g.Recheck.From
+		if wasRechecked && len(other.Definitions) > 0 && slices.ContainsFunc(g.Metrics, hasOutlasted) {
+			ids = append(ids, other.ID)
+		}
+	}
+	return ids
+}
+
 // awaitsGuards reports whether a guard of the first stage may yet revert its write. Once that stage has begun, no established write joins
 // it.
 func awaitsGuards(env *fsm.Environment, g *model.Guard, f lateFailure, hasBegun bool, now int64) bool {

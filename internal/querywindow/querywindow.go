@@ -23,6 +23,9 @@ const (
 type Window struct {
 	Length  time.Duration                       // 0 if the metric does not state it
 	Shorten func(to time.Duration) model.Metric // returns the metric with a shorter window; nil if that is impossible
+
+	// IsPrecomputed is set for a subquery, and for a series with a colon in its name, which Prometheus reserves for recording rules.
+	IsPrecomputed bool
 }
 
 // CanShorten reports whether the metric can be measured over a shorter window.
@@ -34,6 +37,7 @@ func (w Window) PresumedLength() time.Duration { return cmp.Or(w.Length, presume
 var (
 	promQLRange    = regexp.MustCompile(`\[\s*(\w+)\s*\]`)
 	promQLSubquery = regexp.MustCompile(`\[\s*(\w+)\s*:\s*\w*\s*\]`)
+	promQLText     = regexp.MustCompile(`"(\\.|[^"\\])*"|'(\\.|[^'\\])*'|#.*`) // strings and comments
 	timeOffset     = regexp.MustCompile(`\{\{\s*time\.\w+\s*-\s*([^{}\s]+)\s*\}\}`)
 )
 
@@ -42,15 +46,16 @@ func Of(planArgs map[string]string, spec *model.Metric) Window {
 	args := NewArgumentReplacer(map[string]string{}, planArgs)
 	switch {
 	case spec.BurnRate != nil:
-		return Window{longestBurnWindow, func(time.Duration) model.Metric { return *spec }} // its caller limits each window
+		return Window{Length: longestBurnWindow, Shorten: func(time.Duration) model.Metric { return *spec }} // its caller shortens it
 	case spec.Prometheus != nil:
 		query := args.Replace(spec.Prometheus.Query)
 		ranges := durationPattern{promQLRange, ParsePromQLDuration}
 		length := ranges.shortest(query)
 		if outer := (durationPattern{promQLSubquery, ParsePromQLDuration}).shortest(query); outer > 0 {
-			return Window{Length: length + outer}
+			return Window{Length: length + outer, IsPrecomputed: true}
 		}
-		return Window{length, func(to time.Duration) model.Metric {
+		isRecorded := strings.Contains(promQLText.ReplaceAllString(query, ""), ":")
+		return Window{Length: length, IsPrecomputed: isRecorded, Shorten: func(to time.Duration) model.Metric {
 			m, p := *spec, *spec.Prometheus
 			p.Query, m.Prometheus = ranges.replace(query, length, to), &p
 			return m
@@ -59,7 +64,7 @@ func Of(planArgs map[string]string, spec *model.Metric) Window {
 		url, path, body := args.Replace(spec.Web.URL), args.Replace(spec.Web.Path), args.Replace(spec.Web.Body)
 		offsets := durationPattern{timeOffset, duration.Parse}
 		length := offsets.shortest(url + path + body)
-		return Window{length, func(to time.Duration) model.Metric {
+		return Window{Length: length, Shorten: func(to time.Duration) model.Metric {
 			m, w := *spec, *spec.Web
 			w.URL, w.Path, w.Body = offsets.replace(url, length, to), offsets.replace(path, length, to), offsets.replace(body, length, to)
 			m.Web = &w

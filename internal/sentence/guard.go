@@ -22,18 +22,30 @@ func GuardConcurrent(g *model.Guard) string {
 
 // GuardRecheck describes the recovery for which a running guard waits, or returns "".
 func GuardRecheck(g *model.Guard) string {
+	for i := range g.Metrics {
+		if m := &g.Metrics[i]; g.Status == model.GuardRunning && m.RecoverBy > 0 && !m.Repaired {
+			return "metric " + m.Spec.Name + " failed, but the cause may be " + m.EarlierEdit + "; this write stays if the metric recovers"
+		}
+	}
 	if g.Status != model.GuardRunning || g.Recheck.From == 0 || g.HealthySince(g.Recheck.From) {
 		return ""
 	}
 	return "a metric failed, and " + g.Recheck.Release + " was reverted first; this write stays if the metric recovers"
 }
 
+func hasDip(m model.GuardMetric) bool       { return m.Dip != "" }
+func wasPostponed(m model.GuardMetric) bool { return m.RecoverBy > 0 }
+
 // AfterRevert returns the next step for the author of a reverted write, as an instruction in lower case.
 func AfterRevert(g *model.Guard) string {
 	if g.SecondStage || wasFailingBefore(g) && g.Suspect == "" {
 		return "find out which release or outage caused the failure, and repeat this write if it was not the cause"
 	}
-	return "fix the change before you repeat it; if it came from flag files, revert the commit, or the next apply repeats it"
+	const fix = "fix the change before you repeat it; if it came from flag files, revert the commit, or the next apply repeats it"
+	if g.Concurrent != "" {
+		return "check the other releases if the metric keeps failing. If it recovers, " + fix
+	}
+	return fix
 }
 
 func describeGuardStatus(g *model.Guard) string {
@@ -45,9 +57,9 @@ func describeGuardStatus(g *model.Guard) string {
 		return "The guard continues: " + GuardRecheck(g) + "."
 	case g.Status == model.GuardRunning && g.Relapsed:
 		return join("A metric recovered after the change and then failed again, so the change is not reverted.", guardMetrics(g).describe())
-	case g.Status == model.GuardPassed && g.Recheck.From > 0:
+	case g.Status == model.GuardPassed && (g.Recheck.From > 0 || slices.ContainsFunc(g.Metrics, wasPostponed)):
 		return "The change stays: " + reason + "."
-	case g.Status == model.GuardReverted && g.SecondStage:
+	case g.Status == model.GuardReverted && (g.SecondStage || slices.ContainsFunc(g.Metrics, hasDip)):
 		return "The change was reverted, but is not remembered as having failed: " + reason + "."
 	case g.Status == model.GuardRunning:
 		return join(GuardStarted(g), GuardExcused(g), guardMetrics(g).describe())

@@ -27,6 +27,17 @@ type Guard struct {
 	// These set the fields of the same names in model.Guard. Since state version 8.
 	SecondStage bool   `json:"secondStage,omitzero"`
 	Concurrent  string `json:"concurrent,omitempty"`
+
+	// Cleared has the IDs of the guards whose marks end, because their reverts did not help. Since state version 8.
+	Cleared []string `json:"cleared,omitempty"`
+}
+
+// Postponement gives a failed metric of a guard time to recover. Its JSON is part of the log, since state version 8.
+type Postponement struct {
+	Index  int    `json:"index"`
+	Until  int64  `json:"until"` // sets RecoverBy of the model.GuardMetric
+	Edit   string `json:"edit"`  // sets its EarlierEdit
+	Reason string `json:"reason"`
 }
 
 // Revert lists the objects of a guarded write that do not simply get their earlier definitions, by their index in the write.
@@ -70,9 +81,10 @@ type Failure struct {
 	Key    string
 	At     int64 // leader time, unix ms
 
-	Guard     *model.Guard   // the guard that failed, or nil
-	IsPartial bool           // the write differs from the one of Guard in at least one result
-	Candidate string         // set if it only gives a variant or value of that write to more users
-	Rollout   *model.Rollout // or else the rollout that was rolled back
-	Rollback  *model.Event   // with its event
+	Guard     *model.Guard    // the guard that failed, or nil
+	IsPartial bool            // the write differs from the one of Guard in at least one result
+	Candidate string          // set if it only gives a variant or value of that write to more users
+	Rollout   *model.Rollout  // or else the rollout that was rolled back
+	Rollback  *model.Event    // with its event
+	Kill      *model.Override // or else the kill with which an alert stopped the definition
 }

@@ -51,7 +51,7 @@ func (n noRedirects) RoundTrip(r *http.Request) (*http.Response, error) {
 // Query returns the current value: []float64 for a vector, float64 for a scalar. It sends no timestamp, so that Prometheus uses its own
 // clock, which also timestamps its samples.
 func (s *Source) Query(ctx context.Context, q rollout.Query) (rollout.Response, error) {
-	value, warnings, infos, err := s.instantQuery(ctx, q.Address, q.Text, time.Time{})
+	value, warnings, infos, err := s.instantQuery(ctx, q.Address, q.Text, q.At)
 	if err != nil {
 		return rollout.Response{}, err
 	}

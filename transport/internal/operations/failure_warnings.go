@@ -50,6 +50,9 @@ func failureWarning(f verdict.Failure) problem.Problem {
 
 func describeFailure(f verdict.Failure) string {
 	object, at := string(f.Object)+" "+f.Key, problem.TimeText(f.At)
+	if f.Kill != nil {
+		return fmt.Sprintf("%s again has the definition that a trigger killed at %s: %s", object, at, f.Kill.Reason)
+	}
 	if r := f.Rollout; r != nil {
 		candidate := r.Candidate
 		if value := r.Plan().Target.Value; value != nil {

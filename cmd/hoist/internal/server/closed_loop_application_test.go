@@ -135,11 +135,11 @@ func (a *application) errorRatioBetween(prefix string, from, to time.Time) float
 	return errors / max(requests, 1)
 }
 
-// scrapedRatio returns the error ratio since a time as JSON. Like a rate of Prometheus, it covers only the time between the first and the
+// scrapedRatio returns the error ratio of a window as JSON. Like a rate of Prometheus, it covers only the time between the first and the
 // last scrape in its window, and is null if that time had no requests.
-func (a *application) scrapedRatio(from time.Time) string {
+func (a *application) scrapedRatio(from, to time.Time) string {
 	var errors, requests float64
-	for _, s := range a.samplesBetween(from.Truncate(a.scrape).Add(a.scrape), time.Now().Truncate(a.scrape)) {
+	for _, s := range a.samplesBetween(from.Truncate(a.scrape).Add(a.scrape), to.Truncate(a.scrape)) {
 		if !s.isSilent {
 			errors, requests = errors+s.partial+backgroundErrors, requests+1
 		}
@@ -161,9 +161,9 @@ func (a *application) RoundTrip(r *http.Request) (*http.Response, error) {
 	case down:
 		w.WriteHeader(http.StatusInternalServerError)
 	case r.URL.Path == "/scraped" && fromErr == nil:
-		fmt.Fprint(w, a.scrapedRatio(time.UnixMilli(from)))
+		fmt.Fprint(w, a.scrapedRatio(time.UnixMilli(from), time.Now()))
 	case r.URL.Path == "/scraped": // a recording rule
-		fmt.Fprint(w, a.scrapedRatio(time.Now().Add(-teamWindow)))
+		fmt.Fprint(w, a.scrapedRatio(time.Now().Add(-teamWindow), time.Now()))
 	case r.URL.Path == "/ratio" && fromErr == nil:
 		fmt.Fprint(w, a.errorRatioBetween(variant, time.UnixMilli(from), time.Now()))
 	case r.URL.Path == "/ratio":

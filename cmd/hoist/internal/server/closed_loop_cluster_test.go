@@ -143,7 +143,7 @@ type simulatedCluster struct {
 	pager    guardPager
 }
 
-func startSimulatedCluster(t *testing.T, version int, metricSource http.RoundTripper) *simulatedCluster {
+func startSimulatedCluster(t *testing.T, version int, metricSource *application) *simulatedCluster {
 	store, logger := fsm.NewStore(), slog.New(slog.DiscardHandler)
 	c := &simulatedCluster{t: t, log: &memoryLog{store: store}}
 	c.proposeAsSystem(fsm.BootstrapCommands("server", "cluster", "epoch")[0])
@@ -151,6 +151,7 @@ func startSimulatedCluster(t *testing.T, version int, metricSource http.RoundTri
 	configured, err := readIntegrations("", "")
 	require.NoError(t, err)
 	sources := providers.Open(metricSource)
+	sources.Prometheus = metricSource
 	intake := &events{store: store, Collector: collector.New(collector.Config{Store: store, Cluster: c.log})}
 	c.api, err = transport.NewCore(transport.Config{
 		Store: store, Node: c.log, Calendars: calendars{}, Plans: simulatedPlans{plans{configured}, sources},

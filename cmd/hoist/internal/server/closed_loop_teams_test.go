@@ -64,7 +64,8 @@ func (p *guardPager) revertCommandOf(guard string) []string {
 type teamRelease struct {
 	incidentRelease
 	interval time.Duration
-	unused   []string // the flags that no write has changed yet
+	duration time.Duration // of a guard
+	unused   []string      // the flags that no write has changed yet
 }
 
 // teamWrite is the release of a new variant of one flag.
@@ -77,36 +78,48 @@ var teamScenarios = []func(*teamRelease){
 }
 
 func (l *closedLoop) releaseFromSeveralTeams() {
+	r, url := newTeamRelease(l), "http://metrics.test/scraped"
+	if r.shortenable {
+		url += "?from={{time.unixMs - 60s}}"
+	}
+	r.start(fmt.Sprintf("failureCondition: result > %v, web: {url: %q}", loopErrorLimit, url))
+	pickOne(l.random, teamScenarios...)(r)
+}
+
+func newTeamRelease(l *closedLoop) *teamRelease {
 	r := &teamRelease{
 		incidentRelease: incidentRelease{
 			closedLoop: l, shortenable: l.random.IntN(4) > 0, requested: l.random.IntN(3) == 0, failureLimit: pickOne(l.random, 0, 0, 2),
 		},
 		interval: pickOne(l.random, 5*time.Second, 15*time.Second),
+		duration: teamGuard,
 		unused:   []string{"cart", "search", "login", "billing", "mail", "feed"},
 	}
 	l.app.teamFlags, l.app.hanging = r.unused, "none"
 	l.app.scrape, l.app.requestGap = pickOne(l.random, time.Second, 15*time.Second, 15*time.Second), pickOne(l.random, 1, 1, 20)
 	l.pager.isEnabled.Store(true)
-	url, file := "http://metrics.test/scraped", "flags:\n"
-	if r.shortenable {
-		url += "?from={{time.unixMs - 60s}}"
-	}
+	return r
+}
+
+// start creates the flags and the template, and starts the traffic. metric has the condition and the provider as YAML.
+func (r *teamRelease) start(metric string) {
+	l, file := r.closedLoop, "flags:\n"
+	l.addNote("# %s", metric)
 	l.addNote("# shortenable=%t requested=%t failureLimit=%d interval=%s scrape=%s requestGap=%d",
 		r.shortenable, r.requested, r.failureLimit, r.interval, l.app.scrape, l.app.requestGap)
 	for _, flag := range r.unused {
 		file += fmt.Sprintf(`  - {key: %s, type: string, enabled: true, "off": "off", default: %[1]s-0, `+
-			`variants: {"off": "off", %[1]s-0: %[1]s-0, %[1]s-1: %[1]s-1}}`+"\n", flag)
+			`variants: {"off": "off", %[1]s-0: %[1]s-0, %[1]s-1: %[1]s-1, %[1]s-2: %[1]s-2}}`+"\n", flag)
 	}
 	l.mustRunCommand(l.ci, "apply", l.writeFile("flags.yaml", file))
 	l.mustRunCommand(l.operator, "template", "put", "standard", "--default", "-f", l.writeFile("template.yaml", fmt.Sprintf(
 		`{steps: [{setWeight: 100}, {hold: 1m}], analysis: {background: {metrics: [{name: errors, scope: global, interval: %s,
-  failureLimit: %d, failureCondition: result > %v, web: {url: %q}}]}}}`, r.interval, r.failureLimit, loopErrorLimit, url)))
+  failureLimit: %d, %s}]}}}`, r.interval, r.failureLimit, metric)))
 	if !r.requested {
-		l.mustRunCommand(l.operator, "env", "policy", "--guard", teamGuard.String())
+		l.mustRunCommand(l.operator, "env", "policy", "--guard", r.duration.String())
 	}
 	l.startTraffic(1, 1)
 	r.waitBetween(70, 100)
-	pickOne(l.random, teamScenarios...)(r)
 }
 
 // waitBetween lets a random number of seconds pass.
@@ -134,7 +147,7 @@ func (r *teamRelease) writeNextFlag(errors float64) teamWrite {
 func (r *teamRelease) sendWrite(w teamWrite) teamWrite {
 	args := []string{"flag", "set", w.flag, "--default", w.variant}
 	if r.requested {
-		args = append(args, "--guard", teamGuard.String())
+		args = append(args, "--guard", r.duration.String())
 	}
 	r.mustRunCommand(r.ci, args...)
 	w.guard = r.environment().Guards()[0].ID

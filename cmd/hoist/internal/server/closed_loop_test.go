@@ -39,7 +39,7 @@ const (
 	badWriteStays           symptom = "safety: a bad write is not reverted, although no other failure hides it"
 	badWriteIsQuiet         symptom = "safety: a bad write stays, and its guard does not report it as failing and still live"
 	noWorkingAdvice         symptom = "safety: a bad write stays, and no critical notification has a command that reverts it"
-	lateAlarm               symptom = "safety: no critical notification follows a relapse or a loss of data in time"
+	lateAlarm               symptom = "safety: no critical notification follows a relapse, a postponed revert or a loss of data in time"
 	laterEditLost           symptom = "safety: a revert loses a later edit"
 	badWritePasses          symptom = "safety: a bad write passes"
 	replacedWritePasses     symptom = "safety: a write passes that was replaced or turned off"
@@ -57,7 +57,8 @@ const (
 	repairReverted        symptom = "progress: a repair is reverted"
 	healthyWriteReverted  symptom = "progress: a default guard reverts a healthy write for an outside failure that began before it"
 	establishedWriteFails symptom = "progress: a write that was healthy for a whole window does not pass, because of a newer bad one"
-	bystanderBlamed       symptom = "progress: a write of the second stage is remembered as having failed"
+	bystanderBlamed       symptom = "progress: a write is remembered as having failed, although another cause is likelier"
+	needlessAlarm         symptom = "progress: a critical notification is sent for a failure that the guards resolve"
 	otherWriteUnnamed     symptom = "progress: a result does not name an overlapping write"
 	repeatedStartFails    symptom = "progress: a repeated job does not attach to its rollout"
 	healthyRolloutFails   symptom = "progress: a healthy rollout does not complete in time"
@@ -116,6 +117,7 @@ func TestClosedLoop_KeepsSafetyAndProgress(t *testing.T) {
 		}
 		if version >= stateversion.StagedReverts {
 			loops = append(loops, runScenario(t, cli, seed, version, (*closedLoop).releaseFromSeveralTeams))
+			loops = append(loops, runScenario(t, cli, seed, version, releaseWithLateData(seed)))
 		}
 		for _, l := range loops {
 			for s := range l.violations {

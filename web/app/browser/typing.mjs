@@ -50,17 +50,24 @@ async function replaceText(field, text, write) {
   );
 }
 
-/** dateKeys returns the keys for a date, or a date and time such as 2030-12-31T18:00, in the browser's en-US layout. */
+/** dateKeys returns the keys for a date such as 2030-12-31, in the browser's en-US layout. */
 function dateKeys(text) {
-  const [year, month, day, hour, minute] = text.split(/\D/);
-  const time = hour ? ["ArrowRight", ...String(hour % 12 || 12).padStart(2, "0"), ...minute, hour < 12 ? "A" : "P"] : [];
-  return [...month, ...day, ...year, ...time];
+  const [year, month, day] = text.split("-");
+  return [...month, ...day, ...year];
 }
 
-/** typeInto replaces the text of a field key by key, with a refresh halfway. */
-export const typeInto = (field, text) =>
+/** typeInto replaces the text of a field key by key, with a refresh halfway. In a date field, 2030-12-31T18:00 also fills the time. */
+export async function typeInto(field, text) {
+  const [, day, time] = /^([\d-]{10})T(\d\d:\d\d)$/.exec(text) ?? [];
+  await typeKeys(field, day ?? text);
+  if (time) {
+    await typeKeys(field.locator("..").getByLabel("Time of day"), time);
+  }
+}
+
+const typeKeys = (field, text) =>
   replaceText(field, text, async (page, { type, value }) => {
-    const date = type === "datetime-local" || type === "date";
+    const date = type === "date";
     const keys = date ? dateKeys(text) : [...text];
     if (value && !date) {
       await page.keyboard.press("Delete");

@@ -70,14 +70,24 @@ export function parseInstant(text: string | null): string | undefined {
   return valid ? new Date(text).toISOString().replace(".000Z", "Z") : undefined;
 }
 
-/** toLocalInput returns the value of a datetime-local input for an instant. */
+/** toLocalInput returns the value of a DateTimeInput for an instant. */
 export function toLocalInput(at: string | undefined): string {
   const time = new Date(at ?? "");
   return at ? new Date(time.getTime() - time.getTimezoneOffset() * 60_000).toISOString().slice(0, 16) : "";
 }
 
-/** fromLocalInput returns the instant of a datetime-local value, or undefined if it is incomplete or skipped by a clock change. */
+/** fromLocalInput returns the instant of the value of a DateTimeInput, or undefined if it is incomplete or skipped by a clock change. */
 export function fromLocalInput(value: string): string | undefined {
   const at = Number.isNaN(Date.parse(value)) ? undefined : parseInstant(new Date(value).toISOString());
   return toLocalInput(at) === value ? at : undefined;
+}
+
+/** parseTimeOfDay returns a time such as "09:30" for "9:30", "0930" or "9.30 am", or undefined if the text is not a time. */
+export function parseTimeOfDay(text: string): string | undefined {
+  const [, hours, minutes = "00", half] = /^(\d\d?)(?:[:.]?([0-5]\d))? ?(am|pm)?$/.exec(text.trim().toLowerCase()) ?? [];
+  if (!hours || Number(hours) > (half ? 12 : 23)) {
+    return undefined;
+  }
+  const hour = half ? (Number(hours) % 12) + (half === "pm" ? 12 : 0) : Number(hours);
+  return `${String(hour).padStart(2, "0")}:${minutes}`;
 }

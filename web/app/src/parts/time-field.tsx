@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
 import { fromLocalInput, localZone, toLocalInput } from "../local-time";
 import { ErrorMessage } from "./fields";
+import { DateTimeInput } from "./date-time";
 
 interface Props {
   id: string;
@@ -16,13 +17,10 @@ interface Props {
 export function TimeField({ id, label, value, change, required }: Props) {
   const [invalid, setInvalid] = useState<{ text: string; replaces: string | undefined }>();
   const typed = invalid?.replaces === value ? invalid : undefined;
-  const read = ({ currentTarget: input }: { currentTarget: HTMLInputElement }) => {
-    if (!typed && input.value === toLocalInput(value) && !input.validity.badInput) {
-      return; // keeps the seconds of the value, which the field does not show
-    }
-    const instant = fromLocalInput(input.value);
-    const valid = instant !== undefined || (!required && input.value === "" && !input.validity.badInput);
-    setInvalid(valid ? undefined : { text: input.value, replaces: value });
+  const read = (text: string) => {
+    const instant = fromLocalInput(text);
+    const valid = instant !== undefined || (!required && text === "");
+    setInvalid(valid ? undefined : { text, replaces: value });
     if (valid) {
       change(instant);
     }
@@ -30,14 +28,12 @@ export function TimeField({ id, label, value, change, required }: Props) {
   return (
     <div class="field">
       <label for={id}>{label}</label>
-      <input
+      <DateTimeInput
         id={id}
-        type="datetime-local"
         value={typed?.text ?? toLocalInput(value)}
-        aria-invalid={Boolean(typed)}
-        aria-describedby={typed && `${id}-error`}
-        onInput={read}
-        onBlur={read}
+        invalid={Boolean(typed)}
+        describedBy={typed && `${id}-error`}
+        change={read}
       />
       <ErrorMessage id={`${id}-error`} text={typed && `Enter a complete date and time that exists in ${localZone()}.`} />
     </div>

@@ -1,5 +1,6 @@
 // The choice between "Now" and a date, which every write that can wait offers in the same way.
 import { fromLocalInput, localZone, toLocalInput } from "../local-time";
+import { DateTimeInput } from "./date-time";
 
 /** Later is a local time as it is typed, or undefined for "Now". */
 export type Later = string | undefined;
@@ -42,14 +43,7 @@ export function WhenField({ id, later, change }: { id: string; later: Later; cha
       </label>
       {later !== undefined && (
         <span class="inline">
-          <input
-            id={id}
-            type="datetime-local"
-            aria-label={`Start time (${localZone()})`}
-            aria-invalid={Boolean(whenError(later))}
-            value={later}
-            onInput={(e) => change(e.currentTarget.value)}
-          />
+          <DateTimeInput id={id} label={`Start time (${localZone()})`} invalid={Boolean(whenError(later))} value={later} change={change} />
           <span class="small muted">{localZone()}</span>
         </span>
       )}

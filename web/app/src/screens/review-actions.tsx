@@ -31,6 +31,7 @@ import { WriteEffect } from "./effect";
 import { GuardResult } from "./guards";
 import { confirmPromotionRevert } from "./revert";
 import { editActions, editAlternative, type RequestAction, unblockActions } from "./review-remedies";
+import { DateTimeInput } from "../parts/date-time";
 
 const results = {
   approve: "Approved",
@@ -75,21 +76,14 @@ function confirmSchedule(change: ChangeJson, done: () => void): void {
     more: () => (
       <div class="field">
         <label for="apply-at">Apply at ({localZone()})</label>
-        <input
-          id="apply-at"
-          type="datetime-local"
-          required
-          autofocus
-          value={time.value}
-          onInput={(e) => (time.value = e.currentTarget.value)}
-        />
+        <DateTimeInput id="apply-at" focus value={time.value} change={(typed) => (time.value = typed)} />
       </div>
     ),
     action: "Schedule",
     act: async () => {
       const scheduledAt = fromLocalInput(time.value);
       if (!scheduledAt) {
-        throw new Error(`That time does not exist in ${localZone()}. Choose another one.`);
+        throw new Error(`Enter a complete date and time that exists in ${localZone()}.`);
       }
       if (Date.parse(scheduledAt) <= Date.now()) {
         throw new Error("Enter a time in the future.");

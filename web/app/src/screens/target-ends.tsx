@@ -7,6 +7,7 @@ import { formState, SelectField } from "../parts/choices";
 import { openDialog } from "../parts/dialog";
 import { futureInstant, tomorrowMorning } from "../parts/when-field";
 import { targetEndsOf } from "../store";
+import { DateTimeInput } from "../parts/date-time";
 
 /** endsOf returns the end dates with the edits of the draft. An edit that deletes a date has the value undefined. */
 function endsOf({ env, flag }: FlagEditor): ReadonlyMap<string, string | undefined> {
@@ -39,14 +40,7 @@ function editEnd(editor: FlagEditor, keys: string[], initial: string): void {
         />
         <div class="field">
           <label for="end-time">Ends at ({localZone()})</label>
-          <input
-            id="end-time"
-            type="datetime-local"
-            required
-            autofocus
-            value={form.value.time}
-            onInput={(e) => form.set({ time: e.currentTarget.value })}
-          />
+          <DateTimeInput id="end-time" focus value={form.value.time} change={(time) => form.set({ time })} />
         </div>
       </>
     ),

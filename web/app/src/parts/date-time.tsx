@@ -1,0 +1,71 @@
+// Fields for a date and a time of day. The browser's own time field follows its locale, but the UI writes all times with 24 hours.
+import { useState } from "preact/hooks";
+import { parseTimeOfDay } from "../local-time";
+
+interface Props {
+  id?: string;
+  /** The accessible name, unless a label element refers to id. */
+  label?: string;
+  value: string;
+  change: (value: string) => void;
+  invalid?: boolean;
+  describedBy?: string;
+  focus?: boolean;
+}
+
+/** TimeOfDayInput passes on a time such as "09:30", or else the text as it is typed. */
+export function TimeOfDayInput({ id, label, value, change, invalid, describedBy }: Props) {
+  const [typed, setTyped] = useState<string>();
+  const normalize = (text: string) => parseTimeOfDay(text) ?? text;
+  return (
+    <input
+      id={id}
+      class="time-of-day"
+      placeholder="hh:mm"
+      autocomplete="off"
+      aria-label={label}
+      aria-invalid={invalid}
+      aria-describedby={describedBy}
+      value={typed !== undefined && normalize(typed) === value ? typed : value}
+      onInput={({ currentTarget: { value: text } }) => {
+        setTyped(text);
+        change(normalize(text));
+      }}
+      onBlur={() => setTyped(undefined)}
+    />
+  );
+}
+
+/** DateTimeInput edits a local time such as "2099-03-01T06:00". It passes on "" if the date is cleared, and incomplete input as it is. */
+export function DateTimeInput({ id, label, value, change, invalid, describedBy, focus }: Props) {
+  const [, day = "", time = ""] = /^(.*?)T(.*)$/.exec(value) ?? [];
+  const readDay = ({ currentTarget: input }: { currentTarget: HTMLInputElement }) => {
+    const next = input.value || input.validity.badInput ? `${input.value}T${time || "00:00"}` : "";
+    if (next !== value) {
+      change(next);
+    }
+  };
+  return (
+    <span class="date-time">
+      <input
+        id={id}
+        type="date"
+        max="9999-12-31"
+        autofocus={focus}
+        aria-label={label}
+        aria-invalid={invalid}
+        aria-describedby={describedBy}
+        value={day}
+        onInput={readDay}
+        onBlur={readDay}
+      />
+      <TimeOfDayInput
+        label="Time of day"
+        value={time}
+        change={(text) => change(day || text ? `${day}T${text}` : "")}
+        invalid={invalid}
+        describedBy={describedBy}
+      />
+    </span>
+  );
+}

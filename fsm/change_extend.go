@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
@@ -112,7 +113,14 @@ func supersedes(later, earlier Command) bool {
 		return later.Verb() == verbPutSegment || later.Verb() == verbDeleteSegment
 	case PutSchedule:
 		other, isSchedule := later.(PutSchedule)
-		return isSchedule && other.Schedule != nil && other.Schedule.TargetingKey == earlier.Schedule.TargetingKey
+		return isSchedule && other.Schedule != nil && other.Schedule.RolloutTarget() == earlier.Schedule.RolloutTarget() &&
+			maps.Equal(other.Schedule.Metadata, earlier.Schedule.Metadata)
+	case DropSchedule:
+		other, isDrop := later.(DropSchedule)
+		return isDrop && other.ID == earlier.ID && other.Rule == earlier.Rule
+	case SwitchSchedule:
+		other, isSwitch := later.(SwitchSchedule)
+		return isSwitch && other.ID == earlier.ID && other.Rule == earlier.Rule
 	case DeleteFlag, DeleteSegment:
 		return isPut(later) || later.Verb() == earlier.Verb()
 	}

@@ -257,3 +257,49 @@ func TestPutSchedule_RejectsArchivedFlag(t *testing.T) {
 	n.mustApply(fsm.SetArchived{Scope: dev, Key: "a"})
 	n.mustApply(launch)
 }
+
+func TestSchedule_KeepsItsRuleOnlyUntilItEnds(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOn("a", ""))
+	record, _ := n.devEnv().Flag("a")
+	withRule, removal := *record.Flag(), fsm.PutFlag{Scope: dev, Flag: record.Flag()}
+	withRule.Rules = []evaluator.Rule{{ID: "all", Then: evaluator.Serve{Variant: "off"}}}
+	n.mustApply(fsm.PutFlag{Scope: dev, Flag: &withRule})
+	start, end := model.Instant(startMillis+600_000), model.Instant(startMillis+1_200_000)
+	id := n.createSchedule(model.Schedule{Flag: "a", Rule: "all", Action: model.ActionValue, Variant: "on", Start: start, End: end})
+
+	n.advanceScheduleAtMinute(10, "a", id)
+	require.ErrorContains(t, n.apply(n.proposalFromAnn(removal)).Err, "for its schedule")
+	n.advanceScheduleAtMinute(20, "a", id)
+	n.mustApply(removal)
+}
+
+func TestChangeWith_ReplacesOnlyWriteOfSameSchedule(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOn("a", ""))
+	start := model.Instant(startMillis + 600_000)
+	put := func(s model.Schedule) fsm.Command {
+		s.Flag, s.Start = "a", start
+		return fsm.PutSchedule{Scope: dev, Schedule: &s}
+	}
+	stored := model.Schedule{Flag: "a", Action: model.ActionDisable, Start: start}
+	first, second := n.createSchedule(stored), n.createSchedule(stored)
+	drop := func(id string) fsm.Command { return fsm.DropSchedule{Scope: dev, Flag: "a", ID: id} }
+	pause := func(id string) fsm.Command { return fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: id} }
+	enable := put(model.Schedule{Action: model.ActionEnable})
+	for i, c := range []struct {
+		held, added fsm.Command
+		want        int
+	}{
+		{enable, put(model.Schedule{Action: model.ActionDisable}), 1},
+		{enable, put(model.Schedule{Action: model.ActionDisable, Metadata: map[string]string{"role": "return"}}), 2},
+		{enable, put(model.Schedule{Action: model.ActionValue, Variant: "off"}), 2},
+		{drop(first), drop(first), 1},
+		{drop(first), drop(second), 2},
+		{pause(first), pause(second), 2},
+	} {
+		merged, err := n.changeRequest(dev, n.openEdit(0, c.held)).With(n.devEnv(), c.added)
+		require.NoError(t, err)
+		require.Len(t, merged.Commands, c.want, "case %d", i)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/enddate"
+	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
 // This file creates, deletes, pauses and resumes schedules. schedule.go advances them over time.
@@ -283,11 +284,22 @@ func (d scheduleDraft) suspend(t *itemEdit) {
 	t.overrides = list
 }
 
+// allowsAnyEdit reports whether a schedule has ended, so that it no longer needs its rule and its variants.
+func (d scheduleDraft) allowsAnyEdit(x *model.Override) bool {
+	if d.state.version < stateversion.EndedSchedules {
+		return false
+	}
+	return x.ScheduleStatus() == "ended"
+}
+
 // checkFlagEdit rejects a flag definition that is incompatible with one of the flag's schedules.
 func (d scheduleDraft) checkFlagEdit(t *itemEdit) error {
 	for i := range t.overrides {
 		s := t.overrides[i].Schedule
 		if s == nil || s.RolloutTarget() == model.TargetEnabled || endsTarget(s) {
+			continue
+		}
+		if d.allowsAnyEdit(&t.overrides[i]) {
 			continue
 		}
 		f := t.flagDefinition()

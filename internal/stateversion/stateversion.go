@@ -139,6 +139,8 @@ const (
 
 	RequestPlans = 8 // the approval of a request covers what it adds to scheduled requests, and a weakened removal is announced
 
+	EndedSchedules = 8 // an edit can remove the rule or the variant of a schedule that has ended
+
 	ScheduledWrites = 8 // a write that needs no approval now can be scheduled without one
 
 	FileRecords = 8 // every apply records what the flag files have, and a version stores the comment of its write

@@ -146,7 +146,7 @@ func partOf(weight int, group string) string {
 func (a *audience) users() string {
 	text := "everyone"
 	if a.others < allUsers {
-		parts := limitGroups(a.groups)
+		parts := limitGroups(distinctGroups(a.groups))
 		if a.others > 0 {
 			parts = append(parts, percentText(a.others))
 		}
@@ -156,7 +156,7 @@ func (a *audience) users() string {
 		text += " with " + join(limitGroups(a.requires), "and")
 	}
 	if len(a.exceptions) > 0 {
-		text += " except " + join(limitGroups(a.exceptions), "and")
+		text += " except " + join(limitGroups(distinctGroups(a.exceptions)), "and")
 	}
 	return text
 }
@@ -207,8 +207,20 @@ func (a *audience) configPhrase(f *evaluator.Flag) string {
 		return stable
 	case len(a.served) == 1:
 		return candidate
+	case candidate == stable:
+		return "New value for " + a.users()
 	}
 	return candidate + " for " + a.users() + ", otherwise " + stable
+}
+
+// distinctGroups returns names without repetitions, which rules with similar conditions produce.
+func distinctGroups(names []string) []string {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		isRepeated := seen[name]
+		seen[name] = true
+		return isRepeated
+	})
 }
 
 // limitGroups returns a copy of names in which a count replaces all but the first of a long list.

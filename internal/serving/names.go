@@ -1,7 +1,6 @@
 package serving
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -15,16 +14,13 @@ const (
 	maxNamedValues = 3
 )
 
-// generatedID matches the rule IDs that tools and importers number or draw.
-var generatedID = regexp.MustCompile(`^(rule|targets?|segment|condition|strategy)?([-_.\d]*|[-_.].*)$|[0-9a-f]{8}`)
-
-// groupName names the users of a rule: by its listed users or segments, by the ID that its author chose, or else by its condition.
+// groupName names the users of a rule by its listed users, its segments or its condition. A rule's ID means nothing to most readers.
 func groupName(r *evaluator.Rule) string {
 	if len(r.If) == 0 {
 		return "all users"
 	}
 	first, isOnly := r.If[0], len(r.If) == 1
-	isList := !first.Negate && !first.IfMissing && first.As == "" && len(first.Values) > 0
+	isList := listsValues(first)
 	switch {
 	case isOnly && isList && first.Operator == evaluator.OpSegment:
 		return join(limitGroups(valueTexts(first.Values)), "and")
@@ -35,13 +31,12 @@ func groupName(r *evaluator.Rule) string {
 		return strconv.Itoa(len(first.Values)) + " users"
 	case isOnly && isList && first.Operator == evaluator.OpShare:
 		return percentText(int(evaluator.SelectedFraction(r.If)))
-	case isShort(r.ID) && !generatedID.MatchString(r.ID) && !isDerivedID(r.ID, first):
-		return r.ID
-	}
-	switch {
 	case isOnly:
 		return clauseName(first, isList)
 	case isList && (first.Operator == evaluator.OpIn || first.Operator == evaluator.OpSegment):
+		if second := r.If[1]; len(r.If) == 2 && second.Operator == evaluator.OpIn && listsValues(second) {
+			return clauseName(first, true) + " with " + clauseName(second, true)
+		}
 		return someOf(clauseName(first, isList))
 	}
 	return selectedUsers(first)
@@ -62,12 +57,9 @@ func selectedUsers(first evaluator.Clause) string {
 	return "some users by " + shorten(first.Attribute)
 }
 
-// isDerivedID reports whether an ID was made from the first clause, as "hoist flag rule add" and the web UI do.
-func isDerivedID(id string, first evaluator.Clause) bool {
-	stem := strings.TrimPrefix(id, "not-")
-	return first.Attribute != "" && (stem == first.Attribute || strings.HasPrefix(stem, first.Attribute+"-")) ||
-		first.Operator == evaluator.OpSegment && strings.HasPrefix(stem, "segment-") ||
-		len(first.Values) > 0 && stem == first.Values[0].AsString()
+// listsValues reports whether a clause matches exactly the values that it lists.
+func listsValues(c evaluator.Clause) bool {
+	return !c.Negate && !c.IfMissing && c.As == "" && len(c.Values) > 0
 }
 
 func clauseName(c evaluator.Clause, isList bool) string {
@@ -94,10 +86,11 @@ func valueTexts(values []evaluator.Value) []string {
 	return texts
 }
 
-func isShort(name string) bool {
-	return name != "" && utf8.RuneCountInString(name) <= maxNameRunes && !strings.ContainsFunc(name, func(r rune) bool {
-		return !strconv.IsPrint(r)
-	})
+func counted(count int, noun string) string {
+	if count == 1 {
+		return "1 " + noun
+	}
+	return strconv.Itoa(count) + " " + noun + "s"
 }
 
 func shorten(text string) string {

@@ -142,10 +142,15 @@ func (s *Summarizer) prerequisite(key string) *audience {
 	return s.prerequisites[key]
 }
 
-// valueText returns a value as JSON, except that a plain string has no quotes.
+// valueText returns a value as JSON, except that a plain string has no quotes, and that an object or a list is only measured.
 func valueText(v *evaluator.Value) string {
-	if v == nil {
+	switch {
+	case v == nil:
 		return "default in code"
+	case v.Kind() == evaluator.KindObject:
+		return counted(len(v.Fields()), "field")
+	case v.Kind() == evaluator.KindList:
+		return counted(len(v.Elems()), "item")
 	}
 	text := string(v.AppendJSON(nil))
 	if plain := v.AsString(); v.Kind() == evaluator.KindString && strings.TrimSpace(plain) != "" && `"`+plain+`"` == text {

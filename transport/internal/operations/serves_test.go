@@ -71,7 +71,10 @@ func TestFlagEncoder_SumsUpDefinition(t *testing.T) {
 			"Everyone except some users",
 		},
 		{boolean + enabled + serving(rule("plan-pro", pro, tenth), off), "10 % of plan pro"},
-		{boolean + enabled + serving(rule("employees", email, on), off), "Employees"},
+		{boolean + enabled + serving(rule("employees", email, on), off), "Users whose email ends with @a.io"},
+		{boolean + enabled + serving(rule("targets-on", acme, on)+rule("c", pro, on), off), "User acme and plan pro"},
+		{boolean + enabled + serving(rule("r0", staff+","+pro, on), off), "Staff with plan pro"},
+		{boolean + enabled + serving(rule("r0", email+","+pro, on)+rule("r1", email+","+staff, on), off), "Some users by email"},
 		{boolean + enabled + serving(rule("rule-1", email, on), off), "Users whose email ends with @a.io"},
 		{boolean + enabled + serving(rule("targets-on", acme, on), off), "User acme"},
 		{boolean + enabled + serving(rule("1", pro, off)+rule("2", pro, on), off), "Nobody"},
@@ -88,6 +91,7 @@ func TestFlagEncoder_SumsUpDefinition(t *testing.T) {
 		{colours + enabled + serving("", `{"split":{"weights":[{"variant":"red","weight":25000},{"variant":"blue","weight":75000}]}}`),
 			"25 % red and 75 % blue"},
 		{`"kind":"config","type":"string","value":"15s"`, "15s"},
+		{`"kind":"config","type":"object","value":{"rows":5,"format":"csv"}`, "2 fields"},
 	} {
 		key := fmt.Sprint("f", i)
 		f.putFlags(dev, decodeFlag(t, `{"key":"`+key+`",`+c.fields+`}`))

@@ -150,10 +150,10 @@ test("review: a scheduled change request shows why it can no longer be applied",
   await hoist.call("ChangeService/Move", { id, move: "schedule", scheduledAt: "2040-01-01T00:00:00Z" });
   const page = await open(t, "flag=blocked");
   await page.getByRole("switch", { name: "Targeting" }).click();
-  await button(page, "Turn off").click();
+  await button(page, "Save").click();
   await page.getByText("Your change has 1 warning").click();
   await page.getByRole("status").getByRole("listitem").waitFor();
-  assert.equal(await page.locator(".toast:not(.harm)").innerText(), "Targeting of blocked is off in dev.\nHide");
+  assert.equal(await page.locator(".toast:not(.harm)").innerText(), "Saved: blocked\nHide");
   await navigateTo(page, "at=reviews");
   await waitForPolls(page);
   await page.getByRole("row", { name: "Launch" }).getByText("Cannot be applied").waitFor();

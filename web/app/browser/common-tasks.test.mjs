@@ -203,29 +203,30 @@ testInEachMode("individual targets: target one user in 3 steps", async (_, { hoi
   assert.deepEqual([await hoist.evaluateVariant("search", { targetingKey: "acme" }), await hoist.evaluateVariant("search")], ["on", "off"]);
 });
 
-testInEachMode("schedules: schedule a temporary change in 4 steps", async (_, { hoist, mode, visit, waitUntilApplied }) => {
+testInEachMode("schedules: schedule a temporary change in 6 steps", async (_, { hoist, mode, visit, waitUntilApplied }) => {
   const { page, click, fill, steps } = await visit("flag=search");
   const friday = new Date();
   friday.setDate(friday.getDate() + 1 + ((11 - friday.getDay()) % 7));
-  await click(page.getByRole("button", { name: "Schedule a change" }));
-  await fill(page.getByLabel("From"), `${friday.toLocaleDateString("sv")}T18:00`);
-  assert.equal(await page.locator("#plan-end:invalid").count(), 1, "a single permanent change is a draft");
-  await fill(page.getByLabel("Until"), `${friday.toLocaleDateString("sv")}T22:00`);
-  await click(page.getByRole("button", { name: mode.releaseLabel }));
-  await waitUntilApplied(page, "The default serves on");
-  await page.getByRole("cell", { name: "The default serves on" }).waitFor();
-  assert.ok(steps() <= 4);
+  await click(page.getByRole("button", { name: "Serve on by default" }));
+  await click(page.getByRole("radio", { name: "Later" }));
+  await fill(page.getByLabel("Start time"), `${friday.toLocaleDateString("sv")}T18:00`);
+  await click(page.getByRole("checkbox", { name: "Until" }));
+  await fill(page.getByLabel("End time"), `${friday.toLocaleDateString("sv")}T22:00`);
+  await click(page.getByRole("button", { name: /(Schedule|Propose) to release/ }));
+  await waitUntilApplied(page, "Scheduled for");
+  await page.getByRole("region", { name: "Timeline" }).getByText("The default serves on").waitFor();
+  assert.ok(steps() <= 6);
   const { schedules } = await hoist.call("ScheduleService/List", { environment: "dev", flag: "search" });
   assert.equal(new Date(schedules[0].start).getHours(), 18);
-  await page.getByRole("button", { name: "Remove", exact: true }).click();
+  await page.getByRole("button", { name: "Cancel", exact: true }).click();
   await page
     .getByRole("dialog")
-    .getByRole("button", { name: mode.label("Remove"), exact: true })
+    .getByRole("button", { name: mode.label("Cancel the change"), exact: true })
     .click();
   if (mode.protected) {
     await waitUntilApplied(page);
   }
-  await page.getByRole("cell", { name: "The default serves on" }).waitFor({ state: "detached" });
+  await page.getByRole("region", { name: "Timeline" }).getByText("The default serves on").waitFor({ state: "detached" });
 });
 
 testInEachMode("rule editor: reorders by keyboard and merges a concurrent save", async (_, { hoist, visit, save, writeAsColleague }) => {

@@ -42,8 +42,8 @@ test("reverse proxy: the UI works under a path prefix", async (t) => {
   const { page } = await visit(t, browser, `http://127.0.0.1:${port}/flags`, hoist.admin, "?env=dev");
   await page.getByRole("link", { name: "checkout" }).click();
   await page.getByRole("switch", { name: "Targeting" }).click();
-  await page.getByRole("button", { name: "Turn off" }).click();
-  await page.getByText("checkout is off in dev").waitFor();
+  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByText("Saved: checkout").waitFor();
   assert.equal(await hoist.evaluateVariant("checkout"), "off");
   await page.reload();
   await page.getByRole("heading", { name: "checkout", level: 1 }).waitFor();

@@ -93,7 +93,6 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
 
   await step("target a customer", async () => {
     await admin.getByRole("switch", { name: "Targeting" }).click();
-    await confirmDialog(admin, "Turn on");
     await admin.getByRole("button", { name: "Add targets" }).click();
     await typeInto(field(admin, "Add to Targets of on"), "user-1");
     await admin.keyboard.press("Enter");
@@ -202,10 +201,11 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await approve(colleague, `New flag ${flag}`);
     await openFlag(colleague);
     await colleague.getByRole("switch", { name: "Targeting" }).click();
-    await confirmDialog(colleague, "Propose");
+    await colleague.getByRole("button", { name: "Propose", exact: true }).click();
+    await colleague.getByText("Change request opened").waitFor();
     const enabled = async () => Boolean((await read("FlagService/Get", { environment: "production", key: flag })).state.flag.enabled);
     assert.equal(await enabled(), false);
-    await approve(admin, /targeting on/);
+    await approve(admin, /Turn on targeting/);
     assert.equal(await enabled(), true);
   });
 

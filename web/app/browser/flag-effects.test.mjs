@@ -38,7 +38,7 @@ for (const viewport of [
     await button(page, "Add a rule").click();
     await typeInto(page.getByLabel("Add to Values"), "acme");
     await page.getByRole("switch", { checked: false }).click();
-    await page.getByRole("heading", { name: "Targeting is on" }).waitFor();
+    await page.getByRole("heading", { name: "Targeting will be on with this draft" }).waitFor();
     assert.equal(await page.getByText("Everyone gets").count(), 0, "the saved state is not shown beside the draft");
     const effect = bar.locator("[aria-busy=false] .effect", { hasText: /acme.* on instead of off/ });
     await button(bar, "Show changes").click();
@@ -99,7 +99,7 @@ test("timeline: shows a scheduled launch, and View as user evaluates after it", 
   await entries.nth(1).waitFor();
   assert.deepEqual(
     (await entries.allInnerTexts()).map((text) => text.replace(/\s+/g, " ")),
-    ["Now Everyone gets off.", "1 March 2099, 06:00 UTC · schedule Will run Everyone gets on."],
+    ["Now Everyone gets off.", "1 March 2099, 06:00 UTC Everyone gets on. Targeting is on Pause Cancel"],
   );
   await button(page, "Kill needs operator").waitFor();
   assert.equal(await page.getByText("overrides the definition").count(), 0);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { chooseAction, chooseLater, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -123,23 +123,23 @@ test("new flag: is created in all environments, retries a failure, and is archiv
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "approver", owner: "approver", name: "approver" });
   await hoist.call("ChangeService/Move", { id: change.id, move: "approve" }, secret);
   await hoist.call("ChangeService/Move", { id: change.id, move: "apply" });
-  await button(page, "Schedule a change").click();
-  await typeInto(field(page, "From"), "2040-12-31T18:05");
+  await page.getByRole("switch", { name: "Targeting" }).click();
+  await chooseLater(page, "2040-12-31T18:05");
   await page.getByLabel("Repeat").selectOption("Every day");
-  await confirmDialog(page, "Propose");
-  await page.getByRole("list", { name: "Pending change requests" }).getByText("targeting is on from 31 December 2040, 18:05").waitFor();
+  await button(page, "Propose").click();
+  await page.getByRole("list", { name: "Pending change requests" }).getByText("Turn on targeting for cafe-menu on a schedule").waitFor();
 
   await hoist.evaluateVariant("cafe-menu");
   await page.goto(`${hoist.url}/ui/?env=dev&flag=cafe-menu&tab=settings`);
   await page.locator(".envs").getByText("loading…").first().waitFor({ state: "detached" });
-  await button(page, "Archive").click();
+  await chooseAction(page, "Archive");
   await page
     .getByRole("list", { name: "Usage" })
     .getByText(/^dev: Flag cafe-menu is evaluated by .*code\.$/)
     .waitFor();
   await field(page, "All environments").check();
   await page.getByRole("dialog").locator(".effect", { hasText: "Everyone gets the caller's default" }).nth(2).waitFor();
-  await confirmDialog(page, "Archive");
+  await confirmDialog(page, "Archive and propose");
   await page.getByText("Archived cafe-menu in dev, staging. Change request opened in production.").waitFor();
   assert.deepEqual(
     [(await storedFlag("cafe-menu", "staging")).archived, (await storedFlag("cafe-menu", "production")).archived],
@@ -164,18 +164,20 @@ test("new flag: is created in all environments, retries a failure, and is archiv
 });
 
 testInEachMode(
-  "targeting toggle: confirms with the effect on dependent flags too, and Try names the prerequisite",
+  "targeting toggle: starts a draft with the effect on dependent flags too, and Try names the prerequisite",
   async (_, { hoist, mode, open, waitUntilApplied }) => {
     await hoist.evaluateVariant("payments");
     const page = await open("flag=payments");
     await page.getByRole("switch", { name: "Targeting", checked: true }).press("Space");
-    const dialog = page.getByRole("dialog");
-    await dialog.locator(".effect", { hasText: /^Everyone gets off.*Also affects wallet, which requires payments/s }).waitFor();
-    await dialog.getByRole("cell", { name: "on → off" }).waitFor();
+    const bar = page.locator(".draft-bar");
+    await bar.locator(".effect", { hasText: /^Everyone gets off.*Also affects wallet, which requires payments/s }).waitFor();
+    assert.equal(await hoist.evaluateVariant("payments"), "on");
+    await bar.getByRole("button", { name: "Show changes" }).click();
+    await bar.getByRole("cell", { name: "on → off" }).waitFor();
     await assertAccessible(page);
-    await typeInto(field(page, "Reason"), "outage");
+    await typeInto(field(page, "Reason for the change"), "outage");
     await page.keyboard.press("Enter");
-    await waitUntilApplied(page, "Targeting of payments is off");
+    await waitUntilApplied(page, "Saved: payments");
     await page.getByRole("switch", { name: "Targeting", checked: false }).waitFor();
     assert.equal(await hoist.evaluateVariant("payments"), "off");
     assert.match(JSON.stringify((await hoist.call("AuditService/List", { newest: true, limit: mode.protected ? 20 : 2 })).rows), /outage/);

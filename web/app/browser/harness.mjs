@@ -165,6 +165,16 @@ export async function chooseAction(page, name) {
   await page.locator(".action-list").getByText(name, { exact: true }).click();
 }
 
+/** chooseLater gives the draft a start, and optionally an end. Both are local times, such as 2040-03-01T09:00. */
+export async function chooseLater(page, start, end) {
+  await page.getByRole("radio", { name: "Later" }).check();
+  await typeInto(page.getByLabel("Start time"), start);
+  if (end) {
+    await page.getByRole("checkbox", { name: "Until" }).check();
+    await typeInto(page.getByLabel("End time"), end);
+  }
+}
+
 /** visit signs in for one test, and fails the test on uncaught page errors. Its click and fill helpers count the steps of a task. */
 export async function visit(t, browser, url, token, address, options) {
   const { context, page } = await signIn(browser, url, token, address, options);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { binary, eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { binary, chooseLater, eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { modes } from "./write-modes.mjs";
 import { typeInto } from "./typing.mjs";
 
@@ -71,7 +71,7 @@ test("preview: names the applications that the sample does not cover", async (t)
   await typeInto(page.getByLabel("Add to Values"), "acme");
   await page.getByRole("button", { name: "Show changes" }).click();
   const assertCoverage = async () => {
-    await page.getByText("The sample covers web; 2 applications are missing.").click();
+    await page.getByText("These users were seen by web; 2 applications are missing.").click();
     await page
       .getByText(
         /^Not covered: checkout-api \(93\s% of the evaluations\), YSSKLAJM9RAp .*\. An application without a name is listed by the ID of its key\.$/,
@@ -122,13 +122,12 @@ for (const mode of modes) {
 
     await page.getByRole("link", { name: "Targeting" }).click();
     await page.getByRole("switch", { name: "Targeting", checked: false }).waitFor();
-    await button(page, "Schedule a change").click();
-    await typeInto(dialog.getByLabel("From"), "2099-03-01T06:00");
-    await typeInto(dialog.getByLabel("Until"), "2099-03-08T06:00");
-    await submit(dialog, mode.releaseLabel, /1 March 2099, 06:00 \+09:00.*everyone gets on instead of off/i);
-    await button(page, "Remove").click();
-    await submit(dialog, mode.label("Remove"), "2099");
-    await page.getByRole("region", { name: "Schedules" }).getByRole("table").waitFor({ state: "detached" });
+    await page.getByRole("switch", { name: "Targeting" }).click();
+    await chooseLater(page, "2099-03-01T06:00", "2099-03-08T06:00");
+    await submit(page, /(Schedule|Propose) to release to everyone/, /1 March 2099, 06:00 \+09:00.*everyone gets on instead of off/i);
+    await button(page, "Cancel").click();
+    await submit(dialog, mode.label("Cancel the change"), "2099");
+    await page.getByRole("region", { name: "Timeline" }).waitFor({ state: "detached" });
   });
 }
 
@@ -170,7 +169,7 @@ test("review: previews segment changes, and does not show disable or unkill as a
   await own.call("FlagService/Unkill", { key: "killed", write: { changeId } });
 
   const { page } = await visit(t, browser, own.url, own.admin, `?env=dev&review=${changeId}`);
-  assert.match(await page.getByRole("article", { name: "banner" }).innerText(), /Turned off/);
+  assert.match(await page.getByRole("article", { name: "banner" }).innerText(), /Before\s+On\s+After\s+Off/);
   assert.match(await page.getByRole("article", { name: "killed" }).innerText(), /No longer killed/);
   await page.locator("output", { hasText: /^1$/ }).waitFor();
   await page.getByRole("row", { name: "search by the rule beta off → on 1" }).waitFor();
@@ -225,7 +224,8 @@ test("toggle: follows a scheduled launch, and turns the flag off", async (t) => 
   await eventually("the launch", async () => (await own.evaluateVariant("pilot")) === "on");
   const { page } = await visit(t, browser, own.url, own.admin, "?env=dev&flag=pilot");
   await page.getByRole("switch", { name: "Targeting", checked: true }).click();
-  await page.getByRole("button", { name: "Turn off" }).click();
+  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByText("Saved: pilot").waitFor();
   await page.getByRole("switch", { name: "Targeting", checked: false }).waitFor();
   assert.equal(await own.evaluateVariant("pilot"), "off");
 });

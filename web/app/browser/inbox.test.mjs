@@ -59,7 +59,7 @@ test("inbox: a new segment is returned, edited and applied", async (t) => {
   await move(other, "cancel", ann);
   await button(approver, "More actions").click();
   await assertAccessible(approver);
-  await typeInto(approver.getByLabel("Comment (optional)"), "Add b");
+  await typeInto(approver.getByLabel("Add a comment"), "Add b");
   const { y, height } = await button(approver, "Request changes").boundingBox();
   assert.ok(y + height < phone.viewport.height, "visible while the comment has the focus");
   await button(approver, "Request changes").click();

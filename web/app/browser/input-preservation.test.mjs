@@ -121,7 +121,6 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["prerequisites", "flag=layout", ["Add a prerequisite"], 1, "dialog"],
     ["flag-removal", "flag=layout&tab=settings", ["Archive"], 1, "dialog"],
     ["flag-settings flag-details", "flag=layout&tab=settings", [], 4],
-    ["schedules", "flag=check", ["Schedule a change"], 2, "dialog"],
     ["segment segment-members", "at=segments&segment=fields", [], 5],
     ["segments", "at=segments", [], 1],
     ["compare experiment-variants experiment-planner", "compare=", [openAdvanced, "Sample size calculator"], 15],
@@ -137,13 +136,13 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["template-editor", "template=", [], 3],
     ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "quantile")], 6, "dialog"],
     ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "prometheus")], 5, "dialog"],
-    ["review-actions review-comment", `review=${receipt.changeId}`, [], 2],
+    ["review-actions", `review=${receipt.changeId}`, [], 1],
     ["new-item", `review=${newSegment.changeId}`, ["More actions", "Edit"], 2, "dialog"],
-    ["promotion-edit", `review=${promotion.id}`, ["Edit"], 3, "dialog"],
+    ["promotion-edit", `review=${promotion.id}`, ["Edit"], 4, "dialog"],
     ["promotions promote", "at=pipeline", [], 2],
-    ["activity time-field", "at=activity&view=events", [], 4],
-    ["activity-user", "at=activity&user=", [], 2, "main form"],
-    ["try", "at=try", [() => typeInto(page.getByLabel("Targeting key"), "u")], 3],
+    ["activity time-field", "at=activity&view=events", [], 6],
+    ["activity-user", "at=activity&user=", [], 3, "main form"],
+    ["try", "at=try", [() => typeInto(page.getByLabel("Targeting key"), "u")], 4],
     ["policy-form", "at=settings", ["Edit the policy of dev", "Add group"], 6, "dialog"],
     ["environment-dialogs", "at=settings", ["New environment"], 2, "dialog"],
     ["freeze", "at=settings", ["Freeze dev", () => page.getByText("Duration and extent").click(), choose("Covers", "flag")], 3, "dialog"],
@@ -154,7 +153,7 @@ test("text fields: every field of every screen keeps its text and focus across r
   ];
   const textFields = ":is(textarea, input:not([type=checkbox], [type=radio], [type=range])):visible";
   // The default text has a space that trimming would drop, and a dot that number formatting would drop, at the halfway refresh.
-  const samples = { number: "10", "datetime-local": "2040-12-31T18:05" };
+  const samples = { number: "10", date: "2040-12-31" };
   for (const [files, address, steps, count, scope = "main"] of forms) {
     await page.evaluate(`history.pushState(null, "", "?env=dev&${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
     for (const step of steps) {
@@ -173,7 +172,7 @@ test("text fields: every field of every screen keeps its text and focus across r
   await button(page, "Sign out").click();
   await typeInto(page.getByLabel("Token", { exact: true }), "1. x0");
 
-  const typedInPlanningTests = ["when-field", "target-ends", "flag-duplicate"];
+  const typedInPlanningTests = ["date-time", "rule-list", "flag-duplicate"];
   const covered = new Set(["sign-in", "segment-keys", ...typedInPlanningTests, ...forms.flatMap(([files]) => files.split(" "))]);
   const hasTextField = /<(textarea|TextField|ListField|input(?!\s+type="(checkbox|radio)"))\b/;
   for (const folder of ["src/parts", "src/screens"]) {

@@ -95,7 +95,7 @@ test("kill: works without the crypto APIs that plain HTTP lacks", async (t) => {
   await page.evaluate("delete Crypto.prototype.randomUUID; delete Crypto.prototype.subtle");
   await page.getByRole("button", { name: "Kill" }).click();
   await page.keyboard.press("Enter");
-  await page.getByText("plain-http is killed in dev.").waitFor();
+  await page.getByText("Killed by admin").waitFor();
 });
 
 test("kill: works with the keyboard alone", async (t) => {

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { chooseAction, launchBrowser, startDevServer, visit } from "./harness.mjs";
-import { typeInto } from "./typing.mjs";
+import { chooseAction, chooseLater, eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { typeInto, waitForPolls } from "./typing.mjs";
 import { modes } from "./write-modes.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -40,6 +40,7 @@ after(async () => {
 
 const testInEachMode = createWriteTest(definitions, () => browser);
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
+const timeline = (page) => page.getByRole("region", { name: "Timeline" });
 const berlin = { timezoneId: "Europe/Berlin" };
 const open = async (t, address, token = hoist.admin) => (await visit(t, browser, hoist.url, token, `?env=dev&${address}`, berlin)).page;
 
@@ -95,8 +96,8 @@ test("review: is loud if the request releases to everyone, also after a merge or
   const { page } = await visit(t, browser, own.url, own.admin, "?env=dev");
   const assertLoud = async (id, isLoud) => {
     await page.goto(`${own.url}/ui/?env=dev&review=${id}`);
-    await page.locator(isLoud ? ".btn.risky" : ".btn.primary", { hasText: "Approve and apply" }).waitFor();
-    assert.equal(await page.getByText("This request will release to everyone.").count(), Number(isLoud));
+    await page.locator(".btn.primary", { hasText: "Approve and apply" }).waitFor();
+    assert.equal(await page.locator(".note.risky", { hasText: "This request will release to everyone." }).count(), Number(isLoud));
     await assertAccessible(page);
   };
   await assertLoud(await edit({ default: { variant: "on" } }), true);
@@ -113,13 +114,28 @@ test("review: is loud if the request releases to everyone, also after a merge or
   await assertLoud(enable, true);
 });
 
-test("restore: warns that a target returns without an end date", async (t) => {
+test("end dates: a restore and a duplicate carry them, and the timeline edits them", async (t) => {
   const own = await startDevServer(definitions);
   t.after(own.stop);
-  await own.call("FlagService/Put", { environment: "dev", flag: { ...definitions.flags.at(-1), rules: [] } });
-  const { page } = await visit(t, browser, own.url, own.admin, "?env=dev&flag=trial&tab=history");
-  await button(page, "Restore").click();
-  await page.getByText("This adds 1 target without an end date.").waitFor();
+  const [trial, until] = [definitions.flags.at(-1), { globex: "2040-03-01T08:00:00Z" }];
+  const endsOf = async (key) => (await own.call("FlagService/Get", { key })).state.flag.until;
+  await own.call("FlagService/Put", { flag: { ...trial, until } });
+  await own.call("FlagService/Put", { flag: { ...trial, rules: [] } });
+  const { page } = await visit(t, browser, own.url, own.admin, "?env=dev&flag=trial&tab=history", berlin);
+  await button(page, "Restore").first().click();
+  await button(page.getByRole("dialog"), "Restore").click();
+  await page.getByRole("link", { name: "Targeting" }).click();
+  await timeline(page).getByText("The target globex ends").waitFor();
+  await chooseAction(page, "Duplicate");
+  await button(page.getByRole("dialog"), "Duplicate").click();
+  await page.getByRole("heading", { name: "trial-copy" }).waitFor();
+  assert.deepEqual([await endsOf("trial"), await endsOf("trial-copy")], [until, until]);
+
+  await button(timeline(page), "Edit").click();
+  await typeInto(page.getByLabel("Ends at"), "2040-04-01T18:00");
+  await button(page, "Set end date").click();
+  await button(page, "Save").click();
+  await timeline(page).getByText("1 April 2040, 18:00").waitFor();
 });
 
 testInEachMode("list: turns a selection on in one write", async (_, { hoist, mode, open, waitUntilApplied }) => {
@@ -161,7 +177,7 @@ test("draft: a date schedules it, and the unkill dialog says which planned chang
   const planned = page.getByRole("dialog").getByRole("list", { name: "Planned changes" }).getByRole("listitem");
   await planned.getByText("suspended by a kill").waitFor();
   const [request, suspended] = await planned.allInnerTexts();
-  assert.match(request, /^5 January 2040, 09:00 CET\s+Will run\s+trial: /);
+  assert.match(request, /^5 January 2040, 09:00 CET\s+Will run\s+Release trial to initech/);
   assert.match(suspended, /^1 February 2040, 09:00 CET\s+Will not run: suspended by a kill\s+The default serves on/);
   await assertAccessible(page);
   await button(page.getByRole("dialog"), "Unkill").click();
@@ -249,13 +265,10 @@ test("production: a missing flag offers its promotion, and only a copy made ther
   assert.equal(await production.isChecked(), false);
 });
 
-test("schedules: one that launches nothing points to a draft, and a suspended one waits for those who can resume it", async (t) => {
+test("schedules: a suspended one waits for those who can resume it", async (t) => {
   await hoist.call("FlagService/Put", { flag: flag("fresh", { default: { variant: "off" } }) });
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: "ann" });
   const page = await open(t, "flag=fresh", secret);
-  await button(page, "Schedule a change").click();
-  await page.getByText("A launch needs both").waitFor();
-  await assertAccessible(page);
   await hoist.call("ScheduleService/Create", {
     schedule: { environment: "dev", flag: "fresh", action: "ENABLE", start: "2040-01-05T08:00:00Z" },
   });
@@ -264,20 +277,139 @@ test("schedules: one that launches nothing points to a draft, and a suspended on
   await page.getByRole("table", { name: "Waiting for you" }).getByText("Schedule of fresh").waitFor();
 });
 
-test("schedules: the table shows the end, and Edit replaces the schedule", async (t) => {
-  const sale = { environment: "dev", flag: "sale" };
-  const window = { action: "ENABLE", start: "2040-01-05T08:00:00Z", end: "2040-01-12T08:00:00Z" };
-  await hoist.call("ScheduleService/Create", { schedule: { ...sale, ...window } });
-  const page = await open(t, "flag=sale");
-  await button(page.getByRole("row", { name: /5 January 2040.*until 12 January 2040/ }), "Edit").click();
-  await page.getByLabel("Repeat").selectOption("Monday to Friday");
-  await button(page.getByRole("dialog"), "Release to everyone").click();
-  await page.getByRole("dialog").waitFor({ state: "detached" });
-  const { schedules } = await hoist.call("ScheduleService/List", sale);
-  assert.deepEqual(
-    schedules.map((s) => [s.cron, s.timezone, s.end]),
-    [["0 9 * * 1-5", "Europe/Berlin", window.end]],
+testInEachMode(
+  "later: launches a new flag for a window, which the timeline edits and cancels",
+  async (_, { hoist, mode, open, waitUntilApplied }) => {
+    await hoist.call("FlagService/Put", { flag: flag("chat", { default: { variant: "off" } }) });
+    const page = await open("flag=chat", berlin);
+    const served = async (...times) =>
+      (await Promise.all(times.map((at) => variantAt(hoist, "chat", "ann", `2040-01-${at}:00+01:00`)))).join(" ");
+    const submit = async () => {
+      await button(page, /(Schedule|Propose) to release to everyone/).click();
+      await waitUntilApplied(page, "Scheduled for 5 January 2040");
+    };
+    await page.getByRole("switch", { name: "Targeting" }).click();
+    await page.getByText("This launch reaches no users, because the default serves off.").waitFor();
+    await button(page, "serve “on” by default").click();
+    await page.locator(".draft-bar:focus-within").waitFor();
+    await chooseLater(page, "2040-01-05T09:00", "2040-01-12T12:00"); // from Thursday to Thursday
+    await page.reload();
+    await page.locator(".draft-bar .effect", { hasText: /^From 5 January 2040.* until 12 January 2040.*everyone gets on/ }).waitFor();
+    assert.equal(await page.getByText("Needs approval", { exact: true }).count(), mode.protected ? 1 : 0);
+    await assertAccessible(page);
+    await submit();
+    assert.equal(await served("05T08:59", "05T09:00", "12T11:59", "12T12:00"), "off on on off");
+
+    await button(timeline(page), "Edit").click();
+    await page.getByLabel("Repeat").selectOption("Monday to Friday");
+    await typeInto(page.getByLabel("Ends daily at"), "18:30");
+    await submit();
+    await timeline(page).getByText("Monday to Friday from 09:00 to 18:30").waitFor();
+    assert.equal(await served("05T09:00", "05T18:30", "06T12:00", "07T12:00", "16T11:00", "16T19:00"), "on off on off on off");
+    await assertAccessible(page);
+
+    await button(timeline(page), "Cancel").click();
+    await button(page.getByRole("dialog"), mode.label("Cancel the change")).click();
+    await waitUntilApplied(page, "The planned change is cancelled.");
+    await timeline(page).waitFor({ state: "detached" });
+    assert.equal(await served("06T12:00"), "off");
+  },
+);
+
+test("later: a window that fails halfway leaves no schedule", async (t) => {
+  await hoist.call("FlagService/Put", { flag: flag("halfway", { default: { variant: "off" } }) });
+  const page = await open(t, "flag=halfway");
+  await page.route("**/*ScheduleService/Create", (route) =>
+    route.request().postDataJSON().schedule.action === "ENABLE"
+      ? route.fulfill({ status: 400, json: { code: "invalid_argument", message: "Too many schedules" } })
+      : route.continue(),
   );
+  await page.getByRole("switch", { name: "Targeting" }).click();
+  await button(page, "Serve on by default").click();
+  await chooseLater(page, "2040-01-05T09:00", "2040-01-12T09:00");
+  await button(page, "Schedule to release to everyone").click();
+  await page.getByRole("alert").getByText("Too many schedules").waitFor();
+  assert.equal((await hoist.call("ScheduleService/List", { environment: "dev", flag: "halfway" })).schedules, undefined);
+});
+
+test("later: needs no approval where now needs none, and the timeline moves, limits and cancels it", async (t) => {
+  await hoist.call("FlagService/Put", { environment: "staging", flag: flag("moved") });
+  const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=staging&flag=moved", berlin);
+  const requests = async () =>
+    ((await hoist.call("ChangeService/List", { environment: "staging", open: true })).changes ?? []).map((c) => [c.title, c.scheduledAt]);
+  const schedule = async (control, ...times) => {
+    await control.click();
+    await chooseLater(page, ...times);
+    await button(page, "Schedule to release to everyone").click();
+    await page.getByText("Scheduled for").waitFor();
+    await waitForPolls(page);
+  };
+  await schedule(page.getByRole("switch", { name: "Targeting" }), "2040-01-05T09:00");
+  await schedule(button(timeline(page), "Edit"), "2040-01-04T09:00");
+  assert.deepEqual(await requests(), [["Release moved to everyone", "2040-01-04T08:00:00Z"]]);
+  await button(timeline(page), "Cancel").click();
+  await button(page, "Cancel request").click();
+  await timeline(page).waitFor({ state: "detached" });
+
+  await schedule(page.getByRole("switch", { name: "Targeting" }), "2040-01-05T09:00");
+  await schedule(button(timeline(page), "Edit"), "2040-01-05T09:00", "2040-01-06T09:00");
+  await timeline(page).getByText("Targeting is on, until 6 January 2040").waitFor();
+  assert.deepEqual(await requests(), []);
+});
+
+test("draft: is shared by tabs, is saved by keyboard, and leaves the browser at sign-out", async (t) => {
+  await hoist.call("FlagService/Put", { flag: flag("kept", { enabled: true, default: { variant: "off" } }) });
+  const page = await open(t, "flag=kept");
+  const addRule = async (key) => {
+    await button(page, "Add a rule").click();
+    await typeInto(page.getByLabel("Add to Values"), key);
+  };
+  await addRule("ann");
+  await page.reload();
+  await addRule("bob");
+  const other = await page.context().newPage();
+  await other.goto(page.url());
+  await other.getByText("Not saved yet").waitFor();
+  await page.keyboard.press("Control+Enter");
+  await page.locator("#why:focus").press("Enter");
+  await other.getByText("Not saved yet").waitFor({ state: "detached" });
+  for (const targetingKey of ["ann", "bob"]) {
+    assert.equal(await hoist.evaluateVariant("kept", { targetingKey }), "on");
+  }
+  await page.getByRole("switch", { name: "Targeting" }).click();
+  await button(page, "Sign out").click();
+  await eventually("the deletion", () => page.evaluate('Object.keys(localStorage).every((key) => !key.startsWith("hoist.draft"))'));
+});
+
+test("search: finds a customer in the list, and among 40 rules", async (t) => {
+  const rules = Array.from({ length: 40 }, (_, i) => ({
+    id: `r${i}`,
+    if: [{ attribute: "org", operator: "in", values: [..."abcdefg"].map((c) => `${c}-${i}`) }],
+    then: { variant: "on" },
+  }));
+  await hoist.call("FlagService/Put", { flag: flag("many", { enabled: true, rules, default: { variant: "off" } }) });
+  const page = await open(t, "find=g-37");
+  await page.getByRole("link", { name: "many" }).click();
+  await typeInto(page.getByLabel("Search the rules"), "G-37");
+  await page.getByText("1 of 40 rules").waitFor();
+  assert.equal(await button(page, /^(Edit|Move) rule/).getAttribute("aria-label"), "Edit rule 38");
+  await assertAccessible(page);
+});
+
+test("unkill: an editor proposes it, and the flag stays killed until an operator approves", async (t) => {
+  await hoist.call("FlagService/Put", { flag: flag("stopped", { enabled: true }) });
+  await hoist.call("FlagService/Kill", { key: "stopped" });
+  const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: "ed" });
+  const page = await open(t, "flag=stopped", secret);
+  await button(page, "Propose unkill").click();
+  assert.equal(await page.getByRole("link", { name: "Roll out" }).count(), 0);
+  await button(page.getByRole("dialog"), "Propose").click();
+  await page.getByRole("link", { name: "Unkill stopped" }).click();
+  await page.getByText("An operator must approve this unkill.").waitFor();
+  assert.equal(await hoist.evaluateVariant("stopped"), "off");
+  const operator = await open(t, `review=${new URL(page.url()).searchParams.get("review")}`);
+  await button(operator, "Approve and apply").click();
+  await eventually("the unkill", async () => (await hoist.evaluateVariant("stopped")) === "on");
 });
 
 test("duplicate: the copy has the targets and is off, and the search finds every mention of a key", async (t) => {

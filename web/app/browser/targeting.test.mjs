@@ -129,18 +129,19 @@ test("rule switch: disables a rule and enables it again, but not one that a sche
 
 test("schedule: a partly typed start survives the next minute", async (t) => {
   const page = await open(t, "flag=dated");
-  await button(page, "Schedule a change").click();
-  const start = page.getByRole("dialog").getByLabel("From");
+  await page.getByRole("switch", { name: "Targeting" }).click();
+  await page.getByRole("radio", { name: "Later" }).check();
+  const start = page.getByLabel("Start time");
   await start.focus();
-  for (const key of "03012099") {
+  for (const key of "030120") {
     await page.keyboard.press(key);
   }
   await page.clock.setFixedTime(Date.now() + 120_000);
   await waitForPolls(page);
-  for (const key of ["ArrowRight", ..."0600A"]) {
+  for (const key of "99") {
     await page.keyboard.press(key);
   }
-  assert.equal(await start.inputValue(), "2099-03-01T06:00");
+  assert.equal(await start.inputValue(), "2099-03-01");
 });
 
 test("draft: is loud if it releases to everyone, and quiet for a percentage", async (t) => {

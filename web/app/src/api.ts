@@ -44,7 +44,7 @@ const retryableCodes = new Set(["", "NOT_READY", "UNKNOWN_OUTCOME", "NOT_LEADER"
 
 async function send<Response>(procedure: string, request: object, signal?: AbortSignal, bearer = token.value): Promise<Response> {
   const headers: Record<string, string> = { "Content-Type": "application/json", "Connect-Protocol-Version": "1" };
-  headers["Hoist-Known-Fields"] = "rules.disabled"; // without it, the server rejects a write that enables a rule
+  headers["Hoist-Known-Fields"] = "rules.disabled, until"; // without it, the server rejects a write that enables a rule
   if (bearer) {
     headers.Authorization = `Bearer ${bearer}`;
   }

@@ -6,13 +6,14 @@ import type { FlagJson } from "./api/hoist/v1/flag_pb";
 import type { SegmentJson } from "./api/hoist/v1/segment_pb";
 import { routeOf, scheduleOf } from "./change-forms";
 import { decodeRecord } from "./diff";
-import { draftOf, type EditedRequest, keepDraft, keepSegment, segmentDraftOf } from "./draft";
+import { type Draft, draftOf, type EditedRequest, keepDraft, keepSegment, segmentDraftOf } from "./draft";
 import { toLocalInput } from "./local-time";
 import { mergeFlag, mergeSegment } from "./merge";
 import { toast } from "./parts/dialog";
 import { allows, isRevert } from "./review-status";
 import { cacheFlag } from "./store";
 import type { Proposal } from "./write";
+import { isGeneratedTitle } from "./titles";
 
 /** isEditable reports whether a request can be edited. For a request that was not applied and has ended, the edit is a new proposal. */
 export const isEditable = (change: ChangeJson): boolean =>
@@ -23,20 +24,11 @@ export const isEditable = (change: ChangeJson): boolean =>
 /** requestOf returns the request that an edit updates, or undefined if the edit is a new proposal. */
 export function requestOf(change: ChangeJson, whole: boolean): EditedRequest | undefined {
   const { id = "", title = "", diffHash, scheduledAt, startAt = scheduledAt } = change;
-  return allows(change, "edit") ? { id, title, diffHash, startAt, whole } : undefined;
-}
-
-/** targetEndsIn returns the end dates that a request sets, by targeting key, if it does nothing else than that and edit their flag. */
-function targetEndsIn({ items = [] }: ChangeJson): Map<string, string | undefined> | undefined {
-  const [flag, ...otherFlags] = items.filter((item) => item.kind === "flag");
-  const ends = items.map(scheduleOf).filter((s) => s?.action === "REMOVE_TARGET" && s.flag === flag?.key);
-  return flag?.before && otherFlags.length === 0 && ends.length === items.length - 1
-    ? new Map(ends.map((s) => [s?.targetValue as string, s?.start]))
-    : undefined;
+  return allows(change, "edit") ? { id, title, diffHash, startAt, whole, needsApproval: Boolean(change.requiredApprovals) } : undefined;
 }
 
 /** isOneDraft reports whether a single draft can hold the whole request. */
-const isOneDraft = (change: ChangeJson) => change.items?.length === 1 || Boolean(targetEndsIn(change));
+const isOneDraft = (change: ChangeJson) => change.items?.length === 1;
 
 /** editableItems returns the items that can be edited on their own: an existing flag or segment as a draft, and the others in a dialog. */
 export function editableItems(change: ChangeJson): ChangedItemJson[] {
@@ -56,16 +48,29 @@ export function editableItems(change: ChangeJson): ChangedItemJson[] {
   );
 }
 
+function reportExistingDraft(key: string, isSameChange: boolean): void {
+  toast.value = isSameChange ? undefined : { harm: true, text: `${key} has unsaved edits. Save or discard them first.` };
+}
+
+/** openDraft goes to a flag with the draft of a planned change, unless the flag already has a draft. */
+export function openDraft(env: string, draft: Draft): void {
+  const { key = "" } = draft.flag;
+  const existing = draftOf(env, key);
+  if (existing) {
+    reportExistingDraft(key, Boolean(draft.request) && existing.request?.id === draft.request?.id);
+  } else {
+    keepDraft(env, key, draft);
+  }
+  navigate(screen({ env, flag: key }));
+}
+
 /** editItem merges an item with the current version, and goes to the draft. If they conflict, the draft's merge notice shows both sides. */
 export async function editItem(change: ChangeJson, { kind, key = "", ...item }: ChangedItemJson): Promise<void> {
   const { id = "", environment: env = "", baseRevision } = change;
   const request = requestOf(change, isOneDraft(change));
   const existing = kind === "segment" ? segmentDraftOf(env, key) : draftOf(env, key);
   if (existing) {
-    toast.value =
-      existing.request?.id === id
-        ? undefined
-        : { harm: true, text: `${key} has unsaved edits. Save or discard them, and then edit the request.` };
+    reportExistingDraft(key, existing.request?.id === id);
   } else if (kind === "segment") {
     const { state = {} } = await api.read("SegmentService/Get", { environment: env, key });
     const [before = {}, after = {}] = [item.before, item.after].map((record) => decodeRecord<SegmentJson>(record));
@@ -85,9 +90,12 @@ export async function editItem(change: ChangeJson, { kind, key = "", ...item }: 
     keepDraft(env, key, {
       ...(conflicts.length === 0 ? { flag: merged, base: state } : { flag: after, base: { flag: before, revision: baseRevision } }),
       problems: [],
-      request,
+      request: request && {
+        ...request,
+        until: after.until,
+        hasGeneratedTitle: request.whole && isGeneratedTitle(request.title, before, after),
+      },
       later: request?.startAt && toLocalInput(request.startAt),
-      ends: targetEndsIn(change),
     });
   }
   navigate(screen(kind === "segment" ? { env, at: "segments", segment: key } : { env, flag: key }));

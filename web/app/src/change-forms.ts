@@ -28,16 +28,10 @@ export function proposedRollout({ items = [] }: ChangeJson): { flag: string; ite
 const soleCreation = ({ items = [] }: ChangeJson, ...kinds: string[]) =>
   items.find((i) => items.length === 1 && i.change === "added" && kinds.includes(i.kind ?? ""));
 
-/** proposedSchedule returns the schedule that a request creates, if the schedule dialog has a field for each of its settings. */
-export function proposedSchedule(change: ChangeJson): StoredSchedule | undefined {
-  const schedule = decodeRecord<StoredSchedule>(soleCreation(change, "schedule")?.after);
-  const fields = ["id", "flag", "action", "variant", "start", "end", "zone", "land"];
-  return schedule?.action &&
-    schedule.action !== "SET_PERCENTAGE" &&
-    Boolean(schedule.land) === !schedule.end &&
-    Object.keys(schedule).every((name) => fields.includes(name))
-    ? schedule
-    : undefined;
+/** proposedSchedules returns the schedules that a request creates for one flag, or none if it does anything else. */
+export function proposedSchedules({ items = [] }: ChangeJson): ScheduleJson[] {
+  const schedules = items.flatMap((item) => (item.change === "added" && scheduleOf(item)) || []);
+  return schedules.length === items.length && schedules.every((s) => s.flag === schedules[0]?.flag) ? schedules : [];
 }
 
 /** scheduleOf returns the schedule that an item creates, as the API accepts it. A schedule with levels can only come from a file. */

@@ -2,11 +2,12 @@
 import type { ClauseJson, FlagJson, RuleJson, ServeJson } from "./api/hoist/v1/flag_pb";
 import type { SegmentJson } from "./api/hoist/v1/segment_pb";
 import { isObject, jsonLines, type Line, lineText, literal, markSides, type Token, valueToken } from "./diff-lines";
-import { counted } from "./format";
+import { counted, listNames } from "./format";
 import { describeClause } from "./sentence";
 import { givenName, percent, ruleName, shareName, shares } from "./served";
 import { ruleLabel } from "./flag-edits";
 import { capitalized } from "./format";
+import { formatInstant } from "./local-time";
 
 export type DefinitionKind = "flag" | "segment";
 export type Definition = FlagJson | SegmentJson;
@@ -27,7 +28,7 @@ export const decodeRecord = <T = Definition>(record: string | undefined): T | un
   record ? (JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(record), (c) => c.charCodeAt(0)))) as T) : undefined;
 
 /** Fields that hold user data, in which false, 0 and "" are values. */
-const dataFields = new Set(["value", "values", "schema", "metadata", "annotations", "include", "exclude"]);
+const dataFields = new Set(["value", "values", "schema", "metadata", "annotations", "include", "exclude", "until"]);
 
 const implicitValues = new Map([
   ["kind", "flag"],
@@ -298,6 +299,17 @@ function compareKeys(field: "include" | "exclude", before: string[] = [], after:
   ];
 }
 
+/** compareEnds lists the end dates that differ, of the targets of a flag or the keys of a segment. */
+function compareEnds(before: Definition, after: Definition): Difference[] {
+  const [was, is] = [new Map(Object.entries(before.until ?? {})), new Map(Object.entries(after.until ?? {}))];
+  const keys = unionOfKeys(is, was).filter((key) => was.get(key) !== is.get(key));
+  const changed = (ends: Map<string, string>) => keys.flatMap((key) => (ends.has(key) ? { key, at: ends.get(key) ?? "" } : []));
+  const verb = changed(is).length === 0 ? "removed" : changed(was).length === 0 ? "set" : "changed";
+  return compare("End dates", `End date of ${listNames(keys)} ${verb}`, changed(was), changed(is), (ends) =>
+    ends.map(({ key, at }) => line(key, 0, valueToken(key), "ends on", formatInstant(at))),
+  );
+}
+
 /** compareFields compares the fields that have no function of their own. */
 function compareFields(before: object, after: object): Difference[] {
   const [was, is] = [new Map<string, unknown>(Object.entries(before)), new Map<string, unknown>(Object.entries(after))];
@@ -314,7 +326,7 @@ function compareFields(before: object, after: object): Difference[] {
 }
 
 function compareFlags(before: FlagJson, after: FlagJson): Difference[] {
-  const rest = (flag: FlagJson) => omit(flag, ["enabled", "prerequisites", "rules", "default", "variants"]);
+  const rest = (flag: FlagJson) => omit(flag, ["enabled", "prerequisites", "rules", "default", "variants", "until"]);
   const prerequisiteLines = (all: NonNullable<FlagJson["prerequisites"]>) =>
     all.flatMap(({ flag = "", variants = [], ...others }) => [
       line(flag, 0, { text: flag, style: "name" }, "serves", ...variants.map(valueToken)),
@@ -326,6 +338,7 @@ function compareFlags(before: FlagJson, after: FlagJson): Difference[] {
     ]),
     ...compare("Prerequisites", "Prerequisites changed", before.prerequisites, after.prerequisites, prerequisiteLines),
     ...compareRules(before.rules, after.rules),
+    ...compareEnds(before, after),
     ...compareDefaults(before.default, after.default),
     ...compareVariants(before.variants, after.variants),
     ...compareFields(rest(before), rest(after)),
@@ -333,12 +346,13 @@ function compareFlags(before: FlagJson, after: FlagJson): Difference[] {
 }
 
 function compareSegments(before: SegmentJson, after: SegmentJson): Difference[] {
-  const rest = (segment: SegmentJson) => omit(segment, ["include", "exclude", "rules"]);
+  const rest = (segment: SegmentJson) => omit(segment, ["include", "exclude", "rules", "until"]);
   const ruleLines = (rules: NonNullable<SegmentJson["rules"]>) =>
     rules.flatMap(({ if: clauses, ...others }, i) => [...conditionLines(clauses, 0, i === 0 ? "If" : "Or if"), ...optionLines(others, 1)]);
   return [
     ...compareKeys("include", before.include, after.include),
     ...compareKeys("exclude", before.exclude, after.exclude),
+    ...compareEnds(before, after),
     ...compare("Rules", "Rules changed", before.rules, after.rules, ruleLines),
     ...compareFields(rest(before), rest(after)),
   ];

@@ -1,11 +1,11 @@
-// Unsaved edits of flags and segments. A draft survives navigation and concurrent saves by other users, but not a reload.
+// Unsaved edits of flags and segments. A draft survives navigation, reloads and concurrent saves by other users.
 import { signal } from "@preact/signals";
-import type { ClauseJson, FlagJson, FlagStateJson, RuleJson, ServeJson, TargetEndJson, WeightJson } from "./api/hoist/v1/flag_pb";
+import type { ClauseJson, FlagJson, FlagStateJson, RuleJson, ServeJson, WeightJson } from "./api/hoist/v1/flag_pb";
 import type { ProblemJson } from "./api/hoist/v1/common_pb";
 import type { SegmentJson, SegmentStateJson } from "./api/hoist/v1/segment_pb";
 import { isNumberText, numericOperators, timeOperators } from "./clause-types";
 import { asPilot, isTargetRule, ruleNumber, targetKeys, uniqueName } from "./flag-edits";
-import { shares, valueText } from "./served";
+import { shares, targetPrefix, valueText } from "./served";
 
 /** The change request that a draft updates. It carries over to the next version of the draft. */
 export interface EditedRequest {
@@ -15,9 +15,27 @@ export interface EditedRequest {
   startAt?: string;
   /** The draft is the request's only item. */
   whole: boolean;
+  needsApproval: boolean;
+  /** The end dates that the request proposes. */
+  until?: Dated["until"];
+  /** The title describes the earlier edits, so it is replaced. */
+  hasGeneratedTitle?: boolean;
 }
 
-export interface Draft {
+/** When a draft takes effect. The times are local, as they are typed. */
+export interface Timing {
+  /** The start, or undefined for "Now". */
+  later?: string;
+  /** When the saved flag applies again, or undefined for a permanent change. */
+  until?: string;
+  /** The days on which the change repeats, as in a cron expression. */
+  weekdays?: string;
+  /** The time of day at which each repetition ends. */
+  dailyEnd?: string;
+}
+
+/** The optional fields of a draft, except error, carry over to its next version. */
+export interface Draft extends Timing {
   flag: FlagJson;
   /** The version that the draft started from. Its revision is the expected revision of the save. */
   base: FlagStateJson;
@@ -25,13 +43,13 @@ export interface Draft {
   problems: ProblemJson[];
   /** Why the last save failed. The next edit clears it. */
   error?: string;
-  /** The audit comment. It carries over to the next version of the draft. */
+  /** The audit comment. */
   comment?: string;
   request?: EditedRequest;
-  /** The start time as it is typed, or undefined for "Now". It carries over, like ends. */
-  later?: string;
-  /** The edited end dates of targets, by targeting key. The value undefined deletes a date. */
-  ends?: ReadonlyMap<string, string | undefined>;
+  /** The new position of the targeting switch. It can equal the saved definition, if a schedule holds the switch in the other position. */
+  switched?: boolean;
+  /** The IDs of the schedules that the draft replaces. */
+  replaces?: string[];
 }
 
 /** A rule keeps its ID while it is in a draft, because merges and the editor identify it by that ID. newId replaces the ID on saving. */
@@ -44,7 +62,7 @@ export interface SegmentDraft {
 }
 
 /** Keyed by "environment/flag". */
-const drafts = signal<ReadonlyMap<string, Draft>>(new Map());
+export const drafts = signal<ReadonlyMap<string, Draft>>(new Map());
 
 const draftKey = (env: string, key: string) => `${env}/${key}`;
 
@@ -52,16 +70,16 @@ export const draftOf = (env: string, key: string) => drafts.value.get(draftKey(e
 
 export function keepDraft(env: string, key: string, draft: Draft | undefined): void {
   const all = new Map(drafts.value);
-  const { comment, later, ends, request = draft?.request } = all.get(draftKey(env, key)) ?? {};
-  if (draft && (request || (draft.ends ?? ends)?.size || !same(draft.flag, draft.base.flag))) {
-    all.set(draftKey(env, key), { comment, later, ends, request, ...draft });
+  const next = draft && { ...all.get(draftKey(env, key)), error: undefined, ...draft };
+  if (next && (next.request || next.replaces || next.switched !== undefined || !same(next.flag, next.base.flag))) {
+    all.set(draftKey(env, key), next);
   } else {
     all.delete(draftKey(env, key));
   }
   drafts.value = all;
 }
 
-const segmentDrafts = signal<ReadonlyMap<string, SegmentDraft>>(new Map());
+export const segmentDrafts = signal<ReadonlyMap<string, SegmentDraft>>(new Map());
 
 export const segmentDraftOf = (env: string, key: string): SegmentDraft | undefined => segmentDrafts.value.get(draftKey(env, key));
 
@@ -80,14 +98,6 @@ export function keepSegment(env: string, key: string, draft: SegmentDraft | unde
     all.delete(draftKey(env, key));
   }
   segmentDrafts.value = all;
-}
-
-if (typeof addEventListener === "function") {
-  addEventListener("beforeunload", (e) => {
-    if (drafts.value.size + segmentDrafts.value.size > 0) {
-      e.preventDefault(); // the browser asks whether to leave
-    }
-  });
 }
 
 export const same = (a: unknown, b: unknown) => JSON.stringify(a) === JSON.stringify(b);
@@ -109,7 +119,8 @@ export function addRule(flag: FlagJson): RuleJson {
   const defaultVariant = served.length === 1 ? served[0]?.variant : undefined;
   const variants = (flag.variants ?? []).map((v) => v.key ?? "").filter((v) => v !== defaultVariant);
   const variant = variants.find((v) => v !== flag.off) ?? variants[0] ?? defaultVariant;
-  return { id: `new:${++newRuleCount}`, if: [{ attribute: "targetingKey", operator: "in", values: [] }], then: { variant } };
+  const id = uniqueName(`new:${++newRuleCount}`, new Set(flag.rules?.map((r) => r.id))); // a restored draft has IDs of an earlier count
+  return { id, if: [{ attribute: "targetingKey", operator: "in", values: [] }], then: { variant } };
 }
 
 /** withNewRule appends a rule. A pilot's rule takes over the variant of the default. */
@@ -152,13 +163,18 @@ export function finalizeDraft({ flag, base }: Draft): FlagJson {
     taken.add(id);
     return { ...rule, id };
   });
-  return { ...flag, rules };
+  // The date of a removed target stays in the draft, so that it returns with the target.
+  const listed = new Set(rules?.filter((r) => r.id?.startsWith(targetPrefix)).flatMap(targetKeys));
+  const ends = Object.entries(flag.until ?? {}).filter(([key]) => listed.has(key));
+  return { ...flag, rules, ...(flag.until && { until: Object.fromEntries(ends) }) };
 }
 
-/** editedEnds returns the end dates to save. Those of removed targets need no edit, because the server deletes them with the targets. */
-export function editedEnds({ flag, ends = new Map() }: Draft): TargetEndJson[] {
-  const targeted = new Set(flag.rules?.filter(isTargetRule).flatMap(targetKeys));
-  return [...ends].flatMap(([key, at]) => (targeted.has(key) ? { key, at } : []));
+type Dated = Pick<FlagJson, "until">;
+
+/** withRemovedEnds prepares a definition for a put, which keeps each end date of the earlier versions unless it is set to "none". */
+export function withRemovedEnds<T extends Dated>(definition: T, ...earlier: (Dated | undefined)[]): T {
+  const removals = earlier.flatMap((version) => Object.keys(version?.until ?? {})).map((key) => [key, "none"] as const);
+  return removals.length > 0 ? { ...definition, until: { ...Object.fromEntries(removals), ...definition.until } } : definition;
 }
 
 /** withSavedRuleIds returns a flag in which the rules of the draft sent have the IDs under which they were saved. */

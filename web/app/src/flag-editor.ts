@@ -25,7 +25,13 @@ export interface FlagEditor {
   readOnly: string | undefined;
   /** Replaces fields of the draft. A new draft is based on state, so that a concurrent save is detected. */
   change: (fields: FlagJson) => void;
+  /** The position of the targeting switch. */
+  targetingOn: boolean;
+  setTargeting: (on: boolean) => void;
 }
+
+/** isSwitchedOn returns the position of the switch for the saved flag. Its status includes schedules, which can override the definition. */
+const isSwitchedOn = ({ status, flag }: FlagStateJson) => status === "on" || (status !== "off" && Boolean(flag?.enabled));
 
 /** editorOf returns the editor of a flag. draftWarnings are the warnings of the draft's dry run. */
 export function editorOf(env: string, state: FlagStateJson, draftWarnings: ProblemJson[] = []): FlagEditor {
@@ -34,7 +40,14 @@ export function editorOf(env: string, state: FlagStateJson, draftWarnings: Probl
   const base = draft?.base ?? state;
   const flag = draft?.flag ?? state.flag ?? {};
   const mistakes = mistakesIn(draftWarnings, flag.rules, base.flag?.rules);
+  const savedOn = draft?.replaces || base.revision !== state.revision ? Boolean(base.flag?.enabled) : isSwitchedOn(state);
+  const setTargeting = (on: boolean) => {
+    const [switched, enabled] = on === savedOn ? [undefined, base.flag?.enabled] : [on, on || undefined];
+    keepDraft(env, key, { flag: { ...flag, enabled }, switched, base, problems: [] });
+  };
   return {
+    targetingOn: draft?.switched ?? (!flag.enabled === !base.flag?.enabled ? savedOn : Boolean(flag.enabled)),
+    setTargeting,
     env,
     state,
     flag,

@@ -20,3 +20,9 @@ export const capitalized = (text: string): string => text.charAt(0).toUpperCase(
 
 /** valueText returns a string unchanged and any other value as JSON. */
 export const valueText = (value: unknown): string => (typeof value === "string" ? value : JSON.stringify(value ?? null));
+
+/** listNames returns "a, b and c". It counts all but the first two names of a longer list. */
+export function listNames(names: string[]): string {
+  const shown = names.length > 3 ? [...names.slice(0, 2), `${(names.length - 2).toLocaleString("en")} more`] : names;
+  return [shown.slice(0, -1).join(", "), shown.at(-1)].filter(Boolean).join(" and ");
+}

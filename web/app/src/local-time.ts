@@ -31,6 +31,10 @@ export const formatLocalDay = (at: string): string => dateText(new Date(at), for
 const zoneAbbreviation = (time: Date): string | undefined =>
   ["en-GB", "en-US"].map((locale) => / ([A-Z]+)$/.exec(time.toLocaleDateString(locale, { timeZoneName: "short" }))?.[1]).find(Boolean);
 
+/** zoneLabel returns the abbreviation of the browser's time zone, or else its offset. */
+export const zoneLabel = (time: Date): string =>
+  zoneAbbreviation(time) ?? (formatParts(time).timeZoneName?.replace(/^GMT(\+00:00)?/, "") || "UTC");
+
 /**
  * formatInstant formats a time such as "1 March 2099, 06:00 CET". It has the year unless it lies in the next eleven months. The time zone
  * is always the browser's, and is an offset if it has no abbreviation.
@@ -41,10 +45,9 @@ export function formatInstant(at: string): string {
     return at;
   }
   const parts = formatParts(time);
-  const { hour, minute, second, timeZoneName = "" } = parts;
+  const { hour, minute, second } = parts;
   const date = dateText(time, parts);
-  const zone = zoneAbbreviation(time) ?? (timeZoneName.replace(/^GMT(\+00:00)?/, "") || "UTC");
-  return `${date}, ${hour}:${minute}${second === "00" ? "" : `:${second}`} ${zone}`;
+  return `${date}, ${hour}:${minute}${second === "00" ? "" : `:${second}`} ${zoneLabel(time)}`;
 }
 
 /** formatDay formats a date without a time, such as 2099-03-01, as "1 March 2099". */

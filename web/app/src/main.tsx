@@ -9,6 +9,7 @@ import { Frame, More } from "./screens/frame";
 import { SignIn } from "./screens/sign-in";
 import { handleShortcut } from "./shortcuts";
 import { currentEnv, start, state, pollError } from "./store";
+import { storeDrafts } from "./draft-storage";
 
 function App() {
   const View = currentDetail()?.View ?? currentScreen()?.View ?? (currentScreenName() === "more" ? More : Flags);
@@ -46,4 +47,5 @@ render(
   </>,
   document.body,
 );
+storeDrafts();
 start();

@@ -4,15 +4,21 @@ import type { FlagJson } from "./api/hoist/v1/flag_pb";
 import type { ScheduleJson } from "./api/hoist/v1/schedule_pb";
 import { isBlocked, startsLater } from "./review-status";
 import { percent, ruleName, valueText } from "./served";
+import { listNames } from "./format";
+import { formatInstant, localZone } from "./local-time";
 
 export interface PlannedChange {
-  /** The cause as the server's timeline names it, such as "schedule/s4" or "change/ID". */
-  cause: string;
+  /** The causes as the server's timeline names them, such as "schedule/s4" or "change/ID". */
+  causes: string[];
   at: string | undefined;
   /** Keys and values stand between backticks. */
   what: string;
   /** The ID of its request or promotion. */
   review?: string;
+  /** Its schedules, in the order in which a draft creates them. */
+  schedules?: ScheduleJson[];
+  /** The targeting key, if the change is the end date of a target. */
+  target?: string;
   /** Why it will not happen as things stand, or undefined if it will. */
   obstacle?: string;
 }
@@ -35,30 +41,76 @@ export function describeSchedule(s: ScheduleJson, flag?: FlagJson, quote = ""): 
   }
 }
 
+export const notApproved = "not approved";
+
 const scheduleObstacles: Record<string, string> = { paused: "paused", suspended: "suspended by a kill" };
 
-function plannedSchedule(s: ScheduleJson, flag: FlagJson | undefined): PlannedChange[] {
-  const obstacle = scheduleObstacles[s.status ?? ""] ?? (s.blocker && "blocked");
-  const what = describeSchedule(s, flag, "`");
-  const ends = s.status === "active" && !s.cron;
-  const at = s.next ?? (s.cron ? undefined : s.start);
-  return s.next || obstacle ? [{ cause: `schedule/${s.id}`, at, what: ends ? `End of “${what}”` : what, obstacle }] : [];
+/** The recurrences that a draft offers, by the weekdays of their cron expression. An overnight period ends on nextDays. */
+export const recurrences: Record<string, { label: string; nextDays: string }> = {
+  "*": { label: "Every day", nextDays: "*" },
+  "1-5": { label: "Monday to Friday", nextDays: "2-6" },
+  "0,6": { label: "Saturday and Sunday", nextDays: "0,1" },
+};
+
+/** parseCron returns the time and the weekdays of a cron expression that has no other conditions. */
+export function parseCron(cron = ""): { time: string; weekdays: string } | undefined {
+  const [, minute = "", hour = "", weekdays] = /^(\d+) (\d+) \* \* (\S+)$/.exec(cron) ?? [];
+  return weekdays ? { time: `${hour.padStart(2, "0")}:${minute.padStart(2, "0")}`, weekdays } : undefined;
+}
+
+/** isReturn reports whether a schedule ends each period of a repeating change. */
+export const isReturn = (s: ScheduleJson): boolean => s.metadata?.role === "return";
+
+/** describeRecurrence returns a text such as "every day from 09:00 to 17:00", or "" if the schedules of a change do not repeat. */
+export function describeRecurrence(schedules: ScheduleJson[]): string {
+  const { cron, timezone = "UTC" } = schedules.find((s) => !isReturn(s)) ?? {};
+  const [start, end] = [parseCron(cron), parseCron(schedules.find(isReturn)?.cron)];
+  const days = recurrences[start?.weekdays ?? ""]?.label.replace("Every", "every");
+  const text = days ? `${days} ${end ? `from ${start?.time} to ${end.time}` : `at ${start?.time}`}` : `on the cron schedule “${cron}”`;
+  return cron ? `${text}${timezone === localZone() ? "" : ` (${timezone})`}` : "";
+}
+
+/** groupSchedules returns the schedules of each planned change. Those that one draft has created share a group in their metadata. */
+function groupSchedules(schedules: ScheduleJson[]): ScheduleJson[][] {
+  const groups = new Map<string | undefined, ScheduleJson[]>();
+  const rank = (s: ScheduleJson) => (isReturn(s) ? 0 : s.action?.startsWith("SET_") ? 1 : 2);
+  for (const s of [...schedules].sort((a, b) => rank(a) - rank(b))) {
+    const key = s.metadata?.group ? `${s.metadata.group} ${s.start} ${s.end}` : s.id;
+    groups.set(key, [...(groups.get(key) ?? []), s]);
+  }
+  return [...groups.values()];
+}
+
+function plannedSchedules(schedules: ScheduleJson[], flag: FlagJson | undefined): PlannedChange {
+  const obstacle = schedules.map((s) => scheduleObstacles[s.status ?? ""] ?? (s.blocker && "blocked")).find(Boolean);
+  const { status, cron, start, end, next, action, targetValue } = schedules.at(-1) ?? {};
+  const starts = schedules.every(isReturn) ? schedules : schedules.filter((s) => !isReturn(s)).reverse();
+  const actions = listNames(starts.map((s, i) => describeSchedule(s, flag, "`").replace(/^T/, i > 0 ? "t" : "T")));
+  const period = [describeRecurrence(schedules), end && `until ${formatInstant(end)}`].filter(Boolean);
+  return {
+    causes: schedules.map((s) => `schedule/${s.id}`),
+    at: next ?? (obstacle && !cron ? start : undefined),
+    what: status === "active" && end && !cron ? `End of “${actions}”` : [actions, ...period].join(", "),
+    schedules,
+    target: action === "REMOVE_TARGET" ? (targetValue as string) : undefined,
+    obstacle,
+  };
 }
 
 function plannedRequest(c: ChangeJson): PlannedChange[] {
   const isScheduled = c.status === "SCHEDULED";
   const change = {
-    cause: `${c.kind === "promotion" ? "promotion" : "change"}/${c.id}`,
+    causes: [`${c.kind === "promotion" ? "promotion" : "change"}/${c.id}`],
     at: c.scheduledAt ?? c.startAt,
     what: (c.title ?? "").replaceAll("`", "'"),
     review: c.id,
-    obstacle: isBlocked(c) ? "blocked" : isScheduled ? undefined : "not approved",
+    obstacle: isBlocked(c) ? "blocked" : isScheduled ? undefined : notApproved,
   };
   return isScheduled || startsLater(c) ? [change] : [];
 }
 
 /** plannedChanges returns the planned changes among the schedules and the open requests of one flag, the earliest first. */
 export const plannedChanges = (flag: FlagJson | undefined, schedules: ScheduleJson[], requests: ChangeJson[]): PlannedChange[] =>
-  [...schedules.flatMap((s) => plannedSchedule(s, flag)), ...requests.flatMap(plannedRequest)].sort(
+  [...groupSchedules(schedules).map((group) => plannedSchedules(group, flag)), ...requests.flatMap(plannedRequest)].sort(
     (a, b) => (Date.parse(a.at ?? "") || Infinity) - (Date.parse(b.at ?? "") || Infinity) || 0,
   );

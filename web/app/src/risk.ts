@@ -2,6 +2,7 @@
 import type { ProblemJson } from "./api/hoist/v1/common_pb";
 import type { FlagJson, FlagStateJson } from "./api/hoist/v1/flag_pb";
 import type { ScheduleJson } from "./api/hoist/v1/schedule_pb";
+import { isFeature } from "./served";
 
 /** failedBefore returns the warnings that a write would serve a result that has failed a guard or a rollout. */
 export const failedBefore = (warnings: ProblemJson[] = []): ProblemJson[] => warnings.filter((w) => w.code === "failed-before");
@@ -11,9 +12,8 @@ const valueOf = (flag: FlagJson, variant: string | undefined) => JSON.stringify(
 /** releasesDefault reports whether a flag gives its feature to all users who match no rule, and the saved flag does not. */
 function releasesDefault({ status, flag: saved = {} }: FlagStateJson, flag: FlagJson): boolean {
   const [was, is] = [saved.default?.variant, flag.default?.variant];
-  const isFeature = flag.type === "boolean" ? valueOf(flag, is) === "true" : Boolean(is) && is !== flag.off;
   const isNew = status === "off" || (status === "on" && was !== is && valueOf(saved, was) !== valueOf(flag, is)); // a rename is not new
-  return Boolean(flag.enabled) && isFeature && isNew;
+  return Boolean(flag.enabled) && isFeature(flag, is) && isNew;
 }
 
 /** riskOf names the dangerous result of replacing a saved flag, as the label of a button. It returns undefined for a harmless edit. */
@@ -28,10 +28,13 @@ export function riskOf(state: FlagStateJson, flag: FlagJson, warnings?: ProblemJ
   return hasExceptions ? "Release to all other users" : "Release to everyone";
 }
 
-/** scheduleRisk is riskOf for the edit that a schedule makes to a flag. */
-export function scheduleRisk(flag: FlagJson, { action, targetValue, rule }: ScheduleJson, warnings?: ProblemJson[]): string | undefined {
-  const edit = action === "SET_VALUE" && !rule ? { default: { variant: targetValue as string } } : { enabled: action === "ENABLE" };
-  return riskOf({ flag, status: flag.enabled ? "on" : "off" }, { ...flag, ...edit }, warnings);
+/** scheduleRisk is riskOf for the edit that schedules make to a flag together. */
+export function scheduleRisk(flag: FlagJson, ...schedules: ScheduleJson[]): string | undefined {
+  const enabled = flag.enabled || schedules.some((s) => s.action === "ENABLE");
+  const defaults = schedules.filter((s) => s.action === "SET_VALUE" && !s.rule).map((s) => ({ variant: s.targetValue as string }));
+  return (defaults.length > 0 ? defaults : [flag.default])
+    .map((serve) => riskOf({ flag, status: flag.enabled ? "on" : "off" }, { ...flag, enabled, default: serve }))
+    .find(Boolean);
 }
 
 /** actionLabel returns the label of the button that applies or proposes a write. harmless is its label if there is no risk. */
@@ -39,5 +42,5 @@ export function actionLabel(harmless: string, risk: string | undefined, proposes
   if (proposes) {
     return risk ? `Propose to ${risk.toLowerCase()}` : "Propose";
   }
-  return risk ?? harmless;
+  return risk && harmless === "Schedule" ? `Schedule to ${risk.toLowerCase()}` : (risk ?? harmless);
 }

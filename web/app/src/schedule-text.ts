@@ -2,6 +2,7 @@
 import { literal } from "./diff-lines";
 import { formatInstant } from "./local-time";
 import { percent } from "./served";
+import { describeRecurrence } from "./planned";
 
 /** The stored form of a schedule, which differs from the API's message. Weights are in thousandths of a percent. */
 export interface StoredSchedule {
@@ -43,7 +44,7 @@ export function describeStoredSchedule(s: StoredSchedule): string[] {
   return [
     s.name && `Name: ${s.name}`,
     actions[s.action] ?? s.action,
-    s.cron && `Repeats on the cron schedule “${s.cron}” (${s.zone ?? "UTC"})`,
+    s.cron && `Repeats ${describeRecurrence([{ cron: s.cron, timezone: s.zone }])}`,
     s.start && `Starts ${formatInstant(s.start)}`,
     s.end && `Ends ${formatInstant(s.end)}`,
     s.land ? "Edits the flag permanently" : "Overrides the flag without editing it",

@@ -1,5 +1,5 @@
 // Reads the splits of a definition, and names its rules. What a flag serves comes from the server.
-import type { RuleJson, ServeJson } from "./api/hoist/v1/flag_pb";
+import type { FlagJson, RuleJson, ServeJson } from "./api/hoist/v1/flag_pb";
 import { valueText } from "./format";
 import { describeClauses } from "./sentence";
 
@@ -25,6 +25,10 @@ export function shares(serve: ServeJson | undefined): Share[] {
   }
   return serve?.variant ? [{ variant: serve.variant, percent: 100 }] : [];
 }
+
+/** isFeature reports whether a variant gives users the feature: true for a boolean flag, and otherwise any but the off variant. */
+export const isFeature = (flag: FlagJson, variant: string | undefined): boolean =>
+  flag.type === "boolean" ? flag.variants?.find((v) => v.key === variant)?.value === true : Boolean(variant) && variant !== flag.off;
 
 const idPart = (text: string) => text.replace(/[^A-Za-z0-9._]+/g, "-").replace(/^[^A-Za-z0-9]+|-+$/g, "");
 
@@ -53,10 +57,12 @@ function audienceName(rule: RuleJson): string {
   return givenName(rule) || (first?.attribute === "targetingKey" && first.operator === "in" && listed.length <= 2 ? listed.join(", ") : "");
 }
 
+/** conditionText returns the clauses of a rule as plain text, with at most maxValues values each. */
+export const conditionText = (rule: RuleJson, maxValues = 3): string =>
+  describeClauses(rule, maxValues)
+    .map((piece) => (piece === " " ? ", " : typeof piece === "string" ? piece : Object.values(piece).join(""))) // a space separates values
+    .join("");
+
 /** ruleName returns the label of a rule: its audience, its description, or else its clauses in quotes. */
-export function ruleName(rule: RuleJson): string {
-  const clauses = describeClauses(rule, 3).map((piece) =>
-    piece === " " ? ", " : typeof piece === "string" ? piece : Object.values(piece).join(""),
-  ); // a space separates values
-  return audienceName(rule) || rule.description || (clauses.length > 0 ? `“${clauses.join("")}”` : rule.id || "for all users");
-}
+export const ruleName = (rule: RuleJson): string =>
+  audienceName(rule) || rule.description || (rule.if?.length ? `“${conditionText(rule)}”` : rule.id || "for all users");

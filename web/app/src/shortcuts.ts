@@ -18,15 +18,23 @@ function moveThroughRows(step: 1 | -1): void {
   links[current < 0 ? 0 : current + step]?.focus();
 }
 
+/** focusDraftBar moves the focus to the reason of the draft. A phone hides that field, so the heading of the bar is the fallback. */
+export const focusDraftBar = (): void => ["unsaved", "why"].forEach((id) => document.getElementById(id)?.focus());
+
 export function handleShortcut(e: KeyboardEvent): void {
+  if (e.key === "Enter" && (e.ctrlKey || e.metaKey) && !(e.target as Element).closest("a, dialog")) {
+    e.preventDefault();
+    setTimeout(focusDraftBar); // the same key may have added a value, and thereby started the draft
+  }
   if (e.defaultPrevented) {
     return;
   }
   const key = singleKey(e);
   const field = document.getElementById(key === "/" ? "filter" : e.key === "k" && (e.ctrlKey || e.metaKey) ? "go-to" : "");
-  if (field) {
+  if (field instanceof HTMLInputElement) {
     e.preventDefault();
     field.focus();
+    field.select();
   } else if (key === "?") {
     showHelp();
   } else if (key === "j" || key === "k") {

@@ -68,10 +68,6 @@ export const schedulesOf = (env: string, key: string | undefined) => schedules.v
 
 export const activeSchedulesOf = (env: string, key: string | undefined) => schedulesOf(env, key).filter((s) => s.status === "active");
 
-/** targetEndsOf returns the end dates of a flag's individual targets, by targeting key. */
-export const targetEndsOf = (env: string, key: string | undefined): ReadonlyMap<string, string> =>
-  new Map(schedulesOf(env, key).flatMap((s) => (s.action === "REMOVE_TARGET" && s.start ? [[s.targetValue as string, s.start]] : [])));
-
 let epoch = "";
 let lastAuditSeq = 0; // sequence number of the last processed audit event
 let followsAudit = true; // false if the token cannot read the audit log; changed environments are then reloaded in full

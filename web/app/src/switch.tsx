@@ -1,7 +1,7 @@
 // The kill and unkill dialogs that all screens use.
 import { signal } from "@preact/signals";
 import type { ProblemJson, ReceiptJson } from "./api/hoist/v1/common_pb";
-import type { FlagStateJson } from "./api/hoist/v1/flag_pb";
+import type { FlagJson, FlagStateJson } from "./api/hoist/v1/flag_pb";
 import { actorName, Icon, When } from "./parts/basics";
 import { openDialog } from "./parts/dialog";
 import { LoadState } from "./parts/load-state";
@@ -12,6 +12,8 @@ import { WriteEffect } from "./screens/effect";
 import { useTimeline } from "./screens/timeline";
 import { cacheFlag, flags, schedulesOf } from "./store";
 import { dryRun, isProtected, reportWrite, write } from "./write";
+import { missingRole } from "./permissions";
+import { ActionButton } from "./parts/act";
 
 /** Write identifies a write whose delivery is followed. keys are the flags that it changed. */
 export interface Write {
@@ -90,7 +92,7 @@ function PlannedAfterUnkill({ env, state }: { env: string; state: FlagStateJson 
   const timeline = useTimeline(env, state);
   const upcoming = new Set(timeline.data?.upcoming?.map((change) => change.cause));
   const changes = plannedChangesOf(env, state.flag?.key ?? "").map((c) =>
-    c.review && upcoming.has(c.cause) ? { ...c, obstacle: undefined } : c,
+    c.review && upcoming.has(c.causes[0]) ? { ...c, obstacle: undefined } : c,
   );
   return timeline.data || changes.length === 0 ? <PlannedList changes={changes} /> : <LoadState of={timeline} what="the planned changes" />;
 }
@@ -113,16 +115,19 @@ export function AfterUnkill({ env, flag }: { env: string; flag: string }) {
       )}
       {state && <PlannedAfterUnkill env={env} state={state} />}
       <p class="small muted">
-        A rollout that the kill aborted does not restart.{isSuspended && " To run a stopped schedule, resume it on the flag's screen."}
+        A rollout that the kill aborted does not restart.{isSuspended && " To run a stopped schedule, resume it in the flag's timeline."}
       </p>
     </>
   );
 }
 
-export function unkill(env: string, key: string): void {
+function unkill(env: string, key: string): void {
+  const needsOperator = Boolean(missingRole("flag.unkill", env));
+  const proposes = needsOperator || isProtected(env);
+  const proposal = { title: `Unkill ${key}`, always: needsOperator };
   const warnings = signal<ProblemJson[]>([]);
   const preview = async () => {
-    const written = await dryRun("FlagService/Unkill", { environment: env, key });
+    const written = await write("FlagService/Unkill", { environment: env, key, write: { dryRun: true } }, proposal);
     warnings.value = warningsOf(written.receipt);
     return written;
   };
@@ -130,21 +135,39 @@ export function unkill(env: string, key: string): void {
   openDialog({
     title: `Unkill ${key}?`,
     effect: () => <WriteEffect dryRun={preview} inputs={[flags.value.get(env)?.get(key)?.revision]} />,
-    text: isProtected(env)
-      ? `This opens a change request. The flag stays killed in ${env} until the request is approved and applied.`
+    text: proposes
+      ? `This opens a change request. The flag stays killed in ${env} until ${needsOperator ? "an operator has approved it" : "the request is approved and applied"}.`
       : `This takes effect in ${env} immediately.`,
     more: () => <AfterUnkill env={env} flag={key} />,
     field: { label: "Reason" },
     get action() {
-      return actionLabel("Unkill", risk(), isProtected(env));
+      return actionLabel("Unkill", risk(), proposes);
     },
     get risky() {
       return Boolean(risk());
     },
     act: async (comment) => {
-      const { state, receipt } = await write("FlagService/Unkill", { environment: env, key, write: { comment } }, `Unkill ${key}`);
+      const { state, receipt } = await write("FlagService/Unkill", { environment: env, key, write: { comment } }, proposal);
       cacheFlag(env, state);
       reportWrite(receipt, `${key} is unkilled in ${env}.`);
     },
   });
+}
+
+/** UnkillButton lets an operator unkill a flag, and an editor propose that. In a row of a list, its accessible name has the key. */
+export function UnkillButton({ env, flag = {}, inRow }: { env: string; flag?: FlagJson; inRow?: boolean }) {
+  const { key = "" } = flag;
+  const verb = missingRole("flag.unkill", env) ? "flag.put" : "flag.unkill";
+  return (
+    <ActionButton
+      verb={verb}
+      env={env}
+      of={flag}
+      class={inRow ? "btn quiet" : "btn"}
+      label={inRow ? `Unkill ${key}` : undefined}
+      onClick={() => unkill(env, key)}
+    >
+      {verb === "flag.put" && !inRow ? "Propose unkill" : "Unkill"}
+    </ActionButton>
+  );
 }

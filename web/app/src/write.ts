@@ -101,10 +101,13 @@ export async function write<P extends WriteProcedure>(
   }
   if (!wanted.always && !(isProtected(fields.environment ?? fields.schedule?.environment ?? "") && editsEnvironment(procedure, fields))) {
     try {
-      return await send();
+      // The server stores a write with a start time as a request, whose title is the comment.
+      return { ...(await send(fields.write?.startAt ? { comment: fields.write.comment || changeTitle } : {})), proposed: false };
     } catch (e) {
       // Only the server knows whether a launch follows an approved plan, or whether an edit affects another team.
-      if (!(e instanceof ApiError && e.code === "ENV_PROTECTED")) {
+      // Before cluster version 8, a start time is invalid without a title. Any other invalid write fails again below.
+      const needsRequest = fields.write?.startAt ? ["ENV_PROTECTED", "INVALID"] : ["ENV_PROTECTED"];
+      if (!(e instanceof ApiError && needsRequest.includes(e.code ?? ""))) {
         throw e;
       }
     }
@@ -113,7 +116,7 @@ export async function write<P extends WriteProcedure>(
 }
 
 /**
- * writeAt is write for a request with a start time, which is scheduled at once or by its last approval. Without a time it is write, except
+ * writeAt is write with a start time. It needs approval exactly if the same write would need it now. Without a time it is write, except
  * that it removes the time of a request that it replaces.
  */
 export function writeAt<P extends Proposable>(
@@ -124,8 +127,7 @@ export function writeAt<P extends Proposable>(
 ): Promise<Procedures[P]["response"] & Written> {
   const wanted = typeof proposal === "string" ? { title: proposal } : proposal;
   const options = { ...request.write, startAt: startAt ?? ("replaces" in wanted ? "none" : undefined) };
-  const timed = [startAt ? { ...wanted, always: true } : wanted] as P extends Proposable ? [Proposal] : [];
-  return write(procedure, { ...request, write: options }, ...timed);
+  return write(procedure, { ...request, write: options }, ...([proposal] as P extends Proposable ? [Proposal] : []));
 }
 
 /** dryRunAt is dryRun for writeAt. */
@@ -133,15 +135,14 @@ export const dryRunAt = <P extends Proposable>(startAt: string | undefined, proc
   writeAt(startAt, procedure, { ...request, write: { dryRun: true } }, "Dry run");
 
 /** reportWriteAt is reportWrite for writeAt. */
-export function reportWriteAt(startAt: string | undefined, env: string, receipt: ReceiptJson | undefined, done: string): void {
+export function reportWriteAt(startAt: string | undefined, { receipt, proposed }: Written, done: string): void {
   if (!startAt) {
     reportWrite(receipt, done);
     return;
   }
-  const needsApproval = policyOf(env)?.requiredApprovals || policyOf(env)?.teamApproval;
   const time = formatInstant(startAt);
   toast.value = {
-    text: needsApproval ? `Change request opened. With its approvals, it takes effect on ${time}.` : `Scheduled for ${time}.`,
+    text: proposed ? `Change request opened. With its approvals, it takes effect on ${time}.` : `Scheduled for ${time}.`,
   };
 }
 

@@ -25,6 +25,7 @@ test("plannedChanges gives schedules and requests one form, and says which will 
       ["Launch", undefined],
       ["Targeting is on", "suspended by a kill"],
       ["The target `acme` ends", undefined],
+      ["Targeting is off", undefined],
     ],
   );
 });

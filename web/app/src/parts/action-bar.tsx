@@ -10,8 +10,6 @@ export interface BarAction {
   run?: () => void;
   /** It is the next step, so it is highlighted if it comes first. */
   isNextStep?: boolean;
-  /** It is highlighted in amber instead. */
-  isRisky?: boolean;
 }
 
 function Control({ action, kind, busy }: { action: BarAction; kind: string; busy?: boolean }) {
@@ -74,7 +72,7 @@ export function ActionBar({ actions, busy }: { actions: BarAction[]; busy: strin
         <Control
           key={action.label}
           action={action}
-          kind={i === 0 && action.isNextStep ? `btn ${action.isRisky ? "risky" : "primary"}` : "btn"}
+          kind={i === 0 && action.isNextStep ? "btn primary" : "btn"}
           busy={busy === action.label}
         />
       ))}

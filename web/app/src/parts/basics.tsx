@@ -2,7 +2,7 @@
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useLayoutEffect, useRef } from "preact/hooks";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
-import { formatInstant } from "../local-time";
+import { formatInstant, zoneLabel } from "../local-time";
 import type { Share } from "../served";
 import { percent, shareName } from "../served";
 
@@ -140,20 +140,18 @@ export function Ago({ at }: { at: string | undefined }) {
   );
 }
 
-/** When shows a time briefly: today without the day, and an earlier day without the year and the zone. A later day is shown in full. */
+/** When shows a time briefly: today without the day, and an earlier day without the year. A later day is shown in full. */
 export function When({ at }: { at: string | undefined }) {
   if (!at) {
     return null;
   }
   const time = new Date(at);
   const today = time.toDateString() === new Date().toDateString();
+  const day = today ? {} : ({ day: "numeric", month: "short" } as const);
+  const brief = time.toLocaleString("en-GB", { ...day, hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
   return (
     <time dateTime={at} title={formatInstant(at)}>
-      {today
-        ? time.toLocaleTimeString([], { hour: "2-digit", minute: "2-digit", hourCycle: "h23" })
-        : time.getTime() > Date.now()
-          ? formatInstant(`${time.toISOString().slice(0, 16)}Z`)
-          : time.toLocaleString("en-GB", { day: "numeric", month: "short", hour: "2-digit", minute: "2-digit", hourCycle: "h23" })}
+      {!today && time.getTime() > Date.now() ? formatInstant(`${time.toISOString().slice(0, 16)}Z`) : `${brief} ${zoneLabel(time)}`}
     </time>
   );
 }

@@ -1,7 +1,7 @@
 // How a planned change looks in the flag list, the timeline and the unkill dialog.
 import { screen } from "../address";
 import { formatInstant, formatLocalDay } from "../local-time";
-import { type PlannedChange, plannedChanges } from "../planned";
+import { notApproved, type PlannedChange, plannedChanges } from "../planned";
 import { flags, reviews, schedulesOf } from "../store";
 import { CodeText, Icon } from "./basics";
 
@@ -12,7 +12,8 @@ export const plannedChangesOf = (env: string, key: string): PlannedChange[] =>
     reviews.value.filter((c) => c.environment === env && c.writtenFlags?.includes(key)),
   );
 
-const outlook = (obstacle?: string) => (obstacle ? `Will not run: ${obstacle}` : "Will run");
+const outlook = (obstacle?: string) =>
+  obstacle === notApproved ? "Waiting for approval" : obstacle ? `Will not run: ${obstacle}` : "Will run";
 
 /** Outlook reports whether a planned change will happen. */
 export const Outlook = ({ obstacle }: { obstacle?: string }) => <span class={obstacle ? "badge wait" : "badge"}>{outlook(obstacle)}</span>;
@@ -22,7 +23,7 @@ export function PlannedList({ changes, withOutlook = true }: { changes: PlannedC
   return changes.length === 0 ? null : (
     <ul class="planned" aria-label="Planned changes">
       {changes.map((change) => (
-        <li key={change.cause}>
+        <li key={change.causes[0]}>
           <p class="small">
             <b>{change.at ? formatInstant(change.at) : "Recurring"}</b> {withOutlook && <Outlook obstacle={change.obstacle} />}
           </p>
@@ -36,7 +37,7 @@ export function PlannedList({ changes, withOutlook = true }: { changes: PlannedC
 /** PlannedMark shows the day of a flag's next planned change. A change that will not run takes precedence, because it needs attention. */
 export function PlannedMark({ env, flag }: { env: string; flag: string }) {
   const changes = plannedChangesOf(env, flag);
-  const change = changes.find((c) => c.obstacle) ?? changes[0];
+  const change = changes.find((c) => c.obstacle) ?? changes.find((c) => c.at);
   const launch = flags.value.get(env)?.get(flag)?.servesFrom;
   // The status label beside the mark already has the day of a launch.
   const repeatsStatus = launch && change?.at && !change.obstacle && formatLocalDay(launch) === formatLocalDay(change.at);

@@ -1,4 +1,5 @@
 // The choice between "Now" and a date, which every write that can wait offers in the same way.
+import type { ComponentChildren } from "preact";
 import { fromLocalInput, localZone, toLocalInput } from "../local-time";
 import { DateTimeInput } from "./date-time";
 
@@ -30,22 +31,41 @@ export function tomorrowMorning(): string {
   return toLocalInput(time.toISOString());
 }
 
-export function WhenField({ id, later, change }: { id: string; later: Later; change: (later: Later) => void }) {
+interface Props {
+  id: string;
+  later: Later;
+  change: (later: Later) => void;
+  /** Further options of Later. */
+  children?: ComponentChildren;
+}
+
+export function WhenField({ id, later, change, children }: Props) {
   return (
     <div class="when-field" role="group" aria-label="When">
-      <label class="check">
-        <input type="radio" name={id} checked={later === undefined} onChange={() => change(undefined)} />
-        Now
-      </label>
-      <label class="check">
-        <input type="radio" name={id} checked={later !== undefined} onChange={() => change(tomorrowMorning())} />
-        Later
-      </label>
+      <div>
+        <label class="check">
+          <input type="radio" name={id} checked={later === undefined} onChange={() => change(undefined)} />
+          Now
+        </label>
+        <label class="check">
+          <input type="radio" name={id} checked={later !== undefined} onChange={() => change(tomorrowMorning())} />
+          Later
+        </label>
+      </div>
       {later !== undefined && (
-        <span class="inline">
-          <DateTimeInput id={id} label={`Start time (${localZone()})`} invalid={Boolean(whenError(later))} value={later} change={change} />
-          <span class="small muted">{localZone()}</span>
-        </span>
+        <div class="later-options">
+          <span class="inline">
+            <DateTimeInput
+              id={id}
+              label={`Start time (${localZone()})`}
+              invalid={Boolean(whenError(later))}
+              value={later}
+              change={change}
+            />
+            <span class="small muted">{localZone()}</span>
+          </span>
+          {children}
+        </div>
       )}
     </div>
   );

@@ -13,7 +13,7 @@ import { Disclosure } from "../parts/disclosure";
 import { LoadState } from "../parts/load-state";
 import { StatusLabel } from "../parts/status-label";
 import { environment, flags } from "../store";
-import { kill, unkill } from "../switch";
+import { kill, UnkillButton } from "../switch";
 import { loadVersions, type ObjectRef } from "../versions";
 import { confirmRestore } from "./restore";
 
@@ -129,16 +129,7 @@ export function ChangedObject({ object, at, change, details, count = 0, reversal
         <div class="btns">
           <RevertButton object={object} change={change} />
           {state?.killed ? (
-            <ActionButton
-              verb="flag.unkill"
-              env={env}
-              of={state.flag}
-              class="btn quiet"
-              label={`Unkill ${key}`}
-              onClick={() => unkill(env, key)}
-            >
-              Unkill
-            </ActionButton>
+            <UnkillButton env={env} flag={state.flag} inRow />
           ) : (
             state &&
             state.flag?.kind !== "config" &&

@@ -4,13 +4,14 @@ import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { ClauseJson } from "../api/hoist/v1/flag_pb";
 import { needsCoercion, numericOperators, timeOperators, typeClause } from "../clause-types";
 import { withValue } from "../draft";
-import { splitUtc } from "../local-time";
+import { parseTimeOfDay, splitUtc } from "../local-time";
 import { IconButton } from "../parts/basics";
 import { Chips } from "../parts/chips";
 import { ErrorMessage } from "../parts/fields";
 import { type Comparison, comparisonGroups, describeClauseOptions } from "../sentence";
 import { valueText as text } from "../served";
 import { type Suggestion, useAttributeSuggestions, useIsUnreported, useReportedTypes, useValueSuggestions } from "../suggestions";
+import { TimeOfDayInput } from "../parts/date-time";
 
 export const FieldProblems = ({ id, problems }: { id?: string; problems: ProblemJson[] }) => (
   <ErrorMessage id={id} text={[...new Set(problems.map((p) => p.message))].join(" ")} />
@@ -168,12 +169,15 @@ function OperatorSelect({ clause, change }: Pick<ClauseEditorProps, "clause" | "
 /** TimePicker edits the only value of a clause. It uses UTC, in which plain dates in a context are read too. */
 function TimePicker({ clause, wrong, change }: Pick<ClauseEditorProps, "clause" | "change"> & { wrong: boolean }) {
   const stored = splitUtc(clause.values?.[0]);
-  // The clause cannot hold a time without a day, nor tell a typed 00:00 from an empty field.
+  // The clause cannot hold an incomplete time, nor tell a typed 00:00 from an empty field.
   const [typedTime, setTypedTime] = useState("");
+  const [typedDay, setTypedDay] = useState("");
+  const shownDay = stored?.day ?? typedDay;
   const time = stored?.time || (!stored || typedTime === "00:00" ? typedTime : "");
-  const put = (day: string | undefined, at: string) => {
+  const put = (day: string, at: string) => {
+    setTypedDay(day);
     setTypedTime(at);
-    change({ ...clause, values: day ? [`${day}T${at || "00:00"}:00Z`] : [] });
+    change({ ...clause, values: day && (!at || parseTimeOfDay(at)) ? [`${day}T${at || "00:00"}:00Z`] : [] });
   };
   return (
     // As in the other value fields, Enter does not save the draft.
@@ -183,10 +187,15 @@ function TimePicker({ clause, wrong, change }: Pick<ClauseEditorProps, "clause" 
         max="9999-12-31"
         aria-label={`Date of ${clause.attribute}`}
         aria-invalid={wrong}
-        value={stored?.day ?? ""}
+        value={shownDay}
         onInput={(e) => put(e.currentTarget.value, time)}
       />
-      <input type="time" aria-label="Time in UTC (optional)" value={time} onInput={(e) => put(stored?.day, e.currentTarget.value)} />
+      <TimeOfDayInput
+        label="Time in UTC (optional)"
+        invalid={Boolean(time) && !parseTimeOfDay(time)}
+        value={time}
+        change={(at) => put(shownDay, at)}
+      />
       <span class="muted small">UTC</span>
     </div>
   );

@@ -1,5 +1,5 @@
 // The delivery progress of a kill or another write: which clients have confirmed it, and which lag.
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { query, screen } from "../address";
 import { api } from "../api";
 import type { ClientJson, WaitForDeliveryResponseJson } from "../api/hoist/v1/delivery_pb";
@@ -9,7 +9,7 @@ import { counted } from "../format";
 import { formatSpan, Icon } from "../parts/basics";
 import { errorText } from "../parts/dialog";
 import { usePolled } from "../polled";
-import { flags } from "../store";
+import { currentEnv, flags } from "../store";
 import { lastKill, type Write } from "../switch";
 
 /** With more keys than this, the server checks every flag that the write changed. */
@@ -100,6 +100,12 @@ const Delivery = ({ write, onSettled }: DeliveryProps) => (
   <Progress key={`${write.env}/${write.epoch}/${write.revision}`} write={write} onSettled={onSettled} />
 );
 
+/** The last kill for which no client is left to wait for. */
+let settledKill: Write | undefined;
+
+/** isOnFlagScreen reports whether the screen is that of the only killed flag, which shows the delivery itself. */
+const isOnFlagScreen = ({ env, keys }: Write) => env === currentEnv() && keys.length === 1 && keys[0] === query.value.get("flag");
+
 /**
  * KillBanner follows the last kill that was made in this tab. While clients lag, it stays on every screen, unless it is dismissed or the
  * flags are unkilled.
@@ -116,14 +122,13 @@ export function KillBanner() {
       lastKill.value = undefined;
     }
   }, [write, killed.length]);
-  const settled = useRef<Write | undefined>(undefined);
   useEffect(() => {
-    if (settled.current === write) {
+    if (settledKill === write) {
       lastKill.value = undefined;
     }
   }, [query.value]);
   useEffect(() => () => void (lastKill.value = undefined), []); // at sign-out
-  if (!write) {
+  if (!write || isOnFlagScreen(write)) {
     return null;
   }
   const count = killed.length || write.keys.length;
@@ -133,7 +138,7 @@ export function KillBanner() {
         <b role="alert">
           {count === 1 ? `${killed[0] ?? write.keys[0]} is` : `${counted(count, "flag")} are`} killed in {write.env}.
         </b>
-        <Delivery write={write} onSettled={() => (settled.current = write)} />
+        <Delivery write={write} onSettled={() => (settledKill = write)} />
       </div>
       <button class="btn quiet" type="button" onClick={() => (lastKill.value = undefined)}>
         Dismiss
@@ -155,12 +160,17 @@ export function CurrentEpochDelivery(write: Omit<Write, "epoch">) {
 export function KillDelivery({ env, state }: { env: string; state: FlagStateJson }) {
   const key = state.flag?.key ?? "";
   const revision = state.exposures?.find((e) => e.owner === "kill")?.revision;
-  if (!revision || (lastKill.value?.env === env && lastKill.value.keys.includes(key))) {
+  const own = lastKill.value?.env === env && lastKill.value.keys.includes(key) ? lastKill.value : undefined;
+  if (!revision || (own && !isOnFlagScreen(own))) {
     return null;
   }
   return (
     <section class="note" aria-label="Delivery of the kill">
-      <CurrentEpochDelivery env={env} revision={revision} keys={[key]} />
+      {own ? (
+        <Delivery write={own} onSettled={() => (settledKill = own)} />
+      ) : (
+        <CurrentEpochDelivery env={env} revision={revision} keys={[key]} />
+      )}
     </section>
   );
 }

@@ -2,7 +2,7 @@
 import { useMemo, useState } from "preact/hooks";
 import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
 import { screen } from "../address";
-import { type DefinitionKind, decodeRecord, summarizeDiff, withoutRanges } from "../diff";
+import { decodeRecord, type Definition, type DefinitionKind, withoutRanges } from "../diff";
 import { sortExistingFirst } from "../item-order";
 import { withLocalTimes } from "../local-time";
 import { CodeText } from "../parts/basics";
@@ -69,12 +69,11 @@ function Differences({ item, env, linked = true, compared }: Options & { item: C
   // Kill and unkill do not change the definition, so their items have none. Do not show them as deletions.
   const kind = item.after || (item.change === "removed" && item.before) ? definitionKind(item.kind) : undefined;
   const [from, to] = item.afterStart ? [item.beforeStart, item.afterStart] : [item.before, item.after];
-  const { before, after, summary } = useMemo(() => {
-    const [before, after] = kind
-      ? [decodeRecord(from), compared && kind === "flag" ? withoutRanges(decodeRecord(to)) : decodeRecord(to)]
-      : [];
-    return { before, after, summary: kind ? summarizeDiff(kind, before, after) : [] };
-  }, [kind, from, to]);
+  const [before, after] = useMemo(
+    (): (Definition | undefined)[] =>
+      kind ? [decodeRecord(from), compared && kind === "flag" ? withoutRanges(decodeRecord(to)) : decodeRecord(to)] : [],
+    [kind, from, to],
+  );
   const kill =
     item.verb === "flag.unkill" &&
     flags.value
@@ -87,7 +86,7 @@ function Differences({ item, env, linked = true, compared }: Options & { item: C
       <header>
         <h3>{link && linked ? <a href={screen({ env, ...link })}>{item.key}</a> : item.key}</h3>
         <span class="tag">{item.kind}</span>
-        <span class="muted small">{summary.length > 3 ? `${summary.length} changes` : summary.join("; ")}</span>
+        {kind && !after && <span class="muted small">Deleted</span>}
       </header>
       {item.kind === "experiment" && linked && <ExperimentVerdict env={env} experiment={item.key ?? ""} />}
       {kill && (

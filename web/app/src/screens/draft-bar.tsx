@@ -28,19 +28,21 @@ function usePublishedHeight(variable: string) {
   return element;
 }
 
-/** useFocusReturn gives the focus back to where it came from when the bar disappears, so that it does not fall to the page. */
+/** useFocusReturn gives the focus back to the control of the last edit when the bar disappears, so that it does not fall to the page. */
 function useFocusReturn() {
   const bar = useRef<HTMLElement>(null);
   useLayoutEffect(() => {
     const element = bar.current;
     let origin = document.activeElement;
-    const remember = ({ relatedTarget: from }: FocusEvent) => {
-      if (from instanceof Element && !element?.contains(from)) {
-        origin = from;
+    const remember = ({ target }: Event) => {
+      if (target instanceof Element && !element?.contains(target)) {
+        origin = target.closest("button, input, select, textarea") ?? origin;
       }
     };
-    element?.addEventListener("focusin", remember);
+    const events = ["input", "click"];
+    events.forEach((name) => addEventListener(name, remember));
     return () => {
+      events.forEach((name) => removeEventListener(name, remember));
       if (element?.contains(document.activeElement)) {
         // Wait for the render, which may remove the origin too.
         queueMicrotask(() => {
@@ -62,6 +64,7 @@ interface Props {
   warnings?: ProblemJson[];
   /** The draft gives many users something new, so the bar is loud. */
   risky?: boolean;
+  needsApproval?: boolean;
   /** Renders the diff, while it is open. */
   details: () => ComponentChildren;
   /** What the user must see before saving, such as a concurrent edit. */
@@ -81,6 +84,7 @@ export function DraftBar({
   affected,
   warnings = [],
   risky,
+  needsApproval,
   details,
   notices,
   when,
@@ -116,17 +120,18 @@ export function DraftBar({
         <div class="draft-effect">
           {effect}
           <div class="inline small muted">
-            <h2 id="unsaved">
+            <h2 id="unsaved" tabIndex={-1}>
               <Icon name={loud ? "warn" : "edit"} />
               Not saved yet
             </h2>
-            {when}
+            {needsApproval && <span class="badge wait">Needs approval</span>}
             {affected && <span>{affected}</span>}
             <button class="link" type="button" aria-expanded={open} onClick={() => setOpen(!open)}>
               {open ? "Hide" : "Show"} changes{general.length > 0 && ` and ${counted(general.length, "warning")}`}
             </button>
           </div>
         </div>
+        {when}
         <div class="draft-notices">
           <FailedBefore warnings={failures} />
           {notices}
@@ -134,7 +139,14 @@ export function DraftBar({
         </div>
         <div class={error || reason ? "field draft-reason shown" : "field draft-reason"}>
           <label for="why">Reason for the change</label>
-          <input id="why" autocomplete="off" value={reason} onInput={(e) => setReason(e.currentTarget.value)} />
+          <kbd title="Moves the focus here from any field">Ctrl Enter</kbd>
+          <input
+            id="why"
+            aria-keyshortcuts="Control+Enter"
+            autocomplete="off"
+            value={reason}
+            onInput={(e) => setReason(e.currentTarget.value)}
+          />
         </div>
         <div class="btns">
           <button class="btn" type="button" onClick={discard}>

@@ -34,10 +34,12 @@ export function switchFlags(env: string, selected: string[], enabled: boolean, d
     return;
   }
   const warnings = signal<ProblemJson[]>([]);
+  const proposes = signal(isProtected(env));
   const preview = async () => {
     const written = await dryRunAt(startOf(later.value), "FlagService/SetEnabled", request);
     const { receipt } = written;
     warnings.value = warningsOf(receipt);
+    proposes.value = written.proposed;
     return receipt?.effect && keys.length > 1 ? { ...written, receipt: { ...receipt, effect: withFlagNames(receipt.effect) } } : written;
   };
   const states = keys.flatMap((key) => flags.value.get(env)?.get(key) ?? []);
@@ -50,17 +52,17 @@ export function switchFlags(env: string, selected: string[], enabled: boolean, d
     wide: true,
     more: () => <WhenField id="switch-at" later={later.value} change={(time) => (later.value = time)} />,
     get action() {
-      return actionLabel(later.value === undefined ? `Turn ${word}` : "Schedule", risk(), isProtected(env));
+      return actionLabel(later.value === undefined ? `Turn ${word}` : "Schedule", risk(), proposes.value);
     },
     get risky() {
       return Boolean(risk());
     },
     act: async (comment) => {
       const startAt = startOf(later.value);
-      const title = `Turn targeting ${word}: ${listKeys(keys)}`;
-      const { receipt } = await writeAt(startAt, "FlagService/SetEnabled", { ...request, write: { comment } }, title);
+      const title = `Turn ${word} ${listKeys(keys)}`;
+      const written = await writeAt(startAt, "FlagService/SetEnabled", { ...request, write: { comment } }, title);
       done();
-      reportWriteAt(startAt, env, receipt, `Targeting of ${subject} is ${word} in ${env}.`);
+      reportWriteAt(startAt, written, `Targeting of ${subject} is ${word} in ${env}.`);
     },
   });
 }

@@ -7,7 +7,7 @@ import { openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
 import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, unprotectedAndCurrent, writeInEach } from "../parts/outcomes";
 import { whyNotAllowed } from "../permissions";
-import { environments, flags, targetEndsOf } from "../store";
+import { environments, flags } from "../store";
 import { checkKey } from "../values";
 import { createFlag } from "./new-flag";
 
@@ -55,11 +55,7 @@ export function duplicateFlag(current: string, source: string): void {
       if (envs.length === 0) {
         throw new Error("Select at least one environment.");
       }
-      await writeInEach(envs, outcomes, (env) =>
-        createFlag(env, copyOf(original(env) ?? {}, key, name), {
-          targetEnds: [...targetEndsOf(env, source)].map(([target, at]) => ({ key: target, at })),
-        }),
-      );
+      await writeInEach(envs, outcomes, (env) => createFlag(env, copyOf(original(env) ?? {}, key, name)));
       const env = envs.includes(current) ? current : envs[0];
       const review = outcomes.value.get(env ?? "")?.changeId;
       navigate(screen(review ? { env, review } : { env, flag: key }));

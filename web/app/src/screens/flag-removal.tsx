@@ -11,7 +11,7 @@ import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeIn
 import { whyNotAllowed } from "../permissions";
 import { describeWarning, warningsOf } from "../problems";
 import { cacheFlag, environments, flags, refresh } from "../store";
-import { type Proposal, write, type Written } from "../write";
+import { isProtected, type Proposal, write, type Written } from "../write";
 import { effectOf, EnvironmentEffects, usePreview } from "./effect";
 
 export type Removal = "archive" | "unarchive" | "delete";
@@ -199,7 +199,11 @@ export function removeFlags(removal: Removal, current: string, keys: string[], d
       </>
     ),
     get action() {
-      return [...outcomes.value.values()].some((o) => o.error) ? "Retry" : words.action;
+      if ([...outcomes.value.values()].some((o) => o.error)) {
+        return "Retry";
+      }
+      const proposed = pending().filter(isProtected).length;
+      return proposed === 0 ? words.action : proposed === pending().length ? `Propose to ${removal}` : `${words.action} and propose`;
     },
     act: async () => {
       if (pending().length === 0 && ![...outcomes.value.values()].some(succeeded)) {

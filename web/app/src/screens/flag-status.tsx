@@ -15,6 +15,7 @@ import { activeSchedulesOf, environments, flags, reviews, rolloutsOf } from "../
 import { KilledBy } from "../switch";
 import { removeFlags } from "./flag-removal";
 import { type LoadedTimeline, ServedNow } from "./timeline";
+import { KillDelivery } from "./delivery";
 
 /** experimentOf returns the key of the experiment that currently overrides the flag. */
 export const experimentOf = (state: FlagStateJson) =>
@@ -103,18 +104,21 @@ export function Overrides({ env, state, timeline }: { env: string; state: FlagSt
   return (
     <>
       {killed && (
-        <p class="note harm">
+        <div class="note harm kill-note">
           <Icon name="stop" />
-          <span>
-            <b>
-              <ServedNow timeline={timeline} />
-            </b>{" "}
-            <KilledBy kill={killed} />
-          </span>
-        </p>
+          <div>
+            <p role="status">
+              <b>
+                <ServedNow timeline={timeline} />
+              </b>{" "}
+              <KilledBy kill={killed} />
+            </p>
+            <KillDelivery env={env} state={state} />
+          </div>
+        </div>
       )}
       <RecentRollback env={env} flag={key} />
-      {activeSchedulesOf(env, key).map((s) => (
+      {[...new Map(activeSchedulesOf(env, key).map((s) => [s.end, s])).values()].map((s) => (
         <p class="note" key={s.id}>
           <Icon name="clock" />
           <span>
@@ -196,12 +200,14 @@ const statuses: Record<string, string> = {
 };
 
 /** PendingChanges lists the open change requests and promotions that would change a flag, or that promote it from env. */
-export function PendingChanges({ env, flag }: { env: string; flag: string }) {
+export function PendingChanges({ env, flag, besideTimeline }: { env: string; flag: string; besideTimeline?: boolean }) {
   const open = reviews.value.filter((c) => c.kind === "promotion" || (c.environment === env && c.kind !== "review"));
   const loaded = useLoaded(() => Promise.all(open.map(loadAffectedFlags)), env, open.map(versionOf).join());
   const pending = open.filter((c) => {
     const affected = affectedFlags.get(versionOf(c));
-    return affected?.keys.includes(flag) && (c.environment === env || affected.source === env);
+    const isInTimeline =
+      besideTimeline && c.environment === env && c.writtenFlags?.includes(flag) && c.status === "SCHEDULED" && !c.blockers;
+    return !isInTimeline && affected?.keys.includes(flag) && (c.environment === env || affected.source === env);
   });
   return (
     <>

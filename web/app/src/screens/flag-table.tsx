@@ -11,7 +11,7 @@ import { Ago, Avatar, Icon } from "../parts/basics";
 import { PlannedMark } from "../parts/planned";
 import { StatusLabel } from "../parts/status-label";
 import { currentEnv, flags, rollouts } from "../store";
-import { kill, unkill } from "../switch";
+import { kill, UnkillButton } from "../switch";
 
 function statusText(state: FlagStateJson): string {
   const { kind, text } = statusOf(state);
@@ -121,11 +121,7 @@ function KillButton({ flag: key }: { flag: string }) {
   const env = currentEnv();
   const { flag, killed } = flags.value.get(env)?.get(key) ?? {};
   if (killed) {
-    return (
-      <ActionButton verb="flag.unkill" env={env} of={flag} class="btn quiet" label={`Unkill ${key}`} onClick={() => unkill(env, key)}>
-        Unkill
-      </ActionButton>
-    );
+    return <UnkillButton env={env} flag={flag} inRow />;
   }
   return !flag || flag.archived || flag.kind === "config" ? null : (
     <ActionButton verb="flag.kill" env={env} of={flag} class="btn quiet row-kill" label={`Kill ${key}`} onClick={() => kill(env, key)}>

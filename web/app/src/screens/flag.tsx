@@ -13,21 +13,23 @@ import { Skeleton } from "../parts/skeleton";
 import { StatusLabel } from "../parts/status-label";
 import { sourcesOf, targetsOf } from "../promotion-plan";
 import { currentEnv, environments, flags, rolloutsOf } from "../store";
-import { kill, unkill } from "../switch";
-import { KillDelivery } from "./delivery";
+import { kill, UnkillButton } from "../switch";
 import { FlagSettings } from "./flag-settings";
 import { EnvironmentSummaries, experimentOf, Overrides, PendingChanges, Releases } from "./flag-status";
 import { FlagGuards } from "./guards";
 import { History } from "./history";
 import { Dependents } from "./prerequisites";
 import { Routes } from "./routes";
-import { Schedules } from "./schedules";
 import { Targeting } from "./targeting";
-import { Timeline, useTimeline } from "./timeline";
+import { useTimeline } from "./timeline";
 import { TryPanel, useExplanation } from "./try";
-import { save, Unsaved, useDraftWarnings } from "./unsaved";
+import { Unsaved, useDraftCheck } from "./unsaved";
 import { LastEvaluated, Usage } from "./usage";
 import { ConfigValue, Schema, Variants } from "./variants";
+import { Timeline } from "./timeline-panel";
+import { save } from "../draft-save";
+import { warningsOf } from "../problems";
+import { removeFlags } from "./flag-removal";
 
 interface Props {
   env: string;
@@ -59,17 +61,16 @@ function Actions({ env, state }: Props) {
   const config = flag.kind === "config";
   const comparable = !state.killed && !flag.archived && (flag.variants?.length ?? 0) > 1 && !experimentOf(state);
   const promotable = targetsOf(environments.value, env).length > 0;
-  // A draft, a kill, a rollout and an experiment each have a main action of their own.
-  const idle = !draftOf(env, key) && !state.killed && rolloutsOf(env, key).length === 0 && !experimentOf(state);
+  // A draft, a rollout and an experiment each have a main action of their own.
+  const idle = !draftOf(env, key) && rolloutsOf(env, key).length === 0 && !experimentOf(state);
   const justShown = useDraftJustEnded(env, key);
   return (
     <div class={justShown ? "btns thumb just-shown" : "btns thumb"}>
-      <ActionButton verb="rollout.start" env={env} of={flag} class={idle ? "btn primary" : "btn"} href={screen({ start: key })}>
-        Roll out
-      </ActionButton>
-      {state.killed && (
-        <ActionButton verb="flag.unkill" env={env} of={flag} onClick={() => unkill(env, key)}>
-          Unkill
+      {state.killed ? (
+        <UnkillButton env={env} flag={flag} />
+      ) : (
+        <ActionButton verb="rollout.start" env={env} of={flag} class={idle ? "btn primary" : "btn"} href={screen({ start: key })}>
+          Roll out
         </ActionButton>
       )}
       {!state.killed && !config && (
@@ -78,47 +79,49 @@ function Actions({ env, state }: Props) {
           Kill
         </ActionButton>
       )}
-      {(!config || promotable) && (
-        <ActionMenu>
-          {comparable && (
-            <ActionButton verb="experiment.put" env={env} of={flag} class="btn quiet" href={screen({ compare: key })}>
-              Create experiment
-            </ActionButton>
-          )}
-          {!config && (
-            <ActionButton
-              verb="flag.put"
-              env={env}
-              class="btn quiet"
-              onClick={() => onDemand(async () => (await import("./flag-duplicate")).duplicateFlag(env, key))}
-            >
-              Duplicate
-            </ActionButton>
-          )}
-          {promotable && (
-            <button
-              class="btn quiet"
-              type="button"
-              onClick={() => onDemand(async () => (await import("./flag-bulk")).promoteFlags(env, [key], () => undefined))}
-            >
-              Promote
-            </button>
-          )}
-        </ActionMenu>
-      )}
+      <ActionMenu>
+        {comparable && (
+          <ActionButton verb="experiment.put" env={env} of={flag} class="btn quiet" href={screen({ compare: key })}>
+            Create experiment
+          </ActionButton>
+        )}
+        {!config && (
+          <ActionButton
+            verb="flag.put"
+            env={env}
+            class="btn quiet"
+            onClick={() => onDemand(async () => (await import("./flag-duplicate")).duplicateFlag(env, key))}
+          >
+            Duplicate
+          </ActionButton>
+        )}
+        {promotable && (
+          <button
+            class="btn quiet"
+            type="button"
+            onClick={() => onDemand(async () => (await import("./flag-bulk")).promoteFlags(env, [key], () => undefined))}
+          >
+            Promote
+          </button>
+        )}
+        <ActionButton verb="flag.archive" env={env} of={flag} class="btn quiet" onClick={() => removeFlags("archive", env, [key])}>
+          Archive
+        </ActionButton>
+      </ActionMenu>
     </div>
   );
 }
 
 function Heading({ env, state }: Props) {
   const { key = "", name, description, expires, archived } = state.flag ?? {};
+  const config = state.flag?.kind === "config";
   const expired = expires && expires < new Date().toISOString().slice(0, 10);
   return (
     <div class="title flag-title">
       <div>
         <div class="head">
           <h1>{key}</h1>
-          {draftOf(env, key) ? <span class="badge live">Draft</span> : <StatusLabel state={state} />}
+          {draftOf(env, key) ? <span class="badge live">Draft</span> : !state.killed && !config && <StatusLabel state={state} />}
           {expires && (
             <span class={expired ? "badge harm" : "badge"}>
               {expired ? "Expired" : "Expires"} {formatDay(expires)}
@@ -213,8 +216,8 @@ function FlagScreen({ env, state }: Props) {
   const tabs = Object.entries(config ? configTabs : flagTabs);
   const tab = tabs.find(([name]) => name === query.value.get("tab"))?.[0] ?? "";
   const draft = draftOf(env, key);
-  const warnings = useDraftWarnings(env, draft);
-  const editor = editorOf(env, state, warnings);
+  const check = useDraftCheck(env, draft);
+  const editor = editorOf(env, state, warningsOf(check.data?.receipt));
   const timeline = useTimeline(env, state);
   const tried = useExplanation(key, state);
   const [busy, setBusy] = useState(false);
@@ -233,8 +236,7 @@ function FlagScreen({ env, state }: Props) {
       <Heading env={env} state={state} />
       <Overrides env={env} state={state} timeline={timeline} />
       <FlagGuards env={env} state={state} />
-      <KillDelivery env={env} state={state} />
-      <PendingChanges env={env} flag={key} />
+      <PendingChanges env={env} flag={key} besideTimeline={tab === ""} />
       <div class="flag-tabs">
         <nav class="tabs" aria-label="Flag">
           {tabs.map(([name, label]) => (
@@ -249,7 +251,6 @@ function FlagScreen({ env, state }: Props) {
       <div class={fullWidth ? undefined : "split flag-body"}>
         <div class="stack wide">
           {targeting && <Targeting editor={editor} timeline={timeline} steps={steps} save={submit} />}
-          {targeting && <Schedules env={env} flag={flag} />}
           {tab === "" && config && <ConfigValue editor={editor} />}
           {tab === "variants" && <Variants editor={editor} />}
           {tab === (config ? "" : "variants") && <Schema editor={editor} />}
@@ -259,7 +260,7 @@ function FlagScreen({ env, state }: Props) {
         </div>
         {!fullWidth && (
           <aside class="stack" aria-label="Saved flag">
-            {tab === "" && !draft && <Timeline env={env} flag={key} timeline={timeline} rolloutsDrawn={targeting} />}
+            {tab === "" && <Timeline editor={editor} timeline={timeline} />}
             {targeting && <TryPanel flag={flag} edited={editor.edited} tried={tried} />}
             <About env={env} state={state} />
             <Dependents env={env} flag={key} />
@@ -267,7 +268,7 @@ function FlagScreen({ env, state }: Props) {
           </aside>
         )}
       </div>
-      {draft && <Unsaved env={env} state={state} draft={draft} warnings={warnings} busy={busy} save={submit} />}
+      {draft && <Unsaved env={env} state={state} draft={draft} check={check} busy={busy} save={submit} />}
     </ShownFlag.Provider>
   );
 }

@@ -17,6 +17,7 @@ import { withStorage } from "../preferences";
 import { targetsOf } from "../promotion-plan";
 import { environment, environments, flags, currentEnv, rollouts } from "../store";
 import { differsBetween, FlagTable } from "./flag-table";
+import { usePreview } from "./effect";
 
 const columnsKey = "hoist.flagColumns";
 
@@ -37,6 +38,14 @@ async function loadStale(env: string): Promise<{ notes: ReadonlyMap<string, stri
     notes: new Map(stale.map((f) => [f.key ?? "", `${verdictLabels[f.verdict ?? ""] ?? "Review"}: ${(f.reasons ?? []).join("; ")}`])),
     warnings,
   };
+}
+
+/** findMentions returns the keys of the flags that list a value, such as a customer's key, in a target or a rule. */
+async function findMentions(environment: string, mentions: string, signal: AbortSignal): Promise<ReadonlySet<string | undefined>> {
+  const found = mentions
+    ? await api.read("FlagService/List", { environment, mentions, includeArchived: true, pageSize: 1000 }, signal)
+    : {};
+  return new Set(found.flags?.map((f) => f.flag?.key));
 }
 
 /** A view is a tab of the list. Its rows are undefined until the data that it needs is loaded. */
@@ -195,8 +204,11 @@ export function Flags() {
   const view = views.find((v) => v.name === only) ?? views[0];
   const tags = useMemo(() => countValues(view?.rows ?? [], (f) => f.tags ?? []), [view]);
   const owners = useMemo(() => countValues(view?.rows ?? [], (f) => (f.owner ? [f.owner] : [])), [view]);
+  const mentions = usePreview((abort) => findMentions(env, text.trim(), abort), [env, text.trim()]);
+  const mentioning = mentions.pending || !mentions.data?.size ? undefined : mentions.data;
   const { keys, lines, matchesElsewhere } = useMemo(() => {
-    const fits = matcher(text);
+    const matches = matcher(text);
+    const fits = (row: Row) => matches(row) || mentioning?.has(row.key);
     const filter = (rows: Row[] = []) =>
       rows.filter((r) => fits(r) && (!tag || r.state.flag?.tags?.includes(tag)) && (!owner || r.state.flag?.owner === owner));
     const rows = sortBy(filter(view?.rows), sort);
@@ -205,7 +217,7 @@ export function Flags() {
       lines: rows,
       matchesElsewhere: rows.length > 0 || view?.name ? 0 : filter(views.find((v) => v.name === "elsewhere")?.rows).length,
     };
-  }, [view, text, tag, owner, sort]);
+  }, [view, text, tag, owner, sort, mentioning]);
 
   // A selection belongs to one environment, and actions apply only to the selected flags that pass the filters.
   const [selection, setSelection] = useState({ env, keys: new Set<string>() });
@@ -216,7 +228,7 @@ export function Flags() {
     setSelection({ env, keys: next });
   };
   const picked = keys.filter((key) => selected.has(key));
-  const loading = !view?.rows || (keys.length === 0 && names.some((name) => !flags.value.has(name)));
+  const loading = !view?.rows || (keys.length === 0 && ((text && mentions.pending) || names.some((name) => !flags.value.has(name))));
   const openOnlyMatch = (e: Event) => {
     e.preventDefault();
     if (keys.length === 1) {
@@ -266,7 +278,7 @@ export function Flags() {
               id="filter"
               type="search"
               aria-label="Filter flags"
-              placeholder="Key, name, description or tag"
+              placeholder="Key, name, tag or customer"
               value={text}
               onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)}
             />
@@ -313,6 +325,12 @@ export function Flags() {
               Note: {warning}.
             </p>
           ))}
+        {mentioning && keys.some((key) => mentioning.has(key)) && (
+          <p class="small muted">
+            Includes the flags whose targets or rules list “{text.trim()}” in {env}.
+          </p>
+        )}
+        {mentions.error && <p class="small muted">Targets and rules could not be searched: {mentions.error}</p>}
         {renderList()}
       </div>
     </>

@@ -12,6 +12,7 @@ import { showHelp } from "../shortcuts";
 import { cluster, staleSeconds, environment, environments, currentEnv, leave, rollouts, self, pollError } from "../store";
 import { KillBanner } from "./delivery";
 import { Search } from "./search";
+import { discardDrafts } from "../draft-storage";
 
 export function Logo() {
   return (
@@ -167,7 +168,7 @@ function CurrentUser() {
           <span class="who-am-i" title={text}>
             {text}
           </span>
-          <IconButton icon="exit" label="Sign out" onClick={() => void leave()} />
+          <IconButton icon="exit" label="Sign out" onClick={() => void leave().then(discardDrafts)} />
         </>
       )}
     </div>

@@ -6,7 +6,8 @@ const manual = "https://github.com/hoistflags/hoist/blob/main/docs/README.md";
 
 const shortcuts = [
   ["Ctrl K", "Search flags, segments, experiments and screens"],
-  ["/", "Filter the list"],
+  ["Ctrl Enter", "Go to the bar of the draft, where Enter saves"],
+  ["/", "Filter the list or the rules"],
   ["j", "Next row"],
   ["k", "Previous row"],
   ["Enter", "Open the row"],

@@ -49,7 +49,7 @@ function Coverage({ flag, answer }: { flag?: FlagJson; answer: PreviewResponseJs
   const uncovered = uncoveredApplications(usage.data ?? {}, sampled);
   const covered =
     sampled.length > 0
-      ? `The sample covers ${applicationList(sampled.map((a) => a.name || "unnamed callers"))}`
+      ? `These users were seen by ${applicationList(sampled.map((a) => a.name || "unnamed callers"))}`
       : "There are no recent users to count";
   if (uncovered.length === 0 && !usage.error && !answer.gaps) {
     return <p class="small muted coverage">{covered}.</p>;
@@ -110,14 +110,11 @@ export function Impact({ flag, answer, proposed }: Props) {
   };
   return (
     <>
-      <div class="answer" aria-live="polite">
-        <output>{count(shown)}</output>
-        <span>
-          {people === 1 ? "of 1 recent user" : `of the last ${count(people)} users`} {shown === 1 && people === 1 ? "gets" : "get"} a
-          different result
-          {shown !== changed && ` later, and ${count(changed)} at once`}
-        </span>
-      </div>
+      <p class="affected" aria-live="polite">
+        <output>{count(shown)}</output> {people === 1 ? "of 1 recent user" : `of the last ${count(people)} users`}{" "}
+        {shown === 1 && people === 1 ? "gets" : "get"} a different result
+        {shown !== changed && ` later, and ${count(changed)} at once`}.
+      </p>
       <Coverage flag={flag} answer={answer} />
       {groups.length > 0 && (
         <table class="table">

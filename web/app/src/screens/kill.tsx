@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { ActionButton } from "../parts/act";
 import { Icon, Variant } from "../parts/basics";
 import { flags } from "../store";
-import { kill, unkill } from "../switch";
+import { kill, UnkillButton } from "../switch";
 import { KillDelivery } from "./delivery";
 
 /** EmergencyActions shows the kill switch below the less drastic actions in children. */
@@ -27,9 +27,7 @@ export function EmergencyActions({ env, flag, children }: { env: string; flag: s
       <KillDelivery env={env} state={state} />
       <div class="btns">
         {state.killed ? (
-          <ActionButton verb="flag.unkill" env={env} of={state.flag} onClick={() => unkill(env, flag)}>
-            Unkill <span class="variant">{flag}</span>
-          </ActionButton>
+          <UnkillButton env={env} flag={state.flag} />
         ) : (
           <ActionButton verb="flag.kill" env={env} of={state.flag} class="btn danger" onClick={() => kill(env, flag)}>
             <Icon name="stop" />

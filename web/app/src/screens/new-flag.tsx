@@ -2,7 +2,7 @@
 import { type Signal, signal } from "@preact/signals";
 import { ApiError } from "../api";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
-import type { FlagJson, TargetEndJson } from "../api/hoist/v1/flag_pb";
+import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { navigate, screen } from "../address";
 import { proposalFor } from "../change-draft";
 import type { EditedRequest } from "../draft";
@@ -252,15 +252,11 @@ function defaultEnvironments(available: string[], current: string): string[] {
 }
 
 /** createFlag creates a flag in one environment, or proposes it. */
-export async function createFlag(
-  env: string,
-  flag: FlagJson,
-  { request, targetEnds }: { request?: EditedRequest; targetEnds?: TargetEndJson[] } = {},
-) {
+export async function createFlag(env: string, flag: FlagJson, { request }: { request?: EditedRequest } = {}) {
   try {
     const { state, receipt } = await write(
       "FlagService/Put",
-      { environment: env, flag, targetEnds, write: { expectedRevision: "0" } },
+      { environment: env, flag, write: { expectedRevision: "0" } },
       await proposalFor(request, `New ${flag.kind ?? "flag"} ${flag.key}`, true),
     );
     cacheFlag(env, state);

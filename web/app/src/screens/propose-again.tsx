@@ -11,6 +11,7 @@ import { definitionKind } from "./differences";
 import { proposalFor, requestOf } from "../change-draft";
 import { actionOf } from "../plan-lines";
 import { type Proposal, showProposal, write, type Written } from "../write";
+import { withRemovedEnds } from "../draft";
 
 interface RebuiltWrite {
   send: (proposal: Proposal) => Promise<Written>;
@@ -19,7 +20,7 @@ interface RebuiltWrite {
 }
 
 /** mergeItem applies an item's edits to the current version. The item wins a conflict. */
-async function mergeItem<T extends object>(
+async function mergeItem<T extends Pick<FlagJson, "until">>(
   environment: string,
   item: ChangedItemJson,
   merge: Merge<T>,
@@ -35,7 +36,7 @@ async function mergeItem<T extends object>(
     return [after, item.before ? ["its deletion"] : []];
   }
   const { merged, conflicts } = await merge(environment, before, after, current);
-  return [merged, conflicts.map(conflictName)];
+  return [withRemovedEnds(merged, current), conflicts.map(conflictName)];
 }
 
 /** rolloutOf returns the plan of an item that starts a rollout, and the request's edit of the rollout's flag. */

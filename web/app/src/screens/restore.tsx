@@ -3,8 +3,6 @@ import { signal } from "@preact/signals";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson, FlagReceiptJson, VersionJson } from "../api/hoist/v1/flag_pb";
 import { decodeRecord } from "../diff";
-import { isTargetRule, targetKeys } from "../flag-edits";
-import { counted } from "../format";
 import { formatInstant } from "../local-time";
 import { openDialog } from "../parts/dialog";
 import { Diff } from "../parts/diff";
@@ -14,8 +12,6 @@ import { cacheFlag, flags, rolloutsOf } from "../store";
 import type { ObjectRef } from "../versions";
 import { dryRun, isProtected, reportWrite, write } from "../write";
 import { WriteEffect } from "./effect";
-
-const targetKeysOf = (flag: FlagJson | undefined) => (flag?.rules ?? []).filter(isTargetRule).flatMap(targetKeys);
 
 /** confirmRestore shows the diff from the current version to an earlier one. The write fails if current is no longer the newest version. */
 export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJson, earlier: VersionJson): void {
@@ -40,9 +36,6 @@ export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJs
     return written;
   };
   const restored = kind === "segment" ? undefined : decodeRecord<FlagJson>(earlier.record);
-  const listed = new Set(targetKeysOf(decodeRecord<FlagJson>(current.record)));
-  const returning = targetKeysOf(restored).filter((target) => !listed.has(target)).length;
-  const endless = returning > 0 ? ` This adds ${counted(returning, "target")} without an end date.` : "";
   const risk = () => {
     const state = flags.value.get(env)?.get(key);
     const from = state && state.status !== "archived" ? state : { status: "off" }; // no user gets a deleted or archived flag
@@ -51,7 +44,7 @@ export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJs
   openDialog({
     title: `Restore this version of ${key}?`,
     effect: () => <WriteEffect dryRun={preview} />,
-    text: `${proposal ? "This opens a change request to restore" : "This restores"} the version of ${saved} in ${env}.${override}${endless}`,
+    text: `${proposal ? "This opens a change request to restore" : "This restores"} the version of ${saved} in ${env}.${override}`,
     wide: true,
     field: { label: "Reason" },
     more: () => <Diff kind={kind} before={before} after={after} />,

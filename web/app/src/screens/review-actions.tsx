@@ -40,6 +40,7 @@ const results = {
   apply: "Applied",
   cancel: "Cancelled",
   validate: "Validated",
+  comment: "Comment added",
 };
 
 type Action = keyof typeof results;
@@ -146,7 +147,7 @@ function confirmObjection(change: ChangeJson, move: "request-changes" | "reject"
   });
 }
 
-function confirmCancel(change: ChangeJson, done: () => void): void {
+export function confirmCancel(change: ChangeJson, done: () => void): void {
   const preview = () => dryRun("ChangeService/Move", { id: change.id, move: "cancel" });
   openDialog({
     title: "Cancel this request?",
@@ -186,8 +187,9 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
         <Fact icon="clock">
           {missing > 0
             ? `Needs ${counted(missing, validApprovals(change).length > 0 ? "more approval" : "approval")} from ${approvers}.`
-            : !change.missingTeams && "Needs the approval of another team or approver group."}{" "}
+            : !change.missingTeams && !change.needsOperator && "Needs the approval of another team or approver group."}{" "}
           {change.missingTeams && `Teams that must still approve: ${change.missingTeams.join(", ")}. `}
+          {change.needsOperator && "An operator must approve this unkill. "}
           {obstacle}
         </Fact>
       )}
@@ -229,14 +231,12 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
 interface Props {
   change: ChangeJson;
   promotion?: PromotionJson;
-  /** The request gives many users something new, so approving and applying are loud. */
-  risky: boolean;
   /** Set if the diff has changed since the screen was opened. Approving and applying are not offered until it is called. */
   acknowledge?: () => void;
   done: () => void;
 }
 
-export function ReviewActions({ change, promotion, risky, acknowledge, done }: Props) {
+export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
   const [comment, setComment] = useState("");
   const [error, setError] = useState("");
   const [busy, setBusy] = useState("");
@@ -259,7 +259,7 @@ export function ReviewActions({ change, promotion, risky, acknowledge, done }: P
       setBusy("");
       done();
     };
-    return { verb: `change.${move}`, label, isNextStep: true, isRisky: risky && move !== "validate", run: () => busy || void run() };
+    return { verb: `change.${move}`, label, isNextStep: true, run: () => busy || void run() };
   };
   const objection = (move: "request-changes" | "reject", label: string) =>
     allows(change, move) &&
@@ -268,7 +268,10 @@ export function ReviewActions({ change, promotion, risky, acknowledge, done }: P
   const approvalHelps = !isBlocked(change) || (change.status === "APPROVED" && startsLater(change));
   const mayApprove = allows(change, "approve") && !obstacle && !hasApproved(change, self.value) && approvalHelps && !acknowledge;
   const canApprove = mayApprove && needsApproval(change);
-  const isLastApproval = canApprove && missingApprovals(change) === 1 && change.kind !== "review" && change.status !== "SCHEDULED";
+  const completesApprovals = change.needsOperator
+    ? missingApprovals(change) <= 1 && !missingRole("flag.unkill", env)
+    : missingApprovals(change) === 1;
+  const isLastApproval = canApprove && completesApprovals && change.kind !== "review" && change.status !== "SCHEDULED";
   const appliesAtOnce = isLastApproval && !change.startAt;
   const mustValidate = allows(change, "validate") && (promotion?.stale || !promotion?.validation?.valid);
   const edits = editActions(change, promotion, done);
@@ -312,6 +315,8 @@ export function ReviewActions({ change, promotion, risky, acknowledge, done }: P
   const alternative = edits.length === 0 && isMine(change) && editAlternative(change);
   const roleObstacle = missingRole("change.approve", env) ? `You cannot approve: that needs the approver role in ${env}.` : "";
   const reviewsNow = canApprove && !missingRole("change.approve", env);
+  const mayComment = (allows(change, "cancel") || allows(change, "approve")) && !missingRole("change.comment", env);
+  const commenting = step("comment", reviewsNow ? "Comment only" : "Comment");
   return (
     <form class="panel stack" aria-labelledby="decide" onSubmit={(e) => e.preventDefault()}>
       <div class="head">
@@ -332,7 +337,12 @@ export function ReviewActions({ change, promotion, risky, acknowledge, done }: P
       )}
       {alternative && <p class="small muted">{alternative}</p>}
       {acknowledge && <ErrorMessage text="The diff has changed since you opened this screen. Read it again before you continue." reveal />}
-      {reviewsNow && <TextField id="comment" label="Comment (optional)" rows={2} value={comment} change={setComment} />}
+      {(reviewsNow || mayComment) && <TextField id="comment" label="Add a comment" rows={2} value={comment} change={setComment} />}
+      {mayComment && comment.trim() && (
+        <button class="btn" type="button" aria-busy={busy === commenting.label} onClick={commenting.run}>
+          {commenting.label}
+        </button>
+      )}
       <ErrorMessage text={error} reveal />
       <ActionBar actions={possible.filter(isPermitted)} busy={busy} />
     </form>

@@ -1,17 +1,19 @@
 // The actions that lead out of a request's status or blockers.
 import { navigate, screen } from "../address";
 import { objectOf } from "../problems";
-import { api } from "../api";
 import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
-import { editableItems, editItem, isEditable, requestOf } from "../change-draft";
-import { proposedFlag, proposedRollout, proposedSchedule, proposedTemplate } from "../change-forms";
+import { editableItems, editItem, isEditable, openDraft, requestOf } from "../change-draft";
+import { proposedFlag, proposedRollout, proposedSchedules, proposedTemplate } from "../change-forms";
 import { isReturnedPromotion } from "../inbox";
 import type { BarAction } from "../parts/action-bar";
 import { onDemand } from "../parts/dialog";
 import type { Verb } from "../permissions";
 import { allows, isBlocked, isRevert } from "../review-status";
 import { canProposeAgain, proposeAgain } from "./propose-again";
+import { flags } from "../store";
+import { isGeneratedTitle } from "../titles";
+import { draftOfSchedules } from "../draft-schedules";
 
 /** RequestAction is offered only to users who have the permission verb, if it has one. */
 export interface RequestAction extends BarAction {
@@ -23,22 +25,21 @@ const putVerbs: Record<string, Verb> = { segment: "segment.put", schedule: "sche
 /** formOf returns the action that opens the form of a request with its values, if the request has such a form. */
 function formOf(change: ChangeJson, done: () => void): { verb: Verb; open: () => void } | undefined {
   const [env, request] = [change.environment ?? "", requestOf(change, true)];
-  const [rollout, schedule, flag] = [proposedRollout(change), proposedSchedule(change), proposedFlag(change)];
+  const [rollout, schedules, flag] = [proposedRollout(change), proposedSchedules(change), proposedFlag(change)];
   if (rollout) {
     return { verb: "rollout.start", open: () => navigate(screen({ env, start: rollout.flag, request: change.id })) };
   }
   if (proposedTemplate(change)) {
     return { verb: "template.put", open: () => navigate(screen({ env, template: "", request: change.id })) };
   }
-  if (schedule) {
-    const open = async () => {
-      const [{ newSchedule }, { state }] = await Promise.all([
-        import("./schedules"),
-        api.read("FlagService/Get", { environment: env, key: schedule.flag }),
-      ]);
-      newSchedule(env, state?.flag ?? {}, done, { schedule, request });
+  const base = flags.value.get(env)?.get(schedules[0]?.flag ?? "");
+  const draft = base?.flag && draftOfSchedules(base.flag, schedules);
+  if (draft) {
+    const hasGeneratedTitle = isGeneratedTitle(change.title ?? "", base.flag ?? {}, draft.flag);
+    return {
+      verb: "schedule.put",
+      open: () => openDraft(env, { ...draft, base, request: request && { ...request, hasGeneratedTitle }, problems: [] }),
     };
-    return { verb: "schedule.put", open: () => onDemand(open) };
   }
   return flag && { verb: "flag.put", open: () => onDemand(async () => (await import("./new-flag")).editNewFlag(env, flag, request, done)) };
 }
@@ -105,12 +106,12 @@ export function editAlternative(change: ChangeJson): string {
 export function unblockActions(change: ChangeJson, edits: RequestAction[]): RequestAction[] {
   const { environment: env, blockers = [] } = change;
   const isSolvedByEdit = edits.length === 1 && edits[0]?.isNextStep && change.items?.length === 1;
-  const flags =
+  const blocking =
     isBlocked(change) && !isSolvedByEdit
       ? blockers.map((b) => objectOf(b.code === "FROZEN" ? {} : b.detail)).flatMap(({ kind, key }) => (kind === "flag" ? key : []))
       : [];
   return [
-    ...[...new Set(flags)].map((flag) => ({ label: `Open ${flag}`, href: screen({ env, flag }) })),
+    ...[...new Set(blocking)].map((flag) => ({ label: `Open ${flag}`, href: screen({ env, flag }) })),
     ...(blockers.some((b) => b.code === "FROZEN") ? [{ label: "Show the freeze", href: screen({ env, at: "activity" }) }] : []),
   ];
 }

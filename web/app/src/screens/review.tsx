@@ -14,7 +14,6 @@ import { useLoaded } from "../loaded";
 import { formatInstant } from "../local-time";
 import { actorName, Icon, When } from "../parts/basics";
 import { LoadState } from "../parts/load-state";
-import { missingRole } from "../permissions";
 import { describeWarning, warningsOf } from "../problems";
 import { allows, promotionAsChange, samePerson, startsLater, withTitle } from "../review-status";
 import { failedBefore, riskOf, scheduleRisk } from "../risk";
@@ -25,7 +24,6 @@ import { Effect, FailedBefore } from "./effect";
 import { Impact, useImpact } from "./impact";
 import { KeptSegments } from "./promote";
 import { ReviewActions } from "./review-actions";
-import { CommentForm } from "./review-comment";
 import { StatusBadge } from "./reviews";
 
 function AffectedUsers({ change }: { change: ChangeJson }) {
@@ -83,7 +81,7 @@ function describeAction({ move = "", to, comment }: ChangeEventJson): string {
   return `${to === "ROLLED_BACK" ? "reverted it" : requested || (activities[move] ?? move)}${text ? `: “${text}”` : ""}`;
 }
 
-function Activity({ change, reload }: { change: ChangeJson; reload: () => void }) {
+function Activity({ change }: { change: ChangeJson }) {
   return (
     <section class="stack" aria-labelledby="activity">
       <h2 id="activity">Activity</h2>
@@ -103,9 +101,6 @@ function Activity({ change, reload }: { change: ChangeJson; reload: () => void }
           </li>
         ))}
       </ol>
-      {(allows(change, "cancel") || allows(change, "approve")) && !missingRole("change.comment", change.environment) && (
-        <CommentForm change={change} done={reload} />
-      )}
     </section>
   );
 }
@@ -143,7 +138,7 @@ function StartTime({ change }: { change: ChangeJson }) {
 }
 
 /** itemRisk returns riskOf for one item of a request. An edit is applied to the flag as it is now, because the server merges it too. */
-function itemRisk(env: string, item: ChangedItemJson): string | undefined {
+function itemRisk(env: string, item: ChangedItemJson, items: ChangedItemJson[]): string | undefined {
   const schedule = scheduleOf(item);
   const key = schedule?.flag ?? item.key ?? "";
   const state = flags.value.get(env)?.get(key);
@@ -151,7 +146,7 @@ function itemRisk(env: string, item: ChangedItemJson): string | undefined {
     return riskOf({ status: "off" }, editedDuringKill(env, key)?.flag ?? {});
   }
   if (schedule) {
-    return scheduleRisk(state?.flag ?? {}, schedule);
+    return scheduleRisk(state?.flag ?? {}, ...items.flatMap((other) => scheduleOf(other) ?? []).filter((s) => s.flag === key));
   }
   const [before = {}, after] = [item.before, item.after].map((record) => decodeRecord<FlagJson>(record));
   if (item.kind !== "flag" || !after) {
@@ -184,8 +179,12 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
           .map((w) => ({ text: describeWarning(w), severity: "warning" })),
       ]
     : [];
-  const risk = open && change.kind !== "review" ? items.map((item) => itemRisk(change.environment ?? "", item)).find(Boolean) : undefined;
+  const risk =
+    open && change.kind !== "review" ? items.map((item) => itemRisk(change.environment ?? "", item, items)).find(Boolean) : undefined;
   const endsKill = items.some((item) => item.verb === "flag.unkill"); // AfterUnkill then states the risk
+  const effect = change.effect && (
+    <Effect effect={items.filter((item) => item.kind === "flag").length > 1 ? withFlagNames(change.effect) : change.effect} />
+  );
   const direction = promotion ? `from ${promotion.sourceEnvironment} to` : "in";
   return (
     <>
@@ -203,14 +202,17 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
       <div class="split">
         <section class="stack" aria-labelledby="what">
           <FailedBefore warnings={failures} />
-          {change.effect && (
-            <Effect effect={items.filter((item) => item.kind === "flag").length > 1 ? withFlagNames(change.effect) : change.effect} />
-          )}
-          {risk && !endsKill && (
-            <p class="note loud">
+          {risk && !endsKill ? (
+            <div class="note risky">
               <Icon name="warn" />
-              <b>This request will {risk.toLowerCase()}.</b>
-            </p>
+              <div>
+                {/* An effect of one sentence already states the risk. */}
+                <b class={change.effect?.rows?.length === 1 ? "hide" : undefined}>This request will {risk.toLowerCase()}.</b>
+                {effect}
+              </div>
+            </div>
+          ) : (
+            effect
           )}
           {open && <StartTime change={change} />}
           {open &&
@@ -235,12 +237,11 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
           <ReviewActions
             change={change}
             promotion={promotion}
-            risky={Boolean(risk) || failures.length > 0}
             acknowledge={edited ? () => setReadHash(change.diffHash) : undefined}
             done={reload}
           />
         </aside>
-        <Activity change={change} reload={reload} />
+        <Activity change={change} />
       </div>
     </>
   );

@@ -9,6 +9,7 @@ import { TextField } from "../parts/fields";
 import { messageAt, problemsAt } from "../problems";
 import { ClauseEditor, FieldProblems } from "./clause-editor";
 import { Split } from "./split-editor";
+import { focusDraftBar } from "../shortcuts";
 
 /** The option that selects a split. It cannot collide with a variant, because keys contain no spaces. */
 const split = "a percentage split";
@@ -106,7 +107,11 @@ export function RuleFields({ flag, rule, n, before, lock, problems, change, remo
             />
           </div>
         </Advanced>
-        <span class="small muted">Edits stay in a draft until you submit it.</span>
+        <span>
+          <button class="link small on-focus" type="button" onClick={focusDraftBar}>
+            Skip to the draft bar
+          </button>
+        </span>
         <button class="btn quiet" type="button" onClick={remove}>
           <Icon name="trash" />
           Remove rule {ruleNumber(flag.rules ?? [], n)}

@@ -1,21 +1,19 @@
 // The rules and the default of a flag, as cards that can be edited in place.
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { api } from "../api";
 import type { ExplainStepJson } from "../api/hoist/v1/evaluation_pb";
 import type { RuleJson, ServeJson } from "../api/hoist/v1/flag_pb";
 import { type DraftRule, moveRule, same } from "../draft";
 import type { FlagEditor } from "../flag-editor";
 import { isTargetRule, orAbsent } from "../flag-edits";
-import { useLoaded } from "../loaded";
 import { ActionButton } from "../parts/act";
 import { Icon, variantClass } from "../parts/basics";
 import { FieldWarnings } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
 import { Switch } from "../parts/switch";
 import { problemsAt } from "../problems";
-import { givenName } from "../served";
-import { environment } from "../store";
+import { conditionText, givenName, shares } from "../served";
+import { schedulesOf } from "../store";
 import { FieldProblems } from "./clause-editor";
 import { RuleFields } from "./rule-editor";
 import { type Override, useOverrides } from "./rule-override";
@@ -139,15 +137,14 @@ function DefaultCard({ editor, steps, open, toggle, override }: Props & { overri
   const audience = flag.rules?.length ? "All other users" : "All users";
   const step = state.killed ? undefined : steps.find((s) => s.kind === "default");
   const splitting = open.has("") && !override;
-  const enabled = editor.edited || state.killed ? flag.enabled : state.status === "on";
-  const waitsFor = [state.killed && "the flag is unkilled", !enabled && "targeting is on"].filter(Boolean).join(" and ");
   return (
     <li class={classes({ "rule default": true, open: splitting, decides: describeOutcome(step)?.decides })}>
       <Card
         mark={<Icon name="people" />}
         says={
           <p>
-            <b>{audience}</b> {waitsFor && <span class="muted">once {waitsFor}</span>} {!same(before.default, flag.default) && <Edited />}
+            <b>{audience}</b> {!editor.targetingOn && <span class="muted">once targeting is on</span>}{" "}
+            {!same(before.default, flag.default) && <Edited />}
           </p>
         }
         actions={!override && <DefaultChoice editor={editor} audience={audience} splitting={splitting} toggle={() => toggle("")} />}
@@ -164,6 +161,12 @@ function DefaultCard({ editor, steps, open, toggle, override }: Props & { overri
   );
 }
 
+const minSearchableRules = 6;
+
+/** searchableText includes the values that the card of a rule only counts. */
+const searchableText = (rule: RuleJson): string =>
+  [givenName(rule), rule.description, conditionText(rule, Infinity), ...shares(rule.then).map((s) => s.variant)].join(" ").toLowerCase();
+
 /** Rules shows the rules, without the individual targets, and then the default. */
 export function Rules(props: Props) {
   const { editor, steps, open, toggle } = props;
@@ -171,11 +174,11 @@ export function Rules(props: Props) {
   const rules = flag.rules ?? [];
   const shown = rules.filter((rule) => !isTargetRule(rule));
   const { loaded, overrideOf } = useOverrides(env, state);
-  const schedules = useLoaded(
-    () => api.read("ScheduleService/List", { environment: env, flag: flag.key }),
-    `${env}/${flag.key}`,
-    environment.value?.revision,
-  );
+  const [search, setSearch] = useState("");
+  const isSearchable = shown.length >= minSearchableRules;
+  const terms = isSearchable ? search.toLowerCase().split(/\s+/).filter(Boolean) : [];
+  const matching = shown.filter((rule) => terms.every((term) => searchableText(rule).includes(term)));
+  const canMove = !editor.readOnly && terms.length === 0; // a rule must not pass rules that are hidden
   const [dragged, setDragged] = useState("");
   const focused = useRef<Element | null>(null);
   useLayoutEffect(() => {
@@ -183,7 +186,7 @@ export function Rules(props: Props) {
     focused.current = null;
   });
   const move = (rule: RuleJson | undefined, onto: RuleJson | undefined) => {
-    if (rule && onto && rule !== onto && !editor.readOnly) {
+    if (rule && onto && rule !== onto && canMove) {
       change(moveRule(flag, rules.indexOf(rule), rules.indexOf(onto)));
     }
   };
@@ -194,8 +197,8 @@ export function Rules(props: Props) {
     const was = before.rules?.find((r) => r.id === id);
     const step = steps.find((s) => s.kind === "rule" && s.id === id);
     const override = overrideOf(`rule:${id}`);
-    const scheduleLock = schedules.data?.schedules?.some((s) => s.rule === id && s.status !== "ended")
-      ? "A schedule controls this. Remove it first."
+    const scheduleLock = schedulesOf(env, flag.key).some((s) => s.rule === id)
+      ? "A schedule controls this. Cancel it in the timeline first."
       : "";
     const title = [rule.newId?.trim() || givenName(rule), rule.description].filter(Boolean).join(": ");
     const put = (next: DraftRule) => change({ rules: rules.map((r) => (r === rule ? next : r)) });
@@ -262,7 +265,7 @@ export function Rules(props: Props) {
               >
                 {editing ? "Close" : <Icon name="edit" />}
               </ActionButton>
-              {shown.length > 1 && !editor.readOnly && (
+              {shown.length > 1 && canMove && (
                 <button
                   class="btn quiet square grip"
                   type="button"
@@ -303,8 +306,28 @@ export function Rules(props: Props) {
   return (
     <>
       {loaded.error && <LoadState of={loaded} what="the experiment" />}
+      {isSearchable && (
+        <div class="rule-search" role="search" aria-label="Rules">
+          <div class="find">
+            <Icon name="search" />
+            <input
+              id="filter"
+              type="search"
+              aria-label="Search the rules"
+              placeholder="Attribute, value, segment or variant"
+              value={search}
+              onInput={(e) => setSearch(e.currentTarget.value)}
+              onKeyDown={(e) => e.key === "Enter" && e.preventDefault()} // the enclosing form would save the draft
+            />
+          </div>
+          <span class="small muted" role="status">
+            {terms.length > 0 && `${matching.length} of `}
+            {shown.length} rules
+          </span>
+        </div>
+      )}
       <ol class="rules" aria-label="Rules; the first that matches decides">
-        {shown.map(card)}
+        {shown.map((rule, i) => (matching.includes(rule) || open.has(rule.id ?? "")) && card(rule, i))}
         <DefaultCard key="" {...props} override={overrideOf("default")} />
       </ol>
     </>

@@ -5,15 +5,14 @@ import type { StartRolloutRequestJson } from "../api/hoist/v1/rollout_pb";
 import { navigate, screen } from "../address";
 import { proposalFor } from "../change-draft";
 import type { EditedRequest } from "../draft";
-import { formatInstant, fromLocalInput, localZone } from "../local-time";
+import { formatInstant, fromLocalInput } from "../local-time";
 import { ActionButton } from "../parts/act";
 import { Fact } from "../parts/basics";
 import { errorText, toast } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { whenError, WhenField } from "../parts/when-field";
 import type { Owned } from "../scope";
-import { environment } from "../store";
-import { showProposal, write } from "../write";
+import { showProposal, write, writeAt } from "../write";
 import { EditedRequestNote } from "./edited-request";
 
 async function startNow(request: StartRolloutRequestJson, title: string, edited?: EditedRequest): Promise<void> {
@@ -30,30 +29,16 @@ async function startNow(request: StartRolloutRequestJson, title: string, edited?
   }
 }
 
-/** proposeStart opens or edits a change request with a start time, for which its last approval schedules it. */
-async function proposeStart(request: StartRolloutRequestJson, title: string, startAt: string, edited?: EditedRequest): Promise<void> {
-  const { receipt } = await write(
-    "RolloutService/Start",
-    { ...request, write: { ...request.write, startAt } },
-    edited ? await proposalFor(edited, title, true) : { title, always: true },
-  );
+async function startLater(request: StartRolloutRequestJson, title: string, startAt: string, edited?: EditedRequest): Promise<void> {
+  const { receipt, proposed } = await writeAt(startAt, "RolloutService/Start", request, await proposalFor(edited, title, true));
+  const time = formatInstant(startAt);
   toast.value = {
-    text: `Change request ${edited ? "updated" : "opened"}. With its approvals, the rollout starts on ${formatInstant(startAt)}.`,
+    text:
+      (edited?.needsApproval ?? proposed)
+        ? `Change request ${edited ? "updated" : "opened"}. With its approvals, the rollout starts on ${time}.`
+        : `The rollout is scheduled for ${time}.`,
   };
   navigate(screen({ review: receipt?.changeId }));
-}
-
-/** scheduleStart opens a change request that needs no approval, and schedules it. Unlike a start time, that works in every cluster. */
-async function scheduleStart(request: StartRolloutRequestJson, title: string, at: string): Promise<void> {
-  const { receipt } = await write("RolloutService/Start", request, { title, always: true });
-  const id = receipt?.changeId;
-  try {
-    await write("ChangeService/Move", { id, move: "schedule", scheduledAt: at, timezone: localZone() });
-    toast.value = { text: `The rollout is scheduled for ${formatInstant(at)}.` };
-  } catch (e) {
-    toast.value = { text: `The change request was opened, but it is not scheduled. ${errorText(e)}`, harm: true };
-  }
-  navigate(screen({ review: id }));
 }
 
 interface Props {
@@ -104,8 +89,7 @@ export function StartPanel({
   const [busy, setBusy] = useState(false);
   const at = fromLocalInput(later ?? "") ?? "";
   const blocker = given || whenError(later);
-  const policy = environment.value?.policy;
-  const reviewed = later !== undefined && Boolean(policy?.requiredApprovals);
+  const reviewed = later !== undefined && (proposes || edited?.needsApproval);
   const submit = async (e: Event) => {
     e.preventDefault();
     attempt?.();
@@ -119,7 +103,7 @@ export function StartPanel({
       if (later === undefined) {
         await startNow(edited?.startAt ? { ...start, write: { ...start.write, startAt: "none" } } : start, title, edited);
       } else {
-        await (reviewed || edited || policy?.teamApproval ? proposeStart(start, title, at, edited) : scheduleStart(start, title, at));
+        await startLater(start, title, at, edited);
       }
       submitted();
     } catch (err) {
@@ -135,7 +119,7 @@ export function StartPanel({
         <ul class="facts">
           <Fact icon="lock">
             {reviewed
-              ? `A later start is a change request, which needs approval in ${env}. The last approval schedules it.`
+              ? `This rollout needs approval in ${env}. The last approval schedules it.`
               : `This rollout needs approval in ${env}. It starts when the change request is applied, so all times shift.`}
           </Fact>
         </ul>

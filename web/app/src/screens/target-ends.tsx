@@ -1,30 +1,21 @@
-// The end dates of individual targets. They belong to the draft, so that one write and one approval cover a target and its end.
-import { draftOf, keepDraft } from "../draft";
+// The end dates of individual targets. They are part of the definition, so that one write and one approval cover a target and its end.
 import type { FlagEditor } from "../flag-editor";
 import { formatInstant, localZone, toLocalInput } from "../local-time";
 import { Icon } from "../parts/basics";
 import { formState, SelectField } from "../parts/choices";
 import { openDialog } from "../parts/dialog";
 import { futureInstant, tomorrowMorning } from "../parts/when-field";
-import { targetEndsOf } from "../store";
 import { DateTimeInput } from "../parts/date-time";
 
-/** endsOf returns the end dates with the edits of the draft. An edit that deletes a date has the value undefined. */
-function endsOf({ env, flag }: FlagEditor): ReadonlyMap<string, string | undefined> {
-  return new Map([...targetEndsOf(env, flag.key), ...(draftOf(env, flag.key ?? "")?.ends ?? [])]);
+const endsOf = ({ flag }: FlagEditor) => new Map(Object.entries(flag.until ?? {}));
+
+/** setEnd sets the end date of a target in the draft, or removes it. */
+export function setEnd(editor: FlagEditor, target: string, at: string | undefined): void {
+  const ends = [...endsOf(editor).set(target, at ?? "")].filter(([, time]) => time);
+  editor.change({ until: ends.length > 0 ? Object.fromEntries(ends) : undefined });
 }
 
-function setEnd({ env, state }: FlagEditor, target: string, at: string | undefined): void {
-  const key = state.flag?.key ?? "";
-  const draft = draftOf(env, key) ?? { flag: state.flag ?? {}, base: state };
-  const ends = new Map(draftOf(env, key)?.ends).set(target, at);
-  if (at === targetEndsOf(env, key).get(target)) {
-    ends.delete(target);
-  }
-  keepDraft(env, key, { ...draft, ends, problems: [], error: undefined });
-}
-
-function editEnd(editor: FlagEditor, keys: string[], initial: string): void {
+export function editEnd(editor: FlagEditor, keys: string[], initial: string): void {
   const form = formState({ target: initial, time: toLocalInput(endsOf(editor).get(initial)) || tomorrowMorning() });
   openDialog({
     title: "End date of a target",

@@ -35,7 +35,7 @@ export function Targeting({ editor, timeline, steps, save }: Props) {
       <span class="noun">{noun}</span>
     </ActionButton>
   );
-  const inEffect = editor.edited ? editor.flag.enabled && !editor.state.killed : editor.state.status === "on";
+  const inEffect = editor.edited ? editor.targetingOn && !editor.state.killed : editor.state.status === "on";
   return (
     <form
       class={inEffect ? "targeting" : "targeting dormant"}

@@ -1,86 +1,26 @@
-// The bar that shows and saves the draft of a flag.
+// The bar that shows the draft of a flag.
 import { useEffect, useState } from "preact/hooks";
-import { api, ApiError, isUnauthenticated } from "../api";
-import type { ProblemJson } from "../api/hoist/v1/common_pb";
+import { api } from "../api";
 import { warningsOf } from "../problems";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
-import { proposalFor } from "../change-draft";
 import { summarizeDiff } from "../diff";
-import { type Draft, draftOf, editedEnds, finalizeDraft, keepDraft, draftProblems, same, withSavedRuleIds } from "../draft";
+import { type Draft, finalizeDraft, keepDraft, draftProblems, same } from "../draft";
 import { counted } from "../format";
-import { formatInstant } from "../local-time";
 import { mergeFlag } from "../merge";
-import { describeProblems, mistakesIn, rejectMistakes } from "../mistakes";
+import { describeProblems, mistakesIn } from "../mistakes";
 import { authorNames } from "../parts/attribution";
 import { Fact } from "../parts/basics";
-import { errorText } from "../parts/dialog";
 import { Diff } from "../parts/diff";
-import { startOf, whenError, WhenField } from "../parts/when-field";
 import { actionLabel, riskOf } from "../risk";
-import { flags, refresh, cacheFlag } from "../store";
-import { dryRun, dryRunAt, isProtected, reportWriteAt, showProposal, writeAt } from "../write";
+import { isProtected, type Written } from "../write";
 import { MergeNotice } from "./merge-notice";
 import { DraftBar } from "./draft-bar";
-import { PreviewedEffect, usePreview, WriteEffect } from "./effect";
+import { effectOf, type Preview, PreviewedEffect, usePreview } from "./effect";
 import { Impact, useImpactPreview } from "./impact";
 import { EditedRequestNote } from "./edited-request";
-
-/** timeProblem returns why the start time or an end date of a draft cannot be used, or "". */
-function timeProblem(draft: Draft): string {
-  const start = draft.later ? Date.parse(draft.later) : Date.now();
-  const early = editedEnds(draft).find(({ at }) => at && Date.parse(at) <= start);
-  return whenError(draft.later) || (early ? `The target ${early.key} would end before this change starts. Choose a later end date.` : "");
-}
-
-const describeEnds = (draft: Draft) =>
-  editedEnds(draft).map(({ key, at }) => (at ? `${key} ends on ${formatInstant(at)}` : `${key} has no end date`));
-
-/** save writes the draft, or proposes it if it needs approval. A failure is stored in the draft. Edits made during the request are kept. */
-export async function save(env: string, key: string): Promise<void> {
-  const draft = draftOf(env, key);
-  if (!draft || draftProblems(draft.flag, draft.base.flag).length > 0 || timeProblem(draft)) {
-    return;
-  }
-  const flag = finalizeDraft(draft);
-  const comment = draft.comment?.trim() ?? "";
-  const hasGeneratedTitle = draft.request?.whole && draft.request.title.startsWith(`${key}: `); // it lists the earlier changes
-  // A title is stored, so it has no time, which would be in the author's zone.
-  const ends = editedEnds(draft).map((end) => `${end.key} has ${end.at ? "an" : "no"} end date`);
-  const generated = `${key}: ${[...summarizeDiff("flag", draft.base.flag, flag), ...ends].join("; ")}`;
-  keepDraft(env, key, { ...draft, problems: [], error: undefined });
-  try {
-    await rejectMistakes(() => dryRun("FlagService/Put", { environment: env, flag }), flag.rules, draft.base.flag?.rules);
-    const startAt = startOf(draft.later);
-    const { state, receipt } = await writeAt(
-      startAt,
-      "FlagService/Put",
-      { environment: env, flag, targetEnds: editedEnds(draft), write: { expectedRevision: draft.base.revision, comment } },
-      await proposalFor(draft.request, draft.request ? generated : comment || generated, hasGeneratedTitle),
-    );
-    const current = draftOf(env, key);
-    if (!current || (current.flag === draft.flag && current.ends === draft.ends)) {
-      keepDraft(env, key, undefined);
-    } else if (state?.flag && !receipt?.changeId) {
-      // The edits that were made while the request was in flight stay in the draft.
-      keepDraft(env, key, { flag: withSavedRuleIds(draft, current.flag), base: state, problems: [] });
-    }
-    cacheFlag(env, state);
-    if (!(draft.request && showProposal(receipt, true))) {
-      reportWriteAt(startAt, env, receipt, `Saved: ${key}`);
-    }
-  } catch (e) {
-    if (e instanceof ApiError && e.code === "CONFLICT") {
-      await refresh(env, key).catch(() => undefined); // if this fails, the conflict is reported below
-      if (flags.value.get(env)?.get(key)?.revision !== draft.base.revision) {
-        return; // the merge notice takes over
-      }
-    }
-    const current = draftOf(env, key);
-    const problems = e instanceof ApiError ? e.problems : [];
-    const error = isUnauthenticated(e) ? undefined : describeProblems(problems, flag.rules) || errorText(e); // sign-in reports that
-    keepDraft(env, key, current && { ...current, problems: current.flag === draft.flag ? problems : [], error });
-  }
-}
+import { cancelsRequest, dryRunDraft, timingProblem } from "../draft-save";
+import { ReachNotice } from "./draft-reach";
+import { DraftTiming } from "./draft-timing";
 
 /** ConcurrentEdit shows who saved the flag since the draft began, and offers to merge the two versions. */
 function ConcurrentEdit({ env, draft, state }: { env: string; draft: Draft; state: FlagStateJson }) {
@@ -108,50 +48,53 @@ function ConcurrentEdit({ env, draft, state }: { env: string; draft: Draft; stat
       changes={summarizeDiff("flag", draft.base.flag, state.flag)}
       draft={draft.flag}
       merge={(keepStored) => mergeFlag(env, draft.base.flag ?? {}, draft.flag, state.flag ?? {}, keepStored)}
-      apply={(flag) => keepDraft(env, key, { flag, base: state, problems: [] })}
+      apply={(flag) =>
+        keepDraft(env, key, {
+          flag,
+          switched: draft.switched === (state.status === "on") ? undefined : draft.switched,
+          base: state,
+          problems: [],
+        })
+      }
     />
   );
 }
 
-/** useDraftWarnings returns the warnings of a dry run of the draft. A failure has none; the preview and the save report it. */
-export function useDraftWarnings(env: string, draft: Draft | undefined): ProblemJson[] {
-  const flag = draft && draftProblems(draft.flag, draft.base.flag).length === 0 ? finalizeDraft(draft) : undefined;
-  const { data } = usePreview(async () => flag && dryRun("FlagService/Put", { environment: env, flag }), [JSON.stringify(flag)]);
-  return flag ? warningsOf(data?.receipt) : [];
+/** useDraftCheck returns the dry run of a complete draft, which has its effect, its warnings, and whether it needs approval. */
+export function useDraftCheck(env: string, draft: Draft | undefined): Preview<Written | undefined> {
+  const isComplete = draft && draftProblems(draft.flag, draft.base.flag).length === 0 && !timingProblem(env, draft);
+  const input = isComplete && JSON.stringify({ ...draft, base: draft.base.revision, comment: "", problems: [], error: "" });
+  const check = usePreview(async () => (isComplete ? dryRunDraft(env, draft) : undefined), [input]);
+  return isComplete ? check : { pending: false };
 }
 
 interface UnsavedProps {
   env: string;
   state: FlagStateJson;
   draft: Draft;
-  warnings: ProblemJson[];
+  check: Preview<Written | undefined>;
   busy: boolean;
   save: () => void;
 }
 
-export function Unsaved({ env, state, draft, warnings, busy, save }: UnsavedProps) {
+export function Unsaved({ env, state, draft, check, busy, save }: UnsavedProps) {
   const key = state.flag?.key ?? "";
   const overtaken = state.revision !== draft.base.revision;
   const [incomplete] = draftProblems(draft.flag, draft.base.flag);
   const flag = finalizeDraft(draft);
+  const warnings = warningsOf(check.data?.receipt);
+  const proposes = draft.request?.needsApproval || (check.data?.proposed ?? isProtected(env));
   const obstacle =
-    incomplete?.message ?? (timeProblem(draft) || describeProblems(mistakesIn(warnings, flag.rules, draft.base.flag?.rules), flag.rules));
+    incomplete?.message ??
+    (timingProblem(env, draft) || describeProblems(mistakesIn(warnings, flag.rules, draft.base.flag?.rules), flag.rules));
   const risk = obstacle ? undefined : riskOf(state, flag, warnings);
   const preview = useImpactPreview(env, { flag }, !incomplete && !overtaken);
   const impact = preview.data;
-  // The preview compares the draft with the present, so the effect of a draft with times comes from a dry run.
-  // So does the reason why a preview has no effect.
-  const timed = { environment: env, flag, targetEnds: editedEnds(draft) };
-  const draftEffect =
-    draft.later === undefined && timed.targetEnds.length === 0 && (!impact || impact.effect) ? (
-      <PreviewedEffect of={preview} />
-    ) : (
-      <WriteEffect
-        dryRun={async () => dryRunAt(startOf(draft.later), "FlagService/Put", timed)}
-        inputs={[draft.later, JSON.stringify(timed)]}
-      />
-    );
-  const rulesEdited = !(same(flag.rules, draft.base.flag?.rules) && same(flag.default, draft.base.flag?.default));
+  // A freeze rejects the dry run, but the preview still has the effect of an edit for now.
+  const effect =
+    check.error && impact?.effect && draft.later === undefined
+      ? preview
+      : { ...check, data: check.data && { effect: effectOf(check.data).effect } };
   return (
     <form
       onSubmit={(e) => {
@@ -166,51 +109,37 @@ export function Unsaved({ env, state, draft, warnings, busy, save }: UnsavedProp
               {obstacle}
             </p>
           ) : (
-            !overtaken && draftEffect
+            !overtaken && <PreviewedEffect of={effect} />
           )
         }
         affected={
-          impact?.people && impact.changedLater === undefined
+          impact?.people && !same(flag, draft.base.flag) && impact.changedLater === undefined
             ? `Affects ${(impact.changed ?? 0).toLocaleString("en")} of ${counted(impact.people, "recent user")}`
             : undefined
         }
+        needsApproval={proposes}
         warnings={warnings}
         risky={Boolean(risk)}
         details={() => (
           <>
             <Diff kind="flag" before={draft.base.flag} after={flag} />
-            {describeEnds(draft).map((line) => (
-              <p key={line}>The target {line}.</p>
-            ))}
             {impact && <Impact flag={flag} answer={impact} />}
           </>
         )}
         notices={
           <>
             <ul class="facts">
-              {!flag.enabled && flag.kind !== "config" && rulesEdited && (
-                <Fact icon="warn">
-                  Targeting is off in this draft.{" "}
-                  <button
-                    class="link"
-                    type="button"
-                    onClick={() => keepDraft(env, key, { ...draft, flag: { ...draft.flag, enabled: true } })}
-                  >
-                    Turn it on too
-                  </button>
-                </Fact>
-              )}
+              <ReachNotice env={env} state={state} draft={draft} />
+              {(draft.replaces || cancelsRequest(draft)) && <Fact icon="clock">This draft cancels and replaces the planned change.</Fact>}
               {draft.base.flag?.clientVisible && !flag.clientVisible && (
                 <Fact icon="warn">Client-side SDKs will no longer receive this flag. The preview does not count their users.</Fact>
               )}
             </ul>
             {overtaken && <ConcurrentEdit env={env} draft={draft} state={state} />}
-            <EditedRequestNote request={draft.request} />
+            {!cancelsRequest(draft) && <EditedRequestNote request={draft.request} />}
           </>
         }
-        when={
-          <WhenField id="draft-start" later={draft.later} change={(later) => keepDraft(env, key, { ...draft, later, error: undefined })} />
-        }
+        when={<DraftTiming draft={draft} change={(timing) => keepDraft(env, key, { ...draft, ...timing, error: undefined })} />}
         reason={draft.comment ?? ""}
         setReason={(comment) => keepDraft(env, key, { ...draft, comment })}
         error={draft.error}
@@ -222,7 +151,11 @@ export function Unsaved({ env, state, draft, warnings, busy, save }: UnsavedProp
           aria-disabled={overtaken || Boolean(obstacle)}
           aria-describedby={overtaken ? "merge" : obstacle ? "mend" : undefined}
         >
-          {actionLabel(draft.later === undefined ? "Save" : "Schedule", risk, Boolean(draft.request) || isProtected(env))}
+          {actionLabel(
+            draft.later === undefined ? "Save" : "Schedule",
+            risk,
+            proposes || Boolean(draft.request && draft.later === undefined),
+          )}
         </button>
       </DraftBar>
     </form>

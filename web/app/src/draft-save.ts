@@ -1,0 +1,134 @@
+// Saves the draft of a flag: as an edit for now or later, or as schedules if it ends or repeats.
+import { ApiError, isUnauthenticated } from "./api";
+import type { WriteOptionsJson } from "./api/hoist/v1/common_pb";
+import type { FlagStateJson } from "./api/hoist/v1/flag_pb";
+import { proposalFor } from "./change-draft";
+import { diffDefinitions } from "./diff";
+import { type Draft, draftOf, draftProblems, finalizeDraft, keepDraft, withRemovedEnds, withSavedRuleIds } from "./draft";
+import { needsSchedules, planSchedules } from "./draft-schedules";
+import { describeProblems, rejectMistakes } from "./mistakes";
+import { errorText } from "./parts/dialog";
+import { startOf, whenError } from "./parts/when-field";
+import { describeRecurrence } from "./planned";
+import { createSchedules } from "./schedule-writes";
+import { activeSchedulesOf, cacheFlag, flags, refresh, schedulesOf } from "./store";
+import { flagTitle } from "./titles";
+import { dryRun, type Proposal, reportWriteAt, showProposal, write, writeAt, type Written } from "./write";
+
+/** onlySwitches reports whether a draft is saved with SetEnabled. Unlike a put, that ends a schedule which holds the switch. */
+const onlySwitches = (draft: Draft): boolean =>
+  draft.switched !== undefined &&
+  !draft.request &&
+  diffDefinitions("flag", { ...draft.base.flag, enabled: draft.switched }, finalizeDraft(draft)).length === 0;
+
+/** timingProblem returns why a draft cannot take effect at the time that it names, or "". */
+export function timingProblem(env: string, draft: Draft): string {
+  if (whenError(draft.later) || needsSchedules(draft)) {
+    return whenError(draft.later) || (planSchedules(draft).problem ?? "");
+  }
+  const start = draft.later ? Date.parse(draft.later) : Date.now();
+  const early = Object.entries(finalizeDraft(draft).until ?? {}).find(
+    ([key, at]) => at !== draft.base.flag?.until?.[key] && Date.parse(at) <= start,
+  );
+  if (early) {
+    return `The target ${early[0]} would end before this change starts. Choose a later end date.`;
+  }
+  const isHeld = activeSchedulesOf(env, draft.flag.key).some((s) => s.action === (draft.switched ? "DISABLE" : "ENABLE"));
+  return isHeld && draft.switched !== undefined && draft.later === undefined && !onlySwitches(draft)
+    ? `A schedule keeps targeting ${draft.switched ? "off" : "on"}. Save the switch without other edits, or cancel the schedule in the timeline.`
+    : "";
+}
+
+function writeEdit(environment: string, draft: Draft, options: WriteOptionsJson, proposal: Proposal) {
+  const startAt = startOf(draft.later);
+  return onlySwitches(draft)
+    ? writeAt(startAt, "FlagService/SetEnabled", { environment, key: draft.flag.key, enabled: draft.switched, write: options }, proposal)
+    : writeAt(
+        startAt,
+        "FlagService/Put",
+        { environment, flag: withRemovedEnds(finalizeDraft(draft), draft.base.flag, draft.request), write: options },
+        proposal,
+      );
+}
+
+/** dryRunDraft checks a draft as save would send it. */
+export async function dryRunDraft(environment: string, draft: Draft): Promise<Written> {
+  if (!needsSchedules(draft)) {
+    return writeEdit(environment, draft, { dryRun: true }, "Dry run");
+  }
+  const { schedules } = planSchedules(draft);
+  const results = await Promise.all(schedules.map((s) => dryRun("ScheduleService/Create", { schedule: { ...s, environment } })));
+  if (results[0] && results.length === 1 && !draft.replaces) {
+    return results[0];
+  }
+  // A dry run covers one schedule. Together, the schedules have the effect of the same edit, limited to their period.
+  const { receipt } = await writeEdit(environment, { ...draft, later: undefined }, { dryRun: true }, "Dry run");
+  const period = { start: schedules[0]?.start, end: schedules[0]?.end, event: describeRecurrence(schedules) };
+  const rows = receipt?.effect?.rows?.filter((row) => !row.start).map((row) => ({ ...row, ...period }));
+  const effect = rows?.length ? { flags: receipt?.effect?.flags, rows } : undefined;
+  return { proposed: results.some((r) => r.proposed), receipt: { ...receipt, changed: true, effect } };
+}
+
+/** cancelsRequest reports whether schedules replace a request with a start time, in which they would be created only at that time. */
+export const cancelsRequest = (draft: Draft): boolean => Boolean(draft.request?.startAt) && needsSchedules(draft);
+
+async function sendDraft(env: string, draft: Draft): Promise<Written & { state?: FlagStateJson }> {
+  const { base, request, switched, replaces = [] } = draft;
+  const comment = draft.comment?.trim() ?? "";
+  const edit = flagTitle({ ...base.flag, enabled: switched === undefined ? base.flag?.enabled : !switched }, finalizeDraft(draft));
+  const title = `${edit}${draft.weekdays ? " on a schedule" : draft.until ? " for a limited time" : ""}`;
+  const proposal = await proposalFor(request, request ? title : comment || title, request?.hasGeneratedTitle);
+  if (!needsSchedules(draft)) {
+    const notes = request?.hasGeneratedTitle && !request.needsApproval ? title : ""; // such a request has its earlier title as notes
+    return writeEdit(env, draft, { expectedRevision: base.revision, comment: comment || notes }, proposal);
+  }
+  if (request && cancelsRequest(draft)) {
+    const written = await createSchedules(env, planSchedules(draft).schedules, [], comment, comment || title);
+    await write("ChangeService/Move", { id: request.id, move: "cancel", comment: `Replaced by: ${title}` }).catch((e: unknown) => {
+      throw new Error(
+        `The new plan was saved, but “${request.title}” was not cancelled. Cancel it, and discard this draft. ${errorText(e)}`,
+      );
+    });
+    return written;
+  }
+  const remaining = replaces.filter((id) => schedulesOf(env, draft.flag.key).some((s) => s.id === id));
+  return createSchedules(env, planSchedules(draft).schedules, remaining, comment, proposal);
+}
+
+/** save writes the draft, or proposes it if it needs approval. A failure is stored in the draft. Edits made during the request are kept. */
+export async function save(env: string, key: string): Promise<void> {
+  const draft = draftOf(env, key);
+  if (!draft || draftProblems(draft.flag, draft.base.flag).length > 0 || timingProblem(env, draft)) {
+    return;
+  }
+  const flag = finalizeDraft(draft);
+  keepDraft(env, key, { ...draft, problems: [], error: undefined });
+  try {
+    await rejectMistakes(() => dryRun("FlagService/Put", { environment: env, flag }), flag.rules, draft.base.flag?.rules);
+    const startAt = startOf(draft.later);
+    const { state, receipt, proposed } = await sendDraft(env, draft);
+    const current = draftOf(env, key);
+    if (!current || current.flag === draft.flag) {
+      keepDraft(env, key, undefined);
+    } else if (state?.flag && !receipt?.changeId) {
+      // The edits that were made while the request was in flight stay in the draft.
+      keepDraft(env, key, { flag: withSavedRuleIds(draft, current.flag), switched: undefined, base: state, problems: [] });
+    }
+    cacheFlag(env, state);
+    const needsReview = draft.request && (draft.request.needsApproval || !startAt || needsSchedules(draft));
+    if (!(needsReview && showProposal(receipt, !cancelsRequest(draft)))) {
+      reportWriteAt(startAt, { receipt, proposed: proposed && !draft.request }, `Saved: ${key}`);
+    }
+  } catch (e) {
+    if (e instanceof ApiError && e.code === "CONFLICT") {
+      await refresh(env, key).catch(() => undefined); // if this fails, the conflict is reported below
+      if (flags.value.get(env)?.get(key)?.revision !== draft.base.revision) {
+        return; // the merge notice takes over
+      }
+    }
+    const current = draftOf(env, key);
+    const problems = e instanceof ApiError ? e.problems : [];
+    const error = isUnauthenticated(e) ? undefined : describeProblems(problems, flag.rules) || errorText(e); // sign-in reports that
+    keepDraft(env, key, current && { ...current, problems: current.flag === draft.flag ? problems : [], error });
+  }
+}

@@ -1,0 +1,131 @@
+// Converts between schedules and a draft that ends or repeats. Such a draft does not edit the flag: a schedule overrides each edited part.
+import type { FlagJson, ServeJson } from "./api/hoist/v1/flag_pb";
+import type { ScheduleJson } from "./api/hoist/v1/schedule_pb";
+import { diffDefinitions } from "./diff";
+import { type Draft, same, type Timing } from "./draft";
+import { fromLocalInput, localZone, parseTimeOfDay, toLocalInput } from "./local-time";
+import { isReturn, parseCron, recurrences } from "./planned";
+
+type ScheduledDraft = Pick<Draft, "flag" | "base" | "switched" | "replaces" | keyof Timing>;
+
+/** needsSchedules reports whether a draft is saved as schedules. */
+export const needsSchedules = ({ later, until, weekdays, replaces }: ScheduledDraft): boolean =>
+  Boolean(replaces) || (later !== undefined && (until !== undefined || Boolean(weekdays)));
+
+/** serveAction returns the action that changes the result of a rule or the default, if a schedule can do that. */
+function serveAction(before: ServeJson = {}, after: ServeJson = {}, rule?: string): ScheduleJson[] {
+  if (after.variant) {
+    return after.variant === before.variant ? [] : [{ action: "SET_VALUE", rule, targetValue: after.variant }];
+  }
+  const [part, ...others] = after.split?.weights?.filter((w) => w.variant !== before.variant) ?? [];
+  return before.variant && part?.variant && others.length === 0
+    ? [{ action: "SET_PERCENTAGE", rule, targetValue: part.variant, targetPercentage: (part.weight ?? 0) / 1000 }]
+    : [];
+}
+
+/** withAction returns the definition that serves what a flag serves under a schedule. */
+function withAction(flag: FlagJson, { action, rule, targetValue, targetPercentage }: ScheduleJson): FlagJson {
+  if (action === "ENABLE" || action === "DISABLE") {
+    return { ...flag, enabled: action === "ENABLE" || undefined };
+  }
+  if (flag.kind === "config") {
+    return { ...flag, value: targetValue };
+  }
+  const [variant, weight] = [targetValue as string, Math.round(Number(targetPercentage ?? 0) * 1000)];
+  const replace = ({ label, variant: rest }: ServeJson = {}): ServeJson => {
+    const shared = (flag.variants ?? []).filter(({ key }) => key === variant || key === rest);
+    const weights = shared.map(({ key }) => ({ variant: key, weight: key === variant ? weight : 100_000 - weight }));
+    return action === "SET_VALUE" ? { variant, label } : { split: { weights }, label };
+  };
+  return rule
+    ? { ...flag, rules: flag.rules?.map((r) => (r.id === rule ? { ...r, then: replace(r.then) } : r)) }
+    : { ...flag, default: replace(flag.default) };
+}
+
+/** actionsBetween returns the actions that turn one definition into another, with the switch last, or undefined if none can. */
+function actionsBetween(before: FlagJson, after: FlagJson): ScheduleJson[] | undefined {
+  const actions: ScheduleJson[] = [
+    ...(same(before.value, after.value) ? [] : [{ action: "SET_VALUE", targetValue: after.value }]),
+    ...(after.rules ?? []).flatMap((r) => serveAction(before.rules?.find(({ id }) => id === r.id)?.then, r.then, r.id)),
+    ...serveAction(before.default, after.default),
+    ...(!before.enabled === !after.enabled ? [] : [{ action: after.enabled ? "ENABLE" : "DISABLE" }]),
+  ];
+  return diffDefinitions("flag", actions.reduce(withAction, before), after).length === 0 ? actions : undefined;
+}
+
+const cronOf = (time: string, weekdays: string) => `${Number(time.slice(3))} ${Number(time.slice(0, 2))} * * ${weekdays}`;
+
+/** planSchedules returns the schedules of a draft in the order in which they are created, or why the draft cannot be scheduled. */
+export function planSchedules(draft: ScheduledDraft): { schedules: ScheduleJson[]; problem?: string } {
+  const { flag, base, switched, later = "", until, weekdays, dailyEnd } = draft;
+  const reject = (problem: string) => ({ schedules: [], problem });
+  const saved = { ...base.flag, enabled: switched === undefined ? base.flag?.enabled : !switched };
+  const [start, end] = [fromLocalInput(later), fromLocalInput(until ?? "")];
+  const actions = actionsBetween(saved, flag);
+  if (!actions) {
+    return reject(
+      flag.kind === "config"
+        ? "Only a new value can end or repeat. Save the other edits first."
+        : "Only the targeting switch, and what the default or a saved rule serves, can end or repeat. Save the other edits first. " +
+            "To end a target, choose End date beside it.",
+    );
+  }
+  if (!start || actions.length === 0) {
+    return reject("A planned change needs an edit and a later start. To remove it, cancel it in the timeline.");
+  }
+  if (until !== undefined && !(end && end > start)) {
+    return reject("Enter an end that is after the start.");
+  }
+  const times = { flag: flag.key, start, end, timezone: localZone() };
+  if (!weekdays) {
+    return { schedules: actions.map((action) => ({ ...action, ...times, land: !end || undefined })) };
+  }
+  const dailyStart = later.slice(11);
+  const starts = actions.map((action) => ({ ...action, ...times, cron: cronOf(dailyStart, weekdays) }));
+  if (!dailyEnd) {
+    return { schedules: starts };
+  }
+  if (!parseTimeOfDay(dailyEnd) || dailyEnd === dailyStart) {
+    return reject("Enter a daily end, such as 17:00, that differs from the start.");
+  }
+  const returns = actionsBetween(flag, saved);
+  if (!returns || returns.some(({ action }) => action === "SET_PERCENTAGE")) {
+    return reject("A repeating change cannot return to percentages. Save a single variant first.");
+  }
+  const cron = cronOf(dailyEnd, dailyEnd > dailyStart ? weekdays : (recurrences[weekdays]?.nextDays ?? ""));
+  return { schedules: [...returns.map((action) => ({ ...action, ...times, cron, metadata: { role: "return" } })), ...starts] };
+}
+
+/** settingsOf returns a string that is equal for schedules that do the same. */
+function settingsOf({
+  action,
+  rule,
+  targetValue,
+  targetPercentage,
+  start,
+  end,
+  cron,
+  timezone,
+  land,
+  name,
+  metadata,
+}: ScheduleJson): string {
+  const times = [Date.parse(start ?? ""), Date.parse(end ?? ""), cron, cron && (timezone || "UTC")];
+  return JSON.stringify([action, rule, targetValue, targetPercentage, times, land, name, { ...metadata, group: undefined }]);
+}
+
+/** draftOfSchedules returns the draft that planSchedules turns into these schedules, or undefined if a draft would lose a setting. */
+export function draftOfSchedules(saved: FlagJson, schedules: ScheduleJson[]): (Timing & { flag: FlagJson }) | undefined {
+  const starts = schedules.filter((s) => !isReturn(s));
+  const { start, end, cron } = starts[0] ?? {};
+  const draft = {
+    flag: starts.reduce(withAction, saved),
+    later: toLocalInput(start),
+    until: end && toLocalInput(end),
+    weekdays: parseCron(cron)?.weekdays,
+    dailyEnd: parseCron(schedules.find(isReturn)?.cron)?.time,
+  };
+  const planned = planSchedules({ ...draft, base: { flag: saved } }).schedules;
+  const isOffered = !draft.weekdays || (draft.weekdays in recurrences && !end);
+  return isOffered && planned.length > 0 && same(planned.map(settingsOf).sort(), schedules.map(settingsOf).sort()) ? draft : undefined;
+}

@@ -1,0 +1,64 @@
+// When the draft of a flag takes effect: now or later, and if later, whether it ends or repeats.
+import type { Draft, Timing } from "../draft";
+import { localZone, toLocalInput } from "../local-time";
+import { DateTimeInput, TimeOfDayInput } from "../parts/date-time";
+import { WhenField } from "../parts/when-field";
+import { recurrences } from "../planned";
+
+export function weekAfter(local: string): string {
+  const time = new Date(Date.parse(local) || Date.now());
+  time.setDate(time.getDate() + 7);
+  return toLocalInput(time.toISOString());
+}
+
+export function DraftTiming({ draft, change }: { draft: Draft; change: (timing: Timing) => void }) {
+  const { later, until, weekdays = "", dailyEnd = "", request } = draft;
+  const setStart = (time: string | undefined) =>
+    change(time === undefined ? { later: time, until: undefined, weekdays: undefined } : { later: time });
+  // A schedule would not replace one of several items of a request.
+  const canSchedule = later !== undefined && (!request || request.whole);
+  return (
+    <WhenField id="draft-start" later={later} change={setStart}>
+      {canSchedule && (
+        <>
+          {/* The last run of a recurring schedule would outlast its end, so a repetition runs until it is cancelled. */}
+          {!weekdays && (
+            <span class="inline">
+              <label class="check">
+                <input
+                  type="checkbox"
+                  checked={until !== undefined}
+                  onChange={(e) => change({ until: e.currentTarget.checked ? weekAfter(later) : undefined })}
+                />
+                Until
+              </label>
+              {until !== undefined && (
+                <DateTimeInput label={`End time (${localZone()})`} value={until} change={(time) => change({ until: time })} />
+              )}
+            </span>
+          )}
+          <span class="inline">
+            <select
+              aria-label="Repeat"
+              value={weekdays}
+              onChange={(e) => change({ weekdays: e.currentTarget.value, until: undefined, dailyEnd: draft.dailyEnd ?? "17:00" })}
+            >
+              <option value="">Does not repeat</option>
+              {Object.entries(recurrences).map(([days, { label }]) => (
+                <option key={days} value={days}>
+                  {label}
+                </option>
+              ))}
+            </select>
+            {weekdays && (
+              <label class="inline">
+                Ends daily at
+                <TimeOfDayInput value={dailyEnd} change={(time) => change({ dailyEnd: time })} />
+              </label>
+            )}
+          </span>
+        </>
+      )}
+    </WhenField>
+  );
+}

@@ -1,0 +1,116 @@
+// The buttons that edit, pause and cancel a planned change in the timeline of a flag.
+import { navigate, screen } from "../address";
+import { api } from "../api";
+import { openDraft } from "../change-draft";
+import { draftOfSchedules } from "../draft-schedules";
+import type { FlagEditor } from "../flag-editor";
+import { ActionButton } from "../parts/act";
+import { CodeText } from "../parts/basics";
+import { onDemand, openDialog } from "../parts/dialog";
+import type { Verb } from "../permissions";
+import type { PlannedChange } from "../planned";
+import { changeSchedules, type ScheduleMethod } from "../schedule-writes";
+import { loadReviews } from "../store";
+import { dryRun, isProtected, reportWrite } from "../write";
+import { WriteEffect } from "./effect";
+import { editEnd, setEnd } from "./target-ends";
+import { toLocalInput } from "../local-time";
+import { weekAfter } from "./draft-timing";
+
+const wording = {
+  Pause: { verb: "Pause", done: "Paused." },
+  Resume: { verb: "Resume", done: "Resumed." },
+  Delete: { verb: "Cancel", done: "The planned change is cancelled." },
+};
+
+function confirmScheduleAction(method: ScheduleMethod, { env, flag }: FlagEditor, { what, schedules = [] }: PlannedChange): void {
+  const { verb, done } = wording[method];
+  // The switch is stopped first and resumed last, so that it never exposes a part of the change.
+  const ids = schedules.map((s) => s.id ?? "");
+  const ordered = method === "Resume" ? ids : [...ids].reverse();
+  const preview = () => dryRun(`ScheduleService/${method}`, { environment: env, id: ids[0] });
+  openDialog({
+    title: `${verb} this planned change of ${flag.key}?`,
+    effect: ids.length === 1 ? () => <WriteEffect dryRun={preview} /> : undefined,
+    text: <CodeText text={`Planned: ${what}.${isProtected(env) ? ` This needs approval in ${env}.` : ""}`} />,
+    action: isProtected(env) ? "Propose" : `${verb} the change`,
+    dismiss: "Back",
+    act: async () => {
+      const written = await changeSchedules(method, env, ordered, `${verb} a planned change of ${flag.key}`);
+      reportWrite(written?.receipt, done);
+    },
+  });
+}
+
+/** The next poll loads the requests too, and reports its errors. */
+const reloadReviews = () => void loadReviews().catch(() => undefined);
+
+const loadRequest = async (id: string) => (await api.read("ChangeService/Get", { id })).change ?? {};
+
+/** editRequest opens the draft or form of a request. Its review offers the choice if there is none, or more than one. */
+async function editRequest(id: string): Promise<void> {
+  const [change, { editActions }] = await Promise.all([loadRequest(id), import("./review-remedies")]);
+  const [edit, ...others] = editActions(change, undefined, reloadReviews);
+  if (edit?.run && others.length === 0) {
+    edit.run();
+  } else {
+    navigate(screen({ review: id }));
+  }
+}
+
+async function cancelRequest(id: string): Promise<void> {
+  const [change, { confirmCancel }] = await Promise.all([loadRequest(id), import("./review-actions")]);
+  confirmCancel(change, reloadReviews);
+}
+
+type Action = [label: string, verb: Verb, run: () => void];
+
+function actionsOf(editor: FlagEditor, change: PlannedChange): (Action | false | undefined)[] {
+  const { env, state } = editor;
+  const { review, target, schedules = [] } = change;
+  if (review) {
+    return [
+      ["Edit", "change.edit", () => onDemand(() => editRequest(review))],
+      ["Cancel", "change.cancel", () => onDemand(() => cancelRequest(review))],
+    ];
+  }
+  const isStopped = schedules.some((s) => s.status === "paused" || s.status === "suspended");
+  if (target && !isStopped) {
+    return [
+      ["Edit", "flag.put", () => editEnd(editor, [target], target)],
+      ["Cancel", "flag.put", () => setEnd(editor, target, undefined)],
+    ];
+  }
+  const draft = !isStopped && draftOfSchedules(state.flag ?? {}, schedules);
+  const replaces = schedules.map((s) => s.id ?? "").reverse();
+  // A schedule cannot start in the past. A running window is therefore continued by another one, and a repetition restarts at its next run.
+  const { status, cron, next } = schedules.at(-1) ?? {};
+  const isRunningWindow = status === "active" && !cron;
+  const later = toLocalInput(next);
+  const timing = isRunningWindow ? { later, until: weekAfter(later) } : { later, replaces };
+  const confirm = (method: ScheduleMethod) => () => confirmScheduleAction(method, editor, change);
+  return [
+    draft &&
+      Boolean(next) && [
+        isRunningWindow ? "Extend" : "Edit",
+        "schedule.put",
+        () => openDraft(env, { ...draft, ...timing, base: state, problems: [] }),
+      ],
+    isStopped ? ["Resume", "schedule.resume", confirm("Resume")] : ["Pause", "schedule.pause", confirm("Pause")],
+    ["Cancel", "schedule.drop", confirm("Delete")],
+  ];
+}
+
+export function PlannedActions({ editor, change }: { editor: FlagEditor; change: PlannedChange }) {
+  return (
+    <div class="btns" role="group" aria-label={change.what.replaceAll("`", "")}>
+      {actionsOf(editor, change)
+        .filter((action) => typeof action === "object")
+        .map(([label, verb, run]) => (
+          <ActionButton key={label} verb={verb} env={editor.env} of={editor.state.flag} class="btn quiet" onClick={run}>
+            {label}
+          </ActionButton>
+        ))}
+    </div>
+  );
+}

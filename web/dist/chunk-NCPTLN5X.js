@@ -1,1 +1,0 @@
-import{c as s}from"./chunk-OAHLYXBT.js";import{va as e}from"./chunk-CB2S2CZF.js";function i({request:t}){return t?e("p",{class:"small muted",children:["This draft updates the request ",e("a",{href:s({review:t.id}),children:t.title}),", which keeps its discussion and loses its approvals."]}):null}export{i as a};

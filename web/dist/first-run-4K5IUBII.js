@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-D2FD2CD5.js";import"./chunk-JQKK3GZN.js";import"./chunk-SQI6E2R7.js";import"./chunk-UVYZHRAU.js";import"./chunk-WLXQL2OG.js";import"./chunk-ZUHM746U.js";import"./chunk-OAHLYXBT.js";import"./chunk-CB2S2CZF.js";export{b as Checklist,a as NewFlagButton};

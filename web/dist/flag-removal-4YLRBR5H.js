@@ -1,1 +1,0 @@
-import{a}from"./chunk-6MIC5TO5.js";import"./chunk-CFY6WPN4.js";import"./chunk-K6J3PP5Z.js";import"./chunk-VE7W2N5M.js";import"./chunk-2GWL6VGA.js";import"./chunk-RGNKXUPX.js";import"./chunk-ZUHM746U.js";import"./chunk-OAHLYXBT.js";import"./chunk-CB2S2CZF.js";export{a as removeFlags};

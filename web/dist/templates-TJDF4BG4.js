@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-DI5LZVGX.js";import"./chunk-5LEKNRNV.js";import"./chunk-SQI6E2R7.js";import"./chunk-FKTYURMM.js";import"./chunk-I4SRVGH5.js";import"./chunk-2H62NX6B.js";import"./chunk-WLXQL2OG.js";import"./chunk-ZUHM746U.js";import"./chunk-OAHLYXBT.js";import"./chunk-CB2S2CZF.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

@@ -54,7 +54,7 @@ func checkSetBackIsClear(state *fsm.State, cmd fsm.Command, req Request) error {
 
 func unclearSetBack(key, reason string) error {
 	return FieldProblem("/write/namedPaths", "change.unchanged", fmt.Sprintf("the value of %s is unchanged, and %s; to end a temporary "+
-		"edit, name the fields to set back (--field PATH=JSON on the command line)", key, reason))
+		"edit, name the fields to set back (--field PATH=JSON on the command line, namedPaths over Connect)", key, reason))
 }
 
 // requestedFieldEdits returns the distinct sets of fields that open requests change in the values of a flag, each as one text.

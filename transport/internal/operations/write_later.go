@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/freetext"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -83,20 +84,26 @@ func unreviewedContent(state *fsm.State, cmd fsm.Command) (content fsm.Command, 
 	return batch, ok
 }
 
-// checkScheduledWriteCanRun rejects a direct write that would conflict at its start time. No reviewer would notice that it is blocked.
+// checkScheduledWriteCanRun rejects a direct write that would fail at its start time. No reviewer would notice that it is blocked.
 func (wr *writer) checkScheduledWriteCanRun(ctx context.Context, p fsm.Proposal, cmd fsm.Command) error {
 	open, _ := cmd.(fsm.OpenChange)
 	if !open.Direct || len(open.Commands) > maxTargetingChecks || fsm.Check(cmd) != nil {
 		return nil
 	}
 	trial := &checkedWrite{}
-	if receipt, err := wr.simulate(ctx, p, cmd, trial); err == nil { // otherwise the write itself reports the error, and stores it
-		env, _ := trial.simulated.Environment(open.Tenant, open.Environment)
-		if c, ok := env.Opened(receipt.Revision); ok {
-			if conflict := trial.simulated.CertainConflict(env, c); conflict != nil {
-				return &model.Error{Kind: model.KindConflict, Op: cmd.Verb(), Target: fsm.TargetOf(cmd).String(), Hint: conflict.Hint,
-					Detail: "nothing was scheduled, because the write would fail at its start time: " + conflict.Detail}
-			}
+	receipt, err := wr.simulate(ctx, p, cmd, trial)
+	if err != nil {
+		return nil // the write itself reports the error, and stores it for retries
+	}
+	env, _ := trial.simulated.Environment(open.Tenant, open.Environment)
+	c, ok := env.Opened(receipt.Revision)
+	if !ok {
+		return nil
+	}
+	for _, blocker := range allBlockers(trial.simulated, env, c, auth.Caller{Actor: p.Actor}) {
+		if blocker.Kind == model.KindConflict || blocker.Kind == model.KindInvalid { // a freeze can end, and a token can be renewed
+			return &model.Error{Kind: blocker.Kind, Op: cmd.Verb(), Target: fsm.TargetOf(cmd).String(), Problems: blocker.Problems,
+				Detail: "nothing was scheduled, because the write would fail at its start time: " + blocker.Detail}
 		}
 	}
 	return nil

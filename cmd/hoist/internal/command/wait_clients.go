@@ -41,13 +41,6 @@ func AddWaitFor(c *cobra.Command, w *Writing) {
 
 // checkWaitFor rejects a wait for a write that will not be applied.
 func (w *Writing) checkWaitFor() error {
-	if (w.Wait || w.WaitForClients) && w.isScheduledDirectly() {
-		return &failure.Error{
-			Code:    failure.ExitUsage,
-			Message: "--wait and --wait-for cannot wait for a write that starts later; nothing was written",
-			Try:     "the same command without that option",
-		}
-	}
 	if w.WaitForClients && w.GoesIntoRequest() {
 		return &failure.Error{
 			Code:    failure.ExitUsage,

@@ -94,6 +94,7 @@ func WriteFlags(c *cobra.Command, sends fsm.Command) *Writing {
 	default:
 		if f.Lookup("change") != nil {
 			w.startAt.addFlag(c)
+			c.PreRunE = w.rejectWaitForScheduledWrite
 		}
 	}
 	return w
@@ -127,6 +128,14 @@ func (w *Writing) GoesIntoRequest() bool { return w.Change != "" || w.MayStartLa
 // isScheduledDirectly reports whether the write has a start time, and asks for no review.
 func (w *Writing) isScheduledDirectly() bool {
 	return w.startAt.isSet() && w.Change == "" && w.EditChange == "" && !w.opensOwnRequest
+}
+
+// rejectWaitForScheduledWrite keeps a job from taking a write that has not run yet for a success.
+func (w *Writing) rejectWaitForScheduledWrite(cmd *cobra.Command, _ []string) error {
+	if w.isScheduledDirectly() && slices.ContainsFunc([]string{"wait", "wait-for"}, cmd.Flags().Changed) {
+		return failure.Usage(cmd, "--wait and --wait-for cannot wait for a write that starts later; omit that option")
+	}
+	return nil
 }
 
 // StartOption returns --start-at as it was given, with a leading space, or "".

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/enddate"
 	"github.com/hoistflags/hoist/internal/format/shortform"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
 	"github.com/hoistflags/hoist/internal/merge"
@@ -178,7 +179,8 @@ func putFlag(ctx context.Context, a *api, w *write) error {
 			return err
 		}
 		stored := w.current.flag.stored
-		if bytes.Equal(mustEncode(flagDocument(inheritBuckets(flag, stored))), mustEncode(flagDocument(stored))) {
+		dated := enddate.Of(flag).Inherit(enddate.Of(stored)).Flag
+		if bytes.Equal(mustEncode(flagDocument(inheritBuckets(dated, stored))), mustEncode(flagDocument(stored))) {
 			return nil // the configuration has caught up with a rollout, which needs no approval
 		}
 		if w.current.flag.killed && !bytes.Equal(servedWhenKilled(flag), servedWhenKilled(stored)) {

@@ -11,11 +11,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/go-json-experiment/json"
-
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/internal/enddate"
+	"github.com/hoistflags/hoist/internal/merge"
 )
 
 // resultVerbs maps the verbs of the versions that are results to their sources.
@@ -92,7 +91,7 @@ func withPart(f, from *evaluator.Flag, part string) *evaluator.Flag {
 // hideResults sets the definition of a snapshot: the stored flag, with the declared value in each part whose stored value is a result.
 func hideResults(ctx context.Context, a *api, declared document, s *snapshot) error {
 	stored := s.flag.stored
-	s.definition = flagDocument(stored)
+	s.definition = flagDocument(enddate.Of(stored).WithDates(nil).Flag)
 	old, err := decodeFlag(declared)
 	// an import has no declared definition, and a recreated flag is unrelated
 	if err != nil || old.Type != stored.Type || (old.Value == nil) != (stored.Value == nil) {
@@ -101,7 +100,7 @@ func hideResults(ctx context.Context, a *api, declared document, s *snapshot) er
 	differing := slices.DeleteFunc(append(servingParts(stored), model.TargetEnabled), func(part string) bool {
 		return partText(old, part) == "" || partText(stored, part) == "" || samePart(old, stored, part)
 	})
-	verbs, err := findWriters(ctx, a, declared.text("environment"), s, differing)
+	verbs, err := findWriters(ctx, a, declared, s, differing)
 	if err != nil {
 		return err
 	}
@@ -113,39 +112,26 @@ func hideResults(ctx context.Context, a *api, declared document, s *snapshot) er
 			shown = withPart(shown, old, part)
 		}
 	}
-	s.definition = flagDocument(shown)
+	if s.ended, err = findEndedKeys(ctx, a.flags.History, declared, s.revision, old, stored); err != nil {
+		return err
+	}
+	s.definition = flagDocument(hideEndDates(old, shown, s.ended, merge.Flag).Flag)
 	return nil
 }
 
 // findWriters returns, for each part, the verb of the version that gave it its stored value.
-func findWriters(ctx context.Context, a *api, environment string, s *snapshot, parts []string) (map[string]string, error) {
-	stored, verbs := s.flag.stored, map[string]string{}
-	for before := s.revision + 1; len(parts) > 0; {
-		page, err := a.flags.History(ctx, &hoistv1.HistoryRequest{
-			Environment: environment,
-			Key:         stored.Key,
-			Before:      before,
-			Read:        linearizable(),
-		})
-		if err != nil || len(page.GetVersions()) == 0 {
-			return verbs, err
-		}
-		for _, version := range page.GetVersions() {
-			if len(version.GetRecord()) == 0 { // a deletion
-				return verbs, nil
-			}
-			var flag evaluator.Flag
-			if err := json.Unmarshal(version.GetRecord(), &flag); err != nil { // ignores the fields of a newer server
-				return nil, fmt.Errorf("cannot read revision %d of flag %s: %w", version.GetRevision(), stored.Key, err)
-			}
-			parts = slices.DeleteFunc(parts, func(part string) bool { return partText(&flag, part) != partText(stored, part) })
-			for _, part := range parts {
-				verbs[part] = version.GetVerb()
-			}
-			before = version.GetRevision()
-		}
+func findWriters(ctx context.Context, a *api, declared document, s *snapshot, parts []string) (map[string]string, error) {
+	verbs := map[string]string{}
+	if len(parts) == 0 {
+		return verbs, nil
 	}
-	return verbs, nil
+	return verbs, walkHistory(ctx, a.flags.History, declared, s.revision, func(flag *evaluator.Flag, verb string) bool {
+		parts = slices.DeleteFunc(parts, func(part string) bool { return partText(flag, part) != partText(s.flag.stored, part) })
+		for _, part := range parts {
+			verbs[part] = verb
+		}
+		return len(parts) > 0
+	})
 }
 
 // keepResults returns the planned flag with the results in the parts that the plan does not change.
@@ -175,5 +161,5 @@ func keepResults(planned *evaluator.Flag, w *write) (*evaluator.Flag, error) {
 				fmt.Sprintf("/%s: %s, and this change overwrites that", attributeOfPart(part, w.planned), found.describe(part)))
 		}
 	}
-	return planned, nil
+	return keepExpiries(enddate.Of(planned), enddate.Of(prior), w.current.ended).Flag, nil
 }

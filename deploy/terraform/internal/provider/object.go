@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"github.com/hoistflags/hoist/internal/enddate"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -57,7 +58,8 @@ type snapshot struct {
 	definition document // canonical, and with outputs
 	revision   uint64
 	memo
-	flag *flagSnapshot // only for a flag
+	flag  *flagSnapshot // only for a flag
+	ended enddate.Dates // the declared keys that have expired; see end_dates.go
 }
 
 // memo is what a refresh records in Terraform's private state for the plan and the apply that follow.

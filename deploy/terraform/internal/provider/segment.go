@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/enddate"
 	"github.com/hoistflags/hoist/internal/merge"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/wire"
@@ -61,7 +62,16 @@ func readSegment(ctx context.Context, a *api, declared document) (*snapshot, err
 	if err != nil {
 		return nil, err
 	}
-	return &snapshot{definition: segmentFields.decode(segment.Canonical()), revision: state.GetRevision(),
+	old, err := evaluator.DecodeSegment(segmentFields.encode(declared))
+	if err != nil {
+		return nil, err
+	}
+	ended, err := findEndedKeys(ctx, a.segments.History, declared, state.GetRevision(), old, segment)
+	if err != nil {
+		return nil, err
+	}
+	shown := hideEndDates(old, segment, ended, merge.Segment)
+	return &snapshot{definition: segmentFields.decode(shown.Canonical()), revision: state.GetRevision(), ended: ended,
 		memo: memo{Unknown: hasUnknownFields(state.GetSegment())}}, nil
 }
 
@@ -69,6 +79,13 @@ func putSegment(ctx context.Context, a *api, w *write) error {
 	segment, err := evaluator.DecodeSegment(segmentFields.encode(w.planned))
 	if err != nil {
 		return err
+	}
+	if w.current != nil {
+		prior, err := evaluator.DecodeSegment(segmentFields.encode(w.prior))
+		if err != nil {
+			return err
+		}
+		segment = keepExpiries(enddate.Of(segment), enddate.Of(prior), w.current.ended).Segment
 	}
 	done, err := a.segments.Put(ctx, &hoistv1.PutSegmentRequest{
 		Environment: w.planned.text("environment"),

@@ -1,0 +1,108 @@
+// Neither an expiry nor an end date that the configuration has never declared is drift. A refresh hides both, and an update keeps both
+// until the configuration changes that key.
+
+package provider
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/enddate"
+	"github.com/hoistflags/hoist/internal/merge"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// historyCall is the History procedure of flags or segments.
+type historyCall func(context.Context, *hoistv1.HistoryRequest) (*hoistv1.HistoryResponse, error)
+
+// walkHistory passes the versions of an object to visit, from a revision back to its creation, until visit returns false.
+func walkHistory[T any](
+	ctx context.Context, history historyCall, object document, revision uint64, visit func(definition *T, verb string) bool,
+) error {
+	r := &hoistv1.HistoryRequest{Environment: object.text("environment"), Key: object.text("key"), Read: linearizable()}
+	for r.Before = revision + 1; ; {
+		page, err := history(ctx, r)
+		if err != nil || len(page.GetVersions()) == 0 {
+			return err
+		}
+		for _, version := range page.GetVersions() {
+			if len(version.GetRecord()) == 0 { // a deletion
+				return nil
+			}
+			definition := new(T)
+			if err := json.Unmarshal(version.GetRecord(), definition); err != nil { // ignores the fields of a newer server
+				return fmt.Errorf("cannot read revision %d of %s: %w", version.GetRevision(), r.GetKey(), err)
+			}
+			if r.Before = version.GetRevision(); !visit(definition, version.GetVerb()) {
+				return nil
+			}
+		}
+	}
+}
+
+// findEndedKeys returns the declared keys that the stored object lacks because of an end date.
+func findEndedKeys[T any](
+	ctx context.Context, history historyCall, object document, revision uint64, declared, stored *T,
+) (enddate.Dates, error) {
+	own := enddate.Of(declared)
+	keys := own.AllKeys()
+	listings, past := enddate.Of(stored).Listings(keys), own.Dates().Due(time.Now().UnixMilli())
+	ended := past.Filter(func(key string) bool { return listings[key] == "" })
+	missing := keys.Filter(func(key string) bool { return listings[key] == "" && ended[key] == "" })
+	if len(missing) == 0 {
+		return ended, nil
+	}
+	isBeforeExpiry := false
+	err := walkHistory(ctx, history, object, revision, func(definition *T, verb string) bool {
+		removed := enddate.Of(definition).Listed(missing)
+		if isBeforeExpiry {
+			ended = ended.With(removed)
+		}
+		missing, isBeforeExpiry = missing.Filter(func(key string) bool { return removed[key] == "" }), strings.HasSuffix(verb, ".expire")
+		return len(missing) > 0
+	})
+	return ended, err
+}
+
+// hideEndDates returns the stored definition with the ended keys as they are declared, and without the undeclared dates.
+func hideEndDates[T any](
+	declared, stored *T, ended enddate.Dates, apply func(merge.Edit[T], []merge.Write[T]) (*T, []merge.Conflict),
+) enddate.Item {
+	own := enddate.Of(declared)
+	if len(ended) > 0 {
+		edit := merge.Edit[T]{Base: enddate.Definition[T](own.WithoutKeys(ended)), Edited: declared, HasStableRuleIDs: true}
+		stored, _ = apply(edit, []merge.Write[T]{{Definition: stored}})
+	}
+	dates := enddate.Of(stored).Dates().Filter(func(key string) bool { return own.Dates()[key] != "" })
+	shown := enddate.Of(stored).WithDates(nil)
+	removals := own.Dates().Filter(func(key string) bool { return own.Dates()[key] == evaluator.NoEndDate })
+	return setDates(shown, removals.With(dates))
+}
+
+// keepExpiries returns a planned definition without the ended keys that the plan does not change, and with a removal for each date that
+// the plan no longer declares. It may modify planned.
+func keepExpiries(planned, prior enddate.Item, ended enddate.Dates) enddate.Item {
+	for key := range ended {
+		if planned.Dates().At(key) != 0 && planned.Dates().At(key) == prior.Dates().At(key) {
+			planned.Dates()[key] = prior.Dates()[key] // another spelling of the same time is no change
+		}
+	}
+	kept := planned.Unedited(prior, ended)
+	dates := planned.Dates().Replacing(prior.Dates()).Filter(func(key string) bool { return kept[key] == "" })
+	return setDates(planned.WithoutKeys(kept), dates)
+}
+
+// setDates modifies an item. Unlike Item.WithDates, it keeps the value "none".
+func setDates(it enddate.Item, dates enddate.Dates) enddate.Item {
+	if it.Flag != nil {
+		it.Flag.Until = dates
+	} else {
+		it.Segment.Until = dates
+	}
+	return it
+}

@@ -45,6 +45,7 @@ var measurements = []measurement{
 	{"silent", (*benchmark).measureSilentLeader},
 	{"segments", (*benchmark).measureSegments},
 	{"pending", (*benchmark).measurePending},
+	{"dates", (*benchmark).measureEndDates},
 	{"forecast", (*benchmark).measureForecast},
 	{"ofrep", (*benchmark).measureOFREP},
 	{"fanout", (*benchmark).measureFanout},

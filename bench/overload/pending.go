@@ -21,20 +21,58 @@ const (
 	sampleCPU                        = 300 * time.Millisecond // the kernel counts CPU time in steps of 10 ms, so cheap work is repeated
 )
 
-// measurePending compares the writes of two environments with the same flags, of which only one has pending changes. They are on
-// different servers, because a write also checks the other environments of its tenant.
 func (b *benchmark) measurePending() ([]row, error) {
+	what := fmt.Sprintf("%d cron schedules and %d scheduled requests", cronSchedules, scheduledRequests)
+	return b.compareWrites(what, b.binaries[:], (*cluster).preparePending)
+}
+
+// measureEndDates measures only the checkout, because the flag files of the baseline have no end dates.
+func (b *benchmark) measureEndDates() ([]row, error) {
+	return b.compareWrites("10,000 end dates", b.binaries[:1], (*cluster).prepareTrials, measuredWrite{"a kill of a dated flag",
+		func(c *cluster) error {
+			request := object{"environment": probeEnvironment, "key": "flag-0"}
+			_, killErr := c.call("FlagService/Kill", request)
+			_, unkillErr := c.call("FlagService/Unkill", request)
+			return errors.Join(killErr, unkillErr)
+		}})
+}
+
+// prepareTrials creates 1,000 flags with 10 targets each. With dated set, each target ends on another day.
+func (c *cluster) prepareTrials(dated bool) error {
+	var keys []string
+	until := map[string]string{}
+	for i := range 10 {
+		if keys = append(keys, fmt.Sprint("customer-", i)); dated {
+			until[keys[i]] = daysAhead(10 + i)
+		}
+	}
+	clause := object{"attribute": "targetingKey", "operator": "in", "values": keys}
+	flags := newFlags(1000, clause)
+	for _, flag := range flags {
+		flag["rules"], flag["until"] = []object{{"id": "targets-on", "if": []object{clause}, "then": "on"}}, until
+	}
+	return c.applyContent(object{"flags": flags})
+}
+
+// measuredWrite makes two writes, of which the second undoes the first.
+type measuredWrite struct {
+	name string
+	run  func(*cluster) error
+}
+
+// compareWrites compares the writes of two environments with the same flags, of which only one has pending changes. They are on
+// different servers, because a write also checks the other environments of its tenant.
+func (b *benchmark) compareWrites(
+	pending string, binaries []string, prepare func(*cluster, bool) error, more ...measuredWrite,
+) ([]row, error) {
 	const maxRatio = 2
-	where := fmt.Sprintf(" beside %d cron schedules and %d scheduled requests, over one without them", cronSchedules, scheduledRequests)
-	writes := []struct {
-		name string
-		run  func(*cluster) error
-	}{{"an unrelated write", (*cluster).editProbe}, {"a kill", (*cluster).killAndUnkill}}
+	where := " beside " + pending + ", over one without them"
+	writes := append([]measuredWrite{{"an unrelated write", (*cluster).editProbe}, {"a kill", (*cluster).killAndUnkill}}, more...)
 	rows := make([]row, len(writes))
-	for binary, path := range b.binaries {
+	for binary, path := range binaries {
 		err := withCluster(path, 1, func(busy *cluster) error {
 			return withCluster(path, 1, func(idle *cluster) error {
-				if err := errors.Join(busy.preparePending(true), idle.preparePending(false)); err != nil {
+				if err := errors.Join(prepare(busy, true), prepare(idle, false)); err != nil {
 					return err
 				}
 				for i, w := range writes {
@@ -101,6 +139,10 @@ func (c *cluster) applyFlags(count int, scheduled bool) error {
 		}
 		content["schedules"] = schedules
 	}
+	return c.applyContent(content)
+}
+
+func (c *cluster) applyContent(content object) error {
 	file, err := c.writeFile("flags", content)
 	if err == nil {
 		_, err = c.run("apply", file, "-e", probeEnvironment, "--timeout", "2m")

@@ -59,7 +59,10 @@ func mergeMapping(path string, written, before, after *yaml.Node) {
 		}
 		// Exports omit the options that are false. Writing false keeps the comment, and overrides a merge key.
 		disabled := &yaml.Node{Kind: yaml.ScalarNode, Value: "false"}
-		switch at, isOption := fieldIndex(written, key.Value), path == "flags" && key.Value != "value" && old.ShortTag() == "!!bool"; {
+		isOption := (path == "flags" || path == "flags/rules") && key.Value != "value" && old.ShortTag() == "!!bool"
+		switch at := fieldIndex(written, key.Value); {
+		case at < 0 && path == "flags" && key.Value == "tags": // only an empty list overrides the tags of a merge key
+			written.Content = append(written.Content, key, &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle})
 		case isOption && at < 0:
 			written.Content = append(written.Content, key, disabled)
 		case isOption:

@@ -216,6 +216,8 @@ func TestFiles_KeepsTextOfUneditedValues(t *testing.T) {
 		{"a.yaml", block, "    -   id: rest\n        then: \"off\"\n", ""},
 		{"a.yaml", block, "default: \"off\"\n", "default: \"on\"\n    enabled: true\n"},
 		{"a.yaml", "segments: [ {key: a,  name: one}, {key: b,  name: one} ]\n", "one", "three"},
+		{"a.yaml", strings.Replace(block, "id: rest\n", "id: rest\n        disabled: true # why\n", 1), "true # why", "false # why"},
+		{"a.yaml", "x-a: &a {tags: [x]}\nflags:\n  - <<: *a\n    type: boolean\n    default: 'on'\n    key: b\n", "b\n", "b\n    tags: []\n"},
 		{"a.json", json, `1, "s": "x"`, `200, "s": "z"`},
 	} {
 		want := strings.ReplaceAll(c.text, c.old, c.edited)

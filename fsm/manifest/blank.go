@@ -16,6 +16,10 @@ const nullItem = "list item is null: remove it, or fill it in"
 func (p *parser) checkBlanks(o parsedObject) bool {
 	before := len(p.findings)
 	for i, rule := range listItems(fieldValue(o.node, "rules")) {
+		if disabled := fieldValue(rule, "disabled"); disabled != nil && isNull(resolveAlias(disabled)) {
+			p.addError(nodePosition(disabled), o.name(), "/rules/"+strconv.Itoa(i)+"/disabled", "decode.null",
+				"disabled is null, so the rule would be enabled: write true or false")
+		}
 		if clauses := fieldValue(rule, "if"); clauses != nil && isNull(resolveAlias(clauses)) {
 			p.addError(nodePosition(clauses), o.name(), "/rules/"+strconv.Itoa(i)+"/if", "decode.null",
 				"if is null, so the rule would match all users: add clauses, or write if: [] to match all users")

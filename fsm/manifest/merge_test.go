@@ -36,6 +36,7 @@ func TestParse_NamesTheCauseOfARejection(t *testing.T) {
 	for text, want := range map[string]string{
 		"x-a: &a {expires: soon}\nflags: [{<<: *a, key: a, type: boolean, default: 'on'}]":                      `:1:19: error flag.expires`,
 		"x-a: &a {rules: [{id: r, if: , then: 'on'}]}\nflags: [{<<: *a, key: a, type: boolean, default: 'on'}]": `if is null`,
+		"flags: [{key: a, type: boolean, default: 'on', rules: [{id: r, disabled: , then: 'on'}]}]":             `disabled is null`,
 		"flags: [&a {<<: [*a, *a], key: a}]": `into itself`,
 		"flags: [{<<: {}, <<: {}, key: a}]":  `only one merge key`,
 		"flags: [{<<: {key: a, key: b}}]":    `duplicate key`,

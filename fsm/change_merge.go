@@ -199,6 +199,9 @@ func (e *Environment) mergeCommand(
 func mergeConflictText(conflicts []merge.Conflict) messageText {
 	x := conflicts[0]
 	text := textf("the request sets %s to something else", x.Label)
+	if x.Stored == "" && x.Edited != "" {
+		text = textf("the request sets %s, which has been removed", x.Label)
+	}
 	if len(x.Stored) <= valuediff.ShortText && x.Stored != "" && x.Stored != x.Edited {
 		text = textf("%s, and it is now %s", text, x.Stored)
 	}

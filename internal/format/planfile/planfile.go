@@ -177,7 +177,10 @@ func invalidValueText(t reflect.Type, value any) string {
 	}
 	text, isString := value.(string)
 	_, syntaxErr := duration.Parse(text)
+	_, numberErr := strconv.ParseFloat(text, 64)
 	switch {
+	case t == reflect.TypeFor[model.Percent]() && numberErr == nil:
+		return fmt.Sprintf("invalid weight %s: expected a percentage from 0 to 100 as a number, without quotes", quoted)
 	case t == reflect.TypeFor[model.Percent]():
 		return fmt.Sprintf("invalid weight %s: expected a percentage from 0 to 100, with at most three decimals", quoted)
 	case t == reflect.TypeFor[model.Analysis]() && isString:

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/types/known/structpb"
 
+	"github.com/hoistflags/hoist/evaluator"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -26,6 +27,9 @@ func ParseTypedValue(flagType, text string) (*structpb.Value, error) {
 	}
 	value := &structpb.Value{}
 	if err := protojson.Unmarshal([]byte(text), value); err != nil {
+		if reason := evaluator.Decode([]byte(text), new(any)); reason != nil && strings.HasPrefix(text, "{") {
+			return nil, fmt.Errorf("invalid value %q: expected type %s: %s", text, flagType, reason.Error())
+		}
 		return nil, fmt.Errorf("invalid value %q: expected type %s", text, flagType)
 	}
 	ok := false

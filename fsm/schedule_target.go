@@ -73,9 +73,8 @@ func deriveEndSchedules(flag string, dates enddate.Dates, v Version) (list []mod
 func (e *Environment) EndDateSchedules(flag string) (list []model.Override) {
 	for _, key := range e.datedFlags() {
 		if it, ok := e.item(model.ObjectFlag, key); ok && (flag == "" || flag == key) {
-			list = append(
-				list,
-				deriveEndSchedules(key, withoutScheduledEnds(it.endDates(), e.Overrides(key)), it.newestVersion().Version)...)
+			dates := withoutScheduledEnds(it.endDates(), e.Overrides(key))
+			list = append(list, deriveEndSchedules(key, dates, it.newestVersion().Version)...)
 		}
 	}
 	return list

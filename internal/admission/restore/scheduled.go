@@ -37,6 +37,25 @@ func stoppedLaunches(backup *fsm.State, restored, current *fsm.Environment) (com
 		}
 		commands = append(commands, fsm.SwitchSchedule{Scope: scope, Flag: s.Flag, Rule: s.Rule, ID: s.ID})
 	}
+	return append(commands, pausedExclusionEnds(restored, current)...)
+}
+
+// pausedExclusionEnds returns the commands that pause the end dates of off targets, unless they are still pending for the same time.
+func pausedExclusionEnds(restored, current *fsm.Environment) (commands []fsm.Command) {
+	scope := model.Scope{Tenant: restored.Tenant(), Environment: restored.Key()}
+	pending := map[string]string{}
+	for _, x := range current.EndDateSchedules("") {
+		pending[x.Owner] = x.Next()
+	}
+	for _, x := range restored.EndDateSchedules("") {
+		if pending[x.Owner] == x.Next() {
+			continue
+		}
+		record, _ := restored.Flag(x.Flag) // it has a date, so it exists
+		if flag := record.Flag(); fsm.TargetedVariant(flag, x.Schedule.TargetingKey) == flag.Off {
+			commands = append(commands, fsm.SwitchSchedule{Scope: scope, Flag: x.Flag, ID: x.Schedule.ID})
+		}
+	}
 	return commands
 }
 

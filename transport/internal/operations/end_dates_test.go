@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/restore"
 	"github.com/hoistflags/hoist/internal/due"
 	"github.com/hoistflags/hoist/internal/enddate"
 	"github.com/hoistflags/hoist/internal/stateversion"
@@ -194,6 +195,21 @@ func TestEndDates_KillsAndSchedules(t *testing.T) {
 			require.Empty(t, f.listedSchedules())
 		})
 	}
+	runWithFakeClock(t, "a restore that keeps mitigations pauses a removed end of an exclusion", func(t *testing.T, f *fixture) {
+		f.mustPut(dev, excludingFlag(t, enddate.Dates{"acme": dateIn(1), "globex": dateIn(1)}))
+		backup, now := f.state(), time.Now()
+		f.mustPut(dev, excludingFlag(t, enddate.Dates{"acme": evaluator.NoEndDate, "globex": ""}))
+		restored, err := restore.Amend(
+			backup,
+			f.state(),
+			restore.FromSurvivor(now),
+			restore.Options{KeepMitigations: true},
+			now.UnixMilli(),
+		)
+		require.NoError(t, err)
+		env, _ := restored.Environment(dev.Tenant, dev.Environment)
+		require.Equal(t, []string{"globex"}, env.PendingEndDates("flag/trial").Keys())
+	})
 	runWithFakeClock(t, "a trial ends during a kill", func(t *testing.T, f *fixture) {
 		f.mustPut(dev, datedFlag(t, enddate.Dates{"acme": dateIn(1)}))
 		f.apply(fsm.Kill{Scope: dev, Key: "trial"})

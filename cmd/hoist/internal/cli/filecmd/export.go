@@ -21,6 +21,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/manifest/cloudbees"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -71,7 +72,10 @@ CloudBees format cannot express is reported with its flag and field, and nothing
 			if err != nil {
 				return err
 			}
-			noteOmittedSchedules(cmd.Context(), a, n)
+			noteOmittedSchedules(cmd.Context(), a, n, content)
+			if src.Format == flagfiles.FormatCloudBees {
+				noteOmittedEndDates(a, content)
+			}
 			noteOmittedKills(cmd.Context(), a, n)
 			switch {
 			case src.Format == flagfiles.FormatCloudBees && (src.Path == "" || src.Path == "-"):
@@ -95,17 +99,37 @@ CloudBees format cannot express is reported with its flag and field, and nothing
 }
 
 // noteOmittedSchedules warns about the schedules that files cannot declare, because a copy of the environment would lack them.
-func noteOmittedSchedules(ctx context.Context, a *command.App, n *remote.Node) {
+func noteOmittedSchedules(ctx context.Context, a *command.App, n *remote.Node, exported fsm.Content) {
+	isDated := map[string]bool{}
+	for _, f := range exported.Flags {
+		isDated[f.Key] = len(f.Until) > 0
+	}
 	response, err := n.Schedules.List(ctx, &hoistv1.ListSchedulesRequest{Environment: n.Environment})
 	if err != nil {
 		a.Notef("warning: cannot check whether schedules override the exported flags: %s", failure.From(err).Message)
 		return
 	}
 	for _, s := range response.GetSchedules() {
-		if fromFiles := strings.Contains(s.GetId(), ":"); s.GetStatus() != "ended" && !fromFiles {
+		isInDefinition := s.GetAction() == string(model.ActionRemoveTarget) && s.GetStatus() == "waiting" && isDated[s.GetFlag()]
+		if fromFiles := strings.Contains(s.GetId(), ":"); s.GetStatus() != "ended" && !fromFiles && !isInDefinition {
 			a.Notef("warning: the export omits the %s schedule %s (%s) of flag %s, so a copy can serve something else",
 				s.GetStatus(), s.GetId(), s.GetAction(), s.GetFlag())
 		}
+	}
+}
+
+// noteOmittedEndDates warns about the dated items of an export whose format has no end dates.
+func noteOmittedEndDates(a *command.App, content fsm.Content) {
+	note := func(noun, key string, dates map[string]string) {
+		if len(dates) > 0 {
+			a.Notef("warning: the export omits the end dates of %s %s, so a copy keeps those keys for ever", noun, key)
+		}
+	}
+	for _, f := range content.Flags {
+		note("flag", f.Key, f.Until)
+	}
+	for _, s := range content.Segments {
+		note("segment", s.Key, s.Until)
 	}
 }
 

@@ -30,6 +30,9 @@ func checkUndoIsIntended(
 	anyway := fmt.Sprintf("hoist flag undo %s --if-revision %d%s", key, last.GetRevision(), options)
 	isKill := last.GetVerb() == (fsm.Kill{}).Verb()
 	switch {
+	case last.GetVerb() == "flag.migrate":
+		return failure.New("hoist flag history "+key+options+", to choose a version to restore",
+			"an upgrade stored the end dates of flag %s at %s, and an undo would only remove them; nothing was written", key, at)
 	case last.GetVerb() == verbGuardRevert:
 		return failure.New(anyway+"  # to restore the change that failed",
 			"a guard already reverted the last change of flag %s at %s (revision %d); nothing to undo", key, at, last.GetRevision())

@@ -26,8 +26,10 @@ const page = {
 
 /** licenses returns the names and licences of the bundled libraries and the typeface. */
 function licenses() {
-  const { dependencies } = JSON.parse(readFileSync("package.json", "utf8"));
-  const names = [...Object.keys(dependencies), "@preact/signals-core"].sort();
+  const { packages } = JSON.parse(readFileSync("package-lock.json", "utf8"));
+  const names = Object.keys(packages)
+    .filter((path) => path && !packages[path].dev)
+    .map((path) => path.replace("node_modules/", ""));
   return names
     .map((name) => {
       const { version, license } = JSON.parse(readFileSync(`node_modules/${name}/package.json`, "utf8"));

@@ -1,7 +1,7 @@
 // The policy `rollouts: approval`, and change requests that can no longer be applied.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addSegmentKeys, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { waitForPolls, typeInto } from "./typing.mjs";
 
 const boolean = {
@@ -206,7 +206,7 @@ test("team approval: a save that affects another team is proposed in an unprotec
     await page.getByText("Change request opened. It takes effect after approval").waitFor();
     await page.getByRole("heading", { name: "Not saved yet" }).waitFor({ state: "detached" });
   };
-  await typeInto(page.getByLabel("Included"), "bob");
+  await addSegmentKeys(page, "bob");
   await saveAsProposal();
   await navigateTo(page, "flag=fee");
   await button(page, "Add a rule").click();

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { binary, launchBrowser, newContext, startDevServer, signIn, visit } from "./harness.mjs";
+import { addSegmentKeys, binary, launchBrowser, newContext, startDevServer, signIn, visit } from "./harness.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -462,7 +462,7 @@ test("segments: find the referrers in 2 steps, then edit the members", async (t)
   await click(page.getByRole("link", { name: "testers", exact: true }));
   await page.getByRole("link", { name: "for-testers" }).waitFor();
   assert.ok(steps() <= 2);
-  await typeInto(page.getByLabel("Included"), "user-1\nuser-7");
+  await addSegmentKeys(page, "user-1\nuser-7");
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByText("Saved: testers").waitFor();
   assert.deepEqual(

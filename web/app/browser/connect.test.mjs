@@ -87,6 +87,7 @@ test("Kill shows the clients that lag on a phone, and confirms only when they ha
   // A kill from elsewhere shows its delivery on the flag's screen.
   frozen.kill("SIGSTOP");
   const { receipt } = await hoist.call("FlagService/Kill", { environment: "dev", key: "search" });
+  await page.getByText("Advanced").click();
   await typeInto(page.getByLabel("Revision"), receipt.revision);
   await page.keyboard.press("Enter");
   await page.getByRole("region", { name: "Delivery of a change" }).getByText("it has reached 1 of 2 clients").waitFor();

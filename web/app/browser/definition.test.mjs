@@ -1,7 +1,7 @@
 // Creating flags and segments, and editing their definitions.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addSegmentKeys, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -138,15 +138,16 @@ test("new segment: derives its key, is created or proposed in every environment,
 
 test("segment editor: Discard resets the fields", async (t) => {
   const { page } = await open(t, "?env=dev&at=segments&segment=testers");
-  await typeInto(page.getByLabel("Excluded"), "user-9");
+  await addSegmentKeys(page, "user-9", "Excluded keys");
   await page.getByRole("button", { name: "Discard" }).click();
-  await page.getByLabel("Excluded (0)").waitFor();
-  assert.equal(await page.getByLabel("Excluded").inputValue(), "");
+  await page.getByText("0 excluded").waitFor();
+  assert.equal(await page.getByRole("row", { name: "user-9" }).count(), 0);
 });
 
 test("segment editor: merges concurrent edits of the member list", async (t) => {
   const { page } = await open(t, "?env=dev&at=segments&segment=testers");
-  await typeInto(page.getByLabel("Included"), "user-1\nmine");
+  await addSegmentKeys(page, "mine");
+  await page.getByRole("button", { name: "Remove user-2" }).click();
   await hoist.call("SegmentService/EditMembers", { environment: "dev", key: "testers", add: ["theirs"] });
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByText("admin changed testers while you were editing: theirs added").waitFor();

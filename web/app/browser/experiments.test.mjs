@@ -189,7 +189,7 @@ test("experiment results: show the confidence level, latched and current numbers
   const warning = "blue is not safe to ship: guardrail errors has no events";
   await page.getByRole("heading", { name: "blue is better, but not safe to ship" }).waitFor();
   await page.getByRole("list", { name: "Checks" }).getByText(warning).waitFor();
-  assert.match(await page.getByRole("row", { name: "Orders" }).innerText(), /\+1\.0 % \(−0\.2 to 2\.2\)/);
+  assert.match(await page.getByRole("row", { name: "Orders" }).innerText(), /\+1\.0 % \(−0\.2\s% to \+2\.2\s%\)/);
   assert.doesNotMatch(await page.getByRole("main").innerText(), /\+2\.1 %|p-value 0\.01/);
   await page.getByText("Statistical details").click();
   assert.match(
@@ -224,7 +224,7 @@ test("experiment results: reachable in 2 steps, and hidden after a sample ratio 
   assert.ok(steps() <= 2);
   assert.match(
     await page.getByRole("row", { name: "Orders" }).innerText(),
-    /30\s%[^]*501 users[^]*30\.6\s%[^]*499 users[^]*\+2\.1 % \(0\.4 to 3\.8\)[^]*better with blue/,
+    /30\s%[^]*501 users[^]*30\.6\s%[^]*499 users[^]*\+2\.1 % \(\+0\.4\s% to \+3\.8\s%\)[^]*better with blue/,
   );
   const download = page.waitForEvent("download");
   await page.getByRole("button", { name: "Save as CSV" }).click();
@@ -256,12 +256,12 @@ test("experiment results: show notes and plot the interval over time", async (t)
   await page.goto(`${hoist.url}/ui/?env=dev&experiment=sales`);
   await page.getByRole("list", { name: "Notes" }).getByText("errors counts requests").waitFor();
   const plots = page.getByRole("region", { name: "Over time" });
-  await plots.getByText("+2.1 % (0.4 to 3.8)").waitFor();
+  await plots.getByText("+2.1 % (+0.4 % to +3.8 %)").waitFor();
   await plots
     .getByRole("img", { name: "Orders: blue against red" })
     .locator(".u-over")
     .hover({ position: { x: 20, y: 20 } });
-  await plots.getByText("+1.0 % (−5.0 to 7.0)").waitFor();
+  await plots.getByText("+1.0 % (−5.0 % to +7.0 %)").waitFor();
 });
 
 test("ship dialog: preselects a variant only if it is proven better", async (t) => {
@@ -353,6 +353,7 @@ test("metric editor: rejects ambiguous and invalid numbers", async (t) => {
   await typeInto(page.getByLabel("Name, such as"), "Large orders");
   await typeInto(page.getByLabel("Event that your application reports"), "purchase");
   await page.getByLabel("Measure per user").selectOption("quantile");
+  await page.getByText("Advanced").click();
   const save = async (limit, margin) => {
     await typeInto(page.getByLabel("Limit"), limit);
     await typeInto(page.getByLabel("Margin"), margin);

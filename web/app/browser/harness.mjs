@@ -175,6 +175,16 @@ export async function chooseLater(page, start, end) {
   }
 }
 
+/** addSegmentKeys adds keys, one per line, to the draft of the segment on the screen. */
+export async function addSegmentKeys(page, keys, list = "Included keys") {
+  const dialog = page.getByRole("dialog");
+  await page.getByRole("button", { name: "Add keys" }).click();
+  await typeInto(dialog.getByLabel("Keys, one per line"), keys);
+  await dialog.getByLabel("List").selectOption(list);
+  await dialog.getByRole("button", { name: "Add", exact: true }).click();
+  await dialog.waitFor({ state: "detached" });
+}
+
 /** visit signs in for one test, and fails the test on uncaught page errors. Its click and fill helpers count the steps of a task. */
 export async function visit(t, browser, url, token, address, options) {
   const { context, page } = await signIn(browser, url, token, address, options);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addSegmentKeys, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -107,7 +107,7 @@ test("text fields: every field of every screen keeps its text and focus across r
   // the element that contains them if that is not main.
   const forms = [
     ["flags search", "", [], 2, "body"],
-    ["clients", "at=clients", [], 2],
+    ["clients", "at=clients", [openAdvanced], 2],
     ["connect connect-key", "connect=check", [], 3],
     ["flag-bulk", "", [() => page.getByRole("checkbox", { name: "Select checkout" }).first().check(), "Edit tags"], 1, "dialog"],
     ["dialog fields new-flag", "", ["New flag", choose("Type", "JSON"), openAdvanced], 9, "dialog"],
@@ -121,7 +121,8 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["prerequisites", "flag=layout", ["Add a prerequisite"], 1, "dialog"],
     ["flag-removal", "flag=layout&tab=settings", ["Archive"], 1, "dialog"],
     ["flag-settings flag-details", "flag=layout&tab=settings", [], 4],
-    ["segment segment-members", "at=segments&segment=fields", [], 5],
+    ["segment segment-members", "at=segments&segment=fields", [], 2],
+    ["segment-member-dialogs", "at=segments&segment=fields", ["Add keys"], 1, "dialog"],
     ["segments", "at=segments", [], 1],
     ["compare experiment-variants experiment-planner", "compare=", [openAdvanced, "Sample size calculator"], 15],
     ["segment-dialogs", "at=segments", ["New segment", openAdvanced], 5, "dialog"],
@@ -133,9 +134,9 @@ test("text fields: every field of every screen keeps its text and focus across r
     ],
     ["start", "start=footer", [], 4],
     ["start-flag", "start=", [], 1],
-    ["template-editor", "template=", [], 3],
-    ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "quantile")], 6, "dialog"],
-    ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "prometheus")], 5, "dialog"],
+    ["template-editor", "template=", [], 4],
+    ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "quantile"), openAdvanced], 6, "dialog"],
+    ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "prometheus"), openAdvanced], 5, "dialog"],
     ["review-actions", `review=${receipt.changeId}`, [], 1],
     ["new-item", `review=${newSegment.changeId}`, ["More actions", "Edit"], 2, "dialog"],
     ["promotion-edit", `review=${promotion.id}`, ["Edit"], 4, "dialog"],
@@ -151,7 +152,7 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["keys", "at=keys", ["New SDK key"], 4, "dialog"],
     ["integration-form", "at=settings&section=integrations", ["Add integration"], 6, "dialog"],
   ];
-  const textFields = ":is(textarea, input:not([type=checkbox], [type=radio], [type=range])):visible";
+  const textFields = ":is(textarea, .cm-content, input:not([type=checkbox], [type=radio], [type=range])):visible";
   // The default text has a space that trimming would drop, and a dot that number formatting would drop, at the halfway refresh.
   const samples = { number: "10", date: "2040-12-31" };
   for (const [files, address, steps, count, scope = "main"] of forms) {
@@ -226,8 +227,8 @@ test("save: keeps edits that are made while the request is in flight", async (t)
   );
 
   await page.goto(`${hoist.url}/ui/?env=dev&at=segments&segment=slow`);
-  await typeInto(page.getByLabel("Included"), "ann");
-  await saveWhile(() => typeInto(page.getByLabel("Excluded"), "bob"));
+  await addSegmentKeys(page, "ann");
+  await saveWhile(() => addSegmentKeys(page, "bob", "Excluded keys"));
   await save(page, "slow");
   const { include, exclude } = await storedSegment("slow");
   assert.deepEqual([include, exclude], [["ann"], ["bob"]]);
@@ -303,12 +304,14 @@ testInEachMode("merge: contradicting edits show both values and need a choice", 
 
 testInEachMode("lists: a line is one item, and untouched lines are saved unchanged", async (t, { hoist, open, storedFlag, save }) => {
   const page = await open("at=segments&segment=partners");
-  const append = async (label, line) => pasteInto(page.getByLabel(label), `${await page.getByLabel(label).inputValue()}\n${line}`);
   const row = '"00123";ann@shop.example;free';
-  await append("Included", "user-9");
-  await append("Excluded", row);
+  await addSegmentKeys(page, "user-9");
+  await button(page, "Add keys").click();
+  await page.getByRole("dialog").getByLabel("List").selectOption("Excluded keys");
+  await pasteInto(page.getByLabel("Keys, one per line"), row);
   await page.getByText(`The line “${row}” contains separators or quotes`).waitFor();
   assert.equal(await page.getByText("separators or quotes").count(), 1, "stored keys get no warning");
+  await button(page, "Add").click();
   await page.getByRole("link", { name: "Flags" }).click(); // the draft outlives the screen
   await page.goBack();
   await save(page, "partners");
@@ -375,11 +378,11 @@ test("save: every rejection is shown", async (t) => {
   await t.test("a segment's clause and list", async () => {
     await page.goto(`${hoist.url}/ui/?env=dev&at=segments&segment=rejected`);
     await page.getByLabel("Operator", { exact: true }).selectOption("is in CIDR range");
-    await typeInto(page.getByLabel("Included"), "u");
-    await typeInto(page.getByLabel("Excluded"), "u");
+    await addSegmentKeys(page, "u");
+    await addSegmentKeys(page, "u", "Excluded keys");
     await button(page, "Save").click();
     await waitForAlert(".rule", "DE");
-    await waitForAlert(".cols", "in both lists");
+    await page.getByText("0 keys included, 1 excluded").waitFor(); // a key is never in both lists
     await waitForAlert(".draft-bar", "Rule 1, clause 1, value 1: ");
     await button(page, "Discard").click();
   });

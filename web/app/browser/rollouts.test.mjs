@@ -123,7 +123,7 @@ test("rollout: from the form to a rollback that is explained in a sentence", asy
   ]) {
     await (address && navigateTo(page, `env=dev&${address}`));
     await page.getByText(ready).filter({ visible: true }).first().waitFor();
-    assert.doesNotMatch(await page.getByRole("main").innerText(), /failureLimit|failureCondition|result\[0\]|is done|elapsed/, address);
+    assert.doesNotMatch(await page.getByRole("main").innerText(), /failureLimit|failureCondition|result\[0\]|is done|\belapsed/, address);
   }
 });
 
@@ -398,7 +398,7 @@ test("rollout form: shows the effect above the button at 375 px", async (t) => {
   await assertAccessible(page);
 });
 
-test("rollout form: where starts need approval, shows the effect and offers no query", async (t) => {
+test("rollout form: where starts need approval, shows the effect and runs no new query", async (t) => {
   const setPolicy = (policy) => hoist.call("EnvironmentService/SetPolicy", { ...dev, policy, fields: Object.keys(policy) });
   await setPolicy({ protected: true, requiredApprovals: 1, rollouts: "approval" });
   t.after(() => setPolicy({ protected: false, requiredApprovals: 0, rollouts: "direct" }));
@@ -410,7 +410,8 @@ test("rollout form: where starts need approval, shows the effect and offers no q
   await typeInto(field(page, "JSON path"), "$.rate");
   await typeInto(field(page, "Limit"), "1");
   await page.locator(".effect", { hasText: "10 %" }).waitFor();
-  assert.equal(await button(page, "Run query").count(), 0);
+  await button(page, "Run query").click();
+  await page.getByText("A new query runs only after the rollout has been approved in dev.").waitFor();
 });
 
 test("rollout screen: approve, pause, abort and kill at 375 px", async (t) => {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addSegmentKeys, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { modes, teamApproval } from "./write-modes.mjs";
 import { waitForPolls, typeInto } from "./typing.mjs";
 
@@ -43,7 +43,8 @@ for (const mode of [...modes, teamApproval]) {
     };
 
     // A draft of keys and rules.
-    await typeInto(page.getByLabel("Included"), "bob");
+    await addSegmentKeys(page, "bob");
+    await button(page, "Remove ann").click();
     await page.locator(".effect", { hasText: /bob.*ann|ann.*bob/ }).waitFor();
     await button(page, "Add a rule").click();
     await page.locator("#mend", { hasText: "Rule 1 has a clause without an attribute." }).waitFor();

@@ -102,7 +102,7 @@ test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) =>
   await dialog.getByText("Another user changed customers").waitFor();
   await dialog.getByText("2 to add, 100,000 to remove.").waitFor();
   await button(dialog, "Replace all keys").click();
-  await page.getByLabel("Included, by targetingKey (2)").waitFor();
+  await page.getByText("2 keys included, 1 excluded").waitFor();
   assert.deepEqual(await storedSegment("customers"), {
     key: "customers",
     owner: "sales",

@@ -40,11 +40,18 @@ async function replaceText(field, text, write) {
   const page = field.page();
   await field.waitFor();
   const element = await field.elementHandle(); // a label may change with the text, and a replaced element has lost the user's keys
-  const state = await element.evaluate((e) => (e.focus(), e.select(), { type: e.type, value: e.value }));
+  const state = await element.evaluate((e) => (e.focus(), e.select?.(), { type: e.type, value: e.value, isEditor: e.isContentEditable }));
+  if (state.isEditor) {
+    await page.keyboard.press("ControlOrMeta+a");
+    await page.keyboard.press("Delete");
+  }
   await write(page, state);
   await waitForPolls(page);
   assert.deepEqual(
-    await element.evaluate((e) => ({ text: e.value, focused: e === e.ownerDocument.activeElement })),
+    await element.evaluate((e) => ({
+      text: e.value ?? [...e.children].map((line) => line.textContent).join("\n"),
+      focused: e === e.getRootNode().activeElement,
+    })),
     { text, focused: true },
     `${field} lost input`,
   );

@@ -58,6 +58,20 @@ export function jsonLines(value: unknown, path = ""): Line[] {
   return [{ key: path, tokens: [...prefix, valueToken(value)] }];
 }
 
+/** changedFields returns the leaves in which two JSON values differ. A side that lacks the leaf is undefined. */
+export function changedFields(before: unknown, after: unknown): { path: string; before?: string; after?: string }[] {
+  const textOf = ({ key, tokens }: Line) =>
+    tokens
+      .slice(key ? 1 : 0)
+      .map((t, i, all) => (t.style && all[i + 1]?.style ? `${t.text}, ` : t.text))
+      .join("");
+  const leaves = (value: unknown) => new Map(jsonLines(value).map((line) => [line.key, textOf(line)]));
+  const [was, is] = [leaves(before), leaves(after)];
+  return [...new Set([...was.keys(), ...is.keys()])]
+    .map((path) => ({ path, before: was.get(path), after: is.get(path) }))
+    .filter((field) => field.before !== field.after);
+}
+
 export const lineText = (line: Line): string => "  ".repeat(line.depth ?? 0) + line.tokens.map((t) => t.text).join(" ");
 
 /** findMissing reports for each item whether others lacks it, counting duplicates. */

@@ -11,7 +11,7 @@ import { missingRole, whyNotAllowed } from "./permissions";
 import { withStorage } from "./preferences";
 import { rejectedPromotions } from "./rejected-promotions";
 import { awaitsApprovalBy, awaitsAuthor, isRequestedReviewer, promotionAsChange, samePerson } from "./review-status";
-import { awaitsApproval } from "./rollout-steps";
+import { awaitsApproval, undecidedRollbacks } from "./rollout-steps";
 import { environments, flags, latestRevision, reviews, rollouts, schedules, self, state } from "./store";
 import { unresolvedGuards } from "./unresolved-guards";
 
@@ -25,10 +25,10 @@ export const isMine = (c: ChangeJson): boolean => samePerson(c.author, self.valu
 
 const dismissedKey = "hoist.dismissedPromotions";
 
-/** The IDs of the last promotions that were dismissed or edited in this browser. The server has no field for that. */
+/** The IDs of the last promotions and rollbacks that were dismissed or edited in this browser. The server has no field for that. */
 const dismissed = signal(withStorage((s) => s.getItem(dismissedKey))?.split(" ") ?? []);
 
-export function dismissPromotion(id: string): void {
+export function dismissFromInbox(id: string): void {
   dismissed.value = [...dismissed.value.slice(-99), id];
   withStorage((s) => s.setItem(dismissedKey, dismissed.value.join(" ")));
 }
@@ -56,8 +56,28 @@ function canContinue(r: RolloutJson): boolean {
     : Boolean(r.needsHuman) && !whyNotAllowed(r.reason === "hold" ? "rollout.promote" : "rollout.resume", env, flag);
 }
 
-/** The paused rollouts that do not continue by themselves, and that the caller can approve or resume. */
-export const waitingRollouts = computed(() => [...rollouts.value.values()].flat().filter(canContinue));
+const rollbacks = signal<RolloutJson[]>([]);
+
+/** rollbackId identifies one rollback of a rollout, which can be retried. */
+export const rollbackId = (r: RolloutJson): string => `${r.environment}/${r.id}/${r.attempt}`;
+
+/** isOpenRollback reports whether an undecided rollback still needs a decision: its flag is in use, and it was not dismissed. */
+export function isOpenRollback(r: RolloutJson): boolean {
+  const known = flags.value.get(r.environment ?? "");
+  const flag = known?.get(r.flag ?? "")?.flag;
+  const isRetried = rollouts.value.get(r.environment ?? "")?.some((live) => live.flag === r.flag);
+  return (!known || Boolean(flag && !flag.archived)) && !isRetried && !dismissed.value.includes(rollbackId(r));
+}
+
+export const openRollbacks = computed(() => rollbacks.value.filter(isOpenRollback));
+
+const canRetry = ({ environment = "", flag = "" }: RolloutJson) =>
+  !whyNotAllowed("rollout.retry", environment, flags.value.get(environment)?.get(flag)?.flag);
+
+/** The rollouts that do not continue by themselves, and that the caller can approve, resume or retry. */
+export const waitingRollouts = computed(() =>
+  [...rollouts.value.values()].flat().filter(canContinue).concat(openRollbacks.value.filter(canRetry)),
+);
 
 /** The schedules that a kill has suspended, and that the caller can resume. createdBy may be an approver instead of the author. */
 export const waitingSchedules = computed(() =>
@@ -87,17 +107,19 @@ const loadIsDue = signal(true);
 /** The caller and the revision for which the lists were loaded. */
 let loadedVersion = "";
 
-/** loadInbox loads the entries that the store does not have: guards and rejected promotions. */
+/** loadInbox loads the entries that the store does not have: guards, rollbacks and rejected promotions. */
 export async function loadInbox(): Promise<void> {
   const envs = environments.peek().filter((e) => !missingRole("guard.measure", e.key));
   try {
     const createdBy = self.peek()?.actor?.id;
-    const [own, ...lists] = await Promise.all([
+    const [own, rolloutLists, ...lists] = await Promise.all([
       createdBy ? api.read("PromotionService/List", { createdBy, pageSize: 100 }) : undefined,
+      Promise.all(envs.map((e) => api.read("RolloutService/List", { environment: e.key }))),
       ...envs.map((e) => api.read("GuardService/List", { environment: e.key })),
     ]);
     rejected.value = rejectedPromotions(own?.promotions ?? [], Date.now()).map(promotionAsChange);
     waitingGuards.value = lists.flatMap(({ guards = [] }) => unresolvedGuards(guards));
+    rollbacks.value = rolloutLists.flatMap((list) => undecidedRollbacks(list.rollouts ?? [], Date.now()));
     inboxError.value = "";
   } catch (e) {
     inboxError.value = errorText(e);

@@ -242,3 +242,6 @@ export const isSameOutcome = (stored: MetricJson, wanted: MetricJson) =>
   !stored.margin &&
   !stored.grace &&
   parseSeconds(stored.window ?? "") === parseSeconds(wanted.window ?? "");
+
+/** canGuardRollout reports whether a rollout can compare an experiment metric: it must be a percentage of users with an event. */
+export const canGuardRollout = (m: MetricJson): boolean => (m.kind === "rate" || m.kind === "quantile") && !m.prometheus;

@@ -33,6 +33,9 @@ export interface Candidate {
   items: ChangedItemJson[];
 }
 
+/** ownItem returns the item of the flag itself, or undefined if only its segments differ. */
+export const ownItem = (c: Candidate): ChangedItemJson | undefined => c.items.find((item) => item.kind !== "segment");
+
 /** The target has a segment with this item's key, and its definition differs. */
 const isExistingSegment = (item: ChangedItemJson) => item.kind === "segment" && item.change === "modified";
 

@@ -44,7 +44,14 @@ function verdictHeadline({ state, results }: ExperimentJson): string {
 /** currentDifference returns an arm's difference from all users so far. The difference itself is latched at the verdict. */
 export const currentDifference = ({ difference: d }: ExperimentMeasuredJson) => d?.latest ?? d;
 
-export const differenceText = (d: { text?: string } | undefined) => d?.text?.replace(/-(?=\d)/g, "−") ?? "too few users";
+export const differenceText = (d: { text?: string } | undefined) =>
+  d?.text ? withIntervalUnits(d.text).replace(/-(?=\d)/g, "−") : "too few users";
+
+/** withIntervalUnits gives the bounds in the server's "+2.1 % (0.4 to 3.8)" the sign and the unit that the estimate has. */
+function withIntervalUnits(text: string): string {
+  const bound = (number: string) => `${Number(number) > 0 ? "+" : ""}${number.replace("-", "−")}\u00a0%`;
+  return text.replace(/%\s\((-?[\d.]+) to (-?[\d.]+)\)/g, (_, low: string, high: string) => `% (${bound(low)} to ${bound(high)})`);
+}
 
 /** describeLatest explains a verdict with the current estimate. It returns undefined if no users were counted since the verdict. */
 function describeLatest(x: ExperimentJson): string | undefined {
@@ -62,7 +69,7 @@ function describeLatest(x: ExperimentJson): string | undefined {
 export function splitVerdict(x: ExperimentJson): { says: string; why: string } {
   const { verdict, explanation = "" } = x.results ?? {};
   const says = verdictHeadline(x);
-  const why = describeLatest(x) ?? explanation;
+  const why = describeLatest(x) ?? withIntervalUnits(explanation);
   const unsafe = verdict === "better" && x.results?.safeToShip === false;
   return { says: unsafe ? `${says}, but not safe to ship` : says, why: why.charAt(0).toUpperCase() + why.slice(1) };
 }
@@ -125,6 +132,17 @@ export function differenceHistory(m: ExperimentMetricJson, arm: number) {
       ? [{ at: Date.parse(p.at ?? "") / 1000, estimate: scaled(d.estimate), low: scaled(d.low), high: scaled(d.high), text: d.text ?? "" }]
       : [];
   });
+}
+
+/** hasNegativeMean reports whether a metric has gone below zero. No other metric can fall by more than 100 %. */
+export const hasNegativeMean = (m: ExperimentMetricJson): boolean => Boolean(m.arms?.some((arm) => Number(arm.value) < 0));
+
+/** possibleDifferences returns the values that a difference can have, in the unit of differenceHistory. */
+export function possibleDifferences(m: ExperimentMetricJson, arm: number): [number, number] {
+  if (isRelative(m, arm)) {
+    return [hasNegativeMean(m) ? -Infinity : -100, Infinity];
+  }
+  return isRate(m.metric) ? [-1, 1] : [-Infinity, Infinity];
 }
 
 /** relativeMargin returns a metric's margin as a signed relative difference, or undefined if there is none. */

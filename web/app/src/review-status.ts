@@ -40,7 +40,9 @@ export const isBlocked = (c: ChangeJson): boolean =>
 
 /** needsApproval is also true if the number of approvals is reached, but an approver group or a team has not approved yet. */
 export const needsApproval = (c: ChangeJson): boolean =>
-  allows(c, "approve") && !isBlocked(c) && (missingApprovals(c) > 0 || (c.status !== "SCHEDULED" && !allows(c, "apply")));
+  allows(c, "approve") &&
+  !isBlocked(c) &&
+  (missingApprovals(c) > 0 || Boolean(c.needsOperator) || (c.status !== "SCHEDULED" && !allows(c, "apply")));
 
 export function reviewStatus(c: ChangeJson): string {
   if (isBlocked(c)) {
@@ -52,6 +54,9 @@ export function reviewStatus(c: ChangeJson): string {
   }
   if (c.kind === "review" && c.status === "APPROVED") {
     return "Reviewed";
+  }
+  if (c.needsOperator && needsApproval(c)) {
+    return "Awaiting an operator";
   }
   return needsApproval(c) ? "Awaiting approval" : allows(c, "apply") ? "Ready to apply" : (statusLabels[c.status ?? ""] ?? c.status ?? "");
 }
@@ -88,7 +93,9 @@ export const hasApproved = (c: ChangeJson, me: SelfResponseJson | undefined): bo
 
 /** awaitsApprovalBy reports whether a request needs an approval that the caller can give. */
 export function awaitsApprovalBy(c: ChangeJson, me: SelfResponseJson | undefined, policy: EnvironmentPolicyJson | undefined): boolean {
-  const mayApprove = me?.environments?.find((e) => e.environment === c.environment)?.verbs?.includes("change.approve");
+  // An operator's approval also counts towards the required number, so no other approver is needed for the last one.
+  const verb = c.needsOperator && missingApprovals(c) <= 1 ? "flag.unkill" : "change.approve";
+  const mayApprove = me?.environments?.find((e) => e.environment === c.environment)?.verbs?.includes(verb);
   return Boolean(mayApprove) && needsApproval(c) && !hasApproved(c, me) && !approvalObstacle(c, me, policy);
 }
 

@@ -126,3 +126,13 @@ const unresumable = ["hold", "approval", "gate", "unseen", "no-data"];
 export const isResumable = (r: RolloutJson) => Boolean(r.waits?.some((w) => !unresumable.includes(w.reason ?? "")));
 
 export const awaitsApproval = (r: RolloutJson) => Boolean(r.waits?.some((w) => w.reason === "approval"));
+
+/** A rollback stops waiting for a decision after a week, because a dismissal is stored in one browser only. */
+const maxRollbackAgeMs = 7 * 86_400_000;
+
+/** undecidedRollbacks returns the recent rollbacks of flags without a later rollout. all is one environment's list, newest first. */
+export const undecidedRollbacks = (all: RolloutJson[], now: number): RolloutJson[] =>
+  all.filter(
+    (r) =>
+      r.phase === "rolled_back" && now - Date.parse(r.endedAt ?? "") < maxRollbackAgeMs && all.find((other) => other.flag === r.flag) === r,
+  );

@@ -4,7 +4,7 @@ import { singleKeys } from "./preferences";
 
 /** singleKey returns the pressed key if it may act as a shortcut, and "" while the user types or a dialog is open. */
 export function singleKey(e: KeyboardEvent): string {
-  const typing = (e.target as Element).matches("input:not([type=checkbox], [type=radio]), textarea, select");
+  const typing = (e.target as Element).matches("input:not([type=checkbox], [type=radio]), textarea, select, .json-editor");
   return singleKeys.value && !typing && !e.ctrlKey && !e.metaKey && !e.altKey && !document.querySelector("dialog[open]") ? e.key : "";
 }
 

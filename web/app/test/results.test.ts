@@ -7,7 +7,7 @@ test("splitVerdict: separates the headline from the explanation", () => {
   const splitVerdictOf = (results: object, state = "RUNNING") => splitVerdict({ state, results });
   assert.deepEqual(splitVerdictOf({ verdict: "better", variant: "a: b", explanation: "sales +2.1 % (0.4 to 3.8)" }), {
     says: "a: b is better",
-    why: "Sales +2.1 % (0.4 to 3.8)",
+    why: "Sales +2.1 % (+0.4\u00a0% to +3.8\u00a0%)",
   });
   assert.deepEqual(splitVerdictOf({ verdict: "undecided", explanation: "about 6 days at this rate" }), {
     says: "Not decided yet",

@@ -1,6 +1,7 @@
 // A plot of an estimate over time, with its confidence band and a zero line.
 import uPlot from "uplot";
-import { formatClock, plotStyle, formatAxisNumber, usePlot } from "./plot";
+import type { Range } from "../axis-range";
+import { formatTick, plotStyle, formatAxisNumber, usePlot } from "./plot";
 
 interface Interval {
   /** Unix time in seconds. */
@@ -13,6 +14,7 @@ interface Interval {
 interface Props {
   label: string;
   points: Interval[];
+  range: Range;
   /** The suffix of the axis labels. */
   unit: string;
   /** Called with the index of the point under the mouse, or with undefined when the mouse leaves. */
@@ -25,22 +27,6 @@ const columns = (points: Interval[]): uPlot.AlignedData => [
   points.map((p) => p.low),
   points.map((p) => p.estimate),
 ];
-
-/** yRange includes zero and ignores the first quarter of the intervals, which are so wide that they would flatten the rest. */
-function yRange(points: Interval[]): [number, number] {
-  const bounds = points.slice(Math.floor(points.length / 4)).flatMap((p) => [p.low, p.high]);
-  const [low, high] = [Math.min(0, ...bounds), Math.max(0, ...bounds)];
-  const room = (high - low) / 5 || 1;
-  return [low - room, high + room];
-}
-
-/** formatTick formats an axis time. Midnight is shown as a date. */
-function formatTick(at: number, step: number): string {
-  const date = new Date(at * 1000);
-  return step >= 86_400 || formatClock(at, true) === "00:00:00"
-    ? date.toLocaleDateString("en", { month: "short", day: "numeric" })
-    : formatClock(at, step < 60);
-}
 
 function draw(parent: HTMLElement, props: { current: Props }): uPlot {
   const { colour, axis } = plotStyle(parent);
@@ -56,7 +42,7 @@ function draw(parent: HTMLElement, props: { current: Props }): uPlot {
       padding: [null, 32, null, null], // room for the last label of the time axis
       legend: { show: false },
       cursor: { drag: { x: false, y: false }, y: false },
-      scales: { y: { range: () => yRange(props.current.points) } },
+      scales: { y: { range: () => props.current.range } },
       axes: [
         { ...axis, grid: { show: false }, size: 24, space: 60, values: (_, at, _axis, _space, step) => at.map((t) => formatTick(t, step)) },
         {

@@ -45,9 +45,11 @@ export function summarizeOutcomes(done: string, outcomes: Outcomes): string {
   return [envs(false) && `${done} in ${envs(false)}.`, envs(true) && `Change request opened in ${envs(true)}.`].filter(Boolean).join(" ");
 }
 
-/** unprotectedAndCurrent returns the environments to preselect so that a request opens only where the user is working. */
-export const unprotectedAndCurrent = (available: string[], current: string): string[] =>
-  available.filter((env) => env === current || !isProtected(env));
+/** defaultEnvironments returns the environments in which a creation opens no request. If there are none, it returns the current one. */
+export function defaultEnvironments(available: string[], current: string): string[] {
+  const direct = available.filter((env) => !isProtected(env));
+  return direct.length > 0 ? direct : available.filter((env) => env === current);
+}
 
 interface EnvironmentChoiceProps {
   label?: string;

@@ -1,27 +1,36 @@
 // A plot of a rollout metric: the candidate as a solid line, the stable variant dotted, and the failing side of the limit shaded.
 import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
+import { metricRange } from "../axis-range";
+import { formatLimit, formatMeasurement, type Limit } from "../measurements";
 
 export interface Point {
   /** Unix time in seconds. */
   at: number;
   value: number;
   stable: number;
+  failed: boolean;
+}
+
+/** StepMark is the start of a rollout's stage, in Unix seconds. */
+export interface StepMark {
+  at: number;
+  label: string;
 }
 
 interface Props {
   label: string;
   points: Point[];
-  limit?: { at: number; harm: "above" | "below" };
-  /** Formats a value for the axis and the label of the limit. */
-  format?: (value: number) => string;
-  /** The times at which the rollout advanced, in Unix seconds. */
-  raises: number[];
+  limit?: Limit;
+  unit?: string;
+  steps: StepMark[];
+  /** When the rollout ended, in Unix seconds. */
+  end?: number;
   /** Called with the point under the mouse, or with undefined when the mouse leaves. */
   hover: (point: Point | undefined) => void;
 }
 
-const height = 176;
+const height = 216;
 
 /** formatAxisNumber formats a number for an axis label. */
 export const formatAxisNumber = (value: number) =>
@@ -36,6 +45,13 @@ export const formatClock = (at: number, seconds: boolean) =>
     hourCycle: "h23",
   });
 
+/** formatTick formats a time for an axis whose ticks are step seconds apart. Midnight is shown as a date. */
+export function formatTick(at: number, step: number): string {
+  return step >= 86_400 || formatClock(at, true) === "00:00:00"
+    ? new Date(at * 1000).toLocaleDateString("en", { month: "short", day: "numeric" })
+    : formatClock(at, step < 60);
+}
+
 /** colours resolves the current theme's colours, because a canvas cannot use CSS custom properties. */
 function colours(parent: HTMLElement) {
   const probe = parent.appendChild(document.createElement("i"));
@@ -48,9 +64,10 @@ function colours(parent: HTMLElement) {
     old: read("ink-2"),
     text: read("ink-2"),
     line: read("line"),
-    raise: read("line-strong"),
+    raise: read("line-control"),
     limit: read("danger"),
     harm: read("danger-soft"),
+    surface: read("bg"),
     band: read("v1-soft"),
     edge: read("v1-faint"),
   };
@@ -65,86 +82,128 @@ export function plotStyle(parent: HTMLElement) {
   return { colour, axis: { stroke: colour.text, font, grid: { stroke: colour.line, width: 1 }, ticks: { show: false } } };
 }
 
+type Colours = ReturnType<typeof colours>;
+
+/** px converts CSS pixels to those of the canvas. */
+const px = (length: number) => length * devicePixelRatio;
+
+function drawLimit(u: uPlot, limit: Limit, unit: string | undefined, colour: Colours): void {
+  const { left, top, width, height: high } = u.bbox;
+  const y = u.valToPos(limit.at, "y", true);
+  const edge = limit.harm === "above" ? top : top + high;
+  u.ctx.fillStyle = colour.harm;
+  u.ctx.fillRect(left, Math.min(y, edge), width, Math.abs(y - edge));
+  u.ctx.fillStyle = colour.limit;
+  u.ctx.fillRect(left, y, width, px(1));
+  const isAbove = limit.harm === "above" ? y - top > px(16) : edge - y < px(16);
+  u.ctx.fillText(`limit ${formatLimit(limit, unit)}`, left + px(6), y + px(isAbove ? -9 : 11));
+}
+
+/** drawSteps draws a line at the start of each stage. It omits a label that would run into the next stage. */
+function drawSteps(u: uPlot, steps: StepMark[], colour: Colours): void {
+  const starts = steps.map(({ at }) => Math.round(u.valToPos(at, "x", true)));
+  steps.forEach(({ label }, i) => {
+    const [x = 0, next = u.ctx.canvas.width + px(4)] = starts.slice(i);
+    u.ctx.fillStyle = colour.raise;
+    u.ctx.fillRect(x, u.bbox.top - px(18), px(1), u.bbox.height + px(18));
+    const fitting = [label.replace(/%$/, "% of users"), label].find((text) => x + u.ctx.measureText(text).width + px(8) < next);
+    if (fitting) {
+      u.ctx.fillStyle = colour.text;
+      u.ctx.fillText(fitting, x + px(5), u.bbox.top - px(10));
+    }
+  });
+}
+
+/** drawFailures marks each failed measurement. One without a value is drawn at the top. */
+function drawFailures(u: uPlot, points: Point[], colour: Colours): void {
+  Object.assign(u.ctx, { fillStyle: colour.limit, strokeStyle: colour.surface, lineWidth: px(1.5) });
+  u.ctx.setLineDash([]);
+  for (const { at, value } of points.filter((p) => p.failed)) {
+    u.ctx.beginPath();
+    u.ctx.arc(u.valToPos(at, "x", true), Number.isFinite(value) ? u.valToPos(value, "y", true) : u.bbox.top, px(4.5), 0, 2 * Math.PI);
+    u.ctx.fill();
+    u.ctx.stroke();
+  }
+}
+
+/** lineColour turns the line red on the failing side of the limit. */
+function lineColour(u: uPlot, limit: Limit | undefined, colour: Colours): string | CanvasGradient {
+  const y = limit ? u.valToPos(limit.at, "y", true) : Number.NaN;
+  if (!Number.isFinite(y)) {
+    return colour.new;
+  }
+  const towardsHarm = px(limit?.harm === "above" ? -1 : 1);
+  const gradient = u.ctx.createLinearGradient(0, y + towardsHarm, 0, y + 2 * towardsHarm);
+  gradient.addColorStop(0, colour.new);
+  gradient.addColorStop(1, colour.limit);
+  return gradient;
+}
+
+/** The time axis covers at least this many seconds, so that its ticks differ. */
+const minSeconds = 10;
+
+function timeRange({ points, steps, end }: Props): [number, number] {
+  const times = [...points, ...steps].map((p) => p.at);
+  const start = Math.min(...times);
+  return [start, Math.max(...times, end ?? 0, start + minSeconds)];
+}
+
+function valueRange({ points, limit, unit }: Props): [number, number] {
+  const values = points.flatMap((p) => [p.value, p.stable]);
+  return metricRange(values, limit, unit);
+}
+
+/** isolatedPoints returns the indexes of the values that no line reaches. */
+const isolatedPoints = ({ data: [, values = []] }: uPlot) =>
+  [...values].flatMap((value, i) => (value != null && values[i - 1] == null && values[i + 1] == null ? [i] : []));
+
 function draw(parent: HTMLElement, props: { current: Props }): uPlot {
   const { colour, axis } = plotStyle(parent);
-  const format = (value: number) => (props.current.format ?? formatAxisNumber)(value);
-  const vertical = (u: uPlot, at: number) => {
-    const x = u.valToPos(at, "x", true);
-    u.ctx.strokeStyle = colour.raise;
-    u.ctx.setLineDash([2 * devicePixelRatio, 4 * devicePixelRatio]);
-    u.ctx.beginPath();
-    u.ctx.moveTo(x, u.bbox.top);
-    u.ctx.lineTo(x, u.bbox.top + u.bbox.height);
-    u.ctx.stroke();
-    u.ctx.setLineDash([]);
+  // uPlot caches the state of the canvas, so a hook must restore it.
+  const layer = (paint: (u: uPlot, current: Props) => void) => (u: uPlot) => {
+    u.ctx.save();
+    Object.assign(u.ctx, { font: axis.font.replace("12px", `${px(12)}px`), textAlign: "left", textBaseline: "middle" });
+    paint(u, props.current);
+    u.ctx.restore();
   };
   return new uPlot(
     {
       width: parent.clientWidth,
       height,
+      padding: [22, 40, null, null], // for the labels of the steps
       legend: { show: false },
-      cursor: { drag: { x: false, y: false }, y: false },
-      scales: {
-        y: {
-          range: (_, low, high) => {
-            const values = [low, high, props.current.limit?.at ?? high].filter(Number.isFinite);
-            const top = Math.max(...values, 0);
-            const [least, span] = [Math.min(...values), top - Math.min(...values) || top / 10];
-            if (props.current.limit?.harm === "below" && least > span) {
-              return [least - span / 2, top + span / 4]; // from zero, a rate near 100 % would be a flat line
-            }
-            return [Math.min(...values, 0), top * 1.25 || 1];
-          },
-        },
-      },
+      cursor: { drag: { x: false, y: false }, y: false, points: { fill: colour.text } },
+      scales: { x: { range: () => timeRange(props.current) }, y: { range: () => valueRange(props.current) } },
       axes: [
         {
           ...axis,
           grid: { show: false },
           size: 24,
           space: 80,
-          values: (u, at) =>
-            at
-              .map((t) => formatClock(t, (u.scales.x?.max ?? 0) - (u.scales.x?.min ?? 0) < 300))
-              .map((label, i, labels) => (label === labels[i - 1] ? "" : label)),
+          values: (_, at, _axis, _space, step) => at.map((t) => (t % 1 ? "" : formatTick(t, step))),
         },
         {
           ...axis,
           size: (_, labels) => 16 + 7 * Math.max(4, ...(labels ?? []).map((label) => label.length)),
           space: 30,
-          values: (_, at) => at.map((value) => format(value)),
+          values: (_, at) => at.map((value) => formatMeasurement(value, props.current.unit, 6)),
         },
       ],
       series: [
         {},
-        { stroke: colour.new, width: 2.25, points: { show: props.current.points.length < 3, size: 5, fill: colour.new } },
+        {
+          stroke: (u) => lineColour(u, props.current.limit, colour),
+          width: 2.25,
+          points: { show: false, filter: isolatedPoints, size: 5, fill: colour.new },
+        },
         { stroke: colour.old, width: 1.5, dash: [2, 3], points: { show: false } },
       ],
       hooks: {
-        drawClear: [
-          (u) => {
-            const { limit, raises } = props.current;
-            const { left, top, width, height: high } = u.bbox;
-            if (limit) {
-              const y = Math.min(top + high, Math.max(top, u.valToPos(limit.at, "y", true)));
-              u.ctx.fillStyle = colour.harm;
-              u.ctx.fillRect(left, limit.harm === "above" ? top : y, width, limit.harm === "above" ? y - top : top + high - y);
-              u.ctx.fillStyle = colour.limit;
-              u.ctx.fillRect(left, y, width, 1.5 * devicePixelRatio);
-              Object.assign(u.ctx, {
-                font: axis.font.replace("12px", `${12 * devicePixelRatio}px`),
-                textAlign: "left",
-                textBaseline: "middle",
-              });
-              u.ctx.fillText(
-                `limit ${format(limit.at)}`,
-                left + 6 * devicePixelRatio,
-                y + (limit.harm === "above" ? -9 : 11) * devicePixelRatio,
-              );
-            }
-            raises.filter((at) => at >= (u.scales.x?.min ?? 0)).forEach((at) => vertical(u, at));
-          },
+        drawAxes: [
+          layer((u, { limit, unit }) => limit && drawLimit(u, limit, unit, colour)),
+          layer((u, { steps }) => drawSteps(u, steps, colour)),
         ],
+        draw: [layer((u, { points }) => drawFailures(u, points, colour))],
         setCursor: [(u) => props.current.hover(u.cursor.idx == null ? undefined : props.current.points[u.cursor.idx])],
       },
     },

@@ -34,6 +34,12 @@ interface Baseline {
 }
 
 async function loadBaseline(env: string, since: string): Promise<Baseline> {
+  // The default environments have no creation event. Nothing is missing if the audit log still has its first event.
+  const [first] = missingRole("audit.read") ? [] : ((await api.read("AuditService/List", { limit: 1 })).rows ?? []);
+  const installedAt = first?.seq === "1" ? first.at : undefined;
+  if (installedAt && Date.parse(installedAt) > Date.parse(since)) {
+    return { gap: `The history of ${env} begins on ${formatInstant(installedAt)}.`, created: true };
+  }
   try {
     return { plan: await api.read("HistoryService/DiffRevert", { environment: env, at: since }) };
   } catch (e) {
@@ -44,8 +50,7 @@ async function loadBaseline(env: string, since: string): Promise<Baseline> {
     if (start && e.detail.code === "before-creation") {
       return { gap: `${env} was created on ${formatInstant(start)}.`, created: true };
     }
-    // The default environments have no creation event. Nothing is missing if the audit log still has its first event.
-    if (start && !missingRole("audit.read") && (await api.read("AuditService/List", { limit: 1 })).rows?.[0]?.seq === "1") {
+    if (start && installedAt) {
       return { gap: `The history of ${env} begins on ${formatInstant(start)}.`, created: true };
     }
     return { gap: `${start ? `It begins on ${formatInstant(start)}. ` : ""}Earlier changes may be missing from this list.` };

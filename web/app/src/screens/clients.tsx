@@ -5,7 +5,7 @@ import { api } from "../api";
 import type { ClientJson, ListClientsResponseJson } from "../api/hoist/v1/delivery_pb";
 import { totalClients } from "../delivery";
 import { counted } from "../format";
-import { Ago, formatSpan, Icon, type IconName } from "../parts/basics";
+import { Ago, formatSpan, Icon, type IconName, Advanced } from "../parts/basics";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { ScreenTabs } from "../parts/screen-tabs";
 import { Skeleton } from "../parts/skeleton";
@@ -183,9 +183,13 @@ function RevisionCheck({ env }: { env: string }) {
   return (
     <section class="stack" aria-labelledby="revision-check">
       <h2 id="revision-check">Delivery of a change</h2>
-      <form class="revision-check" onSubmit={submit}>
-        <TextField id="revision" label="Revision" placeholder={last && `${last} (the last change)`} value={text} change={setText} />
-        <button class="btn">Check delivery</button>
+      <form class="stack revision-check" onSubmit={submit}>
+        <div class="btns">
+          <button class="btn">{text.trim() ? "Check this revision" : "Check the last change"}</button>
+        </div>
+        <Advanced>
+          <TextField id="revision" label="Revision of an earlier change" value={text} change={setText} />
+        </Advanced>
       </form>
       <ErrorMessage text={checked.attempt > 0 && !valid ? "Enter the revision of a write, such as 42." : ""} />
       {valid && (

@@ -1,11 +1,11 @@
 // One item of a change request, a promotion or a revert: the diff of a flag or segment, or the description of another object.
 import { useMemo, useState } from "preact/hooks";
-import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
+import type { ChangedItemJson, ItemWriteJson } from "../api/hoist/v1/change_pb";
 import { screen } from "../address";
 import { decodeRecord, type Definition, type DefinitionKind, withoutRanges } from "../diff";
 import { sortExistingFirst } from "../item-order";
 import { withLocalTimes } from "../local-time";
-import { CodeText } from "../parts/basics";
+import { actorName, CodeText, When } from "../parts/basics";
 import { Diff } from "../parts/diff";
 import { Ladder } from "../parts/ladder";
 import { describeDetail, describePlanTarget } from "../plan-lines";
@@ -57,6 +57,25 @@ function Description({ item }: { item: ChangedItemJson }) {
   );
 }
 
+/** LastWrites states which environment changed the item of a promotion last, and which write in the target the promotion undoes. */
+export function LastWrites({ item: { lastWrite: last, undoneWrite: undone } }: { item: ChangedItemJson }) {
+  const describe = ({ environment, by, at }: ItemWriteJson) => (
+    <>
+      in {environment} by {actorName(by)}, <When at={at} />
+    </>
+  );
+  return (
+    <>
+      {last && last.environment !== undone?.environment && <span class="last-write">Changed last {describe(last)}</span>}
+      {undone && (
+        <span class="last-write undone">
+          Undoes {undone.rollback ? "a rollback" : last?.environment === undone.environment ? "a newer edit" : "an edit"} {describe(undone)}
+        </span>
+      )}
+    </>
+  );
+}
+
 interface Options {
   env: string | undefined;
   /** Links each key to its screen. Turn it off in a dialog. */
@@ -92,6 +111,11 @@ function Differences({ item, env, linked = true, compared }: Options & { item: C
       {kill && (
         <p>
           <KilledBy kill={kill} />
+        </p>
+      )}
+      {item.undoneWrite && (
+        <p>
+          <LastWrites item={item} />
         </p>
       )}
       {kind ? <Diff kind={kind} before={before} after={after} /> : <Description item={item} />}

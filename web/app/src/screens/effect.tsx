@@ -1,7 +1,7 @@
 // The server's rows about what a write does to users. Every draft, review and confirmation begins with it.
 import { useEffect, useState } from "preact/hooks";
 import type { EffectJson, ProblemJson } from "../api/hoist/v1/common_pb";
-import { arrangeEffect, type EffectLayout } from "../effect-text";
+import { arrangeEffect, type EffectLayout, withFlagNames } from "../effect-text";
 import { CodeText, Icon } from "../parts/basics";
 import { errorText } from "../parts/dialog";
 import { describeWarning } from "../problems";
@@ -114,8 +114,9 @@ interface Outcome {
 
 /** PreviewedEffect shows the effect of a write that has not been sent yet, or why there is none. */
 export function PreviewedEffect({ of: { data, error, pending } }: { of: Preview<Outcome | undefined> }) {
+  const mayScroll = (data?.effect?.rows?.length ?? 0) > 1;
   return (
-    <div class="previewed" aria-live="polite" aria-busy={pending}>
+    <div class="previewed" aria-live="polite" aria-busy={pending} tabIndex={mayScroll ? 0 : undefined}>
       <FailedBefore warnings={data?.warningDetails} />
       {data?.effect ? (
         <Effect effect={data.effect} />
@@ -130,6 +131,12 @@ export function PreviewedEffect({ of: { data, error, pending } }: { of: Preview<
 
 /** effectOf returns the effect that a dry run reports. */
 export const effectOf = ({ receipt }: Written): Outcome => (receipt?.changed ? receipt : { effect: { summary: "Nothing changes." } });
+
+/** namingFlags makes each row of a dry run's effect name its flag. */
+export const namingFlags = ({ receipt, ...written }: Written): Written => ({
+  ...written,
+  receipt: receipt?.effect ? { ...receipt, effect: withFlagNames(receipt.effect) } : receipt,
+});
 
 /** WriteEffect shows the effect that a dry run reports. It repeats the dry run whenever one of the inputs changes. */
 export function WriteEffect({ dryRun, inputs = [] }: { dryRun: () => Promise<Written>; inputs?: unknown[] }) {

@@ -3,7 +3,7 @@ import type { ExperimentBreakdownJson, ExperimentJson, RejectedEventsJson } from
 import { duration } from "../format";
 import { Fact } from "../parts/basics";
 import { percent } from "../served";
-import { displayName, unit, formatValue } from "../results";
+import { displayName, unit, formatValue, differenceText } from "../results";
 
 const count = (n: number | undefined) => (n ?? 0).toLocaleString("en");
 
@@ -124,7 +124,7 @@ export function Breakdown({ x }: { x: ExperimentJson }) {
                         <span>
                           {count(arm.people)} {unit(m.metric)}
                         </span>
-                        {arm.difference && <span>{arm.difference.text?.replace(/-(?=\d)/g, "−")}</span>}
+                        {arm.difference && <span>{differenceText(arm.difference)}</span>}
                       </span>
                     </td>
                   ))}

@@ -1,5 +1,6 @@
 // The results table of an experiment and its sample ratio check.
 import type { ExperimentJson, ExperimentMeasuredJson, ExperimentMetricJson } from "../api/hoist/v1/experiment_pb";
+import type { Range as Axis } from "../axis-range";
 import { Bar, Icon, Variant, When } from "../parts/basics";
 import {
   axisRange,
@@ -12,6 +13,7 @@ import {
   displayName,
   formatPValue,
   formatValue,
+  hasNegativeMean,
   relativeMargin,
   sampleRatio,
   treatments,
@@ -19,24 +21,29 @@ import {
 } from "../results";
 import { percent } from "../served";
 
+/** positionOn returns the position of a value in percent of the axis. */
+const positionOn = ([low, high]: Axis, value: unknown) => 100 * Math.max(0, Math.min(1, (Number(value ?? 0) - low) / (high - low)));
+
 /** Range draws the confidence interval of a difference, on an axis shared by all metrics. An arrow marks an end beyond the axis. */
-function Range({ metric, arm, reach }: { metric: ExperimentMetricJson; arm: ExperimentMeasuredJson; reach: number }) {
+function Range({ metric, arm, axis }: { metric: ExperimentMetricJson; arm: ExperimentMeasuredJson; axis: Axis }) {
   const d = currentDifference(arm);
   if (!d?.relative) {
     return null;
   }
-  const at = (v: unknown) => 50 + 50 * Math.max(-1, Math.min(1, Number(v ?? 0) / reach));
+  const at = (v: unknown) => positionOn(axis, v);
+  const [low, high] = axis;
+  const isOnAxis = (v: number) => v >= low && v <= high;
   const bound = relativeMargin(metric);
   const { verdict, safe, faded } = arm.difference ?? {};
   const decided = (verdict === "better" || verdict === "worse" || safe) && !faded;
   return (
     <svg class="lane" role="img" aria-label={d.text}>
-      <line class="zero" x1="50%" x2="50%" y2="100%" />
-      {bound !== undefined && Math.abs(bound) <= reach && <line class="limit" x1={`${at(bound)}%`} x2={`${at(bound)}%`} y2="100%" />}
+      <line class="zero" x1={`${at(0)}%`} x2={`${at(0)}%`} y2="100%" />
+      {bound !== undefined && isOnAxis(bound) && <line class="limit" x1={`${at(bound)}%`} x2={`${at(bound)}%`} y2="100%" />}
       <rect class={decided ? "range" : "open"} x={`${at(d.low)}%`} width={`${at(d.high) - at(d.low)}%`} y="32%" height="36%" />
-      {Math.abs(Number(d.estimate ?? 0)) <= reach && <circle class="est" cx={`${at(d.estimate)}%`} cy="50%" r="4.5" />}
-      {Number(d.low) < -reach && <path class="clipped" d="M0 6v12l-7-6z" />}
-      {Number(d.high) > reach && (
+      {isOnAxis(Number(d.estimate ?? 0)) && <circle class="est" cx={`${at(d.estimate)}%`} cy="50%" r="4.5" />}
+      {Number(d.low) < low && <path class="clipped" d="M0 6v12l-7-6z" />}
+      {Number(d.high) > high && (
         <svg x="100%" overflow="visible">
           <path class="clipped" d="M0 6v12l7-6z" />
         </svg>
@@ -99,7 +106,8 @@ export function Numbers({ x }: { x: ExperimentJson }) {
   const metrics = x.results?.metrics ?? [];
   const several = treatments(x).length > 1;
   const reach = axisRange(metrics);
-  const edge = percent(100 * reach);
+  const axis: Axis = [metrics.some(hasNegativeMean) ? -reach : -Math.min(reach, 1), reach];
+  const zero = positionOn(axis, 0);
   return (
     <section class="stack" aria-labelledby="all">
       <div class="head">
@@ -123,13 +131,13 @@ export function Numbers({ x }: { x: ExperimentJson }) {
               <span class="hide">Confidence interval</span>
               <svg class="axis" aria-hidden="true">
                 <text x="0%" y="13">
-                  −{edge}
+                  {zero > 30 && `−${percent(-100 * axis[0])}`}
                 </text>
-                <text x="50%" y="13" text-anchor="middle">
+                <text x={`${zero}%`} y="13" text-anchor="middle">
                   0
                 </text>
                 <text x="100%" y="13" text-anchor="end">
-                  +{edge}
+                  +{percent(100 * reach)}
                 </text>
               </svg>
             </th>
@@ -161,7 +169,7 @@ export function Numbers({ x }: { x: ExperimentJson }) {
                   <Measured metric={m} arm={m.arms?.[0]} />
                   <Measured metric={m} arm={arm} />
                   <td>
-                    <Range metric={m} arm={arm} reach={reach} />
+                    <Range metric={m} arm={arm} axis={axis} />
                   </td>
                   <td class="num who">{difference}</td>
                   <td class="who">

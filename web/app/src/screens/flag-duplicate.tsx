@@ -5,7 +5,7 @@ import { copyOf, uniqueName } from "../flag-edits";
 import { formState } from "../parts/choices";
 import { openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
-import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, unprotectedAndCurrent, writeInEach } from "../parts/outcomes";
+import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, defaultEnvironments, writeInEach } from "../parts/outcomes";
 import { whyNotAllowed } from "../permissions";
 import { environments, flags } from "../store";
 import { checkKey } from "../values";
@@ -20,7 +20,7 @@ export function duplicateFlag(current: string, source: string): void {
   const form = formState({
     key: uniqueName(`${source}-copy`, new Set([...flags.value.values()].flatMap((all) => [...all.keys()]))),
     name: original(current)?.name ? `${original(current)?.name} (copy)` : "",
-    envs: unprotectedAndCurrent(available(), current),
+    envs: defaultEnvironments(available(), current),
   });
   const outcomes = signal<Outcomes>(new Map());
   const started = () => [...outcomes.value.values()].some(succeeded);

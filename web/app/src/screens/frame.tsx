@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { navigate, href, query, screen } from "../address";
 import { token } from "../api";
-import { inboxCount } from "../inbox";
+import { inboxCount, openRollbacks } from "../inbox";
 import { actorName, Avatar, formatSpan, Icon, IconButton, type IconName } from "../parts/basics";
 import { TabsOfEntry } from "../parts/screen-tabs";
 import { policyGaps } from "../protection";
@@ -100,10 +100,10 @@ function HealthLink({ fine, text }: { fine: boolean; text: string }) {
 
 function Health() {
   const status = cluster.value;
-  if (!status) {
-    // Not every token can read the cluster status, so fall back to the age that responses report.
-    const fine = !pollError.value && !staleSeconds.value;
-    return <HealthLink fine={fine} text={fine ? "Up to date" : "Not up to date"} />;
+  const isCurrent = !pollError.value && !staleSeconds.value;
+  // Not every token can read the cluster status, and that of a stale server is stale too.
+  if (!status || (status.leader && !isCurrent)) {
+    return <HealthLink fine={isCurrent} text={isCurrent ? "Up to date" : "Not up to date"} />;
   }
   const servers = (status.members ?? []).filter((m) => m.role !== "gossip-only");
   const bad = servers.filter((m) => m.health !== "alive");
@@ -125,7 +125,8 @@ function Health() {
 
 /** The numbers beside navigation entries. */
 const counts: Record<string, () => number | undefined> = {
-  rollouts: () => rollouts.value.get(currentEnv())?.length,
+  rollouts: () =>
+    (rollouts.value.get(currentEnv())?.length ?? 0) + openRollbacks.value.filter((r) => r.environment === currentEnv()).length,
   reviews: () => inboxCount.value,
 };
 

@@ -166,8 +166,7 @@ function MemberAccess({ member }: { member: TenantMemberJson }) {
               <Grant key={i} role={roleName(scoped.role)} where={tokenEnvironments(scoped)} scope={scoped.scope} />
             ))}
             <Detail>
-              Token {tokenName(token)}
-              {token.actAs && ", acts for other users"}
+              Signs in with the token “{tokenName(token)}”{token.actAs && ", which can also make changes in another user's name"}
               {token.expires && (
                 <>
                   , expires <Expiry token={token} />

@@ -1,6 +1,7 @@
 // The dialog that creates or edits an experiment metric.
 import { signal } from "@preact/signals";
 import type { MetricJson } from "../api/hoist/v1/experiment_pb";
+import { Advanced } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
 import { freeKey, displayName } from "../results";
 import { numberIn } from "../values";
@@ -101,29 +102,33 @@ export function editMetric(env: string, known: MetricJson[], old: MetricJson | u
                 <input id="metric-window" required autocomplete="off" value={window} onInput={put("window")} />
               </div>
             )}
-            {kind !== "prometheus" && (
-              <div class="field">
-                <label for="metric-grace">Grace period for late events</label>
-                <input id="metric-grace" autocomplete="off" placeholder="105s" value={grace} onInput={put("grace")} />
-              </div>
-            )}
-            {isSum(kind) && (
-              <>
-                <div class="field">
-                  <label for="metric-cap">Cap per user, against outliers</label>
-                  <input id="metric-cap" inputMode="decimal" value={cap} onInput={put("cap")} />
-                </div>
-                <div class="field">
-                  <label for="metric-denominator">Denominator event, for a ratio</label>
-                  <input id="metric-denominator" autocomplete="off" value={denominator} onInput={put("denominator")} />
-                </div>
-              </>
-            )}
-            <div class="field">
-              <label for="metric-margin">{marginLabel(kind)}</label>
-              <input id="metric-margin" inputMode="decimal" placeholder="0" value={margin} onInput={put("margin")} />
-            </div>
           </div>
+          <Advanced open={Boolean(old?.grace || old?.cap || old?.denominator || old?.margin)}>
+            <div class="cols">
+              {kind !== "prometheus" && (
+                <div class="field">
+                  <label for="metric-grace">Grace period for late events</label>
+                  <input id="metric-grace" autocomplete="off" placeholder="For example, 6h" value={grace} onInput={put("grace")} />
+                </div>
+              )}
+              {isSum(kind) && (
+                <>
+                  <div class="field">
+                    <label for="metric-cap">Cap per user, against outliers</label>
+                    <input id="metric-cap" inputMode="decimal" value={cap} onInput={put("cap")} />
+                  </div>
+                  <div class="field">
+                    <label for="metric-denominator">Denominator event, for a ratio</label>
+                    <input id="metric-denominator" autocomplete="off" value={denominator} onInput={put("denominator")} />
+                  </div>
+                </>
+              )}
+              <div class="field">
+                <label for="metric-margin">{marginLabel(kind)}</label>
+                <input id="metric-margin" inputMode="decimal" placeholder="0" value={margin} onInput={put("margin")} />
+              </div>
+            </div>
+          </Advanced>
         </>
       );
     },

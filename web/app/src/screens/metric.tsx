@@ -1,85 +1,24 @@
 // The plot, status and query of one metric of a rollout or a guard.
-import { useEffect, useMemo, useState } from "preact/hooks";
-import { api } from "../api";
-import type { RolloutJson, RolloutMeasurementJson, RolloutMetricJson } from "../api/hoist/v1/rollout_pb";
+import { useMemo, useState } from "preact/hooks";
+import type { RolloutMetricJson } from "../api/hoist/v1/rollout_pb";
 import { counted } from "../format";
-import { useLoaded } from "../loaded";
-import { formatLimit, formatMeasurement, formatResult, metricLimit, numberOf } from "../measurements";
+import { formatLimit, formatResult, metricLimit, numberOf } from "../measurements";
+import { When } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
-import { formatClock, Plot, type Point } from "../parts/plot";
+import { formatClock, Plot, type Point, type StepMark } from "../parts/plot";
 import { describeCounts, metricHealth, verdictHealth } from "../rollout-text";
 import { HealthLabel } from "./health";
+import { type Measurement, secondsOf } from "./rollout-series";
 
-/** Measurements holds the measurements of each metric by name, oldest first. */
-export type Measurements = ReadonlyMap<string, RolloutMeasurementJson[]>;
+const maxRows = 10;
 
-const timeOf = (x: RolloutMeasurementJson) => Date.parse(x.at ?? "");
+const hasFailed = (x: Measurement) => x.verdict === "Failed";
 
-function merge(known: Measurements, more: [string, RolloutMeasurementJson][]): Measurements {
-  const added = more.filter(([name, x]) => !known.get(name)?.some((old) => timeOf(old) === timeOf(x)));
-  const all = new Map(known);
-  for (const name of new Set(added.map(([name]) => name))) {
-    all.set(
-      name,
-      [...(known.get(name) ?? []), ...added.flatMap(([other, x]) => (other === name ? [x] : []))].sort((a, b) => timeOf(a) - timeOf(b)),
-    );
-  }
-  return added.length > 0 ? all : known;
-}
+/** MeasuredAt shows the seconds of today's measurements, and the date of earlier ones. */
+const MeasuredAt = ({ of: x }: { of: Measurement }) =>
+  new Date(x.at ?? "").toDateString() === new Date().toDateString() ? <>{formatClock(secondsOf(x), true)}</> : <When at={x.at} />;
 
-/** The number of rollout log entries to read. Each holds up to 4 KiB of every provider response. */
-const maxLogEntries = 200;
-
-async function loadLog(environment: string, id: string): Promise<[string, RolloutMeasurementJson][]> {
-  const { rows = [] } = await api.read("RolloutService/History", { environment, id, limit: maxLogEntries });
-  return rows.flatMap((row) => row.measurements ?? []).map(({ metric = "", measurement = {} }) => [metric, measurement]);
-}
-
-/**
- * useMeasurements merges the measurements in the server's log with those from polling, because a rollout itself holds only the last ten. A
- * server without a data directory has no log, so its plots begin with those ten.
- */
-export function useMeasurements(r: RolloutJson): Measurements {
-  const [seen, setSeen] = useState<Measurements>(new Map());
-  const { data: logged } = useLoaded(() => loadLog(r.environment ?? "", r.id ?? ""), r.id ?? "");
-  useEffect(() => {
-    const newest = (r.runs ?? [])
-      .flatMap((run) => run.metrics ?? [])
-      .flatMap((m) => (m.measurements ?? []).map((x): [string, RolloutMeasurementJson] => [m.name ?? "", x]));
-    setSeen((known) => merge(known, newest));
-  }, [r]);
-  useEffect(() => setSeen((known) => merge(known, logged ?? [])), [logged]);
-  return seen;
-}
-
-const maxTicks = 60;
-
-/** Ticks draws the verdicts of the newest measurements. */
-function Ticks({ measurements }: { measurements: RolloutMeasurementJson[] }) {
-  const shown = measurements.slice(-maxTicks);
-  const slot = 100 / Math.max(shown.length, 20);
-  return (
-    <svg class="ticks" aria-hidden="true">
-      {shown.map((x, i) => {
-        const { level } = verdictHealth(x.verdict);
-        return (
-          <rect
-            key={x.at}
-            class={level === "harm" ? "bad" : level === "ok" ? undefined : "none"}
-            x={`${i * slot}%`}
-            width={`${slot * 0.7}%`}
-            y={level === "harm" ? 0 : 6}
-            height={level === "harm" ? 12 : 5}
-          />
-        );
-      })}
-    </svg>
-  );
-}
-
-const maxRows = 20;
-
-function Details({ metric: m, measurements }: { metric: RolloutMetricJson; measurements: RolloutMeasurementJson[] }) {
+function Details({ metric: m, measurements }: { metric: RolloutMetricJson; measurements: Measurement[] }) {
   const detail = measurements.at(-1)?.detail;
   const fields = {
     Query: m.query,
@@ -113,43 +52,57 @@ function Details({ metric: m, measurements }: { metric: RolloutMetricJson; measu
         </thead>
         <tbody>
           {measurements
-            .slice(-maxRows)
+            .filter((x, i) => hasFailed(x) || i >= measurements.length - maxRows)
             .reverse()
             .map((x) => (
               <tr key={x.at}>
-                <th scope="row">{formatClock(timeOf(x) / 1000, true)}</th>
+                <th scope="row">
+                  <MeasuredAt of={x} />
+                </th>
                 <td>{formatResult(x.result, m) || "–"}</td>
                 <td>{formatResult(x.stableResult, m) || "–"}</td>
-                <td>{verdictHealth(x.verdict).label}</td>
+                <td>
+                  {verdictHealth(x.verdict).label}
+                  {hasFailed(x) && (x.count ?? 1) > 1 && `, the first of ${x.count}`}
+                </td>
               </tr>
             ))}
         </tbody>
       </table>
-      {measurements.length > maxRows && <p class="small muted">The newest {counted(maxRows, "measurement")}.</p>}
+      {measurements.length > maxRows && <p class="small muted">The newest {counted(maxRows, "measurement")}, and the earlier failures.</p>}
     </details>
   );
 }
 
 interface Props {
   metric: RolloutMetricJson;
-  measurements: RolloutMeasurementJson[];
-  /** The times at which the audience grew, in Unix seconds. */
-  raises?: number[];
+  measurements: Measurement[];
+  steps?: StepMark[];
+  /** When the rollout ended, in Unix seconds. */
+  end?: number;
+  /** The measurements cover the whole rollout, although they may be fewer than were taken. */
+  isComplete?: boolean;
   /** The label of the measured users. */
   cohort: string;
 }
 
-export function Metric({ metric: m, measurements, raises = [], cohort }: Props) {
+export function Metric({ metric: m, measurements, steps = [], end, isComplete, cohort }: Props) {
   const [hovered, setHovered] = useState<Point | undefined>();
   const last = measurements.at(-1);
   const points = useMemo(
-    () => measurements.map((x) => ({ at: timeOf(x) / 1000, value: numberOf(x.result), stable: numberOf(x.stableResult) })),
-    [measurements.length, last?.at],
+    () =>
+      measurements.map((x) => ({ at: secondsOf(x), value: numberOf(x.result), stable: numberOf(x.stableResult), failed: hasFailed(x) })),
+    [measurements.length, last?.at, steps.length, end],
   );
-  const shown = (hovered && measurements.find((x) => timeOf(x) / 1000 === hovered.at)) ?? last;
+  const shown = (hovered && measurements.find((x) => secondsOf(x) === hovered.at)) ?? last;
   const limit = metricLimit(m);
   const [value, stable] = [shown?.result, shown?.stableResult].map((result) => formatResult(result, m) || "no value");
   const compared = measurements.some((x) => x.stable);
+  const failures = measurements.filter(hasFailed).length;
+  const marks = [
+    steps.length > 0 && `; steps ${steps.map((s) => s.label).join(", ")}`,
+    failures > 0 && `; ${counted(failures, "failure")} marked`,
+  ];
   const limitLabel = limit ? `, limit ${formatLimit(limit, m.unit)}` : "";
   return (
     <section class="metric" aria-label={m.name}>
@@ -170,23 +123,36 @@ export function Metric({ metric: m, measurements, raises = [], cohort }: Props) 
               stable <b>{stable}</b>
             </li>
           )}
-          {hovered && <li class="muted">{formatClock(hovered.at, true)}</li>}
+          {failures > 0 && (
+            <li>
+              <i class="mark-failed" />
+              failed measurement
+            </li>
+          )}
+          {hovered && (
+            <li class="muted">
+              <MeasuredAt of={shown} />
+            </li>
+          )}
         </ul>
       )}
-      {points.some((p) => Number.isFinite(p.value) || Number.isFinite(p.stable)) && (
+      {points.some((p) => p.failed || Number.isFinite(p.value) || Number.isFinite(p.stable)) && (
         <Plot
-          label={`${m.name}: ${cohort} ${value}${compared ? `, stable ${stable}` : ""}${limitLabel}`}
+          label={`${m.name}: ${cohort} ${value}${compared ? `, stable ${stable}` : ""}${limitLabel}${marks.filter(Boolean).join("")}`}
           points={points}
           limit={limit}
-          format={(n) => formatMeasurement(n, m.unit, 6)}
-          raises={raises}
+          unit={m.unit}
+          steps={steps}
+          end={end}
           hover={setHovered}
         />
       )}
-      {last && <Ticks measurements={measurements} />}
       <p class="small muted">
         {describeCounts(m)}{" "}
-        {measurements.length > 0 && (m.count ?? 0) > measurements.length && `Only the newest ${measurements.length} are shown.`}
+        {!isComplete &&
+          measurements.length > 0 &&
+          (m.count ?? 0) > measurements.length &&
+          `Only the newest ${measurements.length} are shown.`}
       </p>
       {last?.verdict === "Error" && <ErrorMessage text={`The last query failed: ${last.detail}`} />}
       <Details metric={m} measurements={measurements} />

@@ -12,12 +12,13 @@ import { Advanced, Icon } from "../parts/basics";
 import { SelectField } from "../parts/choices";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
-import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeInEach } from "../parts/outcomes";
+import { defaultEnvironments, EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeInEach } from "../parts/outcomes";
 import { whyNotAllowed } from "../permissions";
 import { messageAt } from "../problems";
 import { cacheFlag, environments, flags, loadReviews, self } from "../store";
 import { checkKey, parseValue } from "../values";
 import { isProtected, launchesNeedApproval, showProposal, write } from "../write";
+import { JsonField } from "./json-field";
 import { EditedRequestNote } from "./edited-request";
 import { DetailFields } from "./flag-details";
 
@@ -102,7 +103,6 @@ function VariantRows({ form, change }: { form: Form; change: Change }) {
       off: shift(form.off),
     });
   };
-  const Value = form.type === "object" ? "textarea" : "input";
   return (
     <fieldset class="variant-rows">
       <legend class="label">Variants</legend>
@@ -116,14 +116,18 @@ function VariantRows({ form, change }: { form: Form; change: Change }) {
             value={v.key}
             onInput={(e) => put(i, { key: e.currentTarget.value })}
           />
-          <Value
-            aria-label={`Value of variant ${i + 1}`}
-            placeholder={form.type === "string" ? "Empty string" : "Value"}
-            autocomplete="off"
-            aria-invalid={Boolean(messageAt(problems, `/variants/${i}/value`))}
-            value={v.text}
-            onInput={(e: { currentTarget: { value: string } }) => put(i, { text: e.currentTarget.value })}
-          />
+          {form.type === "object" ? (
+            <JsonField compact label={`Value of variant ${i + 1}`} value={v.text} change={(text) => put(i, { text })} />
+          ) : (
+            <input
+              aria-label={`Value of variant ${i + 1}`}
+              placeholder={form.type === "string" ? "Empty string" : "Value"}
+              autocomplete="off"
+              aria-invalid={Boolean(messageAt(problems, `/variants/${i}/value`))}
+              value={v.text}
+              onInput={(e) => put(i, { text: e.currentTarget.value })}
+            />
+          )}
           {variants.length > 1 && (
             <button class="btn quiet" type="button" aria-label={`Remove variant ${i + 1}`} onClick={() => remove(i)}>
               ×
@@ -168,11 +172,18 @@ function Definition({ form, change }: { form: Form; change: Change }) {
         />
         <SelectField id="flag-type" label="Type" value={form.type} options={Object.entries(types)} change={setType} />
       </div>
-      {form.config ? (
+      {form.config && form.type === "object" ? (
+        <JsonField
+          label="Value"
+          value={form.value}
+          change={(value) => change({ value })}
+          error={messageAt(form.problems, "/value")}
+          hint="A config is served as soon as it is created."
+        />
+      ) : form.config ? (
         <TextField
           id="flag-value"
           label="Value"
-          rows={form.type === "object" ? 4 : undefined}
           value={form.value}
           change={(value) => change({ value })}
           error={messageAt(form.problems, "/value")}
@@ -243,12 +254,6 @@ function defaultOwner(): string | undefined {
   const { token, actor } = self.value ?? {};
   const terms = [...(token?.scope ?? []), ...(token?.scopedRoles ?? []).flatMap((r) => r.scope ?? [])];
   return terms.find((term) => term.startsWith("owner:"))?.slice("owner:".length) ?? actor?.id;
-}
-
-/** defaultEnvironments returns the environments in which a creation opens no request. If there are none, it returns the current one. */
-function defaultEnvironments(available: string[], current: string): string[] {
-  const direct = available.filter((env) => !isProtected(env));
-  return direct.length > 0 ? direct : available.filter((env) => env === current);
 }
 
 /** createFlag creates a flag in one environment, or proposes it. */

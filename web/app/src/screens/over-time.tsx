@@ -1,9 +1,10 @@
 // The results of an experiment over time, with one plot per metric and treatment.
 import { useMemo, useState } from "preact/hooks";
 import type { ExperimentJson, ExperimentMetricJson } from "../api/hoist/v1/experiment_pb";
+import { intervalRange } from "../axis-range";
 import { Band } from "../parts/band";
 import { When } from "../parts/basics";
-import { differenceHistory, isRelative, displayName } from "../results";
+import { differenceHistory, differenceText, isRelative, displayName, possibleDifferences } from "../results";
 
 function DifferencePlot({ metric, arm }: { metric: ExperimentMetricJson; arm: number }) {
   const points = useMemo(() => differenceHistory(metric, arm), [metric, arm]);
@@ -17,7 +18,7 @@ function DifferencePlot({ metric, arm }: { metric: ExperimentMetricJson; arm: nu
         <ul class="key">
           <li>
             <i class="line-new" />
-            <b>{shown.text.replace(/-(?=\d)/g, "−")}</b>
+            <b>{differenceText(shown)}</b>
           </li>
           <li class="muted">
             <When at={new Date(shown.at * 1000).toISOString()} />
@@ -27,6 +28,7 @@ function DifferencePlot({ metric, arm }: { metric: ExperimentMetricJson; arm: nu
       <Band
         label={`${title}, from ${points[0]?.text} to ${points.at(-1)?.text}`}
         points={points}
+        range={intervalRange(points.at(-1) ?? { low: 0, high: 0 }, possibleDifferences(metric, arm))}
         unit={isRelative(metric, arm) ? "\u00a0%" : ""}
         hover={setOver}
       />

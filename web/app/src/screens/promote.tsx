@@ -10,7 +10,7 @@ import type { CreatePromotionRequestJson, PromotionJson } from "../api/hoist/v1/
 import type { ListSegmentsResponseJson, SegmentJson } from "../api/hoist/v1/segment_pb";
 import { decodeRecord } from "../diff";
 import { counted } from "../format";
-import { dismissPromotion, policyOf } from "../inbox";
+import { dismissFromInbox, policyOf } from "../inbox";
 import { useLoaded } from "../loaded";
 import { formatInstant } from "../local-time";
 import { ActionButton } from "../parts/act";
@@ -25,13 +25,14 @@ import {
   differingSegments,
   findRepeatedFailures,
   groupItems,
+  ownItem,
   promotedItems,
   targetsOf,
 } from "../promotion-plan";
 import { environments } from "../store";
 import { write } from "../write";
-import { ItemList } from "./differences";
-import { WriteEffect } from "./effect";
+import { ItemList, LastWrites } from "./differences";
+import { namingFlags, WriteEffect } from "./effect";
 
 export interface Comparison extends ReturnType<typeof groupItems> {
   source: string;
@@ -113,9 +114,11 @@ export function PromotionEffect({ of }: { of: Selection }) {
     comparison.sourceRevision,
     comparison.targetRevision,
   ];
-  return picked.length === 0 || missingRole("promotion.open", comparison.target) ? null : (
-    <WriteEffect dryRun={() => createPromotion(of, { write: { dryRun: true } })} inputs={inputs} />
-  );
+  const dryRun = async () => {
+    const written = await createPromotion(of, { write: { dryRun: true } });
+    return picked.length > 1 ? namingFlags(written) : written;
+  };
+  return picked.length === 0 || missingRole("promotion.open", comparison.target) ? null : <WriteEffect dryRun={dryRun} inputs={inputs} />;
 }
 
 /** SegmentMembers summarizes a segment in both environments. */
@@ -130,6 +133,7 @@ function SegmentMembers({ item, source, target }: { item: ChangedItemJson; sourc
         In {target}, <b>{item.key}</b> {inTarget}.
       </p>
       <p class="muted">{inSource === inTarget ? `In ${source}, its details differ.` : `In ${source}, it ${inSource}.`}</p>
+      <LastWrites item={{ lastWrite: item.lastWrite }} />
     </div>
   );
 }
@@ -213,7 +217,7 @@ export async function confirmCreated(created: PromotionJson, edited?: PromotionJ
     );
   }
   if (edited) {
-    dismissPromotion(edited.id ?? "");
+    dismissFromInbox(edited.id ?? "");
     navigate(screen({ review: created.id }));
   }
 }
@@ -246,9 +250,23 @@ export async function promote(selection: Selection, notes: string, edited?: Prom
 /** confirmTargets shows the diff of each target, because the list shows only one. Each target gets its own promotion. */
 function confirmTargets(first: Selection, others: Comparison[], notes: string, done: () => void): void {
   const keys = new Set(first.picked.map((c) => c.key));
+  const isNewer = (c: Candidate) => keys.has(c.key) && Boolean(ownItem(c)?.undoneWrite);
+  const leftOut = new Map(
+    others.map(({ target, candidates }) => [
+      target,
+      candidates
+        .filter(isNewer)
+        .map((c) => c.key)
+        .join(", "),
+    ]),
+  );
   const plans = [
     first,
-    ...others.map((comparison) => ({ comparison, picked: comparison.candidates.filter((c) => keys.has(c.key)), replaced: [] })),
+    ...others.map((comparison) => ({
+      comparison,
+      picked: comparison.candidates.filter((c) => keys.has(c.key) && !isNewer(c)),
+      replaced: [],
+    })),
   ].map((selection) => ({ target: selection.comparison.target, selection: signal<Selection>(selection), outcome: "" }));
   const itemsOf = ({ picked, replaced }: Selection) => promotedItems(picked, replaced);
   const needsApproval = (env: string) => Boolean(policyOf(env)?.requiredApprovals);
@@ -262,7 +280,13 @@ function confirmTargets(first: Selection, others: Comparison[], notes: string, d
           <h3>
             {target} {needsApproval(target) && <span class="badge">Needs approval</span>}
           </h3>
-          {selection.value.picked.length === 0 && <p class="muted">Already up to date.</p>}
+          {leftOut.get(target) ? (
+            <p class="last-write undone">
+              Left out, because {target} has newer edits: {leftOut.get(target)}. To overwrite them, promote to {target} alone.
+            </p>
+          ) : (
+            selection.value.picked.length === 0 && <p class="muted">Already up to date.</p>
+          )}
           <PromotionEffect of={selection.value} />
           <SegmentChoice of={selection.value} change={(replaced) => (selection.value = { ...selection.value, replaced })} />
           <ItemList items={itemsOf(selection.value)} env={target} linked={false} compared />

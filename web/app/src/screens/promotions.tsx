@@ -1,6 +1,7 @@
 // The Promotions screen: compares any two environments, and lists what can be promoted from one to the other.
 import { useMemo, useState } from "preact/hooks";
 import { api } from "../api";
+import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
 import { href, navigate, query, screen } from "../address";
@@ -13,53 +14,16 @@ import { Disclosure } from "../parts/disclosure";
 import { LoadState } from "../parts/load-state";
 import { ScreenTabs } from "../parts/screen-tabs";
 import { describeWarning } from "../problems";
-import { type Candidate, choosePair, sourcesOf, targetsOf } from "../promotion-plan";
+import { type Candidate, choosePair, ownItem, sourcesOf } from "../promotion-plan";
 import { promotionAsChange } from "../review-status";
 import { currentEnv, environments, flags, latestRevision, rolloutsOf } from "../store";
-import { ItemList } from "./differences";
+import { ItemList, LastWrites } from "./differences";
 import { loadComparison, PromoteForm, useRepeatedFailures } from "./promote";
 import { ReviewTable } from "./reviews";
 
 const environmentOf = (key: string) => environments.value.find((e) => e.key === key);
 
 const declaredRevisions = (...keys: string[]) => keys.map((key) => environmentOf(key)?.declaredRevision).join();
-
-function PathLink({ source, target, current }: { source: string; target: string; current: boolean }) {
-  const count = async () => {
-    const hash = environmentOf(source)?.declaredHash;
-    return hash && hash === environmentOf(target)?.declaredHash
-      ? 0
-      : ((await api.read("PromotionService/Compare", { sourceEnvironment: source, targetEnvironment: target })).items?.length ?? 0);
-  };
-  const { data, error } = useLoaded(count, `${source} ${target}`, declaredRevisions(source, target));
-  return (
-    <a href={href({ env: target, from: source, request: undefined })} aria-current={current ? "true" : undefined}>
-      <b>{target}</b>
-      <span class="muted">
-        {error ? "comparison failed" : data === undefined ? "comparing…" : data === 0 ? "no differences" : counted(data, "difference")}
-      </span>
-    </a>
-  );
-}
-
-/** Paths lists each source with the environments that it feeds. */
-function Paths({ source, target }: { source: string; target: string }) {
-  const groups = environments.value
-    .map((e) => ({ from: e.key ?? "", targets: targetsOf(environments.value, e.key ?? "") }))
-    .filter((g) => g.targets.length > 0);
-  return (
-    <nav class="paths" aria-label="Promotion paths">
-      {groups.map(({ from, targets }) => (
-        <div key={from} role="group" aria-label={`From ${from}`}>
-          <span>{from} →</span>
-          {targets.map((to) => (
-            <PathLink key={to} source={from} target={to} current={from === source && to === target} />
-          ))}
-        </div>
-      ))}
-    </nav>
-  );
-}
 
 function EnvironmentSelect({ label, value, change }: { label: string; value: string; change: (key: string) => void }) {
   return (
@@ -77,7 +41,7 @@ function EnvironmentSelect({ label, value, change }: { label: string; value: str
 /** Summary names the changes of a row. */
 function Summary({ candidate }: { candidate: Candidate }) {
   const changes = useMemo(() => {
-    const own = candidate.items.find((i) => i.kind !== "segment");
+    const own = ownItem(candidate);
     const segments = candidate.items
       .filter((i) => i !== own)
       .map((i) => `Segment ${i.key} ${i.change === "added" ? "created" : "differs"}`);
@@ -111,22 +75,81 @@ function Recent({ source, target }: { source: string; target: string }) {
 
 const pageSize = 100;
 
+interface CandidatesProps {
+  of: Candidate[];
+  source: string;
+  target: string;
+  /** The policy allows promotions between the two environments. */
+  allowed: boolean;
+  failures?: ReadonlyMap<string, ProblemJson>;
+  selected: ReadonlySet<string>;
+  select: (keys: string[], on: boolean) => void;
+}
+
+function Candidates({ of: all, source, target, allowed, failures, selected, select }: CandidatesProps) {
+  const [limit, setLimit] = useState(pageSize);
+  return all.length === 0 ? null : (
+    <>
+      <ul class="timeline candidates">
+        {all.slice(0, limit).map((c) => {
+          const [blocked, failure] = [blockReason(target, c.key), failures?.get(c.key)];
+          const note = (
+            <>
+              <Summary candidate={c} />
+              {failure ? (
+                <span class="last-write undone">{describeWarning(failure)}</span>
+              ) : (
+                <LastWrites item={ownItem(c) ?? { lastWrite: c.items[0]?.lastWrite }} />
+              )}
+            </>
+          );
+          return (
+            <li key={c.key}>
+              <input
+                type="checkbox"
+                aria-label={`Promote ${c.key}`}
+                disabled={!allowed || Boolean(blocked)}
+                checked={selected.has(c.key) && !blocked}
+                onChange={(e) => select([c.key], e.currentTarget.checked)}
+              />
+              <Disclosure
+                summary={<b>{c.key}</b>}
+                note={note}
+                actions={
+                  blocked ? <span class="muted">{blocked}</span> : failure && <span class="badge wait">Failed before in {target}</span>
+                }
+                details={() => <ItemList items={c.items.map((item) => ({ ...item, undoneWrite: undefined }))} env={source} compared />}
+              />
+            </li>
+          );
+        })}
+      </ul>
+      {all.length > limit && (
+        <button class="btn" type="button" onClick={() => setLimit(limit * 4)}>
+          Show more ({(all.length - limit).toLocaleString("en")} not shown)
+        </button>
+      )}
+    </>
+  );
+}
+
 function Comparison({ source, target, edited }: { source: string; target: string; edited?: PromotionJson }) {
   const comparison = useLoaded(() => loadComparison(source, target), "", declaredRevisions(source, target));
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set([...(edited?.flagIds ?? []), ...(edited?.configIds ?? [])]));
   const [filter, setFilter] = useState("");
-  const [limit, setLimit] = useState(pageSize);
   const { candidates = [], rest = [] } = comparison.data ?? {};
   const allowed = sourcesOf(environments.value, target).includes(source);
   const matching = candidates.filter((c) => c.key.toLowerCase().includes(filter.trim().toLowerCase()));
   const failures = useRepeatedFailures(comparison.data, allowed ? candidates.filter((c) => !blockReason(target, c.key)) : []);
-  const selectable = matching.filter((c) => !blockReason(target, c.key) && !failures.data?.has(c.key));
+  const isReady = (c: Candidate) => !allowed || !(blockReason(target, c.key) || failures.data?.has(c.key) || ownItem(c)?.undoneWrite);
+  const [selectable, held] = [matching.filter(isReady), matching.filter((c) => !isReady(c))];
   const allSelected = selectable.length > 0 && selectable.every((c) => selected.has(c.key));
   const select = (keys: string[], on: boolean) => {
     const next = new Set(selected);
     keys.forEach((key) => (on ? next.add(key) : next.delete(key)));
     setSelected(next);
   };
+  const list = { source, target, allowed, failures: failures.data, selected, select };
   return (
     <div class="split">
       <section class="stack" aria-labelledby="ready">
@@ -145,7 +168,7 @@ function Comparison({ source, target, edited }: { source: string; target: string
                   <input
                     type="checkbox"
                     checked={allSelected}
-                    disabled={!failures.data && !failures.error}
+                    disabled={selectable.length === 0 || (!failures.data && !failures.error)}
                     onChange={() =>
                       select(
                         selectable.map((c) => c.key),
@@ -173,50 +196,16 @@ function Comparison({ source, target, edited }: { source: string; target: string
                 Could not check which of these flags have failed in {target} before: {failures.error}
               </p>
             )}
-            <ul class="timeline candidates">
-              {matching.slice(0, limit).map((c) => {
-                const blocked = blockReason(target, c.key);
-                const failure = failures.data?.get(c.key);
-                return (
-                  <li key={c.key}>
-                    <input
-                      type="checkbox"
-                      aria-label={`Promote ${c.key}`}
-                      disabled={!allowed || Boolean(blocked)}
-                      checked={selected.has(c.key) && !blocked}
-                      onChange={(e) => select([c.key], e.currentTarget.checked)}
-                    />
-                    <Disclosure
-                      summary={<b>{c.key}</b>}
-                      note={
-                        <>
-                          <Summary candidate={c} />
-                          {failure && (
-                            <>
-                              <br />
-                              {describeWarning(failure)}
-                            </>
-                          )}
-                        </>
-                      }
-                      actions={
-                        blocked ? (
-                          <span class="muted">{blocked}</span>
-                        ) : (
-                          failure && <span class="badge wait">Failed before in {target}</span>
-                        )
-                      }
-                      details={() => <ItemList items={c.items} env={source} compared />}
-                    />
-                  </li>
-                );
-              })}
-            </ul>
+            <Candidates of={selectable} {...list} />
             {matching.length === 0 && <p class="muted">No keys match the filter.</p>}
-            {matching.length > limit && (
-              <button class="btn" type="button" onClick={() => setLimit(limit * 4)}>
-                Show more ({(matching.length - limit).toLocaleString("en")} not shown)
-              </button>
+            {held.length > 0 && (
+              <div class="stack held-candidates" role="group" aria-labelledby="held">
+                <div class="head">
+                  <h2 id="held">Newer in {target}</h2>
+                  <span class="small muted">Promoting these would undo what happened there, so Select all leaves them out.</span>
+                </div>
+                <Candidates of={held} {...list} />
+              </div>
             )}
           </>
         )}
@@ -301,8 +290,9 @@ export function Promotions() {
         <div>
           <h1>Promotions</h1>
           <p>
-            From {source} to {target}.{" "}
-            {approvals > 0 ? `A promotion needs ${counted(approvals, "approval")}.` : "A promotion needs no approval."}
+            {approvals > 0
+              ? `A promotion to ${target} needs ${counted(approvals, "approval")}.`
+              : `A promotion to ${target} needs no approval.`}
           </p>
         </div>
         <div class="btns">
@@ -311,7 +301,6 @@ export function Promotions() {
         </div>
       </div>
       <ScreenTabs />
-      <Paths source={source} target={target} />
       {request ? (
         <EditedComparison key={`${source} ${target} ${request}`} source={source} target={target} id={request} />
       ) : (

@@ -6,7 +6,7 @@ import { ApiError } from "../api";
 import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
 import { counted } from "../format";
-import { dismissPromotion, isMine, isReturnedPromotion, policyOf } from "../inbox";
+import { dismissFromInbox, isMine, isReturnedPromotion, policyOf } from "../inbox";
 import { formatInstant, fromLocalInput, localZone, toLocalInput } from "../local-time";
 import { ActionBar } from "../parts/action-bar";
 import { actorName, Fact, When } from "../parts/basics";
@@ -165,7 +165,7 @@ export function confirmCancel(change: ChangeJson, done: () => void): void {
 }
 
 function dismiss(change: ChangeJson): void {
-  dismissPromotion(change.id ?? "");
+  dismissFromInbox(change.id ?? "");
   toast.value = { text: "Removed from your inbox." };
 }
 

@@ -72,8 +72,13 @@ const rolloutRow = (r: RolloutJson): Row => ({
   title: `Rollout of ${r.flag}`,
   env: r.environment,
   author: r.by,
-  at: r.since,
-  status: <span class="badge wait">{awaitsApproval(r) ? "Awaiting approval" : "Paused"}</span>,
+  at: r.endedAt ?? r.since,
+  status:
+    r.phase === "rolled_back" ? (
+      <span class="badge harm">Rolled back</span>
+    ) : (
+      <span class="badge wait">{awaitsApproval(r) ? "Awaiting approval" : "Paused"}</span>
+    ),
 });
 
 const scheduleRow = (s: ScheduleJson): Row => ({
@@ -224,7 +229,7 @@ export function Reviews() {
       <div class="title">
         <div>
           <h1>Reviews</h1>
-          <p>Requests, paused rollouts and unverified changes in all environments.</p>
+          <p>Requests, stopped rollouts and unverified changes in all environments.</p>
         </div>
       </div>
       <ScreenTabs />

@@ -1,6 +1,7 @@
 // The actions on a rollout, each with its confirmation.
 import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import { policyOf } from "../inbox";
+import { dismissFromInbox, openRollbacks, rollbackId } from "../inbox";
 import { ActionButton } from "../parts/act";
 import { Icon, type IconName } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
@@ -153,4 +154,18 @@ export function MoveButton({
       {action}
     </ActionButton>
   );
+}
+
+/** DismissRollback removes a rollback from the lists of what needs attention, in this browser. */
+export function DismissRollback({ rollout }: { rollout: RolloutJson }) {
+  const id = rollbackId(rollout);
+  const dismiss = () => {
+    dismissFromInbox(id);
+    toast.value = { text: `${rollout.flag} stays rolled back, and no longer waits for you.` };
+  };
+  return openRollbacks.value.some((r) => rollbackId(r) === id) ? (
+    <button class="btn" type="button" onClick={dismiss}>
+      Leave it rolled back
+    </button>
+  ) : null;
 }

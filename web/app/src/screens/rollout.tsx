@@ -1,6 +1,6 @@
 // The screen of one rollout.
 import { api } from "../api";
-import type { RolloutGateJson, RolloutJson, RolloutMetricJson } from "../api/hoist/v1/rollout_pb";
+import type { MetricSeriesJson, RolloutGateJson, RolloutJson, RolloutMetricJson } from "../api/hoist/v1/rollout_pb";
 import { query, screen } from "../address";
 import { actorName, Fact, Icon, Variant, When } from "../parts/basics";
 import { Estimate } from "../parts/estimate";
@@ -14,8 +14,9 @@ import { currentEnv, flags } from "../store";
 import { Frozen } from "./freeze";
 import { healthIcon } from "./health";
 import { EmergencyActions } from "./kill";
-import { type Measurements, Metric, useMeasurements } from "./metric";
-import { cannotApprove, mainMoves, MoveButton } from "./rollout-actions";
+import { Metric } from "./metric";
+import { cannotApprove, DismissRollback, mainMoves, MoveButton } from "./rollout-actions";
+import { type Measurements, stepMarks, useMeasurements } from "./rollout-series";
 import { Routes } from "./routes";
 
 const gateIcons: Record<string, "check" | "pause" | undefined> = { open: "check", closed: "pause" };
@@ -62,7 +63,9 @@ function logEntries(r: RolloutJson, seen: Measurements): { at: string; text: str
   );
   // A completion records two events.
   const transitions = events.filter((_, i) => events[i + 1]?.kind !== "completed").map((e) => ({ at: e.at ?? "", text: e.summary ?? "" }));
-  return [...failures, ...transitions]
+  const isRepeated = (failure: { at: string; text: string }) =>
+    transitions.some((e) => e.text.includes(failure.text) && Math.abs(Date.parse(e.at) - Date.parse(failure.at)) < 5000);
+  return [...failures.filter((failure) => !isRepeated(failure)), ...transitions]
     .filter((entry) => entry.text)
     .reverse()
     .sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
@@ -99,13 +102,19 @@ function Status({ rollout: r }: { rollout: RolloutJson }) {
   );
 }
 
-function Details({ rollout: r, error, put }: { rollout: RolloutJson; error: string; put: (r: RolloutJson) => void }) {
-  const [env, live, seen] = [r.environment ?? "", isLive(r), useMeasurements(r)];
+interface DetailsProps {
+  rollout: RolloutJson;
+  series: MetricSeriesJson[];
+  error: string;
+  put: (r: RolloutJson) => void;
+}
+
+function Details({ rollout: r, series, error, put }: DetailsProps) {
+  const [env, live, seen] = [r.environment ?? "", isLive(r), useMeasurements(r, series)];
   const then = (now: RolloutJson | undefined) => now && put(now);
   const since = Date.parse(r.events?.filter((e) => e.move === "retry").at(-1)?.at ?? "") || 0;
   const metrics = latestMetrics(r, since);
-  const times = stepTimes(r, Date.now());
-  const raises = stagesOf(r.steps).flatMap(({ first }) => (first > 0 && first <= (r.step ?? 0) ? [(times[first] ?? 0) / 1000] : []));
+  const steps = stepMarks(r, series);
   const compared = metrics.some((m) => m.measurements?.some((x) => x.stable));
   return (
     <>
@@ -123,7 +132,7 @@ function Details({ rollout: r, error, put }: { rollout: RolloutJson; error: stri
             <Variant name={candidateLabel(r) || '""'} />
           </h1>
           <p>
-            Rollout {r.id} in {env}, requested by {actorName(r.by)}, started at <When at={r.createdAt} />
+            Requested by {actorName(r.by)}, started at <When at={r.createdAt} />
             {r.template && (
               <>
                 {" "}
@@ -135,6 +144,7 @@ function Details({ rollout: r, error, put }: { rollout: RolloutJson; error: stri
         </div>
         {mainMoves(r).length > 0 && (
           <div class="btns thumb">
+            <DismissRollback rollout={r} />
             {mainMoves(r).map((move, i, all) => (
               // Pause and Resume share a key, so that the focus returns to the button after its dialog.
               <MoveButton key={all.length - i} rollout={r} move={move} then={then} />
@@ -193,7 +203,9 @@ function Details({ rollout: r, error, put }: { rollout: RolloutJson; error: stri
                   metric={m}
                   cohort={m.global ? "all users" : "new"}
                   measurements={(seen.get(m.name ?? "") ?? []).filter((x) => Date.parse(x.at ?? "") >= since)}
-                  raises={raises}
+                  steps={steps}
+                  end={Date.parse(r.endedAt ?? "") / 1000 || undefined}
+                  isComplete={series.length > 0}
                 />
               ))}
             </div>
@@ -230,6 +242,9 @@ function Details({ rollout: r, error, put }: { rollout: RolloutJson; error: stri
                 </li>
               ))}
             </ol>
+            <p class="small muted">
+              ID for the CLI: <code>{r.id}</code>
+            </p>
           </section>
         </div>
       </div>
@@ -239,12 +254,11 @@ function Details({ rollout: r, error, put }: { rollout: RolloutJson; error: stri
 
 export function Rollout() {
   const [env, id] = [currentEnv(), query.value.get("rollout") ?? ""];
-  const { known, error, put } = usePolled(
-    async () => (await api.read("RolloutService/Get", { environment: env, id })).rollout,
-    `${env}/${id}`,
-  );
-  if (known?.id === id) {
-    return <Details key={id} rollout={known} error={error} put={put} />;
+  const { known, error, put } = usePolled(() => api.read("RolloutService/Get", { environment: env, id, series: true }), `${env}/${id}`);
+  if (known?.rollout?.id === id) {
+    return (
+      <Details key={id} rollout={known.rollout} series={known.series ?? []} error={error} put={(rollout) => put({ ...known, rollout })} />
+    );
   }
   return error ? (
     <div class="empty">

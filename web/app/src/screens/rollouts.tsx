@@ -4,6 +4,7 @@ import { api } from "../api";
 import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import { screen } from "../address";
 import { counted } from "../format";
+import { isOpenRollback } from "../inbox";
 import { ActionButton } from "../parts/act";
 import { actorName, Icon, Variant, When } from "../parts/basics";
 import { Estimate } from "../parts/estimate";
@@ -11,20 +12,25 @@ import { ErrorMessage } from "../parts/fields";
 import { Ladder, Thumbnail } from "../parts/ladder";
 import { ScreenTabs } from "../parts/screen-tabs";
 import { usePolled } from "../polled";
-import { audience, awaitsApproval, formatSeconds, isLive, nextStage, stageAt, stagesOf, stepTimes } from "../rollout-steps";
+import {
+  audience,
+  awaitsApproval,
+  formatSeconds,
+  isLive,
+  nextStage,
+  stageAt,
+  stagesOf,
+  stepTimes,
+  undecidedRollbacks,
+} from "../rollout-steps";
 import { candidateLabel, overallHealth, rolloutStatus } from "../rollout-text";
 import { currentEnv } from "../store";
 import { GuardedChanges } from "./guards";
 import { HealthLabel } from "./health";
-import { cannotApprove, mainMoves, MoveButton, moves } from "./rollout-actions";
+import { cannotApprove, DismissRollback, mainMoves, MoveButton, moves } from "./rollout-actions";
 
-const day = 86_400_000;
-
-/** needsAttention reports whether a rollout waits for an operator, or was rolled back in the last day and has no successor. */
-const needsAttention = (r: RolloutJson, all: RolloutJson[]) =>
-  isLive(r)
-    ? Boolean(r.needsHuman || r.stalled) || r.reason === "manual" || r.reason === "unseen"
-    : r.phase === "rolled_back" && Date.now() - Date.parse(r.endedAt ?? "") < day && all.find((other) => other.flag === r.flag) === r;
+/** isStuck reports whether a live rollout waits for an operator. */
+const isStuck = (r: RolloutJson) => isLive(r) && (Boolean(r.needsHuman || r.stalled) || r.reason === "manual" || r.reason === "unseen");
 
 function Case({ rollout: r }: { rollout: RolloutJson }) {
   const [first] = mainMoves(r);
@@ -59,6 +65,7 @@ function Case({ rollout: r }: { rollout: RolloutJson }) {
             <p class="small muted">{moves[move].text(r)}</p>
           </div>
         ))}
+        <DismissRollback rollout={r} />
       </div>
     </article>
   );
@@ -140,7 +147,7 @@ function Finished({ rollouts }: { rollouts: RolloutJson[] }) {
 export function Rollouts() {
   const env = currentEnv();
   const { known: all, error } = usePolled(async () => (await api.read("RolloutService/List", { environment: env })).rollouts ?? [], env);
-  const attention = all?.filter((r) => needsAttention(r, all)) ?? [];
+  const attention = all ? [...all.filter(isStuck), ...undecidedRollbacks(all, Date.now()).filter(isOpenRollback)] : [];
   const rest = all?.filter((r) => !attention.includes(r)) ?? [];
   const [running, finished] = [
     rest.filter(isLive),

@@ -8,7 +8,7 @@ import { keyFromName } from "../flag-edits";
 import { Advanced } from "../parts/basics";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
-import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, unprotectedAndCurrent, writeInEach } from "../parts/outcomes";
+import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, defaultEnvironments, writeInEach } from "../parts/outcomes";
 import { whyNotAllowed } from "../permissions";
 import { environments } from "../store";
 import { checkKey } from "../values";
@@ -76,7 +76,7 @@ export function newSegment(current: string): void {
   const key = () => typedKey.value ?? keyFromName(form.edits().name ?? "");
   const options = environments.value.map(({ key: env = "" }) => ({ env, unavailable: whyNotAllowed("segment.put", env) }));
   const available = options.filter((o) => !o.unavailable).map((o) => o.env);
-  const selected = signal(unprotectedAndCurrent(available, current));
+  const selected = signal(defaultEnvironments(available, current));
   const outcomes = signal<Outcomes>(new Map());
   const started = () => [...outcomes.value.values()].some(succeeded);
   openDialog({

@@ -1,15 +1,11 @@
 // Looks up a key in a segment, and pages through the keys of a segment of any size.
 import { useMemo, useState } from "preact/hooks";
-import type { SegmentJson, SegmentStateJson } from "../api/hoist/v1/segment_pb";
+import type { SegmentJson } from "../api/hoist/v1/segment_pb";
 import { screen } from "../address";
 import { counted } from "../format";
 import { listNames, type MemberList } from "../member-edit";
 import { ActionButton } from "../parts/act";
 import { Icon } from "../parts/basics";
-import { openDialog } from "../parts/dialog";
-import { TextField } from "../parts/fields";
-import { dryRun, isProtected, reportWrite, write } from "../write";
-import { WriteEffect } from "./effect";
 
 const pageSize = 20;
 
@@ -35,60 +31,42 @@ function Membership({ segment, member }: { segment: SegmentJson; member: string 
   );
 }
 
-function confirmRemoval(env: string, state: SegmentStateJson, list: MemberList, member: string, reload: () => Promise<unknown>): void {
-  const { segment = {}, revision } = state;
-  const edit = { environment: env, key: segment.key, remove: [member] };
-  const put = () => ({
-    environment: env,
-    segment: { ...segment, exclude: segment.exclude?.filter((key) => key !== member) },
-    write: { expectedRevision: revision },
-  });
-  openDialog({
-    title: `Remove ${member}?`,
-    effect: () => (
-      <WriteEffect dryRun={() => (list === "include" ? dryRun("SegmentService/EditMembers", edit) : dryRun("SegmentService/Put", put()))} />
-    ),
-    text: `The key is removed from the ${listNames[list]} keys of ${segment.key} in ${env}.`,
-    action: isProtected(env) ? "Propose" : "Remove",
-    act: async () => {
-      const title = `Remove a key: segment ${segment.key}`;
-      const { receipt } = await (list === "include"
-        ? write("SegmentService/EditMembers", edit, title)
-        : write("SegmentService/Put", put(), title));
-      reportWrite(receipt, `Removed: ${member}`);
-      await reload();
-    },
-  });
-}
-
 interface Props {
   env: string;
-  state: SegmentStateJson;
-  /** Lists the keys. A small segment shows them in its editor instead. */
-  paged: boolean;
-  /** Runs an action that writes the segment, unless there are unsaved edits. */
-  whenSaved: (action: () => void) => void;
-  reload: () => Promise<unknown>;
+  /** The draft, or else the saved segment. */
+  segment: SegmentJson;
+  saved: SegmentJson;
+  remove: (list: MemberList, member: string) => void;
 }
 
-export function MemberSearch({ env, state, paged, whenSaved, reload }: Props) {
+/** unsavedKeys returns the keys that the draft adds to either list. */
+function unsavedKeys(draft: SegmentJson, saved: SegmentJson): Set<string> {
+  const addedTo = (list: MemberList) => {
+    const known = new Set(saved[list]);
+    return draft[list]?.filter((key) => !known.has(key)) ?? [];
+  };
+  return new Set((["include", "exclude"] as const).filter((list) => draft[list] !== saved[list]).flatMap(addedTo));
+}
+
+export function Members({ env, segment, saved, remove }: Props) {
   const [{ text, page }, setSearch] = useState({ text: "", page: 0 });
-  const segment = state.segment ?? {};
   const term = text.trim();
-  const [included = [], excluded = []] = useMemo(() => {
+  const { include, exclude } = segment;
+  const unsaved = useMemo(() => unsavedKeys(segment, saved), [include, exclude, saved]);
+  const excluded = useMemo(() => new Set(exclude), [exclude]);
+  const matching = useMemo(() => {
     const lower = term.toLowerCase();
-    return [segment.include ?? [], segment.exclude ?? []].map((keys) =>
-      term && paged ? keys.filter((key) => key.toLowerCase().includes(lower)) : keys,
-    );
-  }, [segment, term, paged]);
-  const total = included.length + excluded.length;
+    const others = (include ?? []).concat(exclude ?? []).filter((key) => !unsaved.has(key));
+    return [...unsaved].concat(others).filter((key) => !term || key.toLowerCase().includes(lower));
+  }, [unsaved, term]);
+  const total = matching.length;
+  if (!include?.length && !exclude?.length) {
+    return <p class="muted">No keys yet. Add users or customers by their key, or match them with a rule.</p>;
+  }
   const lastPage = Math.max(0, Math.ceil(total / pageSize) - 1);
   const current = Math.min(page, lastPage);
   const from = current * pageSize;
-  const rows = Array.from({ length: Math.min(pageSize, total - from) }, (_, n): [MemberList, string] => {
-    const i = from + n;
-    return i < included.length ? ["include", included[i] ?? ""] : ["exclude", excluded[i - included.length] ?? ""];
-  });
+  const rows = matching.slice(from, from + pageSize).map((key): [MemberList, string] => [excluded.has(key) ? "exclude" : "include", key]);
   const pageButton = (label: string, to: number) => (
     <button class="btn" type="button" aria-disabled={to === current} onClick={() => setSearch({ text, page: to })}>
       {label}
@@ -96,15 +74,25 @@ export function MemberSearch({ env, state, paged, whenSaved, reload }: Props) {
   );
   return (
     <div class="stack" onKeyDown={(e) => e.key === "Enter" && e.target instanceof HTMLInputElement && e.preventDefault()}>
-      <TextField
-        id="filter"
-        label={paged ? "Find a key, or a part of one" : "Find a key"}
-        spellcheck={false}
-        value={text}
-        change={(next) => setSearch({ text: next, page: 0 })}
-      />
-      <div aria-live="polite">{term && <Membership segment={segment} member={term} />}</div>
-      {paged && total > 0 && (
+      <div class="find">
+        <Icon name="search" />
+        <input
+          id="filter"
+          type="search"
+          aria-label="Find a key"
+          placeholder="Find a key"
+          autocomplete="off"
+          spellcheck={false}
+          value={text}
+          onInput={(e) => setSearch({ text: e.currentTarget.value, page: 0 })}
+        />
+      </div>
+      <div aria-live="polite">
+        {term && !unsaved.has(term) && (total === 0 || lastPage > 0 || matching.includes(term)) && (
+          <Membership segment={saved} member={term} />
+        )}
+      </div>
+      {total > 0 && (
         <>
           <table class="table members">
             <thead>
@@ -120,17 +108,17 @@ export function MemberSearch({ env, state, paged, whenSaved, reload }: Props) {
               {rows.map(([list, member]) => (
                 <tr key={member}>
                   <th scope="row">
-                    <code>{member}</code>
+                    <code>{member}</code> {unsaved.has(member) && <span class="badge live">not saved</span>}
                   </th>
                   <td>{listNames[list]}</td>
                   <td class="num">
                     <ActionButton
                       verb="segment.put"
                       env={env}
-                      of={segment}
+                      of={saved}
                       class="btn quiet"
                       label={`Remove ${member}`}
-                      onClick={() => whenSaved(() => confirmRemoval(env, state, list, member, reload))}
+                      onClick={() => remove(list, member)}
                     >
                       Remove
                     </ActionButton>
@@ -139,18 +127,20 @@ export function MemberSearch({ env, state, paged, whenSaved, reload }: Props) {
               ))}
             </tbody>
           </table>
-          <nav class="head" aria-label="Pages">
-            <span class="muted small">
-              {(from + 1).toLocaleString("en")} to {(from + rows.length).toLocaleString("en")} of{" "}
-              {counted(total, term ? "matching key" : "key")}
-            </span>
-            <div class="btns">
-              {pageButton("First", 0)}
-              {pageButton("Previous", Math.max(0, current - 1))}
-              {pageButton("Next", Math.min(lastPage, current + 1))}
-              {pageButton("Last", lastPage)}
-            </div>
-          </nav>
+          {lastPage > 0 && (
+            <nav class="head" aria-label="Pages">
+              <span class="muted small">
+                {(from + 1).toLocaleString("en")} to {(from + rows.length).toLocaleString("en")} of{" "}
+                {counted(total, term ? "matching key" : "key")}
+              </span>
+              <div class="btns">
+                {pageButton("First", 0)}
+                {pageButton("Previous", Math.max(0, current - 1))}
+                {pageButton("Next", Math.min(lastPage, current + 1))}
+                {pageButton("Last", lastPage)}
+              </div>
+            </nav>
+          )}
         </>
       )}
     </div>

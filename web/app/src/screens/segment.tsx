@@ -1,5 +1,6 @@
 // The screen of one segment: its keys, its rules and the flags that use it.
-import { useEffect, useState } from "preact/hooks";
+import { Fragment } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { api, ApiError, isNotFound } from "../api";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { SegmentJson, SegmentStateJson } from "../api/hoist/v1/segment_pb";
@@ -8,6 +9,7 @@ import { proposalFor } from "../change-draft";
 import { summarizeDiff } from "../diff";
 import { incompleteClauses, keepSegment, segmentDraftOf } from "../draft";
 import { counted } from "../format";
+import { editMembers, type MemberList } from "../member-edit";
 import { mergeSegment } from "../merge";
 import { describeProblems, mistakesIn, rejectMistakes } from "../mistakes";
 import { ActionButton } from "../parts/act";
@@ -15,7 +17,7 @@ import { authorNames } from "../parts/attribution";
 import { When } from "../parts/basics";
 import { errorText, onDemand, toast } from "../parts/dialog";
 import { Diff } from "../parts/diff";
-import { FieldWarnings, ListField } from "../parts/fields";
+import { ErrorMessage, FieldWarnings } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
 import { problemsAt, warningsOf } from "../problems";
 import { environment, currentEnv } from "../store";
@@ -26,11 +28,12 @@ import { SegmentHistory } from "./history";
 import { MergeNotice } from "./merge-notice";
 import { EditedRequestNote } from "./edited-request";
 import { deleteSegment, editDetails, findSegment } from "./segment-dialogs";
-import { MemberSearch } from "./segment-members";
+import { addToDraft, confirmRemoval } from "./segment-member-dialogs";
+import { Members } from "./segment-members";
 import { SegmentRules } from "./segment-rules";
 import { Referrers } from "./segments";
 
-/** Up to this many keys are edited as text. Larger lists are paged. */
+/** Up to this many keys are edited in the draft. The keys of a larger segment are written without uploading all of them. */
 const maxEditableKeys = 500;
 
 /** A draft cannot change the keys of a large segment, so its diff does not compare them. */
@@ -93,6 +96,8 @@ export function Segment() {
 function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: string }) {
   const stored = segmentDraftOf(env, key);
   const { state, setState, reload, error, missing } = useSegment(env, key, stored !== undefined);
+  const latest = useRef(state);
+  latest.current = state;
   const [failure, setFailure] = useState<{ error: string; problems: ProblemJson[] }>();
   const [busy, setBusy] = useState(false);
   const [reason, setReason] = useState("");
@@ -171,25 +176,20 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
     }
     setBusy(false);
   };
-  const members = (list: "include" | "exclude", label: string) => (
-    <div>
-      <ListField
-        id={list}
-        label={`${label} (${(draft[list]?.length ?? 0).toLocaleString("en")})`}
-        rows={6}
-        placeholder="One key per line"
-        items={draft[list] ?? []}
-        stored={saved[list]}
-        error={problemsAt(problems, `/${list}`)[0]?.message}
-        change={(items) => setDraft({ ...draft, [list]: items })}
-      />
-      <FieldWarnings warnings={warnings} at={`/${list}`} />
-    </div>
-  );
   const whenSaved = (action: () => void) =>
     stored ? void (toast.value = { harm: true, text: "Save or discard your edits of this segment first." }) : action();
-  const editKeys = (fromFile: boolean) => () =>
+  const writeKeys = (fromFile: boolean) =>
     whenSaved(() => onDemand(async () => (await import("./segment-keys")).editKeys(env, state, fromFile, reload)));
+  // A dialog can outlive a save, so it edits the draft that exists when it closes.
+  const editDraft = (edit: (segment: SegmentJson) => SegmentJson) => {
+    const { segment = {}, base: from } = segmentDraftOf(env, key) ?? { segment: latest.current?.segment, base: latest.current };
+    setDraft(edit(segment), from);
+  };
+  const addKeys = () => (large ? writeKeys(false) : addToDraft(draft, editDraft));
+  const removeKey = (list: MemberList, member: string) =>
+    large
+      ? whenSaved(() => confirmRemoval(env, state, list, member, reload))
+      : setDraft(editMembers(draft, list, "remove", [member], false).segment);
   return (
     <form onSubmit={submit}>
       <div class="title">
@@ -212,29 +212,25 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
           <section class="stack" aria-labelledby="lists">
             <div class="head">
               <h2 id="lists">Members</h2>
-              {large && (
-                <span class="muted small">
-                  {counted(included, "key")} included, {excluded.toLocaleString("en")} excluded
-                </span>
-              )}
+              <span class="muted small">
+                {counted(draft.include?.length ?? 0, "key")} included, {(draft.exclude?.length ?? 0).toLocaleString("en")} excluded
+              </span>
               <div class="btns">
-                {large && (
-                  <ActionButton verb="segment.put" env={env} of={saved} onClick={editKeys(false)}>
-                    Add or remove keys
-                  </ActionButton>
-                )}
-                <ActionButton verb="segment.put" env={env} of={saved} onClick={editKeys(true)}>
+                <ActionButton verb="segment.put" env={env} of={saved} onClick={addKeys}>
+                  {large ? "Add or remove keys" : "Add keys"}
+                </ActionButton>
+                <ActionButton verb="segment.put" env={env} of={saved} onClick={() => writeKeys(true)}>
                   Upload CSV
                 </ActionButton>
               </div>
             </div>
-            {!large && (
-              <div class="cols">
-                {members("include", `Included, by ${saved.by || "targetingKey"}`)}
-                {members("exclude", "Excluded")}
-              </div>
-            )}
-            <MemberSearch env={env} state={state} paged={large} whenSaved={whenSaved} reload={reload} />
+            <Members env={env} segment={draft} saved={saved} remove={removeKey} />
+            {["/include", "/exclude", "/until"].map((field) => (
+              <Fragment key={field}>
+                <ErrorMessage text={problemsAt(problems, field)[0]?.message} />
+                <FieldWarnings warnings={warnings} at={field} />
+              </Fragment>
+            ))}
           </section>
           <SegmentRules
             rules={draft.rules ?? []}

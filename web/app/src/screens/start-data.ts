@@ -1,12 +1,13 @@
 // What the forms for rollouts and templates read from and write to the server, apart from the plan itself.
 import { api } from "../api";
 import type { MetricJson } from "../api/hoist/v1/experiment_pb";
-import type { RolloutProbeJson, TemplateStartJson } from "../api/hoist/v1/rollout_pb";
+import type { RolloutProbeJson } from "../api/hoist/v1/rollout_pb";
 import type { TemplateJson } from "../api/hoist/v1/template_pb";
-import { planFor, type PlanForm, reusableMetrics, type Target } from "../plan";
+import { planFor, type PlanForm, type Target } from "../plan";
 import { isSameOutcome, outcomeMetricOf, type PlanMetric } from "../plan-metric";
 import { environments } from "../store";
 import { write } from "../write";
+import { type KnownMetric, loadKnownMetrics } from "./known-metrics";
 
 /** Catalog is what a plan in an environment can refer to. */
 export interface Catalog {
@@ -14,6 +15,7 @@ export interface Catalog {
   templates: TemplateJson[];
   sources: string[];
   outcomes: MetricJson[];
+  known: KnownMetric[];
 }
 
 const listOutcomes = async (environment: string) => (await api.read("ExperimentService/ListMetrics", { environment })).metrics ?? [];
@@ -24,16 +26,7 @@ export async function loadCatalog(env: string): Promise<Catalog> {
     api.read("RolloutService/ListMetricSources", {}),
     listOutcomes(env),
   ]);
-  return { env, templates, sources: names, outcomes };
-}
-
-/** loadRecentMetrics returns the metrics of the environment's five latest rollouts, newest first. */
-export async function loadRecentMetrics(environment: string): Promise<PlanMetric[]> {
-  const { rollouts = [] } = await api.read("RolloutService/List", { environment });
-  const details = await Promise.all(rollouts.slice(0, 5).map(({ id }) => api.read("RolloutService/Get", { environment, id })));
-  return details
-    .flatMap((d) => reusableMetrics(d.rollout?.plan))
-    .filter((m, i, all) => all.findIndex((other) => other.name === m.name) === i);
+  return { env, templates, sources: names, outcomes, known: await loadKnownMetrics(env, templates, outcomes) };
 }
 
 /**
@@ -65,16 +58,10 @@ export interface QueryRunner {
 }
 
 /**
- * queryRunner runs queries through a dry run of a start. No user has the new variant yet, so it also measures the stable one. Where only
- * templates start without approval, the server runs only a template's own queries.
+ * queryRunner runs queries through a dry run of a start. No user has the new variant yet, so it also measures the stable one. Where a
+ * rollout needs approval, the server runs only the queries of templates and earlier rollouts.
  */
-export function queryRunner(
-  environment: string,
-  target: Target,
-  args: Record<string, string>,
-  template: TemplateStartJson | undefined,
-  enable: boolean,
-): QueryRunner {
+export function queryRunner(environment: string, target: Target, args: Record<string, string>, enable: boolean): QueryRunner {
   const policy = environments.value.find((e) => e.key === environment)?.policy;
   const run = async (metric: PlanMetric) => {
     const metrics = [{ ...metric, guardStable: !metric.scope }];
@@ -85,17 +72,16 @@ export function queryRunner(
       },
       target,
     );
-    const start = template && policy?.rollouts === "templates" ? { fromTemplate: template } : { plan };
     const { probes, proposed } = await write(
       "RolloutService/Start",
-      { environment, ...start, enable, supersede: true, write: { dryRun: true } },
+      { environment, plan, enable, supersede: true, write: { dryRun: true } },
       "Validation",
     );
     const probe = probes?.find((p) => p.name === `metric ${metric.name}`);
     if (!probe) {
       throw new Error(
         proposed
-          ? `Queries cannot run before the start, because this rollout needs approval in ${environment}.`
+          ? `A new query runs only after the rollout has been approved in ${environment}.`
           : "The server did not run the query, because you cannot start this rollout directly.",
       );
     }

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { duration } from "../format";
 import { unitSymbol } from "../measurements";
 import { TextField } from "../parts/fields";
-import { hasLimit, isQuery, metricErrors, type MetricForm, withUnit } from "../plan-metric";
+import { canGuardRollout, hasLimit, isQuery, metricErrors, type MetricForm, withUnit } from "../plan-metric";
 import { displayName } from "../results";
 import type { Catalog } from "./start-data";
 
@@ -75,7 +75,7 @@ export function MetricFields({ form, catalog, change, showMissing, children }: P
     </div>
   );
   if (form.provider === "outcomes") {
-    const usable = catalog.outcomes.filter((m) => (m.kind === "rate" || m.kind === "quantile") && !m.prometheus);
+    const usable = catalog.outcomes.filter(canGuardRollout);
     const chosen = usable.find((m) => m.key === form.outcome);
     const hint =
       chosen &&

@@ -1,12 +1,23 @@
 // The guardrail metrics of a plan: a table of the existing ones, and a panel for each that is being edited.
-import { useEffect, useLayoutEffect, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { RolloutProbeJson } from "../api/hoist/v1/rollout_pb";
 import { formatResult, isBeyond, metricLimit, numberOf, unitSymbol } from "../measurements";
 import { Icon } from "../parts/basics";
 import { errorText } from "../parts/dialog";
-import { ErrorMessage } from "../parts/fields";
-import { hasLimit, isQuery, metricErrors, type MetricForm, metricOf, newMetricForm, type Provider, queryErrors } from "../plan-metric";
+import { ErrorMessage, TextField } from "../parts/fields";
+import {
+  hasLimit,
+  isQuery,
+  metricErrors,
+  type MetricForm,
+  metricFormOf,
+  metricOf,
+  newMetricForm,
+  type Provider,
+  queryErrors,
+} from "../plan-metric";
 import { parseNumber } from "../values";
+import type { KnownMetric } from "./known-metrics";
 import type { Catalog, QueryRunner } from "./start-data";
 import { MetricFields } from "./start-metric-fields";
 
@@ -26,7 +37,7 @@ function Today({ form, runner }: { form: MetricForm; runner: QueryRunner }) {
       setResult((now) => (now?.query === query ? { query, ...done } : now));
     }
   };
-  useEffect(() => void (form.open || run()), []);
+  useEffect(() => void (form.open || run()), [runner.subject]);
   const { probe, error } = result?.query === query ? result : {};
   const busy = result?.query === query && !probe && !error;
   const metric = metricOf(form);
@@ -103,7 +114,19 @@ function Condition({ form, change }: { form: MetricForm; change?: (changes: Part
   );
 }
 
+/** LastValue takes the place of the current value for a metric that has no query to run. */
+const LastValue = ({ of }: { of: KnownMetric["last"] }) =>
+  of ? (
+    <>
+      <b>{of.value}</b>
+      <span class="metric-origin">{of.where}</span>
+    </>
+  ) : (
+    <span class="muted">counted from the start</span>
+  );
+
 interface TableProps {
+  known?: KnownMetric[];
   forms: MetricForm[];
   /** Without it, the table is read-only. */
   change?: (id: number, changes: Partial<MetricForm>) => void;
@@ -111,13 +134,14 @@ interface TableProps {
   runner?: QueryRunner;
 }
 
-export function MetricTable({ forms, change, runner }: TableProps) {
+export function MetricTable({ forms, known = [], change, runner }: TableProps) {
+  const knownOf = (form: MetricForm) => known.find((k) => k.metric.name === form.name);
   return forms.length === 0 ? null : (
     <table class="table guards wraps">
       <thead>
         <tr>
           <th scope="col">Metric</th>
-          {runner && <th scope="col">Today</th>}
+          {runner && <th scope="col">Current value</th>}
           <th scope="col">Must stay</th>
           <th scope="col" class="who">
             Tolerated failures
@@ -133,19 +157,20 @@ export function MetricTable({ forms, change, runner }: TableProps) {
                 <label class="plan-check">
                   <input
                     type="checkbox"
-                    aria-label={`Watch ${form.name}`}
+                    aria-label={`Watch ${knownOf(form)?.title ?? form.name}`}
                     checked={form.selected}
                     onChange={() => change(form.id, { selected: !form.selected })}
                   />
-                  <span>{form.name}</span>
+                  <span>
+                    {knownOf(form)?.title ?? form.name}
+                    <span class="metric-origin">{knownOf(form)?.origin}</span>
+                  </span>
                 </label>
               ) : (
                 form.name
               )}
             </th>
-            {runner && (
-              <td>{isQuery(form) ? <Today form={form} runner={runner} /> : <span class="muted">measured after the start</span>}</td>
-            )}
+            {runner && <td>{isQuery(form) ? <Today form={form} runner={runner} /> : <LastValue of={knownOf(form)?.last} />}</td>}
             <td>
               <Condition form={form} change={change && ((changes) => change(form.id, changes))} />
             </td>
@@ -170,8 +195,8 @@ export function MetricTable({ forms, change, runner }: TableProps) {
 }
 
 const providers: [Provider, title: string][] = [
-  ["prometheus", "Prometheus metric"],
   ["outcomes", "event metric"],
+  ["prometheus", "Prometheus metric"],
   ["web", "HTTP metric"],
 ];
 
@@ -183,16 +208,31 @@ interface Props {
   showMissing: boolean;
 }
 
+/** The number of unselected metrics that are listed without a search. Each runs its query. */
+const maxOffered = 8;
+
 export function EditMetrics({ forms, change, catalog, runner, showMissing }: Props) {
-  const put = (id: number, changes: Partial<MetricForm>) => change(forms.map((f) => (f.id === id ? { ...f, ...changes } : f)));
+  const [search, setSearch] = useState("");
+  const known = useMemo(() => catalog.known.map((k) => ({ ...k, form: { ...metricFormOf(k.metric), selected: false } })), [catalog]);
+  const offered = known
+    .filter((k) => `${k.metric.name} ${k.title ?? ""} ${k.origin}`.toLowerCase().includes(search.trim().toLowerCase()))
+    .slice(0, maxOffered)
+    .map((k) => k.form)
+    .filter((form) => !forms.some((f) => f.base?.name === form.name));
+  const put = (id: number, changes: Partial<MetricForm>) =>
+    change([...forms, ...offered.filter((f) => f.id === id)].map((f) => (f.id === id ? { ...f, ...changes } : f)));
   // Opening or removing a panel also removes or displaces the button that had the focus.
   const [focusOn, setFocusOn] = useState<{ selector: string }>();
   useLayoutEffect(() => focusOn && document.querySelector<HTMLElement>(focusOn.selector)?.focus(), [focusOn]);
   const firstField = (id: number) => ({ selector: `#metric-${id} :is(input, select)` });
   return (
     <>
+      {known.length > maxOffered && (
+        <TextField id="find-metric" label={`Search all ${known.length} metrics`} value={search} change={setSearch} />
+      )}
       <MetricTable
-        forms={forms.filter((f) => !f.open)}
+        known={known}
+        forms={[...forms.filter((f) => !f.open), ...offered].sort((a, b) => a.name.localeCompare(b.name))}
         runner={runner}
         change={(id, changes) => {
           put(id, changes);
@@ -222,11 +262,15 @@ export function EditMetrics({ forms, change, catalog, runner, showMissing }: Pro
             </div>
           ),
       )}
+      <p class="small muted">
+        {known.length > 0 ? "Is a metric missing?" : `${catalog.env} has no metrics yet.`} An event metric needs only the name of an event.
+        The other two need a query.
+      </p>
       <div class="btns" id="add-metric">
         {providers.map(([provider, title]) => (
           <button
             key={provider}
-            class="btn"
+            class={known.length > 0 ? "btn quiet" : "btn"}
             type="button"
             onClick={() => {
               const form = newMetricForm(

@@ -9,7 +9,6 @@ import { query, screen } from "../address";
 import { requestOf } from "../change-draft";
 import { proposedRollout } from "../change-forms";
 import { decodeRecord } from "../diff";
-import { same } from "../draft";
 import { counted } from "../format";
 import { useLoaded } from "../loaded";
 import { toLocalInput } from "../local-time";
@@ -36,20 +35,22 @@ import {
   stepsOf,
   type Target,
 } from "../plan";
-import { metricsOf, type PlanMetric } from "../plan-metric";
+import { metricsOf } from "../plan-metric";
 import { plannedTimes, stagesOf } from "../rollout-steps";
 import { valueText } from "../served";
 import { currentEnv, environment, flags, rolloutsOf } from "../store";
 import { parseValue } from "../values";
 import { dryRun, isProtected, launchesNeedApproval } from "../write";
 import { Frozen, useFreezes } from "./freeze";
+import { JsonField } from "./json-field";
 import { MoveEffect } from "./move-effect";
-import { type Catalog, createOutcomeMetrics, loadCatalog, loadRecentMetrics, queryRunner } from "./start-data";
+import { type Catalog, createOutcomeMetrics, loadCatalog, queryRunner } from "./start-data";
 import { ChooseFlag, flagBlocker, StartFromFile } from "./start-flag";
 import { EditMetrics, MetricTable } from "./start-metrics";
 import { PlanCard, PlanOptions, Timeline } from "./start-steps";
 import { StartPanel } from "./start-submit";
 import { saveAsTemplate } from "./template-actions";
+import { formatValue, validateConfigValue, ValueChanges } from "./value-dialogs";
 
 function Section({ n, title, note, children }: { n: number; title: string; note?: string; children: ComponentChildren }) {
   return (
@@ -91,17 +92,27 @@ function useTarget({ flag = {} }: FlagStateJson, draft: FormDraft<Input>): { tar
     } catch (e) {
       error = errorText(e);
     }
-    const fields = (
-      <TextField
-        id="new-value"
-        label="New value"
-        rows={flag.type === "object" ? 6 : undefined}
-        hint={`The current value is ${valueText(flag.value).slice(0, 200)}.`}
-        value={to ?? ""}
-        error={to && error}
-        change={setTo}
-      />
-    );
+    const fields =
+      flag.type === "object" ? (
+        <>
+          <JsonField
+            label="New value"
+            value={to ?? formatValue(flag.value)}
+            change={setTo}
+            validate={(next) => validateConfigValue(currentEnv(), flag, next)}
+          />
+          <ValueChanges before={flag.value} text={to ?? ""} />
+        </>
+      ) : (
+        <TextField
+          id="new-value"
+          label="New value"
+          hint={`The current value is ${valueText(flag.value).slice(0, 200)}.`}
+          value={to ?? ""}
+          error={to && error}
+          change={setTo}
+        />
+      );
     return { target: { flag: key, controls: "default", value }, error: to === undefined ? "Enter the new value." : error, fields };
   }
   const places = rolloutTargets(flag);
@@ -162,17 +173,7 @@ async function loadRequest(id: string, env: string, flag: string): Promise<Chang
   return change;
 }
 
-function StartForm({
-  state,
-  catalog,
-  recent,
-  change,
-}: {
-  state: FlagStateJson;
-  catalog: Catalog;
-  recent: PlanMetric[];
-  change?: ChangeJson;
-}) {
+function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: Catalog; change?: ChangeJson }) {
   const { env, templates } = catalog;
   const edited = change && requestOf(change, true);
   const draft = useFormDraft<Input>(["rollout", env, state.flag?.key ?? "", change?.id ?? "", change?.diffHash ?? ""], () =>
@@ -180,7 +181,7 @@ function StartForm({
       ? inputOf(change)
       : {
           controls: "",
-          custom: newPlanForm(recent),
+          custom: newPlanForm(catalog.known.filter((k) => k.isRecent).map((k) => k.metric)),
           chosen: templates
             .filter((t) => t.default)
             .map(selection)
@@ -218,11 +219,8 @@ function StartForm({
   const thaw = freezes.every((f) => f.until) ? Math.max(...freezes.map((f) => Date.parse(f.until ?? ""))) : Infinity;
   const proposes =
     (enable && isProtected(env)) || (launchesNeedApproval(env) && (enable || !(policy?.rollouts === "templates" && unchanged)));
-  // The server runs no query of a plan that needs approval.
   const runner =
-    proposes || flagBlocker(state) || targetError
-      ? undefined
-      : queryRunner(env, target, chosen?.args ?? analysisOf(form.base.plan).args ?? {}, fromTemplate, enable);
+    flagBlocker(state) || targetError ? undefined : queryRunner(env, target, chosen?.args ?? analysisOf(form.base.plan).args ?? {}, enable);
   const blockers = [
     flagBlocker(state) && `${target.flag} cannot be rolled out. ${flagBlocker(state)}`,
     targetError,
@@ -237,7 +235,7 @@ function StartForm({
   const finishedPlan = async () => planOf(await createOutcomeMetrics(env, custom));
   // Metrics do not change the effect, but a protected environment requires one, and a dry run sends its query. So the preview has none
   // whose address is still being typed, and none that is created only with the start. Where every start needs approval, no
-  // query is sent.
+  // new query is sent.
   const sendsQueries = policy?.rollouts !== "approval";
   const previewMetrics = custom.metrics.filter(
     (m) => policy?.protected && m.selected && (m.provider === "outcomes" ? m.outcome : m.source || !m.open || !sendsQueries),
@@ -249,6 +247,10 @@ function StartForm({
     ...(fromTemplate ? { fromTemplate } : { plan: planFor(planOf({ ...custom, metrics }), target) }),
   });
   const hasPreview = !blockers.some(Boolean) && Boolean(chosen || !policy?.protected || previewMetrics.length > 0);
+  const customize = ({ form: { base, ...rest }, args }: ReturnType<typeof selection>) => {
+    setCustom({ ...rest, base: { ...base, plan: { ...base.plan, analysis: { ...analysisOf(base.plan), args } } } });
+    setChosen(undefined);
+  };
   const failureAction = form.onFailure === "pause" ? "pauses" : "rolls back";
   return (
     <>
@@ -302,18 +304,7 @@ function StartForm({
               <div class="stack">
                 <div class="head">
                   <h3>Timeline</h3>
-                  <button
-                    class="btn quiet end"
-                    type="button"
-                    onClick={() => {
-                      const { base } = chosen.form;
-                      setCustom({
-                        ...chosen.form,
-                        base: { ...base, plan: { ...base.plan, analysis: { ...analysisOf(base.plan), args: chosen.args } } },
-                      });
-                      setChosen(undefined);
-                    }}
-                  >
+                  <button class="btn quiet end" type="button" onClick={() => customize(chosen)}>
                     Customize for this rollout
                   </button>
                 </div>
@@ -328,11 +319,8 @@ function StartForm({
             title="Guardrail metrics"
             note={`If a metric fails more often than tolerated, the rollout ${failureAction} automatically.`}
           >
-            {!chosen && form.metrics.some((m) => recent.some((r) => same(r, m.base))) && (
-              <p class="small muted">These metrics come from recent rollouts in {env}. Clear those that do not apply to this flag.</p>
-            )}
             {chosen ? (
-              <MetricTable forms={form.metrics} runner={runner} />
+              <MetricTable known={catalog.known.filter((k) => k.metric.outcomes)} forms={form.metrics} runner={runner} />
             ) : (
               <EditMetrics
                 forms={form.metrics}
@@ -343,6 +331,13 @@ function StartForm({
               />
             )}
             {chosen && watched.length === 0 && <p class="muted">This template has no metrics.</p>}
+            {chosen && (
+              <div class="btns">
+                <button class="btn" type="button" onClick={() => customize(chosen)}>
+                  Choose other metrics
+                </button>
+              </div>
+            )}
           </Section>
           <Section n={4} title="Options">
             <PlanOptions
@@ -431,10 +426,7 @@ function StartForm({
 }
 
 function StartFlag({ env, flagKey, request }: { env: string; flagKey: string; request: string | null }) {
-  const loaded = useLoaded(
-    () => Promise.all([loadCatalog(env), loadRecentMetrics(env), request ? loadRequest(request, env, flagKey) : undefined]),
-    env,
-  );
+  const loaded = useLoaded(() => Promise.all([loadCatalog(env), request ? loadRequest(request, env, flagKey) : undefined]), env);
   const all = flags.value.get(env);
   const state = all?.get(flagKey);
   if (all && !state) {
@@ -467,7 +459,7 @@ function StartFlag({ env, flagKey, request }: { env: string; flagKey: string; re
         </p>
       )}
       <LoadState of={{ ...loaded, data: state && loaded.data }} what="the templates and metrics" />
-      {state && loaded.data && <StartForm state={state} catalog={loaded.data[0]} recent={loaded.data[1]} change={loaded.data[2]} />}
+      {state && loaded.data && <StartForm state={state} catalog={loaded.data[0]} change={loaded.data[1]} />}
     </>
   );
 }

@@ -18,7 +18,7 @@ export const useTokens = (): Polled<TokenJson[]> =>
 export const tokenName = (token: TokenJson): string => token.name || token.id || "";
 
 export const tokenEnvironments = (token: TokenJson): string =>
-  token.everywhere ? "all tenants" : token.environments?.join(", ") || "all environments";
+  token.everywhere ? "the whole installation" : token.environments?.join(", ") || "all environments";
 
 export function Expiry({ token: { expires } }: { token: TokenJson }) {
   return expires ? (

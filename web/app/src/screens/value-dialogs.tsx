@@ -2,21 +2,66 @@
 import { signal } from "@preact/signals";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson, VariantJson } from "../api/hoist/v1/flag_pb";
+import { changedFields } from "../diff-lines";
 import { type FlagEditor, validateFlag } from "../flag-editor";
 import { renameVariant } from "../flag-edits";
+import type { JsonProblem } from "../json-location";
 import { errorText, openDialog } from "../parts/dialog";
 import { TextField } from "../parts/fields";
 import { describeProblem, fieldPath, problemsAt } from "../problems";
 import { valueText } from "../served";
 import { checkKey, parseValue } from "../values";
+import { JsonField, readJson } from "./json-field";
 
 export const formatValue = (value: unknown): string =>
   value === undefined ? "" : typeof value === "object" ? JSON.stringify(value, null, 2) : valueText(value);
 
 /** valueProblems validates only the values and the schema, because other parts of the draft may be incomplete. */
-function valueProblems({ env, state }: FlagEditor, { key, kind, type, owner, schema, value, variants }: FlagJson): Promise<ProblemJson[]> {
+function valueProblems(
+  { env, state }: Pick<FlagEditor, "env" | "state">,
+  { key, kind, type, owner, schema, value, variants }: FlagJson,
+): Promise<ProblemJson[]> {
   const values = kind === "config" ? { value } : { variants, default: { variant: variants?.[0]?.key } };
   return validateFlag(env, { key, kind, type, owner: state.flag?.owner ?? owner, schema, ...values });
+}
+
+/** problemsInValue returns the problems within the value at a field. Their messages lose the location, which the editor shows. */
+const problemsInValue = (problems: ProblemJson[], field: string): JsonProblem[] =>
+  problemsAt(problems, field).map((p) => {
+    const [pointer, message = ""] = [fieldPath(p).slice(field.length), p.message];
+    const location = message.indexOf(`${pointer}: `);
+    return { pointer, message: location < 0 ? message : message.slice(location + pointer.length + 2) };
+  });
+
+export const validateConfigValue = async (env: string, flag: FlagJson, value: FlagJson["value"]): Promise<JsonProblem[]> =>
+  problemsInValue(await valueProblems({ env, state: { flag } }, { ...flag, value }), "/value");
+
+/** ValueChanges lists the fields in which a typed JSON value differs from an earlier value. */
+export function ValueChanges({ before, text }: { before: unknown; text: string }) {
+  const { parsed } = readJson(text);
+  const changes = before === undefined || parsed === undefined ? [] : changedFields(before, parsed);
+  return changes.length === 0 ? null : (
+    <div class="value-changes" role="region" aria-label="Changed fields" tabIndex={0}>
+      <table class="table wraps">
+        <thead>
+          <tr>
+            <th scope="col">Changed field</th>
+            <th scope="col">Before</th>
+            <th scope="col">After</th>
+          </tr>
+        </thead>
+        <tbody>
+          {changes.map((c) => (
+            <tr key={c.path}>
+              <th scope="row">{c.path || "The whole value"}</th>
+              <td>{c.before ? <code>{c.before}</code> : <span class="muted">not set</span>}</td>
+              <td>{c.after ? <code>{c.after}</code> : <span class="muted">removed</span>}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
 }
 
 /** textInput holds the text and the error of a dialog's field. */
@@ -65,6 +110,11 @@ export function editValue(editor: FlagEditor, variant?: VariantJson): void {
     variant
       ? renameVariant({ ...flag, variants: variants.map((v) => (v === variant ? { ...v, value } : v)) }, variant.key ?? "", key)
       : { ...flag, variants: [...variants, { key, value }] };
+  // The key may still be empty, so the value is validated under a key of its own.
+  const validate = async (value: VariantJson["value"]) =>
+    config
+      ? validateConfigValue(editor.env, flag, value)
+      : problemsInValue(await valueProblems(editor, withVariant(variant?.key ?? "new.variant", value)), `/variants/${index}/value`);
   openDialog({
     title: config ? `Value of ${flag.key}` : variant ? `Variant ${variant.key}` : `New variant of ${flag.key}`,
     text: config
@@ -76,14 +126,21 @@ export function editValue(editor: FlagEditor, variant?: VariantJson): void {
     more: () => (
       <div class="stack code-field">
         {!config && <TextField id="variant-key" label="Key" focus spellcheck={false} {...keyInput.props()} />}
-        <TextField
-          id="flag-value"
-          label={escaped ? "Value, as a JSON string" : "Value"}
-          rows={rows}
-          focus={config}
-          spellcheck={false}
-          {...valueInput.props()}
-        />
+        {flag.type === "object" ? (
+          <>
+            <JsonField label="Value" focus={config} validate={validate} {...valueInput.props()} />
+            <ValueChanges before={before} text={valueInput.props().value} />
+          </>
+        ) : (
+          <TextField
+            id="flag-value"
+            label={escaped ? "Value, as a JSON string" : "Value"}
+            rows={rows}
+            focus={config}
+            spellcheck={false}
+            {...valueInput.props()}
+          />
+        )}
         {flag.schema && (
           <details>
             <summary>Schema</summary>
@@ -117,17 +174,13 @@ export function editSchema(editor: FlagEditor): void {
     text: "A JSON Schema that every value must match. Leave it empty to remove the schema.",
     wide: true,
     more: () => (
-      <div class="code-field">
-        <TextField
-          id="flag-schema"
-          label="JSON Schema"
-          rows={16}
-          focus
-          spellcheck={false}
-          placeholder={`For example: ${example}`}
-          {...input.props()}
-        />
-      </div>
+      <JsonField
+        label="JSON Schema"
+        focus
+        hint={`For example: ${example}`}
+        validate={async (schema) => problemsInValue(await valueProblems(editor, { ...flag, schema }), "/schema")}
+        {...input.props()}
+      />
     ),
     action: "Done",
     act: async () => {

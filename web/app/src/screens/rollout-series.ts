@@ -1,0 +1,55 @@
+// The measurements and the steps that the charts of a rollout show.
+import { api } from "../api";
+import type { MetricSeriesJson, NamedMeasurementJson, RolloutJson, RolloutMeasurementJson } from "../api/hoist/v1/rollout_pb";
+import { useLoaded } from "../loaded";
+import type { StepMark } from "../parts/plot";
+import { audience, stagesOf, stepTimes } from "../rollout-steps";
+
+/** Measurement is one measurement, which may represent several of a period. */
+export type Measurement = RolloutMeasurementJson & { count?: number };
+
+/** Measurements holds the measurements of each metric by name, oldest first. */
+export type Measurements = ReadonlyMap<string, Measurement[]>;
+
+/** secondsOf returns the Unix time of a measurement. */
+export const secondsOf = (x: RolloutMeasurementJson | undefined) => Date.parse(x?.at ?? "") / 1000;
+
+/** The number of rollout log entries to read. Each holds up to 4 KiB of every provider response. */
+const maxLogEntries = 200;
+
+async function loadLog({ environment, id }: RolloutJson): Promise<NamedMeasurementJson[]> {
+  const { rows = [] } = await api.read("RolloutService/History", { environment, id, limit: maxLogEntries });
+  return rows.flatMap((row) => row.measurements ?? []);
+}
+
+/** useMeasurements joins the stored series with the newest measurements. A rollout from before cluster version 8 has only its log. */
+export function useMeasurements(r: RolloutJson, series: MetricSeriesJson[]): Measurements {
+  const newest = (r.runs ?? [])
+    .flatMap((run) => run.metrics ?? [])
+    .flatMap((m) => (m.measurements ?? []).map((measurement) => ({ metric: m.name, measurement })));
+  const needsLog = series.length === 0 && newest.length > 0;
+  const logged = useLoaded(async () => (needsLog ? loadLog(r) : []), `${r.id} ${needsLog}`).data ?? [];
+  const stored = series.flatMap(({ metric, points = [] }) =>
+    points.map((p) => ({ metric, measurement: { ...p.measurement, count: p.count } })),
+  );
+  const byMetric = new Map<string, Map<string, Measurement>>();
+  for (const { metric = "", measurement = {} } of [...logged, ...stored, ...newest]) {
+    const known = byMetric.get(metric) ?? new Map<string, Measurement>();
+    const key = `${measurement.at} ${measurement.verdict}`;
+    byMetric.set(metric, known.set(key, { ...known.get(key), ...measurement }));
+  }
+  return new Map([...byMetric].map(([metric, known]) => [metric, [...known.values()].sort((a, b) => secondsOf(a) - secondsOf(b))]));
+}
+
+/** stepMarks returns when each stage began. If its event is no longer kept, that is the first measurement at its weight. */
+export function stepMarks(r: RolloutJson, series: MetricSeriesJson[]): StepMark[] {
+  const times = stepTimes(r, Date.now());
+  const points = series.flatMap((s) => s.points ?? []);
+  return stagesOf(r.steps)
+    .filter((stage) => stage.first <= (r.step ?? 0) && stage.steps.length > 0)
+    .map((stage) => {
+      const measured = points.find((p) => !stage.ring && Number(p.weight ?? 0) === stage.weight);
+      return { at: Number(times[stage.first]) / 1000 || secondsOf(measured?.measurement), label: audience(stage) };
+    })
+    .filter((mark) => Number.isFinite(mark.at));
+}

@@ -202,7 +202,7 @@ test("team approval: a save that affects another team is proposed in an unprotec
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: "pat", scope: ["owner:payments"] });
   const page = await open(t, "at=segments&segment=vip", secret);
   const saveAsProposal = async () => {
-    await button(page, "Save").click();
+    await button(page, "Propose").click();
     await page.getByText("Change request opened. It takes effect after approval").waitFor();
     await page.getByRole("heading", { name: "Not saved yet" }).waitFor({ state: "detached" });
   };

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { addSegmentKeys, eventually, launchBrowser, listen, startDevServer, visit } from "./harness.mjs";
+import { addSegmentKeys, chooseLater, eventually, launchBrowser, listen, startDevServer, visit } from "./harness.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
 
 const [dev, staging] = [{ environment: "dev" }, { environment: "staging" }];
@@ -143,6 +143,40 @@ test("segment: keys are added, found and removed in a list", async (t) => {
   await page.getByText("Saved: trial").waitFor();
   const served = await Promise.all(["acme", "globex"].map((targetingKey) => hoist.evaluateVariant("pilot", { targetingKey })));
   assert.deepEqual(served, ["on", "off"]);
+});
+
+test("segment: an end date is set, removed, and scheduled together with its key", async (t) => {
+  const { page } = await visit(t, browser, hoist.url, editor, "?env=dev&at=segments&segment=trial", { timezoneId: "UTC" });
+  const saveAndRead = async () => {
+    await button(page, "Save").click();
+    await page.locator(".draft-bar").waitFor({ state: "detached" });
+    return (await hoist.call("SegmentService/Get", { ...dev, key: "trial" })).state.segment.until;
+  };
+  await button(page, "Set end date for initech").click();
+  await typeInto(page.getByLabel("Ends at"), "2001-03-01T09:00");
+  await button(page, "Done").click();
+  await page.getByText("Enter an end date in the future.").waitFor();
+  await typeInto(page.getByLabel("Ends at"), "2040-03-01T09:00");
+  await button(page, "Done").click();
+  assert.deepEqual(await saveAndRead(), { initech: "2040-03-01T09:00:00Z" });
+  await page.getByRole("button", { name: /2040.* for initech/ }).click();
+  await page.getByLabel("Remove automatically").uncheck();
+  await button(page, "Done").click();
+  assert.equal(await saveAndRead(), undefined);
+
+  await button(page, "Add keys").click();
+  await typeInto(page.getByLabel("Keys, one per line"), "hooli");
+  await page.getByLabel("Remove automatically").check();
+  await typeInto(page.getByLabel("Ends at"), "2040-03-15T09:00");
+  await assertAccessible(page, "segment-add");
+  await button(page, "Add").click();
+  await chooseLater(page, "2040-03-01T09:00");
+  await assertAccessible(page, "segment-later");
+  await button(page, "Schedule").click();
+  await page.getByRole("region", { name: "Planned changes" }).getByRole("link", { name: "hooli" }).waitFor();
+  assert.equal(await hoist.evaluateVariant("pilot", { targetingKey: "hooli" }), "off");
+  const { changes } = await hoist.call("ChangeService/List", { ...dev, status: "SCHEDULED" });
+  assert.match((await hoist.call("ChangeService/Get", { id: changes[0].id })).change.items[0].lines.join(), /hooli.*2040-03-15/);
 });
 
 test("promotions: Select all leaves out what would undo an edit in the target", async (t) => {

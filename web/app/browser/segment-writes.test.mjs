@@ -55,7 +55,7 @@ for (const mode of [...modes, teamApproval]) {
     await page.locator("[aria-busy=false] .effect tr", { hasText: /plan is pro.*on$/ }).waitFor();
     await page.locator(".draft-bar .effect", { hasText: "plan is pro" }).waitFor();
     await assertAccessible(page);
-    await submit(page, mode.label("Save"));
+    await submit(page, mode === teamApproval ? "Propose" : mode.label("Save"));
     assert.deepEqual(
       [await evaluateVariant("ann"), await evaluateVariant("bob"), await evaluateVariant("cid", { plan: "pro" })],
       ["off", "on", "on"],
@@ -104,6 +104,7 @@ for (const mode of [...modes, teamApproval]) {
     await show("");
     await button(page, "New segment").click();
     await typeInto(dialog.getByLabel("Name"), "New");
+    await dialog.getByRole("checkbox", { name: "dev" }).check();
     await dialog.getByText("Advanced").click();
     await typeInto(dialog.getByLabel("Owner"), "payments");
     await submit(dialog, /^Create/, { affectsOtherTeam: false });

@@ -75,13 +75,13 @@ export async function editItem(change: ChangeJson, { kind, key = "", ...item }: 
     const { state = {} } = await api.read("SegmentService/Get", { environment: env, key });
     const [before = {}, after = {}] = [item.before, item.after].map((record) => decodeRecord<SegmentJson>(record));
     const { merged, conflicts } = await mergeSegment(env, before, after, state.segment ?? {});
-    keepSegment(
-      env,
-      key,
-      conflicts.length === 0
-        ? { segment: merged, base: state, request }
-        : { segment: after, base: { segment: before, revision: baseRevision }, request },
-    );
+    keepSegment(env, key, {
+      ...(conflicts.length === 0
+        ? { segment: merged, base: state }
+        : { segment: after, base: { segment: before, revision: baseRevision } }),
+      request: request && { ...request, until: after.until },
+      later: request?.startAt && toLocalInput(request.startAt),
+    });
   } else {
     const { state = {} } = await api.read("FlagService/Get", { environment: env, key });
     const [before = {}, after = {}] = [item.before, item.after].map((record) => decodeRecord<FlagJson>(record));

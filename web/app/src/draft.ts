@@ -58,6 +58,8 @@ export type DraftRule = RuleJson & { newId?: string };
 export interface SegmentDraft {
   segment: SegmentJson;
   base: SegmentStateJson;
+  /** The typed start time, or undefined for now. */
+  later?: string;
   request?: EditedRequest;
 }
 
@@ -86,14 +88,15 @@ export const segmentDraftOf = (env: string, key: string): SegmentDraft | undefin
 /** keepSegment stores the draft of a segment, or drops it if it changes nothing and belongs to no request. */
 export function keepSegment(env: string, key: string, draft: SegmentDraft | undefined): void {
   // The identity check avoids serializing a million unchanged keys on every keystroke.
-  const edited = (["include", "exclude", "rules"] as const).some((field) => {
+  const edited = (["include", "exclude", "rules", "until"] as const).some((field) => {
     const [mine, saved] = [draft?.segment[field], draft?.base.segment?.[field]];
     return mine !== saved && !same(mine ?? [], saved ?? []);
   });
   const all = new Map(segmentDrafts.value);
-  const request = draft?.request ?? all.get(draftKey(env, key))?.request;
+  const earlier = all.get(draftKey(env, key));
+  const request = draft?.request ?? earlier?.request;
   if (draft && (request || edited)) {
-    all.set(draftKey(env, key), { ...draft, request });
+    all.set(draftKey(env, key), { later: earlier?.later, ...draft, request });
   } else {
     all.delete(draftKey(env, key));
   }

@@ -45,3 +45,10 @@ export function editMembers(
     overlap,
   };
 }
+
+/** withEnds sets the end date of keys, or removes it if at is undefined. */
+export function withEnds(segment: SegmentJson, keys: string[], at: string | undefined): SegmentJson {
+  const ends = new Map(Object.entries(segment.until ?? {}));
+  keys.forEach((key) => (at ? ends.set(key, at) : ends.delete(key)));
+  return { ...segment, until: ends.size > 0 ? Object.fromEntries(ends) : undefined };
+}

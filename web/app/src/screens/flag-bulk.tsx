@@ -1,7 +1,6 @@
 // The dialogs that switch, tag and promote the selected flags of the flag list.
 import { signal } from "@preact/signals";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
-import { withFlagNames } from "../effect-text";
 import { counted } from "../format";
 import { policyOf } from "../inbox";
 import { Fact } from "../parts/basics";
@@ -16,7 +15,7 @@ import { actionLabel, riskOf } from "../risk";
 import { environments, flags } from "../store";
 import { dryRunAt, isProtected, reportWriteAt, write, writeAt } from "../write";
 import { ItemList } from "./differences";
-import { WriteEffect } from "./effect";
+import { WriteEffect, namingFlags } from "./effect";
 import { type Comparison, loadComparison, promote, PromotionEffect, SegmentChoice } from "./promote";
 
 const flagsIn = (env: string, keys: string[]) => keys.flatMap((key) => flags.value.get(env)?.get(key)?.flag ?? []);
@@ -40,7 +39,7 @@ export function switchFlags(env: string, selected: string[], enabled: boolean, d
     const { receipt } = written;
     warnings.value = warningsOf(receipt);
     proposes.value = written.proposed;
-    return receipt?.effect && keys.length > 1 ? { ...written, receipt: { ...receipt, effect: withFlagNames(receipt.effect) } } : written;
+    return keys.length > 1 ? namingFlags(written) : written;
   };
   const states = keys.flatMap((key) => flags.value.get(env)?.get(key) ?? []);
   const risk = () => states.map((state) => riskOf(state, { ...state.flag, enabled }, warnings.value)).find(Boolean);

@@ -20,7 +20,7 @@ export function duplicateFlag(current: string, source: string): void {
   const form = formState({
     key: uniqueName(`${source}-copy`, new Set([...flags.value.values()].flatMap((all) => [...all.keys()]))),
     name: original(current)?.name ? `${original(current)?.name} (copy)` : "",
-    envs: defaultEnvironments(available(), current),
+    envs: available().filter((env) => env === current || defaultEnvironments(available(), current).includes(env)),
   });
   const outcomes = signal<Outcomes>(new Map());
   const started = () => [...outcomes.value.values()].some(succeeded);

@@ -3,15 +3,17 @@ import { computed, signal } from "@preact/signals";
 import { useMemo } from "preact/hooks";
 import { ApiError } from "../api";
 import type { SegmentStateJson } from "../api/hoist/v1/segment_pb";
+import { withRemovedEnds } from "../draft";
 import { counted } from "../format";
 import { decodeFile, type Delimiter, extractKeys, guessLayout, type KeyReport, parseTable, type Table } from "../key-file";
 import { tableRows } from "../lines";
-import { editMembers, listNames, type MemberAction, type MemberEdit, type MemberList, otherList } from "../member-edit";
+import { editMembers, listNames, type MemberAction, type MemberEdit, type MemberList, otherList, withEnds } from "../member-edit";
 import { Fact } from "../parts/basics";
 import { errorText, openDialog } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { dryRun, isProtected, reportWrite, write } from "../write";
 import { WriteEffect } from "./effect";
+import { EndField, endOf } from "./segment-member-dialogs";
 
 const maxFileBytes = 256 << 20;
 
@@ -190,15 +192,21 @@ export function editKeys(
   const edit = computed(() =>
     editMembers(state.value.segment ?? {}, list.value, action.value, source.report.value?.keys ?? [], move.value),
   );
+  const end = signal<string | undefined>(undefined);
+  const setsEnd = () => end.value !== undefined && action.value !== "remove";
+  const changesSegment = () => edit.value.added + edit.value.removed > 0 || (setsEnd() && edit.value.keys.length > 0);
   const inputError = () => source.fileError.value || source.table.value?.error || source.report.value?.error;
 
   const send = (submit: typeof write | typeof dryRun) => {
-    const { segment, keys, overlap } = edit.value;
+    const { keys, overlap } = edit.value;
+    const until = setsEnd() ? endOf(end.value) : undefined;
+    const dated = withEnds(edit.value.segment, until ? keys : move.value ? overlap : [], until);
+    const segment = withRemovedEnds(dated, state.value.segment);
     // EditMembers cannot conflict with a colleague's edit, but it changes only the include list.
     const incremental = list.value === "include" && action.value !== "replace" && !(move.value && overlap.length > 0);
     const title = `${actions[action.value]}: segment ${key}`;
     return incremental
-      ? submit("SegmentService/EditMembers", { environment: env, key, [action.value]: keys }, title)
+      ? submit("SegmentService/EditMembers", { environment: env, key, [action.value]: keys, until }, title)
       : submit("SegmentService/Put", { environment: env, segment, write: { expectedRevision: state.value.revision } }, title);
   };
 
@@ -207,10 +215,7 @@ export function editKeys(
     title: fromFile ? `Upload CSV to ${key}` : `Add or remove keys of ${key}`,
     effect: () =>
       !inputError() && source.report.value?.keys.length ? (
-        <WriteEffect
-          dryRun={async () => (edit.value.added + edit.value.removed > 0 ? send(dryRun) : { proposed: false })}
-          inputs={[edit.value]}
-        />
+        <WriteEffect dryRun={async () => (changesSegment() ? send(dryRun) : { proposed: false })} inputs={[edit.value, end.value]} />
       ) : (
         <p class="previewed muted">{fromFile ? "Choose a file and its column" : "Enter keys"} to see the effect.</p>
       ),
@@ -260,6 +265,7 @@ export function editKeys(
             </select>
           </div>
         </div>
+        {action.value !== "remove" && <EndField end={end.value} change={(time) => (end.value = time)} />}
         <ErrorMessage text={inputError()} />
         {!inputError() && source.report.value && source.report.value.keys.length > 0 && (
           <Summary report={source.report.value} edit={edit.value} list={list.value} action={action.value} />
@@ -286,7 +292,7 @@ export function editKeys(
         throw new Error(
           !fromFile ? "Enter at least one key." : source.table.value ? "The file has no keys in this column." : "Choose a file.",
         );
-      } else if (added + removed === 0) {
+      } else if (!changesSegment()) {
         throw new Error("These keys would not change the segment.");
       }
       try {

@@ -3,7 +3,8 @@ import { useMemo, useState } from "preact/hooks";
 import type { SegmentJson } from "../api/hoist/v1/segment_pb";
 import { screen } from "../address";
 import { counted } from "../format";
-import { listNames, type MemberList } from "../member-edit";
+import { formatInstant } from "../local-time";
+import type { MemberList } from "../member-edit";
 import { ActionButton } from "../parts/act";
 import { Icon } from "../parts/basics";
 
@@ -37,6 +38,7 @@ interface Props {
   segment: SegmentJson;
   saved: SegmentJson;
   remove: (list: MemberList, member: string) => void;
+  editEnd: (member: string, current: string | undefined) => void;
 }
 
 /** unsavedKeys returns the keys that the draft adds to either list. */
@@ -48,16 +50,23 @@ function unsavedKeys(draft: SegmentJson, saved: SegmentJson): Set<string> {
   return new Set((["include", "exclude"] as const).filter((list) => draft[list] !== saved[list]).flatMap(addedTo));
 }
 
-export function Members({ env, segment, saved, remove }: Props) {
+export function Members({ env, segment, saved, remove, editEnd }: Props) {
   const [{ text, page }, setSearch] = useState({ text: "", page: 0 });
   const term = text.trim();
   const { include, exclude } = segment;
   const unsaved = useMemo(() => unsavedKeys(segment, saved), [include, exclude, saved]);
   const excluded = useMemo(() => new Set(exclude), [exclude]);
+  const ends = new Map(Object.entries(segment.until ?? {}));
+  const savedEnds = new Map(Object.entries(saved.until ?? {}));
   const matching = useMemo(() => {
     const lower = term.toLowerCase();
     const others = (include ?? []).concat(exclude ?? []).filter((key) => !unsaved.has(key));
-    return [...unsaved].concat(others).filter((key) => !term || key.toLowerCase().includes(lower));
+    // The keys that end soonest come first. The saved dates decide, so that no row moves while it is edited.
+    const endOf = (key: string) => Date.parse(savedEnds.get(key) ?? "");
+    const dated = others.filter((key) => savedEnds.has(key)).sort((a, b) => endOf(a) - endOf(b));
+    return [...unsaved, ...dated]
+      .concat(others.filter((key) => !savedEnds.has(key)))
+      .filter((key) => !term || key.toLowerCase().includes(lower));
   }, [unsaved, term]);
   const total = matching.length;
   if (!include?.length && !exclude?.length) {
@@ -98,7 +107,8 @@ export function Members({ env, segment, saved, remove }: Props) {
             <thead>
               <tr>
                 <th scope="col">Key</th>
-                <th scope="col">List</th>
+
+                <th scope="col">Ends</th>
                 <th scope="col">
                   <span class="hide">Actions</span>
                 </th>
@@ -108,9 +118,22 @@ export function Members({ env, segment, saved, remove }: Props) {
               {rows.map(([list, member]) => (
                 <tr key={member}>
                   <th scope="row">
-                    <code>{member}</code> {unsaved.has(member) && <span class="badge live">not saved</span>}
+                    <code>{member}</code> {list === "exclude" && <span class="tag">excluded</span>}{" "}
+                    {(unsaved.has(member) || ends.get(member) !== savedEnds.get(member)) && <span class="badge live">not saved</span>}
                   </th>
-                  <td>{listNames[list]}</td>
+
+                  <td>
+                    <ActionButton
+                      verb="segment.put"
+                      env={env}
+                      of={saved}
+                      class={ends.has(member) ? "link" : "link undated"}
+                      onClick={() => editEnd(member, ends.get(member))}
+                    >
+                      {ends.has(member) ? formatInstant(ends.get(member) ?? "") : "Set end date"}
+                      <span class="hide"> for {member}</span>
+                    </ActionButton>
+                  </td>
                   <td class="num">
                     <ActionButton
                       verb="segment.put"

@@ -7,9 +7,9 @@ import type { SegmentJson, SegmentStateJson } from "../api/hoist/v1/segment_pb";
 import { query, screen } from "../address";
 import { proposalFor } from "../change-draft";
 import { summarizeDiff } from "../diff";
-import { incompleteClauses, keepSegment, segmentDraftOf } from "../draft";
+import { incompleteClauses, keepSegment, segmentDraftOf, withRemovedEnds } from "../draft";
 import { counted } from "../format";
-import { editMembers, type MemberList } from "../member-edit";
+import { editMembers, type MemberList, withEnds } from "../member-edit";
 import { mergeSegment } from "../merge";
 import { describeProblems, mistakesIn, rejectMistakes } from "../mistakes";
 import { ActionButton } from "../parts/act";
@@ -19,17 +19,20 @@ import { errorText, onDemand, toast } from "../parts/dialog";
 import { Diff } from "../parts/diff";
 import { ErrorMessage, FieldWarnings } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
+import { type Later, startOf, whenError, WhenField } from "../parts/when-field";
 import { problemsAt, warningsOf } from "../problems";
 import { environment, currentEnv } from "../store";
-import { dryRun, isProtected, reportWrite, showProposal, write } from "../write";
+import { segmentTitle } from "../titles";
+import { dryRun, dryRunAt, isProtected, reportWriteAt, showProposal, writeAt } from "../write";
 import { DraftBar } from "./draft-bar";
 import { effectOf, PreviewedEffect, usePreview } from "./effect";
 import { SegmentHistory } from "./history";
 import { MergeNotice } from "./merge-notice";
 import { EditedRequestNote } from "./edited-request";
 import { deleteSegment, editDetails, findSegment } from "./segment-dialogs";
-import { addToDraft, confirmRemoval } from "./segment-member-dialogs";
+import { addToDraft, confirmRemoval, editEnd } from "./segment-member-dialogs";
 import { Members } from "./segment-members";
+import { SegmentRequests } from "./segment-requests";
 import { SegmentRules } from "./segment-rules";
 import { Referrers } from "./segments";
 
@@ -78,13 +81,16 @@ function useSegment(env: string, key: string, paused: boolean) {
 const maxPreviewedKeys = 10_000;
 
 /** useDraftEffect previews a draft, if there is one. request is set while a large draft waits for the user to request the preview. */
-function useDraftEffect(env: string, segment: SegmentJson | undefined) {
+function useDraftEffect(env: string, segment: SegmentJson | undefined, saved: SegmentJson | undefined, later: Later) {
   const [requested, setRequested] = useState<SegmentJson>();
   const waits = requested !== segment && (segment?.include?.length ?? 0) + (segment?.exclude?.length ?? 0) > maxPreviewedKeys;
   const preview = usePreview(async () => {
-    const written = segment && !waits ? await dryRun("SegmentService/Put", { environment: env, segment }) : undefined;
-    return written && { effect: effectOf(written).effect, warnings: warningsOf(written.receipt) };
-  }, [segment, waits]);
+    const written =
+      segment && !waits
+        ? await dryRunAt(startOf(later), "SegmentService/Put", { environment: env, segment: withRemovedEnds(segment, saved) })
+        : undefined;
+    return written && { effect: effectOf(written).effect, warnings: warningsOf(written.receipt), proposed: written.proposed };
+  }, [segment, waits, later]);
   return { preview, request: waits ? () => setRequested(segment) : undefined };
 }
 
@@ -106,8 +112,9 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const [historyRequested, setHistoryRequested] = useState(false);
   const [incomplete] = stored ? incompleteClauses(stored.segment.rules, stored.base.segment?.rules) : [];
   const overtaken = Boolean(stored && state && Number(state.revision) > Number(stored.base.revision));
-  const blocked = overtaken || Boolean(incomplete);
-  const { preview, request: requestPreview } = useDraftEffect(env, blocked ? undefined : stored?.segment);
+  const later = stored?.later;
+  const blocked = overtaken || Boolean(incomplete || whenError(later));
+  const { preview, request: requestPreview } = useDraftEffect(env, blocked ? undefined : stored?.segment, stored?.base.segment, later);
   const loadState = <LoadState of={{ data: state, error, reload: () => void reload() }} what={`segment ${key}`} />;
   if (missing && !(state && stored)) {
     return (
@@ -132,7 +139,8 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const mistakes = mistakesIn(findings, draft.rules, saved.rules);
   const problems = [...(failure?.problems ?? []), ...mistakes];
   const warnings = findings.filter((w) => !mistakes.includes(w));
-  const obstacle = incomplete?.message ?? describeProblems(mistakes, draft.rules);
+  const obstacle = incomplete?.message ?? (whenError(later) || describeProblems(mistakes, draft.rules));
+  const proposes = stored?.request?.needsApproval || (preview.data?.proposed ?? isProtected(env));
   const setDraft = (segment: SegmentJson | undefined, from = base) => {
     keepSegment(env, key, segment && { segment, base: from });
     setFailure(undefined);
@@ -156,18 +164,21 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
     try {
       await rejectMistakes(() => dryRun("SegmentService/Put", { environment: env, segment: draft }), draft.rules, saved.rules);
       const comment = reason.trim();
-      const { receipt } = await write(
+      const startAt = startOf(later);
+      const written = await writeAt(
+        startAt,
         "SegmentService/Put",
-        { environment: env, segment: draft, write: { expectedRevision: base.revision, comment } },
-        await proposalFor(stored.request, comment || `Segment ${key}`),
+        { environment: env, segment: withRemovedEnds(draft, saved, stored.request), write: { expectedRevision: base.revision, comment } },
+        await proposalFor(stored.request, comment || segmentTitle(saved, draft)),
       );
+      const { receipt } = written;
       setReason((current) => (current === reason ? "" : current));
       const next = receipt?.changeId ? base : { ...base, segment: draft, revision: receipt?.objectRevision };
       const current = segmentDraftOf(env, key); // it may have been edited during the request
       keepSegment(env, key, current && current !== stored ? { segment: current.segment, base: next } : undefined);
       setState(next);
       if (!(stored.request && showProposal(receipt, true))) {
-        reportWrite(receipt, `Saved: ${key}`);
+        reportWriteAt(startAt, written, `Saved: ${key}`);
       }
     } catch (err) {
       if (!(err instanceof ApiError && err.code === "CONFLICT" && (await loadNewer().catch(() => false)))) {
@@ -189,7 +200,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const removeKey = (list: MemberList, member: string) =>
     large
       ? whenSaved(() => confirmRemoval(env, state, list, member, reload))
-      : setDraft(editMembers(draft, list, "remove", [member], false).segment);
+      : setDraft(withEnds(editMembers(draft, list, "remove", [member], false).segment, [member], undefined));
   return (
     <form onSubmit={submit}>
       <div class="title">
@@ -224,7 +235,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
                 </ActionButton>
               </div>
             </div>
-            <Members env={env} segment={draft} saved={saved} remove={removeKey} />
+            <Members env={env} segment={draft} saved={saved} remove={removeKey} editEnd={(member, at) => editEnd(member, at, editDraft)} />
             {["/include", "/exclude", "/until"].map((field) => (
               <Fragment key={field}>
                 <ErrorMessage text={problemsAt(problems, field)[0]?.message} />
@@ -232,6 +243,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
               </Fragment>
             ))}
           </section>
+          <SegmentRequests env={env} segment={key} />
           <SegmentRules
             rules={draft.rules ?? []}
             saved={saved.rules ?? []}
@@ -304,6 +316,8 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
               <EditedRequestNote request={stored.request} />
             </>
           }
+          needsApproval={proposes}
+          when={<WhenField id="segment-start" later={later} change={(time) => keepSegment(env, key, { ...stored, later: time })} />}
           reason={reason}
           setReason={setReason}
           error={failure?.error}
@@ -319,7 +333,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
             disabled={overtaken || Boolean(obstacle)}
             describedBy={overtaken ? "merge" : obstacle ? "mend" : undefined}
           >
-            {stored.request || isProtected(env) ? "Propose" : "Save"}
+            {proposes || (stored.request && later === undefined) ? "Propose" : later === undefined ? "Save" : "Schedule"}
           </ActionButton>
         </DraftBar>
       )}

@@ -1,1 +1,0 @@
-import{ya as e,za as o}from"./chunk-YWAQCULK.js";function r({coverage:a}){return a?.partial?e("div",{class:"note",children:[e(o,{name:"warn"}),e("div",{children:[e("b",{children:"Usage is partial."})," A missing count does not prove that there was no use.",e("ul",{children:a.gaps?.map((s,i)=>e("li",{children:s.message},i))})]})]}):null}export{r as a};

@@ -1,1 +1,0 @@
-import{ya as s}from"./chunk-YWAQCULK.js";var i=({what:a})=>s("p",{class:"skeleton","aria-busy":"true",children:[s("span",{class:"hide",children:["Loading",a&&` ${a}`,"\u2026"]}),s("i",{}),s("i",{}),s("i",{})]});export{i as a};

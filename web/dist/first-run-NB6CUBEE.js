@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-RKE6V2MB.js";import"./chunk-5EMOA4XO.js";import"./chunk-4TO2QXEV.js";import"./chunk-UVYZHRAU.js";import"./chunk-OROOYWQT.js";import"./chunk-U4XDPSZI.js";import"./chunk-FCCJXVJV.js";import"./chunk-YWAQCULK.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-RNYB63TS.js";import"./chunk-USPWIJ7V.js";import"./chunk-N6ZV2RBT.js";import"./chunk-GETWKCJI.js";import"./chunk-HEVHWSIH.js";import"./chunk-6VOK6ISL.js";import"./chunk-U4XDPSZI.js";import"./chunk-FCCJXVJV.js";import"./chunk-YWAQCULK.js";export{a as removeFlags};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-TN7OXDW4.js";import"./chunk-CJSRJWOJ.js";import"./chunk-4TO2QXEV.js";import"./chunk-FTABIIIQ.js";import"./chunk-TGYHL6AO.js";import"./chunk-SXVXCPFD.js";import"./chunk-OROOYWQT.js";import"./chunk-U4XDPSZI.js";import"./chunk-FCCJXVJV.js";import"./chunk-YWAQCULK.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

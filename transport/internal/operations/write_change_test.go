@@ -66,8 +66,10 @@ func TestWriteAsChange_SetsStartTime(t *testing.T) {
 		_, err := f.tryPut(staging, booleanFlag(t, "pay"), &writeOptions{ChangeTitle: "launch", StartAt: text})
 		requireProblemAt(t, err, "/write/startAt", "invalid start time")
 	}
-	_, err := f.tryPut(staging, booleanFlag(t, "pay"), startingIn("", 1))
-	requireProblemAt(t, err, "/write/startAt", "only a change request or a promotion")
+	_, err := f.tryPut(staging, booleanFlag(t, "pay"), &writeOptions{StartAt: "none"})
+	requireProblemAt(t, err, "/write/startAt", "name that request")
+	untitled := f.mustPut(staging, booleanFlag(t, "search"), startingIn("", 1)).GetChangeId()
+	require.Equal(t, hoursAhead(1).UnixMilli(), f.storedChange(untitled).NotBefore)
 
 	_, view, err := f.Changes.OpenPromotion(t.Context(), f.request(f.admin, startingIn("", 3)),
 		&hoistv1.CreatePromotionRequest{SourceEnvironment: "dev", TargetEnvironment: "staging", PromotionType: "FULL"})

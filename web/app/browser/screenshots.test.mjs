@@ -55,6 +55,9 @@ const flagsOf = (column) =>
         ];
   });
 
+/** In the published picture, the first step is long enough for its label. */
+const firstHold = process.env.PICTURES ? "20s" : "3s";
+
 let hoist, browser, numbers;
 
 before(async () => {
@@ -76,7 +79,7 @@ before(async () => {
   await setProtected("production", true);
   let asked = 0;
   numbers = createServer((question, answer) =>
-    answer.end(JSON.stringify({ rate: (question.url.endsWith("=off") ? 0.008 : 0.013) + 0.003 * Math.sin(asked++ / 3) })),
+    answer.end(JSON.stringify({ rate: (question.url.endsWith("=off") ? 0.008 : 0.013) + 0.003 * Math.sin(asked++ / 12) })),
   );
   await new Promise((done) => numbers.listen(0, "127.0.0.1", done));
   const web = { url: `http://127.0.0.1:${numbers.address().port}/?variant={{args.cohort}}`, jsonPath: "$.rate" };
@@ -95,7 +98,7 @@ before(async () => {
     name: "new-checkout",
     flag: "new-checkout",
     target: { variant: "on" },
-    steps: [1, 5, 25, 50, 100].flatMap((setWeight) => [{ setWeight }, { hold: setWeight === 1 ? "3s" : "30m" }]),
+    steps: [1, 5, 25, 50, 100].flatMap((setWeight) => [{ setWeight }, { hold: setWeight === 1 ? firstHold : "30m" }]),
     analysis: { background: { startingStep: 1, metrics } },
   };
   await hoist.call("RolloutService/Start", { environment: "production", plan: JSON.stringify(plan) });

@@ -1,4 +1,4 @@
-// Works out the paths between environments, and what a promotion along one of them would change.
+// Works out what a promotion between two environments would change.
 import type { ChangedItemJson } from "./api/hoist/v1/change_pb";
 import type { ProblemJson } from "./api/hoist/v1/common_pb";
 import type { EnvironmentJson } from "./api/hoist/v1/environment_pb";
@@ -7,17 +7,8 @@ import type { SegmentJson } from "./api/hoist/v1/segment_pb";
 import { clausesOf } from "./context";
 import { counted } from "./format";
 import { objectOf } from "./problems";
+import { sourcesOf, targetsOf } from "./promotion-paths";
 import { failedBefore } from "./risk";
-
-/** sourcesOf returns the environments from which the policy of target allows promotions. The default is the preceding one. */
-export function sourcesOf(all: EnvironmentJson[], target: string): string[] {
-  const index = all.findIndex((e) => e.key === target);
-  const allowed = all[index]?.policy?.allowFrom ?? [all[index - 1]?.key];
-  return all.map((e) => e.key ?? "").filter((key) => key !== target && allowed.includes(key));
-}
-
-export const targetsOf = (all: EnvironmentJson[], source: string): string[] =>
-  all.map((e) => e.key ?? "").filter((key) => sourcesOf(all, key).includes(source));
 
 /** choosePair returns the environments to compare. An environment without a source is the source itself. */
 export function choosePair(all: EnvironmentJson[], selected: string, from: string | null): { source: string; target: string } {

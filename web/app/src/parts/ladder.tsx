@@ -1,8 +1,8 @@
 // The stages of a rollout or plan, each drawn as a bar whose height is its percentage.
 import type { RolloutJson, RolloutStepJson } from "../api/hoist/v1/rollout_pb";
+import { formatInstant } from "../local-time";
 import { describeWaits, isLive, type Stage, stageAt, stagesOf, type Times } from "../rollout-steps";
 import { percent } from "../served";
-import { Estimate } from "./estimate";
 
 /** barHeight keeps a ring visible, although its share of all users is unknown. */
 const barHeight = (stage: Stage) => Math.max(stage.weight, stage.ring ? 12 : stage.weight && 1);
@@ -30,6 +30,18 @@ function stageState(stage: Stage, r: RolloutJson | undefined): [string, string] 
   return isLive(r) ? ["at", r.phase === "paused" ? "paused" : "now"] : ["at stopped", (r.phase ?? "").replace("_", " ")];
 }
 
+/** StageTime is short enough for six stages on a phone. Its tooltip has the year and the time zone. */
+function StageTime({ at }: { at: number }) {
+  const time = new Date(at);
+  const day = time.toLocaleDateString("en-GB", { day: "numeric", month: "short" }).replace(" ", "\u00a0");
+  return (
+    <time dateTime={time.toISOString()} title={formatInstant(time.toISOString())}>
+      {time.toDateString() !== new Date().toDateString() && `${day} `}
+      {time.toTimeString().slice(0, 5)}
+    </time>
+  );
+}
+
 export function Ladder({ steps, times = [], rollout, low }: Props) {
   const stages = stagesOf(steps);
   const label = rollout ? "Steps" : "Planned steps";
@@ -51,7 +63,7 @@ export function Ladder({ steps, times = [], rollout, low }: Props) {
               </svg>
               <b title={stage.ring}>{stage.ring ?? (stage.weight >= 100 ? "All" : percent(stage.weight))}</b>
               <span class="stage-time">
-                {state && <span class="state">{state}</span>} {at !== undefined && <Estimate at={at} />}
+                {state && <span class="state">{state}</span>} {at !== undefined && <StageTime at={at} />}
               </span>
               <span class="muted long">{describeWaits(stage)}</span>
             </li>

@@ -11,7 +11,7 @@ import { Avatar, Icon, ShownFlag } from "../parts/basics";
 import { onDemand } from "../parts/dialog";
 import { Skeleton } from "../parts/skeleton";
 import { StatusLabel } from "../parts/status-label";
-import { sourcesOf, targetsOf } from "../promotion-plan";
+import { sourcesOf, targetsOf } from "../promotion-paths";
 import { currentEnv, environments, flags, rolloutsOf } from "../store";
 import { kill, UnkillButton } from "../switch";
 import { FlagSettings } from "./flag-settings";

@@ -14,7 +14,7 @@ import { LoadState } from "../parts/load-state";
 import { ScreenTabs } from "../parts/screen-tabs";
 import { Skeleton } from "../parts/skeleton";
 import { withStorage } from "../preferences";
-import { targetsOf } from "../promotion-plan";
+import { targetsOf } from "../promotion-paths";
 import { environment, environments, flags, currentEnv, rollouts } from "../store";
 import { differsBetween, FlagTable } from "./flag-table";
 import { usePreview } from "./effect";

@@ -166,7 +166,8 @@ function MemberAccess({ member }: { member: TenantMemberJson }) {
               <Grant key={i} role={roleName(scoped.role)} where={tokenEnvironments(scoped)} scope={scoped.scope} />
             ))}
             <Detail>
-              Signs in with the token “{tokenName(token)}”{token.actAs && ", which can also make changes in another user's name"}
+              {token.name ? `Has a token named “${token.name}”` : `Has a token with the ID ${token.id}`}
+              {token.actAs && ", which can also make changes in another user's name"}
               {token.expires && (
                 <>
                   , expires <Expiry token={token} />

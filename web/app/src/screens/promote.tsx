@@ -19,6 +19,7 @@ import { ErrorMessage } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
 import { missingRole } from "../permissions";
 import { warningsOf } from "../problems";
+import { targetsOf } from "../promotion-paths";
 import {
   type Candidate,
   describeMembers,
@@ -27,7 +28,6 @@ import {
   groupItems,
   ownItem,
   promotedItems,
-  targetsOf,
 } from "../promotion-plan";
 import { environments } from "../store";
 import { write } from "../write";

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/enddate"
 )
 
@@ -20,6 +21,10 @@ type expiryHistory struct {
 	// ended has the expired keys that the recorded flag files still listed at the last expiry, without that date. A key that
 	// is listed again is forgotten.
 	ended enddate.Dates
+
+	// The dates that the migration added, and its revision. The versions before it lack them.
+	migrated   enddate.Dates
+	migratedAt uint64
 }
 
 // lastEdit returns the revision and the digest of the version, or of the last version before it that was not an expiry.
@@ -73,34 +78,62 @@ func lastAuthoredRevision(history []*itemVersion) uint64 {
 	return edited
 }
 
-func (v *itemVersion) endedKeys() enddate.Dates {
-	if v.expiries == nil {
-		return nil
+// expiriesOf returns the expiryHistory of the newest version of an existing or deleted item.
+func expiriesOf(history []*itemVersion) expiryHistory {
+	if len(history) == 0 || history[len(history)-1].expiries == nil {
+		return expiryHistory{}
 	}
-	return v.expiries.ended
+	return *history[len(history)-1].expiries
 }
 
-// nextExpiryHistory returns the expiryHistory of the edit's new version. files is the item's record before the edit.
-func (ie *itemEdit) nextExpiryHistory(files fileRecord) *expiryHistory {
-	if ie.before == nil || ie.after == nil {
+// nextExpiryHistory returns the expiryHistory of the version that the edit adds to a history.
+func (ie *itemEdit) nextExpiryHistory(history []*itemVersion, revision uint64) *expiryHistory {
+	h := expiriesOf(history)
+	switch h.editRevision, h.editDigest = 0, (digest{}); {
+	case ie.verb == auditMigrateFlag:
+		h.migrated, h.migratedAt = enddate.InRecord(ie.after.Record), revision
+	case isExpiry(ie.verb):
+		h.editRevision, _ = ie.before.newestVersion().lastEdit()
+		h.editDigest, h.ended = ie.before.editedDigest(), h.listedInFiles(ie.kind, fileRecordOf(history), h.ended.With(ie.expiredKeys()))
+	case ie.after == nil && len(ie.before.endDates()) > 0: // the dates can pass before files create the item again
+		h.ended = h.listedInFiles(ie.kind, fileRecordOf(history), h.ended.With(ie.before.endDates()))
+	case len(h.ended) == 0 && h.migratedAt == 0:
 		return nil
+	case len(h.ended) > 0 && ie.after != nil:
+		relisted := ie.addedKeys().Listings(h.ended)
+		h.ended = h.ended.Filter(func(key string) bool { return relisted[key] == "" })
 	}
-	previous := ie.before.newestVersion()
-	if !isExpiry(ie.verb) {
-		if len(previous.endedKeys()) == 0 {
-			return nil
-		}
-		relisted := ie.addedKeys().Listings(previous.endedKeys())
-		return &expiryHistory{ended: previous.endedKeys().Filter(func(key string) bool { return relisted[key] == "" })}
+	return new(h)
+}
+
+// listedInFiles returns the expired keys that the files list without that date. State version 7 did not record every apply, so the files
+// of an item without a record may list any key whose date was migrated.
+func (h *expiryHistory) listedInFiles(kind model.ObjectKind, files fileRecord, expired enddate.Dates) (listed enddate.Dates) {
+	if files.ordinary == nil {
+		return expired.Filter(func(key string) bool { return h.migrated[key] != "" })
 	}
-	ended := previous.endedKeys().With(ie.expiredKeys())
-	h := &expiryHistory{editDigest: ie.before.editedDigest()}
-	h.editRevision, _ = previous.lastEdit()
 	for _, f := range []*fileDefinition{files.ordinary, files.keepDrift} {
-		recorded := decodeDatedItem(ie.kind, f.definition())
-		h.ended = h.ended.With(recorded.Listed(ended).Filter(func(key string) bool { return recorded.Dates()[key] != ended[key] }))
+		recorded := decodeDatedItem(kind, f.definition())
+		listed = listed.With(recorded.Listed(expired).Filter(func(key string) bool { return recorded.Dates()[key] != expired[key] }))
 	}
-	return h
+	return listed
+}
+
+// WithMigratedDates returns the definition that a flag had at a revision, with the end dates that were still schedules then. It returns f
+// itself if there were none.
+func (d *definitions) WithMigratedDates(f *evaluator.Flag, revision uint64) *evaluator.Flag {
+	h, it := expiriesOf(d.versions(model.ObjectFlag, f.Key)), enddate.Of(f)
+	if revision >= h.migratedAt {
+		return f
+	}
+	return it.WithDates(it.Listed(h.migrated).With(f.Until)).Flag
+}
+
+// restoreMigratedDates completes a flag that an undo has restored as of a revision.
+func (d *draft) restoreMigratedDates(t *itemEdit, revision uint64) {
+	if t.after != nil && revision < expiriesOf(d.before.versions(t.kind, t.key)).migratedAt {
+		t.amendDefinition(enddate.Of(d.before.WithMigratedDates(t.flagDefinition(), revision)))
+	}
 }
 
 // expiredKeys returns the keys that an expiry removes.
@@ -123,10 +156,13 @@ func (h *expiryHistory) encode() []byte {
 		return nil
 	}
 	b := appendBytes(binary.AppendUvarint(nil, h.editRevision), h.editDigest[:])
-	for _, key := range h.ended.Keys() {
-		b = appendString(appendString(b, key), h.ended[key])
+	for _, dates := range []enddate.Dates{h.ended, h.migrated} {
+		b = binary.AppendUvarint(b, uint64(len(dates)))
+		for _, key := range dates.Keys() {
+			b = appendString(appendString(b, key), dates[key])
+		}
 	}
-	return b
+	return binary.AppendUvarint(b, h.migratedAt)
 }
 
 func readExpiryHistory(outer *recordReader) *expiryHistory {
@@ -134,12 +170,15 @@ func readExpiryHistory(outer *recordReader) *expiryHistory {
 	if len(r.Rest) == 0 {
 		return nil
 	}
-	h := &expiryHistory{editRevision: r.Uvarint(), ended: enddate.Dates{}}
+	h := &expiryHistory{editRevision: r.Uvarint(), ended: enddate.Dates{}, migrated: enddate.Dates{}}
 	copy(h.editDigest[:], r.Bytes())
-	for len(r.Rest) > 0 && !r.Failed {
-		key := r.Text()
-		h.ended[key] = r.Text()
+	for _, dates := range []enddate.Dates{h.ended, h.migrated} {
+		for left := r.Uvarint(); left > 0 && !r.Failed; left-- {
+			key := r.Text()
+			dates[key] = r.Text()
+		}
 	}
+	h.migratedAt = r.Uvarint()
 	outer.Failed = outer.Failed || r.Failed
 	return h
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
@@ -46,11 +47,7 @@ func (f *noticeFinder) addCommands(commands []Command) {
 		case EditMembers:
 			f.add(nodeOf(c), c.endDates(), nil)
 		case Restore:
-			if v := c.keptVersion(f.env); v != nil {
-				f.addCopy(c.Object, c.Key, v.fullVersion().Record)
-			} else {
-				f.addCopy(c.Object, c.Key, writtenItem(c.suppliedWrite()).Canonical())
-			}
+			f.addRestore(c)
 		case PutFlag, PutSegment:
 			if it := writtenItem(c); isRevert {
 				f.addCopy(c.target().Object, c.target().Key, it.Canonical())
@@ -59,6 +56,22 @@ func (f *noticeFinder) addCommands(commands []Command) {
 			}
 		}
 	}
+}
+
+func (f *noticeFinder) addRestore(c Restore) {
+	if v := c.keptVersion(f.env); v != nil {
+		f.addUndo(c.Object, c.Key, v.fullVersion().Record, c.Revision)
+	} else {
+		f.addUndo(c.Object, c.Key, writtenItem(c.suppliedWrite()).Canonical(), c.Revision)
+	}
+}
+
+// addUndo is addCopy for the record that the item had at a revision.
+func (f *noticeFinder) addUndo(kind model.ObjectKind, key string, record []byte, revision uint64) {
+	if record != nil && revision < expiriesOf(f.env.versions(kind, key)).migratedAt {
+		record = f.env.WithMigratedDates(mustDecodeFlag(record), revision).Canonical()
+	}
+	f.addCopy(kind, key, record)
 }
 
 func (f *noticeFinder) addAction(move TransitionChange) {
@@ -70,10 +83,13 @@ func (f *noticeFinder) addAction(move TransitionChange) {
 	switch f.now = max(f.now, change.StartTime()); {
 	case change.detail != nil && (move.Move == ChangeActionRollback || change.Reverts != ""):
 		for _, m := range change.detail.images {
-			f.addCopy(m.kind, m.key, m.record())
+			f.addUndo(m.kind, m.key, m.record(), cmp.Or(m.origin, &definitionOrigin{revision: latestRevision}).revision)
 		}
 	case change.Kind != ChangePromotion:
-		f.addCommands(change.Commands())
+		if f.addCommands(change.Commands()); len(f.notices) > 0 { // a later write may have postponed those dates
+			f.notices = nil
+			f.addCommands(f.state.withMerge(f.env, change).Commands())
+		}
 	default:
 		f.addPromotion(change)
 	}

@@ -12,14 +12,15 @@ import (
 
 // hasEndDates reports whether the item has dates, or has had some that still matter to its files.
 func (h itemHistory) hasEndDates() bool {
-	return len(h.endedKeys())+len(enddate.InRecord(h.current)) > 0
+	return len(expiriesOf(h.versions).ended)+len(enddate.InRecord(h.lastDefinition())) > 0
 }
 
-func (h itemHistory) endedKeys() enddate.Dates {
-	if len(h.versions) == 0 {
-		return nil
+// lastDefinition returns the current definition. For an item that was deleted although its files have it, it returns the deleted one.
+func (h itemHistory) lastDefinition() []byte {
+	if h.current == nil && len(h.versions) > 1 && fileRecordOf(h.versions).ordinary.definition() != nil {
+		return h.definitionAt(len(h.versions) - 2)
 	}
-	return h.versions[len(h.versions)-1].endedKeys()
+	return h.current
 }
 
 // datedFiles is an item of the files and its record, each as it would be written now. Neither an expiry nor a date that the files omit
@@ -34,14 +35,18 @@ func (h itemHistory) resolveEndDates(files, record []byte, o drift.Options) date
 	if !h.hasEndDates() && len(enddate.InRecord(files))+len(enddate.InRecord(record)) == 0 {
 		return datedFiles{files: files, record: record}
 	}
-	own, recorded, current := decodeDatedItem(h.kind, files), decodeDatedItem(h.kind, record), decodeDatedItem(h.kind, h.current)
-	stored, expired := current.Dates(), h.endedKeys()
-	ended := own.Dates().LeftOut(stored, o.Now)
+	own, recorded := decodeDatedItem(h.kind, files), decodeDatedItem(h.kind, record)
+	current := decodeDatedItem(h.kind, h.lastDefinition())
+	stored, expired := current.Dates(), expiriesOf(h.versions).ended
+	expired = expired.Filter(func(key string) bool { return stored.At(key) <= o.Now }) // a deleted item can have pending dates
+	var ended enddate.Dates
 	if !o.Force {
-		ended = own.Unedited(recorded, expired).With(ended)
+		ended = own.Unedited(cmp.Or(recorded, own.WithDates(nil)), expired)
 	}
 	undeclared := stored.Filter(func(key string) bool { return o.OmitsEndDates || recorded.Dates()[key] != stored[key] })
-	own = own.Inherit(current.WithDates(undeclared)).WithoutKeys(ended, emptyTargetLists(current)...)
+	own = own.Inherit(current.WithDates(undeclared))
+	ended = ended.With(own.Dates().LeftOut(stored, o.Now))
+	own = own.WithoutKeys(ended, emptyTargetLists(current)...)
 
 	expired = expired.With(recorded.Dates().LeftOut(stored, o.Now))
 	recorded = recorded.WithDates(recorded.Listed(stored).With(recorded.Dates())).WithoutKeys(expired, emptyTargetLists(current)...)

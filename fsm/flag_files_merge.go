@@ -124,6 +124,10 @@ func (m *filesMerger) mergeItem(h itemHistory, r fileRecord, files []byte) (resu
 			it.Kept = h.keptWrites(record, files, result)
 		}
 	}
+	if len(it.Ended) > 0 { // kept drift may have postponed a date
+		kept := decodeDatedItem(h.kind, result).Listings(it.Ended)
+		it.Ended = dated.ended.Filter(func(key string) bool { return kept[key] == "" })
+	}
 	isWritten, hasDrift := !h.matches(result, h.current), !bytes.Equal(result, declared)
 	if isWritten {
 		it.Overwritten = h.overwrittenWrites(h.driftBase(m.Applier, declared), result)

@@ -425,7 +425,7 @@ func (s State) Governance(tenant, env string) (model.Governance, bool) {
 }
 
 // Moving returns the environments that may have work for the controller: a rollout, a schedule, a change request, an error budget, a
-// freeze or a guard.
+// freeze, a guard or an end date.
 func (l tenantList) Moving() (out []*Environment) {
 	for _, t := range l {
 		for _, e := range t.environments {

@@ -51,6 +51,9 @@ func (d *draft) restoreImage(t *itemEdit, m *undoImage, verb string) {
 		}
 	}
 	d.markRestored(t, m.origin)
+	if m.origin != nil {
+		d.restoreMigratedDates(t, m.origin.revision)
+	}
 }
 
 // markRestored records that the current definition of an item edit is an earlier one.
@@ -71,6 +74,7 @@ func (d *draft) markRestoredAsOf(t *itemEdit, revision uint64) {
 		o = originOf(t.kind, history)
 	}
 	d.markRestored(t, o)
+	d.restoreMigratedDates(t, revision)
 	d.restoreKill(t)
 }
 

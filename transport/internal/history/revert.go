@@ -91,7 +91,9 @@ func (pl *planner) decode() (err error) {
 			return unavailable(pl.point, "the definition that %s %q had then is no longer retained; choose a later point", n.kind, n.key)
 		case o.record == nil:
 		case n.kind == model.ObjectFlag:
-			pl.flags[n], err = evaluator.FlagOf(o.record)
+			if pl.flags[n], err = evaluator.FlagOf(o.record); err == nil {
+				pl.flags[n] = pl.env.WithMigratedDates(pl.flags[n], pl.Revision)
+			}
 		default:
 			pl.segments[n], err = evaluator.SegmentOf(o.record)
 		}

@@ -3,6 +3,7 @@ package operations_test
 import (
 	"bytes"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -247,11 +248,22 @@ func TestEndDates_MigrateFromSchedules(t *testing.T) {
 		approved := put(staging, trialFlag(t, `"acme","globex"`), "globex", &writeOptions{ChangeTitle: "globex"})
 		f.moveChange(f.caller("bob", model.RoleApprover), approved, fsm.ChangeActionApprove)
 
+		old, _ := f.env(staging).Flag("trial")
+		point := strconv.FormatUint(f.state().Index(), 10)
 		f.applyAsSystem(fsm.RaiseVersion{Version: stateversion.EndDates})
+		diff, err := f.History.DiffRevert(t.Context(), f.admin.Actor, staging, point)
+		require.NoError(t, err)
+		require.Empty(t, diff.GetChanges())
 		f.reloadSnapshot()
 		f.moveChange(f.admin, approved, fsm.ChangeActionApply)
 		require.Equal(t, map[string]string{"acme": dateIn(1), "globex": dateIn(1)}, f.storedFlag(staging, "trial").Until)
 		f.passHours(1)
+		item := operations.ItemRef{Scope: staging, Object: model.ObjectFlag, Key: "trial"}
+		restored := f.accepted(f.Items.Restore(t.Context(), f.request(f.admin), item, old.Revision))
+		require.Len(t, linesWith(restored.GetWarnings(), `leaves out "acme"`), 1)
+		for range 2 { // without a record, and with one
+			require.Empty(t, f.mustApplyFiles(staging, manifestOfFlags(old.Flag())).GetChanges())
+		}
 		require.Empty(t, f.storedFlag(staging, "trial").Rules)
 		require.False(t, f.servesOn(dev, "trial", "acme"))
 		_, err = f.Schedules.Resume(t.Context(), f.request(f.admin), dev, suspended)
@@ -304,6 +316,31 @@ func TestEndDates_Writes(t *testing.T) {
 		require.Equal(t, "until/flag/trial", timeline.GetUpcoming()[0].GetCause())
 		served, _, _ := f.env(dev).Snapshot().Flag("trial")
 		require.NotContains(t, string(served.Record()), "until")
+	})
+	runWithFakeClock(t, "files create a deleted flag with its dates", func(t *testing.T, f *fixture) {
+		files := datedFlag(t, hourlyTrials(3))
+		files.Until = nil
+		f.mustApplyFiles(dev, manifestOfFlags(files))
+		f.mustPut(dev, datedFlag(t, hourlyTrials(3)))
+		f.passHours(1)
+		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
+		f.passHours(1)
+		f.reloadSnapshot()
+		for range 2 {
+			f.mustApplyFiles(dev, manifestOfFlags(files))
+			require.Equal(t, datedFlag(t, enddate.Dates{"customer-3": dateIn(1)}), f.storedFlag(dev, "trial"))
+		}
+	})
+	runWithFakeClock(t, "no warning about a postponed date", func(t *testing.T, f *fixture) {
+		files := datedFlag(t, enddate.Dates{"acme": dateIn(1)})
+		f.applyKeepingDrift(manifestOfFlags(files))
+		files.Description = "Reports"
+		id := f.mustPut(dev, files, &writeOptions{ChangeTitle: "describe"}).GetChangeId()
+		f.mustPut(dev, datedFlag(t, enddate.Dates{"acme": dateIn(2)}))
+		f.passHours(1)
+		require.Empty(t, linesWith(f.moveChange(f.admin, id, fsm.ChangeActionApply).GetWarnings(), "leaves out"))
+		require.Empty(t, linesWith(f.applyKeepingDrift(manifestOfFlags(files)), "leaves out"))
+		require.True(t, f.servesOn(dev, "trial", "acme"))
 	})
 	runWithFakeClock(t, "files keep more expiries than the history", func(t *testing.T, f *fixture) {
 		files := datedFlag(t, hourlyTrials(30))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
@@ -30,9 +31,10 @@ func checkUndoIsIntended(
 	anyway := fmt.Sprintf("hoist flag undo %s --if-revision %d%s", key, last.GetRevision(), options)
 	isKill := last.GetVerb() == (fsm.Kill{}).Verb()
 	switch {
-	case last.GetVerb() == "flag.migrate":
-		return failure.New("hoist flag history "+key+options+", to choose a version to restore",
-			"an upgrade stored the end dates of flag %s at %s, and an undo would only remove them; nothing was written", key, at)
+	case followsFromEndDate(last.GetVerb()):
+		return failure.New(revertEditCommand(ctx, n, key, options)+", to revert the last edit; or hoist flag target, to add a key again",
+			"the last change of flag %s was %s at %s, which follows from an end date and cannot be undone; nothing was written",
+			key, last.GetVerb(), at)
 	case last.GetVerb() == verbGuardRevert:
 		return failure.New(anyway+"  # to restore the change that failed",
 			"a guard already reverted the last change of flag %s at %s (revision %d); nothing to undo", key, at, last.GetRevision())
@@ -63,6 +65,11 @@ func checkUndoIsIntended(
 	return a.AskToContinue(ctx, terminal, anyway+", to skip the question")
 }
 
+// followsFromEndDate reports whether a verb is that of an expiry, or of the migration of end dates.
+func followsFromEndDate(verb string) bool {
+	return verb == fsm.ExpireKeys{}.Verb() || verb == "flag.migrate"
+}
+
 // warnOfOtherOperatorsKill warns a script that its undo ends a kill that the caller did not make.
 func warnOfOtherOperatorsKill(ctx context.Context, a *command.App, n *remote.Node, key string, kill *hoistv1.AuditRow) error {
 	if kill.GetActor().GetKind() == model.ActorAnonymous {
@@ -79,7 +86,8 @@ func warnOfOtherOperatorsKill(ctx context.Context, a *command.App, n *remote.Nod
 // edit, the result names the commands that find it.
 func revertEditCommand(ctx context.Context, n *remote.Node, key, options string) string {
 	history, _ := n.Flags.History(ctx, &hoistv1.HistoryRequest{Environment: n.Environment, Key: key, Limit: 20}) // advice is optional
-	if earlier := versionBeforeLastEdit(history.GetVersions()); len(earlier.GetRecord()) > 0 {
+	edits := slices.DeleteFunc(history.GetVersions(), func(v *hoistv1.Version) bool { return followsFromEndDate(v.GetVerb()) })
+	if earlier := versionBeforeLastEdit(edits); len(earlier.GetRecord()) > 0 {
 		return fmt.Sprintf("hoist flag restore %s --revision %d%s", key, earlier.GetRevision(), options)
 	}
 	return fmt.Sprintf("hoist flag history %s%s and hoist flag restore", key, options)

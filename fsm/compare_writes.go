@@ -1,14 +1,12 @@
 package fsm
 
 import (
-	"maps"
 	"slices"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/merge"
 )
 
 // ItemWrite identifies a write to a flag or segment.
@@ -58,26 +56,22 @@ func isPlaceholder(created *itemVersion, source []*itemVersion) bool {
 	if f.Kind != evaluator.KindConfig && servesOnlyOff {
 		return true
 	}
-	parts := created.flagParts()
-	return slices.ContainsFunc(source, func(v *itemVersion) bool { return maps.Equal(v.flagParts(), parts) })
+	return slices.ContainsFunc(source, func(v *itemVersion) bool { return len(differingPaths(v, created)) == 0 })
 }
 
 // newestUndoneVersion returns the newest version of a flag in the target that changed a differing part later than the source did, or nil.
 // Comparing whole flags would let a new description in the source hide that the target has turned the flag off.
 func newestUndoneVersion(source, target []*itemVersion) *itemVersion {
 	i, j := len(source)-1, len(target)-1
-	inSource, inTarget := source[i].flagParts(), target[j].flagParts()
-	differing := slices.AppendSeq(slices.Collect(maps.Keys(inSource)), maps.Keys(inTarget))
-	differing = slices.DeleteFunc(differing, func(part string) bool { return inSource[part] == inTarget[part] })
+	differing := differingPaths(target[j], source[i])
 	for j > 0 && len(differing) > 0 {
 		if i > 0 && source[i].Revision > target[j].Revision {
+			differing = slices.DeleteFunc(differing, isWithinAny(differingPaths(source[i-1], source[i])))
 			i--
-			earlier := source[i].flagParts()
-			differing = slices.DeleteFunc(differing, func(part string) bool { return earlier[part] != inSource[part] })
 			continue
 		}
-		earlier := target[j-1].flagParts()
-		if slices.ContainsFunc(differing, func(part string) bool { return earlier[part] != inTarget[part] }) {
+		edited := differingPaths(target[j-1], target[j])
+		if slices.ContainsFunc(differing, isWithinAny(edited)) || slices.ContainsFunc(edited, isWithinAny(differing)) {
 			return target[j]
 		}
 		j--
@@ -85,33 +79,18 @@ func newestUndoneVersion(source, target []*itemVersion) *itemVersion {
 	return nil
 }
 
-// flagParts splits a flag into the parts that are edited separately: its fields, each rule, and each field of its values. It returns none
-// for a deletion.
-func (v *itemVersion) flagParts() map[string]string {
-	parts := map[string]string{}
-	if v.Record == nil {
-		return parts
+// differingPaths returns the parts in which two versions of a flag differ. The empty path is the whole flag, if either is a deletion.
+func differingPaths(a, b *itemVersion) []string {
+	if a.Record == nil || b.Record == nil {
+		return []string{""}
 	}
-	f := withoutRanges(mustDecode(evaluator.FlagOf(v.Record)))
-	for _, rule := range f.Rules {
-		addJSONParts(parts, "/rules/"+rule.ID, mustEncode(rule))
-		parts["order of rules"] += rule.ID + "/"
-	}
-	for _, variant := range f.Variants {
-		addJSONParts(parts, "/variants/"+variant.Key, mustEncode(variant))
-	}
-	f.Rules, f.Variants = nil, nil
-	addJSONParts(parts, "", f.Canonical())
-	return parts
+	flagOf := func(v *itemVersion) *evaluator.Flag { return withoutRanges(mustDecode(evaluator.FlagOf(v.Record))) }
+	return merge.ChangedFlagPaths(flagOf(a), flagOf(b))
 }
 
-// addJSONParts adds each value other than an object under its path.
-func addJSONParts(parts map[string]string, path string, value jsontext.Value) {
-	var fields map[string]jsontext.Value
-	if value.Kind() != '{' || json.Unmarshal(value, &fields) != nil || len(fields) == 0 {
-		parts[path] = string(value)
-	}
-	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		addJSONParts(parts, path+"/"+name, fields[name])
+// isWithinAny returns a function that reports whether a path is one of the given paths, or lies below one.
+func isWithinAny(paths []string) func(string) bool {
+	return func(path string) bool {
+		return slices.ContainsFunc(paths, func(outer string) bool { return outer == "" || strings.HasPrefix(path+"/", outer+"/") })
 	}
 }

@@ -142,7 +142,7 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["promotion-edit", `review=${promotion.id}`, ["Edit"], 4, "dialog"],
     ["promotions promote", "at=pipeline", [], 2],
     ["activity time-field", "at=activity&view=events", [], 6],
-    ["activity-user", "at=activity&user=", [], 3, "main form"],
+    ["activity-user", "at=activity&user=", [], 2, "main form"],
     ["try", "at=try", [() => typeInto(page.getByLabel("Targeting key"), "u")], 4],
     ["policy-form", "at=settings", ["Edit the policy of dev", "Add group"], 6, "dialog"],
     ["environment-dialogs", "at=settings", ["New environment"], 2, "dialog"],

@@ -59,7 +59,7 @@ export async function loadKnownMetrics(environment: string, templates: TemplateJ
   const [rollouts, { experiments = [] }] = await Promise.all([loadPlans(environment), api.read("ExperimentService/List", { environment })]);
   const recent = rollouts.slice(0, recentRollouts).flatMap((r) => reusableMetrics(r.plan).map((m) => m.name));
   const planned = [
-    ...templates.flatMap((t) => reusableMetrics(t.plan).map((metric) => ({ metric, origin: `From the template ${t.key}` }))),
+    ...templates.flatMap((t) => reusableMetrics(t.plan).map((metric) => ({ metric, origin: "From a template" }))),
     ...rollouts.flatMap((r) => reusableMetrics(r.plan).map((metric) => ({ metric, origin: `From the rollout of ${r.flag}` }))),
   ].filter(({ metric }, i, all) => all.findIndex((other) => other.metric.name === metric.name) === i);
   const taken = new Set(planned.map(({ metric }) => metric.name));
@@ -67,7 +67,7 @@ export async function loadKnownMetrics(environment: string, templates: TemplateJ
     metric:
       planned.find((p) => p.metric.outcomes?.metric === key)?.metric ?? metricOf({ ...newMetricForm("outcomes"), outcome: key }, taken),
     title: displayName({ key, ...m }),
-    origin: `Counts the event ${m.event}. Each step lasts at least ${duration(m.window ?? "")}.`,
+    origin: `Needs ${m.event} events from this flag's users. Each step lasts at least ${duration(m.window ?? "")}.`,
     last: lastValue(key, experiments, rollouts),
   }));
   return [...planned.filter((p) => !p.metric.outcomes), ...events].map((known) => ({

@@ -138,7 +138,8 @@ export function MoveButton({
   quiet?: boolean;
   named?: boolean;
 }) {
-  const { action, icon } = moves[move];
+  const { icon } = moves[move];
+  const action = move === "pause" && r.reason === "no-data" && !quiet ? "Keep paused" : moves[move].action;
   const env = r.environment || currentEnv();
   const kind = quiet ? "btn quiet" : move === "abort" ? "btn danger" : move === "approve" ? "btn primary" : "btn";
   return (

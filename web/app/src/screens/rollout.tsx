@@ -74,6 +74,8 @@ function logEntries(r: RolloutJson, seen: Measurements): { at: string; text: str
 function Status({ rollout: r }: { rollout: RolloutJson }) {
   const times = stepTimes(r, Date.now());
   const [health, last] = [overallHealth(r.metrics), stagesOf(r.steps).at(-1)?.first ?? 0];
+  // The summary of a wait for data ends with a quotation of the provider, which is written for engineers.
+  const [, summary = r.summary, diagnosis] = (r.reason === "no-data" && /^(.*?\.) “(.*)”$/.exec(r.summary ?? "")) || [];
   const goal = times[last > (r.step ?? 0) ? last : (r.steps?.length ?? 0)];
   return (
     <section aria-labelledby="where">
@@ -83,8 +85,14 @@ function Status({ rollout: r }: { rollout: RolloutJson }) {
             {rolloutStatus(r)}
           </h2>
           <p>
-            {r.summary} {r.outcome} {awaitsApproval(r) && cannotApprove(r)}
+            {summary} {r.outcome} {awaitsApproval(r) && cannotApprove(r)}
           </p>
+          {diagnosis && (
+            <details class="small">
+              <summary>Technical details</summary>
+              {diagnosis}
+            </details>
+          )}
         </div>
         {isLive(r) && (
           <ul class="facts">

@@ -39,7 +39,7 @@ import { Referrers } from "./segments";
 /** Up to this many keys are edited in the draft. The keys of a larger segment are written without uploading all of them. */
 const maxEditableKeys = 500;
 
-/** A draft cannot change the keys of a large segment, so its diff does not compare them. */
+/** The diff of a large segment compares its keys only if the draft has changed them. */
 const withoutKeys = (segment: SegmentJson): SegmentJson => ({ ...segment, include: undefined, exclude: undefined });
 
 /** useSegment loads a segment. Unless paused, it follows changes, and fetches the keys again only if the segment itself has changed. */
@@ -147,6 +147,8 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   };
   const [included, excluded] = [saved.include?.length ?? 0, saved.exclude?.length ?? 0];
   const large = included + excluded > maxEditableKeys;
+  const writesKeys = large && !stored; // a draft uploads all keys anyway
+  const skipsKeys = large && draft.include === saved.include && draft.exclude === saved.exclude;
   /** loadNewer reports whether another version was saved since the draft began. The merge notice then shows it. */
   const loadNewer = async () => {
     // Every version contains all keys, so the authors of a large segment are not looked up.
@@ -196,10 +198,10 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
     const { segment = {}, base: from } = segmentDraftOf(env, key) ?? { segment: latest.current?.segment, base: latest.current };
     setDraft(edit(segment), from);
   };
-  const addKeys = () => (large ? writeKeys(false) : addToDraft(draft, editDraft));
+  const addKeys = () => (writesKeys ? writeKeys(false) : addToDraft(draft, editDraft));
   const removeKey = (list: MemberList, member: string) =>
-    large
-      ? whenSaved(() => confirmRemoval(env, state, list, member, reload))
+    writesKeys
+      ? confirmRemoval(env, state, list, member, reload)
       : setDraft(withEnds(editMembers(draft, list, "remove", [member], false).segment, [member], undefined));
   return (
     <form onSubmit={submit}>
@@ -228,7 +230,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
               </span>
               <div class="btns">
                 <ActionButton verb="segment.put" env={env} of={saved} onClick={addKeys}>
-                  {large ? "Add or remove keys" : "Add keys"}
+                  {writesKeys ? "Add or remove keys" : "Add keys"}
                 </ActionButton>
                 <ActionButton verb="segment.put" env={env} of={saved} onClick={() => writeKeys(true)}>
                   Upload CSV
@@ -300,7 +302,9 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
             )
           }
           warnings={preview.data?.warnings}
-          details={() => <Diff kind="segment" before={large ? withoutKeys(saved) : saved} after={large ? withoutKeys(draft) : draft} />}
+          details={() => (
+            <Diff kind="segment" before={skipsKeys ? withoutKeys(saved) : saved} after={skipsKeys ? withoutKeys(draft) : draft} />
+          )}
           notices={
             <>
               {overtaken && (

@@ -364,7 +364,9 @@ func (a *App) printResult(ctx context.Context, n *remote.Node, w *Writing, done 
 			then += " (unless it has a start time)"
 		}
 		who := "an approver runs"
-		if w.EditChange != "" {
+		if needsOperator(ctx, n, receipt) {
+			who = "an operator runs"
+		} else if w.EditChange != "" {
 			who = "if it needs approval, " + who
 		}
 		a.Notef("review it: hoist change get %s\n%s: hoist change approve %s\n%s", id, who, id, then)
@@ -474,4 +476,16 @@ func AwaitRevision(ctx context.Context, w remote.Target, addr string, receipt *h
 			return err
 		}
 	}
+}
+
+// needsOperator reports whether a write has proposed an unkill that waits for an operator. It only selects a hint, so it reports false if
+// the request cannot be read.
+func needsOperator(ctx context.Context, n *remote.Node, receipt *hoistv1.Receipt) bool {
+	for _, flag := range receipt.GetEffect().GetFlags() {
+		if slices.Contains(flag.GetEvents(), "unkilled") {
+			response, err := n.Changes.Get(ctx, &hoistv1.GetChangeRequest{Id: receipt.GetChangeId()})
+			return err == nil && response.GetChange().GetNeedsOperator()
+		}
+	}
+	return false
 }

@@ -71,6 +71,7 @@ func clauseName(c evaluator.Clause, isList bool) string {
 	case c.Attribute == "" || c.Operator == evaluator.OpPrerequisite || c.Operator == evaluator.OpShare:
 		return selectedUsers(c)
 	}
+	c.IgnoreCase = false // too much detail for a list
 	if condition := effect.Condition(c, maxNamedValues); strings.HasPrefix(condition, c.Attribute) && len(condition) <= 2*maxNameRunes {
 		return "users whose " + condition
 	}

@@ -55,6 +55,7 @@ export function WhenField({ id, later, change, children }: Props) {
       {later !== undefined && (
         <div class="later-options">
           <span class="inline">
+            Starts
             <DateTimeInput
               id={id}
               label={`Start time (${localZone()})`}

@@ -24,7 +24,8 @@ const wording = {
 };
 
 function confirmScheduleAction(method: ScheduleMethod, { env, flag }: FlagEditor, { what, schedules = [] }: PlannedChange): void {
-  const { verb, done } = wording[method];
+  const isRunning = method === "Delete" && schedules.some((s) => s.status === "active");
+  const { verb, done } = isRunning ? { verb: "End", done: "The change has ended." } : wording[method];
   // The switch is stopped first and resumed last, so that it never exposes a part of the change.
   const ids = schedules.map((s) => s.id ?? "");
   const ordered = method === "Resume" ? ids : [...ids].reverse();
@@ -32,7 +33,11 @@ function confirmScheduleAction(method: ScheduleMethod, { env, flag }: FlagEditor
   openDialog({
     title: `${verb} this planned change of ${flag.key}?`,
     effect: ids.length === 1 ? () => <WriteEffect dryRun={preview} /> : undefined,
-    text: <CodeText text={`Planned: ${what}.${isProtected(env) ? ` This needs approval in ${env}.` : ""}`} />,
+    text: (
+      <CodeText
+        text={`Planned: ${what}.${isRunning ? " The saved flag applies again at once." : ""}${isProtected(env) ? ` This needs approval in ${env}.` : ""}`}
+      />
+    ),
     action: isProtected(env) ? "Propose" : `${verb} the change`,
     dismiss: "Back",
     act: async () => {
@@ -78,7 +83,7 @@ function actionsOf(editor: FlagEditor, change: PlannedChange): (Action | false |
   if (target && !isStopped) {
     return [
       ["Edit", "flag.put", () => editEnd(editor, [target], target)],
-      ["Cancel", "flag.put", () => setEnd(editor, target, undefined)],
+      ["Remove end date", "flag.put", () => setEnd(editor, target, undefined)],
     ];
   }
   const draft = !isStopped && draftOfSchedules(state.flag ?? {}, schedules);
@@ -96,8 +101,10 @@ function actionsOf(editor: FlagEditor, change: PlannedChange): (Action | false |
         "schedule.put",
         () => openDraft(env, { ...draft, ...timing, base: state, problems: [] }),
       ],
-    isStopped ? ["Resume", "schedule.resume", confirm("Resume")] : ["Pause", "schedule.pause", confirm("Pause")],
-    ["Cancel", "schedule.drop", confirm("Delete")],
+    isStopped
+      ? ["Resume", "schedule.resume", confirm("Resume")]
+      : Boolean(next) && !isRunningWindow && ["Pause", "schedule.pause", confirm("Pause")],
+    [isRunningWindow ? "End now" : "Cancel", "schedule.drop", confirm("Delete")],
   ];
 }
 

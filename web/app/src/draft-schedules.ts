@@ -92,7 +92,7 @@ export function planSchedules(draft: ScheduledDraft): { schedules: ScheduleJson[
   if (!returns || returns.some(({ action }) => action === "SET_PERCENTAGE")) {
     return reject("A repeating change cannot return to percentages. Save a single variant first.");
   }
-  const cron = cronOf(dailyEnd, dailyEnd > dailyStart ? weekdays : (recurrences[weekdays]?.nextDays ?? ""));
+  const cron = cronOf(dailyEnd, dailyEnd > dailyStart ? weekdays : (recurrences.get(weekdays)?.nextDays ?? ""));
   return { schedules: [...returns.map((action) => ({ ...action, ...times, cron, metadata: { role: "return" } })), ...starts] };
 }
 
@@ -126,6 +126,6 @@ export function draftOfSchedules(saved: FlagJson, schedules: ScheduleJson[]): (T
     dailyEnd: parseCron(schedules.find(isReturn)?.cron)?.time,
   };
   const planned = planSchedules({ ...draft, base: { flag: saved } }).schedules;
-  const isOffered = !draft.weekdays || (draft.weekdays in recurrences && !end);
+  const isOffered = !draft.weekdays || (recurrences.has(draft.weekdays) && !end);
   return isOffered && planned.length > 0 && same(planned.map(settingsOf).sort(), schedules.map(settingsOf).sort()) ? draft : undefined;
 }

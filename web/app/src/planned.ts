@@ -45,12 +45,15 @@ export const notApproved = "not approved";
 
 const scheduleObstacles: Record<string, string> = { paused: "paused", suspended: "suspended by a kill" };
 
+const dayNames = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
+
 /** The recurrences that a draft offers, by the weekdays of their cron expression. An overnight period ends on nextDays. */
-export const recurrences: Record<string, { label: string; nextDays: string }> = {
-  "*": { label: "Every day", nextDays: "*" },
-  "1-5": { label: "Monday to Friday", nextDays: "2-6" },
-  "0,6": { label: "Saturday and Sunday", nextDays: "0,1" },
-};
+export const recurrences = new Map<string, { label: string; nextDays: string }>([
+  ["*", { label: "Every day", nextDays: "*" }],
+  ["1-5", { label: "Monday to Friday", nextDays: "2-6" }],
+  ["0,6", { label: "Saturday and Sunday", nextDays: "0,1" }],
+  ...dayNames.map((day, i) => [`${(i + 1) % 7}`, { label: `Every ${day}`, nextDays: `${(i + 2) % 7}` }] as const),
+]);
 
 /** parseCron returns the time and the weekdays of a cron expression that has no other conditions. */
 export function parseCron(cron = ""): { time: string; weekdays: string } | undefined {
@@ -65,7 +68,7 @@ export const isReturn = (s: ScheduleJson): boolean => s.metadata?.role === "retu
 export function describeRecurrence(schedules: ScheduleJson[]): string {
   const { cron, timezone = "UTC" } = schedules.find((s) => !isReturn(s)) ?? {};
   const [start, end] = [parseCron(cron), parseCron(schedules.find(isReturn)?.cron)];
-  const days = recurrences[start?.weekdays ?? ""]?.label.replace("Every", "every");
+  const days = recurrences.get(start?.weekdays ?? "")?.label.replace("Every", "every");
   const text = days ? `${days} ${end ? `from ${start?.time} to ${end.time}` : `at ${start?.time}`}` : `on the cron schedule “${cron}”`;
   return cron ? `${text}${timezone === localZone() ? "" : ` (${timezone})`}` : "";
 }

@@ -4,6 +4,7 @@ import type { FlagJson } from "../src/api/hoist/v1/flag_pb";
 import { buildSplit, type Timing } from "../src/draft";
 import { draftOfSchedules, planSchedules } from "../src/draft-schedules";
 import { parseTimeOfDay } from "../src/local-time";
+import { describeRecurrence } from "../src/planned";
 
 const rule = { id: "staff", then: { variant: "off" } };
 const saved: FlagJson = { key: "chat", variants: [{ key: "on" }, { key: "off" }], rules: [rule], default: { variant: "off" } };
@@ -30,6 +31,12 @@ test("planSchedules ends an overnight period on the next day", () => {
     schedules.map((s) => `${s.action} ${s.cron}`),
     ["DISABLE 0 6 * * 2-6", "ENABLE 0 22 * * 1-5"],
   );
+});
+
+test("planSchedules repeats on one day of the week", () => {
+  const { schedules } = plan({ enabled: true }, { later: week.later, weekdays: "6", dailyEnd: "06:00" });
+  assert.equal(describeRecurrence(schedules), "every Saturday from 22:00 to 06:00");
+  assert.equal(schedules[0]?.cron, "0 6 * * 0");
 });
 
 test("planSchedules drops no edit and no time", () => {

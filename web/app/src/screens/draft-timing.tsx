@@ -44,7 +44,7 @@ export function DraftTiming({ draft, change }: { draft: Draft; change: (timing: 
               onChange={(e) => change({ weekdays: e.currentTarget.value, until: undefined, dailyEnd: draft.dailyEnd ?? "17:00" })}
             >
               <option value="">Does not repeat</option>
-              {Object.entries(recurrences).map(([days, { label }]) => (
+              {[...recurrences].map(([days, { label }]) => (
                 <option key={days} value={days}>
                   {label}
                 </option>

@@ -49,7 +49,7 @@ function Coverage({ flag, answer }: { flag?: FlagJson; answer: PreviewResponseJs
   const uncovered = uncoveredApplications(usage.data ?? {}, sampled);
   const covered =
     sampled.length > 0
-      ? `These users were seen by ${applicationList(sampled.map((a) => a.name || "unnamed callers"))}`
+      ? `These users were seen by ${applicationList(sampled.map((a) => (mayBeTokenId(a.name ?? "") ? `the application ${a.name}` : a.name || "unnamed callers")))}`
       : "There are no recent users to count";
   if (uncovered.length === 0 && !usage.error && !answer.gaps) {
     return <p class="small muted coverage">{covered}.</p>;

@@ -41,7 +41,7 @@ export function givenName({ id = "", if: [first] = [] }: RuleJson): string {
     [id, stem].some((name) => name === value || name === `not-${value}`);
   const fromAttribute = first?.attribute && id.startsWith(`${idPart(first.attribute)}-`);
   const ofTargets = id.startsWith(targetPrefix) && first?.attribute === "targetingKey";
-  return fromValue || fromAttribute || ofTargets || /^(new:.*|(true|false|rule|all-users)?[\d.-]*)$/.test(id) ? "" : id;
+  return fromValue || fromAttribute || ofTargets || /^(new:.*|r\d+|(true|false|rule|all-users)?[\d.-]*)$/.test(id) ? "" : id;
 }
 
 /** audienceName names the users of a rule in a few words: its targets, segments or given name. It returns "" if it has none of these. */

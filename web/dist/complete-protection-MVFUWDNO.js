@@ -1,1 +1,0 @@
-import{a}from"./chunk-YNGDJVQ5.js";import"./chunk-UVYZHRAU.js";import"./chunk-6MANIS5K.js";import"./chunk-6XNXR26Y.js";import"./chunk-PPADOEJX.js";import"./chunk-IROEPGGT.js";export{a as completeProtection};

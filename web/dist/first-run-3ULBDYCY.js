@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-D7S7SSNN.js";import"./chunk-MGGKCTC5.js";import"./chunk-ARXCAKA6.js";import"./chunk-UVYZHRAU.js";import"./chunk-IRNSGOW6.js";import"./chunk-XBT4GWPT.js";import"./chunk-6XNXR26Y.js";import"./chunk-PPADOEJX.js";import"./chunk-IROEPGGT.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-BSDC7XYB.js";import"./chunk-WRZ5KVRX.js";import"./chunk-EYWQ66JI.js";import"./chunk-JA5LZP7C.js";import"./chunk-CDMHP46S.js";import"./chunk-6MANIS5K.js";import"./chunk-XBT4GWPT.js";import"./chunk-6XNXR26Y.js";import"./chunk-PPADOEJX.js";import"./chunk-IROEPGGT.js";export{a as removeFlags};

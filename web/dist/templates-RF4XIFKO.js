@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-RY4NSIVL.js";import"./chunk-ZZA54RCP.js";import"./chunk-ARXCAKA6.js";import"./chunk-RQPWRUHR.js";import"./chunk-6CDWGFTX.js";import"./chunk-EGYDINK5.js";import"./chunk-IRNSGOW6.js";import"./chunk-XBT4GWPT.js";import"./chunk-6XNXR26Y.js";import"./chunk-PPADOEJX.js";import"./chunk-IROEPGGT.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/enddate"
 	"github.com/hoistflags/hoist/internal/stateversion"
 )
 
@@ -284,7 +285,8 @@ func (s *State) Items(e *Environment, c *Change) []ChangeItem {
 	out := make([]ChangeItem, 0, len(p.steps))
 	for i := range p.steps {
 		x := p.steps[i].itemDiff()
-		out = append(out, ChangeItem{Kind: x.Kind, Key: x.Key, Change: x.Change, Before: x.Target, After: x.Source})
+		after := enddate.AsWritten(x.Source, x.Target, max(s.now, c.StartTime()))
+		out = append(out, ChangeItem{Kind: x.Kind, Key: x.Key, Change: x.Change, Before: x.Target, After: after})
 	}
 	return out
 }

@@ -57,6 +57,20 @@ func (it Item) Unedited(base Item, keys Dates) Dates {
 	})
 }
 
+// AsWritten returns a canonical record as a write at the time now, in unix ms, would store it over another. Either record may be empty.
+// It is for diffs, which must not show a key that the write leaves out.
+func AsWritten(record, stored []byte, now int64) []byte {
+	ended := InRecord(record).LeftOut(InRecord(stored), now)
+	if len(ended) == 0 {
+		return record
+	}
+	var it Item
+	if it.Segment, _ = evaluator.SegmentOf(record); it.Segment == nil { // a flag has a type, which a segment rejects
+		it.Flag, _ = evaluator.FlagOf(record)
+	}
+	return it.WithoutKeys(ended).Canonical()
+}
+
 // Notice is what a write does to the dates of one item that its author may not expect.
 type Notice struct {
 	Node    string // such as "flag/reports"

@@ -1,8 +1,10 @@
 package operations
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"math"
 
 	"connectrpc.com/connect"
 
@@ -69,6 +71,29 @@ func datedDefinition(env *fsm.Environment, extended *fsm.Change, put fsm.Command
 		return enddate.Of(stored.Segment())
 	}
 	return enddate.Item{}
+}
+
+// withoutEndedKeys returns commands as they would be written at the time now, in unix ms, for a diff. It omits the puts that would only
+// add expired keys.
+func withoutEndedKeys(env *fsm.Environment, commands []fsm.Command, now int64) (written []fsm.Command) {
+	for _, c := range commands {
+		flag, _ := c.(fsm.PutFlag)
+		segment, _ := c.(fsm.PutSegment)
+		it := enddate.Item{Flag: flag.Flag, Segment: segment.Segment}
+		if len(it.Dates().Due(now)) == 0 {
+			written = append(written, c)
+			continue
+		}
+		stored := fsm.DiffCommand(env, c, math.MaxUint64).Before
+		switch it = it.WithoutKeys(it.Dates().LeftOut(enddate.InRecord(stored), now)); {
+		case bytes.Equal(it.Canonical(), stored):
+		case it.Flag != nil:
+			written = append(written, fsm.PutFlag{Scope: flag.Scope, Flag: it.Flag})
+		default:
+			written = append(written, fsm.PutSegment{Scope: segment.Scope, Segment: it.Segment})
+		}
+	}
+	return written
 }
 
 // omitsEndDates reports whether a call comes from a client that does not know end dates. Its exports lack them, so its files remove none.

@@ -185,7 +185,8 @@ func (h History) planRevert(
 		if plan, err = past.Revert(ctx, by); err != nil {
 			return err
 		}
-		out.Changes, out.SelectedRevision, out.EnvironmentRevision = describeCommands(env, plan.Commands), past.Revision, env.Revision()
+		written := withoutEndedKeys(env, plan.Commands, time.Now().UnixMilli())
+		out.Changes, out.SelectedRevision, out.EnvironmentRevision = describeCommands(env, written), past.Revision, env.Revision()
 		for _, n := range plan.Notes {
 			out.Notes = append(out.Notes, &hoistv1.RevertNote{Kind: n.Kind, Object: string(n.Object), Key: n.Key, Message: n.Message})
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/internal/enddate"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -205,7 +207,8 @@ func requireShownRevision(o *hoistv1.WriteOptions, current *hoistv1.Version) {
 
 // showRestoreDiff prints what a restore changes.
 func showRestoreDiff(a *command.App, current, target *hoistv1.Version, object string) error {
-	lines, err := diffVersions(object, current, target)
+	record := enddate.AsWritten(target.GetRecord(), current.GetRecord(), time.Now().UnixMilli())
+	lines, err := diffVersions(object, current, &hoistv1.Version{Revision: target.GetRevision(), Record: record})
 	if a.Output == "table" {
 		for _, line := range lines {
 			a.Print("~ %s\n", line)

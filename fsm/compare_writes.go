@@ -43,7 +43,11 @@ func (v *itemVersion) writeIn(e *Environment) *ItemWrite {
 	if v == nil {
 		return nil
 	}
-	return &ItemWrite{Environment: e.key, At: v.At, Actor: v.Actor, IsRollback: v.firstRevision() != v.Revision}
+	author := v.Actor
+	if v.Origin != nil && len(v.Origin.Authors) > 0 { // the actor only applied the request
+		author = v.Origin.Authors[0]
+	}
+	return &ItemWrite{Environment: e.key, At: v.At, Actor: author, IsRollback: v.firstRevision() != v.Revision}
 }
 
 // isPlaceholder reports whether the first version of a flag only awaits a promotion: it serves only off, or the source has had it too.

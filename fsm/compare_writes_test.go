@@ -51,3 +51,11 @@ func TestCompareWrites_DistinguishesCreationFromRollback(t *testing.T) {
 	_, undone = fsm.CompareWrites(n.devEnv(), n.envAt(staging), fsm.ItemFlag, "a")
 	require.True(t, undone.IsRollback)
 }
+
+func TestCompareWrites_NamesTheAuthorOfARequest(t *testing.T) {
+	n := newNode(t)
+	id := n.openChangeAsUser("pat", dev, changeRequestCommand(putFlagCommand(t, flagServingOff("a"))))
+	n.mustApplyAsUser("olga", changeTransition(dev, id, fsm.ChangeActionApply))
+	last, _ := fsm.CompareWrites(n.devEnv(), n.envAt(staging), fsm.ItemFlag, "a")
+	require.Equal(t, "pat", last.Actor.ID)
+}

@@ -27,13 +27,14 @@ type dipCheck struct {
 	delay      time.Duration   // from the write to step 0
 	stepsAfter []time.Duration // their windows begin after the write
 	deviations float64         // the least depth of a dip, in standard deviations of those samples
+	factor     float64         // by which one of them must be worse than the dip
 }
 
 // The second check has more samples, and so can accept a shallower dip. It has another delay, because windows that end just at the time
 // of a scrape can skip one.
 var dipChecks = []dipCheck{
-	{delay: time.Second, stepsAfter: []time.Duration{2, 3, 4}, deviations: 5},
-	{delay: 2 * time.Second, stepsAfter: []time.Duration{2, 3, 4, 5, 6, 7, 8}, deviations: 3.5},
+	{delay: time.Second, stepsAfter: []time.Duration{2, 3, 4}, deviations: 5, factor: noticeably},
+	{delay: 2 * time.Second, stepsAfter: []time.Duration{2, 3, 4, 5, 6, 7, 8}, deviations: 3.5, factor: 1.1},
 }
 
 // PastQuery measures a metric over a window that ended at a time.
@@ -98,6 +99,6 @@ func (c dipCheck) hasRisen(spec *model.Metric, low *model.Measurement, later []m
 	}
 	n := float64(len(later))
 	mean, deviation := sum/n, math.Sqrt(max(squares-sum*sum/n, 0)/(n-1))
-	isWorse := func(x model.Measurement) bool { return IsNoticeablyWorse(spec, low, &x) }
+	isWorse := func(x model.Measurement) bool { return sentence.WorseBy(spec, low, &x, c.factor) }
 	return slices.ContainsFunc(later, isWorse) && math.Abs(mean-sentence.ParseResult(low.Value, spec)) > c.deviations*deviation
 }

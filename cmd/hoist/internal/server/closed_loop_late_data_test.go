@@ -114,9 +114,9 @@ func (r *teamRelease) releaseBadJustAfterOutage() {
 	r.setOutside(0.3)
 	r.waitBetween(60, 120)
 	r.setOutside(0)
-	r.waitBetween(9, 15) // a shorter pause that is split between two scrapes can leave too shallow a dip
+	r.waitBetween(8, 15)
 	bad := r.writeNextFlag(pickOne(r.random, 0.2, 0.3))
-	if r.advanceTime(r.detectionTime()); r.isServed(bad) {
+	if r.advanceTime(r.detectionTime() + 4*lateDataScrape); r.isServed(bad) { // a shallow dip needs eight scrapes
 		r.reportViolation(badWriteStays, "%s", bad.variant)
 	}
 }
@@ -151,11 +151,10 @@ func (r *teamRelease) releaseTwiceToOneFlag() {
 	r.waitBetween(3, 10)
 	second := teamWrite{flag: first.flag, variant: variantName(first.flag, 2)}
 	r.setErrors(second.variant, pickOne(r.random, 0, 0.6))
-	for _, w := range []teamWrite{first, r.sendWrite(second)} {
-		g := r.awaitResult(w)
-		if summary, isPaged := r.pager.summaries.Load("guard/" + w.guard); isPaged && g.Settled() {
-			r.reportViolation(needlessAlarm, "%s", summary)
-		}
+	r.sendWrite(second)
+	r.awaitResult(first)
+	if summary, isPaged := r.pager.summaries.Load("guard/" + first.guard); isPaged { // users no longer get that write
+		r.reportViolation(needlessAlarm, "%s", summary)
 	}
 }
 

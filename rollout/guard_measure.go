@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -81,10 +82,24 @@ func (q guardQuery) confirmFailure(whole model.Measurement, period time.Duration
 		return whole
 	case recent.Verdict == model.VerdictNoData || recent.Verdict == model.VerdictError:
 		out.Measurement.Recent = model.VerdictNoData
+	case q.mayBeBelowMinimum(&recent) && period < q.window.Length/minimumCountDivisor: // too early to be a recovery
 	case guardrule.ShowsRecovery(&q.metric.Spec, &whole, &recent, float64(q.window.Length)/float64(period)):
 		out.Measurement.Recent = model.VerdictSuccessful
 	}
 	return out.Measurement
+}
+
+// minimumCountPattern matches a query that returns a default while a comparison fails, such as "errors >= 5 or vector(0)".
+var minimumCountPattern = regexp.MustCompile(`(?s)[<>].*\bvector\(`)
+
+// minimumCountDivisor gives the part of its window for which such a query must return its default after a write to show a recovery.
+const minimumCountDivisor = 6
+
+// mayBeBelowMinimum reports whether a shorter window may be healthy only because it holds fewer errors than the query requires.
+func (q guardQuery) mayBeBelowMinimum(recent *model.Measurement) bool {
+	spec := &q.metric.Spec
+	isZero := recent.Verdict == model.VerdictSuccessful && sentence.ParseResult(recent.Value, spec) == 0
+	return isZero && spec.Prometheus != nil && minimumCountPattern.MatchString(spec.Prometheus.Query)
 }
 
 // confirmSuccess returns a failure in place of a healthy measurement of the whole window, if the time before the last period has only
@@ -182,7 +197,7 @@ func (q guardQuery) halveFailingWindow(whole model.Measurement) model.Measuremen
 	for i := 1; i <= maxHalvings && q.window.Length>>i >= time.Second; i++ {
 		length := (q.window.Length >> i).Truncate(time.Second)
 		recent := queryRecent(q.window, length, q.query).Measurement
-		if recent.Verdict == model.VerdictNoData || recent.Verdict == model.VerdictError {
+		if recent.Verdict == model.VerdictNoData || recent.Verdict == model.VerdictError || q.mayBeBelowMinimum(&recent) {
 			break
 		}
 		for other, x := range longer {

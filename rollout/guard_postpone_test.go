@@ -1,6 +1,7 @@
 package rollout_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout"
 )
 
 const ruleServingOn = `,"enabled":true,"rules":[{"id":"all","then":{"variant":"on"}}]`
@@ -71,6 +73,82 @@ func TestGuard_RevertsOwnFailureWithoutAlarm(t *testing.T) {
 				w.failAfterUnguardedEdit(query, gap)
 				assert.Equal(t, model.GuardReverted, w.guards()[0].Status)
 				assert.Empty(t, w.notificationsOf("guard.failed"))
+			})
+		})
+	}
+}
+
+func TestGuard_RemembersWriteWithdrawnDuringPostponement(t *testing.T) {
+	for _, action := range []string{"kill", "restore"} {
+		t.Run(action, func(t *testing.T) {
+			withController(t, func(w *world) {
+				w.failAfterUnguardedEdit("job:errors:ratio", 14*time.Second)
+				w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(0))}})
+				if action == "kill" {
+					w.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+				} else {
+					w.createFlagServingOff("f")
+				}
+				w.advanceTime(2 * time.Second)
+				require.NotEqual(t, model.GuardRunning, w.guards()[0].Status)
+				assert.Contains(t, w.guards()[0].Definitions, "flag/f")
+				if action == "kill" {
+					w.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
+					w.advanceTime(7 * time.Second)
+					assert.Equal(t, model.GuardReverted, w.guards()[0].Status, "the unkill is guarded")
+				}
+			})
+		})
+	}
+}
+
+func TestGuard_SuspectsNoEditThatAnotherGuardFoundHealthy(t *testing.T) {
+	withController(t, func(w *world) {
+		w.createFlagServingOff("f")
+		plan := guardPlan()
+		plan.Analysis.Background.Metrics[0].Prometheus.Query = "job:errors:ratio"
+		w.guardAllWritesWith(plan)
+		w.advanceTime(2 * time.Minute)
+		w.mustApply(putBooleanCommand(t, "f", ruleServingOn))
+		w.setMetricProvider(constantProvider(0.04))
+		w.advanceTime(14 * time.Second)
+		w.mustApply(putBooleanCommand(t, "f", ruleServingOn+`,"description":"again"`))
+		w.setMetricProvider(constantProvider(0.07))
+		w.advanceTime(7 * time.Second)
+		require.Len(t, w.guards(), 2)
+		assert.Empty(t, w.guards()[0].Metrics[0].EarlierEdit)
+	})
+}
+
+// Short windows hold too few errors for the query, which then returns 0 although the incident continues.
+func TestGuard_MinimumOfErrorsEndsNoIncident(t *testing.T) {
+	steady := func(ratio float64) sourceFunc {
+		return func(q rollout.Query) (rollout.Response, error) {
+			var seconds int
+			_, err := fmt.Sscanf(q.Text, "(errors[%ds]", &seconds)
+			switch {
+			case seconds < 10:
+				return rollout.Response{Value: []float64{}}, err
+			case seconds < 40:
+				return rollout.Response{Value: []float64{0}}, err
+			}
+			return rollout.Response{Value: []float64{ratio}}, err
+		}
+	}
+	for after, stays := range map[float64]bool{0.08: true, 0.21: true, 0.6: false} {
+		t.Run(fmt.Sprint(after), func(t *testing.T) {
+			withController(t, func(w *world) {
+				plan := guardPlan()
+				plan.Analysis.Background.Metrics[0].Prometheus.Query = "(errors[600s] >= 5 or vector(0)) / requests"
+				w.guardAllWritesWith(plan)
+				w.setMetricProvider(steady(0.21))
+				w.advanceTime(2 * time.Minute)
+				w.createFlagServingOff("f")
+				w.setMetricProvider(steady(after))
+				w.advanceTime(2 * time.Minute)
+				assert.Equal(t, stays, w.servesFlag("f"), w.guards()[0].Reason)
+				assert.Equal(t, stays, w.guards()[0].FailingAndLive())
+				assert.False(t, w.guards()[0].Relapsed)
 			})
 		})
 	}

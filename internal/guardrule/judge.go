@@ -32,6 +32,9 @@ type Decision struct {
 
 // Judge returns the next step of a running guard. now is in unix ms.
 func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
+	if v := verdictOnWithdrawnWrite(env, g); v != nil {
+		return Decision{Verdict: v}
+	}
 	v := &verdict.Guard{Started: g.Started, Revision: env.Revision()}
 	var row Row
 	var postponed []verdict.Postponement

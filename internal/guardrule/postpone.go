@@ -3,6 +3,7 @@ package guardrule
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -53,13 +54,48 @@ func postponementOf(env *fsm.Environment, g *model.Guard, index int, now int64) 
 		// A series with a plain name may be a gauge without any window. That is too little reason to extend a short guard, or to delay the
 		// revert of the first change to a new flag.
 		isWorthWaiting := window.IsPrecomputed || g.Duration().Of() > longestScrapeInterval && !e.isCreation
-		if isWorthWaiting && e.isUnguardedRelease(env) {
+		if isWorthWaiting && !wasMeasured(env, g, e) && e.isUnguardedRelease(env) {
 			p.Edit = fmt.Sprintf("revision %d of %s", e.Revision, objectName(e.object))
 			p.Reason = postponementReason(m, p, now)
 			return p, env.PlanRevert(g.ID).Revert != nil
 		}
 	}
 	return p, false
+}
+
+// wasMeasured reports whether another guarded write replaced an edit late enough to have its errors in the baseline, and found none.
+func wasMeasured(env *fsm.Environment, g *model.Guard, e edit) bool {
+	return slices.ContainsFunc(env.Guards(), func(other *model.Guard) bool {
+		isBetween := other.Revision < g.Revision && other.Started-e.At >= longestScrapeInterval.Milliseconds()
+		wasFailing := slices.ContainsFunc(other.Metrics, func(m model.GuardMetric) bool { return hasFailingBaseline(&m) })
+		return isBetween && !wasFailing && slices.Contains(other.Objects, e.object)
+	})
+}
+
+// verdictOnWithdrawnWrite ends a guard whose write was undone or killed while its revert was postponed, and otherwise returns nil. A
+// recovery can no longer speak for the write, so it is remembered as having failed. A killed write is not reverted, because the earlier
+// edit may still be the cause; its unkill is guarded instead.
+func verdictOnWithdrawnWrite(env *fsm.Environment, g *model.Guard) *verdict.Guard {
+	at := slices.IndexFunc(g.Metrics, awaitsRecovery)
+	if at < 0 {
+		return nil
+	}
+	isServed := func(object string) bool {
+		key, isFlag := strings.CutPrefix(object, string(model.ObjectFlag)+"/")
+		return !isFlag || !model.Killed(env.Overrides(key))
+	}
+	v := &verdict.Guard{Started: g.Started, Revision: env.Revision(), Blamed: true, Reason: describeFailure(&g.Metrics[at])}
+	switch result, running := env.GuardResult(g.ID); {
+	case running && result.Undone:
+		v.Status, v.Undone, v.Failed, v.Failing = result.Status, true, true, []int{at}
+		v.Reason += "; the write was undone before the metric recovered"
+	case running && g.Count == len(g.Objects) && !slices.ContainsFunc(g.Objects, isServed):
+		v.Status = model.GuardInconclusive
+		v.Reason += "; a kill stopped the write before the metric recovered, so it is remembered as having failed"
+	default:
+		return nil
+	}
+	return v
 }
 
 // awaitsRecovery reports whether the revert for a metric is postponed, and the metric still has time or is healthy.

@@ -38,7 +38,10 @@ async function loadBaseline(env: string, since: string): Promise<Baseline> {
   const [first] = missingRole("audit.read") ? [] : ((await api.read("AuditService/List", { limit: 1 })).rows ?? []);
   const installedAt = first?.seq === "1" ? first.at : undefined;
   if (installedAt && Date.parse(installedAt) > Date.parse(since)) {
-    return { gap: `The history of ${env} begins on ${formatInstant(installedAt)}.`, created: true };
+    const { rows } = await api.read("AuditService/List", { filter: { environment: env, verb: "environment.create" }, limit: 1 });
+    if (!rows?.length) {
+      return { gap: `The history of ${env} begins on ${formatInstant(installedAt)}.`, created: true };
+    }
   }
   try {
     return { plan: await api.read("HistoryService/DiffRevert", { environment: env, at: since }) };

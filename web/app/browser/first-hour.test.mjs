@@ -290,7 +290,7 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await link(admin.getByRole("navigation", { name: "Flag" }), "Settings").click();
     await button(admin, "Archive").click();
     await field(dialog, "All environments").check();
-    await confirmDialog(admin, "Archive");
+    await confirmDialog(admin, "Archive and propose");
     await admin.getByText(`Archived ${flag} in dev, staging. Change request opened in production.`).waitFor();
     await eventually("the request's title in Slack", () => mocks.slackMessages.some((message) => message.includes(`Archive ${flag}`)));
     await approve(colleague, /^Archive/);

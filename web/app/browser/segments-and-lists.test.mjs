@@ -225,7 +225,7 @@ const rowKeys = (page) => page.locator("tr.flag th a").allInnerTexts();
 
 testInEachMode(
   "flag list: filters, sorts, and tags, promotes, archives and unarchives a selection",
-  async (_, { hoist, open, waitUntilApplied }) => {
+  async (_, { hoist, mode, open, waitUntilApplied }) => {
     await hoist.call("EnvironmentService/SetPolicy", {
       environment: "staging",
       policy: { requiredApprovals: 0 },
@@ -277,12 +277,12 @@ testInEachMode(
 
     await page.getByLabel("Select refunds").check();
     await button(page, "Archive 1 flag").click();
-    await button(dialog, "Archive").click();
+    await button(dialog, mode.protected ? "Propose to archive" : "Archive").click();
     await waitUntilApplied(page, "Archived refunds in dev.");
     await page.getByRole("link", { name: "Archived 1" }).click();
     await page.getByLabel("Select refunds").check();
     await button(page, "Unarchive 1 flag").click();
-    await button(dialog, "Unarchive").click();
+    await button(dialog, mode.protected ? "Propose to unarchive" : "Unarchive").click();
     await waitUntilApplied(page, "Unarchived refunds in dev.");
     await page.getByRole("link", { name: "Archived 0" }).waitFor();
     assert.equal((await flagsIn("dev")).length, 3);

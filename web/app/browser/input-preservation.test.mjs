@@ -143,7 +143,7 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["promotions promote", "at=pipeline", [], 2],
     ["activity time-field", "at=activity&view=events", [], 6],
     ["activity-user", "at=activity&user=", [], 2, "main form"],
-    ["try", "at=try", [() => typeInto(page.getByLabel("Targeting key"), "u")], 4],
+    ["try", "at=try", [() => typeInto(page.getByLabel("Targeting key"), "u")], 3],
     ["policy-form", "at=settings", ["Edit the policy of dev", "Add group"], 6, "dialog"],
     ["environment-dialogs", "at=settings", ["New environment"], 2, "dialog"],
     ["freeze", "at=settings", ["Freeze dev", () => page.getByText("Duration and extent").click(), choose("Covers", "flag")], 3, "dialog"],

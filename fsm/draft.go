@@ -81,6 +81,9 @@ func (d *draft) runInEnvironment(c Command) error {
 	if err := c.apply(d); err != nil {
 		return err
 	}
+	if err := d.checkEndDatesKept(c); err != nil {
+		return err
+	}
 	if err := d.policies().checkEmergency(c); err != nil {
 		return err
 	}

@@ -117,6 +117,26 @@ func (ie *itemEdit) amendDefinition(it enddate.Item) {
 	ie.after, ie.flag, ie.segment, ie.exactlyDecoded, ie.precomputed = amended, it.Flag, it.Segment, false, precomputedItem{}
 }
 
+// checkEndDatesKept rejects a direct put that lists a dated key with neither a date nor evaluator.NoEndDate. The server copies the stored
+// dates into a put, so such a put was built just before another write set the date, and would make the key permanent.
+func (d *draft) checkEndDatesKept(c Command) error {
+	if !isPut(c) {
+		return nil
+	}
+	for _, t := range d.edits {
+		stored := t.before.endDates()
+		if len(stored) == 0 {
+			continue
+		}
+		written := t.datedItem()
+		if lost := written.Listed(stored).Filter(func(key string) bool { return written.Dates()[key] == "" }); len(lost) > 0 {
+			return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: t.before.Revision},
+				textf("another write has just given %q an end date; repeat the write to keep that date", lost.Keys()[0]))
+		}
+	}
+	return nil
+}
+
 // settleEndDates runs after all commands, so that it covers every way to write a definition.
 func (d *draft) settleEndDates() {
 	for _, t := range d.edits {

@@ -30,8 +30,25 @@ func keepingEndDates(req Request, builder commandBuilder) commandBuilder {
 		if !req.Options.GetReplaceChange() {
 			extended, _ = env.Change(req.Options.GetChangeId())
 		}
-		return withStoredEndDates(env, extended, c), nil
+		if c = withStoredEndDates(env, extended, c); !goesIntoRequest(req.Options) {
+			markRemovedEndDates(c, datedDefinition(env, nil, c).Dates())
+		}
+		return c, nil
 	})
+}
+
+// markRemovedEndDates gives evaluator.NoEndDate to the keys whose stored dates a put removes, so that the state machine can tell them from
+// the dates of a concurrent write. c is a result of withStoredEndDates, which has copied the definition if any date is stored.
+func markRemovedEndDates(c fsm.Command, stored enddate.Dates) {
+	if len(stored) == 0 {
+		return
+	}
+	switch put := c.(type) {
+	case fsm.PutFlag:
+		put.Flag.Until = enddate.Dates(put.Flag.Until).Replacing(enddate.Of(put.Flag).Listed(stored))
+	case fsm.PutSegment:
+		put.Segment.Until = enddate.Dates(put.Segment.Until).Replacing(enddate.Of(put.Segment).Listed(stored))
+	}
 }
 
 // withStoredEndDates completes a PutFlag or a PutSegment. extended is the request to which it is added, or nil.

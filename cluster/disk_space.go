@@ -116,7 +116,7 @@ func (m *diskMonitor) check() error {
 func (m *diskMonitor) checkReserve(usable, kept uint64) {
 	switch was := m.exhausted.Load(); {
 	case !was && usable < kept:
-		m.node.log.Error("half of the disk reserve is used: as the leader, this server accepts only emergency writes, such as kills",
+		m.node.log.Error("half of the disk reserve is used: as the leader, this server accepts only urgent writes, such as kills",
 			"free_bytes", usable, "needed_bytes", kept, "fix", "free space on the disk of the data directory, or make it larger")
 		m.exhausted.Store(true)
 	case was && usable >= kept+kept/10:

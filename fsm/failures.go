@@ -17,7 +17,7 @@ import (
 // RepeatedFailures returns the earlier failures that a later or previewed state of the environment serves again, at most one for each
 // object. now is in unix ms.
 func (e *Environment) RepeatedFailures(after *Environment, now int64) (failures []verdict.Failure) {
-	if len(e.marking) == 0 && len(e.rollouts.allIDs) == 0 && now-e.LastRescue() >= alertKillLifetime {
+	if len(e.marking) == 0 && len(e.rollouts.allIDs) == 0 && now-e.LastMitigation() >= alertKillLifetime {
 		return nil
 	}
 	f := newFailureFinder(StateVersion, e, now, after.resultsOf)

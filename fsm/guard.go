@@ -23,9 +23,9 @@ type guardList struct {
 	guards  lifecycleRegistry[*storedGuard]
 	marking []*model.Guard // the ended guards that hold marks, oldest first; see guard_marks.go
 
-	rescuedAt int64 // see LastRescue
-	// volatileRescuedAt takes its place before state version 8. It is neither saved nor hashed, so apply must not read it.
-	volatileRescuedAt int64
+	mitigatedAt int64 // see LastMitigation
+	// volatileMitigatedAt takes its place before state version 8. It is neither saved nor hashed, so apply must not read it.
+	volatileMitigatedAt int64
 }
 
 // storedGuard is a guard with the data for its revert. It is immutable once stored.

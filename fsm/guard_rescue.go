@@ -12,9 +12,9 @@ import (
 // last have happened, so that those errors do not excuse the next write. It counts the rescues of change_rescue.go, and also the actions
 // that clear no approvals: kills, disables, aborts and reverts of segments.
 
-// LastRescue returns the time of the environment's last kill, disable, abort, revert, rollback or emergency change in unix ms, or 0.
+// LastMitigation returns the time of the environment's last kill, disable, abort, revert, rollback or emergency change in unix ms, or 0.
 // Before state version 8 it knows only the entries that this server has applied since its last snapshot was loaded.
-func (l *guardList) LastRescue() int64 { return max(l.rescuedAt, l.volatileRescuedAt) }
+func (l *guardList) LastMitigation() int64 { return max(l.mitigatedAt, l.volatileMitigatedAt) }
 
 // recordRescue stores the time of the draft's command if that may have ended an incident.
 func (d guardDraft) recordRescue() {
@@ -22,7 +22,7 @@ func (d guardDraft) recordRescue() {
 		return
 	}
 	if d.state.version < stateversion.RescueTimes {
-		d.env.volatileRescuedAt = d.state.now
+		d.env.volatileMitigatedAt = d.state.now
 		return
 	}
 	setRescueTime(d.state, d.env, d.state.now)
@@ -48,11 +48,11 @@ func (ie *itemEdit) disablesFlag() bool {
 
 // setRescueTime sets the time of the last rescue in an unpublished environment. The time 0 is not hashed.
 func setRescueTime(s *State, e *Environment, at int64) {
-	leaf := func() hashSum { return newLeaf(leafRescue, e.tenant, e.key).numbers(uint64(e.rescuedAt)).sum() }
-	if e.rescuedAt > 0 {
+	leaf := func() hashSum { return newLeaf(leafRescue, e.tenant, e.key).numbers(uint64(e.mitigatedAt)).sum() }
+	if e.mitigatedAt > 0 {
 		s.restSum.remove(leaf())
 	}
-	if e.rescuedAt = at; at > 0 {
+	if e.mitigatedAt = at; at > 0 {
 		s.restSum.add(leaf())
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-func TestLastRescue_IsRecordedByWriteAndSaved(t *testing.T) {
+func TestLastMitigation_IsRecordedByWriteAndSaved(t *testing.T) {
 	disabled := bytes.Replace([]byte(flagServingOn("a", "")), []byte(`"enabled":true`), []byte(`"enabled":false`), 1)
 	for name, rescue := range map[string]func(n *node){
 		"a kill":               func(n *node) { n.mustApply(fsm.Kill{Scope: dev, Key: "a"}) },
@@ -19,12 +19,12 @@ func TestLastRescue_IsRecordedByWriteAndSaved(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := nodeWithGuardTemplateAndFlagsAB(t)
-			require.Zero(t, n.devEnv().LastRescue())
+			require.Zero(t, n.devEnv().LastMitigation())
 			rescue(n)
 			at := n.store.State().Now()
 			n.mustApply(editDescriptionCommand(t, "b", "an ordinary write"))
 			require.NoError(t, n.store.Load(bytes.NewReader(n.saveSnapshot())))
-			require.Equal(t, at, n.devEnv().LastRescue())
+			require.Equal(t, at, n.devEnv().LastMitigation())
 		})
 	}
 }

@@ -235,7 +235,7 @@ func (d guardDraft) describeWrite(g *model.Guard) {
 		return
 	}
 	d.recordRepeatedFailures(g)
-	g.RescuedAt = d.before.rescuedAt
+	g.MitigatedAt = d.before.mitigatedAt
 	g.Mitigation = d.isMitigation() && len(g.Repeated) == 0
 	for i := range g.Metrics {
 		if sample, ok := d.proposal.Baselines[g.Metrics[i].Spec.Name]; ok {

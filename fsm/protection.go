@@ -141,7 +141,7 @@ func (d *draft) withConfigRemedy(t *itemEdit, detail messageText) messageText {
 }
 
 func (d policyDraft) reduceOnlyError(c Command) error {
-	only := textf("an emergency write can only reduce exposure: disable a flag, or move users to its off variant")
+	only := textf("an emergency change can only reduce exposure: disable a flag, or move users to its off variant")
 	if len(d.edits) == 1 && d.edits[0].kind == model.ObjectFlag {
 		only = d.withConfigRemedy(d.edits[0], only)
 	}

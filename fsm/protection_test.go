@@ -199,5 +199,5 @@ func TestEmergency_BreakGlassNeedsNoCommentBesideReason(t *testing.T) {
 	n.mustApply(colorExperimentTransition(model.ExperimentStart))
 	keep.Reason = "incident"
 	err := n.apply(n.proposalFrom(model.Actor{Kind: model.ActorBreakGlass, ID: "on-call"}, keep)).Err
-	require.ErrorContains(t, err, "an emergency write can only reduce exposure")
+	require.ErrorContains(t, err, "an emergency change can only reduce exposure")
 }

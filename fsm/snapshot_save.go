@@ -217,7 +217,7 @@ func (e *Environment) save(w *snapshotWriter) {
 		writeNumbers(parts.Revision).writeTime(parts.ChangedAt).
 		writeNumbers(parts.SegmentRevision, parts.ScopeRevision, parts.ClientRevision, parts.Floor)
 	if w.version >= stateversion.RescueTimes {
-		w.writeTime(e.rescuedAt)
+		w.writeTime(e.mitigatedAt)
 	}
 	w.endRecord(recordEnvironment)
 	e.saveObjects(w, false)

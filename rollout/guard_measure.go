@@ -174,7 +174,7 @@ func (s Sources) measureBaseline(
 	if state.ClusterVersion() < stateversion.GuardVerdicts {
 		return sample
 	}
-	if rescue := env.LastRescue(); rescue > 0 {
+	if rescue := env.LastMitigation(); rescue > 0 {
 		sample = q.confirmFailure(sample, now.Sub(time.UnixMilli(rescue))-rollbackDelay)
 	}
 	if sample.Verdict == model.VerdictFailed && q.window.CanShorten() && q.metric.Spec.BurnRate == nil {

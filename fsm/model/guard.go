@@ -118,7 +118,7 @@ type Guard struct {
 
 	// The remaining fields are set since state version 8.
 
-	RescuedAt   int64        `json:"rescuedAt,omitzero"`   // the last kill, disable, revert or similar action before the write
+	MitigatedAt int64        `json:"mitigatedAt,omitzero"` // the last kill, disable, revert or similar action before the write
 	Recheck     GuardRecheck `json:"recheck,omitzero"`     // the last time that another release was reverted in place of the write
 	Extension   Duration     `json:"extension,omitzero"`   // how far rechecks and postponed reverts have moved Until
 	SecondStage bool         `json:"secondStage,omitzero"` // it has failed, but a newer release was the likelier cause

@@ -64,9 +64,9 @@ func (h History) mayBeRising(spec *model.Metric) bool {
 
 // RescueBefore returns the time of the last rescue within a span before a guard's write in unix ms, or 0.
 func RescueBefore(env *fsm.Environment, g *model.Guard, span time.Duration) int64 {
-	at := g.RescuedAt
-	if at == 0 && env.LastRescue() < g.Started { // the guard started before state version 8
-		at = env.LastRescue()
+	at := g.MitigatedAt
+	if at == 0 && env.LastMitigation() < g.Started { // the guard started before state version 8
+		at = env.LastMitigation()
 	}
 	if at <= g.Started-span.Milliseconds() {
 		return 0

@@ -75,7 +75,7 @@ var edits = []edit{
 	},
 	{current: "%s; anything else needs a change request",
 		stored: "%s; prepare anything else as a change"},
-	{current: "an emergency write can only reduce exposure: disable a flag, or move users to its off variant",
+	{current: "an emergency change can only reduce exposure: disable a flag, or move users to its off variant",
 		stored: "an emergency lets you only lower: disable a flag, or take the weight of a variant down to 0"},
 	{current: "%q would rise by %g%% at once, %g%% are allowed; raise it with a rollout, or in several steps",
 		stored: "%q would rise by %g%% at once, %g%% are allowed; expose it with a rollout, or in several steps"},

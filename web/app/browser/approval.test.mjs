@@ -109,7 +109,7 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
       .filter({ hasText: /Rollout started at 1\s%/ })
       .getByRole("link", { name: /^rolled/ })
       .click();
-    await page.getByText(/requested by .*, started at/).waitFor();
+    await page.getByText(/Requested by .*, started at/).waitFor();
   });
 
   await t.test("pausing is immediate, and resuming an unapproved rollout is proposed", async () => {

@@ -15,7 +15,7 @@ const definitions = {
   flags: [{ key: "rank", owner: "search", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, rules }],
   segments: [
     { key: "vip", owner: "payments", include: ["ann"] },
-    { key: "large", owner: "payments", include: Array.from({ length: 510 }, (_, i) => `k${i}`) },
+    { key: "large", owner: "payments", include: Array.from({ length: 5010 }, (_, i) => `k${i}`) },
   ],
 };
 let browser;

@@ -36,8 +36,9 @@ import { SegmentRequests } from "./segment-requests";
 import { SegmentRules } from "./segment-rules";
 import { Referrers } from "./segments";
 
-/** Up to this many keys are edited in the draft. The keys of a larger segment are written without uploading all of them. */
-const maxEditableKeys = 500;
+/** Every version contains all keys, so the history of a segment with more keys is loaded only on request. */
+const maxKeysWithHistory = 500;
+const maxDraftKeys = 5000;
 
 /** The diff of a large segment compares its keys only if the draft has changed them. */
 const withoutKeys = (segment: SegmentJson): SegmentJson => ({ ...segment, include: undefined, exclude: undefined });
@@ -146,8 +147,9 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
     setFailure(undefined);
   };
   const [included, excluded] = [saved.include?.length ?? 0, saved.exclude?.length ?? 0];
-  const large = included + excluded > maxEditableKeys;
-  const writesKeys = large && !stored; // a draft uploads all keys anyway
+  const large = included + excluded > maxKeysWithHistory;
+  // A draft uploads all keys, so the keys of a very large segment are written on their own unless it has a draft already.
+  const writesKeys = included + excluded > maxDraftKeys && !stored;
   const skipsKeys = large && draft.include === saved.include && draft.exclude === saved.exclude;
   /** loadNewer reports whether another version was saved since the draft began. The merge notice then shows it. */
   const loadNewer = async () => {

@@ -35,12 +35,14 @@ export const differingSegments = (picked: Candidate[]): ChangedItemJson[] => [
   ...new Set(picked.flatMap((c) => c.items).filter(isExistingSegment)),
 ];
 
-/** describeMembers summarizes the definition of a segment: its first keys, the attribute that they are compared with, and its rules. */
-export function describeMembers({ include = [], exclude = [], rules = [], by }: SegmentJson): string {
+/** describeMembers summarizes the keys, the attribute and the rules of a segment. It first names the keys that the other segment lacks. */
+export function describeMembers({ include = [], exclude = [], rules = [], by }: SegmentJson, other: SegmentJson = {}): string {
+  const shared = new Set(other.include);
+  const named = [...include.filter((key) => !shared.has(key)), ...include.filter((key) => shared.has(key))].slice(0, 3);
   const attribute = by || "targetingKey";
   const more = include.length > 3 ? ` and ${(include.length - 3).toLocaleString("en")} more` : "";
   const parts = [
-    include.length > 0 && `includes ${include.slice(0, 3).join(", ")}${more} (by ${attribute})`,
+    include.length > 0 && `includes ${named.join(", ")}${more} (by ${attribute})`,
     exclude.length > 0 && `excludes ${counted(exclude.length, "key")}${include.length > 0 ? "" : ` (by ${attribute})`}`,
     rules.length > 0 && `has ${counted(rules.length, "rule")}`,
   ];

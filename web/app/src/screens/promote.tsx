@@ -123,10 +123,10 @@ export function PromotionEffect({ of }: { of: Selection }) {
 
 /** SegmentMembers summarizes a segment in both environments. */
 function SegmentMembers({ item, source, target }: { item: ChangedItemJson; source?: string; target?: string }) {
-  const [inTarget, inSource] = useMemo(
-    () => [item.before, item.after].map((record) => describeMembers(decodeRecord<SegmentJson>(record) ?? {})),
-    [item],
-  );
+  const [inTarget, inSource] = useMemo(() => {
+    const [before = {}, after = {}] = [item.before, item.after].map((record) => decodeRecord<SegmentJson>(record));
+    return [describeMembers(before, after), describeMembers(after, before)];
+  }, [item]);
   return (
     <div class="small segment-sides">
       <p>

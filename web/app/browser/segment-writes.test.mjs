@@ -94,7 +94,7 @@ for (const mode of [...modes, teamApproval]) {
     await button(page, "Add or remove keys").click();
     await typeInto(dialog.getByLabel("Keys, one per line"), "eve");
     await dialog.getByLabel("Action").selectOption("replace");
-    await dialog.locator("[aria-busy=false] .effect", { hasText: "k1" }).waitFor();
+    await dialog.locator("[aria-busy=false] .effect", { hasText: "no longer in segment" }).waitFor();
     await submit(dialog, mode.label("Replace all keys"));
     assert.deepEqual([await evaluateVariant("k1"), await evaluateVariant("eve")], ["off", "on"]);
 

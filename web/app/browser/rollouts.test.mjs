@@ -269,12 +269,13 @@ test("guarded writes: cancel one on the flag, and see another reverted in the li
     (
       await hoist.call("FlagService/Put", {
         ...dev,
-        flag: { ...boolean, key: "watched", default: { variant } },
+        flag: { ...boolean, key: "observed", default: { variant } },
         write: { guard: "1h", guardTemplate: "guard" },
       })
     ).receipt.guardId;
+  // This write creates the flag. An edit with a cancelled guard would postpone the revert of the next write, which could be its repair.
   const id = await putGuardedFlag("on");
-  const page = await open(t, "flag=watched");
+  const page = await open(t, "flag=observed");
   await clickAndConfirm(page, `Cancel guard ${id}`, "Stop watching");
   assert.equal((await hoist.call("GuardService/Get", { id })).guard.status, "CANCELLED");
 
@@ -291,7 +292,7 @@ test("guarded writes: cancel one on the flag, and see another reverted in the li
   const review = (
     await hoist.call("FlagService/Put", {
       ...dev,
-      flag: { ...boolean, key: "watched" },
+      flag: { ...boolean, key: "observed" },
       write: { changeTitle: "Turn off", guard: "1h", guardTemplate: "guard" },
     })
   ).receipt.changeId;
@@ -300,13 +301,13 @@ test("guarded writes: cancel one on the flag, and see another reverted in the li
   await button(page, "Apply").click();
   await page.getByText("Guard: Watching.").waitFor();
   await navigateTo(page, "env=dev&at=rollouts");
-  await page.getByRole("row", { name: "watched Watching" }).waitFor();
+  await page.getByRole("row", { name: "observed Watching" }).waitFor();
   await assertAccessible(page);
   results.set("errors", 0.5);
-  await page.getByRole("row", { name: "watched Reverted" }).getByRole("link").click();
+  await page.getByRole("row", { name: "observed Reverted" }).getByRole("link").click();
   await page.getByText("A metric failed, so the change was reverted. errors was 50 %, above its limit of 5 %.").waitFor();
   await assertAccessible(page);
-  assert.equal(await hoist.evaluateVariant("watched"), "on");
+  assert.equal(await hoist.evaluateVariant("observed"), "on");
   await navigateTo(page, `env=dev&review=${review}`);
   await page.locator(".badge", { hasText: "Reverted by a guard" }).waitFor();
   await page.getByText("Guard: Reverted.").waitFor();

@@ -35,8 +35,7 @@ func (ct *changeTransition) mayJoinPlan() bool {
 }
 
 // approvesForEarlierRequest reports whether the action approves a change request that was kept out of the plan. The approvers of the
-// earlier
-// request may do that although none of its items is in their scope. Their approval then counts for none of those items.
+// earlier request may do that although none of its items is in their scope. Their approval then counts for none of those items.
 func (ct *changeTransition) approvesForEarlierRequest() bool {
 	c := ct.change
 	return ct.action == ChangeActionApprove && ct.mayJoinPlan() && c.Kind == ChangeEdit && c.StartAt > ct.draft.state.now

@@ -130,7 +130,8 @@ func (d *draft) checkEndDatesKept(c Command) error {
 		}
 		written := t.datedItem()
 		if lost := written.Listed(stored).Filter(func(key string) bool { return written.Dates()[key] == "" }); len(lost) > 0 {
-			return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: t.before.Revision},
+			conflict := &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: t.before.Revision}
+			return withDetail(conflict,
 				textf("another write has just given %q an end date; repeat the write to keep that date", lost.Keys()[0]))
 		}
 	}

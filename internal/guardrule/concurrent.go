@@ -95,8 +95,7 @@ const maxExaminedEdits = 200
 const maxConcurrent = 5
 
 // describeConcurrent names the other guarded writes and the rollouts that ran during a guard, those that failed first. If the guard has
-// seen
-// a sign of harm, it adds the unguarded releases. It returns "" if there were none.
+// seen a sign of harm, it adds the unguarded releases. It returns "" if there were none.
 func describeConcurrent(env *fsm.Environment, g *model.Guard, showsHarm bool) string {
 	if !HasStages(g) {
 		return ""

@@ -150,9 +150,5 @@ test("describeMembers: names the attribute and the first keys", () => {
   assert.match(describeMembers({ include: ["a", "b", "c", "d"] }, { include: ["a", "b", "c"] }), /^includes d, a, b and 1 more/);
   const segments = [{ by: "company", include: ["a", "b", "c", "d"], rules: [{}] }, { exclude: ["a"] }, {}];
   const described = segments.map((segment) => describeMembers(segment));
-  assert.deepEqual(described, [
-    "includes a, b, c and 1 more (by company); has 1 rule",
-    "excludes 1 key (by targetingKey)",
-    "is empty",
-  ]);
+  assert.deepEqual(described, ["includes a, b, c and 1 more (by company); has 1 rule", "excludes 1 key (by targetingKey)", "is empty"]);
 });

@@ -22,7 +22,7 @@ func (wr *writer) approverWarnings(_ context.Context, w *checkedWrite) problem.L
 		if c, ok = env.Change(w.request.Options.GetChangeId()); !ok {
 			c, ok = env.Opened(w.receipt.GetRevision())
 		}
-		if !ok || !w.receipt.GetChanged() || !isPending(c) {
+		if !ok || !w.receipt.GetChanged() || !isPending(c) || c.Status == fsm.ChangeScheduled {
 			return nil
 		}
 	}

@@ -15,9 +15,10 @@ func later(command string) []string { return strings.Fields(command + " --start-
 // scheduleWrite sends a write with a start time and no title, and returns the ID of its request.
 func scheduleWrite(t *testing.T, command string) string {
 	t.Helper()
-	out := mustRunWithStderr(t, "it needs no approval", later(command)...).Stdout
-	require.Contains(t, out, "scheduled for 2090-11-10")
-	return strings.Fields(out)[2]
+	out := mustRunWithStderr(t, "it needs no approval", later(command)...)
+	require.Contains(t, out.Stdout, "scheduled for 2090-11-10")
+	require.NotContains(t, out.Stderr, "too few approvers")
+	return strings.Fields(out.Stdout)[2]
 }
 
 func TestStartAt_NeedsApprovalOnlyWhileTheDirectWriteDoes(t *testing.T) {

@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -199,7 +200,7 @@ func (e *Environment) mergeCommand(
 func mergeConflictText(conflicts []merge.Conflict) messageText {
 	x := conflicts[0]
 	text := textf("the request sets %s to something else", x.Label)
-	if x.Stored == "" && x.Edited != "" {
+	if x.Stored == "" && x.Edited != "" && strings.Contains(x.Path, "/") { // a top-level field is also absent when it is false
 		text = textf("the request sets %s, which has been removed", x.Label)
 	}
 	if len(x.Stored) <= valuediff.ShortText && x.Stored != "" && x.Stored != x.Edited {

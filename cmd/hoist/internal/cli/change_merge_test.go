@@ -280,3 +280,18 @@ func TestRuleRemove_ShowsTheReleaseThroughALaterRule(t *testing.T) {
 	id := openRequest(t, "flag", "rule", "remove", "beta", "germany")
 	require.Contains(t, mustRun(t, "change", "get", id), "unless plan is pro (then on)")
 }
+
+func TestConflict_CallsOnlyARemovedPartRemoved(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off")
+	mustRun(t, "flag", "rule", "add", "beta", "--if", "plan is pro", "--then", "on", "--id", "pro")
+	mustRun(t, "flag", "rule", "disable", "beta", "pro")
+	ofSwitch, ofRule := openRequest(t, "flag", "enable", "beta"), openRequest(t, "flag", "rule", "enable", "beta", "pro")
+	mustRun(t, "flag", "enable", "beta")
+	mustRun(t, "flag", "disable", "beta")
+	mustFail(t, failure.ExitConflict, "to something else", "change", "apply", ofSwitch)
+	mustRun(t, "flag", "enable", "beta")
+	mustRun(t, "flag", "rule", "remove", "beta", "pro")
+	mustFail(t, failure.ExitConflict, "has been removed", "change", "apply", ofRule)
+}

@@ -107,7 +107,7 @@ race: ## Run the tests under the race detector, without the long ones (needs a C
 		-skip '^TestSimulation_|^TestOf_FalseAlarmRate' $(PKG)
 
 # Every test, and every hoist process that a test starts, writes its counters into one folder.
-COVERED  ?= ./fsm,./fsm/model,./rollout,./internal/effect,./transport/internal/operations
+COVERED  ?= ./fsm,./fsm/model,./rollout,./internal/explain/effect,./transport/internal/operations
 COUNTERS  = $(CURDIR)/bin/cover/counters
 .PHONY: cover
 cover: ## Measure which statements the tests of all packages run, and list the others: COVERED=./cluster,./transport/... for other packages
@@ -135,7 +135,7 @@ checkgenerate: generate ## Fail when the committed generated code is out of date
 
 .PHONY: explore
 explore: ## Run the property tests with new seeds: DURATION=20m, or one round again with SEED=7; PKG=./fsm RUN=TestDiff for some of them
-	@GOGC=400 $(GO) run ./internal/proptest/explore -duration '$(DURATION)' -seed '$(or $(SEED),0)' -run '$(value RUN)' $(PKG)
+	@GOGC=400 $(GO) run ./internal/testsupport/proptest/explore -duration '$(DURATION)' -seed '$(or $(SEED),0)' -run '$(value RUN)' $(PKG)
 
 .PHONY: sim-combinations
 sim-combinations: ## Run random sequences of commands and check what users are served: DURATION=20m, or one case again with SEED=7 DURATION=0

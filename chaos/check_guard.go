@@ -9,7 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/sentence"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 )
 
 // guardCheck verifies the guards of Guarded, entry by entry, from the replayed states. It keeps its own record of writes and measurements.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/hoistflags/hoist/cluster/clustertest"
 	"github.com/hoistflags/hoist/cluster/freeport"
-	"github.com/hoistflags/hoist/internal/launcher"
+	"github.com/hoistflags/hoist/internal/system/launcher"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/hoistflags/hoist/internal/launcher"
+	"github.com/hoistflags/hoist/internal/system/launcher"
 )
 
 // command returns the command that starts a machine's server.

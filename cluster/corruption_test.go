@@ -20,7 +20,7 @@ import (
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/proptest"
+	"github.com/hoistflags/hoist/internal/testsupport/proptest"
 )
 
 // bitFlipCount returns how many bit flips to try in a file. Log files get more, because they have more structure. Use -count for more

@@ -11,7 +11,7 @@ import (
 	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/fault"
+	"github.com/hoistflags/hoist/internal/testsupport/fault"
 )
 
 // This file detects defects of the state machine. Unlike a disk fault, a defect is the same on all servers, so it must never be treated

@@ -24,7 +24,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/fault"
+	"github.com/hoistflags/hoist/internal/testsupport/fault"
 )
 
 // singleServer is a server on disk, in a process in which the defects of package fault are planted.

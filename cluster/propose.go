@@ -15,7 +15,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/internal/admission/priority"
-	"github.com/hoistflags/hoist/internal/phrase"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 )
 
 const (

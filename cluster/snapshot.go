@@ -10,7 +10,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/fault"
+	"github.com/hoistflags/hoist/internal/testsupport/fault"
 )
 
 // snapshotWindow is the zstd window size, which determines the memory needed to write or read a snapshot. A 4 MiB window did not make a

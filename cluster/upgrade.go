@@ -11,7 +11,7 @@ import (
 	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/phrase"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 )
 
 // Upgrade describes the progress of a rolling upgrade. A release cannot start if it does not support the active state version, so servers

@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cluster/freeport"
-	"github.com/hoistflags/hoist/internal/doctest"
+	"github.com/hoistflags/hoist/internal/testsupport/doctest"
 )
 
 // readerShell is the terminal of a reader of the manual. It starts in a stand-in for a clone in which hoist has been built.

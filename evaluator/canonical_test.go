@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/proptest"
+	"github.com/hoistflags/hoist/internal/testsupport/proptest"
 )
 
 // Every server hashes the canonical bytes, so the golden file must never change.

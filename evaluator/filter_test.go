@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/proptest"
+	"github.com/hoistflags/hoist/internal/testsupport/proptest"
 )
 
 func ownedFlag(t *testing.T, key, owner string, edit func(*evaluator.Flag)) *evaluator.Compiled {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/hoistflags/hoist/internal/pattern"
+	"github.com/hoistflags/hoist/internal/replay/pattern"
 )
 
 // affixMatcher implements starts-with, ends-with and contains.

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/replay/message"
 )
 
 // Problem is a validation error or warning for one field of a definition.

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/hoistflags/hoist/internal/proptest"
+	"github.com/hoistflags/hoist/internal/testsupport/proptest"
 )
 
 // sharedCaseDefinitions returns the canonical JSON of all definitions in the shared cases, which use every field.

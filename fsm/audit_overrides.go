@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // Audit events of kills, rollouts, experiments and schedules do not describe what the flag serves afterwards. This file attaches that to

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/drift"
+	"github.com/hoistflags/hoist/internal/replay/drift"
 )
 
 // Change is a change request: commands or a promotion that wait for approvals or a scheduled time, and are then applied in one entry.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/merge"
-	"github.com/hoistflags/hoist/internal/valuediff"
-	"github.com/hoistflags/hoist/internal/verdict"
+	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/internal/definitions/valuediff"
+	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
 // This file merges a change request with the writes since it was made. It serves the leader, reads and forks. Apply must never reach it,

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/internal/merge"
+	"github.com/hoistflags/hoist/internal/definitions/merge"
 )
 
 // The end of a trial changes nothing if it runs before the trial has started, so no history shows it. This file still makes the start

@@ -13,7 +13,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/enddate"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 )
 
 // This file carries a write over to the open change requests that it concerns. A request without shown effects (change_shown.go)

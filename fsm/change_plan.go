@@ -4,12 +4,12 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/stateversion"
-	"github.com/hoistflags/hoist/internal/verdict"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
 // The approved, scheduled requests form a plan, and each request is reviewed together with it. This file stores what the approval of one
-// request adds to the approved effects of the others. The leader decides that; see "The plan" in internal/coverage/DESIGN.md.
+// request adds to the approved effects of the others. The leader decides that; see "The plan" in internal/leader/coverage/DESIGN.md.
 
 // approvedExtension is a part of a request's effect that was approved with another request.
 type approvedExtension struct {

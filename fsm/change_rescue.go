@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // A rescue is a revert, a rollback, an undo or an emergency change of a flag, KillRollouts, or the failure of a scheduled request. After a

@@ -8,12 +8,12 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/stateversion"
-	"github.com/hoistflags/hoist/internal/verdict"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
 // This file stores the effects that the approvers of a request were shown, and acts on the leader's verdict about them. The state machine
-// never reads the rows of an effect; internal/coverage compares them.
+// never reads the rows of an effect; internal/leader/coverage compares them.
 
 // shownEffects holds the effects of an open request or promotion. A request without it has the rules of change_outdated.go. It is
 // immutable.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/stateversion"
-	"github.com/hoistflags/hoist/internal/verdict"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
 // This file carries the leader's verdict on a change request into the log, and out of it. See "Verdicts" in DESIGN.md.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/replay/message"
 )
 
 // draft is the working state of one command. The command records its changes to flags and segments as item edits, and flush then writes

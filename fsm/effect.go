@@ -8,7 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/canonical"
+	"github.com/hoistflags/hoist/internal/replay/canonical"
 )
 
 // WriteEffect answers what a write changes, and for which flags. It compares the environment before and after the write, so it does not

@@ -10,8 +10,8 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/proptest"
-	"github.com/hoistflags/hoist/internal/verdict"
+	"github.com/hoistflags/hoist/internal/replay/verdict"
+	"github.com/hoistflags/hoist/internal/testsupport/proptest"
 )
 
 func TestEncodeCommand_RoundTrip(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/enddate"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 )
 
 // An item can have more expiries than its history has versions. Each version therefore carries what requests and flag files need to know

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/enddate"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 )
 
 // This file finds what a write does to end dates, for warnings.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/message"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // Environment is one environment of a tenant. It is immutable. Each embedded struct provides the fields and methods for one subject.

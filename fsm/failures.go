@@ -8,7 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/verdict"
+	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
 // This file knows what has failed before: the definitions that guards have marked (guard_marks.go), and the candidates of rollouts that

@@ -11,8 +11,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/renames"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/definitions/renames"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // Verbs of the commands that change one flag or segment. Each of these commands may be part of a Batch.

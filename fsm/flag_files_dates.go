@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/drift"
-	"github.com/hoistflags/hoist/internal/enddate"
+	"github.com/hoistflags/hoist/internal/replay/drift"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 )
 
 // This file decides what flag files mean for end dates. Apply must never reach it.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/drift"
-	"github.com/hoistflags/hoist/internal/merge"
+	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/internal/replay/drift"
 )
 
 // This file compares a write with the records of flag files, for warnings. Apply must never reach it.

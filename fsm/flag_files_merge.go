@@ -6,9 +6,9 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/drift"
-	"github.com/hoistflags/hoist/internal/enddate"
-	"github.com/hoistflags/hoist/internal/merge"
+	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/internal/replay/drift"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 )
 
 // This file merges flag files with their records and the stored definitions. It runs before a write is proposed. Apply must never reach

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/drift"
+	"github.com/hoistflags/hoist/internal/replay/drift"
 )
 
 var keepingDrift = drift.Applier{KeepsDrift: true}

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/hoistflags/hoist/internal/drift"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/drift"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // This file hashes, saves and loads the records of flag files.

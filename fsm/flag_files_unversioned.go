@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/drift"
+	"github.com/hoistflags/hoist/internal/replay/drift"
 )
 
 // This file continues flag_files_merge.go for file-defined schedules and templates. They have no history, and each is merged as one value.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/enddate"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 )
 
 // Fork is a private copy of an environment in which time can pass. It runs the state machine's own transitions, and nothing that it does

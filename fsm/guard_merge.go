@@ -9,8 +9,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/merge"
-	"github.com/hoistflags/hoist/internal/verdict"
+	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
 // This file plans the revert of a guarded write as the reverse edit, merged with the current definitions. It serves the leader. Apply

@@ -5,11 +5,11 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/stateversion"
-	"github.com/hoistflags/hoist/internal/verdict"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
-// The leader decides how a guard ends; see internal/guardrule. This file applies its verdict.
+// The leader decides how a guard ends; see internal/leader/guardrule. This file applies its verdict.
 
 // endsByVerdict reports whether the leader decides the result of a guard. guard_end_v6.go has the rules for the others.
 func endsByVerdict(g *model.Guard) bool { return g.StartVersion >= stateversion.GuardVerdicts }

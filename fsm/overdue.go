@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // A due step can run before an earlier one, which a freeze holds or a full disk has rejected. The earlier step would undo it when it runs

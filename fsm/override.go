@@ -8,7 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // overrideList holds the overrides of an environment's flags: kills, rollouts, experiments and schedules. They take precedence over the

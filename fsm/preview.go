@@ -3,7 +3,7 @@ package fsm
 import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/renames"
+	"github.com/hoistflags/hoist/internal/definitions/renames"
 )
 
 // Preview returns the snapshot that the environment would serve with f as a flag's definition, including the flag's current overrides. It

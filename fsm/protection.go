@@ -8,7 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // This file enforces protected environments, the limits of emergency writes, and the maximum step size.

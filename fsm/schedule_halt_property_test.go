@@ -10,7 +10,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/proptest"
+	"github.com/hoistflags/hoist/internal/testsupport/proptest"
 )
 
 // countUsersWithFeature returns how many of 400 users get another value of the flag a than that of its off variant. Half match its rule.

@@ -10,7 +10,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // launchCommand returns a file-defined schedule of the flag a that has begun, and serves on to all users until a later level.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // An occurrence is the time during which one run of an API-created schedule is in effect. This file ends occurrences early, and restores

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/verdict"
+	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
 // These tests fill tables and set sizes directly, because reaching the limits with log entries takes seconds.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // snapshotLoader builds a state from the records of a snapshot. Records arrive in the order in which Save wrote them, so each follows its

@@ -9,7 +9,7 @@ import (
 	"io"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // A snapshot consists of the magic string, a uvarint format number, records, and a CRC-32C of all preceding bytes. A record is a type byte,

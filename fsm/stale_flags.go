@@ -6,7 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/cleanup"
+	"github.com/hoistflags/hoist/internal/definitions/cleanup"
 )
 
 // StaleFlag is a flag that can probably be removed, with the reasons.

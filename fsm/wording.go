@@ -6,8 +6,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/message"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // Reword returns stored text, such as the reason of a rollout event or the cause of a failed change, in today's wording. Any other text is

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/querywindow"
+	"github.com/hoistflags/hoist/internal/leader/querywindow"
 )
 
 // burnTier is one pair of windows of the multi-window burn-rate method (Google, The Site Reliability Workbook, chapter 5). Both windows

@@ -3,7 +3,7 @@ package rollout
 import (
 	"time"
 
-	"github.com/hoistflags/hoist/internal/calendar"
+	"github.com/hoistflags/hoist/internal/schedules/calendar"
 )
 
 // Calendar computes the occurrences of a five-field cron expression in a time zone. A local time that daylight saving time skips maps to

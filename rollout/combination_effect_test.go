@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/internal/effect"
+	"github.com/hoistflags/hoist/internal/explain/effect"
 )
 
 // checkEffectCoversChanges requires that the effect of an entry lists each flag whose results it changed, and that "everyone" holds.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/querywindow"
-	"github.com/hoistflags/hoist/internal/rolloutrule"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/leader/querywindow"
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // Gates holds the external conditions that can block a rollout.

@@ -13,7 +13,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/priority"
-	"github.com/hoistflags/hoist/internal/effect"
+	"github.com/hoistflags/hoist/internal/explain/effect"
 )
 
 // switchPlans has the ways to enable or disable a flag at a time.

@@ -9,7 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/zone"
-	"github.com/hoistflags/hoist/internal/calendar"
+	"github.com/hoistflags/hoist/internal/schedules/calendar"
 )
 
 // gateInterval is the default polling interval of a URL or query gate.

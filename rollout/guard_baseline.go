@@ -7,9 +7,9 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/guardrule"
-	"github.com/hoistflags/hoist/internal/querywindow"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/leader/guardrule"
+	"github.com/hoistflags/hoist/internal/leader/querywindow"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // A guard needs to know whether a metric was failing before its write. The leader therefore samples the metrics of the guards that can

@@ -5,10 +5,10 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/guardrule"
+	"github.com/hoistflags/hoist/internal/leader/guardrule"
 )
 
-// This file times the recheck with which a guard continues after the revert of another release; see internal/guardrule/stages.go.
+// This file times the recheck with which a guard continues after the revert of another release; see internal/leader/guardrule/stages.go.
 
 // maxRevertDelivery limits how long a recheck waits for the clients to get the revert.
 const maxRevertDelivery = time.Minute

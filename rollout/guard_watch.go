@@ -9,8 +9,8 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/guardrule"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/leader/guardrule"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // Measurements alone do not show whether a write is at fault. This file adds whether users get the write, and stores that

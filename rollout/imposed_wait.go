@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/phrase"
-	"github.com/hoistflags/hoist/internal/querywindow"
+	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/leader/querywindow"
 )
 
 // imposedWait is a time during which hoist itself may withhold the verdict of a metric. It is no lack of progress.

@@ -16,8 +16,8 @@ import (
 	"unicode"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/guardrule"
-	"github.com/hoistflags/hoist/internal/querywindow"
+	"github.com/hoistflags/hoist/internal/leader/guardrule"
+	"github.com/hoistflags/hoist/internal/leader/querywindow"
 )
 
 // Source is the client of one kind of metric provider.

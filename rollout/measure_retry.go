@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/guardrule"
-	"github.com/hoistflags/hoist/internal/querywindow"
+	"github.com/hoistflags/hoist/internal/leader/guardrule"
+	"github.com/hoistflags/hoist/internal/leader/querywindow"
 )
 
 // A query still sees the errors of the previous attempt for as long as its window reaches back to them. That attempt belongs to the same

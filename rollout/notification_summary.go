@@ -10,9 +10,9 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/effect"
-	"github.com/hoistflags/hoist/internal/guardrule"
-	"github.com/hoistflags/hoist/internal/sentence"
+	"github.com/hoistflags/hoist/internal/explain/effect"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/leader/guardrule"
 )
 
 // The state machine queues the notifications of rollouts and guards itself, and must not depend on wording or on a server's settings.

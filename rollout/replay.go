@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/rolloutrule"
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 )
 
 // Replayed is the result of re-evaluating one rollout event from its record alone.

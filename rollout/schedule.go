@@ -11,7 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/calendar"
+	"github.com/hoistflags/hoist/internal/schedules/calendar"
 )
 
 // dueScheduleOf returns the next run of a running schedule.

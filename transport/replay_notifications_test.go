@@ -10,7 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/secrets"
+	"github.com/hoistflags/hoist/internal/system/secrets"
 )
 
 // permissiveTargetConfig accepts every notification target. These servers have no controller, so they send nothing.

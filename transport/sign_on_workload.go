@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/credential"
+	"github.com/hoistflags/hoist/internal/system/credential"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/service"
 	"github.com/hoistflags/hoist/transport/signon"

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hoistflags/hoist/internal/launcher"
+	"github.com/hoistflags/hoist/internal/system/launcher"
 )
 
 // spinUntilEOF uses one core until standard input is closed, so a busy loop never outlives the benchmark.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/bench/internal/harness"
 	"github.com/hoistflags/hoist/cluster/freeport"
-	"github.com/hoistflags/hoist/internal/launcher"
+	"github.com/hoistflags/hoist/internal/system/launcher"
 )
 
 // The flag that the benchmarks kill.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/bench/internal/harness"
-	"github.com/hoistflags/hoist/internal/launcher"
+	"github.com/hoistflags/hoist/internal/system/launcher"
 )
 
 // timeout limits each wait for an application.

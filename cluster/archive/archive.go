@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/atomicfile"
+	"github.com/hoistflags/hoist/internal/system/atomicfile"
 )
 
 // writeBatchBytes is the approximate size of one write system call.

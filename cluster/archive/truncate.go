@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/atomicfile"
+	"github.com/hoistflags/hoist/internal/system/atomicfile"
 )
 
 // TruncateAfter truncates the archive after seq, because a restore replaced the cluster's history from there. The removed events record

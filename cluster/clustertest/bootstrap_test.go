@@ -8,7 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/cluster/clustertest"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/proptest"
+	"github.com/hoistflags/hoist/internal/testsupport/proptest"
 )
 
 // Scripts write as soon as a new cluster has a leader, and must not get an error that asks for an upgrade.

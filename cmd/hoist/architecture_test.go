@@ -22,30 +22,17 @@ const (
 // layers lists the folders of the module from the bottom up. An entry covers its subfolders, except those that have their own entry.
 // A package may import its own entry and the lower layers. Entries of one layer do not import each other.
 var layers = [][]string{
-	{"internal", "web", "docs", "examples"}, // utilities and embedded files
+	{"internal/replay", "internal/testsupport", "transport/api", "fsm/zone", "web", "docs", "examples"},
 	{"evaluator"},
-	{"internal/stateversion", "fsm/zone", "internal/enddate"},
-	{"fsm/model", "internal/calendar"},
-	// the rules that fsm shares with higher layers
-	{
-		"internal/cleanup",
-		"internal/drift",
-		"internal/merge",
-		"internal/renames",
-		"internal/routetarget",
-		"internal/valuediff",
-		"internal/verdict",
-	},
+	{"fsm/model"},
+	{"internal/replay/drift", "internal/replay/enddate", "internal/replay/verdict"}, // they use the types of the two layers below
+	{"internal/definitions"},
 	{"fsm"},
-	{"internal/due"},  // the order that the controller and the timeline share
-	{"internal/lint"}, // probable mistakes in definitions
-	{"internal/format", "internal/effect", "internal/sentence"}, // file formats and their schemas; sentences about writes and rollouts
-	{"internal/coverage"},
-	{"internal/querywindow"},
-	{"internal/guardrule"},
-	{"fsm/manifest", "internal/admission", "internal/serving"}, // what builds or prepares a write; the phrases of flag lists
+	{"internal/format", "internal/schedules", "internal/system"},
+	{"internal/explain"},
+	{"internal/leader"},
+	{"internal/admission", "fsm/manifest"},
 	{"cluster", "rollout", "transport"},
-	{"internal/workload"}, // the sign-in that the CLI and the Terraform provider share
 	{"cmd/hoist/internal", "chaos", "sdk", "transport/kube/kubetest"},
 	{cliFolder + "flagcmd", cliFolder + "rolloutcmd", cliFolder + "changecmd", cliFolder + "filecmd",
 		cliFolder + "evalcmd", cliFolder + "experimentcmd",
@@ -70,75 +57,49 @@ const (
 var (
 	noImports = []string{}
 
+	// The pure packages that the state machine is built from.
+	packagesBelowState = []string{"evaluator", "fsm/model", "internal/definitions", "internal/replay"}
+
 	// The packages that an application compiles when it imports the Go SDK, and their third-party dependencies.
 	sdkPackages = []string{"evaluator", "transport/api", "transport/certificate", "transport/client", "transport/sealed", "transport/wire",
-		"transport/internal/counter", "transport/internal/report", "transport/internal/upstream", "internal/atomicfile", "internal/sdkfile",
-		"internal/format/schemabounds", "internal/knownfields"}
+		"transport/internal/counter", "transport/internal/report", "transport/internal/upstream", "internal/system/atomicfile", "internal/format/sdkfile",
+		"internal/format/schemabounds", "internal/format/knownfields"}
 	sdkModules = []string{"connectrpc.com/connect", "github.com/google/uuid", "google.golang.org/protobuf"}
 )
 
 var restrictions = []restriction{
 	// Evaluation, the state machine and the statistics give the same result on every server.
-	{folder: "internal/duration", imports: noImports, modules: noImports, pure: true},
-	{folder: "internal/canonical", imports: noImports, modules: noImports, pure: true},
-	{folder: "internal/unicode15", imports: noImports, modules: noImports, pure: true},
-	{folder: "internal/message", imports: []string{"internal/unicode15"}, pure: true},
-	{folder: "internal/pattern", imports: []string{"internal/unicode15"}, modules: noImports, pure: true},
-	{folder: "evaluator", imports: []string{"evaluator", "internal/message", "internal/pattern", "internal/unicode15"},
+	{folder: "internal/replay", modules: noImports, pure: true},
+	{folder: "internal/replay/message", pure: true},
+	{folder: "evaluator", imports: []string{"evaluator", "internal/replay"},
 		modules: []string{semverModule, strictJSONModule, "github.com/twmb/murmur3"}, pure: true},
-	{folder: "internal/cleanup", imports: []string{"evaluator", "fsm/model", "internal/message"}, modules: noImports, pure: true},
-	{folder: "internal/enddate", imports: []string{"evaluator", "internal/canonical"}, modules: noImports, pure: true},
-	{folder: "internal/merge", imports: []string{"evaluator", "internal/enddate"}, modules: []string{strictJSONModule}, pure: true},
-	{folder: "internal/verdict", imports: []string{"evaluator", "fsm/model"}, modules: noImports, pure: true},
-	{folder: "internal/valuediff", imports: []string{"evaluator"}, modules: noImports, pure: true},
-	{folder: "internal/drift", imports: []string{"fsm/model"}, modules: noImports, pure: true},
-	{folder: "internal/renames", imports: []string{"evaluator"}, modules: noImports, pure: true},
-	{folder: "internal/routetarget", imports: []string{"evaluator", "fsm/model"}, modules: noImports, pure: true},
-	{folder: "fsm", imports: []string{
-		"evaluator",
-		"fsm/model",
-		"internal/canonical",
-		"internal/cleanup",
-		"internal/drift",
-		"internal/duration",
-		"internal/enddate",
-		"internal/merge",
-		"internal/message",
-		"internal/pattern",
-		"internal/renames",
-		"internal/routetarget",
-		"internal/stateversion",
-		"internal/valuediff",
-		"internal/verdict",
-	}, modules: []string{semverModule, strictJSONModule, "github.com/klauspost/compress"}, pure: true},
+	{folder: "internal/definitions", imports: packagesBelowState, modules: []string{strictJSONModule}, pure: true},
+	{folder: "fsm", imports: packagesBelowState,
+		modules: []string{semverModule, strictJSONModule, "github.com/klauspost/compress"}, pure: true},
 	{folder: "fsm/zone", imports: noImports, modules: noImports},
 	{folder: "fsm/manifest"},
 	{
-		folder: "fsm/manifest/importer", imports: []string{"evaluator", "fsm", "internal/pattern"},
+		folder: "fsm/manifest/importer", imports: []string{"evaluator", "fsm", "internal/replay/pattern"},
 		modules: []string{strictJSONModule}, pure: true,
 	},
 	{folder: "rollout/outcomes", imports: []string{"fsm/model"}, modules: noImports, pure: true},
 	{
 		folder:  "rollout/internal/sequential",
-		imports: []string{"fsm", "internal/stateversion", "rollout/statistics"},
+		imports: []string{"fsm", "internal/replay/stateversion", "rollout/statistics"},
 		modules: noImports,
 		pure:    true,
 	},
 
-	// Formats and sentences describe definitions and need no state.
-	{
-		folder:  "internal/sentence",
-		imports: []string{"evaluator", "fsm/model", "internal/message", "internal/percent", "internal/phrase", "internal/rolloutrule"},
-		modules: noImports,
-	},
-	{folder: "internal/lint", imports: []string{"evaluator"}, modules: noImports, pure: true},
-	{folder: "internal/format", imports: []string{"internal", "evaluator", "fsm/model"}},
+	// Formats, sentences and connections need no state.
+	{folder: "internal/explain/sentence", imports: append([]string{"internal/format/phrase"}, packagesBelowState...), modules: noImports},
+	{folder: "internal/format", imports: append([]string{"internal/format"}, packagesBelowState...)},
+	{folder: "internal/system", imports: []string{"internal/system", "fsm/model", "transport/api"}},
 
 	// The Go SDK and its test support add few dependencies to an application.
 	{folder: "internal/format/shortform", imports: sdkPackages, modules: []string{strictJSONModule}, pure: true},
-	{folder: "internal/atomicfile", imports: noImports, modules: noImports},
-	{folder: "internal/sdkfile", imports: noImports, modules: noImports},
-	{folder: "internal/knownfields", imports: noImports, modules: noImports},
+	{folder: "internal/system/atomicfile", imports: noImports, modules: noImports},
+	{folder: "internal/format/sdkfile", imports: noImports, modules: noImports},
+	{folder: "internal/format/knownfields", imports: noImports, modules: noImports},
 	{folder: "sdk", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/api", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/certificate", imports: noImports, modules: sdkModules},
@@ -147,10 +108,10 @@ var restrictions = []restriction{
 	{folder: "transport/internal/counter", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/internal/report", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/internal/upstream", imports: sdkPackages, modules: sdkModules},
-	{folder: "transport/sealed", imports: []string{"internal/atomicfile"}, modules: sdkModules},
+	{folder: "transport/sealed", imports: []string{"internal/system/atomicfile"}, modules: sdkModules},
 	{
 		folder:  "transport/wire",
-		imports: append([]string{"fsm", "internal/lint", "internal/sentence", "transport/internal/measurement"}, sdkPackages...),
+		imports: append([]string{"fsm", "internal/definitions/lint", "internal/explain/sentence", "transport/internal/measurement"}, sdkPackages...),
 		modules: sdkModules,
 	},
 }
@@ -195,8 +156,8 @@ func TestArchitecture_AllowsEveryImport(t *testing.T) {
 
 func TestArchitecture_RejectsImportsOfHigherLayers(t *testing.T) {
 	for _, c := range []struct{ folder, imported string }{
-		{"internal/outbound", "evaluator"},
-		{"internal/outbound", "internal/format/schema"},
+		{"internal/system/outbound", "evaluator"},
+		{"internal/system/outbound", "internal/format/schema"},
 		{"internal/format/planfile", "fsm"},
 		{"internal/format/planfile", "internal/admission/freetext"},
 		{"internal/admission/restore", "cluster"},

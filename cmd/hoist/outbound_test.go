@@ -16,9 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// outboundExemptions lists the files and folders whose clients do not use internal/outbound, each with the reason.
+// outboundExemptions lists the files and folders whose clients do not use internal/system/outbound, each with the reason.
 var outboundExemptions = map[string]string{
-	"internal/outbound":             "is the shared configuration",
+	"internal/system/outbound":      "is the shared configuration",
 	"chaos":                         "connects to the servers that it starts",
 	"cmd/hoist/internal/bench":      "connects to hoist servers",
 	"cmd/hoist/internal/demo":       "connects to the servers that it starts",
@@ -72,7 +72,7 @@ func TestOutbound_NoClientBypassesIt(t *testing.T) {
 		}
 	}
 	for exempt := range outboundExemptions {
-		require.True(t, needed[exempt] || exempt == "internal/outbound", "the exemption of %s is no longer needed", exempt)
+		require.True(t, needed[exempt] || exempt == "internal/system/outbound", "the exemption of %s is no longer needed", exempt)
 	}
 }
 

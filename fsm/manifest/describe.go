@@ -9,9 +9,9 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/enddate"
-	"github.com/hoistflags/hoist/internal/message"
-	"github.com/hoistflags/hoist/internal/valuediff"
+	"github.com/hoistflags/hoist/internal/definitions/valuediff"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/message"
 )
 
 // Describe returns a readable diff between two contents, one change per line, flags first and sorted by key. Examples are "flag checkout:

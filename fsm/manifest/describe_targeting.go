@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/effect"
-	"github.com/hoistflags/hoist/internal/enddate"
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/effect"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 )
 
 // maxListed limits the values of a clause, and the added and removed keys of a list, in one line.
@@ -166,7 +166,7 @@ func weightTarget(w evaluator.Weight) string { return cmp.Or(w.Variant, "next ru
 
 // formatPercent formats thousandths of a percent.
 func formatPercent(weight int) string {
-	return percent.Cell(percent.OfWeight(weight))
+	return sentence.PercentCell(sentence.PercentOfWeight(weight))
 }
 
 // describeServe compares two splits weight by weight, and anything else as a whole.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/definitions/lint"
 	"github.com/hoistflags/hoist/internal/format/shortform"
-	"github.com/hoistflags/hoist/internal/lint"
 )
 
 // This file is the fast path for large files. The YAML library uses one core and allocates a node per token, so a file that consists of

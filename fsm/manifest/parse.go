@@ -15,9 +15,9 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/definitions/lint"
 	"github.com/hoistflags/hoist/internal/format/planfile"
 	"github.com/hoistflags/hoist/internal/format/shortform"
-	"github.com/hoistflags/hoist/internal/lint"
 )
 
 // Source is a named YAML or JSON input. It may contain several documents.

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/proptest"
+	"github.com/hoistflags/hoist/internal/testsupport/proptest"
 )
 
 func TestFormatCredential_FormatIsFrozen(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/pattern"
+	"github.com/hoistflags/hoist/internal/replay/pattern"
 )
 
 // Limits of a plan.

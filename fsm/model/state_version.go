@@ -1,6 +1,6 @@
 package model
 
-import "github.com/hoistflags/hoist/internal/stateversion"
+import "github.com/hoistflags/hoist/internal/replay/stateversion"
 
 // The first state versions with each feature, for other modules. This module uses package stateversion. See "State versions" in
 // fsm/DESIGN.md.

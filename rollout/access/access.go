@@ -21,7 +21,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/outbound"
+	"github.com/hoistflags/hoist/internal/system/outbound"
 )
 
 // Registry is the registry of metric sources. It is an http.RoundTripper and is safe for concurrent use.

@@ -13,8 +13,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	signer "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
-	"github.com/hoistflags/hoist/internal/awsauth"
-	"github.com/hoistflags/hoist/internal/credential"
+	"github.com/hoistflags/hoist/internal/system/awsauth"
+	"github.com/hoistflags/hoist/internal/system/credential"
 )
 
 // sigV4 signs requests with AWS Signature Version 4.

@@ -27,7 +27,7 @@ import (
 
 	"github.com/hoistflags/hoist/cluster/freeport"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/outbound"
+	"github.com/hoistflags/hoist/internal/system/outbound"
 	"github.com/hoistflags/hoist/rollout"
 	"github.com/hoistflags/hoist/rollout/access"
 	"github.com/hoistflags/hoist/rollout/prometheus"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/duration"
+	"github.com/hoistflags/hoist/internal/replay/duration"
 	"github.com/hoistflags/hoist/rollout"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // labelsWeights reports whether the subject is a rollout whose labels name the attempt and the weight step; see model.Rollout.Label.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/hoistflags/hoist/internal/atomicfile"
+	"github.com/hoistflags/hoist/internal/system/atomicfile"
 )
 
 // Folder is an Output that stores each split as ROUTE.json in a directory. Outputs that cannot read a split back from their proxy also use

@@ -16,8 +16,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/outbound"
-	"github.com/hoistflags/hoist/internal/secrets"
+	"github.com/hoistflags/hoist/internal/system/outbound"
+	"github.com/hoistflags/hoist/internal/system/secrets"
 	"github.com/hoistflags/hoist/rollout"
 )
 

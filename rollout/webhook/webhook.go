@@ -27,7 +27,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
-	"github.com/hoistflags/hoist/internal/outbound"
+	"github.com/hoistflags/hoist/internal/system/outbound"
 	"github.com/hoistflags/hoist/rollout"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/sdkfile"
+	"github.com/hoistflags/hoist/internal/format/sdkfile"
 )
 
 // offlineEpoch is the epoch of flags that come from Config.OfflineFile.

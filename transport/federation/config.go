@@ -15,8 +15,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/manifest"
-	"github.com/hoistflags/hoist/internal/duration"
-	"github.com/hoistflags/hoist/internal/outbound"
+	"github.com/hoistflags/hoist/internal/replay/duration"
+	"github.com/hoistflags/hoist/internal/system/outbound"
 	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/internal/upstream"
 )

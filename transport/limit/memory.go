@@ -8,7 +8,7 @@ import (
 	"runtime/metrics"
 	"sync"
 
-	"github.com/hoistflags/hoist/internal/phrase"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/proptest"
+	"github.com/hoistflags/hoist/internal/testsupport/proptest"
 	"github.com/hoistflags/hoist/transport"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )

@@ -14,7 +14,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/hoistflags/hoist/internal/atomicfile"
+	"github.com/hoistflags/hoist/internal/system/atomicfile"
 )
 
 // ErrDamaged reports a checksum mismatch.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/internal/knownfields"
+	"github.com/hoistflags/hoist/internal/format/knownfields"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 

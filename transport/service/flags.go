@@ -6,7 +6,7 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/knownfields"
+	"github.com/hoistflags/hoist/internal/format/knownfields"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/rest"

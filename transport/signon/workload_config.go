@@ -16,7 +16,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/duration"
+	"github.com/hoistflags/hoist/internal/replay/duration"
 )
 
 const defaultWorkloadLifetime = 15 * time.Minute

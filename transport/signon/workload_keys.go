@@ -13,8 +13,8 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
-	"github.com/hoistflags/hoist/internal/credential"
-	"github.com/hoistflags/hoist/internal/outbound"
+	"github.com/hoistflags/hoist/internal/system/credential"
+	"github.com/hoistflags/hoist/internal/system/outbound"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/credential/issuertest"
+	"github.com/hoistflags/hoist/internal/testsupport/issuertest"
 	"github.com/hoistflags/hoist/transport/apierror"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/lint"
+	"github.com/hoistflags/hoist/internal/definitions/lint"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/manifest"
-	"github.com/hoistflags/hoist/internal/spelling"
+	"github.com/hoistflags/hoist/internal/format/spelling"
 )
 
 // parseBranch parses the conditions and the value of a flag or platform.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/manifest"
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 )
 
 // value is what a branch serves: nothing, one value, a percentage split, or a schedule of levels.
@@ -198,5 +198,5 @@ func (v *value) options() []scalar {
 
 // formatPercent formats thousandths of a percent: 12500 becomes 12.5.
 func formatPercent(thousandths int) string {
-	return percent.Number(percent.OfWeight(thousandths))
+	return sentence.PercentNumber(sentence.PercentOfWeight(thousandths))
 }

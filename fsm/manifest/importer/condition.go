@@ -9,7 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/pattern"
+	"github.com/hoistflags/hoist/internal/replay/pattern"
 )
 
 // Condition is a clause, or a constant from Bool. And, Or and Not fold constants, so they never appear in a definition.

@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/coverage"
-	"github.com/hoistflags/hoist/internal/due"
-	"github.com/hoistflags/hoist/internal/stateversion"
-	"github.com/hoistflags/hoist/internal/verdict"
+	"github.com/hoistflags/hoist/internal/leader/coverage"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/verdict"
+	"github.com/hoistflags/hoist/internal/schedules/due"
 )
 
 // This file decides what happens to the scheduled requests when another request is scheduled or applied. See "The plan" in
-// internal/coverage/DESIGN.md.
+// internal/leader/coverage/DESIGN.md.
 
 // Beyond these limits a request gets no extension, so it loses its approvals if its effect has grown.
 const (

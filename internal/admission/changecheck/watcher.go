@@ -7,7 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/coverage"
+	"github.com/hoistflags/hoist/internal/leader/coverage"
 )
 
 // Watcher finds the requests of one environment for which the action "recheck" has something to record. The zero value is ready for use.

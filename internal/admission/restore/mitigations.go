@@ -7,7 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/guardrule"
+	"github.com/hoistflags/hoist/internal/leader/guardrule"
 )
 
 // keptMitigations returns the commands that Options.KeepMitigations adds to those of KeepKills.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/hoistflags/hoist/internal/pattern"
+	"github.com/hoistflags/hoist/internal/replay/pattern"
 )
 
 // Limits of regular expressions.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hoistflags/hoist/internal/outbound"
+	"github.com/hoistflags/hoist/internal/system/outbound"
 	"github.com/hoistflags/hoist/rollout"
 )
 

@@ -2,7 +2,7 @@ package sequential
 
 import (
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // Error rates over all looks. Each is divided equally among the claims that share it.

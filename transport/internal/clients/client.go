@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hoistflags/hoist/internal/sdkfile"
+	"github.com/hoistflags/hoist/internal/format/sdkfile"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/message"
-	"github.com/hoistflags/hoist/internal/phrase"
+	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/replay/message"
 )
 
 // Note describes an object that will not serve exactly what it served at the point.

@@ -8,7 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
-	"github.com/hoistflags/hoist/internal/coverage"
+	"github.com/hoistflags/hoist/internal/leader/coverage"
 )
 
 // This file shows readers and editors whether the approvals of a request still cover its effect. The leader enforces that.

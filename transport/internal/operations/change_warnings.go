@@ -8,7 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/due"
+	"github.com/hoistflags/hoist/internal/schedules/due"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/knownfields"
+	"github.com/hoistflags/hoist/internal/format/knownfields"
 )
 
 // keepingRulesDisabled builds the write of a client that may have dropped the field disabled from the flag that it read. It rejects the

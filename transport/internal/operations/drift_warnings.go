@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/drift"
+	"github.com/hoistflags/hoist/internal/replay/drift"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/enddate"
-	"github.com/hoistflags/hoist/internal/knownfields"
+	"github.com/hoistflags/hoist/internal/format/knownfields"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 

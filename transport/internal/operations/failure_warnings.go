@@ -8,8 +8,8 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/sentence"
-	"github.com/hoistflags/hoist/internal/verdict"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/replay/verdict"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 

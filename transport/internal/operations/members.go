@@ -14,7 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/spelling"
+	"github.com/hoistflags/hoist/internal/format/spelling"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/signon"
 	"github.com/hoistflags/hoist/transport/wire"

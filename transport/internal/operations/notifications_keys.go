@@ -9,7 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/secrets"
+	"github.com/hoistflags/hoist/internal/system/secrets"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

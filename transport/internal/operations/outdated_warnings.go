@@ -9,7 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
-	"github.com/hoistflags/hoist/internal/coverage"
+	"github.com/hoistflags/hoist/internal/leader/coverage"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/spelling"
+	"github.com/hoistflags/hoist/internal/format/spelling"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/phrase"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 )
 
 var (

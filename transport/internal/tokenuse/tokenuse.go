@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hoistflags/hoist/internal/atomicfile"
+	"github.com/hoistflags/hoist/internal/system/atomicfile"
 	"github.com/hoistflags/hoist/transport/internal/peers"
 )
 

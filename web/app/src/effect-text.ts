@@ -1,4 +1,4 @@
-// Lays out the rows of the effect of a write, as internal/effect/layout.go does for terminals.
+// Lays out the rows of the effect of a write, as internal/explain/effect/layout.go does for terminals.
 import type { EffectJson, EffectRowJson } from "./api/hoist/v1/common_pb";
 import { counted } from "./format";
 import { formatInstant } from "./local-time";

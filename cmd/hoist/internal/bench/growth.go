@@ -18,7 +18,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
-	"github.com/hoistflags/hoist/internal/launcher"
+	"github.com/hoistflags/hoist/internal/system/launcher"
 )
 
 // growthBench measures the time and memory that large installations need.

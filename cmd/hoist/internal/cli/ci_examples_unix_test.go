@@ -13,7 +13,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
-	"github.com/hoistflags/hoist/internal/credential/issuertest"
+	"github.com/hoistflags/hoist/internal/testsupport/issuertest"
 )
 
 // startCIExample starts a server with the bindings of an example. It changes only the addresses of the issuer and the server.

@@ -21,7 +21,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
-	"github.com/hoistflags/hoist/internal/credential/issuertest"
+	"github.com/hoistflags/hoist/internal/testsupport/issuertest"
 )
 
 // ciEvent starts a pipeline.

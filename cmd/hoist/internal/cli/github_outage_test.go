@@ -10,7 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
-	"github.com/hoistflags/hoist/internal/credential/issuertest"
+	"github.com/hoistflags/hoist/internal/testsupport/issuertest"
 )
 
 func TestWrite_NamesGitHubOutageWhileRetrying(t *testing.T) {

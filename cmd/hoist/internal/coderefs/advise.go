@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/internal/cleanup"
-	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/definitions/cleanup"
+	"github.com/hoistflags/hoist/internal/replay/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
-	"github.com/hoistflags/hoist/internal/effect"
+	"github.com/hoistflags/hoist/internal/explain/effect"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

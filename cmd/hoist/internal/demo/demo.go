@@ -23,7 +23,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/secrets"
+	"github.com/hoistflags/hoist/internal/system/secrets"
 )
 
 // The flags that the shop rolls out in production.

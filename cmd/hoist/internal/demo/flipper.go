@@ -9,7 +9,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
-	"github.com/hoistflags/hoist/internal/launcher"
+	"github.com/hoistflags/hoist/internal/system/launcher"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

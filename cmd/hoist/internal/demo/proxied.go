@@ -16,8 +16,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/examples"
-	"github.com/hoistflags/hoist/internal/message"
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/replay/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -88,7 +88,7 @@ func (s *site) release(ctx context.Context, rate int) (out release, err error) {
 		for _, e := range r.GetEvents() {
 			if e.GetSeq() > lastSeq {
 				lastSeq, out.StepPct = e.GetSeq(), max(out.StepPct, e.GetWeight())
-				s.app.Notef("  %s: %s at %s%s", r.GetId(), e.GetKind(), percent.Cell(e.GetWeight()), rollbackReason(e))
+				s.app.Notef("  %s: %s at %s%s", r.GetId(), e.GetKind(), sentence.PercentCell(e.GetWeight()), rollbackReason(e))
 			}
 		}
 		return true

@@ -16,7 +16,7 @@ import (
 	"github.com/hoistflags/hoist/cluster/freeport"
 	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
-	"github.com/hoistflags/hoist/internal/fault"
+	"github.com/hoistflags/hoist/internal/testsupport/fault"
 )
 
 // machine stands for a machine with the package: it runs the commands of a runbook, with a process in place of the systemd service.

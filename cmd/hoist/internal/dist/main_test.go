@@ -6,7 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/program"
-	"github.com/hoistflags/hoist/internal/fault"
+	"github.com/hoistflags/hoist/internal/testsupport/fault"
 )
 
 // plantDefectsVariable makes a child process a release with the defects of package fault.

@@ -3,7 +3,7 @@ package failure
 import (
 	"cmp"
 
-	"github.com/hoistflags/hoist/internal/phrase"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/transport/client"
 )
 

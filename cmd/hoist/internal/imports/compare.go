@@ -15,7 +15,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/manifest/importer"
-	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/replay/message"
 )
 
 // maxLine is the maximum length of a line in bytes. It exceeds the largest context that a server accepts.

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
-	"github.com/hoistflags/hoist/internal/outbound"
+	"github.com/hoistflags/hoist/internal/system/outbound"
 )
 
 // download fetches the source URL. It follows pagination links and merges the pages into one document.

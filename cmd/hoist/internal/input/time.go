@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
-	"github.com/hoistflags/hoist/internal/duration"
+	"github.com/hoistflags/hoist/internal/replay/duration"
 	"github.com/hoistflags/hoist/rollout"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/replay/message"
 )
 
 // headerRows is how many rows are searched for a header below titles, and how many are compared with a suspected header.

@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/hoistflags/hoist/internal/effect"
+	"github.com/hoistflags/hoist/internal/explain/effect"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
-	"github.com/hoistflags/hoist/internal/doctest"
+	"github.com/hoistflags/hoist/internal/testsupport/doctest"
 )
 
 // The console blocks of each guide run in one shell, against an empty development server. CONTRIBUTING.md describes their syntax.

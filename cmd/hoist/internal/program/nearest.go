@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
-	"github.com/hoistflags/hoist/internal/phrase"
-	"github.com/hoistflags/hoist/internal/spelling"
+	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/format/spelling"
 )
 
 // nearestKey returns the existing key that is closest to the one that a command did not find, or "". code and message are its error's.

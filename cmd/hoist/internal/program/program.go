@@ -29,7 +29,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/operator"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/server"
-	"github.com/hoistflags/hoist/internal/phrase"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/transport/client"
 )
 

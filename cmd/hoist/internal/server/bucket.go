@@ -18,8 +18,8 @@ import (
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
-	"github.com/hoistflags/hoist/internal/awsauth"
-	"github.com/hoistflags/hoist/internal/outbound"
+	"github.com/hoistflags/hoist/internal/system/awsauth"
+	"github.com/hoistflags/hoist/internal/system/outbound"
 )
 
 // bucket stores backups or exported events in S3-compatible object storage. It implements backup.Store and export.Destination.

@@ -7,8 +7,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"github.com/hoistflags/hoist/internal/awsauth"
-	"github.com/hoistflags/hoist/internal/credential"
+	"github.com/hoistflags/hoist/internal/system/awsauth"
+	"github.com/hoistflags/hoist/internal/system/credential"
 )
 
 // credentialsProxy sees every request of the chain before it is dialed. Tests replace it to confine the chain to their mocks.

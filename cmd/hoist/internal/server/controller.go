@@ -18,7 +18,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/providers"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/outbound"
+	"github.com/hoistflags/hoist/internal/system/outbound"
 	"github.com/hoistflags/hoist/rollout"
 	"github.com/hoistflags/hoist/rollout/access"
 	"github.com/hoistflags/hoist/rollout/webhook"

@@ -16,7 +16,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
-	"github.com/hoistflags/hoist/internal/outbound"
+	"github.com/hoistflags/hoist/internal/system/outbound"
 )
 
 // privateCAServer is an HTTPS server with a certificate of a private CA. It records the paths of all requests.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/cluster"
-	"github.com/hoistflags/hoist/internal/atomicfile"
-	"github.com/hoistflags/hoist/internal/secrets"
+	"github.com/hoistflags/hoist/internal/system/atomicfile"
+	"github.com/hoistflags/hoist/internal/system/secrets"
 )
 
 // soleLeaderWait limits how long the start waits for a single server to elect itself before it creates a key.

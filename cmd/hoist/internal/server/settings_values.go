@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
-	"github.com/hoistflags/hoist/internal/duration"
+	"github.com/hoistflags/hoist/internal/replay/duration"
 )
 
 // diskSizes holds disk_reserve and disk_ballast in bytes. As in cluster.Config, a negative ballast means none.

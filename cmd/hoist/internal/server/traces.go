@@ -22,7 +22,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/build"
-	"github.com/hoistflags/hoist/internal/outbound"
+	"github.com/hoistflags/hoist/internal/system/outbound"
 )
 
 // traceFlushTimeout is how long a stopping server waits to send pending spans.

@@ -18,7 +18,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/atomicfile"
+	"github.com/hoistflags/hoist/internal/system/atomicfile"
 	"github.com/hoistflags/hoist/transport/signon"
 	"github.com/hoistflags/hoist/transport/source"
 )

@@ -18,7 +18,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
-	"github.com/hoistflags/hoist/internal/credential/issuertest"
+	"github.com/hoistflags/hoist/internal/testsupport/issuertest"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )

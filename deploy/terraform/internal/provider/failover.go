@@ -14,8 +14,8 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/knownfields"
-	"github.com/hoistflags/hoist/internal/workload"
+	"github.com/hoistflags/hoist/internal/format/knownfields"
+	"github.com/hoistflags/hoist/internal/system/workload"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

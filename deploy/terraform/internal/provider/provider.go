@@ -20,8 +20,8 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/resource"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
-	"github.com/hoistflags/hoist/internal/duration"
-	"github.com/hoistflags/hoist/internal/workload"
+	"github.com/hoistflags/hoist/internal/replay/duration"
+	"github.com/hoistflags/hoist/internal/system/workload"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/spelling"
+	"github.com/hoistflags/hoist/internal/format/spelling"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

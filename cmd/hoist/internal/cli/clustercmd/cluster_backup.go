@@ -16,8 +16,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/internal/atomicfile"
-	"github.com/hoistflags/hoist/internal/duration"
+	"github.com/hoistflags/hoist/internal/replay/duration"
+	"github.com/hoistflags/hoist/internal/system/atomicfile"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -211,7 +211,7 @@ func showPolicy(ctx context.Context, a *command.App, n *remote.Node) error {
 		{"approvals", fmt.Sprint(p.GetRequiredApprovals())},
 		{"approvers", approversText(p)}, {"team approval", output.YesNo(p.GetTeamApproval())},
 		{"editors may kill", output.YesNo(p.GetEditorsMayKill())},
-		{"allow from", cmp.Or(strings.Join(p.GetAllowFrom(), ", "), "nowhere")}, {"max step", percent.Cell(p.GetMaxStep())},
+		{"allow from", cmp.Or(strings.Join(p.GetAllowFrom(), ", "), "nowhere")}, {"max step", sentence.PercentCell(p.GetMaxStep())},
 		{"temporary flags need an owner", output.YesNo(p.GetTemporaryOwner())},
 		{"guard", cmp.Or(output.DurationText(p.GetGuard()), model.GuardOff)}, {"guard template", cmp.Or(p.GetGuardTemplate(), "the default template")},
 	} {

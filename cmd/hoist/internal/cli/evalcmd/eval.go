@@ -20,7 +20,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -313,7 +313,7 @@ func showClauses(a *command.App, prefix string, clauses []*hoistv1.ExplainClause
 
 // percentOf formats part/whole as a percentage with at most one decimal.
 func percentOf(part, whole uint64) string {
-	return percent.Text(percent.Of(float64(part), float64(whole), 1))
+	return sentence.Percent(sentence.PercentOf(float64(part), float64(whole), 1))
 }
 
 func clauseText(c *hoistv1.ExplainClause) string {

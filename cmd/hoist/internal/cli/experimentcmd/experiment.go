@@ -13,7 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -243,7 +243,7 @@ func experimentListCommand(a *command.App) *cobra.Command {
 func armsText(x *hoistv1.Experiment) string {
 	var arms []string
 	for _, arm := range x.GetArms() {
-		arms = append(arms, arm.GetVariant()+" "+percent.Cell(arm.GetWeight()))
+		arms = append(arms, arm.GetVariant()+" "+sentence.PercentCell(arm.GetWeight()))
 	}
 	return strings.Join(arms, ", ")
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -163,7 +163,7 @@ func showExperiment(a *command.App, x *hoistv1.Experiment) {
 func experimentSettings(x *hoistv1.Experiment) (lines []string) {
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	if x.GetGroup() != "" {
-		add("group %s: includes %s of the group's users", x.GetGroup(), percent.Cell(x.GetGroupShare()))
+		add("group %s: includes %s of the group's users", x.GetGroup(), sentence.PercentCell(x.GetGroupShare()))
 	}
 	switch end := x.GetResults().GetPlannedEndAt(); {
 	case end != nil:
@@ -300,7 +300,7 @@ func verdictText(m *hoistv1.Metric, d *hoistv1.ExperimentDifference) string {
 		verdict += " (faded)"
 	}
 	if d.GetSafe() {
-		verdict += ", not worse by " + percent.Cell(m.GetMargin())
+		verdict += ", not worse by " + sentence.PercentCell(m.GetMargin())
 	}
 	return verdict
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/duration"
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/replay/duration"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -125,7 +125,7 @@ func metricListCommand(a *command.App) *cobra.Command {
 					limit = strconv.FormatFloat(m.GetCap(), 'f', -1, 64)
 				}
 				v.Rows = append(v.Rows, []string{
-					m.GetKey(), m.GetKind(), event, m.GetGood(), output.DurationText(m.GetWindow()), percent.Cell(m.GetMargin()),
+					m.GetKey(), m.GetKind(), event, m.GetGood(), output.DurationText(m.GetWindow()), sentence.PercentCell(m.GetMargin()),
 					m.GetName(), m.GetGrace(), limit,
 				})
 			}

@@ -19,8 +19,8 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/atomicfile"
-	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/internal/system/atomicfile"
 )
 
 // updateFolder edits the flag files of a folder so that they define content. It reports false if the folder has no flag files. It checks

@@ -17,8 +17,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/effect"
-	"github.com/hoistflags/hoist/internal/sdkfile"
+	"github.com/hoistflags/hoist/internal/explain/effect"
+	"github.com/hoistflags/hoist/internal/format/sdkfile"
 )
 
 // conversion holds the options with which hoist export reads flag files instead of an environment.

@@ -18,7 +18,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/patternlimit"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
-	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/replay/message"
 )
 
 // validateFiles prints the findings about the files, and fails if any is an error.

@@ -12,8 +12,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/duration"
-	"github.com/hoistflags/hoist/internal/enddate"
+	"github.com/hoistflags/hoist/internal/replay/duration"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 )
 
 func addUntilOption(c *cobra.Command) {

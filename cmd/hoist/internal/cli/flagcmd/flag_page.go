@@ -15,8 +15,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/effect"
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/effect"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -183,7 +183,7 @@ func serveCells(f *hoistv1.Flag, serve evaluator.Serve) (results [][]output.Cell
 		return results
 	}
 	for _, w := range serve.Split.Weights {
-		add(percent.Text(percent.OfWeight(w.Weight))+" ", w.Variant, "next rule")
+		add(sentence.Percent(sentence.PercentOfWeight(w.Weight))+" ", w.Variant, "next rule")
 	}
 	if by := serve.Split.By; by != "" && by != "targetingKey" {
 		results = append(results, []output.Cell{output.Faint.Of("by " + by)})

@@ -16,8 +16,8 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/enddate"
-	"github.com/hoistflags/hoist/internal/merge"
+	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 	"github.com/hoistflags/hoist/transport/client"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -213,7 +213,7 @@ func appliedProxiesText(r *hoistv1.Route) string {
 func routeWeightsText(shares []*hoistv1.RouteShare) string {
 	var all []string
 	for _, s := range shares {
-		all = append(all, s.GetTarget()+" "+percent.Cell(s.GetPercent()))
+		all = append(all, s.GetTarget()+" "+sentence.PercentCell(s.GetPercent()))
 	}
 	return strings.Join(all, ", ")
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -230,7 +230,7 @@ func scheduleActionText(s *hoistv1.Schedule) string {
 	case "REMOVE_TARGET":
 		return "remove target " + output.Value(s.GetTargetValue())
 	case "SET_PERCENTAGE":
-		return percent.Cell(s.GetTargetPercentage()) + " " + output.Value(s.GetTargetValue())
+		return sentence.PercentCell(s.GetTargetPercentage()) + " " + output.Value(s.GetTargetValue())
 	}
 	return strings.ToLower(s.GetAction())
 }

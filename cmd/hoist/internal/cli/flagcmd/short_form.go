@@ -12,7 +12,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 )
 
 // encodeShortForm returns a flag file with one flag. It omits the ranges of splits, which follow from the weights; see restoreLayout.
@@ -70,7 +70,7 @@ func shortenServe(serve *yaml.Node) {
 	}
 	for i := 1; i < len(weights.Content); i += 2 {
 		thousandths, _ := strconv.ParseFloat(weights.Content[i].Value, 64) // the export wrote an integer
-		weights.Content[i] = &yaml.Node{Kind: yaml.ScalarNode, Value: percent.Cell(thousandths / 1000)}
+		weights.Content[i] = &yaml.Node{Kind: yaml.ScalarNode, Value: sentence.PercentCell(thousandths / 1000)}
 	}
 	if weights.Style = yaml.FlowStyle; len(split.Content) == 2 && yamlField(weights, "weights") == nil {
 		*split = *weights

@@ -10,7 +10,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -91,7 +91,7 @@ func rolloutListCommand(a *command.App) *cobra.Command {
 			for _, r := range all.GetRollouts() {
 				v.Names = append(v.Names, r.GetId())
 				v.Rows = append(v.Rows, []string{r.GetId(), r.GetFlag(), phaseText(r), fmt.Sprintf("%d/%d", r.GetStep(), len(r.GetSteps())),
-					percent.Cell(r.GetWeight()), candidateText(r), r.GetCause()})
+					sentence.PercentCell(r.GetWeight()), candidateText(r), r.GetCause()})
 			}
 			return a.ShowList(v, "No rollouts found in %s.", n.Environment)
 		}),

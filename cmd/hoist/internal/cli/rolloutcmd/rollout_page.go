@@ -14,8 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/percent"
-	"github.com/hoistflags/hoist/internal/sentence"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -68,7 +67,7 @@ func addRolloutTitle(p *output.Page, r *hoistv1.Rollout) {
 	}
 	status := output.StatusWords(r.GetPhase())
 	if r.GetEndedAt() == nil {
-		status += " at " + percent.Text(r.GetWeight())
+		status += " at " + sentence.Percent(r.GetWeight())
 	}
 	p.Title(r.GetFlag()+" in "+r.GetEnvironment()+": rollout of "+candidate, output.StatusStyle(r.GetPhase()).Of(status))
 	p.Gap()
@@ -80,7 +79,7 @@ func stepRows(r *hoistv1.Rollout, now time.Time) (rows [][]output.Cell) {
 	first, audience := 0, "" // of the row
 	for i, s := range steps {
 		if changesAudience(s) {
-			audience = percent.Text(s.GetWeight())
+			audience = sentence.Percent(s.GetWeight())
 			if s.GetKind() == "setRing" {
 				audience = "ring " + strings.Join(s.GetNames(), ", ")
 			}
@@ -110,7 +109,7 @@ func stepRows(r *hoistv1.Rollout, now time.Time) (rows [][]output.Cell) {
 		if r.GetPhase() == string(model.PhaseCompleted) {
 			symbol = output.Passed
 		}
-		rows = append(rows, []output.Cell{symbol, output.Bold.Of(percent.Text(100))})
+		rows = append(rows, []output.Cell{symbol, output.Bold.Of(sentence.Percent(100))})
 	}
 	return rows
 }

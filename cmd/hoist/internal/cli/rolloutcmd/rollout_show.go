@@ -15,7 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -27,7 +27,7 @@ import (
 //	     2  setWeight 50%               50%
 func rolloutStatusLines(r *hoistv1.Rollout, now time.Time) []string {
 	lines := []string{fmt.Sprintf("%s  flag %s, %s: %s → %s  attempt %d  %s at %s", r.GetId(), r.GetFlag(), r.GetSeat(), r.GetStable(),
-		candidateText(r), r.GetAttempt(), phaseText(r), percent.Cell(r.GetWeight()))}
+		candidateText(r), r.GetAttempt(), phaseText(r), sentence.PercentCell(r.GetWeight()))}
 	if r.GetTemplate() != "" {
 		lines[0] += "  template " + r.GetTemplate()
 	}
@@ -61,7 +61,7 @@ func rolloutStatusLines(r *hoistv1.Rollout, now time.Time) []string {
 		case int32(i) == r.GetStep() && r.GetEndedAt() == nil:
 			marker = "▶"
 		}
-		line := fmt.Sprintf("  %s %2d  %-*s %6s", marker, i, width, s.GetText(), percent.Cell(s.GetWeight()))
+		line := fmt.Sprintf("  %s %2d  %-*s %6s", marker, i, width, s.GetText(), sentence.PercentCell(s.GetWeight()))
 		if marker == "▶" && r.GetHoldEnd() != nil && r.GetPhase() == "holding" {
 			if remaining := r.GetHoldEnd().AsTime().Sub(now).Round(time.Second); remaining > 0 {
 				line += fmt.Sprintf("  %s left", remaining)
@@ -243,7 +243,7 @@ includes its record and the provider's response, in base64.`,
 			for _, e := range r.GetEvents() {
 				v.Names = append(v.Names, fmt.Sprint(e.GetSeq()))
 				v.Rows = append(v.Rows, []string{fmt.Sprint(e.GetSeq()), output.Time(e.GetAt()), e.GetKind(),
-					fmt.Sprint(e.GetStep()), percent.Cell(e.GetWeight()), output.ActorName(e.GetActor()), e.GetRule(), e.GetWhy()})
+					fmt.Sprint(e.GetStep()), sentence.PercentCell(e.GetWeight()), output.ActorName(e.GetActor()), e.GetRule(), e.GetWhy()})
 			}
 			return a.Show(v)
 		}),
@@ -257,7 +257,7 @@ func eventSentencesView(r *hoistv1.Rollout) output.View {
 	v := output.View{Header: []string{"AT", "WEIGHT", "EVENT"}}
 	for _, e := range r.GetEvents() {
 		v.Rows = append(v.Rows, []string{
-			output.Time(e.GetAt()), percent.Text(e.GetWeight()), cmp.Or(e.GetSummary(), output.StatusWords(e.GetKind())),
+			output.Time(e.GetAt()), sentence.Percent(e.GetWeight()), cmp.Or(e.GetSummary(), output.StatusWords(e.GetKind())),
 		})
 	}
 	return v

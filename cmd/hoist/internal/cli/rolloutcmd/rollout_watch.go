@@ -13,7 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -84,7 +84,7 @@ func printNewEvents(a *command.App, r *hoistv1.Rollout, seq uint64) uint64 {
 
 func eventLine(e *hoistv1.RolloutEvent) string {
 	line := fmt.Sprintf("%s  %-11s step %d  %s", output.TimeOfDay(e.GetAt().AsTime()),
-		e.GetKind(), e.GetStep(), percent.Text(e.GetWeight()))
+		e.GetKind(), e.GetStep(), sentence.Percent(e.GetWeight()))
 	if e.GetReason() != "" {
 		line += "  " + e.GetReason()
 	}

@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/hoistflags/hoist/internal/percent"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 )
 
 // mergeNode edits written, which means the same as before, so that it means the same as after. path holds the field names that lead to the
@@ -163,5 +163,5 @@ func isPercentages(n *yaml.Node) bool {
 // percentage converts a weight, in thousandths of a percent, to a string such as 12.5%.
 func percentage(weight *yaml.Node) *yaml.Node {
 	thousandths, _ := strconv.ParseFloat(weight.Value, 64) // an export has only numbers here
-	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: percent.Cell(thousandths / 1000)}
+	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: sentence.PercentCell(thousandths / 1000)}
 }

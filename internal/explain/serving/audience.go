@@ -1,0 +1,232 @@
+package serving
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
+)
+
+const (
+	allUsers       = int(model.All) // as a weight
+	maxNamedGroups = 3
+)
+
+// audience is the users who get a feature from a flag: true from a boolean flag, and otherwise any variant but the off variant.
+type audience struct {
+	groups     []string         // the users of the rules that serve a feature
+	others     int              // the weight of all other users who get a feature
+	exceptions []string         // the users whom a rule withholds the feature from, although a later rule or the default serves it
+	requires   []string         // the prerequisites that only some users meet
+	unmet      string           // a prerequisite that no user meets
+	split      *evaluator.Split // the split that decides for all users, if there is one
+	served     []string         // every variant that some user may get, in the order of the rules
+}
+
+func (a *audience) isEmpty() bool { return len(a.groups) == 0 && a.others == 0 }
+
+func (a *audience) serve(variant string) {
+	if !slices.Contains(a.served, variant) {
+		a.served = append(a.served, variant)
+	}
+}
+
+func isFeature(f *evaluator.Flag, variant string) bool {
+	if f.Type != evaluator.TypeBoolean || f.Off == model.ConfigStable {
+		return variant != "" && variant != f.Off
+	}
+	return slices.ContainsFunc(f.Variants, func(v evaluator.Variant) bool {
+		return v.Key == variant && v.Value != nil && v.Value.Equal(evaluator.Bool(true))
+	})
+}
+
+func uniformAudience(f *evaluator.Flag, variant string) *audience {
+	a := &audience{served: []string{variant}}
+	if isFeature(f, variant) {
+		a.others = allUsers
+	}
+	return a
+}
+
+// targetedAudience reads the rules and the default of an enabled flag.
+func targetedAudience(f *evaluator.Flag) *audience {
+	a, fallback, unreachable := &audience{}, f.Default, unreachableRules(f)
+	var withheld []string // exceptions, if anything follows that serves a feature
+	var divided []string  // exceptions, if all other users get a feature
+	for i := range f.Rules {
+		r := &f.Rules[i]
+		if unreachable[i] {
+			continue
+		}
+		with, without := a.weigh(f, &r.Then)
+		if len(r.If) == 0 && with+without == allUsers {
+			fallback = &r.Then
+			break
+		}
+		switch {
+		case with > 0:
+			a.groups, a.exceptions, withheld = append(a.groups, partOf(with, groupName(r))), append(a.exceptions, withheld...), nil
+		case without > 0 && len(a.groups) > 0: // some of them may have matched an earlier rule
+			withheld = append(withheld, someOf(groupName(r)))
+		case without > 0:
+			withheld = append(withheld, partOf(without, groupName(r)))
+		}
+		if with > 0 && without > 0 {
+			divided = append(divided, someOf(groupName(r)))
+		}
+	}
+	if len(f.Rules) == 0 && fallback != nil {
+		a.split = fallback.Split
+	}
+	if a.others, _ = a.weigh(f, fallback); a.others > 0 {
+		a.exceptions = append(a.exceptions, withheld...)
+	}
+	if a.others == allUsers {
+		a.groups, a.exceptions = nil, append(a.exceptions, divided...)
+		if s := fallback.Split; s != nil && s.By != "" && s.By != "targetingKey" && !isFeature(f, s.Missing) {
+			a.serve(s.Missing)
+			a.exceptions = append(a.exceptions, "users without "+s.By)
+		}
+	}
+	return a
+}
+
+// unreachableRules returns the indexes of the rules that an earlier rule hides.
+func unreachableRules(f *evaluator.Flag) map[int]bool {
+	if len(f.Rules) < 2 {
+		return nil
+	}
+	unreachable := map[int]bool{}
+	for _, finding := range f.Lint() {
+		if i, err := strconv.Atoi(strings.TrimPrefix(finding.Field, "/rules/")); err == nil && finding.Code == "lint.unreachable" {
+			unreachable[i] = true
+		}
+	}
+	return unreachable
+}
+
+// weigh notes the variants of a serve, and returns the weights of the users who get a feature and of those who get another variant. The
+// remaining users continue with the next rule.
+func (a *audience) weigh(f *evaluator.Flag, serve *evaluator.Serve) (with, without int) {
+	if serve == nil {
+		return 0, allUsers
+	}
+	weights := []evaluator.Weight{{Variant: serve.Variant, Weight: allUsers}}
+	if serve.Split != nil {
+		weights = serve.Split.Weights
+	}
+	for _, w := range weights {
+		if w.Weight == 0 || w.Variant == "" {
+			continue
+		}
+		if a.serve(w.Variant); isFeature(f, w.Variant) {
+			with += w.Weight
+		} else {
+			without += w.Weight
+		}
+	}
+	return with, without
+}
+
+func percentText(weight int) string {
+	return sentence.Percent(sentence.PercentOfWeight(weight))
+}
+
+func partOf(weight int, group string) string {
+	if weight == allUsers {
+		return group
+	}
+	return percentText(weight) + " of " + group
+}
+
+// users words a non-empty audience, such as "staff and 10 %, except country DE".
+func (a *audience) users() string {
+	text := "everyone"
+	if a.others < allUsers {
+		parts := limitGroups(distinctGroups(a.groups))
+		if a.others > 0 {
+			parts = append(parts, percentText(a.others))
+		}
+		text = join(parts, "and")
+	}
+	if len(a.requires) > 0 {
+		text += " with " + join(limitGroups(a.requires), "and")
+	}
+	if len(a.exceptions) > 0 {
+		text += " except " + join(limitGroups(distinctGroups(a.exceptions)), "and")
+	}
+	return text
+}
+
+// phrase words the audience of a flag. Unless the flag is boolean, it names the variants too.
+func (a *audience) phrase(f *evaluator.Flag) string {
+	isBoolean := f.Type == evaluator.TypeBoolean
+	var text string
+	switch {
+	case a.isEmpty() && (isBoolean || a.served[0] == ""):
+		text = "Nobody"
+	case isBoolean:
+		text = capitalize(a.users())
+	case len(a.served) == 1:
+		text = a.served[0] + " for everyone"
+	default:
+		features := slices.DeleteFunc(slices.Clone(a.served), func(variant string) bool { return !isFeature(f, variant) })
+		if len(features) == 0 {
+			return "Nobody"
+		}
+		if len(features) > 1 && a.split != nil && len(a.requires) == 0 {
+			return splitText(a.split)
+		}
+		text = join(limitGroups(features), "or") + " for " + a.users()
+	}
+	if a.unmet != "" {
+		text += " (needs " + a.unmet + ")"
+	}
+	return text
+}
+
+// splitText returns a text such as "25 % light and 75 % dark".
+func splitText(split *evaluator.Split) string {
+	var parts []string
+	for _, w := range split.Weights {
+		if w.Weight > 0 {
+			parts = append(parts, percentText(w.Weight)+" "+w.Variant)
+		}
+	}
+	return join(limitGroups(parts), "and")
+}
+
+// configPhrase words a config that a rollout has turned into a flag, such as "60 for 10 %, otherwise 30".
+func (a *audience) configPhrase(f *evaluator.Flag) string {
+	stable, candidate := valueText(f.Variants[0].Value), valueText(f.Variants[1].Value)
+	switch {
+	case a.isEmpty():
+		return stable
+	case len(a.served) == 1:
+		return candidate
+	case candidate == stable:
+		return "New value for " + a.users()
+	}
+	return candidate + " for " + a.users() + ", otherwise " + stable
+}
+
+// distinctGroups returns names without repetitions, which rules with similar conditions produce.
+func distinctGroups(names []string) []string {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		isRepeated := seen[name]
+		seen[name] = true
+		return isRepeated
+	})
+}
+
+// limitGroups returns a copy of names in which a count replaces all but the first of a long list.
+func limitGroups(names []string) []string {
+	if names = slices.Clone(names); len(names) <= maxNamedGroups {
+		return names
+	}
+	return append(names[:maxNamedGroups-1], strconv.Itoa(len(names)-maxNamedGroups+1)+" more")
+}

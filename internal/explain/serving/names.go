@@ -1,0 +1,118 @@
+package serving
+
+import (
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/explain/effect"
+)
+
+const (
+	maxNameRunes   = 32
+	maxNamedValues = 3
+)
+
+// groupName names the users of a rule by its listed users, its segments or its condition. A rule's ID means nothing to most readers.
+func groupName(r *evaluator.Rule) string {
+	if len(r.If) == 0 {
+		return "all users"
+	}
+	first, isOnly := r.If[0], len(r.If) == 1
+	isList := listsValues(first)
+	switch {
+	case isOnly && isList && first.Operator == evaluator.OpSegment:
+		return join(limitGroups(valueTexts(first.Values)), "and")
+	case isOnly && isList && first.Operator == evaluator.OpIn && first.Attribute == "targetingKey":
+		if len(first.Values) == 1 {
+			return "user " + valueText(&first.Values[0])
+		}
+		return strconv.Itoa(len(first.Values)) + " users"
+	case isOnly && isList && first.Operator == evaluator.OpShare:
+		return percentText(int(evaluator.SelectedFraction(r.If)))
+	case isOnly:
+		return clauseName(first, isList)
+	case isList && (first.Operator == evaluator.OpIn || first.Operator == evaluator.OpSegment):
+		if second := r.If[1]; len(r.If) == 2 && second.Operator == evaluator.OpIn && listsValues(second) {
+			return clauseName(first, true) + " with " + clauseName(second, true)
+		}
+		return someOf(clauseName(first, isList))
+	}
+	return selectedUsers(first)
+}
+
+func someOf(group string) string {
+	if strings.HasPrefix(group, "some ") {
+		return group
+	}
+	return "some of " + group
+}
+
+// selectedUsers names the users of a condition that is too long to quote.
+func selectedUsers(first evaluator.Clause) string {
+	if first.Attribute == "" || first.Operator == evaluator.OpShare {
+		return "some users"
+	}
+	return "some users by " + shorten(first.Attribute)
+}
+
+// listsValues reports whether a clause matches exactly the values that it lists.
+func listsValues(c evaluator.Clause) bool {
+	return !c.Negate && !c.IfMissing && c.As == "" && len(c.Values) > 0
+}
+
+func clauseName(c evaluator.Clause, isList bool) string {
+	switch {
+	case isList && c.Operator == evaluator.OpSegment:
+		return join(limitGroups(valueTexts(c.Values)), "and")
+	case isList && c.Operator == evaluator.OpIn:
+		return shorten(c.Attribute) + " " + join(limitGroups(valueTexts(c.Values)), "or")
+	case c.Attribute == "" || c.Operator == evaluator.OpPrerequisite || c.Operator == evaluator.OpShare:
+		return selectedUsers(c)
+	}
+	c.IgnoreCase = false // too much detail for a list
+	if condition := effect.Condition(c, maxNamedValues); strings.HasPrefix(condition, c.Attribute) && len(condition) <= 2*maxNameRunes {
+		return "users whose " + condition
+	}
+	return selectedUsers(c)
+}
+
+// valueTexts returns one text for each value, and leaves those empty that limitGroups only counts.
+func valueTexts(values []evaluator.Value) []string {
+	texts := make([]string, len(values))
+	for i := range min(len(values), maxNamedGroups) {
+		texts[i] = valueText(&values[i])
+	}
+	return texts
+}
+
+func counted(count int, noun string) string {
+	if count == 1 {
+		return "1 " + noun
+	}
+	return strconv.Itoa(count) + " " + noun + "s"
+}
+
+func shorten(text string) string {
+	if utf8.RuneCountInString(text) <= maxNameRunes {
+		return text
+	}
+	return string([]rune(text)[:maxNameRunes-1]) + "…"
+}
+
+// capitalize changes only an ASCII letter, so that the result does not depend on the Unicode tables of a Go release.
+func capitalize(text string) string {
+	if text == "" || text[0] >= utf8.RuneSelf {
+		return text
+	}
+	return strings.ToUpper(text[:1]) + text[1:]
+}
+
+// join returns "a, b and c".
+func join(items []string, conjunction string) string {
+	if len(items) < 2 {
+		return strings.Join(items, "")
+	}
+	return strings.Join(items[:len(items)-1], ", ") + " " + conjunction + " " + items[len(items)-1]
+}

@@ -1,0 +1,139 @@
+package guardrule
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/leader/querywindow"
+)
+
+// NextCommand returns the one command that resolves an ended guard or an alarm, and its purpose. Both are empty if none is needed.
+func NextCommand(state *fsm.State, env *fsm.Environment, g *model.Guard) (purpose, command string) {
+	measure := "hoist guard measure " + g.ID + " --wait"
+	switch {
+	case g.Relapsed && (g.Status == model.GuardRunning || g.FailingAndLive() && !IsOutdated(env, g)):
+		purpose, command = undoCommand(state, env, g)
+		return purpose + ", only if it has caused the new failure", command
+	case g.Status == model.GuardRunning && g.Blocked && g.Failed > 0:
+		purpose, command = undoCommand(state, env, g)
+		return purpose + " without waiting for the guard of a later write", command
+	case g.Status == model.GuardRunning && slices.ContainsFunc(g.Metrics, awaitsRecovery):
+		purpose, command = undoCommand(state, env, g)
+		return purpose + " now, unless it is a repair", command
+	case g.Status == model.GuardRunning && lacksData(g):
+		purpose, command = undoCommand(state, env, g)
+		return purpose + ", if it has stopped the data", command
+	case g.Status == model.GuardRunning && !g.Mitigation && slices.ContainsFunc(g.Metrics, isStillWorse):
+		purpose, command = undoCommand(state, env, g)
+		return purpose + ", if it has made the incident worse", command
+	case g.Settled() || g.Status == model.GuardRunning || IsOutdated(env, g):
+		return "", ""
+	case g.Status == model.GuardConflict, g.FailingAndLive() && !g.Mitigation && !mayBeEarlierIncident(g):
+		return undoCommand(state, env, g)
+	case g.FailingAndLive() && !g.Mitigation && g.Restarted: // measuring once more would give the same result
+		purpose, command = undoCommand(state, env, g)
+		return purpose + ", if the earlier failure had another cause", command
+	case !g.Retained || slices.ContainsFunc(g.Objects, func(object string) bool { return isChangedAfter(env, object, g.Revision) }):
+		return "to keep the write", "hoist guard accept " + g.ID
+	case g.FailingAndLive():
+		return "when the incident is over", measure
+	case len(g.Unmeasured) > 0 || g.Exposure.Mask != "":
+		return "when users get the write", measure
+	}
+	return "to measure the write again", measure
+}
+
+// Alternative returns the advice for the case that the write is at fault, if NextCommand presumes that it is not. Otherwise it returns "".
+func Alternative(state *fsm.State, env *fsm.Environment, g *model.Guard) string {
+	if g.Mitigation || !g.Unverified() || !g.FailingAndLive() && !lacksData(g) {
+		return ""
+	}
+	purpose, undo := undoCommand(state, env, g)
+	if _, next := NextCommand(state, env, g); next == "" || next == undo {
+		return ""
+	}
+	condition := "If the data is missing because requests hang or have stopped"
+	if g.FailingAndLive() {
+		condition = "If the earlier incident is already over"
+	}
+	return condition + ", the write may be the cause; " + purpose + ": `" + undo + "`"
+}
+
+func isStillWorse(m model.GuardMetric) bool { return m.Worsened && !hasImproved(&m) }
+
+// lacksData reports whether a guard has reported a loss of data that still lasts.
+func lacksData(g *model.Guard) bool {
+	return g.DataStopped && slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool { return !m.State.DryRun && hasLostData(g, &m) })
+}
+
+// ShortDurationWarning returns a warning if a guard is shorter than the window of a deciding metric, and otherwise "".
+func ShortDurationWarning(g *model.Guard) string {
+	for i := range g.Metrics {
+		m := &g.Metrics[i]
+		if window := querywindow.Of(g.Args, &m.Spec).Length; !m.State.DryRun && m.Spec.BurnRate == nil && g.Duration().Of() < window {
+			return fmt.Sprintf(
+				"the guard of %s is shorter than the %s window of metric %s, so the time before the write can hide a failure; "+
+					"guard for at least %[2]s, or shorten the window in template %[4]q",
+				g.Duration(),
+				model.Duration(window.Milliseconds()),
+				m.Spec.Name,
+				g.Template,
+			)
+		}
+	}
+	return ""
+}
+
+// IsOutdated reports whether a guard has ended as failing and still live, and each of its objects has been changed or killed since.
+func IsOutdated(env *fsm.Environment, g *model.Guard) bool {
+	return g.FailingAndLive() && g.Count == len(g.Objects) && !slices.ContainsFunc(g.Objects, func(object string) bool {
+		key, isFlag := strings.CutPrefix(object, string(model.ObjectFlag)+"/")
+		kill, _ := env.KillOf(key)
+		return !isChangedAfter(env, object, g.EndRevision) && (!isFlag || kill == nil || kill.Revision <= g.EndRevision)
+	})
+}
+
+// mayBeEarlierIncident reports whether every metric that is failing at the end of a guard was at least about as bad before the write.
+func mayBeEarlierIncident(g *model.Guard) bool {
+	return !slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool {
+		last := m.State.Newest()
+		return m.State.Phase == model.RunFailed && (m.Before == nil || last == nil || IsNoticeablyWorse(&m.Spec, m.Before, last))
+	})
+}
+
+func historyOf(env *fsm.Environment, object string) []fsm.Version {
+	kind, key, _ := strings.Cut(object, "/")
+	return env.History(model.ObjectKind(kind), key)
+}
+
+// isChangedAfter reports whether a write after a revision has changed the results of an object. A new description does not.
+func isChangedAfter(env *fsm.Environment, object string, revision uint64) bool {
+	kind, key, _ := strings.Cut(object, "/")
+	return slices.ContainsFunc(historyOf(env, object), func(v fsm.Version) bool {
+		return v.Revision > revision && env.EffectAt(v.Revision).Changes(model.ObjectKind(kind), key)
+	})
+}
+
+// undoCommand returns the command that takes a guarded write away from users. It is not "flag undo", which would revert a later edit.
+func undoCommand(state *fsm.State, env *fsm.Environment, g *model.Guard) (purpose, command string) {
+	options := " -e " + env.Key()
+	request := options
+	if policy, _ := state.Governance(env.Tenant(), env.Key()); policy.Protected {
+		request += ` --change "Revert the write of guard ` + g.ID + `"`
+	}
+	if g.Count == 1 {
+		kind, key, _ := strings.Cut(g.Objects[0], "/")
+		history := historyOf(env, g.Objects[0])
+		at := slices.IndexFunc(history, func(v fsm.Version) bool { return v.Revision < g.Revision })
+		if at > 0 && history[at].Record != nil && history[at-1].Revision == g.Revision {
+			return "to revert the write", fmt.Sprintf("hoist %s restore %s --revision %d%s", kind, key, history[at].Revision, request)
+		}
+		if record, exists := env.Flag(key); exists && kind == string(model.ObjectFlag) && record.Flag().Value == nil {
+			return "to turn the flag off", "hoist flag kill " + key + options
+		}
+	}
+	return "to revert the write and all later ones", fmt.Sprintf("hoist env revert --at %d%s", g.Revision-1, request)
+}

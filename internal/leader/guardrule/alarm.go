@@ -1,0 +1,65 @@
+package guardrule
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/leader/querywindow"
+)
+
+// WithoutData starts the detail of a verdict that the noData setting of a metric has assigned.
+const WithoutData = "without data"
+
+// Alarms describes the new signs of harm for which a running guard does not revert its write, so that an operator has to decide: a metric
+// that fails again after a repair, and one that has lost its data. A mitigation has no alarms, because it is not to be reverted.
+func Alarms(env *fsm.Environment, g *model.Guard) (relapse, dataStopped string) {
+	if !HasStages(g) || g.Mitigation || g.Failed > 0 {
+		return "", ""
+	}
+	for i := range g.Metrics {
+		m := &g.Metrics[i]
+		if m.State.DryRun || m.State.Newest() == nil {
+			continue
+		}
+		if m.Repaired && !g.Relapsed && g.Suspect == "" && factsOf(env, g, m).Fails {
+			relapse = reasonOf(RepairStays, g, m)
+		}
+		if !g.DataStopped && g.Exposure.Mask == "" && hasLostData(g, m) {
+			dataStopped = "metric " + m.Spec.Name + " had data, and has lost it after the write (" +
+				cmp.Or(m.State.Newest().Detail, WithoutData) + "), so the guard cannot tell whether the write does harm"
+		}
+	}
+	return withConcurrent(relapse, env, g), withConcurrent(dataStopped, env, g)
+}
+
+// withConcurrent adds the other releases that may be its cause to an alarm, which may be empty.
+func withConcurrent(alarm string, env *fsm.Environment, g *model.Guard) string {
+	if alarm == "" {
+		return ""
+	}
+	if others := describeConcurrent(env, g, true); others != "" {
+		return alarm + "; the cause may be another release: " + others
+	}
+	return alarm
+}
+
+// hasLostData reports whether a metric had a value before the write or since, and now has none. One empty window is enough, because it
+// has taken a window to become empty. A single gap in any other metric is not, and neither are a few errors of the provider.
+func hasLostData(g *model.Guard, m *model.GuardMetric) bool {
+	hadData := m.State.Successful+m.State.Failed > 0 || m.Before != nil && !isEmpty(m.Before)
+	last := m.State.Newest()
+	switch {
+	case !hadData || last == nil || m.Spec.NoData == model.NoDataFail || m.Spec.NoData == model.NoDataPass:
+		return false
+	case last.Verdict == model.VerdictError:
+		return m.State.ConsecutiveErrors > m.Spec.ErrorLimit()
+	}
+	previous := len(m.State.Last) - 2
+	return isEmpty(last) && (querywindow.Of(g.Args, &m.Spec).Length > 0 || previous >= 0 && isEmpty(&m.State.Last[previous]))
+}
+
+func isEmpty(x *model.Measurement) bool {
+	return x.Verdict == model.VerdictNoData || strings.HasPrefix(x.Detail, WithoutData)
+}

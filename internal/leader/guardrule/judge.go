@@ -1,0 +1,234 @@
+package guardrule
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/leader/coverage"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/internal/replay/verdict"
+)
+
+// clearly is the factor by which a metric is clearly worse.
+const clearly = 2
+
+// Applies reports whether the table decides for a guard. For one that started before state version 7, the state machine does.
+func Applies(g *model.Guard) bool { return g.StartVersion >= stateversion.GuardVerdicts }
+
+// Decision is the next step of a running guard. At most one step is set; with none, the guard continues.
+type Decision struct {
+	Verdict *verdict.Guard // ends the guard
+	Wait    string         // the write has failed, and its revert waits for the guard of a later write to the same objects
+	Blocked bool           // set with Wait if users still get the write, and the wait has outlasted quietWait
+	Recheck *Recheck       // another release was reverted, and the metric gets time to recover
+
+	Postponed []verdict.Postponement // the write may have repaired an earlier edit, and these metrics get time to recover
+}
+
+// Judge returns the next step of a running guard. now is in unix ms.
+func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
+	if v := verdictOnWithdrawnWrite(env, g); v != nil {
+		return Decision{Verdict: v}
+	}
+	v := &verdict.Guard{Started: g.Started, Revision: env.Revision()}
+	var row Row
+	var postponed []verdict.Postponement
+	for i := range g.Metrics {
+		m := &g.Metrics[i]
+		own := Decide(factsOf(env, g, m))
+		if m.State.DryRun || own == NoFailure {
+			continue
+		}
+		if own.Reverts() {
+			if p, ok := postponementOf(env, g, i, now); ok {
+				postponed = append(postponed, p)
+				continue
+			}
+		}
+		if v.Failing = append(v.Failing, i); row == NoFailure || own.Reverts() && !row.Reverts() {
+			row, v.Reason, v.Blamed = own, reasonOf(own, g, m), own.Reverts() && hasEvidence(g, m)
+		}
+	}
+	if !row.Reverts() && (len(postponed) > 0 || !g.Decided(now)) {
+		return Decision{Postponed: postponed}
+	}
+	result, running := env.GuardResult(g.ID)
+	if !running {
+		return Decision{}
+	}
+	stage := stageOf(env, g, now)
+	if !result.Undone && (stage.waits || stage.recheck != nil) {
+		return Decision{Recheck: stage.recheck}
+	}
+	if v.Failed, v.Concurrent = row.Reverts(), describeConcurrent(env, g, row != NoFailure); v.Failed && stage != (revertStage{}) {
+		v.SecondStage, v.Blamed, v.Reason = true, false, v.Reason+"; "+stage.reason
+		if v.Cleared = clearedGuards(env, g); len(v.Cleared) > 0 {
+			v.Reason += ", so the writes that were reverted first are no longer remembered as having failed"
+		}
+	}
+	switch {
+	case result.Undone:
+		v.Status, v.Reason, v.Undone = result.Status, result.Reason, true
+	case row.Reverts():
+		return withRevert(v, env, g, now)
+	case row != NoFailure:
+		v.Status = model.GuardInconclusive
+	default:
+		v.Status, v.Reason = result.Status, cmp.Or(otherFailureReason(result), result.Reason)
+	}
+	return Decision{Verdict: v}
+}
+
+// factsOf returns the facts about one metric of a guard.
+func factsOf(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) Facts {
+	f, last := Facts{Rising: m.Rising, Mitigation: g.Mitigation, Repeats: g.Suspect != ""}, m.State.Newest()
+	f.Postponed = awaitsRecovery(*m)
+	counted := *m
+	switch {
+	case m.Repaired:
+		f.Before, counted.FailingBefore, counted.Excused = Recovered, false, 0
+	case m.FailingBefore:
+		counted.FailingBefore, counted.Excused = false, 0
+		if hasFailingBaseline(m) && m.Dip == "" {
+			f.Before = Failing
+		}
+	case hasFailingBaseline(m):
+		f.Before = Recovered
+	case g.Mitigation, m.Recovered > 0, m.Before != nil && m.Before.Verdict == model.VerdictSuccessful:
+		f.Before = Healthy // Assess gives a mitigation FailingBefore unless its baseline is healthy
+	}
+	if f.Fails = counted.HasFailed() || g.HasMissedRecovery(m); !f.Fails {
+		return f
+	}
+	f.FailsAtEnd = last.At >= g.Until && isFailure(m, last)
+	if hasFailingBaseline(m) {
+		f.ClearlyWorse = last.Verdict == model.VerdictFailed && sentence.WorseBy(&m.Spec, m.Before, last, clearly)
+		f.Improved = hasImproved(m)
+		f.Strict = f.FailsAtEnd && (!g.ByPolicy || len(g.Repeated) > 0 || m.Lingering || replacesFailedWrite(env, g))
+	}
+	return f
+}
+
+func hasFailingBaseline(m *model.GuardMetric) bool {
+	return m.Before != nil && m.Before.Verdict == model.VerdictFailed
+}
+
+// hasUnknownBaseline reports whether the whole window was failing before the write, but the incident may have ended by then.
+func hasUnknownBaseline(m *model.GuardMetric) bool {
+	return m.Before != nil && m.Before.Verdict == model.VerdictUndecided
+}
+
+// isFailure reports whether a measurement counts against a metric.
+func isFailure(m *model.GuardMetric, x *model.Measurement) bool {
+	return x.Verdict == model.VerdictFailed || x.Verdict == model.VerdictError && m.Spec.NoData == model.NoDataFail
+}
+
+// hasImproved reports whether the newest measurement of a metric is no failure, or is noticeably better than its baseline.
+func hasImproved(m *model.GuardMetric) bool {
+	last := m.State.Newest()
+	return last != nil && m.Before != nil && (!isFailure(m, last) || IsNoticeablyWorse(&m.Spec, last, m.Before))
+}
+
+// replacesFailedWrite reports whether an earlier write to one of a guard's objects has failed while the guard was running.
+func replacesFailedWrite(env *fsm.Environment, g *model.Guard) bool {
+	return slices.ContainsFunc(env.Guards(), func(other *model.Guard) bool {
+		return other.Blamed && other.Revision < g.Revision && other.EndRevision > g.Revision &&
+			slices.ContainsFunc(other.Objects, func(object string) bool { return slices.Contains(g.Objects, object) })
+	})
+}
+
+// hasEvidence reports whether a reverted write is remembered as having failed. It is not if nothing is known of the time before it, or if
+// it may have been a partial repair of a failure that outlasted a rescue or a dip.
+func hasEvidence(g *model.Guard, m *model.GuardMetric) bool {
+	if m.Dip != "" {
+		return false
+	}
+	if m.Lingering && m.State.Successful == 0 && m.State.Newest().At < g.Until && !IsNoticeablyWorse(&m.Spec, m.Before, m.State.Newest()) {
+		return false // the measurement may hold only errors from before the rescue
+	}
+	mayBeRepair := hasPresumedRecovery(m) && g.Suspect == "" && !IsNoticeablyWorse(&m.Spec, m.Before, m.State.Newest())
+	return m.State.Successful > 0 || (m.Before != nil || !g.ByPolicy) && !mayBeRepair
+}
+
+// hasPresumedRecovery reports whether a metric was failing before the write, and no later measurement shows whether a rescue ended that.
+func hasPresumedRecovery(m *model.GuardMetric) bool {
+	return hasUnknownBaseline(m) && m.Before.Recent != model.VerdictSuccessful
+}
+
+// HasWorsened reports whether a metric that was already failing has become clearly worse, although that does not revert the write.
+func HasWorsened(g *model.Guard, m *model.GuardMetric) bool {
+	last := m.State.Newest()
+	reverts := Applies(g) && !g.Mitigation && (!m.Rising || g.Suspect != "")
+	return !reverts && m.FailingBefore && !m.Repaired && m.Before != nil && last != nil && last.Verdict == model.VerdictFailed &&
+		sentence.WorseBy(&m.Spec, m.Before, last, clearly)
+}
+
+// RepeatRevert returns the verdict that reverts a guard's write again in a restored environment, merged with the edits that it has. It
+// returns nil if no merge is needed or possible. ended is the guard as it ended in the replaced environment.
+func RepeatRevert(env *fsm.Environment, ended *model.Guard, now int64) *verdict.Guard {
+	g, ok := env.Guard(ended.ID)
+	if !ok || !Applies(g) {
+		return nil
+	}
+	v := withRevert(&verdict.Guard{Started: g.Started, Revision: env.Revision(), Failed: true, Blamed: ended.Blamed}, env, g, now).Verdict
+	if v == nil || v.Status != model.GuardReverted || len(v.Revert.Merged)+len(v.Revert.Kept) == 0 {
+		return nil
+	}
+	v.Reason = ended.Reason
+	return v
+}
+
+// quietWait is how long a revert may wait for a later guard without an alarm. The guards of stacked writes usually fail within that time.
+const quietWait = 6 * time.Second
+
+// withRevert completes the verdict on a write that has failed.
+func withRevert(v *verdict.Guard, env *fsm.Environment, g *model.Guard, now int64) Decision {
+	plan := env.PlanRevert(g.ID)
+	var isLive bool
+	if plan.Obstacle == "" {
+		plan.Obstacle, isLive = coverage.CheckRevert(&plan)
+	}
+	leavesLivePart := (isLive || plan.KeepsPart) && plan.Left != ""
+	if later := awaitedGuard(plan.Later, cmp.Or(g.Failed, now), now); later != nil && plan.Obstacle+plan.Left != "" {
+		wait := fmt.Sprintf("%s; the revert waits up to %s for guard %s of a later write", v.Reason, later.NextResultWithin(), later.ID)
+		isReplaced := plan.Obstacle == "" && !leavesLivePart && plan.Revert == nil
+		return Decision{Wait: wait, Blocked: HasStages(g) && !isReplaced && now-cmp.Or(g.Failed, now) >= quietWait.Milliseconds()}
+	}
+	v.Status, v.Revert, v.Retained = model.GuardReverted, plan.Revert, len(plan.Later) > 0
+	switch {
+	case plan.Obstacle != "":
+		v.Status, v.Revert, v.Conflict = model.GuardConflict, nil, plan.Obstacle
+	case leavesLivePart:
+		if v.Status, v.Conflict = model.GuardConflict, plan.Left; plan.Revert != nil {
+			v.Conflict += "; the rest of the write was reverted"
+		}
+	case plan.Revert == nil:
+		v.Status, v.Undone = model.GuardCancelled, true
+		v.Reason += "; nothing was left to revert" + parenthesized(plan.Left)
+	case plan.Left != "":
+		v.Reason += "; a later change was kept" + parenthesized(plan.Left)
+	}
+	return Decision{Verdict: v}
+}
+
+func parenthesized(text string) string {
+	if text == "" {
+		return ""
+	}
+	return " (" + text + ")"
+}
+
+// awaitedGuard returns a later guard that may yet revert its own write, and so clear the way, or nil. Each gets one measurement.
+func awaitedGuard(later []*model.Guard, failed, now int64) *model.Guard {
+	for _, other := range slices.Backward(later) {
+		if other.Failed > 0 || !other.HealthySince(failed) && now < failed+int64(other.NextResultWithin()) {
+			return other
+		}
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+// Package querywindow finds how far back the query of a metric looks, and rewrites the query for a shorter window.
+package querywindow
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	prometheus "github.com/prometheus/common/model"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/duration"
+)
+
+const (
+	longestBurnWindow = 6 * time.Hour   // of the short windows of a burn rate
+	presumedWindow    = 5 * time.Minute // of a query that states none
+)
+
+// Window is how far back a metric looks.
+type Window struct {
+	Length  time.Duration                       // 0 if the metric does not state it
+	Shorten func(to time.Duration) model.Metric // returns the metric with a shorter window; nil if that is impossible
+
+	// IsPrecomputed is set for a subquery, and for a series with a colon in its name, which Prometheus reserves for recording rules.
+	IsPrecomputed bool
+}
+
+// CanShorten reports whether the metric can be measured over a shorter window.
+func (w Window) CanShorten() bool { return w.Length > 0 && w.Shorten != nil }
+
+// PresumedLength returns the length of the window, or a usual one if the metric states none.
+func (w Window) PresumedLength() time.Duration { return cmp.Or(w.Length, presumedWindow) }
+
+var (
+	promQLRange    = regexp.MustCompile(`\[\s*(\w+)\s*\]`)
+	promQLSubquery = regexp.MustCompile(`\[\s*(\w+)\s*:\s*\w*\s*\]`)
+	promQLText     = regexp.MustCompile(`"(\\.|[^"\\])*"|'(\\.|[^'\\])*'|#.*`) // strings and comments
+	timeOffset     = regexp.MustCompile(`\{\{\s*time\.\w+\s*-\s*([^{}\s]+)\s*\}\}`)
+)
+
+// Of returns the window of a metric. Of several ranges it takes the shortest, because the longer ones are usually baselines.
+func Of(planArgs map[string]string, spec *model.Metric) Window {
+	args := NewArgumentReplacer(map[string]string{}, planArgs)
+	switch {
+	case spec.BurnRate != nil:
+		return Window{Length: longestBurnWindow, Shorten: func(time.Duration) model.Metric { return *spec }} // its caller shortens it
+	case spec.Prometheus != nil:
+		query := args.Replace(spec.Prometheus.Query)
+		ranges := durationPattern{promQLRange, ParsePromQLDuration}
+		length := ranges.shortest(query)
+		if outer := (durationPattern{promQLSubquery, ParsePromQLDuration}).shortest(query); outer > 0 {
+			return Window{Length: length + outer, IsPrecomputed: true}
+		}
+		isRecorded := strings.Contains(promQLText.ReplaceAllString(query, ""), ":")
+		return Window{Length: length, IsPrecomputed: isRecorded, Shorten: func(to time.Duration) model.Metric {
+			m, p := *spec, *spec.Prometheus
+			p.Query, m.Prometheus = ranges.replace(query, length, to), &p
+			return m
+		}}
+	case spec.Web != nil:
+		url, path, body := args.Replace(spec.Web.URL), args.Replace(spec.Web.Path), args.Replace(spec.Web.Body)
+		offsets := durationPattern{timeOffset, duration.Parse}
+		length := offsets.shortest(url + path + body)
+		return Window{Length: length, Shorten: func(to time.Duration) model.Metric {
+			m, w := *spec, *spec.Web
+			w.URL, w.Path, w.Body = offsets.replace(url, length, to), offsets.replace(path, length, to), offsets.replace(body, length, to)
+			m.Web = &w
+			return m
+		}}
+	}
+	return Window{}
+}
+
+// durationPattern finds durations in a query. They are the first group of the pattern.
+type durationPattern struct {
+	pattern *regexp.Regexp
+	parse   func(string) (time.Duration, error)
+}
+
+// shortest returns the shortest positive duration, or 0. It skips matches that are no duration, such as a class in a regular expression.
+func (p durationPattern) shortest(query string) (shortest time.Duration) {
+	for _, match := range p.pattern.FindAllStringSubmatch(query, -1) {
+		if d, err := p.parse(match[1]); err == nil && d > 0 {
+			shortest = min(d, cmp.Or(shortest, d))
+		}
+	}
+	return shortest
+}
+
+// replace replaces every occurrence of one duration.
+func (p durationPattern) replace(query string, from, to time.Duration) string {
+	return p.pattern.ReplaceAllStringFunc(query, func(match string) string {
+		text := p.pattern.FindStringSubmatch(match)[1]
+		if d, err := p.parse(text); err != nil || d != from {
+			return match
+		}
+		return strings.Replace(match, text, FormatSeconds(to), 1)
+	})
+}
+
+// ParsePromQLDuration parses a duration of PromQL, such as 5m or 1d.
+func ParsePromQLDuration(text string) (time.Duration, error) {
+	d, err := prometheus.ParseDuration(text)
+	return time.Duration(d), err
+}
+
+// FormatSeconds returns a duration in whole seconds, such as 90s.
+func FormatSeconds(d time.Duration) string { return fmt.Sprintf("%ds", d/time.Second) }
+
+// NewArgumentReplacer adds a plan's own arguments to the built-in values, and returns their replacer.
+func NewArgumentReplacer(values, args map[string]string) *strings.Replacer {
+	for name, value := range args {
+		values[name] = value
+	}
+	var pairs []string
+	for name, value := range values {
+		pairs = append(pairs, "{{args."+name+"}}", value, "{{ args."+name+" }}", value)
+	}
+	return strings.NewReplacer(pairs...)
+}

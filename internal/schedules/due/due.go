@@ -1,0 +1,142 @@
+// Package due defines the order in which the runs of schedules, scheduled change requests and scheduled promotions happen. The controller
+// and the timeline of package effect both follow it, so a forecast has the order of the server.
+//
+// Steps run in the order of their times. At one time, ends run before starts, and within each group expiries and schedules run before
+// requests. The steps of rollouts follow all of them. The state machine does not enforce the order, so a correction needs no state
+// version.
+package due
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/schedules/calendar"
+)
+
+// Never is the time of the next step if there is none.
+const Never = math.MaxInt64
+
+// Step is the next run of a schedule, a scheduled change request or promotion, or an expiry. Exactly one of Schedule, Change and Expiry
+// is set.
+type Step struct {
+	At       int64 // unix ms; 0 for a recurring schedule whose first time is not computed yet
+	Schedule *model.Override
+	Change   *fsm.Change
+	Expiry   string // the node whose keys reach their end date, such as "segment/trials"
+
+	isEnd bool
+}
+
+// OfSchedule returns the step of a running schedule at the time now, in unix ms. A recurring schedule executes only the latest of its
+// missed runs, so the step has the time of that run.
+func OfSchedule(x model.Override, now int64) Step {
+	s := x.Schedule
+	step := Step{Schedule: &x, isEnd: s.Action == model.ActionDisable || s.Action == model.ActionRemoveTarget ||
+		s.Cron == "" && s.End != "" && x.Progress.Reached > 0}
+	next, err := time.Parse(model.InstantLayout, x.Next())
+	if err != nil {
+		return step
+	}
+	if step.At = next.UnixMilli(); s.Cron == "" || now-step.At < time.Minute.Milliseconds() {
+		return step
+	}
+	if cron, err := calendar.New(s.Cron, s.Zone); err == nil { // the controller ends a schedule whose expression is invalid
+		step.At = cron.Previous(time.UnixMilli(now)).UnixMilli()
+	}
+	return step
+}
+
+// OfExpiry returns the step that removes keys at their end date.
+func OfExpiry(x enddate.Expiry) Step { return Step{At: x.At, Expiry: x.Node, isEnd: true} }
+
+// OfChange returns the step of a request or promotion that has a start time. Whether it is an end depends on env.
+func OfChange(env *fsm.Environment, c *fsm.Change) Step {
+	commands := c.Commands()
+	startsSomething := func(command fsm.Command) bool { return !isEnd(env, command) }
+	return Step{At: c.StartTime(), Change: c,
+		isEnd: c.OnlyReducesExposure(env) || len(commands) > 0 && !slices.ContainsFunc(commands, startsSomething)}
+}
+
+// isEnd reports whether a command only reduces exposure, only removes keys from a segment, or releases a part of a flag.
+func isEnd(env *fsm.Environment, command fsm.Command) bool {
+	switch c := command.(type) {
+	case fsm.DropSchedule:
+		return true
+	case fsm.EditMembers:
+		return len(c.Add) == 0
+	case fsm.TransitionRollout:
+		return c.Move == model.RolloutActionAbort || c.Move == model.RolloutActionDismiss
+	case fsm.TransitionExperiment:
+		return c.Move == model.ExperimentShip || c.Move == model.ExperimentKeep
+	}
+	return env.OnlyReducesExposure([]fsm.Command{command})
+}
+
+// Compare returns a negative number if a runs before b, and a positive number if it runs after b.
+func Compare(a, b Step) int {
+	if order := cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.rank(), b.rank())); order != 0 {
+		return order
+	}
+	if a.Change != nil {
+		return cmp.Compare(a.Change.Created, b.Change.Created)
+	}
+	if a.Expiry != "" || b.Expiry != "" {
+		return cmp.Compare(a.Expiry, b.Expiry)
+	}
+	return cmp.Or(cmp.Compare(a.Schedule.Flag, b.Schedule.Flag), cmp.Compare(a.Schedule.Owner, b.Schedule.Owner))
+}
+
+func (s Step) rank() (rank int) {
+	if !s.isEnd {
+		rank += 2
+	}
+	if s.Change != nil {
+		rank++
+	}
+	return rank
+}
+
+// List returns the steps of an environment that are due at the time now, in order, and the time of the first step that is not due yet. It
+// omits the steps that a freeze holds. Times are unix ms.
+func List(env *fsm.Environment, now int64) (steps []Step, next int64) {
+	expiries, next := env.DueExpiries(now)
+	for _, x := range expiries {
+		steps = append(steps, OfExpiry(x))
+	}
+	for _, x := range schedulesOf(env) {
+		if at, unknown := x.NextTime(); !unknown && (at == "" || env.FrozenFor(x.Flag) != nil) {
+			continue
+		}
+		if step := OfSchedule(x, now); step.At <= now {
+			steps = append(steps, step)
+		} else {
+			next = min(next, step.At)
+		}
+	}
+	for _, c := range env.ScheduledChanges() {
+		switch {
+		case env.HoldingFreeze(c) != nil:
+		case c.NotBefore <= now:
+			steps = append(steps, OfChange(env, c))
+		default:
+			next = min(next, c.NotBefore)
+		}
+	}
+	slices.SortFunc(steps, Compare)
+	return steps, next
+}
+
+// schedulesOf returns the overrides of all schedules, including those from flag files.
+func schedulesOf(env *fsm.Environment) []model.Override {
+	list := env.Scheduled()
+	for _, s := range env.Schedules() {
+		overrides := env.Overrides(s.Flag)
+		list = append(list, overrides[slices.IndexFunc(overrides, func(x model.Override) bool { return x.Owner == s.Owner() })])
+	}
+	return list
+}

@@ -47,7 +47,7 @@ type Disk struct {
 	Hang bool          // syncs wait until the disk is healthy again
 	Sync time.Duration // duration of a sync; 0 for the default
 	Err  error         // returned by log writes
-	Low  bool          // 1 % of the space is free, at which only emergency writes are accepted
+	Low  bool          // 1 % of the space is free, at which only urgent writes are accepted
 	Torn bool          // with Err: half of a batch is still stored
 }
 

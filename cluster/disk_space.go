@@ -33,7 +33,7 @@ type diskMonitor struct {
 	handingOver sync.Mutex // held during a leadership transfer to a server with free space
 	free, size  atomic.Uint64
 	full        atomic.Bool   // ordinary writes are rejected and another server should lead
-	exhausted   atomic.Bool   // half of the reserve is used too, so only emergency writes are accepted
+	exhausted   atomic.Bool   // half of the reserve is used too, so only urgent writes are accepted
 	low         bool          // owned by watch
 	compacted   bool          // the log has been compacted since the disk became full; owned by watch
 	writeFailed chan struct{} // capacity 1; signaled when a write fails with ENOSPC
@@ -112,7 +112,7 @@ func (m *diskMonitor) check() error {
 	return nil
 }
 
-// checkReserve tracks whether the free space is below the part of the reserve that is kept for emergency writes.
+// checkReserve tracks whether the free space is below the part of the reserve that is kept for urgent writes.
 func (m *diskMonitor) checkReserve(usable, kept uint64) {
 	switch was := m.exhausted.Load(); {
 	case !was && usable < kept:

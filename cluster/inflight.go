@@ -36,7 +36,7 @@ var limitFactors = [...]float64{
 	priority.Ordinary:   1,
 	priority.Supporting: 2,
 	priority.Stopping:   math.Inf(1),
-	priority.Emergency:  math.Inf(1),
+	priority.Urgent:     math.Inf(1),
 }
 
 func (l *inflightLimiter) acquireWithin(size int, factor float64) error {

@@ -71,7 +71,7 @@ func TestInflightLimiter_AdmitsByPriority(t *testing.T) {
 	require.Error(t, w.acquire(1, withPriority(priority.Ordinary)))
 	require.NoError(t, w.acquire(maxInflightBytes, withPriority(priority.Supporting)))
 	require.Error(t, w.acquire(1, withPriority(priority.Supporting)))
-	require.NoError(t, w.acquire(maxInflightBytes, withPriority(priority.Emergency)))
+	require.NoError(t, w.acquire(maxInflightBytes, withPriority(priority.Urgent)))
 }
 
 func TestInflightLimiter_RejectsExcessWrites(t *testing.T) {

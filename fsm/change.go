@@ -78,7 +78,7 @@ type ChangeKind string
 const (
 	ChangeEdit      ChangeKind = "edit"      // a list of commands
 	ChangePromotion ChangeKind = "promotion" // the differences from another environment; see Compare
-	ChangeReview    ChangeKind = "review"    // the follow-up review of an emergency write
+	ChangeReview    ChangeKind = "review"    // the follow-up review of an emergency change
 )
 
 // ChangeStatus is the status of a change request. The normal paths are:

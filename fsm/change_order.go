@@ -74,7 +74,7 @@ const maxEarlierChanges = 50
 // uses, or use what c writes. They are in the order in which they run: at one time, reductions of exposure come first.
 func (e *Environment) earlierChanges(stateVersion int, c *Change, at int64) []*Change {
 	rank := func(x *Change) int {
-		if stateVersion < stateversion.Rescues {
+		if stateVersion < stateversion.MitigationStops {
 			return 0
 		}
 		return ifElse(x.reducesExposureUnder(stateVersion, e), 0, 1)
@@ -218,7 +218,7 @@ func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC
 
 // stoppedByFailure reports whether a request is no longer scheduled after an earlier one has failed.
 func (s *State) stoppedByFailure(e *Environment, own, earlier *Change) bool {
-	if s.version < stateversion.Rescues {
+	if s.version < stateversion.MitigationStops {
 		return false
 	}
 	return own.Status != ChangeScheduled && e.hasFailed(earlier.ID)

@@ -85,7 +85,7 @@ func TestScheduledChanges_InterruptionBlocksAllButReductions(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := nodeOfVersion(t, 6) // see TestRescue_StopsAllRequestsButReductions for later versions
+			n := nodeOfVersion(t, 6) // see TestMitigation_StopsAllRequestsButReductions for later versions
 			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
 			n.mustApply(putPercentageCommand(t, true, 10))
 			first := n.openAndApprove(friday, putPercentageCommand(t, true, 25))

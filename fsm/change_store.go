@@ -29,7 +29,7 @@ const (
 // newChange starts opening a change request. Its ID is derived from the leader time and a hash of the log position.
 func newChange(d *draft, c Command, change *Change) (*changeTransition, error) {
 	s := d.state
-	if len(d.env.changes.openIDs) >= maxOpenChanges && change.Kind != ChangeReview { // the limit must not block an emergency write
+	if len(d.env.changes.openIDs) >= maxOpenChanges && change.Kind != ChangeReview { // the limit must not block an emergency change
 		return nil, limitError(c, textf("%d change requests are already open in %s; apply or cancel some", maxOpenChanges, d.env.key))
 	}
 	seed := sha256.Sum256(

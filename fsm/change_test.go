@@ -368,7 +368,7 @@ func TestProtection_EditsNeedChangeRequest(t *testing.T) {
 	n.mustApply(fsm.Freeze{Scope: production, Reason: "incident"})
 }
 
-// An emergency write needs a reason, may only reduce exposure, and is reviewed by another user afterwards.
+// An emergency change needs a reason, may only reduce exposure, and is reviewed by another user afterwards.
 func TestEmergency_ReducesExposureAndOpensReview(t *testing.T) {
 	n := newNode(t)
 	split := `{"key":"theme","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off",

@@ -63,7 +63,7 @@ func (d *draft) run(c Command) error {
 }
 
 // runInEnvironment executes a command in its environment. The cheap checks come first: the scope, the expected revision and protection.
-// An emergency write is checked afterwards, because only the result shows whether it reduces exposure.
+// An emergency change is checked afterwards, because only the result shows whether it reduces exposure.
 func (d *draft) runInEnvironment(c Command) error {
 	if err := d.openEnvironment(c); err != nil {
 		return err
@@ -194,15 +194,15 @@ func (d *draft) finish(c Command) error {
 		// Uses the new snapshot to check whether rollout candidates are still served.
 		d.rollouts().updateVisibility()
 		d.experiments().recordAudienceEdits()
-		d.guards().recordRescue()
+		d.guards().recordMitigation()
 		d.guards().trackMarks()
 		d.guards().start(guard)
-		d.stopChangesAfterRescues()
+		d.stopChangesAfterMitigations()
 		d.updateOpenChanges()
 		d.state.replaceEnvironment(d.env)
 	} else if d.otherDataChanged {
-		d.stopChangesAfterRescues() // a rollback can leave the override of its preview unchanged
-		d.guards().recordRescue()
+		d.stopChangesAfterMitigations() // a rollback can leave the override of its preview unchanged
+		d.guards().recordMitigation()
 		d.changed = true
 		d.state.replaceEnvironment(d.env)
 	}
@@ -299,7 +299,7 @@ type itemEdit struct {
 	precomputeCache *precomputeCache   // see State.Precompute; nil for a flag
 	restoration     *restoration       // set by an undo; see isRestored
 	keptWrites      []string           // see PutFlag.Kept
-	rescue          string             // why a rollback or KillRollouts stops the flag's requests; see rescueReason
+	mitigation      string             // why a rollback or KillRollouts stops the flag's requests; see mitigationReason
 	abortsRollout   bool               // the command has aborted a rollout of the flag
 	killLifted      bool               // the command has ended the kill on purpose; see protectKills
 	completed       *evaluator.Flag    // the definition after the last completion of a rollout or an experiment, if there was one

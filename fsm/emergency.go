@@ -105,7 +105,7 @@ func (ie *itemEdit) isPreviousConfigValue(record []byte) bool {
 
 // previousConfigValue returns the version of a config from before the last change of its value, or nil. Later versions must not change
 // results, as an edit of the description does not. A change that was itself an undo does not count, because its undo would bring back the
-// bad value. Neither does a version with another owner, because an emergency write skips the approval of teams.
+// bad value. Neither does a version with another owner, because an emergency change skips the approval of teams.
 func (ie *itemEdit) previousConfigValue() *itemVersion {
 	if ie.kind != model.ObjectFlag || ie.before == nil || ie.before.Flag().Kind != evaluator.KindConfig {
 		return nil

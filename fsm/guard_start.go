@@ -187,7 +187,7 @@ func (ie *itemEdit) killsFlag() bool {
 	return model.Killed(ie.overrides) && !model.Killed(ie.oldOverrides)
 }
 
-// isMitigation reports whether the write is an emergency write, an undo, or only reduces exposure. The policy's default does not apply to
+// isMitigation reports whether the write is an emergency change, an undo, or only reduces exposure. The policy's default does not apply to
 // it: the metrics are probably failing already, and a revert would restart the incident.
 func (d guardDraft) isMitigation() bool {
 	return d.emergency || !slices.ContainsFunc(d.changedEdits, func(t *itemEdit) bool {

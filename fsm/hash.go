@@ -88,7 +88,7 @@ const (
 	leafNotification     leafKind = 'n' // an undelivered notification
 	leafBudget           leafKind = 'b'
 	leafGuard            leafKind = 'G'
-	leafRescue           leafKind = 'I' // when an incident may last have ended
+	leafMitigation       leafKind = 'I' // when an incident may last have ended
 	leafMetric           leafKind = 'M'
 	leafExperiment       leafKind = 'E'
 	leafRoute            leafKind = 'T' // T for traffic

@@ -13,7 +13,7 @@ import (
 
 // stopOvertakenByChange stops the overdue steps that a scheduled request has overtaken on its flags. due is its time in unix ms.
 func (d *draft) stopOvertakenByChange(due int64) {
-	if d.state.version < stateversion.Rescues {
+	if d.state.version < stateversion.MitigationStops {
 		return
 	}
 	var flags []*itemEdit
@@ -32,7 +32,7 @@ func (d *draft) stopOvertakenByChange(due int64) {
 
 // stopOvertakenByRun stops the overdue steps that the run of a schedule has overtaken. due is the instant of the run.
 func (d scheduleDraft) stopOvertakenByRun(t *itemEdit, s *model.Schedule, due string) {
-	if d.state.version < stateversion.Rescues {
+	if d.state.version < stateversion.MitigationStops {
 		return
 	}
 	d.skipOverdueRuns(t, due, func(other *model.Schedule) bool {

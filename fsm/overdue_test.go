@@ -17,7 +17,7 @@ func TestScheduleRun_SkipsOverdueRunOfTheSameTarget(t *testing.T) {
 		skipped int
 	}{
 		"the default":               {fsm.StateVersion, model.Schedule{Action: model.ActionValue, Variant: "on"}, 1},
-		"the default, at version 6": {stateversion.Rescues - 1, model.Schedule{Action: model.ActionValue, Variant: "on"}, 0},
+		"the default, at version 6": {stateversion.MitigationStops - 1, model.Schedule{Action: model.ActionValue, Variant: "on"}, 0},
 		"the on/off switch":         {fsm.StateVersion, model.Schedule{Action: model.ActionDisable}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -83,7 +83,7 @@ func TestScheduleRun_StopsOverdueRequestIfItEditsOrDisablesTheFlag(t *testing.T)
 }
 
 func TestDueChange_SkipsOverdueEnableOfFlagThatItDisables(t *testing.T) {
-	for version, skipped := range map[int]int{stateversion.Rescues - 1: 0, fsm.StateVersion: 1} {
+	for version, skipped := range map[int]int{stateversion.MitigationStops - 1: 0, fsm.StateVersion: 1} {
 		n := nodeOfVersion(t, version)
 		id := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionEnable, Start: instantAfterMinutes(10)})
 		n.runDueChangeAt(startMillis+30*60_000, n.openAndApprove(startMillis+20*60_000, fsm.SetEnabled{Key: "a"}), fsm.ChangeApplied)

@@ -111,7 +111,7 @@ func (s *State) previewEnvironment(e *Environment, by model.Actor, write func(*d
 	t.recorder().storeDeferred() // the draft has no owner, so this copies the index page
 	t.env.snapshot = e.snapshot.With(changes)
 	t.rollouts().updateVisibility()
-	t.stopChangesAfterRescues()
+	t.stopChangesAfterMitigations()
 	t.updateOpenChanges()
 	return t.env, nil
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
-// This file enforces protected environments, the limits of emergency writes, and the maximum step size.
+// This file enforces protected environments, the limits of emergency changes, and the maximum step size.
 
 // Verbs that only name a permission. No command has them.
 const (
@@ -91,7 +91,7 @@ func approvalsText(n int) messageText {
 	return textf("%d other users approve", n)
 }
 
-// checkEmergency rejects an emergency write that does more than reduce exposure, and otherwise opens a review of the changes.
+// checkEmergency rejects an emergency change that does more than reduce exposure, and otherwise opens a review of the changes.
 func (d policyDraft) checkEmergency(c Command) error {
 	if !d.emergency {
 		return nil

@@ -135,7 +135,7 @@ func TestEmergency_RestoresOnlyPreviousValueOfConfig(t *testing.T) {
 	restore := func(revision uint64) fsm.Restore {
 		return fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "c", Revision: revision}
 	}
-	// Each function changes the config, whose value is 1 since a revision, and returns the emergency write.
+	// Each function changes the config, whose value is 1 since a revision, and returns the emergency change.
 	edit := func(n *node, first uint64) fsm.Command {
 		n.mustApply(config("2", ""))
 		return restore(first)

@@ -14,7 +14,7 @@ import (
 // paused. Such an experiment continues, because a paused experiment serves the flag's definition.
 func (d rolloutDraft) killAll(c KillRollouts) error {
 	reason := cmp.Or(c.Reason, recordf("all rollouts of the environment were taken away"))
-	rescue := recordf("all rollouts of the environment were killed")
+	mitigation := recordf("all rollouts of the environment were killed")
 	for _, id := range slices.Clone(d.env.rollouts.openIDs) {
 		if r, ok := d.env.Rollout(id); ok {
 			d.halt(r, reason)
@@ -40,10 +40,10 @@ func (d rolloutDraft) killAll(c KillRollouts) error {
 			t.setOverrides(c, reason, t.overrides)
 		}
 		if t.overridesChanged() {
-			t.rescue = rescue
+			t.mitigation = mitigation
 		}
 	}
-	d.stopLaunches(rescue)
+	d.stopLaunches(mitigation)
 	d.guards().recordHalt()
 	return nil
 }

@@ -304,7 +304,7 @@ func (d rolloutDraft) commit(m *model.Transition) {
 	t.overrides = d.updatedOverrides(r, t.overrides)
 	t.abortsRollout = t.abortsRollout || m.Event.Move == model.RolloutActionAbort
 	if m.Event.Move == model.RolloutActionRollback {
-		t.rescue = recordf("rollout %s was rolled back", r.ID)
+		t.mitigation = recordf("rollout %s was rolled back", r.ID)
 	}
 	// Write the candidate to the definition, so that it remains after the override is removed.
 	if m.Completes {

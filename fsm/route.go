@@ -160,7 +160,7 @@ func (d routeDraft) put(c PutRoute) error {
 	if err := d.checkPlan(c); err != nil {
 		return err
 	}
-	if d.reduceOnly { // an emergency write may not redirect traffic
+	if d.reduceOnly { // an emergency change may not redirect traffic
 		return d.policies().reduceOnlyError(c)
 	}
 	next := &model.Route{RoutePlan: *c.Plan, UpdatedBy: d.proposal.Actor, UpdatedAt: d.state.now, Revision: d.state.index}

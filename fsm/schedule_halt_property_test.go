@@ -162,7 +162,7 @@ func TestHalt_ConflictsWithEarlierRequest(t *testing.T) {
 		n.mustApply(retirementCommand(0))
 		earlier := n.openAndApprove(friday, retirementCommand(1))
 		n.mustApply(stop)
-		n.mustApplyAsUser("bob", changeTransition(dev, earlier, fsm.ChangeActionApprove)) // a rescue has cleared the approval
+		n.mustApplyAsUser("bob", changeTransition(dev, earlier, fsm.ChangeActionApprove)) // a mitigation has cleared the approval
 		n.runDueChangeAt(friday, earlier, want)
 	}
 }

@@ -132,7 +132,7 @@ func (ct *changeTransition) representsDependent(by model.Actor) bool {
 	})
 }
 
-// checkApproverScope rejects an eligible approver whose approval would count for no item of the request. The review of an emergency write
+// checkApproverScope rejects an eligible approver whose approval would count for no item of the request. The review of an emergency change
 // does not record its items, so it needs an approver whose scope covers that of the author.
 func (ct *changeTransition) checkApproverScope() error {
 	if !ct.limitsApprovals(ct.actor()) || ct.approvesForEarlierRequest() {

@@ -288,8 +288,8 @@ func (l *snapshotLoader) loadEnvironment(r *recordReader) error {
 	e.revision = r.Uvarint()
 	l.env, l.snapshotParts = e, evaluator.Parts{Epoch: l.state.epoch, Revision: r.Uvarint(), ChangedAt: r.Varint(),
 		SegmentRevision: r.Uvarint(), ScopeRevision: r.Uvarint(), ClientRevision: r.Uvarint(), Floor: r.Uvarint()}
-	if l.state.version >= stateversion.RescueTimes {
-		setRescueTime(l.state, e, r.Varint())
+	if l.state.version >= stateversion.MitigationTimes {
+		setMitigationTime(l.state, e, r.Varint())
 	}
 	l.indexes = newItemIndexes()
 	// The order leaf covers the whole list, so it is replaced for each environment.

@@ -216,7 +216,7 @@ func (e *Environment) save(w *snapshotWriter) {
 	w.writeStrings(e.key, e.name).writeNumbers(e.created, e.revision).
 		writeNumbers(parts.Revision).writeTime(parts.ChangedAt).
 		writeNumbers(parts.SegmentRevision, parts.ScopeRevision, parts.ClientRevision, parts.Floor)
-	if w.version >= stateversion.RescueTimes {
+	if w.version >= stateversion.MitigationTimes {
 		w.writeTime(e.mitigatedAt)
 	}
 	w.endRecord(recordEnvironment)

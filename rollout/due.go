@@ -111,7 +111,7 @@ func (s *session) runStep(now time.Time, env *fsm.Environment, step due.Step) (a
 // mayOvertake reports whether a step may run before an earlier step of its items that was rejected. That holds for the steps that a full
 // disk still accepts, if the state machine keeps the earlier step from undoing them.
 func (s *session) mayOvertake(now time.Time, env *fsm.Environment, step due.Step) bool {
-	if s.version < stateversion.Rescues {
+	if s.version < stateversion.MitigationStops {
 		return false
 	}
 	var command fsm.Command
@@ -123,7 +123,7 @@ func (s *session) mayOvertake(now time.Time, env *fsm.Environment, step due.Step
 	default:
 		command = advanceCommand(now, env, dueScheduleOf(step.Schedule))
 	}
-	return priority.Of(s.controller.Store.State(), command) == priority.Emergency
+	return priority.Of(s.controller.Store.State(), command) == priority.Urgent
 }
 
 func stepID(step due.Step) string {

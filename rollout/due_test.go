@@ -245,7 +245,7 @@ func TestFullDisk_EndOvertakesRejectedStartWhichDoesNotUndoIt(t *testing.T) {
 					planStart(w.world, "f", true, at)
 					planEnd(w.world, "f", false, at.Add(time.Minute))
 					w.advanceTime(at.Sub(w.Now()) - time.Second)
-					w.rejectBelow(priority.Emergency)
+					w.rejectBelow(priority.Urgent)
 					w.advanceTime(62 * time.Second)
 					require.False(t, w.isEnabled("f"))
 					require.False(t, w.isEnabled("h"))
@@ -271,7 +271,7 @@ func TestFullDisk_WindowEndsBehindRejectedStart(t *testing.T) {
 		switchPlans["schedule"](w.world, "h", true, w.Now().Add(30*time.Second))
 		w.advanceTime(10 * time.Second)
 		require.True(t, w.isEnabled("f"))
-		w.rejectBelow(priority.Emergency)
+		w.rejectBelow(priority.Urgent)
 		w.advanceTime(time.Minute)
 		require.False(t, w.isEnabled("f"))
 	})
@@ -289,7 +289,7 @@ func TestFullDisk_RequestThatLowersAPercentageOvertakesRejectedRaise(t *testing.
 		w.mustApply(serving(50)[0])
 		w.mustApply(fsm.OpenChange{Scope: dev, Title: "raise", StartAt: w.Now().Add(time.Second).UnixMilli(), Commands: serving(100)})
 		w.mustApply(fsm.OpenChange{Scope: dev, Title: "lower", StartAt: w.Now().Add(time.Minute).UnixMilli(), Commands: serving(0)})
-		for _, lowest := range []priority.Level{priority.Emergency, priority.Ordinary} {
+		for _, lowest := range []priority.Level{priority.Urgent, priority.Ordinary} {
 			w.rejectBelow(lowest)
 			w.advanceTime(61 * time.Second)
 			require.Equal(t, "Everyone gets `off`.", w.lastForecast("f", w.Now()))

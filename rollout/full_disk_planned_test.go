@@ -54,7 +54,7 @@ func TestFullDisk_ScheduleTakesFeatureAwayButDoesNotLaunch(t *testing.T) {
 				s.Flag = "f"
 				w.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &s})
 				w.advanceTime(10 * time.Second)
-				w.rejectBelow(priority.Emergency)
+				w.rejectBelow(priority.Urgent)
 				w.advanceTime(5 * time.Minute)
 				require.Equal(t, "off", w.devEnvironment().Snapshot().Evaluate("f", evaluator.NewContext("u")).Variant)
 			})
@@ -62,11 +62,11 @@ func TestFullDisk_ScheduleTakesFeatureAwayButDoesNotLaunch(t *testing.T) {
 	}
 }
 
-// emergencyCluster accepts only emergency writes.
+// emergencyCluster accepts only urgent writes.
 type emergencyCluster struct{ *world }
 
 func (c emergencyCluster) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
-	if priority.OfProposal(c.store.State(), p) < priority.Emergency {
+	if priority.OfProposal(c.store.State(), p) < priority.Urgent {
 		return fsm.Receipt{}, &model.Error{Kind: model.KindReadOnlyDisk}
 	}
 	return c.world.Propose(ctx, p)

@@ -22,8 +22,8 @@ func TestFullDisk_FailingRolloutIsRolledBack(t *testing.T) {
 		fullAfter time.Duration // since the start of the rollout, whose first hold takes a minute
 	}{
 		"within the first half of the reserve": {priority.Supporting, 15 * time.Second},
-		"while a success waits":                {priority.Emergency, 15 * time.Second},
-		"while an advance waits":               {priority.Emergency, 59 * time.Second},
+		"while a success waits":                {priority.Urgent, 15 * time.Second},
+		"while an advance waits":               {priority.Urgent, 59 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withObservedController(t, fsm.StateVersion, nil, func(w *observedWorld) {
@@ -50,7 +50,7 @@ func TestFullDisk_HealthyRolloutAdvancesOnlyWhileItIsMeasured(t *testing.T) {
 		w.setMetricProvider(constantProvider(0.001))
 		id := w.startRollout(canaryPlan)
 		w.advanceTime(15 * time.Second)
-		w.rejectBelow(priority.Emergency)
+		w.rejectBelow(priority.Urgent)
 		w.advanceTime(2 * time.Minute)
 		require.EqualValues(t, 10_000, w.rollout(id).Weight)
 
@@ -66,8 +66,8 @@ func TestFullDisk_GuardRevertsButDoesNotPassUnmeasured(t *testing.T) {
 		errors float64
 		status model.GuardStatus
 	}{
-		"a failure is reverted":    {priority.Emergency, 0.5, model.GuardReverted},
-		"unrecorded successes":     {priority.Emergency, 0.001, model.GuardNoData},
+		"a failure is reverted":    {priority.Urgent, 0.5, model.GuardReverted},
+		"unrecorded successes":     {priority.Urgent, 0.001, model.GuardNoData},
 		"successes in the reserve": {priority.Supporting, 0.001, model.GuardPassed},
 		"a failure in the reserve": {priority.Supporting, 0.5, model.GuardReverted},
 	} {

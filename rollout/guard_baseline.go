@@ -219,7 +219,7 @@ func (w *guardWatch) historyOf(env *fsm.Environment, g *model.Guard, m *model.Gu
 	})
 	window := querywindow.Of(g.Args, &m.Spec)
 	h.Shortenable = window.CanShorten()
-	h.Rescue = guardrule.RescueBefore(env, g, window.PresumedLength())
+	h.Mitigation = guardrule.MitigationBefore(env, g, window.PresumedLength())
 	return h
 }
 

@@ -183,7 +183,7 @@ func TestGuard_DoesNotPassFlappingMetric(t *testing.T) {
 	})
 }
 
-func TestGuard_DoesNotRememberWriteJustAfterRescue(t *testing.T) {
+func TestGuard_DoesNotRememberWriteJustAfterMitigation(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlagServingOff("unrelated")
 		w.guardAllWritesForOneMinute()
@@ -200,7 +200,7 @@ func TestGuard_DoesNotRememberWriteJustAfterRescue(t *testing.T) {
 			for w.guards()[0].Status == model.GuardRunning {
 				w.advanceTime(time.Second)
 			}
-			require.Equal(t, model.GuardReverted, w.guards()[0].Status, "a rescue may have ended the failure before attempt %d", attempt)
+			require.Equal(t, model.GuardReverted, w.guards()[0].Status, "a mitigation may have ended the failure before attempt %d", attempt)
 			assert.Contains(t, w.guards()[0].Reason, "if it has continued, repeat the write")
 		}
 

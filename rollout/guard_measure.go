@@ -164,7 +164,7 @@ func (q guardQuery) measureWrite(env *fsm.Environment, now time.Time) model.Metr
 	return out
 }
 
-// measureBaseline measures a metric before a write. A failure is undecided if its incident may have ended: the time since the last rescue
+// measureBaseline measures a metric before a write. A failure is undecided if its incident may have ended: the time since the last mitigation
 // does not show it, or a shorter window is healthy.
 func (s Sources) measureBaseline(
 	ctx context.Context, state *fsm.State, env *fsm.Environment, g *model.Guard, index int, now time.Time,
@@ -174,8 +174,8 @@ func (s Sources) measureBaseline(
 	if state.ClusterVersion() < stateversion.GuardVerdicts {
 		return sample
 	}
-	if rescue := env.LastMitigation(); rescue > 0 {
-		sample = q.confirmFailure(sample, now.Sub(time.UnixMilli(rescue))-rollbackDelay)
+	if mitigation := env.LastMitigation(); mitigation > 0 {
+		sample = q.confirmFailure(sample, now.Sub(time.UnixMilli(mitigation))-rollbackDelay)
 	}
 	if sample.Verdict == model.VerdictFailed && q.window.CanShorten() && q.metric.Spec.BurnRate == nil {
 		sample = q.halveFailingWindow(sample)

@@ -14,7 +14,7 @@ import (
 // rollout after a retry, and to an earlier rollout of the flag after a new start. Guards exclude earlier errors in the same way.
 
 // rollbackDelay is how long the end of an attempt may take to reach all clients.
-const rollbackDelay = guardrule.RescueDelay
+const rollbackDelay = guardrule.MitigationDelay
 
 // previousAttempt is an attempt that was stopped before the current one began.
 type previousAttempt struct {

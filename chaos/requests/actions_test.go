@@ -174,7 +174,7 @@ func (e *episode) disableInEmergency(key string) {
 	d := disable(key)
 	if disabled, ok := e.runCommand(operator, append(d.command, "--comment", "incident")...); ok && disabled.Receipt.Changed {
 		d.apply(e.model, e.now)
-		e.recordRescue(key)
+		e.recordMitigation(key)
 	}
 }
 
@@ -200,15 +200,15 @@ func (e *episode) failGuard(key string) {
 	e.record("    the guard is %s", status)
 	if status == "REVERTED" {
 		e.model = before
-		e.recordRescue(key)
+		e.recordMitigation(key)
 	}
 }
 
-func (e *episode) recordRescue(key string) {
+func (e *episode) recordMitigation(key string) {
 	for _, r := range e.findRequests(func(r *request) bool {
 		return r.shown != nil && slices.ContainsFunc(r.edits, func(d edit) bool { return d.flag == key })
 	}) {
-		r.rescued[key] = true
+		r.mitigated[key] = true
 	}
 }
 
@@ -219,7 +219,7 @@ func (e *episode) approve(r *request) {
 	}
 	if _, ok := e.move(cmp.Or(r.approver, approver), r, "approve", 0); ok {
 		e.record("    shown: %s", cmp.Or(r.Effect.Summary, "no effect"))
-		r.shown, r.rescued, r.joinedBy = e.predictResults(r), map[string]bool{}, nil
+		r.shown, r.mitigated, r.joinedBy = e.predictResults(r), map[string]bool{}, nil
 	}
 	e.observe()
 }

@@ -101,8 +101,8 @@ func (e *episode) checkApprovalCovers(r *request, before model) {
 			if got != old && !r.wasShown(outcome{p, got}) && !e.haveSameValue(p, old, got) {
 				e.failf("not shown: with %s, %s gets %s instead of %s in slot %d", r.ID, p, got, old, at)
 			}
-			if got > old && r.rescued[p.flag] {
-				e.failf("not stopped by a rescue: with %s, %s gets %s instead of %s in slot %d", r.ID, p, got, old, at)
+			if got > old && r.mitigated[p.flag] {
+				e.failf("not stopped by a mitigation: with %s, %s gets %s instead of %s in slot %d", r.ID, p, got, old, at)
 			}
 		}
 	}

@@ -48,9 +48,9 @@ type request struct {
 
 	// shown holds the results that the last approval covers. It is nil without an approval.
 	shown map[outcome]bool
-	// rescued holds the flags that were rescued since the last approval. The request may only reduce their exposure.
-	rescued map[string]bool
-	applied bool
+	// mitigated holds the flags that were mitigated since the last approval. The request may only reduce their exposure.
+	mitigated map[string]bool
+	applied   bool
 
 	approver string     // empty for the approver without a scope
 	joinedBy []*request // the requests that were scheduled or applied while it was scheduled

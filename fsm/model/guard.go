@@ -112,7 +112,7 @@ type Guard struct {
 
 	// The remaining fields are set since state version 7.
 
-	Mitigation bool     `json:"mitigation,omitzero"` // the write only reduces exposure, or is an undo or an emergency write
+	Mitigation bool     `json:"mitigation,omitzero"` // the write only reduces exposure, or is an undo or an emergency change
 	Repeated   []string `json:"repeated,omitempty"`  // the first objects for which it serves something that has failed before
 	Blamed     bool     `json:"blamed,omitzero"`     // it has ended, and has marked its Definitions
 
@@ -186,7 +186,7 @@ type GuardMetric struct {
 	// These describe a failing baseline, since state version 7.
 
 	Rising    bool `json:"rising,omitzero"`    // the metric may have been getting worse
-	Lingering bool `json:"lingering,omitzero"` // its window still held the time before a rescue, and cannot be shortened
+	Lingering bool `json:"lingering,omitzero"` // its window still held the time before a mitigation, and cannot be shortened
 
 	// The remaining fields are set since state version 8.
 

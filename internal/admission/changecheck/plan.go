@@ -138,14 +138,14 @@ func editOtherKeys(a, b *fsm.Change) bool {
 // yieldsTo reports whether the request stays unscheduled rather than cost another request its approvals.
 func (u *planUpdate) yieldsTo(other *fsm.Change) bool {
 	c := u.request
-	isRescue := c.Reverts != "" || slices.ContainsFunc(c.Commands(), func(command fsm.Command) bool {
+	isMitigation := c.Reverts != "" || slices.ContainsFunc(c.Commands(), func(command fsm.Command) bool {
 		switch command.(type) {
 		case fsm.Restore, fsm.Revert:
 			return true
 		}
 		return false
 	})
-	return c.Status == fsm.ChangeScheduled && c.Required > 0 && !isRescue && !c.OnlyReducesExposure(u.after) &&
+	return c.Status == fsm.ChangeScheduled && c.Required > 0 && !isMitigation && !c.OnlyReducesExposure(u.after) &&
 		due.Compare(due.OfChange(u.after, other), due.OfChange(u.after, c)) < 0
 }
 

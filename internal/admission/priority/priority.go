@@ -24,8 +24,8 @@ const (
 	// Stopping writes reduce a release, or keep a planned one from starting. They are accepted for as long as the log can be appended to.
 	// They are everyday edits too, so the API checks them like any other write.
 	Stopping
-	// Emergency writes turn a feature off or end an access. They are accepted like Stopping writes, and their callers wait for no check.
-	Emergency
+	// Urgent writes turn a feature off or end an access. They are accepted like Stopping writes, and their callers wait for no check.
+	Urgent
 )
 
 // Of returns the priority of a command in a state. A command that contains others has the lowest priority among them.
@@ -34,11 +34,11 @@ func Of(state *fsm.State, command fsm.Command) Level {
 	case fsm.KillRollouts, fsm.FireTrigger, fsm.Freeze, fsm.RevokeToken, fsm.OffboardMember, fsm.CloseSession,
 		fsm.SetWorkloads, // it is the only way to remove a binding
 		fsm.Commit:       // its parts have been admitted with their own priority
-		return Emergency
+		return Urgent
 	case fsm.Kill:
-		return emergencyIf(!c.Update || !isKilled(state, c), Ordinary)
+		return urgentIf(!c.Update || !isKilled(state, c), Ordinary)
 	case fsm.SetEnabled:
-		return emergencyIf(!c.Enabled, Ordinary)
+		return urgentIf(!c.Enabled, Ordinary)
 	case fsm.PutFlag:
 		return ofDefinition(state, c)
 	case fsm.Restore:
@@ -50,21 +50,21 @@ func Of(state *fsm.State, command fsm.Command) Level {
 	case fsm.PutSchedule:
 		return stoppingIf(postponesSchedule(state, c))
 	case fsm.SwitchSchedule:
-		return emergencyIf(!c.Running, Ordinary)
+		return urgentIf(!c.Running, Ordinary)
 	case fsm.TransitionExperiment:
-		return emergencyIf(c.Move == model.ExperimentPause, stoppingIf(c.Move == model.ExperimentKeep))
+		return urgentIf(c.Move == model.ExperimentPause, stoppingIf(c.Move == model.ExperimentKeep))
 	case fsm.TransitionRollout:
 		return ofRolloutAction(c)
 	case fsm.EndGuard:
-		return emergencyIf(!c.Cancel, Ordinary)
+		return urgentIf(!c.Cancel, Ordinary)
 	case fsm.Measured:
-		return emergencyIf(precedesRollback(c), Supporting)
+		return urgentIf(precedesRollback(c), Supporting)
 	case fsm.RecordOutcomes: // a rollout fails by the sum of all servers' outcomes, so no single report shows the failure
-		return emergencyIf(c.Rollout != "", Supporting)
+		return urgentIf(c.Rollout != "", Supporting)
 	case fsm.AdvanceSchedule:
-		return emergencyIf(takesFeatureAway(state, c), Supporting)
+		return urgentIf(takesFeatureAway(state, c), Supporting)
 	case fsm.ExpireKeys:
-		return emergencyIf(endsTrial(state, c), Supporting)
+		return urgentIf(endsTrial(state, c), Supporting)
 
 	case fsm.SignIn, fsm.SignInWorkload, fsm.OpenSession, fsm.EvaluateGates, fsm.BudgetMeasured, fsm.ReportRoutes,
 		fsm.EnqueueNotifications, fsm.RecordDeliveries:
@@ -95,9 +95,9 @@ func OfProposal(state *fsm.State, p *fsm.Proposal) Level {
 	return Of(state, command)
 }
 
-func emergencyIf(condition bool, otherwise Level) Level {
+func urgentIf(condition bool, otherwise Level) Level {
 	if condition {
-		return Emergency
+		return Urgent
 	}
 	return otherwise
 }
@@ -110,7 +110,7 @@ func stoppingIf(condition bool) Level {
 }
 
 func lowest(state *fsm.State, commands []fsm.Command) Level {
-	level := Emergency
+	level := Urgent
 	for _, c := range commands {
 		if level = min(level, Of(state, c)); level == Ordinary {
 			break
@@ -140,7 +140,7 @@ func ofDefinition(state *fsm.State, c fsm.PutFlag) Level {
 	case bytes.Equal(after.Canonical(), stored.Record):
 		return Ordinary
 	case env.OnlyReducesExposure([]fsm.Command{c}):
-		return emergencyIf(before.Enabled && !after.Enabled, Stopping)
+		return urgentIf(before.Enabled && !after.Enabled, Stopping)
 	}
 	return stoppingIf(env.AllowsInEmergency(c) || onlyDisablesRules(before, after))
 }
@@ -162,7 +162,7 @@ func onlyDisablesRules(before, after *evaluator.Flag) bool {
 func ofRolloutAction(c fsm.TransitionRollout) Level {
 	switch c.Move {
 	case model.RolloutActionPause, model.RolloutActionAbort, model.RolloutActionDismiss, model.RolloutActionRollback:
-		return Emergency
+		return Urgent
 	}
 	if c.Rule != "" { // the controller has decided it
 		return Supporting
@@ -189,7 +189,7 @@ func ofChangeAction(state *fsm.State, c fsm.TransitionChange) Level {
 	case fsm.ChangeActionApprove, fsm.ChangeActionApply:
 		return content
 	case fsm.ChangeActionDue:
-		return emergencyIf(ok && change.OnlyReducesExposure(env) || content == Emergency, Supporting)
+		return urgentIf(ok && change.OnlyReducesExposure(env) || content == Urgent, Supporting)
 	case fsm.ChangeActionCancel, fsm.ChangeActionReject, fsm.ChangeActionReturn:
 		return stoppingIf(ok && isScheduledLaunch(env, change))
 	case fsm.ChangeActionSchedule:

@@ -19,7 +19,7 @@ func stoppedLaunches(backup *fsm.State, restored, current *fsm.Environment) (com
 		return nil
 	}
 	scope := model.Scope{Tenant: restored.Tenant(), Environment: restored.Key()}
-	takesFeatureAway := func(run fsm.Command) bool { return priority.Of(backup, run) == priority.Emergency }
+	takesFeatureAway := func(run fsm.Command) bool { return priority.Of(backup, run) == priority.Urgent }
 	for _, change := range restored.ScheduledChanges() {
 		is, ok := current.Change(change.ID)
 		run := fsm.TransitionChange{Scope: scope, ID: change.ID, Move: fsm.ChangeActionDue}

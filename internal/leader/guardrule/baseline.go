@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// RescueDelay is how long a rescue may take to reach all clients.
-	RescueDelay = 10 * time.Second
+	// MitigationDelay is how long a mitigation may take to reach all clients.
+	MitigationDelay = 10 * time.Second
 	// TrendSpan is how far the samples of a baseline reach back to show whether a metric is rising, unless its interval is long.
 	TrendSpan = time.Minute
 
@@ -31,8 +31,8 @@ type History struct {
 	Baseline *model.Measurement  // the newest usable sample, or nil
 	Earlier  []model.Measurement // the samples of the TrendSpan before it
 
-	Rescue      int64 // the last rescue that the metric's window still held at the time of the write, or 0
-	Shortenable bool  // the window can be shortened, and samples after the rescue were confirmed in that way
+	Mitigation  int64 // the last mitigation that the metric's window still held at the time of the write, or 0
+	Shortenable bool  // the window can be shortened, and samples after the mitigation were confirmed in that way
 }
 
 // Assess returns the baseline of a guard's metric. ok is false if the guard already has it.
@@ -40,30 +40,30 @@ func Assess(g *model.Guard, index int, h History) (b verdict.Baseline, ok bool) 
 	m := &g.Metrics[index]
 	b = verdict.Baseline{Index: index, Sample: h.Baseline}
 	hasVerdict := func(v model.Verdict) bool { return b.Sample != nil && b.Sample.Verdict == v }
-	if hasVerdict(model.VerdictFailed) && h.Shortenable && b.Sample.At < h.Rescue+RescueDelay.Milliseconds() {
+	if hasVerdict(model.VerdictFailed) && h.Shortenable && b.Sample.At < h.Mitigation+MitigationDelay.Milliseconds() {
 		unknown := *b.Sample
 		unknown.Verdict, b.Sample = model.VerdictUndecided, &unknown
 	}
 	if hasVerdict(model.VerdictFailed) {
-		b.Rising, b.Lingering = h.mayBeRising(&m.Spec), h.Rescue > 0 && !h.Shortenable
+		b.Rising, b.Lingering = h.mayBeRising(&m.Spec), h.Mitigation > 0 && !h.Shortenable
 	}
 	b.Excuses = hasVerdict(model.VerdictFailed) || g.Mitigation && !hasVerdict(model.VerdictSuccessful)
 	return b, b.Excuses != m.FailingBefore || b.Sample != nil && (m.Before == nil || *m.Before != *b.Sample)
 }
 
-// mayBeRising reports whether a failing metric was recently healthy or noticeably less bad. After a rescue, the last errors may still be on
+// mayBeRising reports whether a failing metric was recently healthy or noticeably less bad. After a mitigation, the last errors may still be on
 // their way into the metric, so two later samples must show that they have arrived.
 func (h History) mayBeRising(spec *model.Metric) bool {
 	earlier := slices.DeleteFunc(slices.Clone(h.Earlier), func(x model.Measurement) bool {
-		return x.At < h.Rescue || x.Verdict == model.VerdictError || x.Verdict == model.VerdictNoData
+		return x.At < h.Mitigation || x.Verdict == model.VerdictError || x.Verdict == model.VerdictNoData
 	})
-	return h.Rescue > 0 && len(earlier) == 0 || slices.ContainsFunc(earlier, func(x model.Measurement) bool {
+	return h.Mitigation > 0 && len(earlier) == 0 || slices.ContainsFunc(earlier, func(x model.Measurement) bool {
 		return x.Verdict == model.VerdictSuccessful || IsNoticeablyWorse(spec, &x, h.Baseline)
 	})
 }
 
-// RescueBefore returns the time of the last rescue within a span before a guard's write in unix ms, or 0.
-func RescueBefore(env *fsm.Environment, g *model.Guard, span time.Duration) int64 {
+// MitigationBefore returns the time of the last mitigation within a span before a guard's write in unix ms, or 0.
+func MitigationBefore(env *fsm.Environment, g *model.Guard, span time.Duration) int64 {
 	at := g.MitigatedAt
 	if at == 0 && env.LastMitigation() < g.Started { // the guard started before state version 8
 		at = env.LastMitigation()

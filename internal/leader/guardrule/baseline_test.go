@@ -19,18 +19,18 @@ func TestAssess_DescribesTheTimeBeforeTheWrite(t *testing.T) {
 		mitigation                 bool
 		excuses, rising, lingering bool
 	}{
-		"no baseline":                      {},
-		"a disable without a baseline":     {mitigation: true, excuses: true},
-		"a disable of a healthy feature":   {history: History{Baseline: &healthy}, mitigation: true},
-		"one failing sample":               {history: History{Baseline: newest}, excuses: true},
-		"a steady failure":                 {history: History{Baseline: newest, Earlier: earlier(failed(10, "0.28"))}, excuses: true},
-		"a growing failure":                {history: History{Baseline: newest, Earlier: earlier(failed(10, "0.2"))}, excuses: true, rising: true},
-		"a new failure":                    {history: History{Baseline: newest, Earlier: earlier(healthy)}, excuses: true, rising: true},
-		"a failure from before a rescue":   {history: History{Baseline: newest, Rescue: 30_000, Shortenable: true}},
-		"the same, with a fixed window":    {history: History{Baseline: newest, Rescue: 30_000}, excuses: true, rising: true, lingering: true},
-		"a failure that outlasts a rescue": {history: History{Baseline: newest, Rescue: 5000, Shortenable: true}, excuses: true, rising: true},
-		"a plateau after a rescue": {
-			history: History{Baseline: newest, Rescue: 15_000, Earlier: earlier(healthy, failed(20, "0.3"))}, excuses: true, lingering: true,
+		"no baseline":                          {},
+		"a disable without a baseline":         {mitigation: true, excuses: true},
+		"a disable of a healthy feature":       {history: History{Baseline: &healthy}, mitigation: true},
+		"one failing sample":                   {history: History{Baseline: newest}, excuses: true},
+		"a steady failure":                     {history: History{Baseline: newest, Earlier: earlier(failed(10, "0.28"))}, excuses: true},
+		"a growing failure":                    {history: History{Baseline: newest, Earlier: earlier(failed(10, "0.2"))}, excuses: true, rising: true},
+		"a new failure":                        {history: History{Baseline: newest, Earlier: earlier(healthy)}, excuses: true, rising: true},
+		"a failure from before a mitigation":   {history: History{Baseline: newest, Mitigation: 30_000, Shortenable: true}},
+		"the same, with a fixed window":        {history: History{Baseline: newest, Mitigation: 30_000}, excuses: true, rising: true, lingering: true},
+		"a failure that outlasts a mitigation": {history: History{Baseline: newest, Mitigation: 5000, Shortenable: true}, excuses: true, rising: true},
+		"a plateau after a mitigation": {
+			history: History{Baseline: newest, Mitigation: 15_000, Earlier: earlier(healthy, failed(20, "0.3"))}, excuses: true, lingering: true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -143,19 +143,19 @@ func replacesFailedWrite(env *fsm.Environment, g *model.Guard) bool {
 }
 
 // hasEvidence reports whether a reverted write is remembered as having failed. It is not if nothing is known of the time before it, or if
-// it may have been a partial repair of a failure that outlasted a rescue or a dip.
+// it may have been a partial repair of a failure that outlasted a mitigation or a dip.
 func hasEvidence(g *model.Guard, m *model.GuardMetric) bool {
 	if m.Dip != "" {
 		return false
 	}
 	if m.Lingering && m.State.Successful == 0 && m.State.Newest().At < g.Until && !IsNoticeablyWorse(&m.Spec, m.Before, m.State.Newest()) {
-		return false // the measurement may hold only errors from before the rescue
+		return false // the measurement may hold only errors from before the mitigation
 	}
 	mayBeRepair := hasPresumedRecovery(m) && g.Suspect == "" && !IsNoticeablyWorse(&m.Spec, m.Before, m.State.Newest())
 	return m.State.Successful > 0 || (m.Before != nil || !g.ByPolicy) && !mayBeRepair
 }
 
-// hasPresumedRecovery reports whether a metric was failing before the write, and no later measurement shows whether a rescue ended that.
+// hasPresumedRecovery reports whether a metric was failing before the write, and no later measurement shows whether a mitigation ended that.
 func hasPresumedRecovery(m *model.GuardMetric) bool {
 	return hasUnknownBaseline(m) && m.Before.Recent != model.VerdictSuccessful
 }

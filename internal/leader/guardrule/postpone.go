@@ -20,10 +20,10 @@ import (
 // longestScrapeInterval is how long errors may take to show in a metric.
 const longestScrapeInterval = time.Minute
 
-// MayFollowUnseenFailure reports whether a write came so soon after a rescue, or after another change of its objects, that a healthy
+// MayFollowUnseenFailure reports whether a write came so soon after a mitigation, or after another change of its objects, that a healthy
 // baseline may have missed errors which had not been scraped yet. The write may then be their repair.
 func MayFollowUnseenFailure(env *fsm.Environment, g *model.Guard) bool {
-	return RescueBefore(env, g, longestScrapeInterval) > 0 || len(editsBefore(env, g, longestScrapeInterval)) > 0
+	return MitigationBefore(env, g, longestScrapeInterval) > 0 || len(editsBefore(env, g, longestScrapeInterval)) > 0
 }
 
 // editsBefore returns the edits of a guard's objects within a span before its write.

@@ -39,7 +39,7 @@ type revertStage struct {
 // lateFailure describes the failing metrics of an established write.
 type lateFailure struct {
 	at          int64 // when the guard stopped measuring
-	span        int64 // how long errors can stay visible after a revert: the longest window, plus RescueDelay
+	span        int64 // how long errors can stay visible after a revert: the longest window, plus MitigationDelay
 	isFixed     bool  // a window cannot be shortened
 	isContinued bool  // a metric has not been healthy since the guard's last recheck began
 }
@@ -89,7 +89,7 @@ func lateFailureOf(g *model.Guard, now int64) (f lateFailure, ok bool) {
 		if !isEstablished(g, m) {
 			return f, false
 		}
-		f.at, f.span = max(f.at, last.At), max(f.span, (window.PresumedLength()+RescueDelay).Milliseconds())
+		f.at, f.span = max(f.at, last.At), max(f.span, (window.PresumedLength()+MitigationDelay).Milliseconds())
 		f.isFixed, f.isContinued = f.isFixed || !window.CanShorten(), f.isContinued || m.HealthyAt < g.Recheck.Until
 	}
 	return f, f.at > 0

@@ -27,7 +27,7 @@ type Facts struct {
 	Mitigation bool // the write only reduces exposure, or is an undo or an emergency change that repeats no failure
 	Repeats    bool // the write repeats a failed write, or serves the definition that a kill stopped
 	// Strict is set if the write has to improve a failing metric. That is so if its guard was requested, if it repeats a part of a failed
-	// write or has replaced one, and if the failure may be left from before a rescue.
+	// write or has replaced one, and if the failure may be left from before a mitigation.
 	Strict bool
 }
 

@@ -18,7 +18,7 @@ func TestDecide_Table(t *testing.T) {
 		"a disable without a baseline":        {Facts{Mitigation: true, Fails: true, FailsAtEnd: true}, MitigationStays},
 		"a disable breaks a healthy metric":   {Facts{Before: Healthy, Mitigation: true, Fails: true}, NewFailure},
 		"a bad write":                         {Facts{Before: Healthy, Fails: true}, NewFailure},
-		"a bad write just after a rescue":     {Facts{Before: Unknown, Fails: true}, NewFailure},
+		"a bad write just after a mitigation": {Facts{Before: Unknown, Fails: true}, NewFailure},
 		"the job of a bad commit runs again":  {Facts{Before: Failing, Rising: true, Repeats: true, Fails: true}, RepeatedFailure},
 		"a write doubles an outside failure":  {Facts{Before: Failing, Fails: true, ClearlyWorse: true}, WorseFailure},
 		"an outside failure is still growing": {Facts{Before: Failing, Rising: true, Fails: true, ClearlyWorse: true}, NoFailure},

@@ -34,7 +34,7 @@ const (
 const (
 	LaunchApproval      = 4 // the policy setting "rollouts", and rollout commands in batches and change requests
 	RetryPolicy         = 4 // the retry of a rollout is checked against the current policy
-	EmergencySchedules  = 4 // an emergency write cannot add or resume a schedule of a killed flag
+	EmergencySchedules  = 4 // an emergency change cannot add or resume a schedule of a killed flag
 	BlockedScheduling   = 4 // scheduling a blocked change request is rejected
 	LargeSegmentChanges = 4 // a change request that only writes segments has a higher size limit
 	ReviewRequests      = 4 // RequestReview
@@ -89,7 +89,7 @@ const (
 
 	UnverifiedWrites = 6 // a guard ends as NOT_MEASURED if users cannot get its write yet; ResolveGuard
 	RepeatedStarts   = 6 // starting the plan of a live rollout again is a no-op, and one for its stable variant is a conflict
-	EmergencyUndo    = 6 // an emergency write may restore the previous value of a config
+	EmergencyUndo    = 6 // an emergency change may restore the previous value of a config
 	HaltedSchedules  = 6 // stopping schedules enables no flag, and outlasts reverts and earlier requests; a kill stops those of a config
 
 	OrderedChanges = 6 // a request has a footprint: edits of its dependencies reset its approvals, and scheduled requests apply in order
@@ -110,7 +110,7 @@ const (
 
 	GuardVerdicts     = 7 // the leader decides how a guard ends, and its revert is merged with later writes
 	ExposureToOff     = 7 // for guards, a write only reduces exposure if it only moves users to the off variant
-	Rescues           = 7 // a rescue clears the approvals and the scheduling of requests, and an overtaken step does not run
+	MitigationStops   = 7 // a mitigation clears the approvals and the scheduling of requests, and an overtaken step does not run
 	ProtectedEnds     = 7 // an approved request that only reduces exposure runs at its time even if its author has lost the permission
 	ProtectedApproval = 7 // a protected environment needs one approval by default, even if it is the first
 
@@ -124,12 +124,12 @@ const (
 
 // State version 8.
 const (
-	SingleExposureRule = 8 // emergency writes, requests and the marks of guards use the rule of ExposureToOff too
+	SingleExposureRule = 8 // emergency changes, requests and the marks of guards use the rule of ExposureToOff too
 	ProxyTargets       = 8 // the status of a proxy lists the targets that it has
 	RestoredLaunches   = 8 // servers restart no scheduled launch in a restore that keeps mitigations
 
 	StagedReverts   = 8 // a guard can continue after the revert of a newer write, and reports relapses and lost data
-	RescueTimes     = 8 // an environment stores the time of its last kill, disable, abort, revert, rollback or emergency change
+	MitigationTimes = 8 // an environment stores the time of its last kill, disable, abort, revert, rollback or emergency change
 	RepairedUnkills = 8 // the unkill of a changed definition is an ordinary write, and the kill that reverts an unkill names its guard
 	ResolvedAlerts  = 8 // a trigger stores which of its alerts have not resolved
 	ScrapeGrace     = 8 // missing data pauses a new rollout only when its series has had time for two scrapes

@@ -47,7 +47,7 @@ func TestManifestDiff_NamesRequestsThatDivergeFromFiles(t *testing.T) {
 			f.moveChange(f.admin, id, fsm.ChangeActionCancel)
 			return id
 		}, ""},
-		"review of an emergency write": {func(f *fixture) string {
+		"review of an emergency change": {func(f *fixture) string {
 			f.apply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
 			f.mustSetEnabled(dev, "pay", false, &writeOptions{Comment: "incident"})
 			review := f.env(dev).Changes()[0]

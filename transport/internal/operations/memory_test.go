@@ -57,7 +57,7 @@ func TestMemory_FullServerRejectsLargeRequestsOnly(t *testing.T) {
 	disabled := flagWithLargeEstimate(t)
 	disabled.Enabled = false
 	_, err = f.Items.PutFlag(upload, f.request(f.admin), dev, disabled)
-	require.NoError(t, err, "a disable is an emergency write, however large its flag")
+	require.NoError(t, err, "a disable is an urgent write, however large its flag")
 	putCheckoutVersions(f, 21)
 	requireTooLarge(f.History.DiffRevert(upload, f.admin.Actor, dev, fmt.Sprint(large.GetRevision())))
 

@@ -57,7 +57,7 @@ func overridingWarning(state *fsm.State, before, after *fsm.Environment, key str
 	return problem.List{warning.WithTime(at).WithCommand(purpose, "hoist flag schedule pause "+o.Schedule.ID)}
 }
 
-// stoppedWarnings names the requests and promotions whose approvals and scheduling a rescue has cleared.
+// stoppedWarnings names the requests and promotions whose approvals and scheduling a mitigation has cleared.
 func (*writer) stoppedWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
 	const maxNamed = 10
 	env, ok := w.readableEnvironment()
@@ -65,7 +65,7 @@ func (*writer) stoppedWarnings(_ context.Context, w *checkedWrite) (warnings pro
 	if !ok || !w.receipt.GetChanged() {
 		return nil
 	}
-	stopped := slices.DeleteFunc(env.Changes(), func(c *fsm.Change) bool { return !isStoppedByRescue(c, revision) })
+	stopped := slices.DeleteFunc(env.Changes(), func(c *fsm.Change) bool { return !isStoppedByMitigation(c, revision) })
 	slices.SortFunc(stopped, func(a, b *fsm.Change) int { return cmp.Compare(a.Created, b.Created) })
 	for _, c := range stopped {
 		remedy := "approved"

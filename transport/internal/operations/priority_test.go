@@ -26,7 +26,7 @@ func TestPriority_OfCommands(t *testing.T) {
 		return fsm.Measured{Rollouts: []fsm.RolloutMeasured{{Metrics: metrics}}}
 	}
 	for level, commands := range map[priority.Level]map[string]fsm.Command{
-		priority.Emergency: {
+		priority.Urgent: {
 			"kill":                     kill,
 			"first kill with update":   fsm.Kill{Scope: dev, Key: "checkout", Update: true},
 			"disable":                  disable,

@@ -74,7 +74,7 @@ func keptOffWarnings(env *fsm.Environment, revision uint64) (warnings problem.Li
 func stillScheduledWarnings(state *fsm.State, env *fsm.Environment) (warnings problem.List) {
 	const maxNamed = 5
 	for _, c := range env.ScheduledChanges() {
-		onlyStops := c.Kind == fsm.ChangeEdit && priority.Of(state, fsm.Batch{Commands: c.Commands()}) == priority.Emergency
+		onlyStops := c.Kind == fsm.ChangeEdit && priority.Of(state, fsm.Batch{Commands: c.Commands()}) == priority.Urgent
 		if onlyStops || c.OnlyReducesExposure(env) || env.HoldingFreeze(c) != nil {
 			continue
 		}

@@ -24,8 +24,8 @@ type checkedWrite struct {
 	launch            fsm.Command // the command, if mayLaunch reports true for it
 	setsPolicy        bool
 	movesEnvironments bool // it reorders or deletes environments
-	isUrgent          bool // an emergency write, whose caller must not wait for any check
-	isStop            bool // an emergency write, or one that reduces a release
+	isUrgent          bool // an urgent write, whose caller must not wait for any check
+	isStop            bool // an urgent write, or one that reduces a release
 	isEmptyBatch      bool
 	changesOnlyItems  bool         // see the function of that name
 	kills             bool         // the command is a kill, or fires a trigger
@@ -52,7 +52,7 @@ func (w *checkedWrite) buildCommand(state *fsm.State) (fsm.Command, error) {
 	}
 	cmd = w.text.normalizeCommand(cmd)
 	level := priority.Of(state, cmd)
-	w.builtFrom, w.target, w.isUrgent, w.isStop = state, fsm.TargetOf(cmd), level == priority.Emergency, level >= priority.Stopping
+	w.builtFrom, w.target, w.isUrgent, w.isStop = state, fsm.TargetOf(cmd), level == priority.Urgent, level >= priority.Stopping
 	_, w.setsPolicy = cmd.(fsm.SetPolicy)
 	w.movesEnvironments = cmd.Verb() == fsm.OrderEnvironments{}.Verb() || cmd.Verb() == fsm.DeleteEnvironment{}.Verb()
 	batch, isBatch := cmd.(fsm.Batch)

@@ -247,7 +247,7 @@ func (g *guardedRelease) runOperatorCommand(verb string) {
 		g.checkNotServedAgain(began, flag, unkillServesBad, g.app.isBad)
 		return
 	}
-	g.checkRescuesHold(began, undoEndsKill, undoRestoresReverted)
+	g.checkMitigationsHold(began, undoEndsKill, undoRestoresReverted)
 }
 
 func (g *guardedRelease) isKilled(flag int) bool {
@@ -289,7 +289,7 @@ func (g *guardedRelease) applyFiles(options ...string) (hoisttest.Result, *model
 		}
 		g.applied[variant] = true
 	}
-	g.checkRescuesHold(began, applyEndsKill, applyRestoresReverted)
+	g.checkMitigationsHold(began, applyEndsKill, applyRestoresReverted)
 	return result, guard
 }
 
@@ -362,8 +362,8 @@ func (g *guardedRelease) wasReverted(variant string, before time.Time) bool {
 	})
 }
 
-// checkRescuesHold checks that the command at a time did not bring back what was killed or reverted.
-func (g *guardedRelease) checkRescuesHold(at time.Time, endsKill, restoresReverted symptom) {
+// checkMitigationsHold checks that the command at a time did not bring back what was killed or reverted.
+func (g *guardedRelease) checkMitigationsHold(at time.Time, endsKill, restoresReverted symptom) {
 	for flag, key := range loopFlags {
 		if g.kills[flag] == notKilled {
 			g.checkNotServedAgain(at, flag, restoresReverted, func(variant string) bool { return g.wasReverted(variant, at) })
@@ -376,13 +376,13 @@ func (g *guardedRelease) checkRescuesHold(at time.Time, endsKill, restoresRevert
 	}
 }
 
-// checkNotServedAgain reports a violation if the command at a time made a flag serve a rescued variant for a whole detection. The actors
+// checkNotServedAgain reports a violation if the command at a time made a flag serve a mitigated variant for a whole detection. The actors
 // wait meanwhile, so that no later command can be the cause.
-func (g *guardedRelease) checkNotServedAgain(at time.Time, flag int, s symptom, isRescued func(variant string) bool) {
+func (g *guardedRelease) checkNotServedAgain(at time.Time, flag int, s symptom, isMitigated func(variant string) bool) {
 	delivered, detected := at.Add(loopDelivery), at.Add(loopDetection)
 	g.advanceTime(time.Until(delivered))
 	variant := g.app.servedAt(flag, delivered)
-	if variant == g.app.servedAt(flag, at) || !isRescued(variant) {
+	if variant == g.app.servedAt(flag, at) || !isMitigated(variant) {
 		return
 	}
 	if !g.awaitCondition(time.Until(detected), func() bool {

@@ -94,7 +94,7 @@ func (w *write) target() document {
 
 // options returns the options of a write that requires the object to be as it was read, or to be absent for a creation.
 //
-// They have no comment on purpose: in a protected environment, a comment turns an admin's write into an emergency write.
+// They have no comment on purpose: in a protected environment, a comment turns an admin's write into an emergency change.
 func (w *write) options() *hoistv1.WriteOptions {
 	o := &hoistv1.WriteOptions{ExpectedRevision: new(uint64), DryRun: w.dryRun, ChangeTitle: w.changeTitle}
 	if w.current != nil {

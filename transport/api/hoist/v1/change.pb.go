@@ -26,7 +26,7 @@ const (
 type Change struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// edit, or review: the retrospective review of an emergency write by a second operator.
+	// edit, or review: the retrospective review of an emergency change by a second operator.
 	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	// PENDING, CHANGES_REQUESTED, APPROVED, SCHEDULED, APPLIED, FAILED, REJECTED, CANCELLED.
 	Status            string            `protobuf:"bytes,3,opt,name=status,proto3" json:"status,omitempty"`

@@ -13,7 +13,7 @@ import (
 
 const holdAtTenPercent = `[{"setWeight":10},{"hold":{}}]`
 
-// requireStopped asserts that a rescue has cleared the approvals and the scheduling of a request, with one event.
+// requireStopped asserts that a mitigation has cleared the approvals and the scheduling of a request, with one event.
 func (n *node) requireStopped(id string, startAt int64, reason string) {
 	n.t.Helper()
 	c := n.changeRequest(dev, id)
@@ -28,8 +28,8 @@ func (n *node) requireStopped(id string, startAt int64, reason string) {
 }
 
 // The flag is at 25 %, and was at 10 %. Monday's requests raise it, lower it and disable it.
-func TestRescue_StopsAllRequestsButReductions(t *testing.T) {
-	for reason, rescue := range map[string]func(n *node, guard string){
+func TestMitigation_StopsAllRequestsButReductions(t *testing.T) {
+	for reason, mitigation := range map[string]func(n *node, guard string){
 		"flag sale was reverted": func(n *node, guard string) { require.Equal(n.t, model.GuardReverted, n.failGuard(guard).Status) },
 		"was reverted": func(n *node, _ string) {
 			versions := n.devEnv().History(model.ObjectFlag, "sale")
@@ -72,7 +72,7 @@ func TestRescue_StopsAllRequestsButReductions(t *testing.T) {
 			reviewed := changeTransition(dev, raise, fsm.ChangeActionApprove)
 			reviewed.Hash = n.changeRequest(dev, raise).Hash
 
-			rescue(n, guard)
+			mitigation(n, guard)
 			n.requireStopped(raise, monday, reason)
 			n.requireStopped(unscheduled, 0, reason)
 			n.requireProposalRejected(model.KindConflict, n.proposalFrom(userActor("bob"), reviewed))
@@ -85,7 +85,7 @@ func TestRescue_StopsAllRequestsButReductions(t *testing.T) {
 	}
 }
 
-func TestRescue_KeepsReductionThatWasMadeBeforeOtherEdits(t *testing.T) {
+func TestMitigation_KeepsReductionThatWasMadeBeforeOtherEdits(t *testing.T) {
 	flag := func(description, targets string, percent int) fsm.Command {
 		return putFlagCommand(t, fmt.Sprintf(`{"key":"f","type":"boolean","enabled":true,"description":%q,"off":"off",
 			"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"off"},"rules":[
@@ -123,7 +123,7 @@ func TestRescue_KeepsReductionThatWasMadeBeforeOtherEdits(t *testing.T) {
 	}
 }
 
-func TestRescue_RollbackStopsRequestsAndPromotionsUntilTheyAreApprovedAgain(t *testing.T) {
+func TestMitigation_RollbackStopsRequestsAndPromotionsUntilTheyAreApprovedAgain(t *testing.T) {
 	n := nodeRequiringOneApproval(t)
 	n.putFlags(flagServingOff("f"))
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
@@ -143,7 +143,7 @@ func TestRescue_RollbackStopsRequestsAndPromotionsUntilTheyAreApprovedAgain(t *t
 	n.runDueChangeAt(monday, promotion, fsm.ChangeCompleted)
 }
 
-func TestRescue_UnschedulesRequestThatNeedsNoApproval(t *testing.T) {
+func TestMitigation_UnschedulesRequestThatNeedsNoApproval(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
 	id := n.openAndApprove(friday, putFlagCommand(t, flagServingOn("f", "")))
@@ -154,7 +154,7 @@ func TestRescue_UnschedulesRequestThatNeedsNoApproval(t *testing.T) {
 	require.Equal(t, "on", n.evaluateForUser1("f").Variant)
 }
 
-func TestRescue_KillRolloutsStopsLaunchesButAKillDoesNot(t *testing.T) {
+func TestMitigation_KillRolloutsStopsLaunchesButAKillDoesNot(t *testing.T) {
 	n := nodeRequiringOneApproval(t)
 	n.putFlags(flagServingOff("f"), flagServingOff("g"))
 	launch := n.openAndApprove(friday, fsm.StartRollout{Plan: planForFlagF(t, holdAtTenPercent)})
@@ -166,7 +166,7 @@ func TestRescue_KillRolloutsStopsLaunchesButAKillDoesNot(t *testing.T) {
 	require.Equal(t, fsm.ChangeScheduled, n.changeRequest(dev, edit).Status)
 }
 
-func TestRescue_StopsNoRequestBeforeStateVersion7(t *testing.T) {
+func TestMitigation_StopsNoRequestBeforeStateVersion7(t *testing.T) {
 	n := nodeOfVersion(t, 6)
 	n.putFlags(flagServingOff("f"), flagServingOff("g"))
 	edit := n.openAndApprove(friday, putFlagCommand(t, flagServingOn("f", "")))
@@ -180,7 +180,7 @@ func TestRescue_StopsNoRequestBeforeStateVersion7(t *testing.T) {
 	require.Equal(t, fsm.ChangeScheduled, n.changeRequest(dev, launch).Status)
 }
 
-func TestRescue_ResetsApprovedRequestThatNeedsNoApproval(t *testing.T) {
+func TestMitigation_ResetsApprovedRequestThatNeedsNoApproval(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
 	id := n.openAndApprove(0, putFlagCommand(t, flagServingOn("f", "")))
@@ -188,7 +188,7 @@ func TestRescue_ResetsApprovedRequestThatNeedsNoApproval(t *testing.T) {
 	n.requireStopped(id, 0, "was rolled back")
 }
 
-func TestRescue_KeepsHashOfRequestWithoutApprovals(t *testing.T) {
+func TestMitigation_KeepsHashOfRequestWithoutApprovals(t *testing.T) {
 	n := nodeRequiringOneApproval(t)
 	n.putFlags(flagServingOff("f"))
 	rollout := n.startRollout(planForFlagF(t, holdAtTenPercent))
@@ -198,7 +198,7 @@ func TestRescue_KeepsHashOfRequestWithoutApprovals(t *testing.T) {
 	require.Equal(t, hash, n.changeRequest(dev, id).Hash)
 }
 
-func TestRescue_RestoreOfASegmentStopsNoRequest(t *testing.T) {
+func TestMitigation_RestoreOfASegmentStopsNoRequest(t *testing.T) {
 	n := newNode(t)
 	created := n.mustApply(putSegmentCommand(t, segmentJSON("s"))).Revision
 	n.mustApply(fsm.EditMembers{Scope: dev, Key: "s", Add: []string{"x"}})
@@ -246,7 +246,7 @@ func TestGovernance_ProtectedEnvironmentNeedsAnApprovalInAnyPosition(t *testing.
 	}
 }
 
-func TestRescue_CertainFailureOfAnEarlierRequestIsReportedInAdvance(t *testing.T) {
+func TestMitigation_CertainFailureOfAnEarlierRequestIsReportedInAdvance(t *testing.T) {
 	n := nodeOfVersion(t, fsm.StateVersion)
 	describe := editDescriptionCommand(t, "a", "new")
 	n.openAndApprove(friday, describe, fsm.DeleteFlag{Key: "b"})

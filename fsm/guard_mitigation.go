@@ -9,27 +9,27 @@ import (
 )
 
 // The window of a metric still holds the errors of an incident after an operator or hoist has ended it. This file records when that may
-// last have happened, so that those errors do not excuse the next write. It counts the rescues of change_rescue.go, and also the actions
+// last have happened, so that those errors do not excuse the next write. It counts the mitigations of change_mitigation.go, and also the actions
 // that clear no approvals: kills, disables, aborts and reverts of segments.
 
 // LastMitigation returns the time of the environment's last kill, disable, abort, revert, rollback or emergency change in unix ms, or 0.
 // Before state version 8 it knows only the entries that this server has applied since its last snapshot was loaded.
 func (l *guardList) LastMitigation() int64 { return max(l.mitigatedAt, l.volatileMitigatedAt) }
 
-// recordRescue stores the time of the draft's command if that may have ended an incident.
-func (d guardDraft) recordRescue() {
+// recordMitigation stores the time of the draft's command if that may have ended an incident.
+func (d guardDraft) recordMitigation() {
 	if !slices.ContainsFunc(d.edits, d.mayEndIncident) {
 		return
 	}
-	if d.state.version < stateversion.RescueTimes {
+	if d.state.version < stateversion.MitigationTimes {
 		d.env.volatileMitigatedAt = d.state.now
 		return
 	}
-	setRescueTime(d.state, d.env, d.state.now)
+	setMitigationTime(d.state, d.env, d.state.now)
 }
 
 func (d guardDraft) mayEndIncident(t *itemEdit) bool {
-	return t.killsFlag() || t.abortsRollout || d.rescueReason(t) != "" || t.disablesFlag() ||
+	return t.killsFlag() || t.abortsRollout || d.mitigationReason(t) != "" || t.disablesFlag() ||
 		t.isWritten() && (t.isRestored() || d.emergency || t.verb == auditGuardRevert)
 }
 
@@ -46,9 +46,9 @@ func (ie *itemEdit) disablesFlag() bool {
 		!ie.flagDefinition().Enabled && ie.before.Flag().Enabled
 }
 
-// setRescueTime sets the time of the last rescue in an unpublished environment. The time 0 is not hashed.
-func setRescueTime(s *State, e *Environment, at int64) {
-	leaf := func() hashSum { return newLeaf(leafRescue, e.tenant, e.key).numbers(uint64(e.mitigatedAt)).sum() }
+// setMitigationTime sets the time of the last mitigation in an unpublished environment. The time 0 is not hashed.
+func setMitigationTime(s *State, e *Environment, at int64) {
+	leaf := func() hashSum { return newLeaf(leafMitigation, e.tenant, e.key).numbers(uint64(e.mitigatedAt)).sum() }
 	if e.mitigatedAt > 0 {
 		s.restSum.remove(leaf())
 	}

@@ -11,7 +11,7 @@ import (
 
 func TestLastMitigation_IsRecordedByWriteAndSaved(t *testing.T) {
 	disabled := bytes.Replace([]byte(flagServingOn("a", "")), []byte(`"enabled":true`), []byte(`"enabled":false`), 1)
-	for name, rescue := range map[string]func(n *node){
+	for name, mitigation := range map[string]func(n *node){
 		"a kill":               func(n *node) { n.mustApply(fsm.Kill{Scope: dev, Key: "a"}) },
 		"a disable":            func(n *node) { n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a"}) },
 		"a file that disables": func(n *node) { n.putFlags(string(disabled)) },
@@ -20,7 +20,7 @@ func TestLastMitigation_IsRecordedByWriteAndSaved(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := nodeWithGuardTemplateAndFlagsAB(t)
 			require.Zero(t, n.devEnv().LastMitigation())
-			rescue(n)
+			mitigation(n)
 			at := n.store.State().Now()
 			n.mustApply(editDescriptionCommand(t, "b", "an ordinary write"))
 			require.NoError(t, n.store.Load(bytes.NewReader(n.saveSnapshot())))

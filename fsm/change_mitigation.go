@@ -7,12 +7,12 @@ import (
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
-// A rescue is a revert, a rollback, an undo or an emergency change of a flag, KillRollouts, or the failure of a scheduled request. After a
-// rescue the flag can look just as a later request expects, so no conflict would stop that request. This file stops it.
+// This file stops the open requests of a flag after these mitigations: a revert, a rollback, an undo, an emergency change, KillRollouts, and
+// the failure of a scheduled request. Afterwards the flag can look just as a later request expects, so no conflict would stop that request.
 
-// stopChangesAfterRescues stops the open requests for the flags that the draft's command has rescued.
-func (d *draft) stopChangesAfterRescues() {
-	if d.state.version < stateversion.Rescues {
+// stopChangesAfterMitigations stops the open requests for the flags that the draft's command has mitigated.
+func (d *draft) stopChangesAfterMitigations() {
+	if d.state.version < stateversion.MitigationStops {
 		return
 	}
 	if len(d.env.changes.openIDs) == 0 {
@@ -20,20 +20,20 @@ func (d *draft) stopChangesAfterRescues() {
 	}
 	reasons := map[string]string{}
 	for _, t := range d.edits {
-		if reason := d.rescueReason(t); reason != "" {
+		if reason := d.mitigationReason(t); reason != "" {
 			reasons[t.node] = reason
 		}
 	}
 	d.stopChangesOf(reasons, nil)
 }
 
-// rescueReason returns how the command has rescued the flag of an item edit, or "" if it has not.
-func (d *draft) rescueReason(t *itemEdit) string {
+// mitigationReason returns how the command has mitigated the flag of an item edit, or "" if it has not.
+func (d *draft) mitigationReason(t *itemEdit) string {
 	switch {
 	case t.kind != model.ObjectFlag:
 		return ""
-	case t.rescue != "":
-		return t.rescue
+	case t.mitigation != "":
+		return t.mitigation
 	case t.isRestored() && (t.isWritten() || t.overridesChanged()):
 		return recordf("flag %s was reverted", t.key)
 	case d.emergency && t.isWritten():
@@ -44,7 +44,7 @@ func (d *draft) rescueReason(t *itemEdit) string {
 
 // stopChangesAfterFailure stops the open requests for the flags of a scheduled request that has failed.
 func (d *draft) stopChangesAfterFailure(failed *Change) {
-	if d.state.version < stateversion.Rescues {
+	if d.state.version < stateversion.MitigationStops {
 		d.blockLaterChanges(failed)
 		return
 	}
@@ -59,7 +59,7 @@ func (d *draft) stopChangesAfterFailure(failed *Change) {
 
 // stopLaunches stops the open requests that start or advance a rollout or an experiment.
 func (d *draft) stopLaunches(reason string) {
-	if d.state.version < stateversion.Rescues {
+	if d.state.version < stateversion.MitigationStops {
 		return
 	}
 	for _, c := range d.env.changes.getAll(slices.Clone(d.env.changes.openIDs)) {
@@ -120,7 +120,7 @@ func (d *draft) stopChange(old *Change, reason string) {
 
 // hasStopped reports whether the draft's entry has already stopped a request, so that its edits need not be reported for it too.
 func (d *draft) hasStopped(c *Change) bool {
-	if d.state.version < stateversion.Rescues {
+	if d.state.version < stateversion.MitigationStops {
 		return false
 	}
 	last := c.Events[len(c.Events)-1]

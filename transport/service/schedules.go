@@ -17,13 +17,31 @@ type scheduleService struct {
 	ops operations.Schedules
 }
 
-// Create creates a schedule.
+// Create creates one schedule, or several atomically.
 func (s scheduleService) Create(ctx context.Context, r *hoistv1.CreateScheduleRequest) (*hoistv1.ScheduleReceipt, error) {
 	req, err := s.request(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	m := r.GetSchedule()
+	messages := r.GetSchedules()
+	if len(messages) == 0 {
+		messages = []*hoistv1.Schedule{r.GetSchedule()}
+	} else if r.GetSchedule() != nil {
+		return nil, operations.FieldProblem("/schedules", "schedule.list", "set either schedule or schedules")
+	}
+	scope, created := req.Caller.Scope(messages[0].GetEnvironment()), make([]*operations.ScheduleRequest, len(messages))
+	for i, m := range messages {
+		if req.Caller.Scope(m.GetEnvironment()) != scope {
+			return nil, operations.FieldProblem("/schedules", "schedule.list", "the schedules of one write must have the same environment")
+		}
+		if created[i], err = decodeScheduleRequest(m); err != nil {
+			return nil, err
+		}
+	}
+	return s.ops.Replace(ctx, req, scope, r.GetReplaces(), created)
+}
+
+func decodeScheduleRequest(m *hoistv1.Schedule) (*operations.ScheduleRequest, error) {
 	in := operations.ScheduleRequest{
 		Name:     m.GetName(),
 		Flag:     m.GetFlag(),
@@ -48,7 +66,7 @@ func (s scheduleService) Create(ctx context.Context, r *hoistv1.CreateScheduleRe
 	if in.Action == string(model.ActionPercentage) {
 		in.Percentage = &m.TargetPercentage
 	}
-	return s.ops.Create(ctx, req, req.Caller.Scope(m.GetEnvironment()), &in)
+	return &in, nil
 }
 
 func (s scheduleService) List(ctx context.Context, r *hoistv1.ListSchedulesRequest) (*hoistv1.ListSchedulesResponse, error) {
@@ -90,5 +108,11 @@ func (s scheduleService) move(
 	if err != nil {
 		return nil, err
 	}
-	return action(ctx, req, scope, r.GetId())
+	switch {
+	case len(r.GetIds()) == 0:
+		return action(ctx, req, scope, r.GetId())
+	case r.GetId() != "":
+		return nil, operations.FieldProblem("/ids", "schedule.list", "set either id or ids")
+	}
+	return action(ctx, req, scope, r.GetIds()...)
 }

@@ -106,6 +106,55 @@ func TestScheduleService_Lifecycle(t *testing.T) {
 	require.Empty(t, list.GetSchedules())
 }
 
+func TestScheduleService_WritesSeveralSchedulesAtomically(t *testing.T) {
+	n := apitest.NewNode(t)
+	n.PutFlagJSON(t, apitest.CheckoutFlagJSON)
+	web, _ := apitest.StartServer(t, n, apitest.WithCalendars)
+	client := hoistv1connect.NewScheduleServiceClient(http.DefaultClient, web.URL)
+	listIDs := func(status string) (ids []string) {
+		list, err := client.List(t.Context(), &hoistv1.ListSchedulesRequest{Status: status})
+		require.NoError(t, err)
+		for _, s := range list.GetSchedules() {
+			ids = append(ids, s.GetId())
+		}
+		return ids
+	}
+	start := &hoistv1.Schedule{Flag: "checkout", Action: "ENABLE", Cron: "0 9 * * *"}
+	end := &hoistv1.Schedule{Flag: "checkout", Action: "DISABLE", Cron: "0 17 * * *"}
+	create := func(second *hoistv1.Schedule, replaces ...string) error {
+		r := &hoistv1.CreateScheduleRequest{Schedules: []*hoistv1.Schedule{start, second}, Replaces: replaces}
+		_, err := client.Create(t.Context(), r)
+		return err
+	}
+	require.NoError(t, create(end))
+	first := listIDs("")
+	require.Len(t, first, 2)
+
+	for message, invalid := range map[string]*hoistv1.Schedule{
+		"does not fit":     {Flag: "checkout", Action: "SET_PERCENTAGE", Rule: "missing", Cron: "0 17 * * *"},
+		"same flag":        {Flag: "other"},
+		"same environment": {Flag: "checkout", Environment: "other"},
+	} {
+		require.ErrorContains(t, create(invalid, first...), message)
+	}
+	require.ErrorContains(t, create(end, "missing"), "no such schedule")
+	_, err := client.Create(t.Context(), &hoistv1.CreateScheduleRequest{Schedule: start, Schedules: []*hoistv1.Schedule{end}})
+	require.ErrorContains(t, err, "either")
+	for _, invalid := range []*hoistv1.ScheduleRequest{{Ids: []string{first[0], "unknown"}}, {Id: first[0], Ids: first}} {
+		_, err = client.Delete(t.Context(), invalid)
+		require.Error(t, err)
+	}
+	require.Equal(t, first, listIDs(""))
+
+	require.NoError(t, create(end, first...))
+	second := listIDs("")
+	require.Len(t, second, 2)
+	require.NotContains(t, second, first[0])
+	_, err = client.Pause(t.Context(), &hoistv1.ScheduleRequest{Ids: second})
+	require.NoError(t, err)
+	require.Equal(t, second, listIDs("paused"))
+}
+
 func TestSchedulesREST_ReportsFailedProposal(t *testing.T) {
 	n := apitest.NewNode(t)
 	n.PutFlagJSON(t, apitest.CheckoutFlagJSON)

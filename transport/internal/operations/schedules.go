@@ -21,6 +21,13 @@ type Schedules struct {
 
 // Create creates a schedule.
 func (s Schedules) Create(ctx context.Context, req Request, scope model.Scope, in *ScheduleRequest) (*hoistv1.ScheduleReceipt, error) {
+	return s.Replace(ctx, req, scope, nil, []*ScheduleRequest{in})
+}
+
+// Replace atomically deletes the schedules with the given IDs, and creates schedules of one flag. The receipt has the first new schedule.
+func (s Schedules) Replace(
+	ctx context.Context, req Request, scope model.Scope, ids []string, created []*ScheduleRequest,
+) (*hoistv1.ScheduleReceipt, error) {
 	// authorize before reading the environment
 	if err := req.Caller.May(auth.Permission{Verb: fsm.PutSchedule{}.Verb()}, scope.Environment); err != nil {
 		return nil, err
@@ -30,8 +37,21 @@ func (s Schedules) Create(ctx context.Context, req Request, scope model.Scope, i
 		if err != nil {
 			return nil, err
 		}
-		schedule, err := s.buildSchedule(env, in)
-		return fsm.PutSchedule{Scope: scope, Schedule: schedule}, err
+		commands, err := scheduleCommands(env, ids, dropCommandIn(scope))
+		if err != nil {
+			return nil, err
+		}
+		for _, in := range created {
+			if in.Flag != created[0].Flag { // the IDs of one revision are unique only within a flag
+				return nil, FieldProblem("/schedules", "schedule.flag", "the schedules of one write must belong to the same flag")
+			}
+			schedule, err := s.buildSchedule(env, in)
+			if err != nil {
+				return nil, err
+			}
+			commands = append(commands, fsm.PutSchedule{Scope: scope, Schedule: schedule})
+		}
+		return asOneCommand(scope, commands), nil
 	}))
 	if err != nil {
 		return nil, err
@@ -39,25 +59,49 @@ func (s Schedules) Create(ctx context.Context, req Request, scope model.Scope, i
 	return s.scheduleAfter(scope, model.ScheduleID(receipt.GetRevision(), 1), receipt), nil
 }
 
-// Pause pauses a schedule. The flag keeps serving its current value.
-func (s Schedules) Pause(ctx context.Context, req Request, scope model.Scope, id string) (*hoistv1.ScheduleReceipt, error) {
-	return s.moveSchedule(ctx, req, scope, id, func(x *model.Schedule) fsm.Command {
+// Pause pauses schedules. The flag keeps serving its current value.
+func (s Schedules) Pause(ctx context.Context, req Request, scope model.Scope, ids ...string) (*hoistv1.ScheduleReceipt, error) {
+	return s.moveSchedule(ctx, req, scope, ids, func(x *model.Schedule) fsm.Command {
 		return fsm.SwitchSchedule{Scope: scope, Flag: x.Flag, Rule: fileRule(x), ID: x.ID}
 	})
 }
 
-// Resume resumes a schedule. Only the most recent missed run is applied.
-func (s Schedules) Resume(ctx context.Context, req Request, scope model.Scope, id string) (*hoistv1.ScheduleReceipt, error) {
-	return s.moveSchedule(ctx, req, scope, id, func(x *model.Schedule) fsm.Command {
+// Resume resumes schedules. Only the most recent missed run is applied.
+func (s Schedules) Resume(ctx context.Context, req Request, scope model.Scope, ids ...string) (*hoistv1.ScheduleReceipt, error) {
+	return s.moveSchedule(ctx, req, scope, ids, func(x *model.Schedule) fsm.Command {
 		return fsm.SwitchSchedule{Scope: scope, Flag: x.Flag, Rule: fileRule(x), ID: x.ID, Running: true}
 	})
 }
 
-// Delete deletes a schedule, so that the flag serves its definition again.
-func (s Schedules) Delete(ctx context.Context, req Request, scope model.Scope, id string) (*hoistv1.ScheduleReceipt, error) {
-	return s.moveSchedule(ctx, req, scope, id, func(x *model.Schedule) fsm.Command {
+// Delete deletes schedules, so that the flag serves its definition again.
+func (s Schedules) Delete(ctx context.Context, req Request, scope model.Scope, ids ...string) (*hoistv1.ScheduleReceipt, error) {
+	return s.moveSchedule(ctx, req, scope, ids, dropCommandIn(scope))
+}
+
+func dropCommandIn(scope model.Scope) func(*model.Schedule) fsm.Command {
+	return func(x *model.Schedule) fsm.Command {
 		return fsm.DropSchedule{Scope: scope, Flag: x.Flag, Rule: fileRule(x), ID: x.ID}
-	})
+	}
+}
+
+// scheduleCommands returns a command for each of the stored schedules with the given IDs.
+func scheduleCommands(env *fsm.Environment, ids []string, command func(*model.Schedule) fsm.Command) (commands []fsm.Command, _ error) {
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+		x, err := findSchedule(env, id)
+		if err != nil {
+			return nil, err
+		}
+		commands = append(commands, command(x.Schedule))
+	}
+	return commands, nil
+}
+
+// asOneCommand returns a single command unchanged, and several as a batch.
+func asOneCommand(scope model.Scope, commands []fsm.Command) fsm.Command {
+	if len(commands) == 1 {
+		return commands[0]
+	}
+	return fsm.Batch{Scope: scope, Commands: commands}
 }
 
 // fileRule returns the rule by which commands identify a file-defined schedule, and "" for any other.
@@ -68,8 +112,8 @@ func fileRule(s *model.Schedule) string {
 	return ""
 }
 
-// ScheduleAction is the type of Pause, Resume and Delete.
-type ScheduleAction func(ctx context.Context, req Request, scope model.Scope, id string) (*hoistv1.ScheduleReceipt, error)
+// ScheduleAction is the type of Pause, Resume and Delete. It needs at least one ID, and changes all of the schedules atomically.
+type ScheduleAction func(ctx context.Context, req Request, scope model.Scope, ids ...string) (*hoistv1.ScheduleReceipt, error)
 
 // GetSchedule returns a schedule with what blocks it now.
 func GetSchedule(env *fsm.Environment, id string) (*hoistv1.Schedule, error) {
@@ -82,23 +126,20 @@ func GetSchedule(env *fsm.Environment, id string) (*hoistv1.Schedule, error) {
 
 // moveSchedule proposes the command of an action, which needs the stored schedule.
 func (s Schedules) moveSchedule(
-	ctx context.Context, req Request, scope model.Scope, id string, command func(*model.Schedule) fsm.Command,
+	ctx context.Context, req Request, scope model.Scope, ids []string, command func(*model.Schedule) fsm.Command,
 ) (*hoistv1.ScheduleReceipt, error) {
 	receipt, err := s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, err := source.FindEnvironment(state, scope)
 		if err != nil {
 			return nil, err
 		}
-		x, err := findSchedule(env, id)
-		if err != nil {
-			return nil, err
-		}
-		return command(x.Schedule), nil
+		commands, err := scheduleCommands(env, ids, command)
+		return asOneCommand(scope, commands), err
 	}))
 	if err != nil {
 		return nil, err
 	}
-	return s.scheduleAfter(scope, id, receipt), nil
+	return s.scheduleAfter(scope, ids[0], receipt), nil
 }
 
 // scheduleAfter returns the receipt with the schedule as of that write. The schedule is omitted if it was deleted, awaits approval, or that

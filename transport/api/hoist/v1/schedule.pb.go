@@ -315,9 +315,13 @@ func (x *ScheduleRun) GetWhy() string {
 }
 
 type CreateScheduleRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Schedule      *Schedule              `protobuf:"bytes,1,opt,name=schedule,proto3" json:"schedule,omitempty"`
-	Write         *WriteOptions          `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Schedule *Schedule              `protobuf:"bytes,1,opt,name=schedule,proto3" json:"schedule,omitempty"`
+	// Instead of schedule: several schedules of one flag, which are created atomically. The response has the first.
+	Schedules []*Schedule `protobuf:"bytes,2,rep,name=schedules,proto3" json:"schedules,omitempty"`
+	// The IDs of schedules that the same write deletes.
+	Replaces      []string      `protobuf:"bytes,3,rep,name=replaces,proto3" json:"replaces,omitempty"`
+	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -355,6 +359,20 @@ func (*CreateScheduleRequest) Descriptor() ([]byte, []int) {
 func (x *CreateScheduleRequest) GetSchedule() *Schedule {
 	if x != nil {
 		return x.Schedule
+	}
+	return nil
+}
+
+func (x *CreateScheduleRequest) GetSchedules() []*Schedule {
+	if x != nil {
+		return x.Schedules
+	}
+	return nil
+}
+
+func (x *CreateScheduleRequest) GetReplaces() []string {
+	if x != nil {
+		return x.Replaces
 	}
 	return nil
 }
@@ -550,10 +568,12 @@ func (x *GetScheduleRequest) GetRead() *ReadOptions {
 }
 
 type ScheduleRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Environment   string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
-	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
-	Write         *WriteOptions          `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
+	Id          string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	// Instead of id: several schedules, which change atomically. The response has the first.
+	Ids           []string      `protobuf:"bytes,3,rep,name=ids,proto3" json:"ids,omitempty"`
+	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -600,6 +620,13 @@ func (x *ScheduleRequest) GetId() string {
 		return x.Id
 	}
 	return ""
+}
+
+func (x *ScheduleRequest) GetIds() []string {
+	if x != nil {
+		return x.Ids
+	}
+	return nil
 }
 
 func (x *ScheduleRequest) GetWrite() *WriteOptions {
@@ -698,9 +725,11 @@ const file_hoist_v1_schedule_proto_rawDesc = "" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x18\n" +
 	"\askipped\x18\x04 \x01(\x05R\askipped\x12\x10\n" +
-	"\x03why\x18\x05 \x01(\tR\x03why\"u\n" +
+	"\x03why\x18\x05 \x01(\tR\x03why\"\xc3\x01\n" +
 	"\x15CreateScheduleRequest\x12.\n" +
-	"\bschedule\x18\x01 \x01(\v2\x12.hoist.v1.ScheduleR\bschedule\x12,\n" +
+	"\bschedule\x18\x01 \x01(\v2\x12.hoist.v1.ScheduleR\bschedule\x120\n" +
+	"\tschedules\x18\x02 \x03(\v2\x12.hoist.v1.ScheduleR\tschedules\x12\x1a\n" +
+	"\breplaces\x18\x03 \x03(\tR\breplaces\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\x8f\x01\n" +
 	"\x14ListSchedulesRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x12\n" +
@@ -713,10 +742,11 @@ const file_hoist_v1_schedule_proto_rawDesc = "" +
 	"\x12GetScheduleRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"q\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\x83\x01\n" +
 	"\x0fScheduleRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\tR\x02id\x12,\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x10\n" +
+	"\x03ids\x18\x03 \x03(\tR\x03ids\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"n\n" +
 	"\x0fScheduleReceipt\x12+\n" +
 	"\areceipt\x18\x01 \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\x12.\n" +
@@ -771,31 +801,32 @@ var file_hoist_v1_schedule_proto_depIdxs = []int32{
 	10, // 7: hoist.v1.ScheduleRun.due:type_name -> google.protobuf.Timestamp
 	10, // 8: hoist.v1.ScheduleRun.at:type_name -> google.protobuf.Timestamp
 	0,  // 9: hoist.v1.CreateScheduleRequest.schedule:type_name -> hoist.v1.Schedule
-	12, // 10: hoist.v1.CreateScheduleRequest.write:type_name -> hoist.v1.WriteOptions
-	13, // 11: hoist.v1.ListSchedulesRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 12: hoist.v1.ListSchedulesResponse.schedules:type_name -> hoist.v1.Schedule
-	14, // 13: hoist.v1.ListSchedulesResponse.position:type_name -> hoist.v1.Position
-	13, // 14: hoist.v1.GetScheduleRequest.read:type_name -> hoist.v1.ReadOptions
-	12, // 15: hoist.v1.ScheduleRequest.write:type_name -> hoist.v1.WriteOptions
-	15, // 16: hoist.v1.ScheduleReceipt.receipt:type_name -> hoist.v1.Receipt
-	0,  // 17: hoist.v1.ScheduleReceipt.schedule:type_name -> hoist.v1.Schedule
-	2,  // 18: hoist.v1.ScheduleService.Create:input_type -> hoist.v1.CreateScheduleRequest
-	3,  // 19: hoist.v1.ScheduleService.List:input_type -> hoist.v1.ListSchedulesRequest
-	5,  // 20: hoist.v1.ScheduleService.Get:input_type -> hoist.v1.GetScheduleRequest
-	6,  // 21: hoist.v1.ScheduleService.Pause:input_type -> hoist.v1.ScheduleRequest
-	6,  // 22: hoist.v1.ScheduleService.Resume:input_type -> hoist.v1.ScheduleRequest
-	6,  // 23: hoist.v1.ScheduleService.Delete:input_type -> hoist.v1.ScheduleRequest
-	7,  // 24: hoist.v1.ScheduleService.Create:output_type -> hoist.v1.ScheduleReceipt
-	4,  // 25: hoist.v1.ScheduleService.List:output_type -> hoist.v1.ListSchedulesResponse
-	0,  // 26: hoist.v1.ScheduleService.Get:output_type -> hoist.v1.Schedule
-	7,  // 27: hoist.v1.ScheduleService.Pause:output_type -> hoist.v1.ScheduleReceipt
-	7,  // 28: hoist.v1.ScheduleService.Resume:output_type -> hoist.v1.ScheduleReceipt
-	7,  // 29: hoist.v1.ScheduleService.Delete:output_type -> hoist.v1.ScheduleReceipt
-	24, // [24:30] is the sub-list for method output_type
-	18, // [18:24] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	0,  // 10: hoist.v1.CreateScheduleRequest.schedules:type_name -> hoist.v1.Schedule
+	12, // 11: hoist.v1.CreateScheduleRequest.write:type_name -> hoist.v1.WriteOptions
+	13, // 12: hoist.v1.ListSchedulesRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 13: hoist.v1.ListSchedulesResponse.schedules:type_name -> hoist.v1.Schedule
+	14, // 14: hoist.v1.ListSchedulesResponse.position:type_name -> hoist.v1.Position
+	13, // 15: hoist.v1.GetScheduleRequest.read:type_name -> hoist.v1.ReadOptions
+	12, // 16: hoist.v1.ScheduleRequest.write:type_name -> hoist.v1.WriteOptions
+	15, // 17: hoist.v1.ScheduleReceipt.receipt:type_name -> hoist.v1.Receipt
+	0,  // 18: hoist.v1.ScheduleReceipt.schedule:type_name -> hoist.v1.Schedule
+	2,  // 19: hoist.v1.ScheduleService.Create:input_type -> hoist.v1.CreateScheduleRequest
+	3,  // 20: hoist.v1.ScheduleService.List:input_type -> hoist.v1.ListSchedulesRequest
+	5,  // 21: hoist.v1.ScheduleService.Get:input_type -> hoist.v1.GetScheduleRequest
+	6,  // 22: hoist.v1.ScheduleService.Pause:input_type -> hoist.v1.ScheduleRequest
+	6,  // 23: hoist.v1.ScheduleService.Resume:input_type -> hoist.v1.ScheduleRequest
+	6,  // 24: hoist.v1.ScheduleService.Delete:input_type -> hoist.v1.ScheduleRequest
+	7,  // 25: hoist.v1.ScheduleService.Create:output_type -> hoist.v1.ScheduleReceipt
+	4,  // 26: hoist.v1.ScheduleService.List:output_type -> hoist.v1.ListSchedulesResponse
+	0,  // 27: hoist.v1.ScheduleService.Get:output_type -> hoist.v1.Schedule
+	7,  // 28: hoist.v1.ScheduleService.Pause:output_type -> hoist.v1.ScheduleReceipt
+	7,  // 29: hoist.v1.ScheduleService.Resume:output_type -> hoist.v1.ScheduleReceipt
+	7,  // 30: hoist.v1.ScheduleService.Delete:output_type -> hoist.v1.ScheduleReceipt
+	25, // [25:31] is the sub-list for method output_type
+	19, // [19:25] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_schedule_proto_init() }

@@ -42,6 +42,7 @@ func TestController_LeaderFailsAroundEveryEntry(t *testing.T) {
 					for i := 1; i < len(m.Last); i++ {
 						require.GreaterOrEqual(t, m.Last[i].At-m.Last[i-1].At, (10 * time.Second).Milliseconds(), at)
 					}
+					requireCompleteSeries(t, r.Series[0].Series, &m, at)
 					replayed := fsm.NewStore()
 					replayed.Apply(w.log)
 					require.Equal(t, w.store.State().FullHash(), replayed.State().FullHash(), at)
@@ -55,6 +56,14 @@ func TestController_LeaderFailsAroundEveryEntry(t *testing.T) {
 			t.Logf("%d entries of the controller, killed before and after each", entries)
 		})
 	}
+}
+
+// requireCompleteSeries checks that the chart of a metric has each of its measurements once, and each failure.
+func requireCompleteSeries(t *testing.T, series model.Series, m *model.MetricState, scenario string) {
+	t.Helper()
+	require.Positive(t, m.Count, scenario)
+	require.Len(t, series.Failures.Points, m.Failed, scenario)
+	require.Len(t, series.Others.Points, m.Count-m.Failed, scenario)
 }
 
 // After an abort, no operation in flight may increase the exposure.

@@ -74,6 +74,8 @@ func TestGuard_RevertsOnceWhereverLeaderFails(t *testing.T) {
 					"entry %d", entry)
 				term, _ := w.Leading()
 				require.EqualValues(t, 2, term, "the leader failed")
+				m := &w.guards()[0].Metrics[0]
+				requireCompleteSeries(t, m.Series, &m.State, guard)
 			})
 		}
 	}

@@ -183,6 +183,8 @@ type GuardMetric struct {
 	Worsened  bool         `json:"worsened,omitzero"`  // an excused measurement was clearly worse than the baseline
 	Recovered int64        `json:"recovered,omitzero"` // when FailingBefore ended
 
+	Series Series `json:"series,omitzero"` // since state version 8
+
 	// These describe a failing baseline, since state version 7.
 
 	Rising    bool `json:"rising,omitzero"`    // the metric may have been getting worse

@@ -36,6 +36,9 @@ func (g *Guard) Measured(list []MetricMeasured, now int64) *Guard {
 		x.Measurement.At, accepted = now, true
 		m.Unobserved += g.unobservedBefore(m, &x.Measurement)
 		m.State.Add(x.Measurement)
+		if g.StartVersion >= stateversion.MetricSeries {
+			m.Series.add(&x.Measurement, 0)
+		}
 		m.State.Query, m.State.Phase = cmp.Or(x.Query, m.State.Query), RunRunning
 		if m.FailingBefore {
 			m.Excused, m.FailingBefore = m.State.Failed, m.State.ConsecutiveSuccess < recoveryMeasurements

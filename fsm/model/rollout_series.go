@@ -2,15 +2,20 @@ package model
 
 import "slices"
 
-// maxSeriesPoints limits each of the two lists of a MetricSeries.
+// maxSeriesPoints limits each of the two lists of a Series.
 const maxSeriesPoints = 100
 
-// MetricSeries is a bounded record of one metric over a whole attempt of a rollout. It is for charts: no decision depends on it.
-// Failures have a list of their own, so that other measurements never displace them.
+// MetricSeries is the Series of one metric over a whole attempt of a rollout.
 type MetricSeries struct {
-	Name     string       `json:"name"`
-	Kind     RunKind      `json:"kind"` // Kind and Step identify the analysis that measured it last
-	Step     int          `json:"step"`
+	Name string  `json:"name"`
+	Kind RunKind `json:"kind"` // Kind and Step identify the analysis that measured it last
+	Step int     `json:"step"`
+	Series
+}
+
+// Series is a bounded record of a metric's measurements. It is for charts: no decision depends on it. Failures have a list of their own,
+// so that other measurements never displace them.
+type Series struct {
 	Failures SeriesPoints `json:"failures,omitzero"`
 	Others   SeriesPoints `json:"others,omitzero"`
 }
@@ -38,13 +43,17 @@ func (r *Rollout) addToSeries(x *MeasuredRecord) {
 	if at < 0 {
 		at, r.Series = len(r.Series), append(r.Series, MetricSeries{Name: x.Metric})
 	}
-	series, m := &r.Series[at], x.Measurement
+	series := &r.Series[at]
 	series.Kind, series.Step = x.Kind, x.Step
-	list := &series.Others
+	series.add(&x.Measurement, x.Weight)
+}
+
+func (s *Series) add(m *Measurement, weight Percent) {
+	list := &s.Others
 	if m.Verdict == VerdictFailed {
-		list = &series.Failures
+		list = &s.Failures
 	}
-	list.add(SeriesPoint{At: m.At, Verdict: m.Verdict, Value: m.Value, Stable: m.Stable, Weight: x.Weight, Count: 1})
+	list.add(SeriesPoint{At: m.At, Verdict: m.Verdict, Value: m.Value, Stable: m.Stable, Weight: weight, Count: 1})
 }
 
 func (s *SeriesPoints) add(p SeriesPoint) {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/measurement"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 )
 
@@ -21,7 +22,14 @@ func (s guardService) Get(ctx context.Context, r *hoistv1.GetGuardRequest) (*hoi
 	}
 	state := s.store.State()
 	m, err := operations.FindGuard(state, caller, r.GetId())
-	return &hoistv1.GetGuardResponse{Guard: m, Position: s.position(state)}, err
+	if err != nil {
+		return nil, err
+	}
+	out := &hoistv1.GetGuardResponse{Guard: m, Position: s.position(state)}
+	if _, g, ok := state.Guard(caller.Tenant, r.GetId()); ok && r.GetSeries() {
+		out.Series = measurement.EncodeGuardSeries(g)
+	}
+	return out, nil
 }
 
 // List implements hoistv1connect.GuardServiceHandler.

@@ -51,16 +51,29 @@ func EncodeRecord(r *model.Rollout, record []byte) (list []*hoistv1.NamedMeasure
 func EncodeSeries(r *model.Rollout) (list []*hoistv1.MetricSeries) {
 	for _, series := range r.Series {
 		metric := findMetric(r, &model.MeasuredRecord{Metric: series.Name, Kind: series.Kind, Step: series.Step})
-		points := slices.Concat(series.Others.Points, series.Failures.Points)
-		slices.SortStableFunc(points, func(a, b model.SeriesPoint) int { return cmp.Compare(a.At, b.At) })
-		out := &hoistv1.MetricSeries{Metric: series.Name}
-		for _, p := range points {
-			x := Encode(metric, &model.Measurement{At: p.At, Verdict: p.Verdict, Value: p.Value, Stable: p.Stable})
-			out.Points = append(out.Points, &hoistv1.SeriesPoint{Measurement: x, Count: int32(p.Count), Weight: float64(p.Weight) / 1000})
-		}
-		list = append(list, out)
+		list = append(list, encodeSeries(series.Name, metric, series.Series))
 	}
 	return list
+}
+
+// EncodeGuardSeries returns the series of a guard's metrics.
+func EncodeGuardSeries(g *model.Guard) (list []*hoistv1.MetricSeries) {
+	for i := range g.Metrics {
+		m := &g.Metrics[i]
+		list = append(list, encodeSeries(m.Spec.Name, &m.Spec, m.Series))
+	}
+	return list
+}
+
+func encodeSeries(name string, metric *model.Metric, series model.Series) *hoistv1.MetricSeries {
+	points := slices.Concat(series.Others.Points, series.Failures.Points)
+	slices.SortStableFunc(points, func(a, b model.SeriesPoint) int { return cmp.Compare(a.At, b.At) })
+	out := &hoistv1.MetricSeries{Metric: name}
+	for _, p := range points {
+		x := Encode(metric, &model.Measurement{At: p.At, Verdict: p.Verdict, Value: p.Value, Stable: p.Stable})
+		out.Points = append(out.Points, &hoistv1.SeriesPoint{Measurement: x, Count: int32(p.Count), Weight: float64(p.Weight) / 1000})
+	}
+	return out
 }
 
 // findMetric returns the metric of a logged measurement, or nil if the plan lacks it.

@@ -270,9 +270,11 @@ func (x *Guard) GetNextPurpose() string {
 }
 
 type GetGuardRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Read          *ReadOptions           `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Includes the series of the metrics.
+	Series        bool         `protobuf:"varint,2,opt,name=series,proto3" json:"series,omitempty"`
+	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -314,6 +316,13 @@ func (x *GetGuardRequest) GetId() string {
 	return ""
 }
 
+func (x *GetGuardRequest) GetSeries() bool {
+	if x != nil {
+		return x.Series
+	}
+	return false
+}
+
 func (x *GetGuardRequest) GetRead() *ReadOptions {
 	if x != nil {
 		return x.Read
@@ -322,9 +331,11 @@ func (x *GetGuardRequest) GetRead() *ReadOptions {
 }
 
 type GetGuardResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Guard         *Guard                 `protobuf:"bytes,1,opt,name=guard,proto3" json:"guard,omitempty"`
-	Position      *Position              `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Guard *Guard                 `protobuf:"bytes,1,opt,name=guard,proto3" json:"guard,omitempty"`
+	// Set on request. A guard that started before cluster version 8 has no points.
+	Series        []*MetricSeries `protobuf:"bytes,2,rep,name=series,proto3" json:"series,omitempty"`
+	Position      *Position       `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -362,6 +373,13 @@ func (*GetGuardResponse) Descriptor() ([]byte, []int) {
 func (x *GetGuardResponse) GetGuard() *Guard {
 	if x != nil {
 		return x.Guard
+	}
+	return nil
+}
+
+func (x *GetGuardResponse) GetSeries() []*MetricSeries {
+	if x != nil {
+		return x.Series
 	}
 	return nil
 }
@@ -832,12 +850,14 @@ const file_hoist_v1_guard_proto_rawDesc = "" +
 	"\x10unrecorded_since\x18\x15 \x01(\v2\x1a.google.protobuf.TimestampR\x0funrecordedSince\x12\x18\n" +
 	"\aoutcome\x18\x16 \x01(\tR\aoutcome\x12!\n" +
 	"\fnext_command\x18\x17 \x01(\tR\vnextCommand\x12!\n" +
-	"\fnext_purpose\x18\x18 \x01(\tR\vnextPurpose\"L\n" +
+	"\fnext_purpose\x18\x18 \x01(\tR\vnextPurpose\"d\n" +
 	"\x0fGetGuardRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"i\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
+	"\x06series\x18\x02 \x01(\bR\x06series\x12)\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\x99\x01\n" +
 	"\x10GetGuardResponse\x12%\n" +
 	"\x05guard\x18\x01 \x01(\v2\x0f.hoist.v1.GuardR\x05guard\x12.\n" +
+	"\x06series\x18\x02 \x03(\v2\x16.hoist.v1.MetricSeriesR\x06series\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"x\n" +
 	"\x11ListGuardsRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x16\n" +
@@ -900,9 +920,10 @@ var file_hoist_v1_guard_proto_goTypes = []any{
 	(*RolloutMetric)(nil),         // 12: hoist.v1.RolloutMetric
 	(*timestamppb.Timestamp)(nil), // 13: google.protobuf.Timestamp
 	(*ReadOptions)(nil),           // 14: hoist.v1.ReadOptions
-	(*Position)(nil),              // 15: hoist.v1.Position
-	(*WriteOptions)(nil),          // 16: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 17: hoist.v1.Receipt
+	(*MetricSeries)(nil),          // 15: hoist.v1.MetricSeries
+	(*Position)(nil),              // 16: hoist.v1.Position
+	(*WriteOptions)(nil),          // 17: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 18: hoist.v1.Receipt
 }
 var file_hoist_v1_guard_proto_depIdxs = []int32{
 	11, // 0: hoist.v1.Guard.author:type_name -> hoist.v1.Actor
@@ -913,34 +934,35 @@ var file_hoist_v1_guard_proto_depIdxs = []int32{
 	13, // 5: hoist.v1.Guard.unrecorded_since:type_name -> google.protobuf.Timestamp
 	14, // 6: hoist.v1.GetGuardRequest.read:type_name -> hoist.v1.ReadOptions
 	0,  // 7: hoist.v1.GetGuardResponse.guard:type_name -> hoist.v1.Guard
-	15, // 8: hoist.v1.GetGuardResponse.position:type_name -> hoist.v1.Position
-	14, // 9: hoist.v1.ListGuardsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 10: hoist.v1.ListGuardsResponse.guards:type_name -> hoist.v1.Guard
-	15, // 11: hoist.v1.ListGuardsResponse.position:type_name -> hoist.v1.Position
-	16, // 12: hoist.v1.CancelGuardRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 13: hoist.v1.CancelGuardResponse.guard:type_name -> hoist.v1.Guard
-	17, // 14: hoist.v1.CancelGuardResponse.receipt:type_name -> hoist.v1.Receipt
-	16, // 15: hoist.v1.MeasureGuardRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 16: hoist.v1.MeasureGuardResponse.guard:type_name -> hoist.v1.Guard
-	17, // 17: hoist.v1.MeasureGuardResponse.receipt:type_name -> hoist.v1.Receipt
-	16, // 18: hoist.v1.AcceptGuardRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 19: hoist.v1.AcceptGuardResponse.guard:type_name -> hoist.v1.Guard
-	17, // 20: hoist.v1.AcceptGuardResponse.receipt:type_name -> hoist.v1.Receipt
-	1,  // 21: hoist.v1.GuardService.Get:input_type -> hoist.v1.GetGuardRequest
-	3,  // 22: hoist.v1.GuardService.List:input_type -> hoist.v1.ListGuardsRequest
-	5,  // 23: hoist.v1.GuardService.Cancel:input_type -> hoist.v1.CancelGuardRequest
-	7,  // 24: hoist.v1.GuardService.Measure:input_type -> hoist.v1.MeasureGuardRequest
-	9,  // 25: hoist.v1.GuardService.Accept:input_type -> hoist.v1.AcceptGuardRequest
-	2,  // 26: hoist.v1.GuardService.Get:output_type -> hoist.v1.GetGuardResponse
-	4,  // 27: hoist.v1.GuardService.List:output_type -> hoist.v1.ListGuardsResponse
-	6,  // 28: hoist.v1.GuardService.Cancel:output_type -> hoist.v1.CancelGuardResponse
-	8,  // 29: hoist.v1.GuardService.Measure:output_type -> hoist.v1.MeasureGuardResponse
-	10, // 30: hoist.v1.GuardService.Accept:output_type -> hoist.v1.AcceptGuardResponse
-	26, // [26:31] is the sub-list for method output_type
-	21, // [21:26] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	15, // 8: hoist.v1.GetGuardResponse.series:type_name -> hoist.v1.MetricSeries
+	16, // 9: hoist.v1.GetGuardResponse.position:type_name -> hoist.v1.Position
+	14, // 10: hoist.v1.ListGuardsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 11: hoist.v1.ListGuardsResponse.guards:type_name -> hoist.v1.Guard
+	16, // 12: hoist.v1.ListGuardsResponse.position:type_name -> hoist.v1.Position
+	17, // 13: hoist.v1.CancelGuardRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 14: hoist.v1.CancelGuardResponse.guard:type_name -> hoist.v1.Guard
+	18, // 15: hoist.v1.CancelGuardResponse.receipt:type_name -> hoist.v1.Receipt
+	17, // 16: hoist.v1.MeasureGuardRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 17: hoist.v1.MeasureGuardResponse.guard:type_name -> hoist.v1.Guard
+	18, // 18: hoist.v1.MeasureGuardResponse.receipt:type_name -> hoist.v1.Receipt
+	17, // 19: hoist.v1.AcceptGuardRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 20: hoist.v1.AcceptGuardResponse.guard:type_name -> hoist.v1.Guard
+	18, // 21: hoist.v1.AcceptGuardResponse.receipt:type_name -> hoist.v1.Receipt
+	1,  // 22: hoist.v1.GuardService.Get:input_type -> hoist.v1.GetGuardRequest
+	3,  // 23: hoist.v1.GuardService.List:input_type -> hoist.v1.ListGuardsRequest
+	5,  // 24: hoist.v1.GuardService.Cancel:input_type -> hoist.v1.CancelGuardRequest
+	7,  // 25: hoist.v1.GuardService.Measure:input_type -> hoist.v1.MeasureGuardRequest
+	9,  // 26: hoist.v1.GuardService.Accept:input_type -> hoist.v1.AcceptGuardRequest
+	2,  // 27: hoist.v1.GuardService.Get:output_type -> hoist.v1.GetGuardResponse
+	4,  // 28: hoist.v1.GuardService.List:output_type -> hoist.v1.ListGuardsResponse
+	6,  // 29: hoist.v1.GuardService.Cancel:output_type -> hoist.v1.CancelGuardResponse
+	8,  // 30: hoist.v1.GuardService.Measure:output_type -> hoist.v1.MeasureGuardResponse
+	10, // 31: hoist.v1.GuardService.Accept:output_type -> hoist.v1.AcceptGuardResponse
+	27, // [27:32] is the sub-list for method output_type
+	22, // [22:27] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_guard_proto_init() }

@@ -2557,7 +2557,7 @@ func (x *GetRolloutResponse) GetPosition() *Position {
 	return nil
 }
 
-// MetricSeries covers one metric over the whole current attempt of a rollout.
+// MetricSeries covers one metric over the whole current attempt of a rollout, or over a whole guard.
 type MetricSeries struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Metric string                 `protobuf:"bytes,1,opt,name=metric,proto3" json:"metric,omitempty"`

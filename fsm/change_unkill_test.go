@@ -4,10 +4,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/internal/testsupport/proptest"
 )
 
 // killedFlagTeam has the killed flags a and b, and one user of each role.
@@ -134,4 +136,46 @@ func TestProposedUnkill_IsNoDirectWriteWithStartTime(t *testing.T) {
 	n.requireDenied(n.editor, open)
 	n.runDueChangeAt(open.StartAt, n.openChangeAs(n.operator, dev, open), fsm.ChangeApplied)
 	n.requireServed("on")
+}
+
+// Whatever users do with a request, its unkill runs only if an operator has consented since another user last added that unkill.
+func TestProposedUnkill_NeverRunsWithoutOperator(t *testing.T) {
+	unkills := 0
+	proptest.Check(t, func(r *rapid.T) {
+		n := newKilledFlagTeam(t, fsm.StateVersion, rapid.IntRange(0, 1).Draw(r, "approvals"))
+		actors := rapid.SampledFrom([]model.Actor{n.editor, n.approver, n.operator})
+		keys, delays := rapid.SampledFrom([]string{"a", "b"}), rapid.SampledFrom([]int64{600_000, 3_600_000})
+		author, proposed := actors.Draw(r, "author"), keys.Draw(r, "flag")
+		open := changeRequestCommand(fsm.Unkill{Scope: dev, Key: proposed})
+		if rapid.Bool().Draw(r, "has a start time") {
+			open.StartAt = n.now + delays.Draw(r, "start")
+		}
+		id, hasConsent := n.openChangeAs(author, dev, open), author == n.operator
+		for i := 0; i < 20 && n.variantOfA() == "off"; i++ {
+			actor, key := actors.Draw(r, "actor"), proposed
+			move := changeTransition(dev, id, rapid.SampledFrom([]fsm.ChangeAction{
+				fsm.ChangeActionApprove, fsm.ChangeActionApply, fsm.ChangeActionSchedule, fsm.ChangeActionEdit, fsm.ChangeActionDue,
+			}).Draw(r, "action"))
+			var command fsm.Command = move
+			switch move.Move {
+			case fsm.ChangeActionSchedule:
+				move.At = n.now + delays.Draw(r, "delay")
+				command = move
+			case fsm.ChangeActionEdit:
+				key = keys.Draw(r, "new flag")
+				command = fsm.EditChange{Scope: dev, ID: id, Commands: []fsm.Command{fsm.Unkill{Scope: dev, Key: key}}}
+			case fsm.ChangeActionDue:
+				actor, n.now = model.Actor{Kind: model.ActorSystem}, n.now+delays.Draw(r, "wait")
+			}
+			if n.apply(n.proposalFrom(actor, command)).Err == nil {
+				hasConsent, proposed = actor == n.operator || hasConsent && key == proposed, key
+			}
+		}
+		if n.variantOfA() == "on" {
+			unkills++
+			require.True(r, hasConsent && proposed == "a", "flag a was unkilled without an operator")
+		}
+		n.requireSnapshotLoads()
+	})
+	require.Positive(t, unkills)
 }

@@ -200,7 +200,7 @@ func TestDescribe_Sentences(t *testing.T) {
 		"From 1 March, 05:00 UTC until 2 March 2031, 05:00 UTC: everyone gets `off` instead of `on`.": {
 			putBooleanCommand("f", enabledServingOn),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionDisable, Start: marchInstant, End: "2031-03-02T05:00:00.000Z"})},
-		"After each run at `0 6 * * *`: everyone gets `off` instead of `on`.": {
+		"After each run at 06:00 UTC (every day): everyone gets `off` instead of `on`.": {
 			putBooleanCommand("f", enabledServingOn), putScheduleOfFCommand(model.Schedule{Action: model.ActionDisable, Cron: "0 6 * * *"})},
 		"From 2 March, 05:00 UTC: everyone gets `off` instead of `on`.": {
 			putBooleanCommand("f", disabledServingOn), putScheduleOfFCommand(model.Schedule{Action: model.ActionEnable, Start: marchDay(2)}),

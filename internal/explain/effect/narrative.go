@@ -3,7 +3,6 @@ package effect
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -303,5 +302,3 @@ func (n *narrative) periodOf(t *timeline, m *moment, c cause) period {
 	}
 	return period{event: "after each run at " + cron}
 }
-
-func cronText(s *model.Schedule) string { return quote(strings.TrimSpace(s.Cron + " " + s.Zone)) }

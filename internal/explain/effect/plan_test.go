@@ -90,7 +90,7 @@ func TestPlan_DividesTimelineIntoStages(t *testing.T) {
 		id := n.openRequest(putF("on"))
 		assert.Equal(t, [][]string{{"now to no end: off, on", "Jan 16 to no end: blue, blue"}}, n.plannedTimelines(id))
 		flags, _ := n.plan(id)
-		assert.Equal(t, "f default `0 9 * * *`", flags[0].Recurrences)
+		assert.Equal(t, "f default 09:00 UTC (every day)", flags[0].Recurrences)
 	})
 	t.Run("a rollout that waits is promoted in a second timeline", func(t *testing.T) {
 		n := newNodeWithF(t)

@@ -39,9 +39,9 @@ func TestDescribe_CombinesPendingChanges(t *testing.T) {
 		want     string
 	}{
 		"business hours": {[]fsm.Command{disabled, open, shut},
-			"After each run at `0 17 * * *`: everyone gets `off` instead of `on`."},
+			"After each run at 17:00 UTC (every day): everyone gets `off` instead of `on`."},
 		"deleting the opening": {[]fsm.Command{putBooleanCommand("f", enabledServingOn), open, shut, fsm.DropSchedule{Scope: dev, Flag: "f", ID: "s4"}},
-			"When the schedule would have run at `0 9 * * *`: everyone gets `off` instead of `on`."},
+			"When the schedule would have run at 09:00 UTC (every day): everyone gets `off` instead of `on`."},
 		"a weekly value and a later enable": {[]fsm.Command{putBooleanCommand("f", `"default":{"variant":"off"}`), enableFInMarchCommand(),
 			cronOfFCommand(model.ActionValue, "on", "0 9 * * 5")},
 			"From 1 March, 05:00 UTC: everyone gets `on` instead of `off`."},

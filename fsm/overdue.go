@@ -57,7 +57,7 @@ func (d *draft) stopOverdueChanges(at int64, flags ...*itemEdit) {
 func (d scheduleDraft) skipOverdueRuns(t *itemEdit, instant string, selects func(*model.Schedule) bool) {
 	for i, x := range t.overrides {
 		s := x.Schedule
-		if s == nil || s.Declared() || x.Next() == "" || x.Next() >= instant || s.Cron == "" && x.Progress.Reached > 0 || !selects(s) {
+		if s == nil || s.Declared() || x.Next() == "" || x.Next() >= instant || x.HasOnlyEndLeft() || !selects(s) {
 			continue
 		}
 		t.overrides = slices.Clone(t.overrides)

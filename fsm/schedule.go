@@ -269,9 +269,9 @@ func (d scheduleDraft) advanceToNow(c AdvanceSchedule) error {
 	}
 	x := t.overrides[at]
 	switch {
-	case x.Progress.State != "" || x.Progress.Over:
+	case x.Progress.State != "" || x.Progress.Over && x.Done():
 		return nil
-	case d.env.FrozenFor(c.Flag) != nil && !(x.Schedule.Cron != "" && c.At == ""):
+	case d.env.FrozenFor(c.Flag) != nil && !(x.Schedule.Cron != "" && c.At == "" && !x.Progress.Over):
 		return frozenError(c, d.env.FrozenFor(c.Flag))
 	case x.Schedule.Cron != "":
 		return d.advanceRecurring(c, t, at)
@@ -311,7 +311,8 @@ func (d scheduleDraft) advanceOneTime(t *itemEdit, at int) error {
 	return nil
 }
 
-// advanceRecurring applies the run that the leader computed. Due fences the command, so that a second leader cannot repeat the run.
+// advanceRecurring applies the run that the leader computed, and the end of the schedule. Due fences the command, so that a second leader
+// cannot repeat the run.
 func (d scheduleDraft) advanceRecurring(c AdvanceSchedule, t *itemEdit, at int) error {
 	x := t.overrides[at]
 	p := *x.Progress
@@ -319,6 +320,26 @@ func (d scheduleDraft) advanceRecurring(c AdvanceSchedule, t *itemEdit, at int) 
 	if c.Due != p.Next || c.At > model.Instant(d.state.now) || c.At != "" && c.At < p.Next || c.Next != "" && c.Next <= c.At {
 		return nil
 	}
+	switch {
+	case !p.Over:
+		p = d.runRecurring(c, t, at)
+	case !d.hasRecurrenceEnded(x.Schedule):
+		return nil
+	}
+	if p.Over && p.Next != "" && d.hasRecurrenceEnded(x.Schedule) { // in the entry of a late run too, which is then never served
+		t.overrideVerb, t.reason = c.Verb(), ""
+		p.On, p.Next, p.Reached = false, "", p.Reached+1
+		p = p.Note(d.newOccurrence(x.Schedule.End, 0, recordf("the window ended")))
+	}
+	list := slices.Clone(t.overrides)
+	list[at] = d.override(x.Schedule, p, x.By)
+	t.overrides = list
+	return nil
+}
+
+// runRecurring executes the command's run, if it has one, and returns the progress with the schedule's next time.
+func (d scheduleDraft) runRecurring(c AdvanceSchedule, t *itemEdit, at int) model.Progress {
+	s, p := t.overrides[at].Schedule, *t.overrides[at].Progress
 	if c.Skipped > 0 {
 		p = p.Note(d.newOccurrence(p.Next, c.Skipped, recordf("they were missed; the newest happened")))
 	}
@@ -327,16 +348,26 @@ func (d scheduleDraft) advanceRecurring(c AdvanceSchedule, t *itemEdit, at int) 
 		p.Reached++
 		p = d.executeRun(t, at, p, c.At)
 	}
-	if p.Next = c.Next; c.Next == "" || x.Schedule.End != "" && c.Next > x.Schedule.End {
-		p.Next, p.Over = "", true
+	if p.Next = c.Next; c.Next == "" || s.End != "" && c.Next > s.End {
+		p.Next, p.Over = ifElse(p.On, d.recurrenceEnd(s), ""), true
 		if c.At == "" {
 			p = p.Note(d.newOccurrence(model.Instant(d.state.now), 1, recordf("its cron line matches no date")))
 		}
 	}
-	list := slices.Clone(t.overrides)
-	list[at] = d.override(x.Schedule, p, x.By)
-	t.overrides = list
-	return nil
+	return p
+}
+
+// recurrenceEnd returns the instant at which the last occurrence of a recurring schedule ends, or "" if it stays in effect.
+func (d scheduleDraft) recurrenceEnd(s *model.Schedule) string {
+	if d.state.version < stateversion.RecurringEnds {
+		return ""
+	}
+	return ifElse(s.Cron != "", s.End, "")
+}
+
+func (d scheduleDraft) hasRecurrenceEnded(s *model.Schedule) bool {
+	end := d.recurrenceEnd(s)
+	return end != "" && end <= model.Instant(d.state.now)
 }
 
 func (d scheduleDraft) newOccurrence(at string, skipped int, reason string) model.Occurrence {

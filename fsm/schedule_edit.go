@@ -259,6 +259,9 @@ func (d scheduleDraft) setPaused(c SwitchSchedule) error {
 			return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: owner.Revision},
 				textf("%[2]s controls the %[1]s now; end that first", rolloutTargetMessage(x.Seat), owner.Owner))
 		}
+		if p.State == model.ScheduleSuspended && d.hasRecurrenceEnded(x.Schedule) {
+			p.On = false // otherwise users would get the occurrence again until the leader ends it
+		}
 		p.State = ""
 	}
 	list := slices.Clone(t.overrides)

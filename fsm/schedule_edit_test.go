@@ -127,8 +127,8 @@ func TestAdvanceSchedule_RunsOnlyTheDueOccurrence(t *testing.T) {
 		variant, next string
 	}{
 		"the due run":          {fsm.AdvanceSchedule{Due: at(10), At: at(10), Next: at(20)}, "off", at(20)},
-		"the last run":         {fsm.AdvanceSchedule{Due: at(10), At: at(10)}, "off", ""},
-		"a run before the end": {fsm.AdvanceSchedule{Due: at(10), At: at(10), Next: at(61)}, "off", ""},
+		"the last run":         {fsm.AdvanceSchedule{Due: at(10), At: at(10)}, "off", at(60)},
+		"a run before the end": {fsm.AdvanceSchedule{Due: at(10), At: at(10), Next: at(61)}, "off", at(60)},
 		"an outdated read":     {fsm.AdvanceSchedule{At: at(10), Next: at(20)}, "on", at(10)},
 		"a future run":         {fsm.AdvanceSchedule{Due: at(10), At: at(20), Next: at(30)}, "on", at(10)},
 		"an earlier run":       {fsm.AdvanceSchedule{Due: at(10), At: at(5), Next: at(20)}, "on", at(10)},
@@ -143,8 +143,27 @@ func TestAdvanceSchedule_RunsOnlyTheDueOccurrence(t *testing.T) {
 			c.command.Scope, c.command.Flag, c.command.ID = dev, "a", id
 			require.NoError(t, n.applyAsSystem(c.command))
 			x := n.scheduleOverride(id)
-			require.Equal(t, []any{c.variant, c.next, c.next == ""}, []any{n.variantOfA(), x.Next(), x.Done()})
+			require.Equal(t, []any{c.variant, c.next, c.next == at(60)}, []any{n.variantOfA(), x.Next(), x.HasOnlyEndLeft()})
 		})
+	}
+}
+
+func TestAdvanceSchedule_EndsLastOccurrenceSinceVersion8(t *testing.T) {
+	at := instantAfterMinutes
+	for version, want := range map[int]string{7: "off", 8: "on"} {
+		n := nodeOfVersion(t, version)
+		n.putFlags(flagServingOn("a", ""))
+		id := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Cron: "10 * * * *", End: at(60)})
+		advance := func(minute int64, c fsm.AdvanceSchedule) string {
+			n.now, c.Scope, c.Flag, c.ID = startMillis+minute*60_000, dev, "a", id
+			require.NoError(t, n.applyAsSystem(c))
+			n.requireSnapshotLoads()
+			return n.variantOfA()
+		}
+		require.Equal(t, "on", advance(1, fsm.AdvanceSchedule{Next: at(10)}))
+		require.Equal(t, "off", advance(10, fsm.AdvanceSchedule{Due: at(10), At: at(10), Next: at(70)}))
+		require.Equal(t, "off", advance(59, fsm.AdvanceSchedule{Due: at(60)}))
+		require.Equal(t, want, advance(60, fsm.AdvanceSchedule{Due: at(60)}))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/schedules/calendar"
+	"github.com/hoistflags/hoist/internal/schedules/due"
 )
 
 // dueScheduleOf returns the next run of a running schedule.
@@ -21,20 +22,20 @@ func dueScheduleOf(x *model.Override) fsm.DueSchedule {
 }
 
 // advanceCommand returns the command that advances a due schedule to the time now.
-func advanceCommand(now time.Time, env *fsm.Environment, due fsm.DueSchedule) fsm.AdvanceSchedule {
-	c := due.Command(model.Scope{Tenant: env.Tenant(), Environment: env.Key()})
-	if due.Schedule.Cron != "" {
-		return withOccurrences(c, now, due)
+func advanceCommand(now time.Time, env *fsm.Environment, run fsm.DueSchedule) fsm.AdvanceSchedule {
+	c := run.Command(model.Scope{Tenant: env.Tenant(), Environment: env.Key()})
+	if run.Schedule.Cron != "" && !run.Progress.Over {
+		return withOccurrences(c, now, run)
 	}
 	return c
 }
 
 // advanceSchedule proposes a schedule's transition, and returns the delay before a retry, or 0 on success. The request ID is derived from
 // the schedule and its due time, so a new leader's proposal is deduplicated.
-func (s *session) advanceSchedule(now time.Time, env *fsm.Environment, due fsm.DueSchedule) (again time.Duration) {
-	c, id := advanceCommand(now, env, due), ""
-	if c.ID != "" && !due.At.IsZero() {
-		id = fmt.Sprintf("schedule/%s/%d", c.ID, due.At.Unix())
+func (s *session) advanceSchedule(now time.Time, env *fsm.Environment, run fsm.DueSchedule) (again time.Duration) {
+	c, id := advanceCommand(now, env, run), ""
+	if c.ID != "" && !run.At.IsZero() {
+		id = fmt.Sprintf("schedule/%s/%d", c.ID, run.At.Unix())
 	}
 	if s.rejectedIDs[id] { // for example during a freeze: the result is cached under this ID for a day, but the schedule is still due
 		id = ""
@@ -44,7 +45,7 @@ func (s *session) advanceSchedule(now time.Time, env *fsm.Environment, due fsm.D
 		return 0
 	}
 	s.rejectedIDs[id] = id != ""
-	return s.retryDelay(env, "a schedule", slog.String("flag", due.Flag), err)
+	return s.retryDelay(env, "a schedule", slog.String("flag", run.Flag), err)
 }
 
 func expiryCommand(env *fsm.Environment, node string) fsm.ExpireKeys {
@@ -79,15 +80,15 @@ func (s *session) retryDelay(env *fsm.Environment, step string, item slog.Attr, 
 
 // withOccurrences sets the latest due occurrence and the next occurrence of a recurring schedule. An invalid cron expression, which the API
 // rejects, ends the schedule.
-func withOccurrences(c fsm.AdvanceSchedule, now time.Time, due fsm.DueSchedule) fsm.AdvanceSchedule {
-	cron, err := calendar.New(due.Schedule.Cron, due.Schedule.Zone)
+func withOccurrences(c fsm.AdvanceSchedule, now time.Time, run fsm.DueSchedule) fsm.AdvanceSchedule {
+	cron, err := calendar.New(run.Schedule.Cron, run.Schedule.Zone)
 	if err != nil {
 		return c
 	}
 	newest, start := now, time.Time{}
-	if due.At.IsZero() { // before the first occurrence
-		start, _ = time.Parse(model.InstantLayout, due.Schedule.Start) // zero if the schedule has no start
-	} else if newest, c.Skipped, err = cron.Newest(due.At, now); err == nil {
+	if run.At.IsZero() { // before the first occurrence
+		start, _ = time.Parse(model.InstantLayout, run.Schedule.Start) // zero if the schedule has no start
+	} else if newest, c.Skipped, err = cron.Newest(run.At, due.LimitToEnd(run.Schedule, now)); err == nil {
 		c.At = model.Instant(newest.UnixMilli())
 	}
 	if next, err := cron.First(start, newest); err == nil {

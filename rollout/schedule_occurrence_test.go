@@ -25,7 +25,7 @@ func instantIn(d time.Duration) string { return model.Instant(time.Now().Add(d).
 
 // Each occurrence runs once, whether the leader fails before or after any log entry.
 func TestSchedule_RunsEachOccurrenceOnceAcrossLeaders(t *testing.T) {
-	for kill := range 6 {
+	for kill := range 8 {
 		for _, after := range []bool{false, true} {
 			withController(t, func(w *world) {
 				w.createFlagServingOff("a")
@@ -44,10 +44,10 @@ func TestSchedule_RunsEachOccurrenceOnceAcrossLeaders(t *testing.T) {
 				w.advanceTime(4 * time.Hour)
 				runs := map[string]int{}
 				for _, x := range w.scheduleOverrides() {
-					require.Equal(t, x.Schedule.Cron == "", x.ScheduleStatus() == "ended", "%s: %s", x.Schedule.ID, x.ScheduleStatus())
+					require.Equal(t, "ended", x.ScheduleStatus(), x.Schedule.ID)
 					for _, run := range x.Progress.Runs {
 						require.Zero(t, run.Skipped, run.Why)
-						runs[x.Schedule.ID+run.At]++
+						runs[x.Schedule.ID+run.At+run.Why]++
 					}
 				}
 				require.GreaterOrEqual(t, len(runs), 4)
@@ -56,6 +56,37 @@ func TestSchedule_RunsEachOccurrenceOnceAcrossLeaders(t *testing.T) {
 				}
 				now, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 				require.Equal(t, declared.DeclaredHash(), now.DeclaredHash(), "the declared flag is unchanged afterwards")
+			})
+		}
+	}
+}
+
+// The schedule runs at minutes 30 and 90, and ends at minute 100. An interruption lasts until after that end.
+func TestSchedule_RecurrenceEndsAfterAnyInterruption(t *testing.T) {
+	for _, interruption := range []string{"none", "freeze", "pause", "kill"} {
+		for _, minutes := range []time.Duration{10, 40, 95} {
+			withController(t, func(w *world) {
+				w.createFlagServingOff("a")
+				w.mustApply(fsm.SetEnabled{Scope: dev, Key: "a"})
+				w.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{
+					Flag: "a", Action: model.ActionEnable, Cron: "30 * * * *", Zone: "UTC", End: instantIn(100 * time.Minute),
+				}})
+				w.advanceTime(minutes * time.Minute)
+				require.Equal(t, minutes > 30, w.isEnabled("a"))
+				id := w.scheduleOverrides()[0].Schedule.ID
+				resume := fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: id, Running: true}
+				for _, c := range map[string][]fsm.Command{
+					"freeze": {fsm.Freeze{Scope: dev, Reason: "incident"}, fsm.Unfreeze{Scope: dev}},
+					"pause":  {fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: id}, resume},
+					"kill":   {fsm.Kill{Scope: dev, Key: "a"}, fsm.Unkill{Scope: dev, Key: "a"}, resume},
+				}[interruption] {
+					w.mustApply(c)
+					require.False(t, interruption == "kill" && c == fsm.Command(resume) && w.isEnabled("a"), "the resume reopened it")
+					w.advanceTime(3 * time.Hour)
+				}
+				w.advanceTime((101 - minutes) * time.Minute)
+				require.False(t, w.isEnabled("a"), "%s at minute %d", interruption, minutes)
+				require.Equal(t, "ended", w.scheduleOverrides()[0].ScheduleStatus())
 			})
 		}
 	}

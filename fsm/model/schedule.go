@@ -56,7 +56,7 @@ type Schedule struct {
 	Value    *evaluator.Value  `json:"value,omitzero"`   // For SET_VALUE of a config.
 	Weight   int               `json:"weight,omitzero"`  // For SET_PERCENTAGE, in thousandths of a percent.
 	Start    string            `json:"start,omitempty"`  // In UTC with milliseconds. A recurring schedule does not run earlier.
-	End      string            `json:"end,omitempty"`    // In UTC with milliseconds. A recurring schedule does not run later.
+	End      string            `json:"end,omitempty"`    // In UTC with milliseconds. The definition applies again from then.
 	Cron     string            `json:"cron,omitempty"`   // Five fields, evaluated in zone.
 	Zone     string            `json:"zone,omitempty"`   // IANA time zone.
 	Land     bool              `json:"land,omitzero"`    // A one-time schedule edits the flag instead of overriding it.

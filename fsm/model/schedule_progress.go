@@ -20,7 +20,7 @@ type Progress struct {
 	State   ScheduleState `json:"state,omitempty"`
 	On      bool          `json:"on,omitzero"`      // it is in effect, unless it is suspended
 	Reached int           `json:"reached,omitzero"` // number of its instants that have passed
-	// next run of a recurring schedule, as InstantLayout; empty until the leader computes it, or if Over
+	// next run of a recurring schedule, as InstantLayout; empty until the leader computes it; if Over, its pending end or empty
 	Next string       `json:"next,omitempty"`
 	Over bool         `json:"over,omitzero"`  // a recurring schedule has no further runs
 	Runs []Occurrence `json:"runs,omitempty"` // the last 20, oldest first
@@ -57,9 +57,9 @@ func ScheduleID(revision uint64, nth int) string {
 func (o *Override) NextTime() (at string, unknown bool) {
 	s, p := o.Schedule, o.Progress
 	switch list := s.Instants(); {
-	case p.State != "" || p.Over:
+	case p.State != "":
 	case s.Cron != "":
-		return p.Next, p.Next == ""
+		return p.Next, p.Next == "" && !p.Over
 	case p.Reached < len(list):
 		return list[p.Reached], false
 	}
@@ -70,6 +70,11 @@ func (o *Override) NextTime() (at string, unknown bool) {
 func (o *Override) Next() string {
 	at, _ := o.NextTime()
 	return at
+}
+
+// HasOnlyEndLeft reports whether a window or a recurring schedule has had its last run, so that Next is its end or empty.
+func (o *Override) HasOnlyEndLeft() bool {
+	return o.Schedule.End != "" && (o.Progress.Over || o.Schedule.Cron == "" && o.Progress.Reached > 0)
 }
 
 // ScheduleStatuses lists the values that ScheduleStatus returns.

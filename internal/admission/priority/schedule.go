@@ -33,6 +33,8 @@ func takesFeatureAway(state *fsm.State, c fsm.AdvanceSchedule) bool {
 		next.Reached = max(run.Progress.Reached+1, s.Reached(time.Now().UnixMilli()))
 		next.Reached = min(next.Reached, len(s.Instants()))
 		next.On = s.End == "" || next.Reached < 2
+	} else if s.End != "" {
+		next.On = !run.HasOnlyEndLeft() && model.Instant(time.Now().UnixMilli()) < s.End
 	}
 	endsWindow := run.Progress.On && !next.On
 	run.Effect = run.Schedule.EffectAt(&next)

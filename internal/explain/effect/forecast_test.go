@@ -140,7 +140,9 @@ func TestForecastAt_RecurringScheduleStopsAtItsEnd(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putF("off"), cronOfFCommand(model.ActionValue, "blue", "0 17 * * *"),
 		putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Cron: "0 4 * * *", End: marchInstant}))
-	for at, want := range map[time.Time]string{march: "on", march.AddDate(0, 0, 1): "blue", march.AddDate(1, 0, 0): "blue"} {
+	for at, want := range map[time.Time]string{
+		march.Add(-time.Minute): "on", march: "off", march.AddDate(0, 0, 1): "blue", march.AddDate(1, 0, 0): "blue",
+	} {
 		snapshot := n.forecast("f", at).Flags[0].Snapshot
 		require.NotNil(t, snapshot, at)
 		assert.Equal(t, want, snapshot.Evaluate("f", parseUser("{}")).Variant, at)

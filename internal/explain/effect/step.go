@@ -19,7 +19,7 @@ import (
 type stepKind uint8
 
 const (
-	freezeEnd stepKind = iota
+	wakeUp stepKind = iota // does nothing, but other steps become due: the end of a freeze or of a recurring schedule
 	scheduleRun
 	requestRun
 	rolloutStep
@@ -44,7 +44,10 @@ type step struct {
 
 func (s step) id() string { return s.flag + " " + s.owner }
 
-func (s step) recurs() bool { return s.schedule != nil && s.schedule.Cron != "" }
+// recurs reports whether the step is a run of a recurring schedule before its end.
+func (s step) recurs() bool {
+	return s.schedule != nil && s.schedule.Cron != "" && (s.schedule.End == "" || model.Instant(s.due) < s.schedule.End)
+}
 
 // editsDefinition reports whether the step writes a definition, which an override can hide.
 func (s step) editsDefinition() bool {
@@ -71,7 +74,7 @@ func (b *branch) steps() (steps []step) {
 		if holder == nil {
 			steps = append(steps, s)
 		} else if holder.Until > 0 {
-			steps = append(steps, step{kind: freezeEnd, due: holder.Until})
+			steps = append(steps, step{kind: wakeUp, due: holder.Until})
 		}
 	}
 	for _, flag := range b.flags {
@@ -79,6 +82,9 @@ func (b *branch) steps() (steps []step) {
 			if s, ok := b.stepOf(env, x); ok {
 				s.origin = b.origins[s.id()]
 				add(s, env.FrozenFor(flag))
+				if x.Schedule != nil && x.Schedule.Cron != "" && x.Schedule.End != "" { // the timeline skips the runs that lead there
+					add(step{kind: wakeUp, due: parseInstant(x.Schedule.End).UnixMilli()}, env.FrozenFor(flag))
+				}
 			}
 		}
 	}
@@ -101,7 +107,7 @@ func (b *branch) firstStep(steps []step, now int64) step {
 	}
 	first, order := -1, due.Step{}
 	for i, s := range steps {
-		if s.kind == freezeEnd || s.kind == rolloutStep {
+		if s.kind == wakeUp || s.kind == rolloutStep {
 			continue
 		}
 		if own := b.orderOf(s, now); first < 0 || due.Compare(own, order) < 0 {
@@ -180,7 +186,7 @@ func (b *branch) run(s step, now int64) (ran bool, err error) {
 	switch s.kind {
 	case scheduleRun:
 		c := fsm.AdvanceSchedule{Scope: scope, Flag: s.flag, Rule: s.schedule.Rule, ID: s.schedule.ID}
-		if s.recurs() {
+		if s.schedule.Cron != "" {
 			at := b.future.latestRun(s, now)
 			c.Due, c.At, c.Next = model.Instant(s.due), model.Instant(at), b.future.nextRun(s.schedule, at)
 		}
@@ -279,9 +285,7 @@ func (f *future) nextRun(s *model.Schedule, after int64) string {
 
 // latestRun returns the last run of a recurring schedule until a time. The step must be due by then.
 func (f *future) latestRun(s step, until int64) int64 {
-	if s.schedule.End != "" {
-		until = min(until, parseInstant(s.schedule.End).UnixMilli())
-	}
+	until = due.LimitToEnd(s.schedule, time.UnixMilli(until)).UnixMilli()
 	if next := f.nextRun(s.schedule, s.due); next == "" || next > model.Instant(until) {
 		return s.due
 	}

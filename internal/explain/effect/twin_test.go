@@ -279,8 +279,12 @@ func (g generator) twinWrite(env *fsm.Environment) fsm.Command {
 	switch schedules := env.Scheduled(); g.IntN(10) {
 	case 0, 1, 2:
 		s := g.schedule(i).(fsm.PutSchedule)
+		end := s.Schedule.Start
 		s.Schedule.Start, s.Schedule.End, s.Schedule.Land = "", "", false
 		s.Schedule.Cron = "0 " + g.pick("9", "12", "17") + " * * " + g.pick("*", "*", "1", "5")
+		if g.oneIn(3) {
+			s.Schedule.End = end
+		}
 		return s
 	case 3:
 		return g.schedule(i)

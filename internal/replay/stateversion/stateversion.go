@@ -135,11 +135,12 @@ const (
 	ScrapeGrace     = 8 // missing data pauses a new rollout only when its series has had time for two scrapes
 
 	ProposedUnkills = 8 // an editor can propose an unkill, which runs after an operator has approved, applied or scheduled it
-	MetricSeries    = 8 // a rollout stores a bounded series of each metric
+	MetricSeries    = 8 // a rollout or a guard stores a bounded series of each metric
 
 	RequestPlans = 8 // the approval of a request covers what it adds to scheduled requests, and a weakened removal is announced
 
 	EndedSchedules = 8 // an edit can remove the rule or the variant of a schedule that has ended
+	RecurringEnds  = 8 // the last occurrence of a recurring schedule ends at the schedule's end
 
 	ScheduledWrites = 8 // a write that needs no approval now can be scheduled without one
 

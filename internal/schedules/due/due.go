@@ -36,19 +36,26 @@ type Step struct {
 // missed runs, so the step has the time of that run.
 func OfSchedule(x model.Override, now int64) Step {
 	s := x.Schedule
-	step := Step{Schedule: &x, isEnd: s.Action == model.ActionDisable || s.Action == model.ActionRemoveTarget ||
-		s.Cron == "" && s.End != "" && x.Progress.Reached > 0}
+	step := Step{Schedule: &x, isEnd: s.Action == model.ActionDisable || s.Action == model.ActionRemoveTarget || x.HasOnlyEndLeft()}
 	next, err := time.Parse(model.InstantLayout, x.Next())
 	if err != nil {
 		return step
 	}
-	if step.At = next.UnixMilli(); s.Cron == "" || now-step.At < time.Minute.Milliseconds() {
+	if step.At = next.UnixMilli(); s.Cron == "" || x.HasOnlyEndLeft() || now-step.At < time.Minute.Milliseconds() {
 		return step
 	}
 	if cron, err := calendar.New(s.Cron, s.Zone); err == nil { // the controller ends a schedule whose expression is invalid
-		step.At = cron.Previous(time.UnixMilli(now)).UnixMilli()
+		step.At = cron.Previous(LimitToEnd(s, time.UnixMilli(now))).UnixMilli()
 	}
 	return step
+}
+
+// LimitToEnd returns the earlier of a time and the end of a schedule. No run is due after that end.
+func LimitToEnd(s *model.Schedule, at time.Time) time.Time {
+	if end, err := time.Parse(model.InstantLayout, s.End); err == nil && end.Before(at) {
+		return end
+	}
+	return at
 }
 
 // OfExpiry returns the step that removes keys at their end date.

@@ -193,8 +193,7 @@ func endedOccurrenceWarnings(before, after []model.Override) (warnings problem.L
 // nextSwitch returns the schedule with the next run of an action among a flag's overrides, or nil.
 func nextSwitch(overrides []model.Override, action model.Action) (next *model.Override) {
 	for i, x := range overrides {
-		// After its start, the next time of a window is its end.
-		if x.Schedule != nil && x.Schedule.Action == action && x.Next() != "" && (x.Schedule.Cron != "" || x.Progress.Reached == 0) &&
+		if x.Schedule != nil && x.Schedule.Action == action && x.Next() != "" && !x.HasOnlyEndLeft() &&
 			(next == nil || x.Next() < next.Next()) {
 			next = &overrides[i]
 		}

@@ -3,7 +3,8 @@ import type { EvaluationJson, ExplainRequestJson } from "./api/hoist/v1/evaluati
 import type { ClauseJson, FlagJson } from "./api/hoist/v1/flag_pb";
 import type { SegmentJson } from "./api/hoist/v1/segment_pb";
 import { asReported } from "./clause-types";
-import { ruleName } from "./served";
+import { formatInstant } from "./local-time";
+import { isTargetList, ruleName } from "./served";
 import { parseValue } from "./values";
 
 export type Context = NonNullable<ExplainRequestJson["context"]>;
@@ -112,8 +113,8 @@ export function parseContext(json: string): Context {
   return Object.keys(value).length === 1 && isObject(value.context) ? value.context : value;
 }
 
-/** describeReason returns a short explanation of an evaluation result. */
-export function describeReason(result: EvaluationJson, flag: FlagJson): string {
+/** describeReason returns a short explanation of an evaluation result. With a targeting key, it names that target's end date. */
+export function describeReason(result: EvaluationJson, flag: FlagJson, targetingKey = ""): string {
   if (result.label === "kill") {
     return "because the flag is killed";
   }
@@ -126,7 +127,9 @@ export function describeReason(result: EvaluationJson, flag: FlagJson): string {
       return `because of an error: ${result.errorDetail}`;
   }
   if (result.ruleId) {
-    return `by the rule ${ruleName(flag.rules?.find((r) => r.id === result.ruleId) ?? { id: result.ruleId })}`;
+    const rule = flag.rules?.find((r) => r.id === result.ruleId) ?? { id: result.ruleId };
+    const end = new Map(Object.entries(flag.until ?? {})).get(targetingKey);
+    return isTargetList(rule) ? `as an individual target${end ? `, until ${formatInstant(end)}` : ""}` : `by the rule ${ruleName(rule)}`;
   }
   return result.reason === "SPLIT" ? "by their bucket in the split" : flag.rules?.length ? "because no rule matches" : "by default";
 }

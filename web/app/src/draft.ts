@@ -4,8 +4,8 @@ import type { ClauseJson, FlagJson, FlagStateJson, RuleJson, ServeJson, WeightJs
 import type { ProblemJson } from "./api/hoist/v1/common_pb";
 import type { SegmentJson, SegmentStateJson } from "./api/hoist/v1/segment_pb";
 import { isNumberText, numericOperators, timeOperators } from "./clause-types";
-import { asPilot, isTargetRule, ruleNumber, targetKeys, uniqueName } from "./flag-edits";
-import { shares, targetPrefix, valueText } from "./served";
+import { asPilot, isEnabledTargetList, ruleNumber, targetKeys, uniqueName } from "./flag-edits";
+import { isTargetList, shares, valueText } from "./served";
 
 /** The change request that a draft updates. It carries over to the next version of the draft. */
 export interface EditedRequest {
@@ -167,7 +167,7 @@ export function finalizeDraft({ flag, base }: Draft): FlagJson {
     return { ...rule, id };
   });
   // The date of a removed target stays in the draft, so that it returns with the target.
-  const listed = new Set(rules?.filter((r) => r.id?.startsWith(targetPrefix)).flatMap(targetKeys));
+  const listed = new Set(rules?.filter(isTargetList).flatMap(targetKeys));
   const ends = Object.entries(flag.until ?? {}).filter(([key]) => listed.has(key));
   return { ...flag, rules, ...(flag.until && { until: Object.fromEntries(ends) }) };
 }
@@ -251,7 +251,7 @@ export function splitError(serve: ServeJson | undefined): string {
 function duplicateTargets(flag: FlagJson): ProblemJson[] {
   const variants = new Map<string, string | undefined>();
   return (flag.rules ?? []).flatMap((rule, i) => {
-    const keys = isTargetRule(rule) ? targetKeys(rule) : [];
+    const keys = isEnabledTargetList(rule) ? targetKeys(rule) : [];
     const key = keys.find((k) => variants.has(k) && variants.get(k) !== rule.then?.variant);
     const problems =
       key === undefined

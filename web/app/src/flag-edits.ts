@@ -1,34 +1,21 @@
 // Edits of a flag definition that affect several of its fields: variants and individual targets.
 import type { ClauseJson, FlagJson, RuleJson, ServeJson } from "./api/hoist/v1/flag_pb";
 import { typeClause } from "./clause-types";
-import { targetPrefix } from "./served";
+import { isTargetList, targetPrefix } from "./served";
 
-/**
- * isTargetRule reports whether a rule is a list of individual targets. It allows what a file may add: a description, and numbers as keys. A
- * disabled list counts as an ordinary rule, whose card has a switch.
- */
-export function isTargetRule({ id = "", if: [clause, ...others] = [], then, disabled }: RuleJson): boolean {
-  const { attribute, operator, values, ...options }: ClauseJson = clause ?? {};
-  const plain = !disabled && Object.keys(options).every((name) => name === "coerce");
-  return (
-    id.startsWith(targetPrefix) &&
-    others.length === 0 &&
-    attribute === "targetingKey" &&
-    operator === "in" &&
-    plain &&
-    Boolean(then?.variant)
-  );
-}
+/** isEnabledTargetList reports whether a rule is edited under Individual targets. A disabled list needs a rule's card, for its switch. */
+export const isEnabledTargetList = (rule: RuleJson): boolean => isTargetList(rule) && !rule.disabled;
 
 /** targetRules returns the lists of individual targets, wherever they stand among the rules. */
-export const targetRules = ({ rules = [] }: FlagJson): RuleJson[] => rules.filter(isTargetRule);
+export const targetRules = ({ rules = [] }: FlagJson): RuleJson[] => rules.filter(isEnabledTargetList);
 
 /** ruleNumber returns the number under which the UI shows the rule at an index. Lists of targets are not counted. */
-export const ruleNumber = (rules: RuleJson[], index: number): number => rules.slice(0, index + 1).filter((r) => !isTargetRule(r)).length;
+export const ruleNumber = (rules: RuleJson[], index: number): number =>
+  rules.slice(0, index + 1).filter((r) => !isEnabledTargetList(r)).length;
 
 /** ruleLabel names the rule at an index in lower case, such as "rule 2". */
 export const ruleLabel = (rules: RuleJson[], index: number): string =>
-  isTargetRule(rules[index] ?? {}) ? `individual targets of ${rules[index]?.then?.variant}` : `rule ${ruleNumber(rules, index)}`;
+  isEnabledTargetList(rules[index] ?? {}) ? `individual targets of ${rules[index]?.then?.variant}` : `rule ${ruleNumber(rules, index)}`;
 
 export const targetKeys = (rule: RuleJson | undefined): string[] => (rule?.if?.[0]?.values ?? []).map(String);
 
@@ -55,7 +42,7 @@ export function withTargets(
   const id = old?.id ?? uniqueName(`${targetPrefix}${variant}`.slice(0, 100), new Set(rules.map((r) => r.id)));
   const clause = { attribute: "targetingKey", operator: "in", ...old?.if?.[0] };
   const rule = { ...old, id, if: [typeClause({ ...clause, values: [...new Set(keys)] }, clause, [])], then: old?.then ?? { variant } };
-  const index = old ? rules.indexOf(old) : [...rules, {}].findIndex((r) => !isTargetRule(r));
+  const index = old ? rules.indexOf(old) : [...rules, {}].findIndex((r) => !isEnabledTargetList(r));
   rules.splice(index, old ? 1 : 0, ...(keys.length > 0 ? [rule] : []));
   return { ...flag, rules: orAbsent(rules) };
 }
@@ -143,5 +130,7 @@ export function copyOf({ enabled, archived, ...flag }: FlagJson, key: string, na
   const unsalted = (serve: ServeJson | undefined) =>
     serve?.split ? { ...serve, split: { ...serve.split, salt: undefined, ranges: undefined } } : serve;
   const rules = flag.rules?.map((r) => ({ ...r, then: unsalted(r.then) }));
-  return { ...flag, key, name: name || undefined, rules, default: unsalted(flag.default) };
+  const kept = Object.entries(flag.annotations ?? {}).filter(([name]) => !name.startsWith("import.")); // the copy was not imported
+  const annotations = kept.length > 0 ? Object.fromEntries(kept) : undefined;
+  return { ...flag, key, name: name || undefined, annotations, rules, default: unsalted(flag.default) };
 }

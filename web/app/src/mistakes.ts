@@ -2,11 +2,11 @@
 import type { ProblemJson, ReceiptJson } from "./api/hoist/v1/common_pb";
 import type { RuleJson } from "./api/hoist/v1/flag_pb";
 import { same } from "./draft";
-import { isTargetRule, ruleLabel } from "./flag-edits";
+import { isEnabledTargetList, ruleLabel } from "./flag-edits";
 import { capitalized } from "./format";
 import { describeProblem, fieldPath, warningsOf } from "./problems";
 
-const clausesOf = (rules: RuleJson[]) => rules.flatMap((rule) => (isTargetRule(rule) ? [] : (rule.if ?? [])));
+const clausesOf = (rules: RuleJson[]) => rules.flatMap((rule) => (isEnabledTargetList(rule) ? [] : (rule.if ?? [])));
 
 /**
  * mistakesIn returns the lint findings about the clauses and values that a draft adds or changes. Findings about what is already saved stay

@@ -13,6 +13,13 @@ export interface Share {
 /** The ID prefix of the rules that hold individual targets. */
 export const targetPrefix = "targets-";
 
+/** isTargetList reports whether a rule lists individual targets. It must agree with Rule.IsTargetList in evaluator/end_date.go. */
+export function isTargetList({ id = "", if: clauses = [], then }: RuleJson): boolean {
+  const { attribute, operator, negate } = clauses[0] ?? {};
+  const listsKeys = clauses.length === 1 && attribute === "targetingKey" && operator === "in" && !negate;
+  return id.startsWith(targetPrefix) && listsKeys && Boolean(then?.variant);
+}
+
 export const percent = (p: number) => `${+p.toFixed(3)}\u00a0%`;
 
 /** shareName returns the label of a split's weight. A weight without a variant falls through to the next rule. */
@@ -33,21 +40,21 @@ export const isFeature = (flag: FlagJson, variant: string | undefined): boolean 
 const idPart = (text: string) => text.replace(/[^A-Za-z0-9._]+/g, "-").replace(/^[^A-Za-z0-9]+|-+$/g, "");
 
 /** givenName returns the ID of a rule if an author chose it, and "" if it was numbered by an import or derived from the first clause. */
-export function givenName({ id = "", if: [first] = [] }: RuleJson): string {
+export function givenName(rule: RuleJson): string {
+  const { id = "", if: [first] = [] } = rule;
   const stem = id.replace(/-\d+$/, "");
   const value = idPart(valueText(first?.values?.[0] ?? "")).slice(0, 60);
   const fromValue =
     (first?.attribute === "targetingKey" || first?.operator === "segment") &&
     [id, stem].some((name) => name === value || name === `not-${value}`);
   const fromAttribute = first?.attribute && id.startsWith(`${idPart(first.attribute)}-`);
-  const ofTargets = id.startsWith(targetPrefix) && first?.attribute === "targetingKey";
-  return fromValue || fromAttribute || ofTargets || /^(new:.*|r\d+|(true|false|rule|all-users)?[\d.-]*)$/.test(id) ? "" : id;
+  return fromValue || fromAttribute || isTargetList(rule) || /^(new:.*|r\d+|(true|false|rule|all-users)?[\d.-]*)$/.test(id) ? "" : id;
 }
 
 /** audienceName names the users of a rule in a few words: its targets, segments or given name. It returns "" if it has none of these. */
 function audienceName(rule: RuleJson): string {
   const [first, ...rest] = rule.if ?? [];
-  if (rule.id?.startsWith(targetPrefix) && first?.attribute === "targetingKey") {
+  if (isTargetList(rule)) {
     return "individual targets";
   }
   const listed = rest.length === 0 && !first?.negate ? (first?.values ?? []).map(valueText) : [];

@@ -3,7 +3,7 @@ import type { FlagJson, RuleJson, ServeJson } from "./api/hoist/v1/flag_pb";
 import type { SegmentJson } from "./api/hoist/v1/segment_pb";
 import { type Definition, diffDefinitions } from "./diff";
 import { without } from "./draft";
-import { isTargetRule, targetKeys, targetRules } from "./flag-edits";
+import { isEnabledTargetList, targetKeys, targetRules } from "./flag-edits";
 import { capitalized, listNames } from "./format";
 import { conditionText, isFeature, percent, shares, valueText } from "./served";
 
@@ -60,7 +60,7 @@ function targetPhrases(before: FlagJson, after: FlagJson): string[] {
 }
 
 function rulePhrases(before: FlagJson, after: FlagJson): string[] {
-  const [was = [], is = []] = [before, after].map(({ rules }) => rules?.filter((r) => !isTargetRule(r)));
+  const [was = [], is = []] = [before, after].map(({ rules }) => rules?.filter((r) => !isEnabledTargetList(r)));
   const edits = is.flatMap((rule) => {
     const old = was.find(({ id }) => id === rule.id);
     if (rule.disabled) {

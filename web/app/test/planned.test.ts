@@ -36,6 +36,10 @@ test("copyOf turns targeting off and keeps the weights, but not the buckets", ()
   assert.equal(JSON.stringify(copy), JSON.stringify({ key: "b", default: { split: { weights } } }));
 });
 
+test("copyOf drops only the annotations of an import", () => {
+  assert.deepEqual(copyOf({ annotations: { "import.source": "unleash", ticket: "7" } }, "b", "").annotations, { ticket: "7" });
+});
+
 test("hasOtherApprover counts neither the caller nor editors", () => {
   const me = { actor: { id: "admin" } };
   const members = [

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ruleName } from "../src/served";
+import { isTargetList, ruleName } from "../src/served";
 import { duration } from "../src/format";
 import { describeClause, describeBucketing } from "../src/sentence";
 
@@ -35,4 +35,14 @@ test("describeClause: renders clauses as sentences", () => {
   assert.equal(describeTestClause({ attribute: "x", operator: "exists" }), "x exists");
   assert.equal(describeTestClause({ attribute: "n", operator: "in", values: [1, 2, 3, 4, 5, 6, 7] }), "n is one of 1 2 3 4 5 and 2 more");
   assert.equal(describeTestClause({ attribute: "x", operator: "of-a-newer-release", values: ["y"] }), "x of-a-newer-release y");
+});
+
+test("isTargetList: decides as the server does, and names the rule", () => {
+  const clause = { attribute: "targetingKey", operator: "in", values: ["acme", 7] };
+  const lists = [{}, { description: "Trials" }, { disabled: true }, { if: [{ ...clause, coerce: "string" }] }];
+  const others = [{ id: "acme" }, { then: { split: {} } }, { if: [clause, clause] }, { if: [{ ...clause, negate: true }] }];
+  for (const [i, fields] of [...lists, ...others].entries()) {
+    const rule = { id: "targets-on", if: [clause], then: { variant: "on" }, ...fields };
+    assert.deepEqual([isTargetList(rule), ruleName(rule) === "individual targets"], [i < lists.length, i < lists.length]);
+  }
 });

@@ -1,6 +1,7 @@
 // The dialog that copies a flag under a new key. The copy has its targeting off.
 import { signal } from "@preact/signals";
 import { navigate, screen } from "../address";
+import { clausesOf } from "../context";
 import { copyOf, uniqueName } from "../flag-edits";
 import { formState } from "../parts/choices";
 import { openDialog, toast } from "../parts/dialog";
@@ -24,9 +25,13 @@ export function duplicateFlag(current: string, source: string): void {
   });
   const outcomes = signal<Outcomes>(new Map());
   const started = () => [...outcomes.value.values()].some(succeeded);
+  // Such a clause keeps its salt, because flags use a common salt for holdouts and for mutual exclusion.
+  const hasBucketClause = available().some((env) => clausesOf(original(env) ?? {}, []).some((c) => c.operator === "share"));
   openDialog({
     title: `Duplicate ${source}`,
-    text: "Each copy has the variants, targets and rules that the flag has in that environment. Its targeting is off.",
+    text:
+      "Each copy has the variants, targets and rules that the flag has in that environment. Its targeting is off, and its " +
+      `percentage splits assign users anew.${hasBucketClause ? " Clauses on a bucket range select the same users as in the original." : ""}`,
     wide: true,
     more: () => (
       <>

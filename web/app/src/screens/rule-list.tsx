@@ -5,7 +5,7 @@ import type { ExplainStepJson } from "../api/hoist/v1/evaluation_pb";
 import type { RuleJson, ServeJson } from "../api/hoist/v1/flag_pb";
 import { type DraftRule, moveRule, same } from "../draft";
 import type { FlagEditor } from "../flag-editor";
-import { isTargetRule, orAbsent } from "../flag-edits";
+import { isEnabledTargetList, orAbsent } from "../flag-edits";
 import { ActionButton } from "../parts/act";
 import { Icon, variantClass } from "../parts/basics";
 import { FieldWarnings } from "../parts/fields";
@@ -172,7 +172,7 @@ export function Rules(props: Props) {
   const { editor, steps, open, toggle } = props;
   const { env, state, flag, before, problems, warnings, change } = editor;
   const rules = flag.rules ?? [];
-  const shown = rules.filter((rule) => !isTargetRule(rule));
+  const shown = rules.filter((rule) => !isEnabledTargetList(rule));
   const { loaded, overrideOf } = useOverrides(env, state);
   const [search, setSearch] = useState("");
   const isSearchable = shown.length >= minSearchableRules;

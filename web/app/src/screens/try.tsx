@@ -262,7 +262,7 @@ export function TryPanel({
                 because the prerequisite <a href={screen({ flag: unmet.id })}>{unmet.id}</a> is not met: {unmet.why}
               </span>
             ) : (
-              <span class="small">{describeReason(result, flag)}</span>
+              <span class="small">{describeReason(result, flag, answer.at ? "" : evaluatedKey.value)}</span>
             )}
             {answer.forecast && <Forecast of={answer.forecast} />}
             {edited && <span class="small muted">This is the saved flag, without your draft.</span>}
@@ -339,7 +339,7 @@ export function Try() {
                       <td>
                         <Variant name={flag.kind === "config" ? valueText(e.value) || '""' : e.variant} />
                       </td>
-                      <td class="muted">{describeReason(e, flag)}</td>
+                      <td class="muted">{describeReason(e, flag, evaluatedKey.value)}</td>
                     </tr>
                   );
                 })}

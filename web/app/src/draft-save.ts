@@ -10,7 +10,6 @@ import { describeProblems, rejectMistakes } from "./mistakes";
 import { errorText } from "./parts/dialog";
 import { startOf, whenError } from "./parts/when-field";
 import { describeRecurrence } from "./planned";
-import { createSchedules } from "./schedule-writes";
 import { activeSchedulesOf, cacheFlag, flags, refresh, schedulesOf } from "./store";
 import { flagTitle } from "./titles";
 import { dryRun, type Proposal, reportWriteAt, showProposal, write, writeAt, type Written } from "./write";
@@ -51,29 +50,38 @@ function writeEdit(environment: string, draft: Draft, options: WriteOptionsJson,
       );
 }
 
+/** writeSchedules creates the schedules of a draft as one group, and deletes those that they replace, in one atomic write. */
+function writeSchedules(environment: string, draft: Draft, options: WriteOptionsJson, proposal: Proposal) {
+  const group = crypto.getRandomValues(new Uint32Array(2)).join("-");
+  const planned = planSchedules(draft).schedules;
+  const schedules = planned.map((s) => ({ ...s, environment, metadata: planned.length > 1 ? { ...s.metadata, group } : undefined }));
+  const replaces = draft.replaces?.filter((id) => schedulesOf(environment, draft.flag.key).some((s) => s.id === id));
+  return write("ScheduleService/Create", { schedules, replaces, write: options }, proposal);
+}
+
 /** dryRunDraft checks a draft as save would send it. */
 export async function dryRunDraft(environment: string, draft: Draft): Promise<Written> {
   if (!needsSchedules(draft)) {
     return writeEdit(environment, draft, { dryRun: true }, "Dry run");
   }
-  const { schedules } = planSchedules(draft);
-  const results = await Promise.all(schedules.map((s) => dryRun("ScheduleService/Create", { schedule: { ...s, environment } })));
-  if (results[0] && results.length === 1 && !draft.replaces) {
-    return results[0];
+  const checked = await writeSchedules(environment, draft, { dryRun: true }, "Dry run");
+  if (!draft.weekdays && !draft.replaces) {
+    return checked;
   }
-  // A dry run covers one schedule. Together, the schedules have the effect of the same edit, limited to their period.
+  // The server describes single runs, and the difference from a replaced plan. The bar shows the edit together with its whole period.
+  const { schedules } = planSchedules(draft);
   const { receipt } = await writeEdit(environment, { ...draft, later: undefined }, { dryRun: true }, "Dry run");
   const period = { start: schedules[0]?.start, end: schedules[0]?.end, event: describeRecurrence(schedules) };
   const rows = receipt?.effect?.rows?.filter((row) => !row.start).map((row) => ({ ...row, ...period }));
   const effect = rows?.length ? { flags: receipt?.effect?.flags, rows } : undefined;
-  return { proposed: results.some((r) => r.proposed), receipt: { ...receipt, changed: true, effect } };
+  return { proposed: checked.proposed, receipt: { ...receipt, changed: true, effect } };
 }
 
 /** cancelsRequest reports whether schedules replace a request with a start time, in which they would be created only at that time. */
 export const cancelsRequest = (draft: Draft): boolean => Boolean(draft.request?.startAt) && needsSchedules(draft);
 
 async function sendDraft(env: string, draft: Draft): Promise<Written & { state?: FlagStateJson }> {
-  const { base, request, switched, replaces = [] } = draft;
+  const { base, request, switched } = draft;
   const comment = draft.comment?.trim() ?? "";
   const edit = flagTitle({ ...base.flag, enabled: switched === undefined ? base.flag?.enabled : !switched }, finalizeDraft(draft));
   const title = `${edit}${draft.weekdays ? " on a schedule" : draft.until ? " for a limited time" : ""}`;
@@ -83,16 +91,16 @@ async function sendDraft(env: string, draft: Draft): Promise<Written & { state?:
     return writeEdit(env, draft, { expectedRevision: base.revision, comment: comment || notes }, proposal);
   }
   if (request && cancelsRequest(draft)) {
-    const written = await createSchedules(env, planSchedules(draft).schedules, [], comment, comment || title);
-    await write("ChangeService/Move", { id: request.id, move: "cancel", comment: `Replaced by: ${title}` }).catch((e: unknown) => {
-      throw new Error(
-        `The new plan was saved, but “${request.title}” was not cancelled. Cancel it, and discard this draft. ${errorText(e)}`,
-      );
+    // The request has no end, so it is cancelled first: if the second write is lost, nothing is released and the draft remains.
+    await writeSchedules(env, draft, { dryRun: true }, "Dry run");
+    await write("ChangeService/Move", { id: request.id, move: "cancel", comment: `Replaced by: ${title}` });
+    const { key = "" } = draft.flag;
+    keepDraft(env, key, { ...(draftOf(env, key) ?? draft), request: undefined });
+    return writeSchedules(env, draft, { comment }, comment || title).catch((e: unknown) => {
+      throw new Error(`“${request.title}” was cancelled, but the new plan was not saved. Submit it again. ${errorText(e)}`);
     });
-    return written;
   }
-  const remaining = replaces.filter((id) => schedulesOf(env, draft.flag.key).some((s) => s.id === id));
-  return createSchedules(env, planSchedules(draft).schedules, remaining, comment, proposal);
+  return writeSchedules(env, draft, { comment }, proposal);
 }
 
 /** save writes the draft, or proposes it if it needs approval. A failure is stored in the draft. Edits made during the request are kept. */

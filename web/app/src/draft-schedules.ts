@@ -126,6 +126,6 @@ export function draftOfSchedules(saved: FlagJson, schedules: ScheduleJson[]): (T
     dailyEnd: parseCron(schedules.find(isReturn)?.cron)?.time,
   };
   const planned = planSchedules({ ...draft, base: { flag: saved } }).schedules;
-  const isOffered = !draft.weekdays || (recurrences.has(draft.weekdays) && !end);
+  const isOffered = !draft.weekdays || recurrences.has(draft.weekdays);
   return isOffered && planned.length > 0 && same(planned.map(settingsOf).sort(), schedules.map(settingsOf).sort()) ? draft : undefined;
 }

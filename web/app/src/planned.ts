@@ -93,7 +93,7 @@ function plannedSchedules(schedules: ScheduleJson[], flag: FlagJson | undefined)
   return {
     causes: schedules.map((s) => `schedule/${s.id}`),
     at: next ?? (obstacle && !cron ? start : undefined),
-    what: status === "active" && end && !cron ? `End of “${actions}”` : [actions, ...period].join(", "),
+    what: end && (cron ? next === end : status === "active") ? `End of “${actions}”` : [actions, ...period].join(", "),
     schedules,
     target: action === "REMOVE_TARGET" ? (targetValue as string) : undefined,
     obstacle,

@@ -81,6 +81,7 @@ export async function write<P extends WriteProcedure>(
   const fields = request as {
     environment?: string;
     schedule?: { environment?: string };
+    schedules?: { environment?: string }[];
     move?: string;
     enable?: boolean;
     write?: WriteOptionsJson;
@@ -99,7 +100,8 @@ export async function write<P extends WriteProcedure>(
     // made.
     return send({ changeId: wanted.replaces, changeTitle, ...(wanted.whole ? { replaceChange: true } : { expectedRevision: undefined }) });
   }
-  if (!wanted.always && !(isProtected(fields.environment ?? fields.schedule?.environment ?? "") && editsEnvironment(procedure, fields))) {
+  const env = fields.environment ?? (fields.schedule ?? fields.schedules?.[0])?.environment ?? "";
+  if (!wanted.always && !(isProtected(env) && editsEnvironment(procedure, fields))) {
     try {
       // The server stores a write with a start time as a request, whose title is the comment.
       return { ...(await send(fields.write?.startAt ? { comment: fields.write.comment || changeTitle } : {})), proposed: false };

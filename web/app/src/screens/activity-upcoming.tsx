@@ -56,7 +56,7 @@ function upcomingChanges(env: string, running: RolloutJson[], plans: ScheduleJso
       };
     });
   const planned = plans
-    .filter((s) => s.status === "waiting" && (s.next ?? s.start))
+    .filter((s) => s.status === "waiting" && (s.next ?? s.start) && !(s.end && s.next === s.end))
     .map((s): Entry => {
       const at = s.next ?? s.start ?? "";
       const pause = async () => {
@@ -75,7 +75,8 @@ function upcomingChanges(env: string, running: RolloutJson[], plans: ScheduleJso
         at,
         what: <b>{describeSchedule(s)}</b>,
         about: `${until(at)}, by a schedule`,
-        pause: { verb: "schedule.pause", run: () => void pause() },
+        // Pausing one schedule of a group could stop its end but not its start. The flag's timeline pauses the whole group.
+        pause: s.metadata?.group ? undefined : { verb: "schedule.pause", run: () => void pause() },
       };
     });
   const requests = reviews.value

@@ -21,27 +21,24 @@ export function DraftTiming({ draft, change }: { draft: Draft; change: (timing: 
     <WhenField id="draft-start" later={later} change={setStart}>
       {canSchedule && (
         <>
-          {/* The last run of a recurring schedule would outlast its end, so a repetition runs until it is cancelled. */}
-          {!weekdays && (
-            <span class="inline">
-              <label class="check">
-                <input
-                  type="checkbox"
-                  checked={until !== undefined}
-                  onChange={(e) => change({ until: e.currentTarget.checked ? weekAfter(later) : undefined })}
-                />
-                Until
-              </label>
-              {until !== undefined && (
-                <DateTimeInput label={`End time (${localZone()})`} value={until} change={(time) => change({ until: time })} />
-              )}
-            </span>
-          )}
+          <span class="inline">
+            <label class="check">
+              <input
+                type="checkbox"
+                checked={until !== undefined}
+                onChange={(e) => change({ until: e.currentTarget.checked ? weekAfter(later) : undefined })}
+              />
+              Until
+            </label>
+            {until !== undefined && (
+              <DateTimeInput label={`End time (${localZone()})`} value={until} change={(time) => change({ until: time })} />
+            )}
+          </span>
           <span class="inline">
             <select
               aria-label="Repeat"
               value={weekdays}
-              onChange={(e) => change({ weekdays: e.currentTarget.value, until: undefined, dailyEnd: draft.dailyEnd ?? "17:00" })}
+              onChange={(e) => change({ weekdays: e.currentTarget.value, dailyEnd: draft.dailyEnd ?? "17:00" })}
             >
               <option value="">Does not repeat</option>
               {[...recurrences].map(([days, { label }]) => (

@@ -8,10 +8,9 @@ import { ActionButton } from "../parts/act";
 import { CodeText } from "../parts/basics";
 import { onDemand, openDialog } from "../parts/dialog";
 import type { Verb } from "../permissions";
-import type { PlannedChange } from "../planned";
-import { changeSchedules, type ScheduleMethod } from "../schedule-writes";
+import { isReturn, type PlannedChange } from "../planned";
 import { loadReviews } from "../store";
-import { dryRun, isProtected, reportWrite } from "../write";
+import { dryRun, isProtected, reportWrite, write } from "../write";
 import { WriteEffect } from "./effect";
 import { editEnd, setEnd } from "./target-ends";
 import { toLocalInput } from "../local-time";
@@ -23,16 +22,16 @@ const wording = {
   Delete: { verb: "Cancel", done: "The planned change is cancelled." },
 };
 
+type ScheduleMethod = keyof typeof wording;
+
 function confirmScheduleAction(method: ScheduleMethod, { env, flag }: FlagEditor, { what, schedules = [] }: PlannedChange): void {
   const isRunning = method === "Delete" && schedules.some((s) => s.status === "active");
   const { verb, done } = isRunning ? { verb: "End", done: "The change has ended." } : wording[method];
-  // The switch is stopped first and resumed last, so that it never exposes a part of the change.
-  const ids = schedules.map((s) => s.id ?? "");
-  const ordered = method === "Resume" ? ids : [...ids].reverse();
-  const preview = () => dryRun(`ScheduleService/${method}`, { environment: env, id: ids[0] });
+  const request = { environment: env, ids: schedules.map((s) => s.id ?? "") };
+  const preview = () => dryRun(`ScheduleService/${method}`, request);
   openDialog({
     title: `${verb} this planned change of ${flag.key}?`,
-    effect: ids.length === 1 ? () => <WriteEffect dryRun={preview} /> : undefined,
+    effect: () => <WriteEffect dryRun={preview} />,
     text: (
       <CodeText
         text={`Planned: ${what}.${isRunning ? " The saved flag applies again at once." : ""}${isProtected(env) ? ` This needs approval in ${env}.` : ""}`}
@@ -41,8 +40,8 @@ function confirmScheduleAction(method: ScheduleMethod, { env, flag }: FlagEditor
     action: isProtected(env) ? "Propose" : `${verb} the change`,
     dismiss: "Back",
     act: async () => {
-      const written = await changeSchedules(method, env, ordered, `${verb} a planned change of ${flag.key}`);
-      reportWrite(written?.receipt, done);
+      const written = await write(`ScheduleService/${method}`, request, `${verb} a planned change of ${flag.key}`);
+      reportWrite(written.receipt, done);
     },
   });
 }
@@ -87,23 +86,26 @@ function actionsOf(editor: FlagEditor, change: PlannedChange): (Action | false |
     ];
   }
   const draft = !isStopped && draftOfSchedules(state.flag ?? {}, schedules);
-  const replaces = schedules.map((s) => s.id ?? "").reverse();
+  const replaces = schedules.map((s) => s.id ?? "");
   // A schedule cannot start in the past. A running window is therefore continued by another one, and a repetition restarts at its next run.
-  const { status, cron, next } = schedules.at(-1) ?? {};
+  const { status, cron, next, end } = schedules.at(-1) ?? {};
   const isRunningWindow = status === "active" && !cron;
+  // A paused schedule keeps its effect, so a period that has begun would never end.
+  const isInEffect = status === "active" && (!cron || Boolean(end) || schedules.some(isReturn));
   const later = toLocalInput(next);
   const timing = isRunningWindow ? { later, until: weekAfter(later) } : { later, replaces };
   const confirm = (method: ScheduleMethod) => () => confirmScheduleAction(method, editor, change);
   return [
     draft &&
-      Boolean(next) && [
+      Boolean(next) &&
+      (isRunningWindow || next !== end) && [
         isRunningWindow ? "Extend" : "Edit",
         "schedule.put",
         () => openDraft(env, { ...draft, ...timing, base: state, problems: [] }),
       ],
     isStopped
       ? ["Resume", "schedule.resume", confirm("Resume")]
-      : Boolean(next) && !isRunningWindow && ["Pause", "schedule.pause", confirm("Pause")],
+      : Boolean(next) && !isInEffect && ["Pause", "schedule.pause", confirm("Pause")],
     [isRunningWindow ? "End now" : "Cancel", "schedule.drop", confirm("Delete")],
   ];
 }

@@ -139,6 +139,8 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
       .setInputFiles({ name: "beta.csv", mimeType: "text/csv", buffer: Buffer.from('Company,Customer\n"Shop, Inc.",c-17\nStore,c-42\n') });
     await dialog.getByLabel("Column with the keys").selectOption("Customer");
     await confirmDialog(admin, "Add keys");
+    await button(admin, "Save").click();
+    await admin.getByText("Saved: beta").waitFor();
     await openFlag(admin);
     await button(admin, "Add a rule").click();
     await field(admin, "Operator").selectOption("are in the segment");

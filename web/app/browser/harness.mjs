@@ -178,10 +178,10 @@ export async function chooseLater(page, start, end) {
 /** addSegmentKeys adds keys, one per line, to the draft of the segment on the screen. */
 export async function addSegmentKeys(page, keys, list = "Included keys") {
   const dialog = page.getByRole("dialog");
-  await page.getByRole("button", { name: "Add keys" }).click();
+  await page.getByRole("button", { name: "Add or remove keys" }).click();
   await typeInto(dialog.getByLabel("Keys, one per line"), keys);
-  await dialog.getByLabel("List").selectOption(list);
-  await dialog.getByRole("button", { name: "Add", exact: true }).click();
+  await dialog.getByLabel("List", { exact: true }).selectOption(list);
+  await dialog.getByRole("button", { name: "Add keys", exact: true }).click();
   await dialog.waitFor({ state: "detached" });
 }
 

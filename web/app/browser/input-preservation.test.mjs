@@ -122,7 +122,7 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["flag-removal", "flag=layout&tab=settings", ["Archive"], 1, "dialog"],
     ["flag-settings flag-details", "flag=layout&tab=settings", [], 4],
     ["segment segment-members", "at=segments&segment=fields", [], 2],
-    ["segment-member-dialogs", "at=segments&segment=fields", ["Add keys"], 1, "dialog"],
+    ["segment-keys segment-end-date", "at=segments&segment=fields", ["Add or remove keys"], 1, "dialog"],
     ["segments", "at=segments", [], 1],
     ["compare experiment-variants experiment-planner", "compare=", [openAdvanced, "Sample size calculator"], 15],
     ["segment-dialogs", "at=segments", ["New segment", openAdvanced], 5, "dialog"],
@@ -174,7 +174,7 @@ test("text fields: every field of every screen keeps its text and focus across r
   await typeInto(page.getByLabel("Token", { exact: true }), "1. x0");
 
   const typedInPlanningTests = ["date-time", "rule-list", "flag-duplicate"];
-  const covered = new Set(["sign-in", "segment-keys", ...typedInPlanningTests, ...forms.flatMap(([files]) => files.split(" "))]);
+  const covered = new Set(["sign-in", ...typedInPlanningTests, ...forms.flatMap(([files]) => files.split(" "))]);
   const hasTextField = /<(textarea|TextField|ListField|input(?!\s+type="(checkbox|radio)"))\b/;
   for (const folder of ["src/parts", "src/screens"]) {
     const missing = readdirSync(folder).filter(
@@ -306,12 +306,12 @@ testInEachMode("lists: a line is one item, and untouched lines are saved unchang
   const page = await open("at=segments&segment=partners");
   const row = '"00123";ann@shop.example;free';
   await addSegmentKeys(page, "user-9");
-  await button(page, "Add keys").click();
+  await button(page, "Add or remove keys").click();
   await page.getByRole("dialog").getByLabel("List").selectOption("Excluded keys");
   await pasteInto(page.getByLabel("Keys, one per line"), row);
-  await page.getByText(`The line “${row}” contains separators or quotes`).waitFor();
+  await page.getByText(`1 key with separators or quotes, used exactly as written: ${row}`).waitFor();
   assert.equal(await page.getByText("separators or quotes").count(), 1, "stored keys get no warning");
-  await button(page, "Add").click();
+  await button(page, "Add keys").click();
   await page.getByRole("link", { name: "Flags" }).click(); // the draft outlives the screen
   await page.goBack();
   await save(page, "partners");

@@ -61,6 +61,9 @@ testInEachMode("targets: one write covers a target and its end date", async (_, 
   await assertAccessible(page);
   await save(page, "trial");
   await button(page, "acme ends on 1 March 2040, 09:00 CET").waitFor();
+  await typeInto(page.getByLabel("Targeting key", { exact: true }), "acme");
+  await page.getByText("as an individual target, until 1 March 2040, 09:00 CET").waitFor();
+  await assertAccessible(page, "view-as-user");
   const served = (key) => Promise.all(["07:59", "08:00"].map((time) => variantAt(hoist, "trial", key, `2040-03-01T${time}:00Z`)));
   assert.deepEqual(
     [await served("acme"), await served("globex")],
@@ -303,12 +306,18 @@ testInEachMode(
     await button(timeline(page), "Edit").click();
     await page.getByLabel("Repeat").selectOption("Monday to Friday");
     await typeInto(page.getByLabel("Ends daily at"), "18:30");
+    await typeInto(page.getByLabel("End time"), "2040-01-17T12:00");
+    await page.locator(".draft-bar .effect", { hasText: /until 17 January.*Monday to Friday/ }).waitFor();
+    await assertAccessible(page, "repetition-draft");
     await submit();
     await timeline(page).getByText("Monday to Friday from 09:00 to 18:30").waitFor();
     assert.equal(await served("05T09:00", "05T18:30", "06T12:00", "07T12:00", "16T11:00", "16T19:00"), "on off on off on off");
-    await assertAccessible(page);
+    assert.equal(await served("17T11:59", "17T12:00", "18T10:00"), "on off off");
+    await assertAccessible(page, "repetition-timeline");
 
     await button(timeline(page), "Cancel").click();
+    await page.locator(".dialog .effect", { hasText: "09:00 Europe/Berlin (Monday to Friday)" }).waitFor();
+    await assertAccessible(page, "repetition-cancel");
     await button(page.getByRole("dialog"), mode.label("Cancel the change")).click();
     await waitUntilApplied(page, "The planned change is cancelled.");
     await timeline(page).waitFor({ state: "detached" });
@@ -316,20 +325,59 @@ testInEachMode(
   },
 );
 
-test("later: a window that fails halfway leaves no schedule", async (t) => {
+test("later: a repetition is one write, so a closed tab cannot leave a part of it", async (t) => {
   await hoist.call("FlagService/Put", { flag: flag("halfway", { default: { variant: "off" } }) });
   const page = await open(t, "flag=halfway");
-  await page.route("**/*ScheduleService/Create", (route) =>
-    route.request().postDataJSON().schedule.action === "ENABLE"
-      ? route.fulfill({ status: 400, json: { code: "invalid_argument", message: "Too many schedules" } })
-      : route.continue(),
-  );
   await page.getByRole("switch", { name: "Targeting" }).click();
   await button(page, "Serve on by default").click();
   await chooseLater(page, "2040-01-05T09:00", "2040-01-12T09:00");
+  await page.getByLabel("Repeat").selectOption("Every day");
   await button(page, "Schedule to release to everyone").click();
-  await page.getByRole("alert").getByText("Too many schedules").waitFor();
-  assert.equal((await hoist.call("ScheduleService/List", { environment: "dev", flag: "halfway" })).schedules, undefined);
+  const list = async () => (await hoist.call("ScheduleService/List", { environment: "dev", flag: "halfway" })).schedules;
+  const revisions = (await eventually("the schedules", list)).map(({ id }) => id.split("-")[0]);
+  assert.deepEqual(revisions, Array(4).fill(revisions[0]));
+  await page.goto(`${hoist.url}/ui/?env=dev&at=activity`);
+  await page.locator(".upcoming").getByText("halfway").first().waitFor();
+  assert.equal(await button(page, "Pause halfway").count(), 0);
+  await assertAccessible(page, "activity");
+});
+
+test("later: a launch that is being limited releases nothing if its window is not saved", async (t) => {
+  await hoist.call("FlagService/Put", { flag: flag("limited") });
+  await hoist.call("FlagService/SetEnabled", { key: "limited", enabled: true, write: { startAt: "2040-01-05T08:00:00Z" } });
+  const page = await open(t, "flag=limited");
+  const served = () => Promise.all(["05", "07"].map((day) => variantAt(hoist, "limited", "ann", `2040-01-${day}T12:00:00Z`)));
+  const rejection = { status: 400, json: { code: "invalid_argument", message: "Too many schedules" } };
+  await page.route("**/*ScheduleService/Create", (r) => (r.request().postDataJSON().write.dryRun ? r.continue() : r.fulfill(rejection)));
+  await button(timeline(page), "Edit").click();
+  await chooseLater(page, "2040-01-05T09:00", "2040-01-06T09:00");
+  await button(page, "Schedule to release to everyone").click();
+  await page.getByText("was cancelled, but the new plan was not saved").waitFor();
+  assert.deepEqual(await served(), ["off", "off"]);
+  await page.unrouteAll({ behavior: "wait" });
+  await button(page, "Schedule to release to everyone").click();
+  await page.getByText("Scheduled for").waitFor();
+  assert.deepEqual(await served(), ["on", "off"]);
+});
+
+test("later: a restore and a selection offer it too", async (t) => {
+  await hoist.call("FlagService/Put", { flag: flag("restored", { enabled: true }) });
+  await hoist.call("FlagService/Put", { flag: flag("restored") });
+  await hoist.call("FlagService/Put", { flag: flag("selected") });
+  const page = await open(t, "flag=restored&tab=history");
+  const schedule = async (key, control) => {
+    await button(page, control).click();
+    await chooseLater(page, "2040-01-05T09:00");
+    await page.locator(".dialog .effect", { hasText: "From 5 January 2040" }).waitFor();
+    await assertAccessible(page, `later-${key}`);
+    await button(page, "Schedule to release to everyone").click();
+    await page.getByText("Scheduled for").waitFor();
+    assert.deepEqual([await hoist.evaluateVariant(key), await variantAt(hoist, key, "ann", "2040-01-05T08:00:00Z")], ["off", "on"]);
+  };
+  await schedule("restored", "Restore");
+  await page.goto(`${hoist.url}/ui/?env=dev`);
+  await page.getByRole("checkbox", { name: "Select selected" }).check();
+  await schedule("selected", "Turn on");
 });
 
 test("later: needs no approval where now needs none, and the timeline moves, limits and cancels it", async (t) => {

@@ -34,6 +34,7 @@ for (const mode of [...modes, teamApproval]) {
     const show = (address) =>
       page.evaluate(`history.pushState(null, "", "?env=dev&at=segments${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
     const evaluateVariant = (targetingKey, more) => hoist.evaluateVariant("rank", { targetingKey, ...more });
+    const labelOf = (name) => (mode === teamApproval ? "Propose" : mode.label(name));
     const submit = async (scope, name, options) => {
       await button(scope, name).click();
       await page.locator(".toast").waitFor();
@@ -55,7 +56,7 @@ for (const mode of [...modes, teamApproval]) {
     await page.locator("[aria-busy=false] .effect tr", { hasText: /plan is pro.*on$/ }).waitFor();
     await page.locator(".draft-bar .effect", { hasText: "plan is pro" }).waitFor();
     await assertAccessible(page);
-    await submit(page, mode === teamApproval ? "Propose" : mode.label("Save"));
+    await submit(page, labelOf("Save"));
     assert.deepEqual(
       [await evaluateVariant("ann"), await evaluateVariant("bob"), await evaluateVariant("cid", { plan: "pro" })],
       ["off", "on", "on"],
@@ -65,7 +66,7 @@ for (const mode of [...modes, teamApproval]) {
     await page.getByRole("button", { name: /bob added/ }).waitFor();
     await button(page, "Restore").click();
     await dialog.locator(".effect tr", { hasText: /plan is pro.*off$/ }).waitFor();
-    await submit(dialog, mode.label("Restore"));
+    await submit(dialog, labelOf("Restore"));
     assert.deepEqual([await evaluateVariant("ann"), await evaluateVariant("bob")], ["on", "off"]);
 
     // An upload.
@@ -73,9 +74,11 @@ for (const mode of [...modes, teamApproval]) {
     await button(page, "Upload CSV").click();
     await dialog.getByLabel("CSV file").setInputFiles({ name: "keys.csv", mimeType: "text/csv", buffer: Buffer.from("id\ndan\n") });
     await dialog.getByText("to add, 0 to remove").waitFor();
-    await dialog.locator(".effect", { hasText: /rank.*dan|dan.*rank/ }).waitFor();
-    await assertAccessible(page);
-    await submit(dialog, mode.label("Add keys"));
+    await assertAccessible(page, "segment-upload");
+    await button(dialog, "Add keys").click();
+    await page.locator(".draft-bar .effect", { hasText: /rank.*dan|dan.*rank/ }).waitFor();
+    assert.equal(await evaluateVariant("dan"), "off");
+    await submit(page, labelOf("Save"));
     assert.equal(await evaluateVariant("dan"), "on");
 
     // The details.
@@ -87,15 +90,17 @@ for (const mode of [...modes, teamApproval]) {
     // The keys of a large segment.
     await show("&segment=large");
     await button(page, "Remove k0").click();
-    await dialog.locator(".effect", { hasText: "k0" }).waitFor();
-    await submit(dialog, mode.label("Remove"));
+    await page.locator(".draft-bar .effect", { hasText: "k0" }).waitFor();
+    await assertAccessible(page, "segment-large");
+    await submit(page, labelOf("Save"));
     await button(page, "Remove k0").waitFor({ state: "detached" });
     assert.deepEqual([await evaluateVariant("k0"), await evaluateVariant("k1")], ["off", "on"]);
     await button(page, "Add or remove keys").click();
     await typeInto(dialog.getByLabel("Keys, one per line"), "eve");
     await dialog.getByLabel("Action").selectOption("replace");
-    await dialog.locator("[aria-busy=false] .effect", { hasText: "no longer in segment" }).waitFor();
-    await submit(dialog, mode.label("Replace all keys"));
+    await button(dialog, "Replace all keys").click();
+    await page.locator("[aria-busy=false] .effect", { hasText: "no longer in segment" }).waitFor();
+    await submit(page, labelOf("Save"));
     assert.deepEqual([await evaluateVariant("k1"), await evaluateVariant("eve")], ["off", "on"]);
 
     // A creation and a deletion.

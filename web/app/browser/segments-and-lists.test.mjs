@@ -61,6 +61,11 @@ async function uploadKeyFile(page, text) {
 
 test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) => {
   const page = await open(t, "?env=dev&segment=customers");
+  const save = async () => {
+    await button(page, "Save").click();
+    await page.getByText("Not saved yet").waitFor({ state: "detached" });
+  };
+  const addAsColleague = (key) => hoist.call("SegmentService/EditMembers", { environment: "dev", key: "customers", add: [key] });
   const rows = Array.from({ length: 100_001 }, (_, i) => `"Shop; ${i}";${String(i).padStart(6, "0")}`);
   const dialog = await uploadKeyFile(page, ["\ufeffName;Number", ...rows, "", "Again;000001"].join("\r\n"));
   await button(dialog, "Add keys").click();
@@ -74,7 +79,7 @@ test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) =>
   await assertAccessible(page);
   await button(dialog, "Add keys").click();
   await page.getByText("1 to 20 of 100,001 keys").waitFor();
-  await dialog.waitFor({ state: "detached" });
+  await save();
   assert.deepEqual(
     [
       await hoist.evaluateVariant("invoices", { targetingKey: "099999" }),
@@ -87,9 +92,11 @@ test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) =>
   await page.getByText("0999 is in neither list.").waitFor();
   await button(page, "Last").click();
   await button(page, "Remove 099999").click();
-  await button(dialog, "Remove").click();
   await page.getByText("99,999 keys included").waitFor();
-  await dialog.waitFor({ state: "detached" });
+  await addAsColleague("concurrent");
+  await save();
+  await page.getByText("100,000 keys included").waitFor();
+  assert.equal(await hoist.evaluateVariant("invoices", { targetingKey: "099999" }), "off");
   await typeInto(page.getByLabel("Find a key"), "000007");
   await page.getByText("000007 is not in the segment. It is excluded").waitFor();
   await assertAccessible(page);
@@ -97,16 +104,18 @@ test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) =>
   await button(page, "Add or remove keys").click();
   await typeInto(dialog.getByLabel("Keys, one per line"), "a, b\nc");
   await dialog.getByLabel("Action").selectOption("Replace all keys");
-  await hoist.call("SegmentService/EditMembers", { environment: "dev", key: "customers", add: ["theirs"] });
-  await button(dialog, "Replace all keys").click();
-  await dialog.getByText("Another user changed customers").waitFor();
   await dialog.getByText("2 to add, 100,000 to remove.").waitFor();
   await button(dialog, "Replace all keys").click();
   await page.getByText("2 keys included, 1 excluded").waitFor();
+  await addAsColleague("theirs");
+  await button(page, "Save").click();
+  await page.getByText("Another user changed customers").waitFor();
+  await button(page, "Merge").click();
+  await save();
   assert.deepEqual(await storedSegment("customers"), {
     key: "customers",
     owner: "sales",
-    include: ["a, b", "c"],
+    include: ["theirs", "a, b", "c"],
     exclude: ["000007"],
     rules,
   });
@@ -123,7 +132,8 @@ test("segment: proposes an upload in a protected environment, edits the owner, a
   const page = await open(t, "?env=production&segment=trial");
   const dialog = await uploadKeyFile(page, "id\nu2\n");
   await dialog.getByText("1 to add").waitFor();
-  await button(dialog, "Propose").click();
+  await button(dialog, "Add keys").click();
+  await button(page, "Propose").click();
   await page.getByText("Change request opened.").waitFor();
   assert.deepEqual((await storedSegment("trial", "production")).include, ["u1"]);
 

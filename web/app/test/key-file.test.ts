@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeFile, type Delimiter, extractKeys, guessLayout, parseTable } from "../src/key-file";
-import { editMembers } from "../src/member-edit";
+import { editMembers, incrementalEdit } from "../src/member-edit";
 
 function readKeys(text: string, column?: number, delimiter?: Delimiter) {
   const table = parseTable(text, delimiter);
@@ -68,4 +68,15 @@ test("editMembers: adds, removes and replaces, and moves keys of the other list 
     removed: 1,
     overlap: [],
   });
+});
+
+test("incrementalEdit: sends the changed keys only if that loses nothing of the draft", () => {
+  const [march, april] = ["2040-03-01T00:00:00Z", "2040-04-01T00:00:00Z"];
+  const saved = { key: "s", include: ["a", "b"], exclude: ["x"], until: { a: march } };
+  const edit = (fields: object) => incrementalEdit(saved, { ...saved, ...fields });
+  assert.deepEqual(edit({ include: ["a", "c"], until: { a: march, c: april } }), { key: "s", add: ["c"], remove: ["b"], until: april });
+  assert.deepEqual(edit({ until: undefined }), { key: "s", add: ["a"], remove: [], until: "none" });
+  for (const fields of [{ exclude: [] }, { rules: [{}] }, { until: { a: march, x: april } }, { until: { b: april } }]) {
+    assert.equal(edit(fields), undefined);
+  }
 });

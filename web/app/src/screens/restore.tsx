@@ -1,4 +1,5 @@
-// The dialog that restores an earlier version of a flag or segment, after showing the diff.
+// The dialog that restores an earlier version of a flag or segment, now or later, after showing the diff. A restore is not a
+// draft, because the server must know it as an undo: guards treat it as a mitigation, and it also brings back a deleted item.
 import { signal } from "@preact/signals";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson, FlagReceiptJson, VersionJson } from "../api/hoist/v1/flag_pb";
@@ -6,17 +7,20 @@ import { decodeRecord } from "../diff";
 import { formatInstant } from "../local-time";
 import { openDialog } from "../parts/dialog";
 import { Diff } from "../parts/diff";
+import { type Later, startOf, WhenField } from "../parts/when-field";
 import { warningsOf } from "../problems";
 import { actionLabel, riskOf } from "../risk";
 import { cacheFlag, flags, rolloutsOf } from "../store";
 import type { ObjectRef } from "../versions";
-import { dryRun, isProtected, reportWrite, write } from "../write";
+import { dryRunAt, isProtected, reportWriteAt, writeAt, type Written } from "../write";
 import { WriteEffect } from "./effect";
 
 /** confirmRestore shows the diff from the current version to an earlier one. The write fails if current is no longer the newest version. */
 export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJson, earlier: VersionJson): void {
   const [before, after] = [decodeRecord(current.record), decodeRecord(earlier.record)];
-  const proposal = isProtected(env);
+  const proposes = signal(isProtected(env));
+  const later = signal<Later>(undefined);
+  const procedure = kind === "segment" ? "SegmentService/Restore" : "FlagService/Restore";
   const saved = formatInstant(earlier.at ?? "");
   const describeOverride = () => {
     if (kind === "segment") {
@@ -31,7 +35,8 @@ export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJs
   const version = { environment: env, key, revision: earlier.revision };
   const warnings = signal<ProblemJson[]>([]);
   const preview = async () => {
-    const written = await dryRun(kind === "segment" ? "SegmentService/Restore" : "FlagService/Restore", version);
+    const written = await dryRunAt(startOf(later.value), procedure, version);
+    proposes.value = written.proposed;
     warnings.value = warningsOf(written.receipt);
     return written;
   };
@@ -43,13 +48,18 @@ export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJs
   };
   openDialog({
     title: `Restore this version of ${key}?`,
-    effect: () => <WriteEffect dryRun={preview} />,
-    text: `${proposal ? "This opens a change request to restore" : "This restores"} the version of ${saved} in ${env}.${override}`,
+    effect: () => <WriteEffect dryRun={preview} inputs={[later.value]} />,
+    text: `${proposes.value ? "This opens a change request to restore" : "This restores"} the version of ${saved} in ${env}.${override}`,
     wide: true,
     field: { label: "Reason" },
-    more: () => <Diff kind={kind} before={before} after={after} />,
+    more: () => (
+      <>
+        <Diff kind={kind} before={before} after={after} />
+        <WhenField id="restore-at" later={later.value} change={(time) => (later.value = time)} />
+      </>
+    ),
     get action() {
-      return actionLabel("Restore", risk(), proposal);
+      return actionLabel(later.value === undefined ? "Restore" : "Schedule", risk(), proposes.value);
     },
     get risky() {
       return Boolean(risk());
@@ -57,11 +67,10 @@ export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJs
     act: async (comment) => {
       const request = { ...version, write: { expectedRevision: before ? current.revision : "0", comment } };
       const title = `${key}: restore an earlier version`;
-      const response: FlagReceiptJson = await (kind === "segment"
-        ? write("SegmentService/Restore", request, title)
-        : write("FlagService/Restore", request, title));
+      const startAt = startOf(later.value);
+      const response: FlagReceiptJson & Written = await writeAt(startAt, procedure, request, title);
       cacheFlag(env, response.state);
-      reportWrite(response.receipt, `${key} is restored.`);
+      reportWriteAt(startAt, response, `${key} is restored.`);
     },
   });
 }

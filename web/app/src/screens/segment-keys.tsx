@@ -1,9 +1,7 @@
-// The dialog that adds, removes or replaces the keys of a segment, from a CSV file or from pasted lines.
+// The dialog that adds, removes or replaces keys in the draft of a segment, from a CSV file or from pasted lines.
 import { computed, signal } from "@preact/signals";
 import { useMemo } from "preact/hooks";
-import { ApiError } from "../api";
-import type { SegmentStateJson } from "../api/hoist/v1/segment_pb";
-import { withRemovedEnds } from "../draft";
+import type { SegmentJson } from "../api/hoist/v1/segment_pb";
 import { counted } from "../format";
 import { decodeFile, type Delimiter, extractKeys, guessLayout, type KeyReport, parseTable, type Table } from "../key-file";
 import { tableRows } from "../lines";
@@ -11,9 +9,7 @@ import { editMembers, listNames, type MemberAction, type MemberEdit, type Member
 import { Fact } from "../parts/basics";
 import { errorText, openDialog } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
-import { dryRun, isProtected, reportWrite, write } from "../write";
-import { WriteEffect } from "./effect";
-import { EndField, endOf } from "./segment-member-dialogs";
+import { type EditDraft, EndField, endOf } from "./segment-end-date";
 
 const maxFileBytes = 256 << 20;
 
@@ -176,50 +172,42 @@ function Summary({ report, edit, list, action }: { report: KeyReport; edit: Memb
   );
 }
 
-/** editKeys opens the dialog. reload returns the current segment; it is called after a write and after a conflict. */
-export function editKeys(
-  env: string,
-  opened: SegmentStateJson,
-  fromFile: boolean,
-  reload: () => Promise<SegmentStateJson | undefined>,
-): void {
-  const key = opened.segment?.key ?? "";
-  const state = signal(opened);
+/** editKeys opens the dialog for a draft, or for the saved segment if it has none. */
+export function editKeys(opened: SegmentJson, fromFile: boolean, editDraft: EditDraft): void {
+  const { key } = opened;
   const source = createSource(fromFile);
   const list = signal<MemberList>("include");
   const action = signal<MemberAction>("add");
-  const move = signal(false);
-  const edit = computed(() =>
-    editMembers(state.value.segment ?? {}, list.value, action.value, source.report.value?.keys ?? [], move.value),
-  );
+  const move = signal(!fromFile);
+  const applyTo = (segment: SegmentJson) => editMembers(segment, list.value, action.value, source.report.value?.keys ?? [], move.value);
+  const edit = computed(() => applyTo(opened));
   const end = signal<string | undefined>(undefined);
   const setsEnd = () => end.value !== undefined && action.value !== "remove";
   const changesSegment = () => edit.value.added + edit.value.removed > 0 || (setsEnd() && edit.value.keys.length > 0);
   const inputError = () => source.fileError.value || source.table.value?.error || source.report.value?.error;
 
-  const send = (submit: typeof write | typeof dryRun) => {
-    const { keys, overlap } = edit.value;
+  const submit = () => {
+    if (inputError()) {
+      throw new Error("Correct the problem above.");
+    } else if (source.table.value && !source.report.value) {
+      throw new Error("Choose the column with the keys.");
+    } else if (!source.report.value?.keys.length) {
+      throw new Error(
+        !fromFile ? "Enter at least one key." : source.table.value ? "The file has no keys in this column." : "Choose a file.",
+      );
+    } else if (!changesSegment()) {
+      throw new Error("These keys would not change the segment.");
+    }
     const until = setsEnd() ? endOf(end.value) : undefined;
-    const dated = withEnds(edit.value.segment, until ? keys : move.value ? overlap : [], until);
-    const segment = withRemovedEnds(dated, state.value.segment);
-    // EditMembers cannot conflict with a colleague's edit, but it changes only the include list.
-    const incremental = list.value === "include" && action.value !== "replace" && !(move.value && overlap.length > 0);
-    const title = `${actions[action.value]}: segment ${key}`;
-    return incremental
-      ? submit("SegmentService/EditMembers", { environment: env, key, [action.value]: keys, until }, title)
-      : submit("SegmentService/Put", { environment: env, segment, write: { expectedRevision: state.value.revision } }, title);
+    editDraft((draft) => {
+      const { segment, keys } = applyTo(draft);
+      return until ? withEnds(segment, keys, until) : segment;
+    });
   };
 
-  const approvalNote = isProtected(env) ? ` ${env} is protected, so this opens a change request.` : "";
   openDialog({
     title: fromFile ? `Upload CSV to ${key}` : `Add or remove keys of ${key}`,
-    effect: () =>
-      !inputError() && source.report.value?.keys.length ? (
-        <WriteEffect dryRun={async () => (changesSegment() ? send(dryRun) : { proposed: false })} inputs={[edit.value, end.value]} />
-      ) : (
-        <p class="previewed muted">{fromFile ? "Choose a file and its column" : "Enter keys"} to see the effect.</p>
-      ),
-    text: `Keys are compared with ${opened.segment?.by || "the targeting key"}. Rules are kept.${approvalNote}`,
+    text: `Keys are compared with ${opened.by || "the targeting key"}. This edits your draft, which you can then save for now or later.`,
     wide: true,
     more: () => (
       <>
@@ -280,33 +268,8 @@ export function editKeys(
       </>
     ),
     get action() {
-      return isProtected(env) ? "Propose" : actions[action.value];
+      return actions[action.value];
     },
-    act: async () => {
-      const { added, removed } = edit.value;
-      if (inputError()) {
-        throw new Error("Nothing was saved. Correct the problem above.");
-      } else if (source.table.value && !source.report.value) {
-        throw new Error("Choose the column with the keys.");
-      } else if (!source.report.value?.keys.length) {
-        throw new Error(
-          !fromFile ? "Enter at least one key." : source.table.value ? "The file has no keys in this column." : "Choose a file.",
-        );
-      } else if (!changesSegment()) {
-        throw new Error("These keys would not change the segment.");
-      }
-      try {
-        const { receipt } = await send(write);
-        reportWrite(receipt, `${key}: ${counted(added, "key")} added, ${removed.toLocaleString("en")} removed.`);
-      } catch (e) {
-        const current = e instanceof ApiError && e.code === "CONFLICT" ? await reload() : undefined;
-        if (!current || current.revision === state.value.revision) {
-          throw e;
-        }
-        state.value = current;
-        throw new Error(`Another user changed ${key}, so nothing was saved. Check the updated summary and submit again.`, { cause: e });
-      }
-      await reload();
-    },
+    act: () => Promise.resolve().then(submit),
   });
 }

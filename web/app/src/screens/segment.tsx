@@ -1,15 +1,15 @@
 // The screen of one segment: its keys, its rules and the flags that use it.
 import { Fragment } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { api, ApiError, isNotFound } from "../api";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { SegmentJson, SegmentStateJson } from "../api/hoist/v1/segment_pb";
 import { query, screen } from "../address";
 import { proposalFor } from "../change-draft";
 import { summarizeDiff } from "../diff";
-import { incompleteClauses, keepSegment, segmentDraftOf, withRemovedEnds } from "../draft";
+import { incompleteClauses, keepSegment, segmentDraftOf } from "../draft";
 import { counted } from "../format";
-import { editMembers, type MemberList, withEnds } from "../member-edit";
+import { editMembers, type MemberList } from "../member-edit";
 import { mergeSegment } from "../merge";
 import { describeProblems, mistakesIn, rejectMistakes } from "../mistakes";
 import { ActionButton } from "../parts/act";
@@ -19,18 +19,19 @@ import { errorText, onDemand, toast } from "../parts/dialog";
 import { Diff } from "../parts/diff";
 import { ErrorMessage, FieldWarnings } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
-import { type Later, startOf, whenError, WhenField } from "../parts/when-field";
+import { startOf, whenError, WhenField } from "../parts/when-field";
 import { problemsAt, warningsOf } from "../problems";
+import { planSegmentWrite, type SegmentWrite } from "../segment-save";
 import { environment, currentEnv } from "../store";
 import { segmentTitle } from "../titles";
-import { dryRun, dryRunAt, isProtected, reportWriteAt, showProposal, writeAt } from "../write";
+import { isProtected, reportWriteAt, showProposal } from "../write";
 import { DraftBar } from "./draft-bar";
 import { effectOf, PreviewedEffect, usePreview } from "./effect";
 import { SegmentHistory } from "./history";
 import { MergeNotice } from "./merge-notice";
 import { EditedRequestNote } from "./edited-request";
 import { deleteSegment, editDetails, findSegment } from "./segment-dialogs";
-import { addToDraft, confirmRemoval, editEnd } from "./segment-member-dialogs";
+import { editEnd } from "./segment-end-date";
 import { Members } from "./segment-members";
 import { SegmentRequests } from "./segment-requests";
 import { SegmentRules } from "./segment-rules";
@@ -38,7 +39,6 @@ import { Referrers } from "./segments";
 
 /** Every version contains all keys, so the history of a segment with more keys is loaded only on request. */
 const maxKeysWithHistory = 500;
-const maxDraftKeys = 5000;
 
 /** The diff of a large segment compares its keys only if the draft has changed them. */
 const withoutKeys = (segment: SegmentJson): SegmentJson => ({ ...segment, include: undefined, exclude: undefined });
@@ -78,21 +78,18 @@ function useSegment(env: string, key: string, paused: boolean) {
   return { state, setState, reload, error: failure ? errorText(failure) : "", missing: isNotFound(failure) };
 }
 
-/** A dry run uploads all keys. Beyond this many, it is sent on request and not after every edit. */
+/** A dry run that uploads more keys is sent on request and not after every edit. */
 const maxPreviewedKeys = 10_000;
 
 /** useDraftEffect previews a draft, if there is one. request is set while a large draft waits for the user to request the preview. */
-function useDraftEffect(env: string, segment: SegmentJson | undefined, saved: SegmentJson | undefined, later: Later) {
-  const [requested, setRequested] = useState<SegmentJson>();
-  const waits = requested !== segment && (segment?.include?.length ?? 0) + (segment?.exclude?.length ?? 0) > maxPreviewedKeys;
+function useDraftEffect(planned: SegmentWrite | undefined) {
+  const [requested, setRequested] = useState<SegmentWrite>();
+  const waits = requested !== planned && (planned?.keyCount ?? 0) > maxPreviewedKeys;
   const preview = usePreview(async () => {
-    const written =
-      segment && !waits
-        ? await dryRunAt(startOf(later), "SegmentService/Put", { environment: env, segment: withRemovedEnds(segment, saved) })
-        : undefined;
+    const written = waits ? undefined : await planned?.send({ dryRun: true }, "Dry run");
     return written && { effect: effectOf(written).effect, warnings: warningsOf(written.receipt), proposed: written.proposed };
-  }, [segment, waits, later]);
-  return { preview, request: waits ? () => setRequested(segment) : undefined };
+  }, [planned, waits]);
+  return { preview, request: waits ? () => setRequested(planned) : undefined };
 }
 
 export function Segment() {
@@ -115,7 +112,8 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const overtaken = Boolean(stored && state && Number(state.revision) > Number(stored.base.revision));
   const later = stored?.later;
   const blocked = overtaken || Boolean(incomplete || whenError(later));
-  const { preview, request: requestPreview } = useDraftEffect(env, blocked ? undefined : stored?.segment, stored?.base.segment, later);
+  const planned = useMemo(() => (stored && !blocked ? planSegmentWrite(env, stored) : undefined), [stored, blocked]);
+  const { preview, request: requestPreview } = useDraftEffect(planned);
   const loadState = <LoadState of={{ data: state, error, reload: () => void reload() }} what={`segment ${key}`} />;
   if (missing && !(state && stored)) {
     return (
@@ -148,8 +146,6 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   };
   const [included, excluded] = [saved.include?.length ?? 0, saved.exclude?.length ?? 0];
   const large = included + excluded > maxKeysWithHistory;
-  // A draft uploads all keys, so the keys of a very large segment are written on their own unless it has a draft already.
-  const writesKeys = included + excluded > maxDraftKeys && !stored;
   const skipsKeys = large && draft.include === saved.include && draft.exclude === saved.exclude;
   /** loadNewer reports whether another version was saved since the draft began. The merge notice then shows it. */
   const loadNewer = async () => {
@@ -160,24 +156,21 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   };
   const submit = async (e: Event) => {
     e.preventDefault();
-    if (busy || !stored || blocked) {
+    if (busy || !stored || !planned) {
       return;
     }
     setBusy(true);
     setFailure(undefined);
     try {
-      await rejectMistakes(() => dryRun("SegmentService/Put", { environment: env, segment: draft }), draft.rules, saved.rules);
+      await rejectMistakes(() => planned.send({ dryRun: true }, "Dry run"), draft.rules, saved.rules);
       const comment = reason.trim();
       const startAt = startOf(later);
-      const written = await writeAt(
-        startAt,
-        "SegmentService/Put",
-        { environment: env, segment: withRemovedEnds(draft, saved, stored.request), write: { expectedRevision: base.revision, comment } },
-        await proposalFor(stored.request, comment || segmentTitle(saved, draft)),
-      );
+      const written = await planned.send({ comment }, await proposalFor(stored.request, comment || segmentTitle(saved, draft)));
       const { receipt } = written;
       setReason((current) => (current === reason ? "" : current));
-      const next = receipt?.changeId ? base : { ...base, segment: draft, revision: receipt?.objectRevision };
+      // With its earlier revision, the segment is loaded again.
+      const revision = planned.isIncremental ? base.revision : receipt?.objectRevision;
+      const next = receipt?.changeId ? base : { ...base, segment: draft, revision };
       const current = segmentDraftOf(env, key); // it may have been edited during the request
       keepSegment(env, key, current && current !== stored ? { segment: current.segment, base: next } : undefined);
       setState(next);
@@ -193,18 +186,13 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   };
   const whenSaved = (action: () => void) =>
     stored ? void (toast.value = { harm: true, text: "Save or discard your edits of this segment first." }) : action();
-  const writeKeys = (fromFile: boolean) =>
-    whenSaved(() => onDemand(async () => (await import("./segment-keys")).editKeys(env, state, fromFile, reload)));
   // A dialog can outlive a save, so it edits the draft that exists when it closes.
   const editDraft = (edit: (segment: SegmentJson) => SegmentJson) => {
     const { segment = {}, base: from } = segmentDraftOf(env, key) ?? { segment: latest.current?.segment, base: latest.current };
     setDraft(edit(segment), from);
   };
-  const addKeys = () => (writesKeys ? writeKeys(false) : addToDraft(draft, editDraft));
-  const removeKey = (list: MemberList, member: string) =>
-    writesKeys
-      ? confirmRemoval(env, state, list, member, reload)
-      : setDraft(withEnds(editMembers(draft, list, "remove", [member], false).segment, [member], undefined));
+  const editKeys = (fromFile: boolean) => onDemand(async () => (await import("./segment-keys")).editKeys(draft, fromFile, editDraft));
+  const removeKey = (list: MemberList, member: string) => setDraft(editMembers(draft, list, "remove", [member], false).segment);
   return (
     <form onSubmit={submit}>
       <div class="title">
@@ -231,10 +219,10 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
                 {counted(draft.include?.length ?? 0, "key")} included, {(draft.exclude?.length ?? 0).toLocaleString("en")} excluded
               </span>
               <div class="btns">
-                <ActionButton verb="segment.put" env={env} of={saved} onClick={addKeys}>
-                  {writesKeys ? "Add or remove keys" : "Add keys"}
+                <ActionButton verb="segment.put" env={env} of={saved} onClick={() => editKeys(false)}>
+                  Add or remove keys
                 </ActionButton>
-                <ActionButton verb="segment.put" env={env} of={saved} onClick={() => writeKeys(true)}>
+                <ActionButton verb="segment.put" env={env} of={saved} onClick={() => editKeys(true)}>
                   Upload CSV
                 </ActionButton>
               </div>

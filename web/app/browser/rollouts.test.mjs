@@ -389,6 +389,12 @@ test("promotions: a flag that was rolled back in the target is marked, left out 
   await page.getByRole("table", { name: "Recent promotions" }).getByRole("link").click();
   await page.locator("section[aria-labelledby=what] > :first-child", { hasText: cause }).waitFor();
   assert.equal(await page.getByText(cause).count(), 1);
+
+  await page.goto(`${server.url}/ui/?env=dev`);
+  await page.getByLabel("Select all").check();
+  await button(page, "Promote").click();
+  await page.getByRole("heading", { name: "Promote 1 of 2 flags" }).waitFor();
+  assert.equal(await page.getByLabel("Promote tax").isChecked(), false);
 });
 
 test("rollout form: shows the effect above the button at 375 px", async (t) => {

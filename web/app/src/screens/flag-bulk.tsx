@@ -1,6 +1,7 @@
 // The dialogs that switch, tag and promote the selected flags of the flag list.
 import { signal } from "@preact/signals";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
+import { without } from "../draft";
 import { counted } from "../format";
 import { policyOf } from "../inbox";
 import { Fact } from "../parts/basics";
@@ -17,7 +18,8 @@ import { environments, flags } from "../store";
 import { dryRunAt, isProtected, reportWriteAt, write, writeAt } from "../write";
 import { ItemList } from "./differences";
 import { WriteEffect, namingFlags } from "./effect";
-import { type Comparison, loadComparison, promote, PromotionEffect, SegmentChoice } from "./promote";
+import { type CheckedFlags, checkFlags, promote, PromotionEffect, SegmentChoice } from "./promote";
+import { blockReason, HeldCandidates, holdReason, plansNotPromoted } from "./promotion-candidates";
 
 const flagsIn = (env: string, keys: string[]) => keys.flatMap((key) => flags.value.get(env)?.get(key)?.flag ?? []);
 
@@ -142,25 +144,29 @@ export function editTags(current: string, keys: string[], done: () => void): voi
 export function promoteFlags(source: string, keys: string[], done: () => void, preselected?: string): void {
   const targets = targetsOf(environments.value, source);
   const target = signal(preselected ?? targets[0] ?? "");
-  const result = signal<{ comparison?: Comparison; error?: string }>({});
+  const result = signal<Partial<CheckedFlags> & { error?: string }>({});
   const replaced = signal<string[]>([]);
-  const wanted = new Set(keys);
-  const picked = () => result.value.comparison?.candidates.filter((c) => wanted.has(c.key)) ?? [];
+  /** The flags that are not ready, and that the user has selected nevertheless. */
+  const confirmed = signal<string[]>([]);
+  const confirm = (chosen: string[], on: boolean) =>
+    (confirmed.value = on ? [...confirmed.value, ...chosen] : without(confirmed.value, chosen));
+  const picked = () =>
+    (result.value.candidates ?? []).filter((c) =>
+      confirmed.value.includes(c.key) ? !blockReason(target.value, c.key) : !holdReason(c, target.value, result.value.failures),
+    );
   const later = () => laterTargets(environments.value, source, target.value);
   const compare = async () => {
     const requested = target.value;
     result.value = {};
     replaced.value = [];
-    const loaded = await loadComparison(source, requested).then(
-      (comparison) => ({ comparison }),
-      (e: unknown) => ({ error: errorText(e) }),
-    );
+    confirmed.value = [];
+    const loaded = await checkFlags(source, requested, keys).catch((e: unknown) => ({ error: errorText(e) }));
     if (target.value === requested) {
       result.value = loaded;
     }
   };
   const Preview = () => {
-    const { comparison, error } = result.value;
+    const { comparison, candidates = [], failures, error } = result.value;
     if (!comparison) {
       return error ? (
         <ErrorMessage text={`Could not compare the environments: ${error}`} />
@@ -171,10 +177,12 @@ export function promoteFlags(source: string, keys: string[], done: () => void, p
       );
     }
     const selection = { comparison, picked: picked(), replaced: replaced.value };
-    const promoted = new Set(picked().map((c) => c.key));
-    const skipped = keys.filter((key) => !promoted.has(key));
+    const differing = new Set(candidates.map((c) => c.key));
+    const skipped = keys.filter((key) => !differing.has(key));
+    const list = { source, target: target.value, allowed: true, failures, selected: new Set(confirmed.value), select: confirm };
     return (
       <>
+        <HeldCandidates of={candidates} heading="h3" {...list} />
         <SegmentChoice of={selection} change={(segments) => (replaced.value = segments)} />
         {skipped.length > 0 && (
           <ul class="facts">
@@ -183,18 +191,22 @@ export function promoteFlags(source: string, keys: string[], done: () => void, p
             </Fact>
           </ul>
         )}
+        {picked().length > 0 && picked().length < candidates.length && <h3>Changes to promote</h3>}
         <ItemList items={promotedItems(picked(), replaced.value)} env={target.value} linked={false} />
       </>
     );
   };
   void compare();
   openDialog({
-    title: `Promote ${counted(keys.length, "flag")} from ${source}`,
+    get title() {
+      const count = result.value.comparison && picked().length < keys.length ? `${picked().length} of ` : "";
+      return `Promote ${keys.length === 1 ? keys[0] : count + counted(keys.length, "flag")} from ${source}`;
+    },
     effect: () =>
       result.value.comparison && (
         <PromotionEffect of={{ comparison: result.value.comparison, picked: picked(), replaced: replaced.value }} />
       ),
-    text: "The flags change in one atomic write. You can revert the promotion.",
+    text: `The flags change in one write, which you can revert. ${plansNotPromoted}`,
     field: { label: "Reason" },
     wide: true,
     more: () => (
@@ -225,7 +237,8 @@ export function promoteFlags(source: string, keys: string[], done: () => void, p
         if (error) {
           void compare();
         }
-        throw new Error(denied ?? (comparison ? "There is nothing to promote." : "Wait for the comparison, then submit again."));
+        const empty = result.value.candidates?.length ? "No flag is selected." : "There is nothing to promote.";
+        throw new Error(denied ?? (comparison ? empty : "Wait for the comparison, then submit again."));
       }
       try {
         toast.value = { text: await promote({ comparison, picked: picked(), replaced: replaced.value }, reason) };

@@ -4,7 +4,6 @@ import { useMemo, useState } from "preact/hooks";
 import { navigate, screen } from "../address";
 import { api, ApiError } from "../api";
 import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
-import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson, ListFlagsResponseJson } from "../api/hoist/v1/flag_pb";
 import type { CreatePromotionRequestJson, PromotionJson } from "../api/hoist/v1/promotion_pb";
 import type { ListSegmentsResponseJson, SegmentJson } from "../api/hoist/v1/segment_pb";
@@ -20,19 +19,12 @@ import { LoadState } from "../parts/load-state";
 import { missingRole } from "../permissions";
 import { warningsOf } from "../problems";
 import { targetsOf } from "../promotion-paths";
-import {
-  type Candidate,
-  describeMembers,
-  differingSegments,
-  findRepeatedFailures,
-  groupItems,
-  ownItem,
-  promotedItems,
-} from "../promotion-plan";
+import { type Candidate, describeMembers, differingSegments, findRepeatedFailures, groupItems, promotedItems } from "../promotion-plan";
 import { environments } from "../store";
 import { write } from "../write";
 import { ItemList, LastWrites } from "./differences";
 import { namingFlags, WriteEffect } from "./effect";
+import { blockReason, type Failures, holdReason } from "./promotion-candidates";
 
 export interface Comparison extends ReturnType<typeof groupItems> {
   source: string;
@@ -93,15 +85,26 @@ async function createPromotion({ comparison, picked, replaced }: Selection, more
   });
 }
 
-/** useRepeatedFailures loads findRepeatedFailures. It finds none for a caller who cannot promote, because that needs a dry run. */
-export function useRepeatedFailures(comparison: Comparison | undefined, candidates: Candidate[]) {
-  const load = async () =>
-    comparison && !missingRole("promotion.open", comparison.target)
-      ? findRepeatedFailures(candidates, async (picked) =>
-          warningsOf((await createPromotion({ comparison, picked, replaced: [] }, { write: { dryRun: true } })).receipt),
-        )
-      : new Map<string, ProblemJson>();
-  return useLoaded(load, candidates.map((c) => c.key).join(), `${comparison?.sourceRevision} ${comparison?.targetRevision}`);
+/** loadFailures runs findRepeatedFailures. It finds none for a caller who cannot promote, because that needs a dry run. */
+export function loadFailures(comparison: Comparison, candidates: Candidate[]): Promise<Failures> {
+  const { target } = comparison;
+  const promotable = candidates.filter((c) => !blockReason(target, c.key) && promotedItems([c], []).length > 0);
+  return findRepeatedFailures(missingRole("promotion.open", target) ? [] : promotable, async (picked) =>
+    warningsOf((await createPromotion({ comparison, picked, replaced: [] }, { write: { dryRun: true } })).receipt),
+  );
+}
+
+/** CheckedFlags holds the candidates among some flags, with what holdReason needs to know about them. */
+export interface CheckedFlags {
+  comparison: Comparison;
+  candidates: Candidate[];
+  failures: Failures;
+}
+
+export async function checkFlags(source: string, target: string, keys: string[]): Promise<CheckedFlags> {
+  const [comparison, wanted] = [await loadComparison(source, target), new Set(keys)];
+  const candidates = comparison.candidates.filter((c) => wanted.has(c.key));
+  return { comparison, candidates, failures: await loadFailures(comparison, candidates) };
 }
 
 /** PromotionEffect shows what a promotion does to the users of the target. */
@@ -248,26 +251,17 @@ export async function promote(selection: Selection, notes: string, edited?: Prom
 }
 
 /** confirmTargets shows the diff of each target, because the list shows only one. Each target gets its own promotion. */
-function confirmTargets(first: Selection, others: Comparison[], notes: string, done: () => void): void {
-  const keys = new Set(first.picked.map((c) => c.key));
-  const isNewer = (c: Candidate) => keys.has(c.key) && Boolean(ownItem(c)?.undoneWrite);
-  const leftOut = new Map(
-    others.map(({ target, candidates }) => [
-      target,
-      candidates
-        .filter(isNewer)
-        .map((c) => c.key)
-        .join(", "),
-    ]),
-  );
-  const plans = [
-    first,
-    ...others.map((comparison) => ({
-      comparison,
-      picked: comparison.candidates.filter((c) => keys.has(c.key) && !isNewer(c)),
-      replaced: [],
-    })),
-  ].map((selection) => ({ target: selection.comparison.target, selection: signal<Selection>(selection), outcome: "" }));
+function confirmTargets(first: Selection, others: CheckedFlags[], notes: string, done: () => void): void {
+  const further = others.map(({ comparison, candidates, failures }) => {
+    const isNewer = (c: Candidate) => holdReason(c, comparison.target, failures) === "newer";
+    return { comparison, picked: candidates.filter((c) => !isNewer(c)), replaced: [], newer: candidates.filter(isNewer) };
+  });
+  const leftOut = new Map(further.map(({ comparison, newer }) => [comparison.target, newer.map((c) => c.key).join(", ")]));
+  const plans = [first, ...further].map((selection) => ({
+    target: selection.comparison.target,
+    selection: signal<Selection>(selection),
+    outcome: "",
+  }));
   const itemsOf = ({ picked, replaced }: Selection) => promotedItems(picked, replaced);
   const needsApproval = (env: string) => Boolean(policyOf(env)?.requiredApprovals);
   openDialog({
@@ -282,7 +276,7 @@ function confirmTargets(first: Selection, others: Comparison[], notes: string, d
           </h3>
           {leftOut.get(target) ? (
             <p class="last-write undone">
-              Left out, because {target} has newer edits: {leftOut.get(target)}. To overwrite them, promote to {target} alone.
+              Left out, because {target} has newer changes: {leftOut.get(target)}. To overwrite them, promote to {target} alone.
             </p>
           ) : (
             selection.value.picked.length === 0 && <p class="muted">Already up to date.</p>
@@ -338,7 +332,8 @@ export function PromoteForm({ comparison, picked, edited, done }: Props) {
     setError("");
     try {
       if (alsoTo.length > 0) {
-        confirmTargets(selection, await Promise.all(alsoTo.map((env) => loadComparison(source, env))), reason.trim(), finish);
+        const keys = picked.map((c) => c.key);
+        confirmTargets(selection, await Promise.all(alsoTo.map((env) => checkFlags(source, env, keys))), reason.trim(), finish);
       } else {
         toast.value = { text: await promote(selection, reason.trim(), edited) };
         finish();

@@ -1,11 +1,8 @@
 // The Promotions screen: compares any two environments, and lists what can be promoted from one to the other.
-import { useMemo, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { api } from "../api";
-import type { ProblemJson } from "../api/hoist/v1/common_pb";
-import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
 import { href, navigate, query, screen } from "../address";
-import { decodeRecord, summarizeDiff, withoutRanges } from "../diff";
 import { counted } from "../format";
 import { policyOf } from "../inbox";
 import { useLoaded } from "../loaded";
@@ -13,13 +10,12 @@ import { Icon } from "../parts/basics";
 import { Disclosure } from "../parts/disclosure";
 import { LoadState } from "../parts/load-state";
 import { ScreenTabs } from "../parts/screen-tabs";
-import { describeWarning } from "../problems";
 import { sourcesOf } from "../promotion-paths";
-import { type Candidate, choosePair, ownItem } from "../promotion-plan";
+import { choosePair } from "../promotion-plan";
 import { promotionAsChange } from "../review-status";
-import { currentEnv, environments, flags, latestRevision, rolloutsOf } from "../store";
-import { ItemList, LastWrites } from "./differences";
-import { loadComparison, PromoteForm, useRepeatedFailures } from "./promote";
+import { currentEnv, environments, latestRevision } from "../store";
+import { loadComparison, loadFailures, PromoteForm } from "./promote";
+import { blockReason, Candidates, HeldCandidates, holdReason, plansNotPromoted } from "./promotion-candidates";
 import { ReviewTable } from "./reviews";
 
 const environmentOf = (key: string) => environments.value.find((e) => e.key === key);
@@ -39,26 +35,6 @@ function EnvironmentSelect({ label, value, change }: { label: string; value: str
   );
 }
 
-/** Summary names the changes of a row. */
-function Summary({ candidate }: { candidate: Candidate }) {
-  const changes = useMemo(() => {
-    const own = ownItem(candidate);
-    const segments = candidate.items
-      .filter((i) => i !== own)
-      .map((i) => `Segment ${i.key} ${i.change === "added" ? "created" : "differs"}`);
-    return [...(own ? summarizeDiff("flag", decodeRecord<FlagJson>(own.before), withoutRanges(decodeRecord(own.after))) : []), ...segments];
-  }, [candidate]);
-  return <span>{changes.slice(0, 3).join("; ") + (changes.length > 3 ? `; ${changes.length - 3} more` : "")}</span>;
-}
-
-/** blockReason returns why a flag cannot be promoted now, or "" if it can. */
-const blockReason = (target: string, key: string) =>
-  rolloutsOf(target, key).length > 0
-    ? `Has a running rollout in ${target}`
-    : flags.value.get(target)?.get(key)?.killed
-      ? `Killed in ${target}`
-      : "";
-
 function Recent({ source, target }: { source: string; target: string }) {
   const load = async () =>
     (
@@ -74,66 +50,6 @@ function Recent({ source, target }: { source: string; target: string }) {
   );
 }
 
-const pageSize = 100;
-
-interface CandidatesProps {
-  of: Candidate[];
-  source: string;
-  target: string;
-  /** The policy allows promotions between the two environments. */
-  allowed: boolean;
-  failures?: ReadonlyMap<string, ProblemJson>;
-  selected: ReadonlySet<string>;
-  select: (keys: string[], on: boolean) => void;
-}
-
-function Candidates({ of: all, source, target, allowed, failures, selected, select }: CandidatesProps) {
-  const [limit, setLimit] = useState(pageSize);
-  return all.length === 0 ? null : (
-    <>
-      <ul class="timeline candidates">
-        {all.slice(0, limit).map((c) => {
-          const [blocked, failure] = [blockReason(target, c.key), failures?.get(c.key)];
-          const note = (
-            <>
-              <Summary candidate={c} />
-              {failure ? (
-                <span class="last-write undone">{describeWarning(failure)}</span>
-              ) : (
-                <LastWrites item={ownItem(c) ?? { lastWrite: c.items[0]?.lastWrite }} />
-              )}
-            </>
-          );
-          return (
-            <li key={c.key}>
-              <input
-                type="checkbox"
-                aria-label={`Promote ${c.key}`}
-                disabled={!allowed || Boolean(blocked)}
-                checked={selected.has(c.key) && !blocked}
-                onChange={(e) => select([c.key], e.currentTarget.checked)}
-              />
-              <Disclosure
-                summary={<b>{c.key}</b>}
-                note={note}
-                actions={
-                  blocked ? <span class="muted">{blocked}</span> : failure && <span class="badge wait">Failed before in {target}</span>
-                }
-                details={() => <ItemList items={c.items.map((item) => ({ ...item, undoneWrite: undefined }))} env={source} compared />}
-              />
-            </li>
-          );
-        })}
-      </ul>
-      {all.length > limit && (
-        <button class="btn" type="button" onClick={() => setLimit(limit * 4)}>
-          Show more ({(all.length - limit).toLocaleString("en")} not shown)
-        </button>
-      )}
-    </>
-  );
-}
-
 function Comparison({ source, target, edited }: { source: string; target: string; edited?: PromotionJson }) {
   const comparison = useLoaded(() => loadComparison(source, target), "", declaredRevisions(source, target));
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set([...(edited?.flagIds ?? []), ...(edited?.configIds ?? [])]));
@@ -141,9 +57,12 @@ function Comparison({ source, target, edited }: { source: string; target: string
   const { candidates = [], rest = [] } = comparison.data ?? {};
   const allowed = sourcesOf(environments.value, target).includes(source);
   const matching = candidates.filter((c) => c.key.toLowerCase().includes(filter.trim().toLowerCase()));
-  const failures = useRepeatedFailures(comparison.data, allowed ? candidates.filter((c) => !blockReason(target, c.key)) : []);
-  const isReady = (c: Candidate) => !allowed || !(blockReason(target, c.key) || failures.data?.has(c.key) || ownItem(c)?.undoneWrite);
-  const [selectable, held] = [matching.filter(isReady), matching.filter((c) => !isReady(c))];
+  const failures = useLoaded(
+    async () => (comparison.data && allowed ? loadFailures(comparison.data, candidates) : undefined),
+    `${allowed} ${candidates.map((c) => c.key + blockReason(target, c.key)).join()}`,
+    `${comparison.data?.sourceRevision} ${comparison.data?.targetRevision}`,
+  );
+  const selectable = matching.filter((c) => !allowed || !holdReason(c, target, failures.data));
   const allSelected = selectable.length > 0 && selectable.every((c) => selected.has(c.key));
   const select = (keys: string[], on: boolean) => {
     const next = new Set(selected);
@@ -169,7 +88,7 @@ function Comparison({ source, target, edited }: { source: string; target: string
                   <input
                     type="checkbox"
                     checked={allSelected}
-                    disabled={selectable.length === 0 || (!failures.data && !failures.error)}
+                    disabled={selectable.length === 0 || !failures.data || Boolean(failures.error)}
                     onChange={() =>
                       select(
                         selectable.map((c) => c.key),
@@ -194,20 +113,12 @@ function Comparison({ source, target, edited }: { source: string; target: string
             </div>
             {failures.error && (
               <p class="small muted">
-                Could not check which of these flags have failed in {target} before: {failures.error}
+                Could not check which of these flags have failed in {target} before, so select them individually: {failures.error}
               </p>
             )}
             <Candidates of={selectable} {...list} />
             {matching.length === 0 && <p class="muted">No keys match the filter.</p>}
-            {held.length > 0 && (
-              <div class="stack held-candidates" role="group" aria-labelledby="held">
-                <div class="head">
-                  <h2 id="held">Newer in {target}</h2>
-                  <span class="small muted">Promoting these would undo what happened there, so Select all leaves them out.</span>
-                </div>
-                <Candidates of={held} {...list} />
-              </div>
-            )}
+            {allowed && <HeldCandidates of={matching} heading="h2" {...list} />}
           </>
         )}
         {rest.length > 0 && (
@@ -293,7 +204,8 @@ export function Promotions() {
           <p>
             {approvals > 0
               ? `A promotion to ${target} needs ${counted(approvals, "approval")}.`
-              : `A promotion to ${target} needs no approval.`}
+              : `A promotion to ${target} needs no approval.`}{" "}
+            {plansNotPromoted}
           </p>
         </div>
         <div class="btns">

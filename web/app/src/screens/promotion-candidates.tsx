@@ -1,0 +1,123 @@
+// Lists the flags that a promotion can include, and decides which of them a selection of several flags leaves out.
+import { useMemo, useState } from "preact/hooks";
+import type { ProblemJson } from "../api/hoist/v1/common_pb";
+import type { FlagJson } from "../api/hoist/v1/flag_pb";
+import { decodeRecord, summarizeDiff, withoutRanges } from "../diff";
+import { Disclosure } from "../parts/disclosure";
+import { describeWarning } from "../problems";
+import { type Candidate, ownItem, promotedItems } from "../promotion-plan";
+import { flags, rolloutsOf } from "../store";
+import { ItemList, LastWrites } from "./differences";
+
+export const plansNotPromoted = "End dates are promoted, but repetitions and other changes for later are not.";
+
+/** blockReason returns why a flag cannot be promoted now, or "" if it can. */
+export const blockReason = (target: string, key: string) =>
+  rolloutsOf(target, key).length > 0
+    ? `Has a running rollout in ${target}`
+    : flags.value.get(target)?.get(key)?.killed
+      ? `Killed in ${target}`
+      : "";
+
+/** The warnings about the candidates that have failed in the target, by key. */
+export type Failures = ReadonlyMap<string, ProblemJson>;
+
+/** holdReason returns why a flag is promoted only if the user selects it individually, or undefined if it is ready. */
+export function holdReason(c: Candidate, target: string, failures: Failures | undefined): "newer" | "segments" | undefined {
+  if (blockReason(target, c.key) || failures?.has(c.key) || ownItem(c)?.undoneWrite) {
+    return "newer";
+  }
+  return promotedItems([c], []).length === 0 ? "segments" : undefined;
+}
+
+/** Summary names the changes of a row. */
+function Summary({ candidate }: { candidate: Candidate }) {
+  const changes = useMemo(() => {
+    const own = ownItem(candidate);
+    const segments = candidate.items
+      .filter((i) => i !== own)
+      .map((i) => `Segment ${i.key} ${i.change === "added" ? "created" : "differs"}`);
+    return [...(own ? summarizeDiff("flag", decodeRecord<FlagJson>(own.before), withoutRanges(decodeRecord(own.after))) : []), ...segments];
+  }, [candidate]);
+  return <span>{changes.slice(0, 3).join("; ") + (changes.length > 3 ? `; ${changes.length - 3} more` : "")}</span>;
+}
+
+const pageSize = 100;
+
+interface CandidatesProps {
+  of: Candidate[];
+  source: string;
+  target: string;
+  /** The policy allows promotions between the two environments. */
+  allowed: boolean;
+  failures?: Failures;
+  selected: ReadonlySet<string>;
+  select: (keys: string[], on: boolean) => void;
+}
+
+export function Candidates({ of: all, source, target, allowed, failures, selected, select }: CandidatesProps) {
+  const [limit, setLimit] = useState(pageSize);
+  return all.length === 0 ? null : (
+    <>
+      <ul class="timeline candidates">
+        {all.slice(0, limit).map((c) => {
+          const [blocked, failure] = [blockReason(target, c.key), failures?.get(c.key)];
+          const note = (
+            <>
+              <Summary candidate={c} />
+              {failure ? (
+                <span class="last-write undone">{describeWarning(failure)}</span>
+              ) : (
+                <LastWrites item={ownItem(c) ?? { lastWrite: c.items[0]?.lastWrite }} />
+              )}
+            </>
+          );
+          return (
+            <li key={c.key}>
+              <input
+                type="checkbox"
+                aria-label={`Promote ${c.key}`}
+                disabled={!allowed || Boolean(blocked)}
+                checked={selected.has(c.key) && !blocked}
+                onChange={(e) => select([c.key], e.currentTarget.checked)}
+              />
+              <Disclosure
+                summary={<b>{c.key}</b>}
+                note={note}
+                actions={
+                  blocked ? <span class="muted">{blocked}</span> : failure && <span class="badge wait">Failed before in {target}</span>
+                }
+                details={() => <ItemList items={c.items.map((item) => ({ ...item, undoneWrite: undefined }))} env={source} compared />}
+              />
+            </li>
+          );
+        })}
+      </ul>
+      {all.length > limit && (
+        <button class="btn" type="button" onClick={() => setLimit(limit * 4)}>
+          Show more ({(all.length - limit).toLocaleString("en")} not shown)
+        </button>
+      )}
+    </>
+  );
+}
+
+/** HeldCandidates lists the candidates that are not ready, grouped by their reason. */
+export function HeldCandidates({ of: all, heading: Heading, ...list }: CandidatesProps & { heading: "h2" | "h3" }) {
+  const groups = [
+    ["newer", `Newer in ${list.target}`, "Promoting these would undo what happened there. They are left out unless you select them."],
+    ["segments", "Only segments differ", `To replace the members in ${list.target}, select the flag and then its segment.`],
+  ];
+  return groups.map(([reason, title, hint]) => {
+    const held = all.filter((c) => holdReason(c, list.target, list.failures) === reason);
+    return held.length === 0 ? null : (
+      <div key={reason} class="stack held-candidates" role="group" aria-label={title}>
+        <div class="head">
+          <Heading>{title}</Heading>
+          <span class="small muted">{hint}</span>
+        </div>
+        <Candidates of={held} {...list} />
+      </div>
+    );
+  });
+}

@@ -17,7 +17,7 @@ export interface KnownMetric {
   origin: string;
   /** One of the latest rollouts has it, so a new plan starts with it. */
   isRecent?: boolean;
-  /** The last value of an event metric. hoist counts events only during a rollout or an experiment. */
+  /** The last value of an event metric among the users of the same flag. hoist counts events only during a rollout or an experiment. */
   last?: { value: string; where: string };
 }
 
@@ -26,14 +26,14 @@ const recentRollouts = 5;
 /** A list of rollouts has no plans, so each costs a request. */
 const maxPlans = 20;
 
-/** loadPlans returns the latest rollouts, and the earlier ones that have further metrics, newest first. */
-async function loadPlans(environment: string): Promise<RolloutJson[]> {
+/** loadPlans returns the latest rollouts, and the earlier ones that have further metrics or belong to the flag, newest first. */
+async function loadPlans(environment: string, flagKey?: string): Promise<RolloutJson[]> {
   const { rollouts = [] } = await api.read("RolloutService/List", { environment });
   const names = new Set<string | undefined>();
-  const wanted = rollouts.filter(({ metrics = [] }, i) => {
+  const wanted = rollouts.filter(({ flag, metrics = [] }, i) => {
     const before = names.size;
     metrics.forEach((m) => names.add(m.name));
-    return i < recentRollouts || names.size > before;
+    return i < recentRollouts || names.size > before || flag === flagKey;
   });
   const load = async ({ id }: RolloutJson) => (await api.read("RolloutService/Get", { environment, id })).rollout ?? {};
   return Promise.all(wanted.slice(0, maxPlans).map(load));
@@ -43,32 +43,41 @@ async function loadPlans(environment: string): Promise<RolloutJson[]> {
 function lastValue(key: string, experiments: ExperimentJson[], rollouts: RolloutJson[]): KnownMetric["last"] {
   const inExperiments = experiments.flatMap((x) => {
     const { metric, arms = [] } = x.results?.metrics?.find((m) => m.metric?.key === key) ?? {};
-    return arms[0]?.people ? [{ at: x.startedAt, value: formatValue(metric, arms[0]), where: `in the experiment on ${x.flag}` }] : [];
+    return arms[0]?.people ? [{ at: x.startedAt, value: formatValue(metric, arms[0]), where: "in this flag's last experiment" }] : [];
   });
   const inRollouts = rollouts.flatMap((r) => {
     const name = reusableMetrics(r.plan).find((m) => m.outcomes?.metric === key)?.name;
     const metric = r.metrics?.find((m) => m.name === name);
     const value = metric && formatResult(metric.measurements?.at(-1)?.stableResult, metric);
-    return value ? [{ at: r.createdAt, value, where: `in the rollout of ${r.flag}` }] : [];
+    return value ? [{ at: r.createdAt, value, where: "in this flag's last rollout" }] : [];
   });
   return [...inExperiments, ...inRollouts].sort((a, b) => Date.parse(b.at ?? "") - Date.parse(a.at ?? ""))[0];
 }
 
 /** loadKnownMetrics returns one metric for each name. A template's definition takes precedence over that of a single rollout. */
-export async function loadKnownMetrics(environment: string, templates: TemplateJson[], outcomes: MetricJson[]): Promise<KnownMetric[]> {
-  const [rollouts, { experiments = [] }] = await Promise.all([loadPlans(environment), api.read("ExperimentService/List", { environment })]);
+export async function loadKnownMetrics(
+  environment: string,
+  templates: TemplateJson[],
+  outcomes: MetricJson[],
+  flagKey?: string,
+): Promise<KnownMetric[]> {
+  const [rollouts, { experiments = [] }] = await Promise.all([
+    loadPlans(environment, flagKey),
+    api.read("ExperimentService/List", { environment }),
+  ]);
   const recent = rollouts.slice(0, recentRollouts).flatMap((r) => reusableMetrics(r.plan).map((m) => m.name));
   const planned = [
     ...templates.flatMap((t) => reusableMetrics(t.plan).map((metric) => ({ metric, origin: "From a template" }))),
     ...rollouts.flatMap((r) => reusableMetrics(r.plan).map((metric) => ({ metric, origin: `From the rollout of ${r.flag}` }))),
   ].filter(({ metric }, i, all) => all.findIndex((other) => other.metric.name === metric.name) === i);
   const taken = new Set(planned.map(({ metric }) => metric.name));
+  const isOfFlag = ({ flag }: { flag?: string }) => flag === flagKey;
   const events = outcomes.filter(canGuardRollout).map(({ key = "", ...m }) => ({
     metric:
       planned.find((p) => p.metric.outcomes?.metric === key)?.metric ?? metricOf({ ...newMetricForm("outcomes"), outcome: key }, taken),
     title: displayName({ key, ...m }),
     origin: `Needs ${m.event} events from this flag's users. Each step lasts at least ${duration(m.window ?? "")}.`,
-    last: lastValue(key, experiments, rollouts),
+    last: lastValue(key, experiments.filter(isOfFlag), rollouts.filter(isOfFlag)),
   }));
   return [...planned.filter((p) => !p.metric.outcomes), ...events].map((known) => ({
     ...known,

@@ -20,13 +20,13 @@ export interface Catalog {
 
 const listOutcomes = async (environment: string) => (await api.read("ExperimentService/ListMetrics", { environment })).metrics ?? [];
 
-export async function loadCatalog(env: string): Promise<Catalog> {
+export async function loadCatalog(env: string, flagKey?: string): Promise<Catalog> {
   const [{ templates = [] }, { names = [] }, outcomes] = await Promise.all([
     api.read("TemplateService/List", { environment: env }),
     api.read("RolloutService/ListMetricSources", {}),
     listOutcomes(env),
   ]);
-  return { env, templates, sources: names, outcomes, known: await loadKnownMetrics(env, templates, outcomes) };
+  return { env, templates, sources: names, outcomes, known: await loadKnownMetrics(env, templates, outcomes, flagKey) };
 }
 
 /**

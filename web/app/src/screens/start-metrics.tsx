@@ -122,7 +122,7 @@ const LastValue = ({ of }: { of: KnownMetric["last"] }) =>
       <span class="metric-origin">{of.where}</span>
     </>
   ) : (
-    <span class="muted">counted from the start</span>
+    <span class="muted">Not measured for this flag yet</span>
   );
 
 interface TableProps {

@@ -426,7 +426,10 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
 }
 
 function StartFlag({ env, flagKey, request }: { env: string; flagKey: string; request: string | null }) {
-  const loaded = useLoaded(() => Promise.all([loadCatalog(env), request ? loadRequest(request, env, flagKey) : undefined]), env);
+  const loaded = useLoaded(
+    () => Promise.all([loadCatalog(env, flagKey), request ? loadRequest(request, env, flagKey) : undefined]),
+    `${env} ${flagKey}`,
+  );
   const all = flags.value.get(env);
   const state = all?.get(flagKey);
   if (all && !state) {

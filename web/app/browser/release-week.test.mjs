@@ -102,6 +102,16 @@ test("start form: metrics are picked by name, with their values, although the st
   );
 });
 
+test("start form: an event metric shows no value from another flag's experiment", async (t) => {
+  const page = await open(t, "env=staging");
+  const results = { metrics: [{ metric: { key: "purchases", kind: "rate" }, arms: [{ people: "100", value: 0.04 }] }] };
+  for (const [flag, text] of Object.entries({ other: "Not measured for this flag yet", search: "in this flag's last experiment" })) {
+    await page.route("**/*ExperimentService/List", (route) => route.fulfill({ json: { experiments: [{ flag, results }] } }));
+    await page.goto(`${hoist.url}/ui/?env=staging&start=search`);
+    await page.getByRole("row", { name: "Watch Purchases" }).getByText(text).waitFor();
+  }
+});
+
 test("JSON editor: marks errors in their lines, lists the changed fields, and merges with an edit of another field", async (t) => {
   const page = await open(t, "env=dev&flag=limits");
   const violations = [];
@@ -164,12 +174,12 @@ test("segment: an end date is set, removed, and scheduled together with its key"
   await button(page, "Done").click();
   assert.equal(await saveAndRead(), undefined);
 
-  await button(page, "Add keys").click();
+  await button(page, "Add or remove keys").click();
   await typeInto(page.getByLabel("Keys, one per line"), "hooli");
   await page.getByLabel("Remove automatically").check();
   await typeInto(page.getByLabel("Ends at"), "2040-03-15T09:00");
   await assertAccessible(page, "segment-add");
-  await button(page, "Add").click();
+  await button(page, "Add keys").click();
   await chooseLater(page, "2040-03-01T09:00");
   await assertAccessible(page, "segment-later");
   await button(page, "Schedule").click();
@@ -186,6 +196,9 @@ test("promotions: Select all leaves out what would undo an edit in the target", 
     await hoist.call("FlagService/SetEnabled", { ...(key === "banner" ? dev : staging), key, enabled: false });
   }
   await hoist.call("FlagService/Put", { ...dev, flag: flagOf("tax", "on", { description: "Sales tax" }) });
+  const rules = [{ id: "trial", if: [{ operator: "segment", values: ["trial"] }], then: { variant: "on" } }];
+  await hoist.call("SegmentService/Put", { ...staging, segment: { key: "trial", include: ["acme"] } });
+  await hoist.call("FlagService/Put", { ...staging, flag: flagOf("pilot", "off", { rules }) });
   const page = await open(t, "env=staging&at=pipeline");
   await page.getByLabel("Select all").check();
   const selected = await Promise.all(["banner", "hotfix", "tax"].map((key) => page.getByLabel(`Promote ${key}`).isChecked()));
@@ -194,5 +207,40 @@ test("promotions: Select all leaves out what would undo an edit in the target", 
   await held.getByText("Undoes a newer edit in staging by admin").waitFor();
   await held.getByText("Changed last in dev by admin").waitFor();
   await page.locator(".promote-form").getByText("banner").first().waitFor();
+  assert.equal(await page.getByRole("group", { name: "Only segments differ" }).getByLabel("Promote pilot").isChecked(), false);
   await assertAccessible(page, "promotions");
+
+  await page.goto(`${hoist.url}/ui/?env=dev`);
+  await page.getByLabel("Select all").check();
+  await button(page, "Promote").click();
+  await page.getByRole("heading", { name: "Promote 3 of 6 flags" }).waitFor();
+  await held.getByLabel("Promote tax").check();
+  await page.locator(".dialog .effect", { hasText: "tax" }).waitFor();
+  await assertAccessible(page, "list-promote");
+  await button(page.getByRole("dialog"), "Propose").click();
+  await page.getByText("Promotion proposed.").waitFor();
+  const [{ id }] = (await hoist.call("PromotionService/List", {})).promotions;
+  for (const move of ["approve", "execute"]) {
+    await hoist.call("PromotionService/Move", { id, move });
+  }
+  const isEnabled = async (key) => Boolean((await hoist.call("FlagService/Get", { ...staging, key })).state.flag.enabled);
+  assert.deepEqual(await Promise.all(["banner", "hotfix", "tax"].map(isEnabled)), [false, false, true]);
+});
+
+test("guard: the chart keeps a failure that has left the newest measurements", async (t) => {
+  const metric = { ...metricOf("errors"), scope: "global", guardStable: false, web: { url: `${url}/?variant=on`, jsonPath: "$.rate" } };
+  const plan = { ...planOf(), analysis: { background: { metrics: [metric] } } };
+  await hoist.call("TemplateService/Put", { key: "guard", plan: JSON.stringify(plan) });
+  const write = { guard: "10m", guardTemplate: "guard" };
+  const id = (await hoist.call("FlagService/Put", { flag: flagOf("guarded", "on"), write })).receipt.guardId;
+  const current = async () => (await hoist.call("GuardService/Get", { id })).guard.metrics[0];
+  await eventually("the first measurement", async () => (await current()).count);
+  candidateRates = [0.08];
+  await eventually("the failure to leave the last ten measurements", async () => {
+    const { failed, measurements } = await current();
+    return failed && measurements.every((m) => m.verdict !== "Failed");
+  });
+  const page = await open(t, `env=dev&guard=${id}`);
+  await page.getByRole("img", { name: "1 failure marked" }).waitFor();
+  await assertAccessible(page, "guard");
 });

@@ -7,6 +7,7 @@ import { Skeleton } from "../parts/skeleton";
 import { usePolled } from "../polled";
 import { CancelGuard, guardOutcome, guardSubject, isCritical, NextStep, ResolveGuard } from "./guards";
 import { Metric } from "./metric";
+import { joinMeasurements } from "./rollout-series";
 
 function ChangedObject({ env, name }: { env: string; name: string }) {
   const [kind = "", key = ""] = name.split("/");
@@ -20,7 +21,8 @@ function ChangedObject({ env, name }: { env: string; name: string }) {
 
 export function Guard() {
   const id = query.value.get("guard") ?? "";
-  const { known: g, error } = usePolled(async () => (await api.read("GuardService/Get", { id })).guard, id);
+  const { known, error } = usePolled(() => api.read("GuardService/Get", { id, series: true }), id);
+  const { guard: g, series = [] } = known ?? {};
   if (!g) {
     return error ? (
       <div class="empty">
@@ -35,6 +37,8 @@ export function Guard() {
     );
   }
   const { environment: env = "", objects = [], objectCount = 0 } = g;
+  const measurements = joinMeasurements(g.metrics ?? [], series);
+  const isComplete = series.some((s) => s.points);
   return (
     <>
       <div class="title">
@@ -66,7 +70,13 @@ export function Guard() {
           <h2 id="metrics">Guardrail metrics</h2>
           <div class="plots">
             {g.metrics?.map((m) => (
-              <Metric key={m.name} metric={m} cohort="all users" measurements={m.measurements ?? []} />
+              <Metric
+                key={m.name}
+                metric={m}
+                cohort="all users"
+                measurements={measurements.get(m.name ?? "") ?? []}
+                isComplete={isComplete}
+              />
             ))}
           </div>
         </section>

@@ -1,6 +1,12 @@
-// The measurements and the steps that the charts of a rollout show.
+// The measurements and the steps that the charts of a rollout or a guard show.
 import { api } from "../api";
-import type { MetricSeriesJson, NamedMeasurementJson, RolloutJson, RolloutMeasurementJson } from "../api/hoist/v1/rollout_pb";
+import type {
+  MetricSeriesJson,
+  NamedMeasurementJson,
+  RolloutJson,
+  RolloutMeasurementJson,
+  RolloutMetricJson,
+} from "../api/hoist/v1/rollout_pb";
 import { useLoaded } from "../loaded";
 import type { StepMark } from "../parts/plot";
 import { audience, stagesOf, stepTimes } from "../rollout-steps";
@@ -22,13 +28,20 @@ async function loadLog({ environment, id }: RolloutJson): Promise<NamedMeasureme
   return rows.flatMap((row) => row.measurements ?? []);
 }
 
-/** useMeasurements joins the stored series with the newest measurements. A rollout from before cluster version 8 has only its log. */
+/** useMeasurements returns the measurements of a rollout. One from before cluster version 8 has its log instead of a series. */
 export function useMeasurements(r: RolloutJson, series: MetricSeriesJson[]): Measurements {
-  const newest = (r.runs ?? [])
-    .flatMap((run) => run.metrics ?? [])
-    .flatMap((m) => (m.measurements ?? []).map((measurement) => ({ metric: m.name, measurement })));
-  const needsLog = series.length === 0 && newest.length > 0;
-  const logged = useLoaded(async () => (needsLog ? loadLog(r) : []), `${r.id} ${needsLog}`).data ?? [];
+  const metrics = (r.runs ?? []).flatMap((run) => run.metrics ?? []);
+  const needsLog = series.length === 0 && metrics.some((m) => m.measurements?.length);
+  return joinMeasurements(metrics, series, useLoaded(async () => (needsLog ? loadLog(r) : []), `${r.id} ${needsLog}`).data);
+}
+
+/** joinMeasurements joins the stored series with the newest measurements, which have more details. */
+export function joinMeasurements(
+  metrics: RolloutMetricJson[],
+  series: MetricSeriesJson[],
+  logged: NamedMeasurementJson[] = [],
+): Measurements {
+  const newest = metrics.flatMap((m) => (m.measurements ?? []).map((measurement) => ({ metric: m.name, measurement })));
   const stored = series.flatMap(({ metric, points = [] }) =>
     points.map((p) => ({ metric, measurement: { ...p.measurement, count: p.count } })),
   );

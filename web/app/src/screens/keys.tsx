@@ -210,7 +210,7 @@ const isServiceToken = (token: TokenJson): boolean =>
 function tokenColumns(typeOf: (token: TokenJson) => string | undefined, detailOf: (token: TokenJson) => string): Column<TokenJson>[] {
   const twoLines = (first: preact.ComponentChild, second: preact.ComponentChild) => [first, <Detail key="detail">{second}</Detail>];
   return [
-    { title: "Name", cell: (token) => twoLines(<b key="name">{tokenName(token)}</b>, token.name && token.id) },
+    { title: "Name", cell: (token) => twoLines(<b key="name">{tokenName(token)}</b>, token.id) },
     { title: "Type", cell: (token) => twoLines(typeOf(token), detailOf(token)) },
     { title: "Environments", cell: tokenEnvironments },
     { title: "Scope", cell: (token) => token.scope?.join(", ") || <span class="muted">all flags</span> },

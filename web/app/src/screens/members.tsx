@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { api } from "../api";
 import type { TenantMemberJson } from "../api/hoist/v1/member_pb";
 import type { TokenJson } from "../api/hoist/v1/token_pb";
+import { formatInstant } from "../local-time";
 import { ActionButton } from "../parts/act";
 import { Ago } from "../parts/basics";
 import { CheckField, formState, TermsField } from "../parts/choices";
@@ -26,7 +27,6 @@ import {
   ScopeField,
   Secret,
   tokenEnvironments,
-  tokenName,
 } from "./tokens";
 
 /**
@@ -166,7 +166,7 @@ function MemberAccess({ member }: { member: TenantMemberJson }) {
               <Grant key={i} role={roleName(scoped.role)} where={tokenEnvironments(scoped)} scope={scoped.scope} />
             ))}
             <Detail>
-              {token.name ? `Has a token named “${token.name}”` : `Has a token with the ID ${token.id}`}
+              {token.name ? `Has a token named “${token.name}”` : `Has an unnamed token from ${formatInstant(token.createdAt ?? "")}`}
               {token.actAs && ", which can also make changes in another user's name"}
               {token.expires && (
                 <>
@@ -175,7 +175,7 @@ function MemberAccess({ member }: { member: TenantMemberJson }) {
               )}
             </Detail>
           </div>
-          <RevokeButton token={token} name={`token ${tokenName(token)} of ${member.user}`} />
+          <RevokeButton token={token} name={`${token.name ? `token ${token.name}` : "the unnamed token"} of ${member.user}`} />
         </li>
       ))}
       {Object.entries(member.environmentRoles ?? {}).map(([env, role]) => (

@@ -15,7 +15,7 @@ import { environmentKeys, flagOwners, type Polled, settingsChanged, useSettings 
 export const useTokens = (): Polled<TokenJson[]> =>
   useSettings(async () => (await api.read("TokenService/List", {})).tokens ?? [], "tokens", "token.read");
 
-export const tokenName = (token: TokenJson): string => token.name || token.id || "";
+export const tokenName = (token: TokenJson): string => token.name || "Unnamed token";
 
 export const tokenEnvironments = (token: TokenJson): string =>
   token.everywhere ? "the whole installation" : token.environments?.join(", ") || "all environments";

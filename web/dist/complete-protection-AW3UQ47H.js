@@ -1,1 +1,0 @@
-import{a}from"./chunk-XL4UFT5C.js";import"./chunk-UVYZHRAU.js";import"./chunk-I26T72U3.js";import"./chunk-YWBHGEPQ.js";import"./chunk-4D3OZI3A.js";import"./chunk-IROEPGGT.js";export{a as completeProtection};

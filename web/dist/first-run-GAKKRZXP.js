@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-N2BQ7H2T.js";import"./chunk-EZEAQRKK.js";import"./chunk-ZX6GWDGV.js";import"./chunk-UVYZHRAU.js";import"./chunk-5T3ALCWI.js";import"./chunk-WLL3NVCC.js";import"./chunk-YWBHGEPQ.js";import"./chunk-4D3OZI3A.js";import"./chunk-IROEPGGT.js";export{b as Checklist,a as NewFlagButton};

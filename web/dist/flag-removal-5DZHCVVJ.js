@@ -1,1 +1,0 @@
-import{a}from"./chunk-BKNUZUBK.js";import"./chunk-4ZX4LC2T.js";import"./chunk-PD24JHFV.js";import"./chunk-CWLQWHNG.js";import"./chunk-3YBNIQLH.js";import"./chunk-I26T72U3.js";import"./chunk-WLL3NVCC.js";import"./chunk-YWBHGEPQ.js";import"./chunk-4D3OZI3A.js";import"./chunk-IROEPGGT.js";export{a as removeFlags};

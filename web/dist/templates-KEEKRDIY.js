@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-MWC3FKT6.js";import"./chunk-ZZA54RCP.js";import"./chunk-ZX6GWDGV.js";import"./chunk-427JWD74.js";import"./chunk-DOX3WEXY.js";import"./chunk-EGYDINK5.js";import"./chunk-5T3ALCWI.js";import"./chunk-WLL3NVCC.js";import"./chunk-YWBHGEPQ.js";import"./chunk-4D3OZI3A.js";import"./chunk-IROEPGGT.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

@@ -72,12 +72,10 @@ func (e *Environment) PlanRevert(id string) (plan verdict.RevertPlan) {
 // Their edits are reverted along with that of g, which would otherwise restore what has failed.
 func (l *guardList) failedDuring(g *storedGuard) []*storedGuard {
 	return slices.DeleteFunc(l.guards.newestFirst(), func(other *storedGuard) bool {
-		return other.Failed == 0 || other.Revision >= g.Revision || other.EndRevision <= g.Revision ||
-			other.Status == model.GuardCancelled &&
-				!other.Undone ||
-			other.undo == nil ||
-			other.undo.written == nil ||
-			!other.undo.overlaps(g.undo)
+		hasFailedMeanwhile := other.Failed != 0 && other.Revision < g.Revision && other.EndRevision > g.Revision
+		wasKept := other.Status == model.GuardCancelled && !other.Undone
+		sharesObjects := func() bool { return other.undo != nil && other.undo.written != nil && other.undo.overlaps(g.undo) }
+		return !hasFailedMeanwhile || wasKept || !sharesObjects()
 	})
 }
 

@@ -9,8 +9,8 @@ import (
 )
 
 // The window of a metric still holds the errors of an incident after an operator or hoist has ended it. This file records when that may
-// last have happened, so that those errors do not excuse the next write. It counts the mitigations of change_mitigation.go, and also the actions
-// that clear no approvals: kills, disables, aborts and reverts of segments.
+// last have happened, so that those errors do not excuse the next write. For guards, a mitigation is any action that clears
+// approvals (see change_mitigation.go), and also a kill, a disable, an abort or the revert of a segment.
 
 // LastMitigation returns the time of the environment's last kill, disable, abort, revert, rollback or emergency change in unix ms, or 0.
 // Before state version 8 it knows only the entries that this server has applied since its last snapshot was loaded.

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// MitigationDelay is how long a mitigation may take to reach all clients.
+	// MitigationDelay is how long a kill, a revert or another mitigation may take to reach all clients.
 	MitigationDelay = 10 * time.Second
 	// TrendSpan is how far the samples of a baseline reach back to show whether a metric is rising, unless its interval is long.
 	TrendSpan = time.Minute
@@ -51,8 +51,8 @@ func Assess(g *model.Guard, index int, h History) (b verdict.Baseline, ok bool) 
 	return b, b.Excuses != m.FailingBefore || b.Sample != nil && (m.Before == nil || *m.Before != *b.Sample)
 }
 
-// mayBeRising reports whether a failing metric was recently healthy or noticeably less bad. After a mitigation, the last errors may still be on
-// their way into the metric, so two later samples must show that they have arrived.
+// mayBeRising reports whether a failing metric was recently healthy or noticeably less bad. After a mitigation, the last errors may still
+// be on their way into the metric, so two later samples must show that they have arrived.
 func (h History) mayBeRising(spec *model.Metric) bool {
 	earlier := slices.DeleteFunc(slices.Clone(h.Earlier), func(x model.Measurement) bool {
 		return x.At < h.Mitigation || x.Verdict == model.VerdictError || x.Verdict == model.VerdictNoData

@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	longestBurnWindow = 6 * time.Hour   // of the short windows of a burn rate
-	presumedWindow    = 5 * time.Minute // of a query that states none
+	longestBurnWindow  = 6 * time.Hour    // of the short windows of a burn rate
+	presumedWindow     = 5 * time.Minute  // of a query that states none
+	longestNamedWindow = 10 * time.Minute // a name is too little reason to delay a revert for longer
 )
 
 // Window is how far back a metric looks.
@@ -26,18 +27,28 @@ type Window struct {
 
 	// IsPrecomputed is set for a subquery, and for a series with a colon in its name, which Prometheus reserves for recording rules.
 	IsPrecomputed bool
+	// IsAverage is set for a Prometheus query whose value does not grow with its window, such as a ratio or a rate. Its results for
+	// windows of different lengths can be compared. Any other metric may be a count.
+	IsAverage bool
+
+	named time.Duration // the window in the name of a recording rule, as in job:errors:ratio5m, or 0
 }
 
 // CanShorten reports whether the metric can be measured over a shorter window.
 func (w Window) CanShorten() bool { return w.Length > 0 && w.Shorten != nil }
 
-// PresumedLength returns the length of the window, or a usual one if the metric states none.
-func (w Window) PresumedLength() time.Duration { return cmp.Or(w.Length, presumedWindow) }
+// PresumedLength returns the length of the window. Without a range, that is the length in the name of a recording rule, or a usual one.
+func (w Window) PresumedLength() time.Duration {
+	return cmp.Or(w.Length, min(w.named, longestNamedWindow), presumedWindow)
+}
 
 var (
 	promQLRange    = regexp.MustCompile(`\[\s*(\w+)\s*\]`)
 	promQLSubquery = regexp.MustCompile(`\[\s*(\w+)\s*:\s*\w*\s*\]`)
 	promQLText     = regexp.MustCompile(`"(\\.|[^"\\])*"|'(\\.|[^'\\])*'|#.*`) // strings and comments
+	promQLRuleName = regexp.MustCompile(`:\w*?(\d+[smhd])(?:\b|_)`)
+	promQLCount    = regexp.MustCompile(`\b(increase|delta|changes|resets|(sum|count|min|max)_over_time)\b`)
+	promQLRatio    = regexp.MustCompile(`(?s)\].*/.*\[`)
 	timeOffset     = regexp.MustCompile(`\{\{\s*time\.\w+\s*-\s*([^{}\s]+)\s*\}\}`)
 )
 
@@ -54,12 +65,16 @@ func Of(planArgs map[string]string, spec *model.Metric) Window {
 		if outer := (durationPattern{promQLSubquery, ParsePromQLDuration}).shortest(query); outer > 0 {
 			return Window{Length: length + outer, IsPrecomputed: true}
 		}
-		isRecorded := strings.Contains(promQLText.ReplaceAllString(query, ""), ":")
-		return Window{Length: length, IsPrecomputed: isRecorded, Shorten: func(to time.Duration) model.Metric {
+		code := promQLText.ReplaceAllString(query, "")
+		w := Window{Length: length, IsPrecomputed: strings.Contains(code, ":")}
+		w.IsAverage = !promQLCount.MatchString(code) || promQLRatio.MatchString(code)
+		w.named = durationPattern{promQLRuleName, ParsePromQLDuration}.shortest(code)
+		w.Shorten = func(to time.Duration) model.Metric {
 			m, p := *spec, *spec.Prometheus
 			p.Query, m.Prometheus = ranges.replace(query, length, to), &p
 			return m
-		}}
+		}
+		return w
 	case spec.Web != nil:
 		url, path, body := args.Replace(spec.Web.URL), args.Replace(spec.Web.Path), args.Replace(spec.Web.Body)
 		offsets := durationPattern{timeOffset, duration.Parse}

@@ -114,6 +114,7 @@ type GuardObservation struct {
 
 	// Since state version 8.
 	Recheck     model.GuardRecheck `json:"recheck,omitzero"`      // the guard continues, because another release was reverted
+	Failure     string             `json:"failure,omitempty"`     // describes a failure for which the write stays so far
 	Relapse     string             `json:"relapse,omitempty"`     // describes a repaired metric that fails again
 	DataStopped string             `json:"dataStopped,omitempty"` // describes a metric that has no data any more
 	Blocked     bool               `json:"blocked,omitzero"`      // announces Wait

@@ -21,6 +21,8 @@ const (
 
 	eventGuardRelapse  = "guard.relapsed"     // a metric that recovered after the write fails again, and the write stays
 	eventGuardDataStop = "guard.data-stopped" // a metric has lost its data after the write
+
+	eventGuardRevertUnverified = "guard.revert-unverified" // a revert has restored definitions that were not measured as healthy
 )
 
 // EndGuard ends a running guard. The controller sends it with its verdict, and apply reverts a failed write in the same
@@ -46,7 +48,7 @@ func (end EndGuard) target() model.Target       { return end.Target(model.Object
 func (end EndGuard) apply(d *draft) error       { return d.guards().end(end) }
 
 func (end EndGuard) minStateVersion() int {
-	if v := end.Verdict; v != nil && (v.SecondStage || v.Concurrent != "" || len(v.Cleared) > 0) {
+	if v := end.Verdict; v != nil && (v.SecondStage || v.RevertUnverified || v.Concurrent != "" || len(v.Cleared) > 0) {
 		return stateversion.StagedReverts
 	}
 	return ifElse(end.Verdict != nil, stateversion.GuardVerdicts, stateversion.Guards)
@@ -94,7 +96,7 @@ func undoneGuard(running *storedGuard) *model.Guard {
 func (d guardDraft) revertAndEnd(c EndGuard, old *storedGuard, g *model.Guard, revert func(guardDraft) error) error {
 	// The dry run includes the validation of references and overrides, so the guard ends even if the revert is impossible.
 	if _, err := d.dryRun(func(t *draft) error { return revert(t.guards()) }); err != nil {
-		g.Status, g.Conflict = model.GuardConflict, conflictText(err)
+		g.Status, g.Conflict, g.RevertUnverified = model.GuardConflict, conflictText(err), false
 	} else if err := revert(d); err != nil {
 		return err
 	} else if g.Status == model.GuardReverted {
@@ -129,6 +131,9 @@ func (d guardDraft) storeEnded(old *storedGuard, g *model.Guard, undo *guardUndo
 	d.otherDataChanged = true
 	if g.Status == model.GuardInconclusive && g.FailingAndLive() { // the event of that status is not critical
 		d.auditAndNotify(d.env, g, eventGuardFail, g.Reason)
+	}
+	if g.Status == model.GuardReverted && g.RevertUnverified {
+		d.auditAndNotify(d.env, g, eventGuardRevertUnverified, g.Reason)
 	}
 	d.auditAndNotify(d.env, g, guardEvents[g.Status].verb, g.Reason)
 	if g.Retained {
@@ -186,10 +191,11 @@ var guardEvents = map[model.GuardStatus]struct{ verb, notice string }{
 	model.GuardAccepted:     {verbAcceptGuard, "guard.accepted"},
 }
 
-// runningGuardEvents has the notification types of the audit verbs that leave a guard running.
-var runningGuardEvents = map[string]string{
+// otherGuardEvents has the notification types of the audit verbs that set no status.
+var otherGuardEvents = map[string]string{
 	eventGuardFail: "guard.failed", eventGuardExcuse: eventGuardExcuse, eventGuardWorsen: eventGuardWorsen,
 	verbMeasureGuard: "guard.restarted", eventGuardRelapse: eventGuardRelapse, eventGuardDataStop: eventGuardDataStop,
+	eventGuardRevertUnverified: eventGuardRevertUnverified,
 }
 
 // GuardNotificationKinds returns the types of the notifications about guards.
@@ -197,7 +203,7 @@ func GuardNotificationKinds() (kinds []string) {
 	for _, status := range model.GuardStatuses() {
 		kinds = append(kinds, guardEvents[status].notice)
 	}
-	return append(kinds, slices.Sorted(maps.Values(runningGuardEvents))...)
+	return append(kinds, slices.Sorted(maps.Values(otherGuardEvents))...)
 }
 
 // auditAndNotify writes an audit event of a guard, and notifies the template's receivers.
@@ -221,16 +227,17 @@ func (d guardDraft) auditAndNotify(e *Environment, g *model.Guard, verb, reason 
 
 // GuardNotification returns the notification for one of a guard's audit events.
 func GuardNotification(g *model.Guard, row *model.Audit) Notification {
-	status := model.GuardRunning // as of the event; the guard may have changed since
+	// This is the status as of the event; the guard may have changed since.
+	status := ifElse(row.Verb == eventGuardRevertUnverified, model.GuardReverted, model.GuardRunning)
 	for _, reached := range model.GuardStatuses() {
 		if guardEvents[reached].verb == row.Verb {
 			status = reached
 		}
 	}
-	kind := cmp.Or(runningGuardEvents[row.Verb], guardEvents[status].notice)
+	kind := cmp.Or(otherGuardEvents[row.Verb], guardEvents[status].notice)
 	needsHuman := status == model.GuardConflict || status == model.GuardNoData || status == model.GuardInconclusive ||
 		row.Verb == eventGuardWorsen || row.Verb == eventGuardRelapse || row.Verb == eventGuardDataStop ||
-		row.Verb == eventGuardFail && failureNeedsHuman(g, row)
+		row.Verb == eventGuardFail && failureNeedsHuman(g, row) || status == model.GuardReverted && g.RevertUnverified
 	data := struct {
 		Guard      string            `json:"guard"`
 		Status     model.GuardStatus `json:"status"`

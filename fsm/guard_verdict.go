@@ -38,7 +38,7 @@ func (d guardDraft) applyVerdict(c EndGuard, old *storedGuard) error {
 	}
 	g := failed.Concluded() // for the phases of the metrics
 	g.Status, g.Reason, g.Conflict, g.Undone, g.Blamed, g.Retained = v.Status, v.Reason, v.Conflict, v.Undone, v.Blamed, v.Retained
-	g.SecondStage, g.Concurrent = v.SecondStage, v.Concurrent
+	g.SecondStage, g.Concurrent, g.RevertUnverified = v.SecondStage, v.Concurrent, v.RevertUnverified
 	for i := range g.Metrics {
 		if slices.Contains(v.Failing, i) {
 			g.Metrics[i].State.Phase = model.RunFailed
@@ -189,9 +189,14 @@ func (d guardDraft) storeAssessment(e *Environment, old *storedGuard, x GuardObs
 // storeAlarms announces each alarm of an observation once, and reports whether the guard has changed.
 func (d guardDraft) storeAlarms(e *Environment, old *storedGuard, x GuardObservation) bool {
 	g := *old.Guard
+	if x.Failure != "" && !g.FailureReported {
+		g.FailureReported = true
+		d.auditAndNotify(e, &g, eventGuardFail, x.Failure)
+	}
 	if x.Relapse != "" && !g.Relapsed {
 		g.Relapsed = true
-		d.auditAndNotify(e, &g, eventGuardRelapse, x.Relapse)
+		hasRecovered := slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool { return m.HasRecovered() })
+		d.auditAndNotify(e, &g, ifElse(hasRecovered, eventGuardRelapse, eventGuardFail), x.Relapse)
 	}
 	if x.DataStopped != "" && !g.DataStopped {
 		g.DataStopped = true
@@ -201,7 +206,8 @@ func (d guardDraft) storeAlarms(e *Environment, old *storedGuard, x GuardObserva
 		g.Blocked = true
 		d.auditAndNotify(e, &g, eventGuardFail, x.Wait)
 	}
-	changed := g.Blocked != old.Blocked || g.Relapsed != old.Relapsed || g.DataStopped != old.DataStopped
+	changed := g.Blocked != old.Blocked || g.Relapsed != old.Relapsed || g.DataStopped != old.DataStopped ||
+		g.FailureReported != old.FailureReported
 	if changed {
 		putGuard(d.state, e, old, &storedGuard{Guard: &g, undo: old.undo})
 	}
@@ -253,10 +259,12 @@ func (d guardDraft) postponeRevert(e *Environment, old *storedGuard, list []verd
 
 // needsStagedReverts reports whether the command has a field of the gate StagedReverts.
 func (measured Measured) needsStagedReverts() bool {
-	hasRecent := func(m model.MetricMeasured) bool { return m.Measurement.Recent != "" || m.Dip != "" }
+	hasRecent := func(m model.MetricMeasured) bool {
+		return m.Measurement.Recent != "" || m.Dip != "" || m.Baseline != nil
+	}
 	return slices.ContainsFunc(measured.Guards, func(g RolloutMeasured) bool { return slices.ContainsFunc(g.Metrics, hasRecent) }) ||
 		slices.ContainsFunc(measured.Observations, func(x GuardObservation) bool {
-			return x.Recheck.From > 0 || x.Relapse != "" || x.DataStopped != "" || x.Blocked || len(x.Postponed) > 0
+			return x.Recheck.From > 0 || x.Failure != "" || x.Relapse != "" || x.DataStopped != "" || x.Blocked || len(x.Postponed) > 0
 		})
 }
 

@@ -41,7 +41,11 @@ func (s Sources) newGuardQuery(ctx context.Context, environment string, g *model
 	if m.Spec.Prometheus != nil && q.window.CanShorten() {
 		q.past = func(end time.Time, length time.Duration) model.Measurement {
 			earlier := Sources{Prometheus: pastSource{source: s.source(m.Spec.Provider().Name), at: end}}
-			return queryRecent(q.window, length, earlier.newGuardQuery(ctx, environment, g, index).query).Measurement
+			x := queryRecent(q.window, length, earlier.newGuardQuery(ctx, environment, g, index).query).Measurement
+			if q.mayBeBelowMinimum(&x) {
+				x.Verdict = model.VerdictNoData
+			}
+			return x
 		}
 	}
 	return q
@@ -144,6 +148,9 @@ func (q guardQuery) measureWrite(env *fsm.Environment, now time.Time) model.Metr
 	g, spec, out := q.guard, &q.metric.Spec, q.measureWhole()
 	whole, period, left := out.Measurement, q.periodOfWrite(now), time.UnixMilli(g.Until).Sub(now)
 	switch out.Measurement = q.confirmFailure(whole, period); {
+	case now.UnixMilli() < g.Recheck.Until && isBad(&whole) && !q.window.CanShorten():
+		out.Measurement.Verdict = model.VerdictUndecided
+		out.Measurement.Detail = "the result includes the time before the revert of " + g.Recheck.Release
 	case g.Recheck.From > 0:
 	case whole.Verdict == model.VerdictSuccessful && left <= time.Duration(spec.FailureLimit)*spec.Interval.Of():
 		out.Measurement = q.confirmSuccess(whole, period) // early enough to exceed the failureLimit
@@ -157,6 +164,7 @@ func (q guardQuery) measureWrite(env *fsm.Environment, now time.Time) model.Metr
 	}
 	if out.Measurement.Verdict == model.VerdictFailed && q.past != nil {
 		out.Dip = guardrule.FindDip(g, q.metric, now, q.past)
+		q.compareDefinitions(env, now, &out)
 	}
 	if !guardrule.HasStages(g) {
 		out.Measurement.Recent = ""
@@ -164,8 +172,28 @@ func (q guardQuery) measureWrite(env *fsm.Environment, now time.Time) model.Metr
 	return out
 }
 
-// measureBaseline measures a metric before a write. A failure is undecided if its incident may have ended: the time since the last mitigation
-// does not show it, or a shorter window is healthy.
+// compareDefinitions corrects a failed measurement and its baseline while the window mixes several definitions, which hides a partial
+// repair. If the metric was failing before the write, the time since the write gives the value, unless the whole window is better.
+func (q guardQuery) compareDefinitions(env *fsm.Environment, now time.Time, out *model.MetricMeasured) {
+	g, period := q.guard, q.periodOfWrite(now)
+	if !guardrule.HasStages(g) || !q.window.IsAverage || g.Recheck.From > 0 || period >= q.window.Length {
+		return
+	}
+	recent := sync.OnceValue(func() model.Measurement { return q.past(now, max(period, time.Second)) })
+	out.Baseline = guardrule.CorrectBaseline(env, g, q.metric, recent, q.past)
+	if out.Baseline == nil && !q.metric.FailingBefore {
+		return
+	}
+	switch x := recent(); {
+	case x.Verdict != model.VerdictFailed && out.Baseline != nil:
+		out.Measurement = q.confirmFailure(out.Measurement, period)
+	case x.Verdict == model.VerdictFailed && sentence.WorseBy(&q.metric.Spec, &x, &out.Measurement, 1):
+		out.Measurement.Value, out.Measurement.Recent = x.Value, model.VerdictFailed
+	}
+}
+
+// measureBaseline measures a metric before a write. A failure is undecided if its incident may have ended: the time since the last
+// mitigation does not show it, or a shorter window is healthy.
 func (s Sources) measureBaseline(
 	ctx context.Context, state *fsm.State, env *fsm.Environment, g *model.Guard, index int, now time.Time,
 ) model.Measurement {

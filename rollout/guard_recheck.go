@@ -64,7 +64,7 @@ func (s *session) checkRevertDelivery(now time.Time, env *fsm.Environment, r *gu
 }
 
 // alignWithStages moves the next measurement of a metric that has been measured before to a time at which a stage is decided. All guards
-// of a recheck measure at the same times, and so revert together.
+// of a recheck measure at the same times, so none waits long for a newer one.
 func alignWithStages(due time.Time, g *model.Guard, m *model.GuardMetric) time.Time {
 	last := m.State.Newest()
 	switch first := time.UnixMilli(g.Recheck.From).Add(rollbackDelay); {

@@ -37,7 +37,9 @@ func TestGuard_RevertsInTwoStages(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.writeEstablishedFlags("oldest", "older", "newest")
+				w.writeEstablishedFlags("oldest", "older")
+				w.createFlagServingOff("newest")
+				w.advanceTime(2 * time.Second)
 				w.setMetricProvider(failing)
 				w.advanceTime(8 * time.Second)
 				require.False(t, w.servesFlag("newest"))
@@ -48,6 +50,8 @@ func TestGuard_RevertsInTwoStages(t *testing.T) {
 				assert.Equal(t, []bool{c.staysAtFirst, c.staysAtFirst}, []bool{w.servesFlag("oldest"), w.servesFlag("older")})
 				w.setMetricProvider(c.afterWindow)
 				w.advanceTime(42 * time.Second)
+				assert.Equal(t, []bool{c.staysAtFirst, c.stays}, []bool{w.servesFlag("oldest"), w.servesFlag("older")}, "one at a time")
+				w.advanceTime(70 * time.Second)
 				assert.Equal(t, []bool{c.stays, c.stays}, []bool{w.servesFlag("oldest"), w.servesFlag("older")})
 				assert.Equal(t, c.isCleared, len(w.guards()[0].Definitions) == 0, "the first revert did not help")
 				for _, g := range w.guards()[1:] {
@@ -59,6 +63,48 @@ func TestGuard_RevertsInTwoStages(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestGuard_RemembersEstablishedWriteOnlyIfNoOtherIsGuarded(t *testing.T) {
+	for _, keys := range [][]string{{"newest"}, {"older", "newest"}} {
+		withController(t, func(w *world) {
+			w.writeEstablishedFlags(keys...)
+			w.setMetricProvider(constantProvider(0.5))
+			w.advanceTime(8 * time.Second)
+			assert.False(t, w.servesFlag("newest"))
+			assert.Equal(t, len(keys) == 1, w.guards()[0].Blamed)
+		})
+	}
+}
+
+func TestGuard_ReportsRevertToFailingDefinitionOnce(t *testing.T) {
+	for before, wasFailing := range map[float64]bool{0: false, 0.09: true} {
+		withSubscriber(t, func(w *world, c *subscriber) {
+			w.guardAllWritesWith(windowedGuardPlan())
+			w.setMetricProvider(constantProvider(before))
+			w.advanceTime(3 * time.Minute)
+			w.createFlagServingOff("f")
+			w.holdRatio(0.5)
+			require.False(t, w.servesFlag("f"))
+			assert.Equal(t, wasFailing, c.newestNotification(t, "guard.reverted").FollowUp)
+			if wasFailing {
+				assert.Contains(t, c.newestNotification(t, "guard.revert-unverified").Summary, "`hoist flag restore f --revision ")
+			}
+		})
+	}
+}
+
+func TestGuard_ReportsRelapseAfterHealthyWindow(t *testing.T) {
+	withSubscriber(t, func(w *world, c *subscriber) {
+		w.guardAllWritesWith(windowedGuardPlan())
+		w.holdRatio(0.09)
+		w.setMetricProvider(constantProvider(0))
+		w.createFlagServingOff("repair")
+		w.advanceTime(30 * time.Second)
+		w.setMetricProvider(constantProvider(0.6))
+		w.advanceTime(8 * time.Second)
+		assert.Contains(t, c.newestNotification(t, "guard.relapsed").Summary, "`hoist flag kill repair -e dev`")
+	})
 }
 
 func TestGuard_RecheckBeginsWhenRevertIsDelivered(t *testing.T) {
@@ -99,7 +145,7 @@ func TestGuard_KeepsRepairWhoseWindowHasNotClearedYet(t *testing.T) {
 		w.advanceTime(30 * time.Second)
 		w.setMetricProvider(constantProvider(0.6))
 		w.advanceTime(8 * time.Second)
-		assert.Contains(t, c.newestNotification(t, "guard.relapsed").Summary, "`hoist flag kill repair -e dev`")
+		assert.Contains(t, c.newestNotification(t, "guard.failed").Summary, "`hoist flag kill repair -e dev`")
 		w.advanceTime(time.Minute)
 		assert.True(t, w.servesFlag("repair"))
 		assert.False(t, c.newestNotification(t, "guard.failed").FollowUp)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -70,8 +71,11 @@ func TestGuard_RevertsOnceWhereverLeaderFails(t *testing.T) {
 					verbs = append(verbs, row.Verb+" "+row.Target)
 				}
 				guard := "guard/" + w.guards()[0].ID
-				require.Equal(t, []string{"flag.put flag/f", "guard.start " + guard, "guard.revert " + guard, "guard.revert flag/f"}, verbs,
-					"entry %d", entry)
+				want := []string{"flag.put flag/f", "guard.start " + guard, "guard.revert " + guard, "guard.revert flag/f"}
+				if w.guards()[0].Metrics[0].Before == nil {
+					want = slices.Insert(want, 2, "guard.revert-unverified "+guard)
+				}
+				require.Equal(t, want, verbs, "entry %d", entry)
 				term, _ := w.Leading()
 				require.EqualValues(t, 2, term, "the leader failed")
 				m := &w.guards()[0].Metrics[0]

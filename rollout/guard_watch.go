@@ -89,13 +89,14 @@ func (s *session) storeObservations(now time.Time, env *fsm.Environment, guards 
 			x.Lagging = lagging
 		}
 		w.addBaselines(env, g, &x)
-		relapse, dataStopped := guardrule.Alarms(env, g)
-		x.Relapse, x.DataStopped = sanitize(relapse, maxGuardReason), sanitize(dataStopped, maxGuardReason)
+		failure, relapse, dataStopped := guardrule.Alarms(env, g)
+		x.Failure, x.Relapse = sanitize(failure, maxGuardReason), sanitize(relapse, maxGuardReason)
+		x.DataStopped = sanitize(dataStopped, maxGuardReason)
 		mask := g.Exposure.Mask
 		if w.maskRevision != env.Revision() {
 			mask = env.GuardMask(g.ID)
 		}
-		isNew := len(x.Baselines)+len(x.Worsened)+len(x.Assessed)+len(x.Lagging)+len(x.Relapse)+len(x.DataStopped) > 0 ||
+		isNew := len(x.Baselines)+len(x.Worsened)+len(x.Assessed)+len(x.Lagging)+len(x.Failure)+len(x.Relapse)+len(x.DataStopped) > 0 ||
 			g.ObservedAt(env.Revision(), mask, x.Delivery, x.FailingBefore, now.UnixMilli()) != nil
 		if isNew && len(observations) < maxObservations {
 			observations = append(observations, x)

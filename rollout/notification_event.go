@@ -46,7 +46,7 @@ var severities = map[string]Severity{
 	"promotion.rolled_back": Critical, "change.rolled_back": Critical,
 	"change.overridden": Critical, "environment.changed_in_emergency": Critical, eventGuardrailFailed: Critical,
 	"guard.failed": Critical, "guard.conflict": Critical, "guard.worsened": Critical,
-	"guard.relapsed": Critical, "guard.data-stopped": Critical,
+	"guard.relapsed": Critical, "guard.data-stopped": Critical, "guard.revert-unverified": Critical,
 	"guard.reverted": Warning, "guard.already-failing": Warning, "guard.no-data": Warning, "guard.inconclusive": Warning,
 	"flag.deleted": Warning, "segment.deleted": Warning, "environment.deleted": Warning, "tenant.deleted": Warning,
 	"rollout.paused": Warning, "rollout.inconclusive": Warning, "rollout.no-data": Warning,

@@ -44,7 +44,9 @@ func (o *outbox) withSummaryAndLink(n *fsm.Notification) (*fsm.Notification, err
 }
 
 // replacedResults has what users get until they have the write of a notification, by its type.
-var replacedResults = map[string]string{"rollout.completed": "an earlier step", "guard.reverted": "the change"}
+var replacedResults = map[string]string{
+	"rollout.completed": "an earlier step", "guard.reverted": "the change", "guard.revert-unverified": "the change",
+}
 
 // deliveryWarning returns a sentence, after a space, if the write of a notification has not reached its users, and otherwise "".
 func (ctl *Controller) deliveryWarning(ctx context.Context, n *fsm.Notification, replaced string) string {
@@ -88,7 +90,7 @@ func (o *outbox) summaryOf(state *fsm.State, n *fsm.Notification) string {
 		case n.Kind == "guard.relapsed" || n.Kind == "guard.data-stopped":
 			return describeAlarm(state, env, g, data.Why)
 		case data.Status == model.GuardRunning && n.Revision == g.EndRevision: // it has ended as failing and still live
-		case data.Status == model.GuardRunning && guardrule.HasStages(g) && !g.Blocked: // its revert is postponed
+		case data.Status == model.GuardRunning && guardrule.HasStages(g) && !g.Blocked: // it keeps the write so far
 			return describeAlarm(state, env, g, data.Why)
 		case data.Status == model.GuardRunning:
 			return sentence.GuardFailed(g) + nextStepOf(state, env, g)
@@ -115,7 +117,7 @@ func describeAlarm(state *fsm.State, env *fsm.Environment, g *model.Guard, why s
 // nextStepOf returns the sentences with an operator's next step for a guard, after a space, or "".
 func nextStepOf(state *fsm.State, env *fsm.Environment, g *model.Guard) (text string) {
 	if g.Status == model.GuardReverted {
-		return " Next, " + sentence.AfterRevert(g) + "."
+		return " " + guardrule.AdviceAfterRevert(state, env, g)
 	}
 	if advice := guardrule.Alternative(state, env, g); advice != "" {
 		text = " " + advice + "."
@@ -159,7 +161,7 @@ func (o *outbox) describeRevert(state *fsm.State, env *fsm.Environment, g *model
 
 // rememberOutcome records that a receiver has accepted a notification, if that may report the outcome of a guard.
 func (o *outbox) rememberOutcome(n *fsm.Notification) {
-	if n.Kind != "guard.failed" && n.Kind != "guard.reverted" {
+	if n.Kind != "guard.failed" && n.Kind != "guard.reverted" && n.Kind != "guard.revert-unverified" {
 		return
 	}
 	const remembered = 100
@@ -169,9 +171,9 @@ func (o *outbox) rememberOutcome(n *fsm.Notification) {
 	o.outcomes[n.To] = append(known[max(0, len(known)-remembered):], n.Revision)
 }
 
-// isFollowUp reports whether a notification only repeats the outcome of a guard that its receiver has already got: the status of a write
-// that is failing and still live, or the changes of a revert. That depends on the receiver's filters, so it is decided on delivery. A new
-// leader does not know the earlier deliveries, which at worst costs a second message.
+// isFollowUp reports whether a notification only repeats the outcome of a guard that its receiver has already got: the status after a
+// critical event, or the changes of a revert. That depends on the receiver's filters, so it is decided on delivery. A new leader does not
+// know the earlier deliveries, which at worst costs a second message.
 func (o *outbox) isFollowUp(n *fsm.Notification) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -179,7 +181,7 @@ func (o *outbox) isFollowUp(n *fsm.Notification) bool {
 		return false
 	}
 	var change ChangeNotification
-	return n.Kind == "guard.inconclusive" || json.Unmarshal(n.Data, &change) == nil && change.Count > 0
+	return n.Kind == "guard.inconclusive" || n.Kind == "guard.reverted" || json.Unmarshal(n.Data, &change) == nil && change.Count > 0
 }
 
 // screenParameters maps the kind of an object to the query parameter that selects its screen in the web UI.

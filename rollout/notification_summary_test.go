@@ -69,6 +69,7 @@ func TestNotifier_DescribesGuards(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
 		w.setMetricProvider(constantProvider(0.01))
 		w.guardAllWritesForOneMinute()
+		w.advanceTime(6 * time.Second) // for a baseline
 		w.createFlagServingOff("f")
 		w.advanceTime(10 * time.Second)
 		w.setMetricProvider(constantProvider(0.5))

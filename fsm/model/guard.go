@@ -121,11 +121,14 @@ type Guard struct {
 	MitigatedAt int64        `json:"mitigatedAt,omitzero"` // the last kill, disable, revert or similar action before the write
 	Recheck     GuardRecheck `json:"recheck,omitzero"`     // the last time that another release was reverted in place of the write
 	Extension   Duration     `json:"extension,omitzero"`   // how far rechecks and postponed reverts have moved Until
-	SecondStage bool         `json:"secondStage,omitzero"` // it has failed, but a newer release was the likelier cause
+	SecondStage bool         `json:"secondStage,omitzero"` // it has failed, but another release may be the cause
 	Concurrent  string       `json:"concurrent,omitempty"` // names the other writes and the rollouts that ran during the guard
 	Relapsed    bool         `json:"relapsed,omitzero"`    // it has reported that a repaired metric fails again
 	DataStopped bool         `json:"dataStopped,omitzero"` // it has reported that a metric has no data any more
 	Blocked     bool         `json:"blocked,omitzero"`     // it has reported that its revert waits for the guard of a later write
+
+	FailureReported  bool `json:"failureReported,omitzero"`  // it has reported a failure for which it keeps the write so far
+	RevertUnverified bool `json:"revertUnverified,omitzero"` // its revert restored definitions that were not measured as healthy
 }
 
 // GuardRecheck is the period in which a metric has to recover after the revert of another release.
@@ -203,7 +206,12 @@ type GuardMetric struct {
 	EarlierEdit string `json:"earlierEdit,omitempty"` // such as "revision 42 of flag checkout"
 	// Dip is the value to which a failing metric had fallen at the time of the write, if it rose again afterwards.
 	Dip string `json:"dip,omitempty"`
+	// Corrected is set if the baseline was healthy, and was replaced because it had missed the failure of the earlier definitions.
+	Corrected bool `json:"corrected,omitzero"`
 }
+
+// HasRecovered reports whether the whole window has confirmed a repair. A shorter window may have been healthy for lack of requests.
+func (m *GuardMetric) HasRecovered() bool { return m.Repaired && m.HealthyAt > 0 }
 
 // GuardID returns the ID of the guard of the write at a revision.
 func GuardID(revision uint64) string { return strconv.FormatUint(revision, 10) }

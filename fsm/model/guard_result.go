@@ -34,6 +34,10 @@ func (g *Guard) Measured(list []MetricMeasured, now int64) *Guard {
 		}
 		m := &next.Metrics[x.Index]
 		x.Measurement.At, accepted = now, true
+		if x.Baseline != nil {
+			m.Corrected = m.Corrected || !m.FailingBefore
+			m.Before, m.FailingBefore, m.HealthyAt, m.HealthyAfter = x.Baseline, true, 0, 0
+		}
 		m.Unobserved += g.unobservedBefore(m, &x.Measurement)
 		m.State.Add(x.Measurement)
 		if g.StartVersion >= stateversion.MetricSeries {

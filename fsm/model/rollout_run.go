@@ -322,7 +322,8 @@ type MetricMeasured struct {
 	Raw         *RawResponse `json:"raw,omitzero"`       // as the provider gave it; the state does not keep it
 	StableRaw   *RawResponse `json:"stableRaw,omitzero"` // of the stable cohort
 
-	Dip string `json:"dip,omitempty"` // sets GuardMetric.Dip; since state version 8
+	Dip      string       `json:"dip,omitempty"`     // sets GuardMetric.Dip; since state version 8
+	Baseline *Measurement `json:"baseline,omitzero"` // a failure that replaces GuardMetric.Before; since state version 8
 }
 
 // RawResponse is a provider's raw response, possibly truncated.

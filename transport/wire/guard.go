@@ -32,7 +32,7 @@ func runningGuardReason(env *fsm.Environment, g *model.Guard) string {
 		return recheck
 	}
 	if g.Relapsed {
-		return "a metric recovered after the write and then failed again; the write is not reverted"
+		return "a metric showed no failure for a while after the write, and then failed; the write is not reverted"
 	}
 	if g.Exposure.Since > 0 {
 		return "users do not get the write: " + fsm.Reword(g.Exposure.Reason)

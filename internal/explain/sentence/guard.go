@@ -56,7 +56,8 @@ func describeGuardStatus(g *model.Guard) string {
 	case GuardRecheck(g) != "":
 		return "The guard continues: " + GuardRecheck(g) + "."
 	case g.Status == model.GuardRunning && g.Relapsed:
-		return join("A metric recovered after the change and then failed again, so the change is not reverted.", guardMetrics(g).describe())
+		const text = "A metric showed no failure for a while after the change, and then failed, so the change is not reverted."
+		return join(text, guardMetrics(g).describe())
 	case g.Status == model.GuardPassed && (g.Recheck.From > 0 || slices.ContainsFunc(g.Metrics, wasPostponed)):
 		return "The change stays: " + reason + "."
 	case g.Status == model.GuardReverted && (g.SecondStage || slices.ContainsFunc(g.Metrics, hasDip)):

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
 )
 
@@ -29,6 +30,9 @@ func NextCommand(state *fsm.State, env *fsm.Environment, g *model.Guard) (purpos
 	case g.Status == model.GuardRunning && !g.Mitigation && slices.ContainsFunc(g.Metrics, isStillWorse):
 		purpose, command = undoCommand(state, env, g)
 		return purpose + ", if it has made the incident worse", command
+	case g.Status == model.GuardRunning && g.FailureReported && !g.HealthySince(g.Started):
+		purpose, command = undoCommand(state, env, g)
+		return purpose + ", unless it is a repair or the failure has another cause", command
 	case g.Settled() || g.Status == model.GuardRunning || IsOutdated(env, g):
 		return "", ""
 	case g.Status == model.GuardConflict, g.FailingAndLive() && !g.Mitigation && !mayBeEarlierIncident(g):
@@ -60,6 +64,30 @@ func Alternative(state *fsm.State, env *fsm.Environment, g *model.Guard) string 
 		condition = "If the earlier incident is already over"
 	}
 	return condition + ", the write may be the cause; " + purpose + ": `" + undo + "`"
+}
+
+// AdviceAfterRevert returns the next step after a revert in full sentences. An unverified revert gets the command that undoes it.
+func AdviceAfterRevert(state *fsm.State, env *fsm.Environment, g *model.Guard) string {
+	if !g.RevertUnverified {
+		return "Next, " + sentence.AfterRevert(g) + "."
+	}
+	purpose, command := "undo the revert and all later writes", fmt.Sprintf("env revert --at %d", g.EndRevision-1)
+	history := historyOf(env, g.Objects[0])
+	at := slices.IndexFunc(history, func(v fsm.Version) bool { return v.Revision < g.EndRevision })
+	if kind, key, _ := strings.Cut(g.Objects[0], "/"); g.Count == 1 && at >= 0 && history[at].Record != nil {
+		purpose, command = "restore the write", fmt.Sprintf("%s restore %s --revision %d", kind, key, history[at].Revision)
+	}
+	options := writeOptions(state, env, "Restore the write of guard "+g.ID)
+	return fmt.Sprintf("What the revert restored was not measured as healthy. If the metric gets worse, %s: `hoist %s --guard off%s`. "+
+		"Otherwise, %s.", purpose, command, options, sentence.AfterRevert(g))
+}
+
+// writeOptions returns the options that a write to an environment needs. title is that of the change request, if it needs one.
+func writeOptions(state *fsm.State, env *fsm.Environment, title string) string {
+	if policy, _ := state.Governance(env.Tenant(), env.Key()); policy.Protected {
+		return fmt.Sprintf(" -e %s --change %q", env.Key(), title)
+	}
+	return " -e " + env.Key()
 }
 
 func isStillWorse(m model.GuardMetric) bool { return m.Worsened && !hasImproved(&m) }
@@ -119,11 +147,7 @@ func isChangedAfter(env *fsm.Environment, object string, revision uint64) bool {
 
 // undoCommand returns the command that takes a guarded write away from users. It is not "flag undo", which would revert a later edit.
 func undoCommand(state *fsm.State, env *fsm.Environment, g *model.Guard) (purpose, command string) {
-	options := " -e " + env.Key()
-	request := options
-	if policy, _ := state.Governance(env.Tenant(), env.Key()); policy.Protected {
-		request += ` --change "Revert the write of guard ` + g.ID + `"`
-	}
+	request := writeOptions(state, env, "Revert the write of guard "+g.ID)
 	if g.Count == 1 {
 		kind, key, _ := strings.Cut(g.Objects[0], "/")
 		history := historyOf(env, g.Objects[0])
@@ -132,7 +156,7 @@ func undoCommand(state *fsm.State, env *fsm.Environment, g *model.Guard) (purpos
 			return "to revert the write", fmt.Sprintf("hoist %s restore %s --revision %d%s", kind, key, history[at].Revision, request)
 		}
 		if record, exists := env.Flag(key); exists && kind == string(model.ObjectFlag) && record.Flag().Value == nil {
-			return "to turn the flag off", "hoist flag kill " + key + options
+			return "to turn the flag off", "hoist flag kill " + key + " -e " + env.Key()
 		}
 	}
 	return "to revert the write and all later ones", fmt.Sprintf("hoist env revert --at %d%s", g.Revision-1, request)

@@ -41,7 +41,7 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 	for i := range g.Metrics {
 		m := &g.Metrics[i]
 		own := Decide(factsOf(env, g, m))
-		if m.State.DryRun || own == NoFailure {
+		if m.State.DryRun || own == NoFailure || awaitsRecovery(*m) {
 			continue
 		}
 		if own.Reverts() {
@@ -87,7 +87,6 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 // factsOf returns the facts about one metric of a guard.
 func factsOf(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) Facts {
 	f, last := Facts{Rising: m.Rising, Mitigation: g.Mitigation, Repeats: g.Suspect != ""}, m.State.Newest()
-	f.Postponed = awaitsRecovery(*m)
 	counted := *m
 	switch {
 	case m.Repaired:
@@ -100,7 +99,7 @@ func factsOf(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) Facts {
 	case hasFailingBaseline(m):
 		f.Before = Recovered
 	case g.Mitigation, m.Recovered > 0, m.Before != nil && m.Before.Verdict == model.VerdictSuccessful:
-		f.Before = Healthy // Assess gives a mitigation FailingBefore unless its baseline is healthy
+		f.Before = Healthy // for a mitigation without a healthy baseline, Assess would have set FailingBefore
 	}
 	if f.Fails = counted.HasFailed() || g.HasMissedRecovery(m); !f.Fails {
 		return f
@@ -109,7 +108,7 @@ func factsOf(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) Facts {
 	if hasFailingBaseline(m) {
 		f.ClearlyWorse = last.Verdict == model.VerdictFailed && sentence.WorseBy(&m.Spec, m.Before, last, clearly)
 		f.Improved = hasImproved(m)
-		f.Strict = f.FailsAtEnd && (!g.ByPolicy || len(g.Repeated) > 0 || m.Lingering || replacesFailedWrite(env, g))
+		f.Strict = f.FailsAtEnd && (!g.ByPolicy || len(g.Repeated) > 0 || m.Lingering || m.Corrected || replacesFailedWrite(env, g))
 	}
 	return f
 }
@@ -213,6 +212,7 @@ func withRevert(v *verdict.Guard, env *fsm.Environment, g *model.Guard, now int6
 	case plan.Left != "":
 		v.Reason += "; a later change was kept" + parenthesized(plan.Left)
 	}
+	v.RevertUnverified = HasStages(g) && v.Status == model.GuardReverted && !isRevertVerified(env, g, v.Failing)
 	return Decision{Verdict: v}
 }
 

@@ -20,6 +20,15 @@ import (
 // longestScrapeInterval is how long errors may take to show in a metric.
 const longestScrapeInterval = time.Minute
 
+// recoverySpan returns how long errors can stay in a window after their cause was removed. Without a shorter window to confirm a failure,
+// it allows for late scrapes and rule evaluations.
+func recoverySpan(window querywindow.Window) time.Duration {
+	if window.CanShorten() {
+		return window.Length + MitigationDelay
+	}
+	return window.PresumedLength() + longestScrapeInterval
+}
+
 // MayFollowUnseenFailure reports whether a write came so soon after a mitigation, or after another change of its objects, that a healthy
 // baseline may have missed errors which had not been scraped yet. The write may then be their repair.
 func MayFollowUnseenFailure(env *fsm.Environment, g *model.Guard) bool {
@@ -39,7 +48,7 @@ func editsBefore(env *fsm.Environment, g *model.Guard, span time.Duration) (edit
 func postponementOf(env *fsm.Environment, g *model.Guard, index int, now int64) (p verdict.Postponement, ok bool) {
 	m := &g.Metrics[index]
 	window, last := querywindow.Of(g.Args, &m.Spec), m.State.Newest()
-	span := window.PresumedLength() + longestScrapeInterval
+	span := recoverySpan(window)
 	p = verdict.Postponement{Index: index, Until: g.Started + span.Milliseconds()}
 
 	mayBeRepair := HasStages(g) && g.Suspect == "" && m.RecoverBy == 0

@@ -36,13 +36,17 @@ func postponementReason(m *model.GuardMetric, p verdict.Postponement, now int64)
 		"the write is reverted in %s unless the metric recovers", describeFailure(m), p.Edit, model.Duration((p.Until-now)/1000*1000))
 }
 
+// describeBaseline describes a baseline that was not healthy.
+func describeBaseline(m *model.GuardMetric) string {
+	if hasFailingBaseline(m) {
+		return "it was already failing before the write (" + baselineText(m) + ")"
+	}
+	return "it was not measured as healthy before the write"
+}
+
 // reasonOf explains a row with a failure.
 func reasonOf(row Row, g *model.Guard, m *model.GuardMetric) string {
-	reason, last := describeFailure(m), m.State.Newest()
-	before := "it was not measured as healthy before the write"
-	if hasFailingBaseline(m) {
-		before = "it was already failing before the write (" + baselineText(m) + ")"
-	}
+	reason, before, last := describeFailure(m), describeBaseline(m), m.State.Newest()
 	switch row {
 	case NewFailure:
 		if m.RecoverBy > 0 {
@@ -62,6 +66,10 @@ func reasonOf(row Row, g *model.Guard, m *model.GuardMetric) string {
 	case RepairStays:
 		if m.RecoverBy > 0 {
 			return reason + "; it had recovered after the write replaced " + m.EarlierEdit + ", so the write was not reverted"
+		}
+		if m.Repaired && !m.HasRecovered() {
+			return reason + "; " + before + "; the time just after the write showed no failure, possibly for lack of requests, " +
+				"so the write may be a repair, and was not reverted"
 		}
 		return reason + "; " + before + " and recovered after it, so the write was not reverted"
 	case RepeatedFailure:
@@ -100,7 +108,7 @@ func otherFailureReason(result *model.Guard) string {
 		case result.Status == model.GuardPassed && result.Recheck.From > 0 && m.Discounted > 0:
 			return "metric " + m.Spec.Name + " failed for a while, and recovered after the revert of " + result.Recheck.Release
 		case result.Status == model.GuardPassed && hasFailingBaseline(m) && (m.HasFailed() || result.Relapsed):
-			return fmt.Sprintf("metric %s was failing before the write (%s), failed again for a while, and was healthy at the end",
+			return fmt.Sprintf("metric %s was failing before the write (%s), failed for a while after it, and was healthy at the end",
 				m.Spec.Name, baselineText(m))
 		case result.Status == model.GuardPassed && m.Recovered > 0 && m.Excused > 0 && m.State.Failed == m.Excused:
 			return fmt.Sprintf("metric %s was failing before the write (%s), and recovered after %s", m.Spec.Name, baselineText(m),
@@ -120,7 +128,7 @@ func undecidedReason(m *model.GuardMetric) string {
 	}
 	switch m.State.Newest().Recent {
 	case model.VerdictSuccessful:
-		return window + "; the time since the write is healthy"
+		return window + "; the time since the write shows no failure"
 	case model.VerdictNoData:
 		return window + "; the time since the write has no data yet"
 	}

@@ -12,18 +12,18 @@ import (
 
 // A global metric fails for all running guards alike, so the table alone would revert every write for the fault of one. This file orders
 // the reverts. A write is established once it has been healthy for a whole window. The first stage reverts the writes that are not
-// established, or else the newest write. The other guards then recheck the metric, and revert in the second stage if it does not recover.
+// established. The second stage reverts the others one at a time, newest first. After each revert, the remaining guards recheck the metric.
 //
 // The stage follows from the stored guards and rollouts, so a new leader continues where the old one stopped. Times are in unix ms.
 
-// maxRecheckRounds limits how often a guard waits for the effect of another revert without seeing a recovery. More than one round is needed
-// for a job that repeats a bad commit. Without a limit, a stream of new writes would keep a slowly failing write live.
-const maxRecheckRounds = 3
+// maxRecheckRounds limits how often a guard waits for the effect of another revert without seeing a recovery. Without a limit, a stream of
+// new writes would keep a slowly failing write live.
+const maxRecheckRounds = 5
 
 // HasStages reports whether a guard can store rechecks, alarms and the verdicts of shorter windows.
 func HasStages(g *model.Guard) bool { return g.StartVersion >= stateversion.StagedReverts }
 
-// Recheck is a revert of the first stage, whose effect a guard has to measure.
+// Recheck is the revert of another release, whose effect a guard has to measure.
 type Recheck struct {
 	model.GuardRecheck        // for a revert that is delivered immediately
 	Revision           uint64 // of the revert
@@ -31,16 +31,15 @@ type Recheck struct {
 
 // revertStage is the position of a failed guard in the order of reverts. The zero value is the first stage.
 type revertStage struct {
-	waits   bool     // the first stage has not finished
-	recheck *Recheck // it has reverted a release
+	waits   bool     // a release that is reverted earlier has no result yet
+	recheck *Recheck // such a release was reverted
 	reason  string   // why the write is reverted in the second stage
 }
 
 // lateFailure describes the failing metrics of an established write.
 type lateFailure struct {
 	at          int64 // when the guard stopped measuring
-	span        int64 // how long errors can stay visible after a revert: the longest window, plus MitigationDelay
-	isFixed     bool  // a window cannot be shortened
+	span        int64 // the longest recoverySpan
 	isContinued bool  // a metric has not been healthy since the guard's last recheck began
 }
 
@@ -51,16 +50,13 @@ func stageOf(env *fsm.Environment, g *model.Guard, now int64) revertStage {
 		return revertStage{}
 	}
 	const established = "the write had been healthy for a whole window, but "
-	reverted, hasConflict := firstStageResult(env, g, f)
+	reverted, hasConflict := findLastRevert(env, g, f)
 	round := 1
 	if f.isContinued {
 		round += g.Recheck.Round
 	}
-	hasBegun := reverted != nil || hasConflict || f.isContinued
-	waits := awaitsGuards(env, g, f, hasBegun, now) || awaitsRollouts(env, g, f, now)
+	waits := awaitsGuards(env, g, f, reverted != nil, now) || awaitsRollouts(env, g, f, now)
 	switch {
-	case f.isFixed && (waits || hasBegun):
-		return revertStage{reason: established + "that window cannot be shortened to show whether a newer release is the cause"}
 	case waits && round <= maxRecheckRounds:
 		return revertStage{waits: true}
 	case reverted != nil && round <= maxRecheckRounds:
@@ -70,6 +66,8 @@ func stageOf(env *fsm.Environment, g *model.Guard, now int64) revertStage {
 		return revertStage{reason: established + "no recovery was measured after the revert of " + g.Recheck.Release}
 	case hasConflict:
 		return revertStage{reason: established + "a newer write could not be reverted"}
+	case slices.ContainsFunc(env.RunningGuards(), func(other *model.Guard) bool { return other.ID != g.ID }):
+		return revertStage{reason: established + "it is the newest of the guarded writes that may be the cause"}
 	}
 	return revertStage{}
 }
@@ -89,8 +87,8 @@ func lateFailureOf(g *model.Guard, now int64) (f lateFailure, ok bool) {
 		if !isEstablished(g, m) {
 			return f, false
 		}
-		f.at, f.span = max(f.at, last.At), max(f.span, (window.PresumedLength()+MitigationDelay).Milliseconds())
-		f.isFixed, f.isContinued = f.isFixed || !window.CanShorten(), f.isContinued || m.HealthyAt < g.Recheck.Until
+		f.at, f.span = max(f.at, last.At), max(f.span, recoverySpan(window).Milliseconds())
+		f.isContinued = f.isContinued || m.HealthyAt < g.Recheck.Until
 	}
 	return f, f.at > 0
 }
@@ -105,9 +103,9 @@ func isEstablished(g *model.Guard, m *model.GuardMetric) bool {
 	return m.HealthyAfter.Of() >= querywindow.Of(g.Args, &m.Spec).PresumedLength()
 }
 
-// firstStageResult returns the last revert or rollback that may have removed the cause of a failure, unless the guard has already
+// findLastRevert returns the last revert or rollback that may have removed the cause of a failure, unless the guard has already
 // rechecked it. hasConflict is set if another write has failed in that time, and could not be reverted.
-func firstStageResult(env *fsm.Environment, g *model.Guard, f lateFailure) (last *Recheck, hasConflict bool) {
+func findLastRevert(env *fsm.Environment, g *model.Guard, f lateFailure) (last *Recheck, hasConflict bool) {
 	since := max(f.at-f.span, g.Recheck.From, g.Started)
 	consider := func(release string, at int64, revision uint64) {
 		if at > since && (last == nil || revision > last.Revision) {
@@ -116,7 +114,7 @@ func firstStageResult(env *fsm.Environment, g *model.Guard, f lateFailure) (last
 	}
 	for _, other := range env.Guards() {
 		switch {
-		case other.Failed == 0 || other.SecondStage:
+		case other.Failed == 0:
 		case other.Status == model.GuardReverted || other.Undone:
 			consider("the write of guard "+other.ID, other.Ended, other.EndRevision)
 		case other.Status == model.GuardConflict:
@@ -145,16 +143,16 @@ func clearedGuards(env *fsm.Environment, g *model.Guard) (ids []string) {
 	return ids
 }
 
-// awaitsGuards reports whether a guard of the first stage may yet revert its write. Once that stage has begun, no established write joins
-// it.
-func awaitsGuards(env *fsm.Environment, g *model.Guard, f lateFailure, hasBegun bool, now int64) bool {
+// awaitsGuards reports whether another guard may yet revert its write first. An established write does not while a revert has to be
+// rechecked.
+func awaitsGuards(env *fsm.Environment, g *model.Guard, f lateFailure, needsRecheck bool, now int64) bool {
 	return slices.ContainsFunc(env.RunningGuards(), func(other *model.Guard) bool {
 		if other.ID == g.ID || other.Started >= f.at {
 			return false
 		}
 		return slices.ContainsFunc(other.Metrics, func(m model.GuardMetric) bool {
 			staysAnyway := m.State.DryRun || other.Suspect == "" && (m.FailingBefore || hasFailingBaseline(&m))
-			isFirst := !isEstablished(other, &m) || !hasBegun && other.Revision > g.Revision
+			isFirst := !isEstablished(other, &m) || !needsRecheck && other.Revision > g.Revision
 			return !staysAnyway && isFirst && f.awaitsMetric(&m.Spec, &m.State, now)
 		})
 	})

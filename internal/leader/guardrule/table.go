@@ -22,12 +22,11 @@ type Facts struct {
 	FailsAtEnd   bool // so has its final measurement
 	ClearlyWorse bool // its newest measurement is twice as bad as the baseline
 	Improved     bool // it is at least a fifth better
-	Postponed    bool // the failure may be that of an earlier edit, and the metric still has time to recover
 
 	Mitigation bool // the write only reduces exposure, or is an undo or an emergency change that repeats no failure
 	Repeats    bool // the write repeats a failed write, or serves the definition that a kill stopped
 	// Strict is set if the write has to improve a failing metric. That is so if its guard was requested, if it repeats a part of a failed
-	// write or has replaced one, and if the failure may be left from before a mitigation.
+	// write or has replaced one, if the failure may be left from before a kill or a revert, and if the baseline was healthy at first.
 	Strict bool
 }
 
@@ -52,7 +51,7 @@ func (r Row) Reverts() bool { return r >= NewFailure && r <= UnimprovedFailure }
 // Decide returns the first row that matches.
 func Decide(f Facts) Row {
 	switch excused := f.Mitigation && f.Before != Healthy; {
-	case !f.Fails, f.Postponed, excused && !f.FailsAtEnd:
+	case !f.Fails, excused && !f.FailsAtEnd:
 		return NoFailure
 	case excused:
 		return MitigationStays

@@ -25,8 +25,9 @@ type Guard struct {
 	Retained bool    `json:"retained,omitzero"` // the guards of later writes need the earlier definitions for their own reverts
 
 	// These set the fields of the same names in model.Guard. Since state version 8.
-	SecondStage bool   `json:"secondStage,omitzero"`
-	Concurrent  string `json:"concurrent,omitempty"`
+	SecondStage      bool   `json:"secondStage,omitzero"`
+	Concurrent       string `json:"concurrent,omitempty"`
+	RevertUnverified bool   `json:"revertUnverified,omitzero"`
 
 	// Cleared has the IDs of the guards whose marks end, because their reverts did not help. Since state version 8.
 	Cleared []string `json:"cleared,omitempty"`

@@ -63,7 +63,10 @@ func encodeGuard(state *fsm.State, env *fsm.Environment, g *model.Guard, detail 
 		m.Reason, m.Summary = m.GetReason()+". "+advice, m.GetSummary()+" "+advice
 	}
 	if g.Status == model.GuardReverted {
-		m.Summary += " Next, " + sentence.AfterRevert(g) + "."
+		m.Summary += " " + guardrule.AdviceAfterRevert(state, env, g)
+		if g.RevertUnverified {
+			m.Reason += ". " + guardrule.AdviceAfterRevert(state, env, g)
+		}
 	}
 	return m
 }

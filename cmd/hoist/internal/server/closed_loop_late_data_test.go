@@ -37,6 +37,9 @@ func (a *application) Query(_ context.Context, q rollout.Query) (rollout.Respons
 	}
 	values := []float64{}
 	if ratio, err := strconv.ParseFloat(a.scrapedRatio(at.Add(-window), at), 64); err == nil {
+		if errors := ratio * window.Seconds() / float64(a.requestGap); strings.Contains(q.Text, ">= 5") && errors < 5 {
+			ratio = 0
+		}
 		values = append(values, ratio)
 	}
 	return rollout.Response{Value: values}, err
@@ -68,7 +71,7 @@ func TestClosedLoop_AttributesLateData_Long(t *testing.T) {
 }
 
 func (r *teamRelease) startWithPrometheus(query string) {
-	r.shortenable = query == rangeQuery
+	r.shortenable = strings.Contains(query, "[")
 	r.start(fmt.Sprintf(`failureCondition: "result[0] > %v", prometheus: {address: "http://metrics.test", query: %q}`,
 		loopErrorLimit, query))
 }

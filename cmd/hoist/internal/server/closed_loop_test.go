@@ -39,7 +39,9 @@ const (
 	badWriteStays           symptom = "safety: a bad write is not reverted, although no other failure hides it"
 	badWriteIsQuiet         symptom = "safety: a bad write stays, and its guard does not report it as failing and still live"
 	noWorkingAdvice         symptom = "safety: a bad write stays, and no critical notification has a command that reverts it"
-	lateAlarm               symptom = "safety: no critical notification follows a relapse, a postponed revert or a loss of data in time"
+	lateAlarm               symptom = "safety: no critical notification follows in time when a guard keeps a failing or unmeasured write"
+	silentRevert            symptom = "safety: a repair is reverted, and no critical notification has a command that restores it"
+	unmeasuredRecovery      symptom = "safety: a reason claims a recovery that was not measured"
 	laterEditLost           symptom = "safety: a revert loses a later edit"
 	badWritePasses          symptom = "safety: a bad write passes"
 	replacedWritePasses     symptom = "safety: a write passes that was replaced or turned off"
@@ -118,6 +120,7 @@ func TestClosedLoop_KeepsSafetyAndProgress(t *testing.T) {
 		if version >= stateversion.StagedReverts {
 			loops = append(loops, runScenario(t, cli, seed, version, (*closedLoop).releaseFromSeveralTeams))
 			loops = append(loops, runScenario(t, cli, seed, version, releaseWithLateData(seed)))
+			loops = append(loops, runScenario(t, cli, seed, version, releaseInDoubt(seed)))
 		}
 		for _, l := range loops {
 			for s := range l.violations {

@@ -1,0 +1,141 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+)
+
+// This file has the closed-loop releases whose metric leaves the cause of a failure in doubt: it has low traffic, is a recording rule, or
+// fails long after the write.
+
+// lowTrafficQuery is the query of docs/guides/guards.md.
+const lowTrafficQuery = "(sum(rate(errors[600s])) and sum(increase(errors[600s])) >= 5 or vector(0)) / sum(rate(requests[600s]))"
+
+var doubtScenarios = []func(*teamRelease){
+	(*teamRelease).repairPartlyWithLowTraffic, (*teamRelease).repairUnmeasuredFailurePartly, (*teamRelease).releaseMildlyBadAfterOutage,
+	(*teamRelease).releaseSlowFailureAmongHealthy, (*teamRelease).releaseBadAfterHealthyWithRecordingRule,
+}
+
+// releaseInDoubt returns the scenario of a seed.
+func releaseInDoubt(seed uint64) func(*closedLoop) {
+	return func(l *closedLoop) {
+		r := newTeamRelease(l)
+		l.app.scrape, l.app.requestGap = lateDataScrape, 1
+		doubtScenarios[seed%uint64(len(doubtScenarios))](r)
+	}
+}
+
+func TestClosedLoop_ResolvesOrReportsDoubt_Long(t *testing.T) {
+	cli := startCLIBridge(t)
+	for seed := uint64(defaultLoopSeeds + 1); seed <= defaultLoopSeeds+uint64(8*len(doubtScenarios)); seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			l := runScenario(t, cli, seed, fsm.StateVersion, releaseInDoubt(seed))
+			require.Empty(t, l.violations, l.transcript.String())
+		})
+	}
+}
+
+func (r *teamRelease) startWithLowTraffic(duration time.Duration) {
+	r.duration, r.app.requestGap = duration, 3
+	r.startWithPrometheus(lowTrafficQuery)
+	r.advanceTime(pickOne(r.random, 3*time.Minute, 10*time.Minute))
+}
+
+// repairPartlyWithLowTraffic has a guard that is shorter than its window. The broken definition fills that window, a part of it, or too
+// little of it to fail it.
+func (r *teamRelease) repairPartlyWithLowTraffic() {
+	r.requested = r.requested || r.random.IntN(2) == 0
+	r.startWithLowTraffic(3 * time.Minute)
+	r.editNextFlag(0.41)
+	r.advanceTime(pickOne(r.random, 65*time.Second, 2*time.Minute, 8*time.Minute, 11*time.Minute))
+	repair := r.writeNextFlag(0.21)
+	if r.awaitResult(repair); !r.isServed(repair) {
+		r.reportViolation(repairReverted, "%s", repair.variant)
+	}
+}
+
+// repairUnmeasuredFailurePartly replaces a broken definition before any query can show its errors.
+func (r *teamRelease) repairUnmeasuredFailurePartly() {
+	r.startWithLowTraffic(3 * time.Minute)
+	r.editNextFlag(0.41)
+	r.waitBetween(5, 30)
+	repair := r.writeNextFlag(0.21)
+	r.awaitResult(repair)
+	if command := r.pager.revertCommandOf(repair.guard); command != nil && !r.isServed(repair) {
+		r.mustRunCommand(r.operator, command...)
+	}
+	if r.advanceTime(2 * r.duration); !r.isServed(repair) {
+		r.reportViolation(silentRevert, "%s", repair.variant)
+	}
+}
+
+func (r *teamRelease) releaseMildlyBadAfterOutage() {
+	limit := r.detectionTime()
+	if r.random.IntN(2) == 0 {
+		r.startWithPrometheus(rangeQuery)
+	} else {
+		r.startWithLowTraffic(10 * time.Minute)
+		limit += 3 * time.Minute // for five errors
+	}
+	r.setOutside(0.4)
+	r.waitBetween(120, 180)
+	r.setOutside(0)
+	r.waitBetween(0, 15)
+	bad := r.writeNextFlag(0.08)
+	if r.advanceTime(limit); r.isServed(bad) && r.pager.revertCommandOf(bad.guard) == nil {
+		r.reportViolation(lateAlarm, "%s", bad.variant)
+	}
+	if reason := r.awaitResult(bad).Reason; strings.Contains(reason, "and recovered") {
+		r.reportViolation(unmeasuredRecovery, "%s", reason)
+	}
+	r.checkBadWrite(bad, true)
+}
+
+func (r *teamRelease) releaseSlowFailureAmongHealthy() {
+	r.duration = 10 * time.Minute
+	r.startWithPrometheus(pickOne(r.random, rangeQuery, "job:errors:ratio60s"))
+	older := r.writeNextFlag(0)
+	r.waitBetween(65, 90)
+	slow := r.writeNextFlag(0)
+	var newer []teamWrite
+	for range r.random.IntN(4) {
+		r.waitBetween(5, 30)
+		newer = append(newer, r.writeNextFlag(0))
+	}
+	r.waitBetween(65, 90)
+	r.setErrors(slow.variant, r.pickBadRatio())
+	if r.advanceTime(r.detectionTime() + 3*time.Minute); r.isServed(slow) && r.pager.revertCommandOf(slow.guard) == nil {
+		r.reportViolation(lateAlarm, "%s", slow.variant)
+	}
+	r.checkBadWrite(slow, false)
+	if r.awaitResult(older); !r.isServed(older) {
+		r.reportViolation(establishedWriteFails, "%s", older.variant)
+	}
+	for _, w := range newer {
+		if r.awaitResult(w).Blamed {
+			r.reportViolation(bystanderBlamed, "%s", w.variant)
+		}
+	}
+}
+
+func (r *teamRelease) releaseBadAfterHealthyWithRecordingRule() {
+	window := pickOne(r.random, 60, 300)
+	r.duration = 10 * time.Minute
+	r.startWithPrometheus(fmt.Sprintf("job:errors:ratio%ds", window))
+	older := r.writeNextFlag(0)
+	r.waitBetween(window+5, window+60)
+	bad := r.writeNextFlag(r.pickBadRatio())
+	r.checkBadWrite(bad, false)
+	if r.awaitResult(older); !r.isServed(older) {
+		r.reportViolation(establishedWriteFails, "%s", older.variant)
+	}
+	if summary, isPaged := r.pager.summaries.Load("guard/" + bad.guard); isPaged {
+		r.reportViolation(needlessAlarm, "%s", summary)
+	}
+}

@@ -385,8 +385,6 @@ var edits = []edit{
 		stored: "change %q is not staged, or was for more than 10 minutes; send it again"},
 	{current: "the change ID must have 1 to %d bytes",
 		stored: "name the change in 1 to %d bytes"},
-	{current: "the cluster was restored and has new revision numbers; read again without a minimum revision",
-		stored: "the cluster was restored and counts revisions anew; read again without a minimum"},
 	{current: "tenant %q not found; it may already be deleted",
 		stored: "there is no tenant %q; it may be deleted already"},
 	{current: "protected and not empty: %s; run hoist env policy %s --tenant %s --protected=false first",

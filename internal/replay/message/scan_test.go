@@ -2,19 +2,15 @@ package message
 
 import (
 	"go/ast"
-	"go/build"
 	"go/constant"
-	"go/parser"
 	"go/token"
 	"go/types"
-	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/require"
+	"github.com/hoistflags/hoist/internal/testsupport/callgraph"
 )
 
 // The kinds of string literals that can reach a hash.
@@ -31,6 +27,7 @@ var neverStored = []string{
 	"model.MetricState.Evaluate",   // Apply discards the explanation
 	"model.Frozen.UnfreezeCommand", // only in Error.Hint
 	"evaluator.ContextError.*",
+	"verdict.ErrOutdated", // the leader proposes the entry again
 }
 
 // recordedErrors names functions whose errors are stored by every state version.
@@ -49,43 +46,31 @@ type messageSink struct {
 	kind  string
 }
 
-// scanner type-checks the pure packages without their dependencies. A method call that it cannot resolve, like one through an interface,
-// counts as a call of every method with that name.
+// scanner finds the messages in the declarations of a graph.
 type scanner struct {
-	files        *token.FileSet
-	info         *types.Info
-	packages     map[string]*types.Package
-	declarations map[types.Object]ast.Node
-	names        map[types.Object]string
-	methods      map[string][]types.Object
-	sinks        map[types.Object]messageSink
+	*callgraph.Graph
+	sinks map[types.Object]messageSink
 }
 
-// scanSites returns the messages in evaluator, fsm/model and fsm that can reach a hash.
+// scanSites returns the messages in fsm and its dependencies that can reach a hash.
 func scanSites(t *testing.T) []messageSite {
-	s := &scanner{files: token.NewFileSet(), packages: map[string]*types.Package{}, declarations: map[types.Object]ast.Node{},
-		names: map[types.Object]string{}, methods: map[string][]types.Object{}, sinks: map[types.Object]messageSink{},
-		info: &types.Info{Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}}}
-	own, _ := s.load(t, "internal/replay/message")
-	for name, kind := range map[string]string{"Format": kindError, "Of": kindError, "Record": kindRecord} {
-		s.sinks[own.Scope().Lookup(name)] = messageSink{0, kind}
+	s := &scanner{Graph: callgraph.Load(t, "fsm"), sinks: map[types.Object]messageSink{}}
+	for name, kind := range map[string]string{"message.Format": kindError, "message.Of": kindError, "message.Record": kindRecord} {
+		s.sinks[s.Find(t, name)[0]] = messageSink{0, kind}
 	}
-	for _, folder := range []string{"evaluator", "fsm/model", "fsm"} {
-		_, files := s.load(t, folder)
-		for _, file := range files {
-			s.declare(file)
-		}
+	for _, own := range s.Find(t, "message.*") { // this package contains the frozen copies of the messages
+		delete(s.Declarations, own)
 	}
 	for s.findSinks() {
 	}
-	s.find(t, neverStored) // fails after a rename
-	recorded := s.reachable(s.find(t, recordedErrors))
-	roots := slices.Concat(s.find(t, []string{"fsm.apply"}), s.methods["String"], s.methods["Error"],
-		s.methods["MarshalJSON"], s.methods["MarshalText"])
+	excluded := s.Find(t, neverStored...)
+	recorded := s.Reach(s.Find(t, recordedErrors...), excluded, inspectStored)
+	roots := slices.Concat(s.Find(t, "fsm.apply"), s.Methods["String"], s.Methods["Error"],
+		s.Methods["MarshalJSON"], s.Methods["MarshalText"])
 	var sites []messageSite
-	for object := range s.reachable(roots) {
-		for _, found := range s.sitesIn(s.declarations[object]) {
-			if recorded[object] && object.Pkg().Name() == "fsm" && found.kind == kindError {
+	for object := range s.Reach(roots, excluded, inspectStored) {
+		for _, found := range s.sitesIn(s.Declarations[object]) {
+			if _, isRecorded := recorded[object]; isRecorded && object.Pkg().Name() == "fsm" && found.kind == kindError {
 				found.kind = kindRecord
 			}
 			sites = append(sites, found)
@@ -93,103 +78,6 @@ func scanSites(t *testing.T) []messageSite {
 	}
 	slices.SortFunc(sites, func(a, b messageSite) int { return strings.Compare(a.position, b.position) })
 	return sites
-}
-
-func (s *scanner) Import(importPath string) (*types.Package, error) {
-	if s.packages[importPath] == nil {
-		s.packages[importPath] = types.NewPackage(importPath, path.Base(importPath))
-		s.packages[importPath].MarkComplete()
-	}
-	return s.packages[importPath], nil
-}
-
-func (s *scanner) load(t *testing.T, folder string) (*types.Package, []*ast.File) {
-	found, err := build.ImportDir(filepath.Join("../../..", folder), 0)
-	require.NoError(t, err)
-	var files []*ast.File
-	for _, name := range found.GoFiles {
-		file, err := parser.ParseFile(s.files, filepath.Join(found.Dir, name), nil, parser.SkipObjectResolution)
-		require.NoError(t, err)
-		files = append(files, file)
-	}
-	importPath := "github.com/hoistflags/hoist/" + folder
-	config := types.Config{Importer: s, Error: func(error) {}}
-	s.packages[importPath], _ = config.Check(importPath, s.files, files, s.info) // every use of a dependency is an error
-	return s.packages[importPath], files
-}
-
-func (s *scanner) declare(file *ast.File) {
-	for _, declaration := range file.Decls {
-		switch d := declaration.(type) {
-		case *ast.FuncDecl:
-			object, name := s.info.Defs[d.Name], d.Name.Name
-			if d.Recv != nil {
-				s.methods[name] = append(s.methods[name], object)
-				name = strings.TrimPrefix(types.ExprString(d.Recv.List[0].Type), "*") + "." + name
-			}
-			s.declarations[object], s.names[object] = d, file.Name.Name+"."+name
-		case *ast.GenDecl:
-			for _, spec := range d.Specs {
-				if values, ok := spec.(*ast.ValueSpec); ok {
-					for _, name := range values.Names {
-						s.declarations[s.info.Defs[name]] = values
-					}
-				}
-			}
-		}
-	}
-}
-
-func matchesName(pattern, name string) bool {
-	prefix, wildcard := strings.CutSuffix(pattern, "*")
-	return pattern == name || wildcard && strings.HasPrefix(name, prefix)
-}
-
-func (s *scanner) find(t *testing.T, patterns []string) (objects []types.Object) {
-	for _, pattern := range patterns {
-		before := len(objects)
-		for object, name := range s.names {
-			if matchesName(pattern, name) {
-				objects = append(objects, object)
-			}
-		}
-		require.Greater(t, len(objects), before, "%s does not exist: update its name in scan_test.go", pattern)
-	}
-	return objects
-}
-
-func (s *scanner) objectOf(name *ast.Ident) types.Object {
-	if function, ok := s.info.Uses[name].(*types.Func); ok {
-		return function.Origin()
-	}
-	return s.info.Uses[name]
-}
-
-func (s *scanner) reachable(queue []types.Object) map[types.Object]bool {
-	seen := map[types.Object]bool{}
-	for ; len(queue) > 0; queue = queue[1:] {
-		object := queue[0]
-		matchesObject := func(p string) bool { return matchesName(p, s.names[object]) }
-		if seen[object] || s.declarations[object] == nil || slices.ContainsFunc(neverStored, matchesObject) {
-			continue
-		}
-		seen[object] = true
-		inspectStored(s.declarations[object], func(node ast.Node) bool {
-			switch n := node.(type) {
-			case *ast.Ident:
-				queue = append(queue, s.objectOf(n))
-			case *ast.SelectorExpr:
-				qualifier, _ := n.X.(*ast.Ident)
-				_, imported := s.info.Uses[qualifier].(*types.PkgName)
-				method, isFunction := s.objectOf(n.Sel).(*types.Func)
-				if !imported && (s.objectOf(n.Sel) == nil || isFunction && s.declarations[method] == nil) {
-					queue = append(queue, s.methods[n.Sel.Name]...)
-				}
-			}
-			return true
-		})
-	}
-	return seen
 }
 
 // inspectStored is ast.Inspect without the places whose text is never stored: panics, fatal errors, fields that are only displayed, and
@@ -218,7 +106,7 @@ func (s *scanner) sinkOf(call *ast.CallExpr) (messageSink, bool) {
 	if selector, ok := call.Fun.(*ast.SelectorExpr); ok {
 		name = selector.Sel
 	}
-	found, ok := s.sinks[s.objectOf(name)]
+	found, ok := s.sinks[s.ObjectOf(name)]
 	return found, ok && found.index < len(call.Args)
 }
 
@@ -229,14 +117,14 @@ func (s *scanner) findSinks() bool {
 		var parameters []types.Object
 		for _, field := range signature.Params.List {
 			for _, name := range field.Names {
-				parameters = append(parameters, s.info.Defs[name])
+				parameters = append(parameters, s.Info.Defs[name])
 			}
 		}
 		ast.Inspect(body, func(node ast.Node) bool {
 			if call, ok := node.(*ast.CallExpr); ok {
 				if inner, ok := s.sinkOf(call); ok {
 					name, _ := call.Args[inner.index].(*ast.Ident)
-					if index := slices.Index(parameters, s.objectOf(name)); index >= 0 && name != nil {
+					if index := slices.Index(parameters, s.ObjectOf(name)); index >= 0 && name != nil {
 						s.sinks[function] = messageSink{index, inner.kind}
 					}
 				}
@@ -244,15 +132,15 @@ func (s *scanner) findSinks() bool {
 			return true
 		})
 	}
-	for object, declaration := range s.declarations {
+	for object, declaration := range s.Declarations {
 		ast.Inspect(declaration, func(node ast.Node) bool {
 			switch n := node.(type) {
 			case *ast.FuncDecl:
 				add(object, n.Type, n)
 			case *ast.AssignStmt:
 				name, _ := n.Lhs[0].(*ast.Ident)
-				if closure, ok := n.Rhs[0].(*ast.FuncLit); ok && s.info.Defs[name] != nil {
-					add(s.info.Defs[name], closure.Type, closure)
+				if closure, ok := n.Rhs[0].(*ast.FuncLit); ok && s.Info.Defs[name] != nil {
+					add(s.Info.Defs[name], closure.Type, closure)
 				}
 			}
 			return true
@@ -269,7 +157,7 @@ var (
 // sitesIn returns the messages of a declaration, other literals with a word and a space, and single words among the arguments of messages.
 func (s *scanner) sitesIn(declaration ast.Node) (sites []messageSite) {
 	done, arguments := map[ast.Node]bool{}, map[ast.Node]bool{}
-	position := func(n ast.Node) string { return strings.TrimPrefix(s.files.Position(n.Pos()).String(), "../../../") }
+	position := func(n ast.Node) string { return s.Position(n.Pos()).String() }
 	inspectStored(declaration, func(node ast.Node) bool {
 		if call, ok := node.(*ast.CallExpr); ok {
 			if found, ok := s.sinkOf(call); ok {

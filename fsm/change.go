@@ -439,3 +439,6 @@ func replacedValues(old, c *Change) *ChangePrevious {
 	}
 	return &previous
 }
+
+// Oversized reports whether the request holds so many segment keys that trying it takes seconds.
+func (c *Change) Oversized() bool { return c.detail != nil && len(c.detail.encoded) > maxChangeBytes }

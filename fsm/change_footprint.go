@@ -176,3 +176,50 @@ func (l *changeList) changesConcerning(nodes ...string) []*Change {
 		return !c.Open() || c.Footprint == nil // a private copy replaces requests without indexing them
 	})
 }
+
+// nodesOfChange returns the nodes that a change request writes, and those that it makes them refer to.
+func (s *State) nodesOfChange(e *Environment, c *Change) (writes, uses []string) {
+	if c.Kind == ChangePromotion {
+		if plan, ok := planPromotion(s, e, c); ok {
+			for _, step := range plan.steps {
+				writes, uses = append(writes, nodeName(step.kind, step.key)), append(uses, step.source.referencedNodes()...)
+			}
+		}
+		return writes, uses
+	}
+	var indirect []Command // those whose items must be looked up, which every write would otherwise do for every request
+	for _, command := range c.Commands() {
+		if isMergeable(command) {
+			writes = append(writes, nodeOf(command))
+		} else {
+			indirect = append(indirect, command)
+		}
+		switch command := command.(type) {
+		case PutFlag:
+			uses = append(uses, newItem("", nil, command.Flag.References()).referencedNodes()...)
+		case PutSegment:
+			uses = append(uses, newItem("", nil, command.Segment.References()).referencedNodes()...)
+		case preparedPut:
+			uses = append(uses, command.prepared.item.referencedNodes()...)
+		case Restore:
+			if v, t := command.keptVersion(e), command.target(); v != nil && v.Record != nil {
+				for node := range referenceUses(t.Object, withBase([]*itemVersion{v})[0].Record) {
+					uses = append(uses, node)
+				}
+			}
+		case StartRollout:
+			for _, ring := range command.Plan.Rings {
+				for _, key := range ring.Segments {
+					uses = append(uses, nodeName(model.ObjectSegment, key))
+				}
+			}
+		}
+	}
+	for _, node := range e.writtenNodes(indirect) {
+		if kind, _ := splitNode(node); kind == model.ObjectFlag || kind == model.ObjectSegment {
+			writes = append(writes, node)
+		}
+	}
+	slices.Sort(writes)
+	return slices.Compact(writes), uses
+}

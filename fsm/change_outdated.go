@@ -5,10 +5,8 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -227,38 +225,4 @@ func (ct *changeTransition) renewHash() {
 // announceBlock adds the one event that tells the authors of a scheduled request that it will fail.
 func (ct *changeTransition) announceBlock(reason string) {
 	ct.change.Footprint.Blocked, ct.action, ct.reason = true, changeActionBlock, reason
-}
-
-// OutdatedChanges returns a warning for each open change request whose effect the write at a revision may have changed. e is the
-// environment after that write, or its preview.
-func (e *Environment) OutdatedChanges(revision uint64) (warnings []string) {
-	for _, c := range e.changes.getAll(e.changes.openIDs) {
-		if c.Footprint == nil || c.Footprint.OutdatedAt != revision {
-			continue
-		}
-		var owners []string
-		for _, node := range c.Footprint.Writes {
-			if it, ok := e.itemByNode(node); ok && it.owner() != "" {
-				owners = append(owners, it.owner())
-			}
-		}
-		by := cmp.Or(c.Author.ID, c.Author.Email, c.Author.Kind)
-		if len(owners) > 0 {
-			by += " (" + strings.Join(sortedSet(owners), ", ") + ")"
-		}
-		kind, key := splitNode(c.Footprint.OutdatedBy)
-		text := fmt.Sprintf(
-			"open request: this edit of %s %s changes the effect of change request %s (%q) by %s",
-			kind,
-			key,
-			c.ID,
-			c.Title,
-			by,
-		)
-		if last := c.Events[len(c.Events)-1]; last.Revision == revision && last.Move == changeActionReset {
-			text += ", which must then be approved again"
-		}
-		warnings = append(warnings, text)
-	}
-	return warnings
 }

@@ -9,16 +9,7 @@ import (
 	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
-// This file carries the leader's verdict on a change request into the log, and out of it. See "Verdicts" in DESIGN.md.
-
-// DecodeChangeAction returns the TransitionChange that an encoded command holds. It does not decode any other command.
-func DecodeChangeAction(command []byte) (action TransitionChange, ok bool) {
-	if len(command) < 2 || uint64(command[1]) != transitionChangeDescriptor.number {
-		return action, false
-	}
-	action, ok = decodeUnlessStage(command).(TransitionChange)
-	return action, ok
-}
+// This file applies the leader's verdict on a change request, which the log entry carries. See "Verdicts" in DESIGN.md.
 
 // The limits that keep a verdict within one log entry.
 const (
@@ -26,29 +17,6 @@ const (
 	maxVerdictConflicts  = 16
 	maxVerdictErrorBytes = 4 << 10
 )
-
-// MergeVerdict merges a request with the writes since it was made, and returns the result for Proposal.Verdict. It returns nil if the
-// action needs no verdict. It changes nothing and may run concurrently with Apply.
-func (s *State) MergeVerdict(e *Environment, c *Change, action TransitionChange) *verdict.Change {
-	if s.version < stateversion.MergedEdits {
-		return nil
-	}
-	checked := []ChangeAction{ChangeActionApprove, ChangeActionApply, ChangeActionSchedule, ChangeActionDue, ChangeActionRecheck}
-	if !c.Open() || !slices.Contains(checked, action.Move) || allKillFlags(c.Commands()) {
-		return nil
-	}
-	c = s.withMerge(e, c)
-	v := s.verdictOn(c)
-	if action.Move == ChangeActionSchedule && len(v.Conflicts) == 0 {
-		trial := s.trialTransition(e, c, c.Author, 0)
-		trial.setScheduled(action.At) // which gives a promotion its footprint
-		err := trial.checkEarlierChanges(action.At, (*State).withMerge)
-		if later, ok := errors.AsType[*model.Error](err); ok {
-			v.LaterConflict = truncateText(later.Detail, maxVerdictErrorBytes)
-		}
-	}
-	return v
-}
 
 // verdictOn returns the verdict that carries the result of withMerge. It returns nil for a request that merges and has no such result.
 func (s *State) verdictOn(c *Change) *verdict.Change {
@@ -71,16 +39,6 @@ func (s *State) verdictOn(c *Change) *verdict.Change {
 		v.Merged = c.merge.encoded
 	}
 	return v
-}
-
-// dueVerdict is MergeVerdict for a private state, which stands in for the leader.
-func (s *State) dueVerdict(due TransitionChange) *verdict.Change {
-	if e, ok := s.Environment(due.Tenant, due.Environment); ok {
-		if c, ok := e.Change(due.ID); ok {
-			return s.MergeVerdict(e, c, due)
-		}
-	}
-	return nil
 }
 
 // acceptVerdict checks the preconditions of the proposal's verdict, and gives the transition the merged commands and the conflicts.
@@ -171,3 +129,40 @@ func needsNewVerdict(err error) bool {
 	_, unvalidated := unvalidatedValues(err)
 	return unvalidated || errors.Is(err, verdict.ErrOutdated)
 }
+
+// mergeResult is what applying a request comes to in one state. Only private copies of a request have one.
+type mergeResult struct {
+	commands  []Command       // those of the request, with the merged ones replaced
+	nodes     map[string]bool // the items whose commands were replaced
+	conflicts []conflict
+	encoded   []verdict.Merged // the replaced commands for the log; nil if the result came from there
+
+	conflictsWithSchedule func(*model.Schedule) bool // see setsScheduledPart; nil if the result came from the log
+}
+
+// merges reports whether the request is an edit that is merged with later writes. Promotions, reverts and the requests from before state
+// version 7 are not.
+func (c *Change) merges() bool { return c.Footprint != nil && c.Footprint.Merges }
+
+// hasMerged reports whether the request writes an item with changes that are not its own. m may be nil.
+func (m *mergeResult) hasMerged(node string) bool { return m != nil && m.nodes[node] }
+
+// keepsStrictConflicts reports whether the request conflicts with every write that it has not accepted. A merge can change the effect of a
+// request, and approvals may carry over to that only if the leader compares the effects.
+func (c *Change) keepsStrictConflicts() bool {
+	return c.Shown == nil && (c.Required > 0 || len(c.Approvals) > 0)
+}
+
+// mergesFreely reports whether only a merge can find the conflicts of the request.
+func (c *Change) mergesFreely() bool { return c.merges() && !c.keepsStrictConflicts() }
+
+// isMergeable reports whether mergeCommand decides if a command conflicts with a later version of its item.
+func isMergeable(c Command) bool {
+	switch c.(type) {
+	case PutFlag, SetEnabled, SetArchived, DeleteFlag, Kill, Unkill, PutSegment, EditMembers, DeleteSegment:
+		return true
+	}
+	return false
+}
+
+func isPut(c Command) bool { return c.Verb() == verbPutFlag || c.Verb() == verbPutSegment }

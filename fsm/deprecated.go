@@ -1,6 +1,12 @@
 package fsm
 
-import "github.com/hoistflags/hoist/fsm/model"
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/hoistflags/hoist/fsm/model"
+)
 
 // Deprecated: use TransitionRollout.
 type MoveRollout = TransitionRollout
@@ -634,3 +640,39 @@ func TokenKinds() []TokenKind { return model.TokenKinds() }
 
 // Deprecated: use model.VerifyAudit.
 func VerifyAudit(previous string, rows []Audit) error { return model.VerifyAudit(previous, rows) }
+
+// OutdatedChanges returns a warning for each open change request whose effect the write at a revision may have changed. e is the
+// environment after that write, or its preview.
+//
+// Deprecated: The API's warnings compare the effects instead, and name only the requests whose approvals no longer cover them.
+func (e *Environment) OutdatedChanges(revision uint64) (warnings []string) {
+	for _, c := range e.changes.getAll(e.changes.openIDs) {
+		if c.Footprint == nil || c.Footprint.OutdatedAt != revision {
+			continue
+		}
+		var owners []string
+		for _, node := range c.Footprint.Writes {
+			if it, ok := e.itemByNode(node); ok && it.owner() != "" {
+				owners = append(owners, it.owner())
+			}
+		}
+		by := cmp.Or(c.Author.ID, c.Author.Email, c.Author.Kind)
+		if len(owners) > 0 {
+			by += " (" + strings.Join(sortedSet(owners), ", ") + ")"
+		}
+		kind, key := splitNode(c.Footprint.OutdatedBy)
+		text := fmt.Sprintf(
+			"open request: this edit of %s %s changes the effect of change request %s (%q) by %s",
+			kind,
+			key,
+			c.ID,
+			c.Title,
+			by,
+		)
+		if last := c.Events[len(c.Events)-1]; last.Revision == revision && last.Move == changeActionReset {
+			text += ", which must then be approved again"
+		}
+		warnings = append(warnings, text)
+	}
+	return warnings
+}

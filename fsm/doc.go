@@ -21,6 +21,9 @@
 // on every server, whether it is replayed from the first entry or from a snapshot. Some stored text is hashed too; see "Message text" in
 // DESIGN.md before editing a message.
 //
+// Apply never reaches the files whose names begin with leader_, so they can change without a new state version. A file whose name ends in a
+// version, such as guard_end_v6.go, holds rules that only logs up to that state version use.
+//
 // # Concurrency
 //
 // A [Store] has one writer. A State is immutable, so a consistent view is one pointer, and readers never wait for the writer.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/renames"
+	"github.com/hoistflags/hoist/internal/replay/renames"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -533,4 +533,11 @@ func (d *draft) putSegment(c Command, s *evaluator.Segment) error {
 	t.setRecord(c, memoized(t.precomputeCache, key{s}, s.Canonical), s.References())
 	t.segment = s
 	return nil
+}
+
+func withReason(action, reason string) string {
+	if reason == "" {
+		return action
+	}
+	return action + ": " + reason
 }

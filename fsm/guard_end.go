@@ -262,3 +262,27 @@ func failureNeedsHuman(g *model.Guard, row *model.Audit) bool {
 	}
 	return row.Index == g.EndRevision && endsByVerdict(g)
 }
+
+// GuardWait describes what a failed guard waits for, or returns "" if its end is imminent.
+func (l *guardList) GuardWait(id string) string {
+	g, ok := l.guards.get(id)
+	switch {
+	case !ok || g.Status != model.GuardRunning:
+		return ""
+	case g.StartVersion < stateversion.GuardExposure:
+		return ""
+	case endsByVerdict(g.Guard):
+		return g.Reason
+	}
+	return l.waitForLaterGuards(g)
+}
+
+// notifyWait reports the failure of a guard that cannot end yet.
+func (d guardDraft) notifyWait(scope model.Scope, id string) {
+	e, _ := d.state.Environment(scope.Tenant, scope.Environment)
+	if g, ok := e.guards.get(id); ok && !e.isUndone(g) {
+		if reason := e.GuardWait(id); reason != "" {
+			d.auditAndNotify(e, g.Guard, eventGuardFail, reason)
+		}
+	}
+}

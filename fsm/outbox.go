@@ -104,7 +104,7 @@ func (s *State) enqueueNotification(n Notification, receivers []string) {
 			r = &Receiver{Name: to}
 		}
 		if s.version < stateversion.ChangeNotifications {
-			if ok || s.outbox.evictIdleLegacy(&s.restSum) {
+			if ok || s.outbox.evictIdleInVersion2(&s.restSum) {
 				s.appendNotification(r, &one)
 			}
 			continue
@@ -166,20 +166,6 @@ func (o *outbox) evictIdle(crowded bool, hash *hashSum) {
 		hash.remove(receiverLeaf(o.receivers[at]))
 		o.receivers = slices.Delete(slices.Clone(o.receivers), at, at+1)
 	}
-}
-
-// evictIdleLegacy is evictIdle before state version 3. It returns false if the table is full and no receiver is idle.
-func (o *outbox) evictIdleLegacy(hash *hashSum) bool {
-	if len(o.receivers) < maxReceivers {
-		return true
-	}
-	at := slices.IndexFunc(o.receivers, func(r *Receiver) bool { return len(r.queue) == 0 })
-	if at < 0 {
-		return false
-	}
-	hash.remove(receiverLeaf(o.receivers[at]))
-	o.receivers = slices.Delete(slices.Clone(o.receivers), at, at+1)
-	return true
 }
 
 func (r *Receiver) drop(n int, now int64, reason string) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/renames"
+	"github.com/hoistflags/hoist/internal/replay/renames"
 )
 
 // This file holds precomputation and caches. None of them affects the result of Apply.

@@ -378,3 +378,19 @@ func WholeRecord(row model.Written, older func(rows int) ([]model.Written, error
 	}
 	return versions[len(versions)-1].fullVersion().Record, nil
 }
+
+// maxSize returns an upper bound on the size of the full record.
+func (v *itemVersion) maxSize() int {
+	if v.delta != nil {
+		return v.delta.baseBytes + v.delta.deltaBytes
+	}
+	return len(v.Record)
+}
+
+// keyBytes returns the approximate size of keys in JSON or in a stream frame.
+func keyBytes(keys []string) (bytes int) {
+	for _, key := range keys {
+		bytes += len(key) + len(`""`)
+	}
+	return bytes
+}

@@ -25,7 +25,9 @@ var layers = [][]string{
 	{"internal/replay", "internal/testsupport", "transport/api", "fsm/zone", "web", "docs", "examples"},
 	{"evaluator"},
 	{"fsm/model"},
-	{"internal/replay/drift", "internal/replay/enddate", "internal/replay/verdict"}, // they use the types of the two layers below
+	// These parts of internal/replay use the types of the two layers below.
+	{"internal/replay/drift", "internal/replay/enddate", "internal/replay/renames",
+		"internal/replay/routetarget", "internal/replay/verdict"},
 	{"internal/definitions"},
 	{"fsm"},
 	{"internal/format", "internal/schedules", "internal/system"},

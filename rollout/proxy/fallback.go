@@ -9,7 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/routetarget"
+	"github.com/hoistflags/hoist/internal/replay/routetarget"
 )
 
 // targetChecker is an Output that can tell which targets its proxy has.

@@ -10,7 +10,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/routetarget"
+	"github.com/hoistflags/hoist/internal/replay/routetarget"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 

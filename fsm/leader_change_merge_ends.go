@@ -9,7 +9,7 @@ import (
 )
 
 // The end of a trial changes nothing if it runs before the trial has started, so no history shows it. This file still makes the start
-// conflict with it, because the trial would otherwise never end. Like change_merge.go, Apply must never reach it.
+// conflict with it, because the trial would otherwise never end. Like leader_change_merge.go, Apply must never reach it.
 
 // missedEnds returns a conflict for each merged command of a request that was to run before a newer, scheduled request, and that changes a
 // value which that request has confirmed since.

@@ -15,32 +15,6 @@ import (
 // This file merges a change request with the writes since it was made. It serves the leader, reads and forks. Apply must never reach it,
 // because the result of a merge may change between releases. Apply takes that result from the entry instead; see change_verdict.go.
 
-// mergeResult is what applying a request comes to in one state. Only private copies of a request have one.
-type mergeResult struct {
-	commands  []Command       // those of the request, with the merged ones replaced
-	nodes     map[string]bool // the items whose commands were replaced
-	conflicts []conflict
-	encoded   []verdict.Merged // the replaced commands for the log; nil if the result came from there
-
-	conflictsWithSchedule func(*model.Schedule) bool // see setsScheduledPart; nil if the result came from the log
-}
-
-// merges reports whether the request is an edit that is merged with later writes. Promotions, reverts and the requests from before state
-// version 7 are not.
-func (c *Change) merges() bool { return c.Footprint != nil && c.Footprint.Merges }
-
-// hasMerged reports whether the request writes an item with changes that are not its own. m may be nil.
-func (m *mergeResult) hasMerged(node string) bool { return m != nil && m.nodes[node] }
-
-// keepsStrictConflicts reports whether the request conflicts with every write that it has not accepted. A merge can change the effect of a
-// request, and approvals may carry over to that only if the leader compares the effects.
-func (c *Change) keepsStrictConflicts() bool {
-	return c.Shown == nil && (c.Required > 0 || len(c.Approvals) > 0)
-}
-
-// mergesFreely reports whether only a merge can find the conflicts of the request.
-func (c *Change) mergesFreely() bool { return c.merges() && !c.keepsStrictConflicts() }
-
 // withMerge returns a private copy of a request that has its merged commands and its conflicts, or c itself if it is not merged.
 func (s *State) withMerge(e *Environment, c *Change) *Change {
 	if !c.merges() || c.merge != nil {
@@ -66,8 +40,6 @@ func (s *State) withMerge(e *Environment, c *Change) *Change {
 	}
 	return &own
 }
-
-func isPut(c Command) bool { return c.Verb() == verbPutFlag || c.Verb() == verbPutSegment }
 
 // shortened returns an EditMembers instead of the write of a long segment in which only the included keys change.
 func (e *Environment) shortened(c Command) Command {
@@ -124,15 +96,6 @@ func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []stri
 		m.conflicts = nil
 	}
 	return m
-}
-
-// isMergeable reports whether mergeCommand decides if a command conflicts with a later version of its item.
-func isMergeable(c Command) bool {
-	switch c.(type) {
-	case PutFlag, SetEnabled, SetArchived, DeleteFlag, Kill, Unkill, PutSegment, EditMembers, DeleteSegment:
-		return true
-	}
-	return false
 }
 
 // itemConflict returns the conflict of a command whose item has a version from after the request.

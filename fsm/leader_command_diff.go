@@ -217,10 +217,3 @@ func (transition TransitionRollout) diff(_ *Environment, d *CommandDiff) {
 func (transition TransitionExperiment) diff(_ *Environment, d *CommandDiff) {
 	d.Lines = []string{withReason(strings.TrimSpace(string(transition.Move)+" "+transition.Variant), transition.Reason)}
 }
-
-func withReason(action, reason string) string {
-	if reason == "" {
-		return action
-	}
-	return action + ": " + reason
-}

@@ -3,7 +3,7 @@ package fsm
 import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/renames"
+	"github.com/hoistflags/hoist/internal/replay/renames"
 )
 
 // Preview returns the snapshot that the environment would serve with f as a flag's definition, including the flag's current overrides. It
@@ -127,6 +127,3 @@ func (e *Environment) FlagsWrittenAt(revision uint64) (records []*FlagRecord) {
 	})
 	return records
 }
-
-// Oversized reports whether the request holds so many segment keys that trying it takes seconds.
-func (c *Change) Oversized() bool { return c.detail != nil && len(c.detail.encoded) > maxChangeBytes }

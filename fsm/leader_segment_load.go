@@ -163,19 +163,3 @@ func (e *Environment) storedBytes(key string) int {
 	}
 	return 0
 }
-
-// maxSize returns an upper bound on the size of the full record.
-func (v *itemVersion) maxSize() int {
-	if v.delta != nil {
-		return v.delta.baseBytes + v.delta.deltaBytes
-	}
-	return len(v.Record)
-}
-
-// keyBytes returns the approximate size of keys in JSON or in a stream frame.
-func keyBytes(keys []string) (bytes int) {
-	for _, key := range keys {
-		bytes += len(key) + len(`""`)
-	}
-	return bytes
-}

@@ -71,14 +71,9 @@ func flagFields(f *evaluator.Flag) map[string]string {
 const maxEarlierChanges = 50
 
 // earlierChanges returns the scheduled requests and promotions that run before c if c runs at a time, and that write what c writes or
-// uses, or use what c writes. They are in the order in which they run: at one time, reductions of exposure come first.
-func (e *Environment) earlierChanges(stateVersion int, c *Change, at int64) []*Change {
-	rank := func(x *Change) int {
-		if stateVersion < stateversion.MitigationStops {
-			return 0
-		}
-		return ifElse(x.reducesExposureUnder(stateVersion, e), 0, 1)
-	}
+// uses, or use what c writes. They are in the order in which they run: at one time, ends come first.
+func (e *Environment) earlierChanges(c *Change, at int64, isEnd func(*Change, *Environment) bool) []*Change {
+	rank := func(x *Change) int { return ifElse(isEnd(x, e), 0, 1) }
 	compare := func(a, b *Change, timeOfB int64) int {
 		if a.NotBefore != timeOfB {
 			return cmp.Compare(a.NotBefore, timeOfB)
@@ -96,14 +91,29 @@ func (e *Environment) earlierChanges(stateVersion int, c *Change, at int64) []*C
 	return earlier
 }
 
-// merger is State.withMerge, or withoutMerge within Apply.
-type merger func(*State, *Environment, *Change) *Change
+// forecastRules are the rules with which checkEarlierChanges runs the earlier requests. They are a parameter because Apply must not reach
+// those of the leader.
+type forecastRules struct {
+	merged func(*State, *Environment, *Change) *Change
+	isEnd  func(*Change, *Environment) bool
+}
 
-func withoutMerge(_ *State, _ *Environment, c *Change) *Change { return c }
+// rulesWithoutVerdict returns the rules for a log entry that has no verdict of the leader.
+func rulesWithoutVerdict(stateVersion int) forecastRules {
+	return forecastRules{
+		merged: func(_ *State, _ *Environment, c *Change) *Change { return c },
+		isEnd: func(c *Change, e *Environment) bool {
+			if stateVersion < stateversion.MitigationStops {
+				return false
+			}
+			return c.reducesExposureUnder(stateVersion, e)
+		},
+	}
+}
 
 // checkEarlierChanges returns an error if the request is certain to fail at a time, because of what is scheduled before it. It applies the
 // earlier requests to a copy of the state. The request must have no conflict yet.
-func (ct *changeTransition) checkEarlierChanges(at int64, merged merger) error {
+func (ct *changeTransition) checkEarlierChanges(at int64, rules forecastRules) error {
 	s, e, c := ct.draft.state, ct.draft.before, *ct.change
 	if s.version < stateversion.OrderedChanges {
 		return nil
@@ -111,10 +121,10 @@ func (ct *changeTransition) checkEarlierChanges(at int64, merged merger) error {
 	if c.Footprint == nil || c.Oversized() {
 		return nil
 	}
-	if err := ct.checkPermanentSchedules(at, merged(s, e, &c)); err != nil {
+	if err := ct.checkPermanentSchedules(at, rules.merged(s, e, &c)); err != nil {
 		return err
 	}
-	earlier := e.earlierChanges(s.version, &c, at)
+	earlier := e.earlierChanges(&c, at, rules.isEnd)
 	if len(earlier) == 0 || len(earlier) > maxEarlierChanges {
 		return nil
 	}
@@ -127,13 +137,13 @@ func (ct *changeTransition) checkEarlierChanges(at int64, merged merger) error {
 	storeChange(&work, e, stored, &c)
 	for i, other := range earlier {
 		if current, ok := e.Change(other.ID); ok && current.Status == ChangeScheduled { // the requests before it may have changed it
-			work.runDueChange(e, merged(&work, e, current))
+			work.runDueChange(e, rules.merged(&work, e, current))
 		} else {
 			work.runDueChange(e, other)
 		}
 		e, _ = work.Environment(e.tenant, e.key)
 		own, _ := e.Change(c.ID)
-		own = merged(&work, e, own)
+		own = rules.merged(&work, e, own)
 		var reason messageText
 		switch found := e.conflicts(work.version, own); {
 		case work.stoppedByFailure(e, own, other):

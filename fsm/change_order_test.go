@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/schedules/due"
 )
 
 const (
@@ -381,4 +382,20 @@ func TestScheduleChange_ConflictsOnlyWithPermanentScheduleOfTheSamePart(t *testi
 			}
 		})
 	}
+}
+
+// At one time, the controller runs the removal of a key first, although its request is newer.
+func TestScheduledChanges_ConflictFollowsOrderOfController(t *testing.T) {
+	n := nodeRequiringOneApproval(t)
+	n.mustApply(putSegmentCommand(t, `{"key":"beta","include":["user-1"]}`))
+	deletion := n.openAndApprove(friday, fsm.DeleteSegment{Key: "beta"})
+	removal := n.openAndApprove(friday, fsm.EditMembers{Key: "beta", Remove: []string{"user-1"}})
+	steps, _ := due.List(n.devEnv(), friday)
+	require.Len(t, steps, 2)
+	require.Equal(t, removal, steps[0].Change.ID)
+
+	require.Nil(t, n.store.State().CertainConflict(n.devEnv(), n.changeRequest(dev, removal)))
+	require.NotNil(t, n.store.State().CertainConflict(n.devEnv(), n.changeRequest(dev, deletion)))
+	n.runDueChangeAt(friday, removal, fsm.ChangeApplied)
+	n.runDueChangeAt(friday, deletion, fsm.ChangeFailed)
 }

@@ -116,7 +116,7 @@ func (e *Environment) lastWriteOf(node string) (revision uint64) {
 func (ct *changeTransition) checkLaterConflict(at int64) error {
 	v := ct.draft.proposal.Verdict
 	if v == nil && !ct.change.merges() {
-		return ct.checkEarlierChanges(at, withoutMerge)
+		return ct.checkEarlierChanges(at, rulesWithoutVerdict(ct.draft.state.version))
 	}
 	if v != nil && v.LaterConflict != "" {
 		return ct.newError(model.KindConflict, "%s", v.LaterConflict)

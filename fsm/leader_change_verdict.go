@@ -35,7 +35,7 @@ func (s *State) MergeVerdict(e *Environment, c *Change, action TransitionChange)
 	if action.Move == ChangeActionSchedule && len(v.Conflicts) == 0 {
 		trial := s.trialTransition(e, c, c.Author, 0)
 		trial.setScheduled(action.At) // which gives a promotion its footprint
-		err := trial.checkEarlierChanges(action.At, (*State).withMerge)
+		err := trial.checkEarlierChanges(action.At, leaderRules())
 		if later, ok := errors.AsType[*model.Error](err); ok {
 			v.LaterConflict = truncateText(later.Detail, maxVerdictErrorBytes)
 		}

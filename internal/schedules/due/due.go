@@ -63,25 +63,7 @@ func OfExpiry(x enddate.Expiry) Step { return Step{At: x.At, Expiry: x.Node, isE
 
 // OfChange returns the step of a request or promotion that has a start time. Whether it is an end depends on env.
 func OfChange(env *fsm.Environment, c *fsm.Change) Step {
-	commands := c.Commands()
-	startsSomething := func(command fsm.Command) bool { return !isEnd(env, command) }
-	return Step{At: c.StartTime(), Change: c,
-		isEnd: c.OnlyReducesExposure(env) || len(commands) > 0 && !slices.ContainsFunc(commands, startsSomething)}
-}
-
-// isEnd reports whether a command only reduces exposure, only removes keys from a segment, or releases a part of a flag.
-func isEnd(env *fsm.Environment, command fsm.Command) bool {
-	switch c := command.(type) {
-	case fsm.DropSchedule:
-		return true
-	case fsm.EditMembers:
-		return len(c.Add) == 0
-	case fsm.TransitionRollout:
-		return c.Move == model.RolloutActionAbort || c.Move == model.RolloutActionDismiss
-	case fsm.TransitionExperiment:
-		return c.Move == model.ExperimentShip || c.Move == model.ExperimentKeep
-	}
-	return env.OnlyReducesExposure([]fsm.Command{command})
+	return Step{At: c.StartTime(), Change: c, isEnd: c.IsEnd(env)}
 }
 
 // Compare returns a negative number if a runs before b, and a positive number if it runs after b.

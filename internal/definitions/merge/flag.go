@@ -73,7 +73,7 @@ func withDistinctRuleIDs(edit Edit[evaluator.Flag], writes []Write[evaluator.Fla
 			}
 		}
 		isSameRule := func(other *evaluator.Rule) bool {
-			return IsTargetRule(r) && IsTargetRule(*other) || conditionsJSON(r.If) == conditionsJSON(other.If)
+			return isPlainTargetList(r) && isPlainTargetList(*other) || conditionsJSON(r.If) == conditionsJSON(other.If)
 		}
 		if len(others) > 0 && !slices.ContainsFunc(others, isSameRule) {
 			own.Rules[i].ID = takeID(taken, r.ID)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 )
@@ -17,9 +16,9 @@ const (
 	TargetAttribute  = "targetingKey"
 )
 
-// IsTargetRule reports whether a rule is enabled and only lists the targeting keys of one variant.
-func IsTargetRule(r evaluator.Rule) bool {
-	if !strings.HasPrefix(r.ID, TargetRulePrefix) || r.Description != "" || r.Disabled || len(r.If) != 1 || r.Then.Variant == "" {
+// isPlainTargetList reports whether a list of targets is enabled and holds nothing but string keys, so that a merge by user loses nothing.
+func isPlainTargetList(r evaluator.Rule) bool {
+	if !r.IsTargetList() || r.Description != "" || r.Disabled {
 		return false
 	}
 	clause := r.If[0]
@@ -33,7 +32,7 @@ func IsTargetRule(r evaluator.Rule) bool {
 func markOrdinaryRules(rules []evaluator.Rule, isOrdinary map[string]bool) {
 	variants, users := map[string]bool{}, map[string]bool{}
 	for _, r := range rules {
-		if !IsTargetRule(r) || r.Then.Label != "" || variants[r.Then.Variant] ||
+		if !isPlainTargetList(r) || r.Then.Label != "" || variants[r.Then.Variant] ||
 			slices.ContainsFunc(r.If[0].Values, func(v evaluator.Value) bool { return users[v.AsString()] }) {
 			isOrdinary[r.ID] = true
 			continue

@@ -148,7 +148,7 @@ Operators: ` + strings.Join(
 			}
 			result, err := addRule(flag, rule, position, a.ScopedOptions())
 			if err == nil && position > 0 {
-				if i := slices.IndexFunc(flag.Rules[position-1:], isTargetList); i >= 0 {
+				if i := slices.IndexFunc(flag.Rules[position-1:], evaluator.Rule.IsTargetList); i >= 0 {
 					noteRuleBeforeTargets(a, flag, position-1+i)
 				}
 			}

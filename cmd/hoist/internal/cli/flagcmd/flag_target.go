@@ -150,17 +150,6 @@ func readTargets(cmd *cobra.Command, a *command.App, args []string, remove bool)
 	return file.read(cmd, a, users, file.path)
 }
 
-// isTargetList reports whether a rule holds individual targets. Unlike merge.IsTargetRule, it allows what an edit in a file may add: a
-// description, and keys that YAML reads as numbers. The list may be disabled.
-func isTargetList(rule evaluator.Rule) bool {
-	if len(rule.If) != 1 {
-		return false
-	}
-	clause := rule.If[0]
-	clause.Values = nil
-	return merge.IsTargetRule(evaluator.Rule{ID: rule.ID, If: []evaluator.Clause{clause}, Then: rule.Then})
-}
-
 // targetKey returns the targeting key that a listed value stands for.
 func targetKey(v evaluator.Value) string {
 	if v.Kind() == evaluator.KindString {
@@ -173,7 +162,7 @@ func targetKey(v evaluator.Value) string {
 func targetVariants(flag *evaluator.Flag) map[string]string {
 	variants := map[string]string{}
 	for _, rule := range slices.Backward(flag.Rules) {
-		if isTargetList(rule) {
+		if rule.IsTargetList() {
 			for _, v := range rule.If[0].Values {
 				variants[targetKey(v)] = rule.Then.Variant
 			}
@@ -186,11 +175,11 @@ func targetVariants(flag *evaluator.Flag) map[string]string {
 // It returns the index of the list.
 func addTargets(flag *evaluator.Flag, variant string, users []string) int {
 	isOwn := func(rule evaluator.Rule) bool {
-		return isTargetList(rule) && !rule.Disabled && rule.Then.Variant == variant
+		return rule.IsTargetList() && !rule.Disabled && rule.Then.Variant == variant
 	}
 	i := slices.IndexFunc(flag.Rules, isOwn)
 	if i < 0 {
-		for i = 0; i < len(flag.Rules) && isTargetList(flag.Rules[i]); {
+		for i = 0; i < len(flag.Rules) && flag.Rules[i].IsTargetList(); {
 			i++
 		}
 		stem := merge.TargetRulePrefix + variant
@@ -217,15 +206,16 @@ func addTargets(flag *evaluator.Flag, variant string, users []string) int {
 // removeTargets takes users off the lists. It fails if one of them would stay listed: as a target of another variant, or in an ordinary
 // rule that serves this variant. targetOptions ends the commands that an error suggests.
 func removeTargets(flag *evaluator.Flag, variant string, users []string, targetOptions string) error {
-	variants := targetVariants(flag)
 	for _, user := range users {
-		if other, ok := variants[user]; ok && other != variant {
+		first := slices.IndexFunc(flag.Rules, func(r evaluator.Rule) bool { return r.IsTargetList() && listsUser(r.If, user) })
+		if first >= 0 && flag.Rules[first].Then.Variant != variant {
+			other := flag.Rules[first].Then.Variant
 			return &failure.Error{Code: failure.ExitConflict,
 				Try:     fmt.Sprintf("hoist flag target %s %s USER --remove%s", flag.Key, other, targetOptions),
 				Message: fmt.Sprintf("%.80q is an individual target of %s, not of %s; nothing was removed", user, other, variant)}
 		}
 		for i, rule := range flag.Rules {
-			if !isTargetList(rule) && slices.Contains(model.ServedBy(rule.Then), variant) && listsUser(rule.If, user) {
+			if !rule.IsTargetList() && slices.Contains(model.ServedBy(rule.Then), variant) && listsUser(rule.If, user) {
 				return &failure.Error{
 					Code: failure.ExitConflict,
 					Try:  "hoist flag edit " + flag.Key + targetOptions,
@@ -247,20 +237,25 @@ func removeTargets(flag *evaluator.Flag, variant string, users []string, targetO
 // listsUser reports whether one of the clauses selects the user by targeting key.
 func listsUser(clauses []evaluator.Clause, user string) bool {
 	return slices.ContainsFunc(clauses, func(c evaluator.Clause) bool {
-		isUser := func(v evaluator.Value) bool {
-			return targetKey(v) == user || c.IgnoreCase && strings.EqualFold(targetKey(v), user)
-		}
+		isUser := func(v evaluator.Value) bool { return namesUser(c, v, user) }
 		isKeyList := c.Attribute == merge.TargetAttribute && c.Operator == evaluator.OpIn
 		return !c.Negate && (isKeyList && slices.ContainsFunc(c.Values, isUser) || listsUser(c.Clauses, user))
 	})
 }
 
+// namesUser reports whether a value of a clause stands for the user.
+func namesUser(c evaluator.Clause, v evaluator.Value, user string) bool {
+	return targetKey(v) == user || c.IgnoreCase && strings.EqualFold(targetKey(v), user)
+}
+
 // unlistTargets takes users off every list but the one with the ID except, and deletes the lists that this empties.
 func unlistTargets(flag *evaluator.Flag, users []string, except string) {
-	isUser := func(v evaluator.Value) bool { return slices.Contains(users, targetKey(v)) }
 	var kept []evaluator.Rule
 	for _, rule := range flag.Rules {
-		if rule.ID != except && isTargetList(rule) && slices.ContainsFunc(rule.If[0].Values, isUser) {
+		isUser := func(v evaluator.Value) bool {
+			return slices.ContainsFunc(users, func(user string) bool { return namesUser(rule.If[0], v, user) })
+		}
+		if rule.ID != except && rule.IsTargetList() && slices.ContainsFunc(rule.If[0].Values, isUser) {
 			clause := &rule.If[0]
 			if setTargets(clause, slices.DeleteFunc(slices.Clone(clause.Values), isUser)); len(clause.Values) == 0 {
 				continue
@@ -283,7 +278,7 @@ func setTargets(clause *evaluator.Clause, values []evaluator.Value) {
 
 // noteRuleBeforeTargets reports the first ordinary rule that precedes the list at index list, because that rule overrides the list.
 func noteRuleBeforeTargets(a *command.App, flag *evaluator.Flag, list int) {
-	overrides := func(rule evaluator.Rule) bool { return !rule.Disabled && !isTargetList(rule) }
+	overrides := func(rule evaluator.Rule) bool { return !rule.Disabled && !rule.IsTargetList() }
 	if i := slices.IndexFunc(flag.Rules[:list], overrides); i >= 0 {
 		a.Notef("note: rule %d (%s) comes before the individual targets of %s, and decides for those who match it",
 			i+1, flag.Rules[i].ID, flag.Rules[list].Then.Variant)

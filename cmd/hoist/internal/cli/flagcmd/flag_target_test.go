@@ -36,6 +36,14 @@ func TestRemoveTargets_ClearsEveryListOfTheUser(t *testing.T) {
 	require.Equal(t, []string{`staff ["staff"]`}, ruleValues(flag))
 }
 
+func TestRemoveTargets_FollowsListThatIgnoresCase(t *testing.T) {
+	flag := flagWithEditedTargets(t)
+	flag.Rules[1].If[0].IgnoreCase = true
+	require.ErrorContains(t, removeTargets(flag, "on", []string{"ACME"}, ""), "target of off")
+	require.NoError(t, removeTargets(flag, "off", []string{"ACME", "12345"}, ""))
+	require.Equal(t, []string{`staff ["staff"]`, `targets-on ["acme"]`}, ruleValues(flag))
+}
+
 func TestAddTargets_ExtendsEditedList(t *testing.T) {
 	flag := flagWithEditedTargets(t)
 	require.Equal(t, 1, addTargets(flag, "off", []string{"12345", "acme", "hooli"}))

@@ -72,7 +72,7 @@ func TestDescribe_WordsConditionOfNewRule(t *testing.T) {
 		),
 		added(
 			"users without the attribute match",
-			"Users whose `plan is pro (or missing)` get `on` instead of `off`.",
+			"Users whose `plan is pro (or is missing)` get `on` instead of `off`.",
 			withField(isPro, `"ifMissing":true`),
 		),
 		added(
@@ -82,22 +82,22 @@ func TestDescribe_WordsConditionOfNewRule(t *testing.T) {
 		),
 		added(
 			"another reading of the attribute",
-			"Users who match the condition `the size of plan is at least 2` get `on` instead of `off`.",
+			"Users who match the condition `the number of plan is at least 2` get `on` instead of `off`.",
 			withField(clauseJSON("plan", "gte", "2"), `"as":"size"`),
 		),
 		added("two thresholds", "Users whose `age is at least 18 or 21` get `on` instead of `off`.", clauseJSON("age", "gte", "18,21")),
 		added(
 			"a negated threshold",
-			"Users who match the condition `not (age is at least 18)` get `on` instead of `off`.",
+			"Users whose `age is not at least 18` get `on` instead of `off`.",
 			negatedJSON(isAdult),
 		),
 		added("a negated empty list", "Users whose `plan is not ` get `on` instead of `off`.", negatedJSON(clauseJSON("plan", "in", ""))),
 		added(
 			"an empty list that users without the attribute match",
-			"Users whose `plan is  (or missing)` get `on` instead of `off`.",
+			"Users whose `plan is  (or is missing)` get `on` instead of `off`.",
 			withField(clauseJSON("plan", "in", ""), `"ifMissing":true`),
 		),
-		added("an operator without wording", "Users whose `plan is set` get `on` instead of `off`.", hasPlan),
+		added("an operator without wording", "Users whose `plan exists` get `on` instead of `off`.", hasPlan),
 		added("a segment", "Users in segment `beta` get `on` instead of `off`.", inBeta),
 		added(
 			"a segment and an attribute",
@@ -139,7 +139,7 @@ func TestDescribe_WordsConditionOfNewRule(t *testing.T) {
 			clauseJSON("plan", "in", stringsJSON(strings.Repeat("é", 61)))),
 		added(
 			"one of two clauses has no wording",
-			"Users whose `plan is set` and `age` is at least `18` get `on` instead of `off`.",
+			"Users whose `plan exists` and `age` is at least `18` get `on` instead of `off`.",
 			hasPlan,
 			isAdult,
 		),

@@ -11,11 +11,11 @@ import (
 
 // Condition words a clause as it follows "If", such as "country is DE, AT or CH", with the verbs that effects use. Unlike an effect, it
 // words every clause. It names at most maxValues values and counts the others. The caller escapes the result for its medium.
+// describeClause of the web UI has the same wording, and the tests of both run testdata/clauses.json.
 func Condition(c evaluator.Clause, maxValues int) string {
 	verbs := operatorVerbs[c.Operator]
-	hasOpposite := c.Operator == evaluator.OpExists || verbs.opposite != "" && bounds[c.Operator] == ""
-	if c.Negate && !hasOpposite {
-		return "not (" + comparisonText(c, verbs.plain, maxValues) + ")" + optionsText(c)
+	if bounds[c.Operator] != "" { // with several values, "is not at least" differs from "is less than"
+		verbs.opposite = "is not " + strings.TrimPrefix(verbs.plain, "is ")
 	}
 	return comparisonText(c, choose(c.Negate, verbs.opposite, verbs.plain), maxValues) + optionsText(c)
 }
@@ -24,9 +24,10 @@ func Condition(c evaluator.Clause, maxValues int) string {
 func comparisonText(c evaluator.Clause, verb string, maxValues int) string {
 	subject, values := c.Attribute, literalList(c, maxValues)
 	if c.As == evaluator.AsSize {
-		subject = "the size of " + subject
+		subject = "the number of " + subject
 	}
 	singularVerb := strings.Replace(verb, "are ", "is ", 1)
+	not := ifTrue(c.Negate, "not ")
 	switch c.Operator {
 	case evaluator.OpSegment:
 		return "the user " + singularVerb + " " + values
@@ -39,21 +40,22 @@ func comparisonText(c evaluator.Clause, verb string, maxValues int) string {
 	case evaluator.OpPrerequisite:
 		return "flag " + subject + choose(c.Negate, " does not serve ", " serves ") + values
 	case evaluator.OpExists:
-		return subject + choose(c.Negate, " is not set", " is set")
+		return subject + choose(c.Negate, " is missing", " exists")
 	case evaluator.OpType:
-		return subject + " is of type " + values
+		return subject + " is " + not + "of type " + values
 	case evaluator.OpModulo:
 		if len(c.Values) == 2 {
-			return fmt.Sprintf("%s modulo %s is %s", subject, c.Values[0].AppendJSON(nil), c.Values[1].AppendJSON(nil))
+			return fmt.Sprintf("%s modulo %s is %s%s", subject, c.Values[0].AppendJSON(nil), not, c.Values[1].AppendJSON(nil))
 		}
 	case evaluator.OpAny:
-		return nestedText(c.Clauses, " or ", maxValues)
+		return not + nestedText(c.Clauses, " or ", maxValues)
 	case evaluator.OpAll:
-		return nestedText(c.Clauses, " and ", maxValues)
+		return not + nestedText(c.Clauses, " and ", maxValues)
 	case evaluator.OpSome:
-		return "some element of " + subject + " matches" + ifTrue(len(c.Clauses) > 0, " "+nestedText(c.Clauses, " and ", maxValues))
+		return subject + choose(c.Negate, " has no item", " has an item") +
+			ifTrue(len(c.Clauses) > 0, " where "+nestedText(c.Clauses, " and ", maxValues))
 	}
-	return subject + " " + choose(verb != "", verb, c.Operator) + " " + values
+	return subject + " " + choose(verb != "", verb, not+c.Operator) + " " + values
 }
 
 func nestedText(clauses []evaluator.Clause, conjunction string, maxValues int) string {
@@ -70,7 +72,7 @@ func optionsText(c evaluator.Clause) string {
 		return whileTurnedOffText(c.IfMissing)
 	}
 	return ifTrue(c.As != "" && c.As != evaluator.AsSize, " (read as "+c.As+")") + ifTrue(c.IgnoreCase, " (ignoring case)") +
-		ifTrue(c.Scalar, " (not in a list)") + ifTrue(c.IfMissing, " (or missing)")
+		ifTrue(c.Scalar, " (not in a list)") + ifTrue(c.IfMissing, " (or is missing)")
 }
 
 // literalList lists the values of a clause. A string is quoted if it could be mistaken for another type or for a part of the sentence.

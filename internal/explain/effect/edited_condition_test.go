@@ -77,12 +77,12 @@ func TestDescribe_EditedClause(t *testing.T) {
 		),
 		edit(
 			"a threshold of a size becomes exclusive",
-			"Users who now match the rule (`the size of plan is more than 2`) get `on` instead of `off`. "+
-				"Users who no longer match the rule (`the size of plan is more than 2`) get `off` instead of `on`.",
+			"Users who now match the rule (`the number of plan is more than 2`) get `on` instead of `off`. "+
+				"Users who no longer match the rule (`the number of plan is more than 2`) get `off` instead of `on`.",
 			size("gte"),
 			size("gt"),
 		),
-		edit("a size is added", "Users who now match the rule (`the size of plan is 2 or 3`) get `on` instead of `off`.",
+		edit("a size is added", "Users who now match the rule (`the number of plan is 2 or 3`) get `on` instead of `off`.",
 			size("in"), withField(clauseJSON("plan", "in", "2,3"), `"as":"size"`)),
 		edit("another remainder", "Users who now match the rule (`age modulo 10 is 5`) get `on` instead of `off`. "+
 			"Users who no longer match the rule (`age modulo 10 is 5`) get `off` instead of `on`.", age("modulo", "10,0"), age("modulo", "10,5")),
@@ -130,11 +130,11 @@ func TestDescribe_EditedListOfClauses(t *testing.T) {
 			putFMatching(isPro, is("a"), is("b"), is("c")), putFMatching(isPro)),
 		newCase("four clauses are removed", "Users who now match the rule (`plan is pro`) get `on` instead of `off`.",
 			putFMatching(isPro, is("a"), is("b"), is("c"), is("d")), putFMatching(isPro)),
-		newCase("one of two removed clauses has no wording", "Users who now match the rule (`plan is set`) get `on` instead of `off`.",
+		newCase("one of two removed clauses has no wording", "Users who now match the rule (`plan exists`) get `on` instead of `off`.",
 			putFMatching(hasPlan, is("a"), withField(isAdult, `"scalar":true`)), putFMatching(hasPlan)),
 		newCase(
 			"the other clause has no wording",
-			"Users whose `age` is at least `18` but less than `21` and who now match the rule (`plan is set and age is at "+
+			"Users whose `age` is at least `18` but less than `21` and who now match the rule (`plan exists and age is at "+
 				"least 18`) get `on` instead of `off`.",
 			putFMatching(hasPlan, clauseJSON("age", "gte", "21")),
 			putFMatching(hasPlan, isAdult),

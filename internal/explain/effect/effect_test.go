@@ -135,7 +135,7 @@ func TestDescribe_Sentences(t *testing.T) {
 			putBooleanCommand("f",
 				rulesField(`{"id":"r","if":[{"attribute":"mail","operator":"ends-with","values":["@a","@b"],"ignoreCase":true},
 				{"attribute":"plan","operator":"in","values":["free"],"negate":true}],"then":{"variant":"on"}}`)+enabledServingOff)},
-		"Users whose `age is at least 18 (or missing)` get `off` instead of `on`.": {
+		"Users whose `age is at least 18 (or is missing)` get `off` instead of `on`.": {
 			putBooleanCommand("f", enabledServingOn),
 			putBooleanCommand("f", rulesField(strings.Replace(adultsRule, `[18]`, `[18],"ifMissing":true`, 1))+enabledServingOn)},
 		"10 % of users whose `age` is at least `18` get `on` (before: 0 %), unless `plan` is `pro` (then `on`).": {

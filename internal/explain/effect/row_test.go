@@ -417,7 +417,7 @@ func TestDescribe_UsersWhoLeaveRule(t *testing.T) {
 		t,
 		removed(
 			"a rule without wording",
-			"25 % of users whose `plan is set` get `on` (before: `red`), unless `country` is `de`.",
+			"25 % of users whose `plan exists` get `on` (before: `red`), unless `country` is `de`.",
 			ruleJSON("r", "red", hasPlan),
 		),
 		removed(
@@ -437,7 +437,7 @@ func TestDescribe_UsersWhoLeaveRule(t *testing.T) {
 		),
 		edited(
 			"an edit without wording",
-			"25 % of users who no longer match the rule (`plan is set and age is at least 18 (not in a list)`) get `on` "+
+			"25 % of users who no longer match the rule (`plan exists and age is at least 18 (not in a list)`) get `on` "+
 				"(before: `red`), unless `country` is `de`.",
 			[]string{hasPlan},
 			[]string{hasPlan, withField(isAdult, `"scalar":true`)},

@@ -13,6 +13,8 @@ interface Words {
   /** The wording for several values, if it differs. */
   many?: string;
   manyNot?: string;
+  /** The kind of value, which the editor adds to the wording because it shows no value there. */
+  operand?: string;
 }
 
 const operators: Record<string, Words> = {
@@ -20,19 +22,19 @@ const operators: Record<string, Words> = {
   "starts-with": { holds: "starts with", not: "does not start with" },
   "ends-with": { holds: "ends with", not: "does not end with" },
   contains: { holds: "contains", not: "does not contain" },
-  matches: { holds: "matches regex", not: "does not match regex" },
+  matches: { holds: "matches", not: "does not match", operand: " regex" },
   lt: { holds: "is less than", not: "is not less than" },
-  lte: { holds: "is at most", not: "is more than" },
-  gt: { holds: "is more than", not: "is at most" },
-  gte: { holds: "is at least", not: "is less than" },
+  lte: { holds: "is at most", not: "is not at most" },
+  gt: { holds: "is more than", not: "is not more than" },
+  gte: { holds: "is at least", not: "is not at least" },
   before: { holds: "is before", not: "is not before" },
   after: { holds: "is after", not: "is not after" },
   "semver-eq": { holds: "is version", not: "is not version" },
   "semver-lt": { holds: "is older than version", not: "is not older than version" },
-  "semver-lte": { holds: "is version", not: "is newer than version" },
+  "semver-lte": { holds: "is at most version", not: "is not at most version" },
   "semver-gt": { holds: "is newer than version", not: "is not newer than version" },
-  "semver-gte": { holds: "is at least version", not: "is older than version" },
-  cidr: { holds: "is in CIDR range", not: "is not in CIDR range" },
+  "semver-gte": { holds: "is at least version", not: "is not at least version" },
+  cidr: { holds: "is in", not: "is not in", operand: " CIDR range" },
 };
 
 /** quoteList quotes a string that contains a comma, which would otherwise read as several values. */
@@ -108,9 +110,8 @@ function comparison(clause: ClauseJson, max: number): Piece[] {
   }
   const many = list.length > 1;
   const verb = clause.negate ? (many && words.manyNot) || words.not : (many && words.many) || words.holds;
-  const tail = clause.operator === "semver-lte" && !clause.negate ? " or older" : "";
   const wrap = (value: string) => ({ value: timeOperators.has(clause.operator ?? "") ? describeTime(value) : value });
-  return [attribute, ` ${verb} `, ...values(list, wrap), tail].filter((p) => p !== "");
+  return [attribute, ` ${verb} `, ...values(list, wrap)];
 }
 
 /** describeTime spells out the time of a clause, such as "1 March 2099". It returns any other format unchanged. */
@@ -133,9 +134,9 @@ const bothWays = (operator: string, holds: string, not: string): Comparison[] =>
 
 const comparisonsOf = (...names: string[]): Comparison[] =>
   names.flatMap((operator) => {
-    const { holds = "", not = "", many = holds, manyNot = not } = operators[operator] ?? {};
+    const { holds = "", not = "", many = holds, manyNot = not, operand = "" } = operators[operator] ?? {};
     const ordering = /(^|-)[lg]te?$/.test(operator); // these operators have explicit opposites
-    return bothWays(operator, operator === "semver-lte" ? "is version … or older" : many, manyNot).slice(0, ordering ? 1 : 2);
+    return bothWays(operator, many + operand, manyNot + operand).slice(0, ordering ? 1 : 2);
   });
 
 /** The choices of the clause editor, by the type that they compare. */

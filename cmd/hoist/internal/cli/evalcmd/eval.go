@@ -306,7 +306,7 @@ func showExplainStep(a *command.App, step *hoistv1.ExplainStep) {
 
 func showClauses(a *command.App, prefix string, clauses []*hoistv1.ExplainClause) {
 	for _, clause := range clauses {
-		a.Print("%s%s: %s%s\n", prefix, clauseText(clause), clause.GetState(), actualValueText(clause))
+		a.Print("%s%s: %s%s\n", prefix, clauseFields(clause), clause.GetState(), actualValueText(clause))
 		showClauses(a, strings.Repeat(" ", len(prefix)+2), clause.GetClauses())
 	}
 }
@@ -316,7 +316,8 @@ func percentOf(part, whole uint64) string {
 	return sentence.Percent(sentence.PercentOf(float64(part), float64(whole), 1))
 }
 
-func clauseText(c *hoistv1.ExplainClause) string {
+// clauseFields lists the fields of a clause for scripts, in a released format. A terminal gets the wording of effect.Condition instead.
+func clauseFields(c *hoistv1.ExplainClause) string {
 	terms := []string{c.GetAttribute(), c.GetOperator(), c.GetAsked()}
 	if c.GetDialect() != "" {
 		terms = append(terms, "("+c.GetDialect()+")")

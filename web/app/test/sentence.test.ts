@@ -1,0 +1,14 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { describeClause } from "../src/sentence";
+
+// A case has its own "web" wording only where the UI shows values as chips or links, or leaves an option to the editor.
+test("describeClause: words a clause as the server does", () => {
+  const cases = JSON.parse(readFileSync("../../internal/explain/effect/testdata/clauses.json", "utf8"));
+  assert.ok(cases.length > 0);
+  for (const { clause, text, web = text } of cases) {
+    const pieces = describeClause(clause, 3).map((piece) => (typeof piece === "string" ? piece : Object.values(piece)[0]));
+    assert.equal(pieces.join(""), web);
+  }
+});

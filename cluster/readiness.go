@@ -47,8 +47,8 @@ func (r *readiness) markBehind(now time.Time) {
 // withSuspensions shifts a reading of the monotonic clock so that differences include the time for which the machine was suspended.
 func withSuspensions(now time.Time) time.Time { return now.Add(suspendedTime()) }
 
-// outOfContact reports whether the data is old and no leader's message has arrived for leaderLost. A node that led until now received
-// no such message either, but its data is current.
+// outOfContact reports whether the data is old and no leader's message has arrived for leaderLossTimeout. A node that led until now
+// received no such message either, but its data is current.
 func (r *readiness) outOfContact(now time.Time) bool {
 	if r.node.Age() < r.leaderLossTimeout() {
 		return false

@@ -17,7 +17,7 @@ func TestOperators_RowsAreComplete(t *testing.T) {
 	names := map[string]string{}
 	for _, o := range operators {
 		assert.True(t, o.schemaVersion >= FirstSchemaVersion && o.schemaVersion <= NewestSchemaVersion,
-			"%s: set form to the state version in development, and raise NewestForm in form_this.go to it", o.name)
+			"%s: give it the state version in development, and raise NewestSchemaVersion in schema_version_current.go to it", o.name)
 		if !slices.Contains(withoutMatcher, o.name) {
 			assert.NotNil(t, o.newMatcher, "%s: set newMatcher, or the operator behaves like exists", o.name)
 			assert.NotEmpty(t, o.reads, "%s: set reads, which Explain reports for an unusable attribute", o.name)

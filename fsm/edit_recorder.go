@@ -346,13 +346,13 @@ func (r editRecorder) rehashOverrides(t *itemEdit) {
 // updateReferrers updates the reverse index with the references that were added or removed.
 func (f *tableFlusher) updateReferrers() {
 	for _, t := range f.changedEdits {
-		previous, is := t.before.referencedNodes(), t.after.referencedNodes()
+		previous, current := t.before.referencedNodes(), t.after.referencedNodes()
 		for _, target := range previous {
-			if !slices.Contains(is, target) {
+			if !slices.Contains(current, target) {
 				f.referrerEdit(target).Delete(t.node)
 			}
 		}
-		for _, target := range is {
+		for _, target := range current {
 			if !slices.Contains(previous, target) {
 				f.referrerEdit(target).Put(t.node, struct{}{}, 0)
 			}

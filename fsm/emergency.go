@@ -81,13 +81,13 @@ func onlyGrowsLargestVariant(before *evaluator.Split, after evaluator.Serve, off
 	mayMove := func(from, to string) bool {
 		return from == to || from != "" && from != off && to != "" && to == largest.Variant
 	}
-	is := after.Split
-	if is == nil {
+	current := after.Split
+	if current == nil {
 		return (mayMove(before.Missing, after.Variant) || before.Missing == "" && mayGainKeyless) &&
 			!slices.ContainsFunc(before.Ranges, func(r evaluator.Range) bool { return r.From < r.To && !mayMove(r.Variant, after.Variant) })
 	}
-	return before.By == is.By && before.Salt == is.Salt && before.Hash == is.Hash && mayMove(before.Missing, is.Missing) &&
-		onlyReassigns(before, is, mayMove)
+	return before.By == current.By && before.Salt == current.Salt && before.Hash == current.Hash && mayMove(before.Missing, current.Missing) &&
+		onlyReassigns(before, current, mayMove)
 }
 
 // undoesConfigValue reports whether an undo gives a config its previous value. A config cannot be killed, so this is its emergency remedy.

@@ -219,11 +219,11 @@ func (d experimentDraft) transition(c TransitionExperiment) error {
 func (d experimentDraft) checkMaxStep(c TransitionExperiment, old, next *model.Experiment) error {
 	limit := model.Percent(d.policies().governance().MaxStep)
 	for _, variant := range next.Variants()[1:] {
-		if previous, is := old.Share(variant), next.Share(variant); is-previous > limit {
+		if previous, current := old.Share(variant), next.Share(variant); current-previous > limit {
 			return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Revision: old.Revision,
 				Problems: problem("/move", "policy.max-step", "the step is larger than the policy allows")},
 				textf("the policy of %s rejects it: %q would rise from %s to %s at once, and the limit is %s",
-					d.env.key, variant, previous, is, limit))
+					d.env.key, variant, previous, current, limit))
 		}
 	}
 	return nil

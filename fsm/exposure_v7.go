@@ -17,30 +17,30 @@ func (ie *itemEdit) onlyFavorsSafeVariant() bool {
 	if ie.kind != model.ObjectFlag || ie.before == nil || ie.after == nil {
 		return false
 	}
-	previous, is := *ie.before.Flag(), ie.flagDefinition()
-	if !is.Enabled {
+	previous, current := *ie.before.Flag(), ie.flagDefinition()
+	if !current.Enabled {
 		previous.Enabled = false
 	}
 	previous.Rules = slices.Clone(previous.Rules)
 	for i := range previous.Rules {
-		if now := model.ServeAt(is, model.TargetRule+previous.Rules[i].ID); now != nil &&
-			favorsSafeVariant(is, previous.Rules[i].Then, *now) {
+		if now := model.ServeAt(current, model.TargetRule+previous.Rules[i].ID); now != nil &&
+			favorsSafeVariant(current, previous.Rules[i].Then, *now) {
 			previous.Rules[i].Then = *now
 		}
 	}
-	if previous.Default != nil && is.Default != nil && favorsSafeVariant(is, *previous.Default, *is.Default) {
-		previous.Default = is.Default
+	if previous.Default != nil && current.Default != nil && favorsSafeVariant(current, *previous.Default, *current.Default) {
+		previous.Default = current.Default
 	}
-	return string(previous.Canonical()) == string(is.Canonical())
+	return string(previous.Canonical()) == string(current.Canonical())
 }
 
-// favorsSafeVariant reports whether only the safe variant gains weight from was to is. The safe variant is the off variant or, if neither
+// favorsSafeVariant reports whether only the safe variant gains weight in an edit. The safe variant is the off variant or, if neither
 // side serves that, the variant with the largest weight. For example, a 50/50 split may become all off, but on may not grow.
-func favorsSafeVariant(f *evaluator.Flag, previous, is evaluator.Serve) bool {
-	before, after := weightsOf(previous), weightsOf(is)
+func favorsSafeVariant(f *evaluator.Flag, previous, current evaluator.Serve) bool {
+	before, after := weightsOf(previous), weightsOf(current)
 	// The only variant whose weight may grow.
 	safe := f.Off
-	if _, served := before[safe]; !served && is.Variant != safe {
+	if _, served := before[safe]; !served && current.Variant != safe {
 		safe = ""
 		for _, key := range model.ServedBy(previous) {
 			if key != "" && (safe == "" || before[key] > before[safe]) { // users who fall through to the next rule may get any variant

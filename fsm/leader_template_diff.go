@@ -52,26 +52,26 @@ func (DeleteTemplate) diff(_ *Environment, d *CommandDiff) { d.Action = actionDe
 
 // changedFields returns one line per difference between two canonical JSON values, such as `plan/generate/hold "1h0m0s" → "5m0s"`. A nil
 // value is an absent field. Lists of different lengths are shown whole, because their items cannot be paired.
-func changedFields(path string, previous, is jsontext.Value) (lines []string) {
-	if slices.Equal(previous, is) {
+func changedFields(path string, previous, current jsontext.Value) (lines []string) {
+	if slices.Equal(previous, current) {
 		return nil
 	}
 	var oldFields, newFields map[string]jsontext.Value
 	var oldItems, newItems []jsontext.Value
 	switch {
-	case json.Unmarshal(previous, &oldFields) == nil && json.Unmarshal(is, &newFields) == nil:
+	case json.Unmarshal(previous, &oldFields) == nil && json.Unmarshal(current, &newFields) == nil:
 		names := slices.AppendSeq(slices.Collect(maps.Keys(oldFields)), maps.Keys(newFields))
 		slices.Sort(names)
 		for _, name := range slices.Compact(names) {
 			lines = append(lines, changedFields(path+"/"+name, oldFields[name], newFields[name])...)
 		}
-	case json.Unmarshal(previous, &oldItems) == nil && json.Unmarshal(is, &newItems) == nil && len(oldItems) == len(newItems):
+	case json.Unmarshal(previous, &oldItems) == nil && json.Unmarshal(current, &newItems) == nil && len(oldItems) == len(newItems):
 		for i := range oldItems {
 			lines = append(lines, changedFields(fmt.Sprintf("%s/%d", path, i), oldItems[i], newItems[i])...)
 		}
 	default:
 		lines = []string{
-			fmt.Sprintf("%s %s → %s", strings.TrimPrefix(path, "/"), cmp.Or(string(previous), "(none)"), cmp.Or(string(is), "(none)")),
+			fmt.Sprintf("%s %s → %s", strings.TrimPrefix(path, "/"), cmp.Or(string(previous), "(none)"), cmp.Or(string(current), "(none)")),
 		}
 	}
 	return lines

@@ -201,12 +201,12 @@ func (d policyDraft) checkFlag(t *itemEdit) error {
 // users, so enabling it counts as an increase from zero.
 //
 // With a step of 20 %, a variant may go from 10 % to 30 %, but not to 40 %.
-func findExcessiveStep(previous, is *evaluator.Flag, step int) (field string, text messageText) {
-	if !is.Enabled || is.Archived || is.Kind == evaluator.KindConfig {
+func findExcessiveStep(previous, current *evaluator.Flag, step int) (field string, text messageText) {
+	if !current.Enabled || current.Archived || current.Kind == evaluator.KindConfig {
 		return "", messageText{}
 	}
 	previous = previous.WithoutDisabledRules()
-	// drew and draws are the fractions of all users that the rule covers, before and after.
+	// fractionBefore and fractionAfter are the fractions of all users that the rule covers.
 	compare := func(field string, old, now *evaluator.Serve, fractionBefore, fractionAfter int) (string, messageText) {
 		if now == nil {
 			return "", messageText{}
@@ -219,20 +219,20 @@ func findExcessiveStep(previous, is *evaluator.Flag, step int) (field string, te
 			if key == "" { // these users fall through to the next rule, which is compared separately
 				continue
 			}
-			if more := (weightsOf(*now)[key]*fractionAfter - before[key]*fractionBefore) / int(model.All); key != is.Off && more > step {
+			if more := (weightsOf(*now)[key]*fractionAfter - before[key]*fractionBefore) / int(model.All); key != current.Off && more > step {
 				return field, textf("%q would rise by %g%% at once, %g%% are allowed; raise it with a rollout, or in several steps",
 					key, float64(more)/1000, float64(step)/1000)
 			}
 		}
 		return "", messageText{}
 	}
-	for i := range is.Rules {
-		if is.Rules[i].Disabled {
+	for i := range current.Rules {
+		if current.Rules[i].Disabled {
 			continue
 		}
-		old, now := cmp.Or(model.ServeAt(previous, model.TargetRule+is.Rules[i].ID), previous.Default), is.Rules[i].If
+		old, now := cmp.Or(model.ServeAt(previous, model.TargetRule+current.Rules[i].ID), previous.Default), current.Rules[i].If
 		before := now
-		if at := slices.IndexFunc(previous.Rules, func(r evaluator.Rule) bool { return r.ID == is.Rules[i].ID }); at >= 0 {
+		if at := slices.IndexFunc(previous.Rules, func(r evaluator.Rule) bool { return r.ID == current.Rules[i].ID }); at >= 0 {
 			before = previous.Rules[at].If
 		}
 		// "Staff, or 10 %" may match all users, regardless of the percentage. So the rule is also checked for users who are not staff.
@@ -241,13 +241,13 @@ func findExcessiveStep(previous, is *evaluator.Flag, step int) (field string, te
 			fractionBefore, fractionAfter :=
 				evaluator.SelectedFraction(assumeUnmet(before, unmet, false)), evaluator.SelectedFraction(assumeUnmet(now, unmet, false))
 			pointer := fmt.Sprintf("/rules/%d/then", i)
-			field, text = compare(pointer, old, &is.Rules[i].Then, fractionBefore, fractionAfter)
+			field, text = compare(pointer, old, &current.Rules[i].Then, fractionBefore, fractionAfter)
 			if text != (messageText{}) {
 				return field, text
 			}
 		}
 	}
-	return compare("/default", previous.Default, is.Default, int(model.All), int(model.All))
+	return compare("/default", previous.Default, current.Default, int(model.All), int(model.All))
 }
 
 // alternativesToShares returns the encoded clauses, at any depth, that are alternatives to a share clause. alternatives is true if any one

@@ -28,8 +28,8 @@ func TestMaxStep_ChecksShareClauseWithAlternatives(t *testing.T) {
 	}
 	few := either(staff, share("10%"))
 	for name, c := range map[string]struct {
-		previous, is string
-		rise         int // 0 if the change is allowed
+		previous, current string
+		rise              int // 0 if the change is allowed
 	}{
 		"it grows":                   {few, either(staff, share("90%")), 80},
 		"it grows by one step":       {few, either(staff, share("30%")), 0},
@@ -46,10 +46,10 @@ func TestMaxStep_ChecksShareClauseWithAlternatives(t *testing.T) {
 			n.mustApply(rule(c.previous))
 			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: new(20_000)}})
 			if c.rise == 0 {
-				n.mustApply(rule(c.is))
+				n.mustApply(rule(c.current))
 				return
 			}
-			require.Contains(t, n.requireRejected(model.KindInvalid, rule(c.is)).Detail, fmt.Sprintf("would rise by %d%%", c.rise))
+			require.Contains(t, n.requireRejected(model.KindInvalid, rule(c.current)).Detail, fmt.Sprintf("would rise by %d%%", c.rise))
 		})
 	}
 	old := nodeAtOldestVersion(t)

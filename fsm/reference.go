@@ -238,11 +238,11 @@ func (c referenceChecker) checkNarrowedFlag(t *itemEdit) error {
 	if _, named := c.env.referrers.Get(nodeName(t.kind, t.key)); !named {
 		return nil
 	}
-	previous, is := t.before.Flag(), t.flagDefinition()
-	if is.Archived && !previous.Archived {
+	previous, current := t.before.Flag(), t.flagDefinition()
+	if current.Archived && !previous.Archived {
 		return c.checkUnreferenced(t, "archived")
 	}
-	lost := slices.ContainsFunc(previous.Variants, func(v evaluator.Variant) bool { return !hasVariant(is, v.Key) })
+	lost := slices.ContainsFunc(previous.Variants, func(v evaluator.Variant) bool { return !hasVariant(current, v.Key) })
 	if !lost {
 		return nil
 	}

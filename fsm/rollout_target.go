@@ -179,10 +179,10 @@ func (d rolloutDraft) checkFlagEdit(t *itemEdit) error {
 		}
 		controls := experimentControls(x)
 		f, old := t.flagDefinition(), t.before.Flag()
-		previous, is := model.ServeAt(old, x.Seat), model.ServeAt(f, x.Seat)
+		previous, current := model.ServeAt(old, x.Seat), model.ServeAt(f, x.Seat)
 		switch {
 		// Before CompletionEdits, a batch could remove a controlled rule, so previous can be nil.
-		case is == nil, previous == nil, previous.Variant != is.Variant, is.Split != nil && previous.Split == nil,
+		case current == nil, previous == nil, previous.Variant != current.Variant, current.Split != nil && previous.Split == nil,
 			f.Archived && !old.Archived, !model.HasVariants(f, x.Effect):
 			if controls != nil {
 				controls.Target = d.targetName(t)

@@ -73,9 +73,9 @@ func sharesHistory(restored, current *fsm.Environment) bool {
 }
 
 // isStillScheduled reports whether the current version of a request is scheduled with the same time and content.
-func isStillScheduled(old, is *fsm.Change) bool {
+func isStillScheduled(old, current *fsm.Change) bool {
 	isEdit := func(e fsm.ChangeEvent) bool { return e.Move == fsm.ChangeActionEdit && e.Revision > old.Revision }
-	return is.Status == fsm.ChangeScheduled && is.NotBefore == old.NotBefore && !slices.ContainsFunc(is.Events, isEdit)
+	return current.Status == fsm.ChangeScheduled && current.NotBefore == old.NotBefore && !slices.ContainsFunc(current.Events, isEdit)
 }
 
 // isStillPlanned reports whether a schedule has the same state and the same next run in the current environment. A recurring schedule

@@ -115,7 +115,7 @@ func describeUpgrade(s *hoistv1.ClusterStatusResponse) string {
 	)
 }
 
-// countVoters counts the servers that take part in the quorum. A new server joins as a non-voter.
+// isVoter reports whether a server takes part in the quorum. A new server joins as a non-voter.
 func isVoter(m *hoistv1.Member) bool { return m.GetRole() == "leader" || m.GetRole() == "voter" }
 
 func countVoters(members []*hoistv1.Member) int {

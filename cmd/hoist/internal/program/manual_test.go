@@ -114,6 +114,16 @@ func TestManual_ReferencedFilesExist(t *testing.T) {
 
 const architecturePage = "docs/development/architecture.md"
 
+func TestManual_CentralQuestionsNameExistingFunctions(t *testing.T) {
+	rows := regexp.MustCompile("\\? \\| `(\\w+)` \\| `(.+)` \\|").FindAllStringSubmatch(readManualPages(t)[architecturePage], -1)
+	require.NotEmpty(t, rows)
+	for _, row := range rows {
+		source, err := os.ReadFile(repositoryRoot + row[2])
+		require.NoError(t, err)
+		require.True(t, regexp.MustCompile(`\nfunc (\(.*?\) )?`+row[1]+`\(`).Match(source), "%s does not declare %s", row[2], row[1])
+	}
+}
+
 // featureRow matches a row of the map of features, the only table of the architecture page with six columns.
 var featureRow = regexp.MustCompile(`(?m)^\|[^|\n]*` + strings.Repeat(`\|([^|\n]*)`, 5) + `\|$`)
 

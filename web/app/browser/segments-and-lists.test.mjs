@@ -80,6 +80,7 @@ test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) =>
   await button(dialog, "Add keys").click();
   await page.getByText("1 to 20 of 100,001 keys").waitFor();
   await save();
+  await page.reload();
   assert.deepEqual(
     [
       await hoist.evaluateVariant("invoices", { targetingKey: "099999" }),
@@ -92,6 +93,7 @@ test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) =>
   await page.getByText("0999 is in neither list.").waitFor();
   await button(page, "Last").click();
   await button(page, "Remove 099999").click();
+  await page.reload();
   await page.getByText("99,999 keys included").waitFor();
   await addAsColleague("concurrent");
   await save();

@@ -1,14 +1,12 @@
 // Stores drafts in the browser, so that they survive a reload. All tabs of one user and tenant share them.
 import { computed, effect, type Signal } from "@preact/signals";
 import { query } from "./address";
-import { drafts, type SegmentDraft, segmentDrafts } from "./draft";
+import { compactDraft } from "./compact-draft";
+import { drafts, segmentDrafts } from "./draft";
 import { withStorage } from "./preferences";
 import { self } from "./store";
 
 const maxAgeMs = 7 * 86_400_000;
-
-/** A larger segment would exceed the browser's quota, and serializing it would delay every keystroke. */
-const maxSegmentKeys = 10_000;
 
 /** The prefix of the signed-in user's storage keys, or "" without a session. */
 const userPrefix = computed(() => {
@@ -27,7 +25,7 @@ function readDraft<T>(name: string): T | undefined {
 }
 
 /** mirrorDrafts keeps the storage equal to the drafts of one kind. The browser asks before it unloads a draft that could not be stored. */
-function mirrorDrafts<T>(kind: string, all: Signal<ReadonlyMap<string, T>>, fits: (draft: T) => boolean): void {
+function mirrorDrafts<T>(kind: string, all: Signal<ReadonlyMap<string, T>>, compact = (draft: T) => draft): void {
   let prefix = "";
   const stored = new Map<string, T>();
   const load = (key: string) => {
@@ -36,8 +34,8 @@ function mirrorDrafts<T>(kind: string, all: Signal<ReadonlyMap<string, T>>, fits
     all.value = next;
   };
   const store = (key: string, draft: T | undefined) => {
-    const put = (s: Storage) => (s.setItem(prefix + key, JSON.stringify({ editedAt: Date.now(), draft })), true);
-    if (draft && fits(draft) && withStorage(put)) {
+    const put = (s: Storage) => (s.setItem(prefix + key, JSON.stringify({ editedAt: Date.now(), draft: draft && compact(draft) })), true);
+    if (draft && withStorage(put)) {
       stored.set(key, draft);
     } else {
       stored.delete(key);
@@ -62,12 +60,9 @@ function mirrorDrafts<T>(kind: string, all: Signal<ReadonlyMap<string, T>>, fits
   addEventListener("beforeunload", (e) => stored.size < all.value.size && e.preventDefault());
 }
 
-const isSmall = ({ segment, base }: SegmentDraft) =>
-  [segment, base.segment].every((s) => (s?.include?.length ?? 0) + (s?.exclude?.length ?? 0) <= maxSegmentKeys);
-
 export function storeDrafts(): void {
-  mirrorDrafts("flag", drafts, () => true);
-  mirrorDrafts("segment", segmentDrafts, isSmall);
+  mirrorDrafts("flag", drafts);
+  mirrorDrafts("segment", segmentDrafts, compactDraft);
 }
 
 /** discardDrafts deletes all drafts, so that none stays in the browser after a sign-out. */

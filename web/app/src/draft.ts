@@ -61,6 +61,8 @@ export interface SegmentDraft {
   /** The typed start time, or undefined for now. */
   later?: string;
   request?: EditedRequest;
+  /** Set in a large draft from the browser's storage, whose segment and base have no keys. See compact-draft.ts. */
+  keyEdits?: Record<"include" | "exclude", { add: string[]; remove: string[] }>;
 }
 
 /** Keyed by "environment/flag". */

@@ -6,6 +6,7 @@ import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { SegmentJson, SegmentStateJson } from "../api/hoist/v1/segment_pb";
 import { query, screen } from "../address";
 import { proposalFor } from "../change-draft";
+import { expandDraft, withoutKeys } from "../compact-draft";
 import { summarizeDiff } from "../diff";
 import { incompleteClauses, keepSegment, segmentDraftOf } from "../draft";
 import { counted } from "../format";
@@ -39,9 +40,6 @@ import { Referrers } from "./segments";
 
 /** Every version contains all keys, so the history of a segment with more keys is loaded only on request. */
 const maxKeysWithHistory = 500;
-
-/** The diff of a large segment compares its keys only if the draft has changed them. */
-const withoutKeys = (segment: SegmentJson): SegmentJson => ({ ...segment, include: undefined, exclude: undefined });
 
 /** useSegment loads a segment. Unless paused, it follows changes, and fetches the keys again only if the segment itself has changed. */
 function useSegment(env: string, key: string, paused: boolean) {
@@ -98,8 +96,9 @@ export function Segment() {
 }
 
 function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: string }) {
-  const stored = segmentDraftOf(env, key);
-  const { state, setState, reload, error, missing } = useSegment(env, key, stored !== undefined);
+  const kept = segmentDraftOf(env, key);
+  const { state, setState, reload, error, missing } = useSegment(env, key, kept !== undefined);
+  const stored = useMemo(() => expandDraft(kept, state), [kept, state]);
   const latest = useRef(state);
   latest.current = state;
   const [failure, setFailure] = useState<{ error: string; problems: ProblemJson[] }>();
@@ -146,6 +145,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   };
   const [included, excluded] = [saved.include?.length ?? 0, saved.exclude?.length ?? 0];
   const large = included + excluded > maxKeysWithHistory;
+  // The diff of a large segment compares its keys only if the draft has changed them.
   const skipsKeys = large && draft.include === saved.include && draft.exclude === saved.exclude;
   /** loadNewer reports whether another version was saved since the draft began. The merge notice then shows it. */
   const loadNewer = async () => {
@@ -172,7 +172,8 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
       const revision = planned.isIncremental ? base.revision : receipt?.objectRevision;
       const next = receipt?.changeId ? base : { ...base, segment: draft, revision };
       const current = segmentDraftOf(env, key); // it may have been edited during the request
-      keepSegment(env, key, current && current !== stored ? { segment: current.segment, base: next } : undefined);
+      const edited = current === kept ? undefined : expandDraft(current, state);
+      keepSegment(env, key, edited && { segment: edited.segment, base: next });
       setState(next);
       if (!(stored.request && showProposal(receipt, true))) {
         reportWriteAt(startAt, written, `Saved: ${key}`);
@@ -188,7 +189,10 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
     stored ? void (toast.value = { harm: true, text: "Save or discard your edits of this segment first." }) : action();
   // A dialog can outlive a save, so it edits the draft that exists when it closes.
   const editDraft = (edit: (segment: SegmentJson) => SegmentJson) => {
-    const { segment = {}, base: from } = segmentDraftOf(env, key) ?? { segment: latest.current?.segment, base: latest.current };
+    const { segment = {}, base: from } = expandDraft(segmentDraftOf(env, key), latest.current) ?? {
+      segment: latest.current?.segment,
+      base: latest.current,
+    };
     setDraft(edit(segment), from);
   };
   const editKeys = (fromFile: boolean) => onDemand(async () => (await import("./segment-keys")).editKeys(draft, fromFile, editDraft));

@@ -299,8 +299,7 @@ func (d scheduleDraft) advanceOneTime(t *itemEdit, at int) error {
 		due := instants[p.Reached]
 		p.Reached++
 		if s.End != "" && p.Reached == 2 {
-			p.On = false
-			p = p.Note(d.newOccurrence(due, 0, recordf("the window ended")))
+			p = d.endWindow(s, p)
 			continue
 		}
 		p = d.executeRun(t, at, p, due)
@@ -309,6 +308,12 @@ func (d scheduleDraft) advanceOneTime(t *itemEdit, at int) error {
 	list[at] = d.override(s, p, x.By)
 	t.overrides = list
 	return nil
+}
+
+// endWindow returns the progress of a schedule that has reached its end.
+func (d scheduleDraft) endWindow(s *model.Schedule, p model.Progress) model.Progress {
+	p.On = false
+	return p.Note(d.newOccurrence(s.End, 0, recordf("the window ended")))
 }
 
 // advanceRecurring applies the run that the leader computed, and the end of the schedule. Due fences the command, so that a second leader
@@ -328,8 +333,8 @@ func (d scheduleDraft) advanceRecurring(c AdvanceSchedule, t *itemEdit, at int) 
 	}
 	if p.Over && p.Next != "" && d.hasRecurrenceEnded(x.Schedule) { // in the entry of a late run too, which is then never served
 		t.overrideVerb, t.reason = c.Verb(), ""
-		p.On, p.Next, p.Reached = false, "", p.Reached+1
-		p = p.Note(d.newOccurrence(x.Schedule.End, 0, recordf("the window ended")))
+		p.Next, p.Reached = "", p.Reached+1
+		p = d.endWindow(x.Schedule, p)
 	}
 	list := slices.Clone(t.overrides)
 	list[at] = d.override(x.Schedule, p, x.By)

@@ -1,1 +1,0 @@
-import{a}from"./chunk-K3Q24YMV.js";import"./chunk-UVYZHRAU.js";import"./chunk-YFC65AY3.js";import"./chunk-CDAJWP4Q.js";import"./chunk-PW6WUJJ6.js";import"./chunk-IROEPGGT.js";export{a as completeProtection};

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-TDYI7IKO.js";import"./chunk-TSZZXWOY.js";import"./chunk-ZCWNPTZJ.js";import"./chunk-UVYZHRAU.js";import"./chunk-BQ5XGECG.js";import"./chunk-CURLYUB2.js";import"./chunk-CDAJWP4Q.js";import"./chunk-PW6WUJJ6.js";import"./chunk-IROEPGGT.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-WK2ZM4A3.js";import"./chunk-QUYTNAM2.js";import"./chunk-4YAFCSLB.js";import"./chunk-JZSM7TVN.js";import"./chunk-CJCNUCAY.js";import"./chunk-YFC65AY3.js";import"./chunk-CURLYUB2.js";import"./chunk-CDAJWP4Q.js";import"./chunk-PW6WUJJ6.js";import"./chunk-IROEPGGT.js";export{a as removeFlags};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-ZUU63I6J.js";import"./chunk-ZZA54RCP.js";import"./chunk-ZCWNPTZJ.js";import"./chunk-BA3D6LAA.js";import"./chunk-EURFSRUF.js";import"./chunk-EGYDINK5.js";import"./chunk-BQ5XGECG.js";import"./chunk-CURLYUB2.js";import"./chunk-CDAJWP4Q.js";import"./chunk-PW6WUJJ6.js";import"./chunk-IROEPGGT.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

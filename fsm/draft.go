@@ -78,10 +78,7 @@ func (d *draft) runInEnvironment(c Command) error {
 	if err := d.policies().checkProtection(c); err != nil {
 		return err
 	}
-	if err := c.apply(d); err != nil {
-		return err
-	}
-	if err := d.checkEndDatesKept(c); err != nil {
+	if err := d.applyKeepingEndDates(c); err != nil {
 		return err
 	}
 	if err := d.policies().checkEmergency(c); err != nil {

@@ -117,25 +117,46 @@ func (ie *itemEdit) amendDefinition(it enddate.Item) {
 	ie.after, ie.flag, ie.segment, ie.exactlyDecoded, ie.precomputed = amended, it.Flag, it.Segment, false, precomputedItem{}
 }
 
-// checkEndDatesKept rejects a direct put that lists a dated key with neither a date nor evaluator.NoEndDate. The server copies the stored
-// dates into a put, so such a put was built just before another write set the date, and would make the key permanent.
-func (d *draft) checkEndDatesKept(c Command) error {
-	if !isPut(c) {
-		return nil
+// applyKeepingEndDates applies a command. If it is a direct put, staged or not, its keys keep the stored dates that it omits. All other
+// writes have complete definitions: they copy a version, or are checked against the revision from which they were built.
+func (d *draft) applyKeepingEndDates(c Command) error {
+	inherits := d.before.expiries.byNode.Len() > 0 && d.isDirectPut(c) // before a commit discards its stages
+	if err := c.apply(d); err != nil || !inherits {
+		return err
 	}
 	for _, t := range d.edits {
-		stored := t.before.endDates()
-		if len(stored) == 0 {
+		if len(t.before.endDates()) == 0 || !t.changesEndDates() {
 			continue
 		}
-		written := t.datedItem()
-		if lost := written.Listed(stored).Filter(func(key string) bool { return written.Dates()[key] == "" }); len(lost) > 0 {
-			conflict := &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: t.before.Revision}
-			return withDetail(conflict,
-				textf("another write has just given %q an end date; repeat the write to keep that date", lost.Keys()[0]))
+		if t.inheritEndDates(); t.kind == model.ObjectSegment { // its compilation validates it
+			continue
+		}
+		if problems := t.flagDefinition().Check(); len(problems) > 0 {
+			return d.compileError(t, problems)
 		}
 	}
 	return nil
+}
+
+func (d *draft) isDirectPut(c Command) bool {
+	if commit, ok := c.(Commit); ok && commit.Since == 0 && !commit.Files {
+		staged := commit.nestedCommands(d.state)
+		return len(staged) == 1 && isPut(staged[0])
+	}
+	return isPut(c)
+}
+
+func (ie *itemEdit) inheritEndDates() {
+	dates := ie.before.endDates()
+	written, stored := ie.datedItem(), enddate.Of(&evaluator.Segment{Until: dates}) // a segment's stored keys do not matter
+	if ie.kind == model.ObjectFlag {
+		stored = enddate.Of(ie.before.Flag())
+	}
+	type key struct {
+		written enddate.Item
+		stored  *item
+	}
+	ie.amendDefinition(memoized(ie.precomputeCache, key{written, ie.before}, func() enddate.Item { return written.Inherit(stored) }))
 }
 
 // settleEndDates runs after all commands, so that it covers every way to write a definition.

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 )
 
 // Level is the priority of a write. A shortage rejects the lowest level first.
@@ -135,6 +136,7 @@ func ofDefinition(state *fsm.State, c fsm.PutFlag) Level {
 		return Ordinary
 	}
 	before := stored.Flag()
+	c.Flag = enddate.Of(c.Flag).Inherit(enddate.Of(before)).Flag
 	after := c.Flag.WithRanges(before)
 	switch {
 	case bytes.Equal(after.Canonical(), stored.Record):

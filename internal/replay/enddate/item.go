@@ -54,13 +54,17 @@ func (it Item) Dates() Dates {
 
 // WithDates returns a copy of the item that has these dates, except for those that are evaluator.NoEndDate.
 func (it Item) WithDates(dates Dates) Item {
-	kept := dates.Filter(func(key string) bool { return dates[key] != evaluator.NoEndDate })
+	return it.WithUntil(dates.Filter(func(key string) bool { return dates[key] != evaluator.NoEndDate }))
+}
+
+// WithUntil returns a copy of the item for a write. Unlike WithDates, it keeps the entries that are evaluator.NoEndDate.
+func (it Item) WithUntil(until Dates) Item {
 	if it.Flag != nil {
 		it.Flag = new(*it.Flag)
-		it.Flag.Until = kept
+		it.Flag.Until = until
 	} else if it.Segment != nil {
 		it.Segment = new(*it.Segment)
-		it.Segment.Until = kept
+		it.Segment.Until = until
 	}
 	return it
 }
@@ -121,6 +125,14 @@ func (it Item) AllKeys() Dates {
 		keys[key] = evaluator.NoEndDate
 	}
 	return keys
+}
+
+// ListsKeys reports whether the item has a key that can have a date.
+func (it Item) ListsKeys() bool {
+	for range it.listings {
+		return true
+	}
+	return false
 }
 
 // Listed returns the dates whose keys the item lists.

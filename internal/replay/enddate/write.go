@@ -4,7 +4,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// This file decides what a client's definition means for the stored dates. It runs before a write is proposed.
+// This file decides what a client's definition means for the stored dates.
 
 // Inherit returns a written item with the dates that it omits for its keys, and without the unchanged dates of the keys that it removes.
 //

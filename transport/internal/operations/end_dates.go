@@ -15,53 +15,58 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
-// keepingEndDates builds the put of a flag or segment with the stored dates that it omits.
-func keepingEndDates(req Request, builder commandBuilder) commandBuilder {
+// resolvingEndDates returns the builder of a put. The state machine adds the stored dates to a direct put, so only two puts read the
+// state: one for a change request, whose diff and merge need the complete definition, and one with dates of keys that it does not list.
+func resolvingEndDates(req Request, put fsm.Command, builder commandBuilder) commandBuilder {
+	it := definitionOfPut(put)
+	dates, listed := it.Dates(), it.Listed(it.Dates())
+	if !goesIntoRequest(req.Options) && len(listed) == len(dates) {
+		return builder
+	}
 	return computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		c, err := builder.build(state)
-		if err != nil {
-			return nil, err
+		env, ok := state.Environment(fsm.TargetOf(put).Tenant, fsm.TargetOf(put).Environment)
+		if err != nil || !ok { // the write reports a missing environment
+			return c, err
 		}
-		env, ok := state.Environment(fsm.TargetOf(c).Tenant, fsm.TargetOf(c).Environment)
-		if !ok {
-			return c, nil // the write reports it
+		if !goesIntoRequest(req.Options) { // a client that removes a key may send its date back
+			stored := datedDefinition(env, nil, c).Dates()
+			isMeant := func(key string) bool {
+				return listed[key] != "" || stored[key] == "" || stored.At(key) != dates.At(key)
+			}
+			return withDefinition(c, it.WithUntil(dates.Filter(isMeant))), nil
 		}
 		var extended *fsm.Change
 		if !req.Options.GetReplaceChange() {
 			extended, _ = env.Change(req.Options.GetChangeId())
 		}
-		if c = withStoredEndDates(env, extended, c); !goesIntoRequest(req.Options) {
-			markRemovedEndDates(c, datedDefinition(env, nil, c).Dates())
-		}
-		return c, nil
+		return withStoredEndDates(env, extended, c), nil
 	})
 }
 
-// markRemovedEndDates gives evaluator.NoEndDate to the keys whose stored dates a put removes, so that the state machine can tell them from
-// the dates of a concurrent write. c is a result of withStoredEndDates, which has copied the definition if any date is stored.
-func markRemovedEndDates(c fsm.Command, stored enddate.Dates) {
-	if len(stored) == 0 {
-		return
-	}
+// definitionOfPut returns the definition in a PutFlag or a PutSegment, and the zero value for any other command.
+func definitionOfPut(c fsm.Command) enddate.Item {
+	flag, _ := c.(fsm.PutFlag)
+	segment, _ := c.(fsm.PutSegment)
+	return enddate.Item{Flag: flag.Flag, Segment: segment.Segment}
+}
+
+// withDefinition returns a PutFlag or a PutSegment with another definition.
+func withDefinition(c fsm.Command, it enddate.Item) fsm.Command {
 	switch put := c.(type) {
 	case fsm.PutFlag:
-		put.Flag.Until = enddate.Dates(put.Flag.Until).Replacing(enddate.Of(put.Flag).Listed(stored))
+		put.Flag = it.Flag
+		return put
 	case fsm.PutSegment:
-		put.Segment.Until = enddate.Dates(put.Segment.Until).Replacing(enddate.Of(put.Segment).Listed(stored))
+		put.Segment = it.Segment
+		return put
 	}
+	return c
 }
 
 // withStoredEndDates completes a PutFlag or a PutSegment. extended is the request to which it is added, or nil.
 func withStoredEndDates(env *fsm.Environment, extended *fsm.Change, c fsm.Command) fsm.Command {
-	switch stored := datedDefinition(env, extended, c); put := c.(type) {
-	case fsm.PutFlag:
-		put.Flag = enddate.Of(put.Flag).Inherit(stored).Flag
-		return put
-	case fsm.PutSegment:
-		put.Segment = enddate.Of(put.Segment).Inherit(stored).Segment
-		return put
-	}
-	return c
+	return withDefinition(c, definitionOfPut(c).Inherit(datedDefinition(env, extended, c)))
 }
 
 // datedDefinition returns the definition that a put replaces: the version in the extended request, or else the stored one. It does not
@@ -94,20 +99,14 @@ func datedDefinition(env *fsm.Environment, extended *fsm.Change, put fsm.Command
 // add expired keys.
 func withoutEndedKeys(env *fsm.Environment, commands []fsm.Command, now int64) (written []fsm.Command) {
 	for _, c := range commands {
-		flag, _ := c.(fsm.PutFlag)
-		segment, _ := c.(fsm.PutSegment)
-		it := enddate.Item{Flag: flag.Flag, Segment: segment.Segment}
+		it := definitionOfPut(c)
 		if len(it.Dates().Due(now)) == 0 {
 			written = append(written, c)
 			continue
 		}
 		stored := fsm.DiffCommand(env, c, math.MaxUint64).Before
-		switch it = it.WithoutKeys(it.Dates().LeftOut(enddate.InRecord(stored), now)); {
-		case bytes.Equal(it.Canonical(), stored):
-		case it.Flag != nil:
-			written = append(written, fsm.PutFlag{Scope: flag.Scope, Flag: it.Flag})
-		default:
-			written = append(written, fsm.PutSegment{Scope: segment.Scope, Segment: it.Segment})
+		if it = it.WithoutKeys(it.Dates().LeftOut(enddate.InRecord(stored), now)); !bytes.Equal(it.Canonical(), stored) {
+			written = append(written, withDefinition(c, it))
 		}
 	}
 	return written

@@ -70,10 +70,7 @@ func (items Items) PutFlag(ctx context.Context, req Request, scope model.Scope, 
 		}
 	}
 	put := fsm.PutFlag{Scope: scope, Flag: flag}
-	builder := putBuilder(req, ItemRef{scope, model.ObjectFlag, flag.Key, KindOf(flag)}, put)
-	if len(flag.Rules)+len(flag.Until) > 0 {
-		builder = keepingEndDates(req, builder)
-	}
+	builder := resolvingEndDates(req, put, putBuilder(req, ItemRef{scope, model.ObjectFlag, flag.Key, KindOf(flag)}, put))
 	if !req.KnowsDisabledRules && len(flag.Rules) > 0 {
 		builder = keepingRulesDisabled(put, builder)
 	}
@@ -90,7 +87,7 @@ func (items Items) PutSegment(ctx context.Context, req Request, scope model.Scop
 	}
 	put := fsm.PutSegment{Scope: scope, Segment: segment}
 	builder := putBuilder(req, ItemRef{scope, model.ObjectSegment, segment.Key, ""}, put)
-	return items.writeDefinition(ctx, req, scope, put, keepingEndDates(req, builder))
+	return items.writeDefinition(ctx, req, scope, put, resolvingEndDates(req, put, builder))
 }
 
 // putBuilder builds c, on condition that the item exists if the request requires that.

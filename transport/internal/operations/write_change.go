@@ -46,6 +46,11 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 		}
 		cmd = merged
 	}
+	if definitionOfPut(cmd).ListsKeys() { // the put has the end dates of this state, and would remove one that is set meanwhile
+		t := fsm.TargetOf(cmd)
+		scope := model.Scope{Tenant: t.Tenant, Environment: t.Environment}
+		cmd = fsm.Batch{Scope: scope, Since: state.Index(), Commands: []fsm.Command{cmd}}
+	}
 	cmd, err := fsm.AsChangeRequest(cmd, title, id)
 	notes := ""
 	if req.changeNotes != nil {

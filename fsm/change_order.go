@@ -197,6 +197,9 @@ func (ct *changeTransition) checkPermanentSchedules(at int64, c *Change) error {
 			if !isFlag || x.Schedule == nil || !x.Schedule.Land || x.Done() || x.Schedule.Start > model.Instant(at) {
 				continue
 			}
+			if !e.RunsSchedule(x) && c.merge == nil { // an expiry conflicts only with an edit of its key, which takes a merge to find
+				continue
+			}
 			if c.Kind == ChangePromotion ||
 				!e.commandsReduceExposure(ct.draft.state.version, c.Commands()) &&
 					(c.merge == nil || c.merge.conflictsWithSchedule(x.Schedule)) {

@@ -52,21 +52,22 @@ func (expire ExpireKeys) apply(d *draft) error {
 	if f := d.env.FreezeOfExpiry(expire.Node); f != nil {
 		return frozenError(expire, f)
 	}
-	d.editOf(splitNode(expire.Node)).expire(d.before.PendingEndDates(expire.Node).Due(d.state.now))
+	d.expire(d.editOf(splitNode(expire.Node)), d.before.PendingEndDates(expire.Node).Due(d.state.now))
 	return nil
 }
 
 func isExpiry(verb string) bool { return verb == verbExpireFlag || verb == verbExpireSegment }
 
 // expire removes keys whose dates have passed. The version counts as an expiry unless the command has also edited the item.
-func (ie *itemEdit) expire(keys enddate.Dates) {
+func (d *draft) expire(t *itemEdit, keys enddate.Dates) {
 	if len(keys) == 0 {
 		return
 	}
-	if ie.before == ie.after {
-		ie.verb = ExpireKeys{Node: ie.node}.Verb()
+	if t.before == t.after {
+		t.verb = ExpireKeys{Node: t.node}.Verb()
 	}
-	ie.removeKeys(keys)
+	t.removeKeys(keys)
+	d.schedules().finishEndSchedules(t, keys)
 }
 
 // removeKeys removes keys and their dates. A list of targets that becomes empty stays while an override controls it.

@@ -22,7 +22,7 @@ type expiryHistory struct {
 	// is listed again is forgotten.
 	ended enddate.Dates
 
-	// The dates that the migration added, and its revision. The versions before it lack them.
+	// The dates of state version 7, including those of removed keys, and the revision of their migration. Earlier versions lack them.
 	migrated   enddate.Dates
 	migratedAt uint64
 }
@@ -87,11 +87,9 @@ func expiriesOf(history []*itemVersion) expiryHistory {
 }
 
 // nextExpiryHistory returns the expiryHistory of the version that the edit adds to a history.
-func (ie *itemEdit) nextExpiryHistory(history []*itemVersion, revision uint64) *expiryHistory {
+func (ie *itemEdit) nextExpiryHistory(history []*itemVersion) *expiryHistory {
 	h := expiriesOf(history)
 	switch h.editRevision, h.editDigest = 0, (digest{}); {
-	case ie.verb == auditMigrateFlag:
-		h.migrated, h.migratedAt = enddate.InRecord(ie.after.Record), revision
 	case isExpiry(ie.verb):
 		h.editRevision, _ = ie.before.newestVersion().lastEdit()
 		h.editDigest, h.ended = ie.before.editedDigest(), h.listedInFiles(ie.kind, fileRecordOf(history), h.ended.With(ie.expiredKeys()))
@@ -117,23 +115,6 @@ func (h *expiryHistory) listedInFiles(kind model.ObjectKind, files fileRecord, e
 		listed = listed.With(recorded.Listed(expired).Filter(func(key string) bool { return recorded.Dates()[key] != expired[key] }))
 	}
 	return listed
-}
-
-// WithMigratedDates returns the definition that a flag had at a revision, with the end dates that were still schedules then. It returns f
-// itself if there were none.
-func (d *definitions) WithMigratedDates(f *evaluator.Flag, revision uint64) *evaluator.Flag {
-	h, it := expiriesOf(d.versions(model.ObjectFlag, f.Key)), enddate.Of(f)
-	if revision >= h.migratedAt {
-		return f
-	}
-	return it.WithDates(it.Listed(h.migrated).With(f.Until)).Flag
-}
-
-// restoreMigratedDates completes a flag that an undo has restored as of a revision.
-func (d *draft) restoreMigratedDates(t *itemEdit, revision uint64) {
-	if t.after != nil && revision < expiriesOf(d.before.versions(t.kind, t.key)).migratedAt {
-		t.amendDefinition(enddate.Of(d.before.WithMigratedDates(t.flagDefinition(), revision)))
-	}
 }
 
 // expiredKeys returns the keys that an expiry removes.

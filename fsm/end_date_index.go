@@ -72,7 +72,7 @@ func (e *Environment) DueExpiries(now int64) (due []enddate.Expiry, next int64) 
 		if e.FreezeOfExpiry(x.Node) != nil { // an unfreeze changes the state, which wakes the caller
 			continue
 		}
-		if key, isFlag := flagKey(x.Node); isFlag && slices.ContainsFunc(e.Overrides(key), isPendingEnd) {
+		if key, isFlag := flagKey(x.Node); isFlag && slices.ContainsFunc(e.Overrides(key), isStoppedEnd) {
 			x.At = e.PendingEndDates(x.Node).First()
 		}
 		if x.At > now {
@@ -92,11 +92,11 @@ func (e *Environment) FreezeOfExpiry(node string) *model.Frozen {
 	return e.Frozen()
 }
 
-// PendingEndDates returns the dates of a node that ExpireKeys executes. It omits those that have a stored schedule.
+// PendingEndDates returns the dates of a node that ExpireKeys executes. It omits those that are paused or suspended.
 func (e *Environment) PendingEndDates(node string) enddate.Dates {
 	it, _ := e.itemByNode(node)
 	if key, isFlag := flagKey(node); isFlag {
-		return withoutScheduledEnds(it.endDates(), e.Overrides(key))
+		return withoutStoppedEnds(it.endDates(), e.Overrides(key))
 	}
 	return it.endDates()
 }

@@ -161,7 +161,7 @@ func (d *draft) annotateVersion(t *itemEdit, v *itemVersion, history []*itemVers
 		v.comment = d.proposal.Comment
 	}
 	old := fileRecordOf(history)
-	v.expiries = t.nextExpiryHistory(history, v.Revision)
+	v.expiries = t.nextExpiryHistory(history)
 	switch entry, isListed := d.recording.byNode[t.node]; {
 	case !isListed && !d.fromFiles:
 		v.writer, v.fileRecord = ifElse(t.isRestored(), writerUndo, writerOther), old

@@ -23,6 +23,20 @@ type overrideUndo struct {
 	After  []model.Override `json:"after,omitempty"`  // the schedules after the write
 	Ended  []string         `json:"ended,omitempty"`  // owners of the schedules whose occurrences the write ended
 	Halted bool             `json:"halted,omitzero"`  // all schedules of the environment were stopped after the write; since state version 6
+
+	// DeletedEnds has the schedules of end dates that the write deleted. Since state version 8, Before and After have no such schedules.
+	DeletedEnds []model.Override `json:"deletedEnds,omitempty"`
+}
+
+// overridesOf returns the undo data of a flag that has some overrides now. The schedules of end dates count as unchanged by the write,
+// because the dates are reverted with the definition.
+func (u *guardUndo) overridesOf(flag string, current []model.Override) overrideUndo {
+	undo, ends := u.overrides[flag], selectOverrides(current, isEndSchedule)
+	if undo.hasEndsOfVersion7() {
+		return undo.withLaterEnds(current)
+	}
+	undo.Before, undo.After = slices.Concat(undo.Before, ends), slices.Concat(undo.After, ends)
+	return undo
 }
 
 // newUndo returns the undo data of the write, or nil if it changed nothing that a guard reverts. Kills are never included.
@@ -30,11 +44,15 @@ func (d guardDraft) newUndo() *guardUndo {
 	var images []undoImage
 	overrides := map[string]overrideUndo{}
 	for _, t := range d.changedEdits {
-		if t.changesOverridesRevertibly() || len(t.endedOccurrences) > 0 {
+		deletedEnds := selectOverrides(t.oldOverrides, func(x model.Override) bool {
+			return d.schedules().describesEndDate(x.Schedule) && isPendingEnd(x) && !slices.ContainsFunc(t.overrides, ownedBy(x.Owner))
+		})
+		if d.changesOverridesRevertibly(t) || len(t.endedOccurrences) > 0 || len(deletedEnds) > 0 && t.before != t.after {
 			undo := overrideUndo{
-				Before: scheduleOverrides(t.oldOverrides),
-				After:  scheduleOverrides(t.overrides),
-				Ended:  t.endedOccurrences,
+				DeletedEnds: deletedEnds,
+				Before:      d.revertibleSchedules(t.oldOverrides),
+				After:       d.revertibleSchedules(t.overrides),
+				Ended:       t.endedOccurrences,
 			}
 			if !model.Killed(t.overrides) {
 				undo.Kill = findKill(t.oldOverrides)
@@ -72,8 +90,13 @@ func (u *guardUndo) overlaps(other *guardUndo) bool {
 }
 
 // changesOverridesRevertibly reports whether the command removed the flag's kill or changed its schedules.
-func (ie *itemEdit) changesOverridesRevertibly() bool {
-	return model.Killed(ie.oldOverrides) && !model.Killed(ie.overrides) || !sameSchedules(ie.oldOverrides, ie.overrides)
+func (d *draft) changesOverridesRevertibly(t *itemEdit) bool {
+	return model.Killed(t.oldOverrides) && !model.Killed(t.overrides) ||
+		!sameSchedules(d.revertibleSchedules(t.oldOverrides), d.revertibleSchedules(t.overrides))
+}
+
+func (d *draft) revertibleSchedules(overrides []model.Override) []model.Override {
+	return slices.DeleteFunc(scheduleOverrides(overrides), func(x model.Override) bool { return d.schedules().describesEndDate(x.Schedule) })
 }
 
 func findKill(overrides []model.Override) *model.Override {
@@ -143,7 +166,7 @@ func (e *Environment) isObjectUndone(g *storedGuard, m *undoImage) bool {
 // areOverridesUndone reports whether nothing is left of what the guarded write did to an object's kill and schedules.
 func (e *Environment) areOverridesUndone(g *storedGuard, m *undoImage) bool {
 	overrides := e.Overrides(m.key)
-	undo := g.undo.overrides[m.key].withLaterEnds(overrides)
+	undo := g.undo.overridesOf(m.key, overrides)
 	return m.kind == model.ObjectSegment || undo.restorableOccurrence(overrides) < 0 &&
 		(undo.Kill == nil || model.Killed(overrides)) && (sameSchedules(undo.Before, undo.After) || sameSchedules(undo.Before, overrides))
 }
@@ -180,7 +203,7 @@ func (d guardDraft) restoreObject(c Command, g *storedGuard, m *undoImage) error
 		d.restoreImage(t, m, auditGuardRevert)
 		return nil
 	}
-	undo := g.undo.overrides[m.key].withLaterEnds(t.overrides)
+	undo := g.undo.overridesOf(m.key, t.overrides)
 	reschedules := !sameSchedules(undo.Before, undo.After)
 	switch kill := findKill(t.overrides); {
 	case kill != nil && kill.Revision >= g.Revision && (m.before == nil || !sameOffValue(t.flagDefinition(), m.flag())):
@@ -200,6 +223,9 @@ func (d guardDraft) restoreObject(c Command, g *storedGuard, m *undoImage) error
 	undo.Halted = undo.Halted || d.before.killedSince(m.key, g.Revision)
 	if reschedules && t.after != nil {
 		d.restoreSchedules(t, undo)
+	}
+	if len(undo.DeletedEnds) > 0 {
+		d.schedules().restoreEndSchedules(t, undo)
 	}
 	d.schedules().restoreOccurrence(t, undo)
 	if undo.Kill != nil {

@@ -192,7 +192,7 @@ func (ie *itemEdit) killsFlag() bool {
 func (d guardDraft) isMitigation() bool {
 	return d.emergency || !slices.ContainsFunc(d.changedEdits, func(t *itemEdit) bool {
 		return t.enablesByEndingOccurrence() ||
-			!t.isRestored() && (t.changesOverridesRevertibly() || t.before != t.after && !d.editReducesExposure(t))
+			!t.isRestored() && (d.changesOverridesRevertibly(t) || t.before != t.after && !d.editReducesExposure(t))
 	})
 }
 

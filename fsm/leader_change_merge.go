@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
 	"github.com/hoistflags/hoist/internal/definitions/valuediff"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
@@ -67,12 +68,12 @@ func (e *Environment) shortened(c Command) Command {
 func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []string) *mergeResult {
 	m := &mergeResult{commands: slices.Clone(c.Commands()), nodes: map[string]bool{}}
 	m.conflicts = slices.DeleteFunc(e.conflictsWithoutMerge(stateVersion, c), func(x conflict) bool {
-		return x.values != nil &&
-			(isMergeable(m.commands[x.command]) || e.editsTargetEnd(m.commands[x.command])) // the merge decides instead
+		return x.values != nil && e.isDecidedByMerge(m.commands[x.command]) // the merge decides instead
 	})
 	for i, command := range m.commands {
 		t := command.target()
-		if !isMergeable(command) || command.Verb() == verbKill || command.Verb() == verbUnkill {
+		if !e.isDecidedByMerge(command) || command.Verb() == verbKill || command.Verb() == verbUnkill ||
+			e.editsEndOfVersion7(stateVersion, c, command) {
 			continue
 		}
 		if !isEditedAfter(e.versions(t.Object, t.Key), c.Base, command) {
@@ -96,6 +97,12 @@ func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []stri
 		m.conflicts = nil
 	}
 	return m
+}
+
+// isDecidedByMerge reports whether mergeCommand decides if a command conflicts with a later version of its item.
+func (e *Environment) isDecidedByMerge(c Command) bool {
+	_, setsDate := e.endDatesSetBy(c)
+	return setsDate || isMergeable(c)
 }
 
 // itemConflict returns the conflict of a command whose item has a version from after the request.
@@ -144,7 +151,7 @@ func (e *Environment) mergeCommand(
 		}
 	}
 	if t.Object == model.ObjectFlag {
-		merged, conflicts = mergeFlagCommand(c, command, writesOf(e, c, versions, evaluator.FlagOf))
+		merged, conflicts = e.mergeFlagCommand(c, command, writesOf(e, c, versions, evaluator.FlagOf))
 	} else {
 		merged, conflicts = mergeSegmentCommand(c, command, writesOf(e, c, versions, evaluator.SegmentOf))
 	}
@@ -232,16 +239,17 @@ func (c *Change) setsScheduledPart(e *Environment, s *model.Schedule) bool {
 	isPart := func(other string) bool {
 		return other == path || other == path+"/then" || path == merge.PathValue && merge.IsValuePath(other)
 	}
-	return c.keepsStrictConflicts() || slices.ContainsFunc(c.namedPaths(node), isPart) ||
+	isEdit := !endsTarget(s) || stored.Until[s.TargetingKey] == "" // as opposed to an expiry
+	return isEdit && c.keepsStrictConflicts() || slices.ContainsFunc(c.namedPaths(node), isPart) ||
 		slices.ContainsFunc(c.Commands(), func(command Command) bool {
 			put, ok := command.(PutFlag)
-			return nodeOf(command) == node && (!isMergeable(command) && !e.editsTargetEnd(command) || command.Verb() == verbDeleteFlag ||
+			return nodeOf(command) == node && (isEdit && (!e.isDecidedByMerge(command) || command.Verb() == verbDeleteFlag) ||
 				ok && slices.ContainsFunc(merge.ChangedFlagPaths(stored, put.Flag), isPart))
 		})
 }
 
 // mergeFlagCommand merges a command with the history of its flag, which begins with the version that the author saw.
-func mergeFlagCommand(c *Change, command Command, history []merge.Write[evaluator.Flag]) (Command, []merge.Conflict) {
+func (e *Environment) mergeFlagCommand(c *Change, command Command, history []merge.Write[evaluator.Flag]) (Command, []merge.Conflict) {
 	edited := *history[0].Definition
 	edit := merge.Edit[evaluator.Flag]{Base: history[0].Definition, Edited: &edited}
 	switch command := command.(type) {
@@ -249,6 +257,10 @@ func mergeFlagCommand(c *Change, command Command, history []merge.Write[evaluato
 		edited.Enabled, edit.Named = command.Enabled, []string{merge.PathEnabled}
 	case SetArchived:
 		edited.Archived, edit.Named = command.Archived, []string{merge.PathArchived}
+	case PutSchedule, DropSchedule:
+		dates, _ := e.endDatesSetBy(command) // no other schedule command is merged
+		base := enddate.Of(edit.Base)
+		edit.Edited = base.WithDates(base.Dates().With(base.Listed(dates))).Flag
 	case PutFlag:
 		edit.Edited, edit.Named = c.withSwitches(command), c.namedPaths(nodeOf(command))
 	}

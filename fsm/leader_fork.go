@@ -191,7 +191,7 @@ func (f *Fork) Expire(node string, keys enddate.Dates) error {
 		if err := d.openEnvironment(c); err != nil {
 			return err
 		}
-		d.editOf(splitNode(node)).expire(keys)
+		d.expire(d.editOf(splitNode(node)), keys)
 		return d.finish(c)
 	})
 }

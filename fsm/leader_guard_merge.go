@@ -194,7 +194,7 @@ func (e *Environment) userOf(g *storedGuard, r *reversal, byNode map[string]*rev
 		return fmt.Sprintf("it was killed at revision %d, and deleting it would change what the kill serves", kill.Revision)
 	case hasRolloutOrExperiment(overrides):
 		return "a rollout or an experiment controls it"
-	case !sameSchedules(overrides, g.undo.overrides[r.key].withLaterEnds(overrides).After):
+	case !sameSchedules(overrides, g.undo.overridesOf(r.key, overrides).After):
 		return "its schedules were changed again"
 	case slices.ContainsFunc(e.Routes(), func(route *model.Route) bool { return route.Flag == r.key }):
 		return "a route uses it"

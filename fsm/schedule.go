@@ -33,7 +33,7 @@ func (e *Environment) NextSchedule() (next DueSchedule, ok bool) {
 	earliest := "" // instants sort as strings, and an unknown time comes first
 	e.overrides.All(func(_ string, list []model.Override, _ uint64) bool {
 		for _, x := range list {
-			if x.Schedule == nil {
+			if !e.RunsSchedule(x) {
 				continue
 			}
 			text, unknown := x.NextTime()
@@ -290,6 +290,10 @@ func (d scheduleDraft) advanceOneTime(t *itemEdit, at int) error {
 	if n <= p.Reached {
 		return nil
 	}
+	if d.describesEndDate(s) { // it was resumed after its time
+		d.expire(t, enddate.Dates{s.TargetingKey: s.Start})
+		return nil
+	}
 	instants := s.Instants()
 	if missed := n - p.Reached - 1; missed > 0 && s.Declared() {
 		p = p.Note(d.newOccurrence(instants[p.Reached], missed, recordf("a later level was due too")))
@@ -436,12 +440,7 @@ func (d scheduleDraft) writeDefinition(t *itemEdit, s *model.Schedule) error {
 	case s.RolloutTarget() == model.TargetEnabled:
 		f.Enabled = s.Action == model.ActionEnable
 	case endsTarget(s):
-		ended := enddate.Dates{s.TargetingKey: s.Start}
-		if f.Until[s.TargetingKey] != "" {
-			t.expire(ended)
-			return nil
-		}
-		f = *enddate.Of(&f).WithoutKeys(ended, controlledRules(t.overrides)...).Flag // in state version 7
+		f = *withoutTargetInVersion7(t, s)
 	case s.Value != nil:
 		f.Value = s.Value
 	default:

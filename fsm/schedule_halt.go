@@ -130,7 +130,7 @@ func (d guardDraft) recordHalt() {
 		}
 		overrides, changed := maps.Clone(g.undo.overrides), false
 		for key, undo := range overrides {
-			if len(undo.Before) > 0 && !undo.Halted {
+			if len(undo.Before)+len(undo.DeletedEnds) > 0 && !undo.Halted {
 				undo.Halted, changed = true, true
 				overrides[key] = undo
 			}

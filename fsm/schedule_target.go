@@ -10,15 +10,12 @@ import (
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
-// The API also presents the end date of a target as a schedule with the action REMOVE_TARGET. Such a schedule is stored only if it holds
-// more than the definition does: it is paused or suspended, or it was created as a schedule and so has an ID of its own. It then runs in
-// place of ExpireKeys. In state version 7, the schedule was the only record of the date.
+// The API also presents the end date of a target as a schedule with the action REMOVE_TARGET. Such a schedule never runs: the date is in
+// the definition, and the expiry executes it. The schedule is stored only for what a definition cannot hold, which is a pause or a
+// suspension, or the ID, name and metadata with which a client created it. schedule_target_v7.go has the schedules that did run.
 
 // derivedIDPrefix starts the ID of a schedule that is derived from a definition.
 const derivedIDPrefix = "end-"
-
-// auditMigrateFlag is the verb of the version that copies the dates of state version 7 into a definition.
-const auditMigrateFlag = "flag.migrate"
 
 // TargetedVariant returns the variant of which a targeting key is an individual target, or "" if there is none.
 func TargetedVariant(f *evaluator.Flag, key string) string {
@@ -32,6 +29,28 @@ func TargetedVariant(f *evaluator.Flag, key string) string {
 
 // endsTarget reports whether s is the end date of an individual target. s may be nil.
 func endsTarget(s *model.Schedule) bool { return s != nil && s.Action == model.ActionRemoveTarget }
+
+func isEndSchedule(x model.Override) bool { return endsTarget(x.Schedule) }
+
+// RunsSchedule reports whether an override is a schedule that the leader advances, as opposed to one that describes an end date.
+func (e *Environment) RunsSchedule(x model.Override) bool {
+	if !isEndSchedule(x) {
+		return x.Schedule != nil
+	}
+	_, hasDates := e.expiries.byNode.Get(nodeName(model.ObjectFlag, x.Flag)) // no flag has any before stateversion.EndDates
+	return !hasDates
+}
+
+func isStoppedEnd(x model.Override) bool { return isPendingEnd(x) && x.Progress.State != "" }
+
+// withoutStoppedEnds returns the dates that are neither paused nor suspended.
+func withoutStoppedEnds(dates enddate.Dates, overrides []model.Override) enddate.Dates {
+	return withoutScheduledEnds(dates, selectOverrides(overrides, isStoppedEnd))
+}
+
+func selectOverrides(overrides []model.Override, keep func(model.Override) bool) []model.Override {
+	return slices.DeleteFunc(slices.Clone(overrides), func(x model.Override) bool { return !keep(x) })
+}
 
 func isPendingEnd(x model.Override) bool { return endsTarget(x.Schedule) && x.Progress.Reached == 0 }
 
@@ -130,14 +149,13 @@ func (d scheduleDraft) syncEndSchedules(t *itemEdit) {
 		return isPendingEnd(x) && !isDerivedEnd(x) && !slices.ContainsFunc(t.oldOverrides, ownedBy(x.Owner))
 	}
 	if slices.ContainsFunc(t.overrides, isNew) {
-		added := slices.DeleteFunc(slices.Clone(t.overrides), func(x model.Override) bool { return !isNew(x) })
-		d.setEndDates(t, verbPutFlag, scheduledEnds(added))
+		d.setEndDates(t, verbPutFlag, scheduledEnds(selectOverrides(t.overrides, isNew)))
 	}
 }
 
 // dropOutdatedEndSchedules deletes the schedules whose target or date is gone, and the derived schedules that are no longer stopped.
 func (d scheduleDraft) dropOutdatedEndSchedules(t *itemEdit) {
-	if !slices.ContainsFunc(t.overrides, func(x model.Override) bool { return endsTarget(x.Schedule) }) {
+	if !slices.ContainsFunc(t.overrides, isEndSchedule) {
 		return
 	}
 	it := t.datedItem()
@@ -152,77 +170,51 @@ func (d scheduleDraft) dropOutdatedEndSchedules(t *itemEdit) {
 	})
 }
 
-// migrateEndDates copies the dates of the pending REMOVE_TARGET schedules into their definitions. The schedules keep their IDs and states.
-func (s *State) migrateEndDates() error {
-	for _, tenant := range s.tenantList {
-		for _, e := range tenant.environments {
-			d := &draft{state: s, proposal: &Proposal{Actor: model.Actor{Kind: model.ActorSystem}},
-				before: e, env: e.clone(), editsByNode: map[string]*itemEdit{}}
-			for _, x := range e.Scheduled() {
-				if isPendingEnd(x) && d.editsByNode[nodeName(model.ObjectFlag, x.Flag)] == nil {
-					d.schedules().setEndDates(d.editOf(model.ObjectFlag, x.Flag), auditMigrateFlag, scheduledEnds(e.Overrides(x.Flag)))
-				}
-			}
-			if err := d.storeMigration(); err != nil {
-				return err
-			}
-		}
+// endDatesSetBy returns the date that a schedule command sets or removes. ok is false for any other command. The deletion of a schedule
+// that no longer exists counts, but has no date, because an end date disappears with its target.
+func (e *Environment) endDatesSetBy(c Command) (dates enddate.Dates, ok bool) {
+	if put, isPut := c.(PutSchedule); isPut && endsTarget(put.Schedule) {
+		return enddate.Dates{put.Schedule.TargetingKey: put.Schedule.Start}, true
 	}
-	return nil
+	drop, isDrop := c.(DropSchedule)
+	if !isDrop || drop.ID == "" {
+		return nil, false
+	}
+	schedules := slices.Concat(e.Overrides(drop.Flag), e.EndDateSchedules(drop.Flag))
+	at := slices.IndexFunc(schedules, ownedBy(scheduleOwner("", drop.ID)))
+	if at >= 0 && isPendingEnd(schedules[at]) {
+		return enddate.Dates{schedules[at].Schedule.TargetingKey: evaluator.NoEndDate}, true
+	}
+	return nil, at < 0 || isEndSchedule(schedules[at])
 }
 
-// storeMigration is finish for edits that change no result, now or later. No policy may reject them, and they outdate no request.
-func (d *draft) storeMigration() error {
-	if d.recorder().flush(); len(d.changedEdits) == 0 {
-		return nil
+// restoreEndSchedules stores the schedules that a guarded write has deleted again, as far as its revert has restored their dates.
+func (d scheduleDraft) restoreEndSchedules(t *itemEdit, undo overrideUndo) {
+	d.dropOutdatedEndSchedules(t)
+	for _, x := range undo.DeletedEnds {
+		key := x.Schedule.TargetingKey
+		if t.datedItem().Dates().At(key) == enddate.Parse(x.Schedule.Start) && scheduledEnds(t.overrides)[key] == "" {
+			t.overrides = append(slices.Clip(t.overrides), d.keepHalted(t, d.override(x.Schedule, *x.Progress, x.By), undo.Halted))
+		}
 	}
-	changes, err := d.compile()
-	if err != nil {
-		return err
-	}
-	d.recorder().record()
-	d.recorder().storeDeferred()
-	d.env.revision, d.env.snapshot = d.state.index, d.env.snapshot.With(changes)
-	d.state.replaceEnvironment(d.env)
-	return nil
 }
 
-// withLaterEnds returns the undo data of a guarded write as if the flag's stored end schedules had existed then. Each belongs to
-// one key, so a revert keeps those that were set or deleted since.
-func (u overrideUndo) withLaterEnds(current []model.Override) overrideUndo {
-	isEnd := func(x model.Override) bool { return endsTarget(x.Schedule) }
-	isIn := func(list []model.Override, x model.Override) bool {
-		return slices.ContainsFunc(list, func(y model.Override) bool { return sameSchedules([]model.Override{x}, []model.Override{y}) })
-	}
-	before, after := slices.DeleteFunc(slices.Clone(u.Before), isEnd), slices.DeleteFunc(slices.Clone(u.After), isEnd)
-	hasDate := map[string]bool{}
-	for _, x := range current {
-		if !isEnd(x) {
-			continue
-		}
-		if after = append(after, x); isIn(u.Before, x) || !isIn(u.After, x) {
-			before, hasDate[x.Schedule.TargetingKey] = append(before, x), hasDate[x.Schedule.TargetingKey] || x.Progress.Reached == 0
+// finishEndSchedules marks the stored schedules of expired keys as ended.
+func (d scheduleDraft) finishEndSchedules(t *itemEdit, expired enddate.Dates) {
+	t.overrides = slices.Clone(t.overrides)
+	for i, x := range t.overrides {
+		if isPendingEnd(x) && expired[x.Schedule.TargetingKey] != "" {
+			p := x.Progress.Note(d.newOccurrence(x.Schedule.Start, 0, recordf("made permanent")))
+			p.Reached++
+			t.overrides[i] = d.override(x.Schedule, p, x.By)
 		}
 	}
-	for _, x := range u.Before {
-		if isEnd(x) && !isIn(u.After, x) && !hasDate[x.Schedule.TargetingKey] {
-			before = append(before, x)
-		}
-	}
-	u.Before, u.After = before, after
-	return u
 }
 
-// editsTargetEnd reports whether a command sets or deletes the end date of a target. Such a command is independent of the flag's other
-// edits. A schedule that no longer exists counts too, because an end date disappears with its target.
-func (e *Environment) editsTargetEnd(c Command) bool {
-	switch c := c.(type) {
-	case PutSchedule:
-		return endsTarget(c.Schedule)
-	case DropSchedule:
-		return c.ID != "" && !slices.ContainsFunc(e.Overrides(c.Flag), func(x model.Override) bool {
-			return x.Owner == scheduleOwner("", c.ID) && !endsTarget(x.Schedule)
-		})
+// describesEndDate reports whether a schedule stands for a date in the definition.
+func (d scheduleDraft) describesEndDate(s *model.Schedule) bool {
+	if d.state.version < stateversion.EndDates {
+		return false
 	}
-	return false
+	return endsTarget(s)
 }

@@ -136,3 +136,27 @@ func TestTargetEnd_OutlastsRevertOfAnotherSchedule(t *testing.T) {
 	require.Len(t, n.devEnv().Scheduled(), 2)
 	require.Equal(t, "waiting", new(n.scheduleOverride(end)).ScheduleStatus())
 }
+
+func TestTargetEnd_IsExecutedByTheExpiry(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagTargeting("on", `"acme"`, "off"))
+	id := n.createSchedule(targetEnd("acme", 10))
+	_, isDue := n.devEnv().NextSchedule()
+	require.False(t, isDue)
+	n.now = startMillis + 10*60_000
+	require.NoError(t, n.applyAsSystem(fsm.ExpireKeys{Scope: dev, Node: "flag/trial"}))
+	require.Equal(t, "off", n.trialVariant("acme"))
+	require.Equal(t, "ended", new(n.scheduleOverride(id)).ScheduleStatus())
+}
+
+func TestTargetEnd_StaysSuspendedAfterGuardRevert(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.putFlags(flagTargeting("off", `"acme","globex"`, "on"))
+	n.createSchedule(targetEnd("acme", 30))
+	n.mustApply(fsm.KillRollouts{Scope: dev})
+	guard := n.applyWithOneMinuteGuard(putFlagCommand(t, flagTargeting("off", `"globex"`, "on")))
+	require.Equal(t, model.GuardReverted, n.failGuard(guard).Status)
+	n.now = startMillis + 30*60_000
+	require.NoError(t, n.applyAsSystem(fsm.ExpireKeys{Scope: dev, Node: "flag/trial"}))
+	require.Equal(t, "off", n.trialVariant("acme"))
+}

@@ -141,7 +141,7 @@ func (b *branch) stepOf(env *fsm.Environment, x model.Override) (s step, ok bool
 	if x.Schedule != nil {
 		s = step{kind: scheduleRun, flag: x.Flag, owner: x.Owner, zone: x.Schedule.Zone, schedule: x.Schedule}
 		s.due = parseInstant(x.Next()).UnixMilli()
-		return s, x.Next() != ""
+		return s, x.Next() != "" && env.RunsSchedule(x)
 	}
 	r := liveRollout(env, x)
 	if r == nil || r.WaitsFor(model.ReasonUnseen) || isWaiting(r) && !b.promotes {

@@ -120,9 +120,9 @@ func List(env *fsm.Environment, now int64) (steps []Step, next int64) {
 	return steps, next
 }
 
-// schedulesOf returns the overrides of all schedules, including those from flag files.
+// schedulesOf returns the overrides of all schedules that run, including those from flag files.
 func schedulesOf(env *fsm.Environment) []model.Override {
-	list := env.Scheduled()
+	list := slices.DeleteFunc(env.Scheduled(), func(x model.Override) bool { return !env.RunsSchedule(x) })
 	for _, s := range env.Schedules() {
 		overrides := env.Overrides(s.Flag)
 		list = append(list, overrides[slices.IndexFunc(overrides, func(x model.Override) bool { return x.Owner == s.Owner() })])

@@ -127,7 +127,7 @@ func (e *Environment) resumeConflict(stateVersion int, c Command, base uint64) *
 // versionConflict returns the conflict of a command with the newest version of its item.
 func (e *Environment) versionConflict(stateVersion int, change *Change, index int) conflict {
 	t := change.Commands()[index].target()
-	versions := e.versions(t.Object, t.Key)
+	versions := e.versionsForRequests(t.Object, t.Key)
 	last := versions[len(versions)-1]
 	return conflict{command: index, revision: last.Revision,
 		summary: textf("%s %q was %s at revision %d", t.Object, t.Key, ifElse(last.Record == nil, "deleted", "changed"), last.Revision),

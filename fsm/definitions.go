@@ -221,6 +221,7 @@ type item struct {
 	FlagRecord                             // for a segment, Record may be a delta; see whole
 	refs             *evaluator.References // nil if it has no references
 	versions         []*itemVersion        // oldest first; the last is the current record
+	displaced        []*itemVersion        // evicted versions that open requests need; see end_date_displaced.go
 	buildFullVersion func() *itemVersion   // builds the full version; set only if the last version is a delta
 }
 

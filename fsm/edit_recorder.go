@@ -215,7 +215,7 @@ func (r editRecorder) setRevisions(t *itemEdit, versions []*itemVersion) {
 	t.after.Revision, t.after.Created, t.after.UpdatedAt = r.state.index, r.state.index, r.state.now
 	t.after.setVersions(versions)
 	if t.before != nil {
-		t.after.Created = t.before.Created
+		t.after.Created, t.after.displaced = t.before.Created, r.displacedVersions(t, versions)
 	}
 }
 
@@ -416,8 +416,11 @@ func objectLeafOf(scope model.Scope, kind model.ObjectKind, key string, v *itemV
 }
 
 func itemRevisionLeaf(e *Environment, kind model.ObjectKind, it *item) hashSum {
-	return newLeaf(leafItemRevision, e.tenant, e.key, string(kind), it.Key).
-		numbers(it.Revision, it.Created, uint64(it.UpdatedAt)).sum()
+	sum := newLeaf(leafItemRevision, e.tenant, e.key, string(kind), it.Key).numbers(it.Revision, it.Created, uint64(it.UpdatedAt)).sum()
+	for _, v := range it.displaced {
+		sum.add(versionLeaf(e, nodeName(kind, it.Key), v))
+	}
+	return sum
 }
 
 // versionLeaf includes Files and the origins only if they are set, so that versions from earlier state versions keep their hashes.

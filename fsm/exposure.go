@@ -70,7 +70,7 @@ func (e *Environment) onlyReducesExposureSince(stateVersion int, revision uint64
 // comparableFlagAt returns a flag as it was at a revision, if its default and its rules still serve what they did then. Otherwise it
 // returns the current flag, because a later write may have lowered them further. Apply calls it, so it cannot merge instead.
 func (e *Environment) comparableFlagAt(revision uint64, it *item) *evaluator.Flag {
-	versions := e.versions(model.ObjectFlag, it.Key)
+	versions := e.versionsForRequests(model.ObjectFlag, it.Key)
 	next := slices.IndexFunc(versions, func(v *itemVersion) bool { return v.Revision > revision })
 	if it.Created > revision || next < 1 || versions[next-1].Record == nil {
 		return it.Flag()

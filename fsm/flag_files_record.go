@@ -328,7 +328,7 @@ func (c *Change) explicitRecord(e *Environment, selects func(node string) bool) 
 
 // flagAsOf returns the definition that a flag had at a revision, or nil if the history has none.
 func (d *definitions) flagAsOf(key string, revision uint64) *evaluator.Flag {
-	history := historyUpTo(d.versions(model.ObjectFlag, key), revision)
+	history := historyUpTo(d.versionsForRequests(model.ObjectFlag, key), revision)
 	if len(history) == 0 || history[len(history)-1].Record == nil {
 		return nil
 	}

@@ -125,7 +125,7 @@ func (e *Environment) mergeCommand(
 	resolved []string,
 ) (merged Command, conflicts []merge.Conflict, reason messageText) {
 	t, node := command.target(), nodeOf(command)
-	versions := e.versions(t.Object, t.Key)
+	versions := e.versionsForRequests(t.Object, t.Key)
 	if _, isKeyEdit := command.(EditMembers); isKeyEdit && versions[len(versions)-1].Revision <= c.baseOf(node) {
 		return nil, nil, reason // the writes were accepted one by one, which needs no history and no decoding
 	}

@@ -21,7 +21,7 @@ func (e *Environment) missedEnds(c *Change, commands []Command) (found []conflic
 		for i, command := range commands {
 			t := command.target()
 			isVersionOfEnd := func(v *itemVersion) bool { return v.Revision == end.Executed }
-			if e.reversesEnd(command, end) && !slices.ContainsFunc(e.versions(t.Object, t.Key), isVersionOfEnd) {
+			if e.reversesEnd(command, end) && !slices.ContainsFunc(e.versionsForRequests(t.Object, t.Key), isVersionOfEnd) {
 				found = append(found, conflict{
 					command:  i,
 					revision: end.Executed,

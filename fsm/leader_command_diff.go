@@ -38,7 +38,7 @@ func DiffCommand(env *Environment, c Command, revision uint64) CommandDiff {
 	t := c.target()
 	d := CommandDiff{Object: t.Object, Key: t.Key, Action: actionUpdate}
 	if kindNamed(t.Object).isItem {
-		for _, v := range slices.Backward(env.versions(t.Object, t.Key)) {
+		for _, v := range slices.Backward(env.versionsForRequests(t.Object, t.Key)) {
 			if v.Revision <= revision {
 				d.Before = v.fullVersion().Record
 				break

@@ -84,6 +84,9 @@ func (d *draft) rewindItem(v *EnvironmentView, node string) bool {
 	}
 	t.after.Revision, t.after.Created, t.after.UpdatedAt = version.Revision, history[0].Revision, version.At
 	t.after.setVersions(history)
+	if t.before != nil && len(t.before.displaced) > 0 {
+		t.after.Created, t.after.displaced = t.before.Created, t.before.displaced
+	}
 	return known
 }
 

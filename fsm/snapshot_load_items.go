@@ -41,6 +41,9 @@ func (l *snapshotLoader) loadItem(kind model.ObjectKind, r *recordReader) error 
 		return nil
 	}
 	it.versions = l.readVersions(r)
+	if l.state.version >= stateversion.EndDates {
+		it.displaced = l.readVersions(r)
+	}
 	if r.Failed || len(it.versions) == 0 {
 		return fmt.Errorf("%s %q has no version", kind, it.Key)
 	}
@@ -119,6 +122,9 @@ func (i *pendingItem) finish(e *Environment) {
 
 // link completes the item's history.
 func (i *pendingItem) link() error {
+	for _, v := range i.item.displaced {
+		v.recordInfo = recordInfoOf(v.Record)
+	}
 	history, err := linkVersions(i.item.versions)
 	if err == nil {
 		i.item.setVersions(history)

@@ -275,6 +275,9 @@ func (d *definitions) saveItem(w *snapshotWriter, kind model.ObjectKind, key str
 	it, _ := d.item(kind, key)
 	if w.writeStrings(it.Key).writeNumbers(it.Created, served); !w.keysOnly {
 		w.writeVersions(it.versions)
+		if w.version >= stateversion.EndDates {
+			w.writeVersions(it.displaced)
+		}
 	}
 }
 

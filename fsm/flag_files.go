@@ -57,7 +57,7 @@ func (d *definitions) Adopt(scope model.Scope, files Content) []Command {
 	for _, f := range files.Flags {
 		it, ok := d.item(model.ObjectFlag, f.Key)
 		if !ok || it.newestVersion().matchesFiles() ||
-			fileRecordOf(it.versions).ordinary == nil && originOf(model.ObjectFlag, it.versions).appliedDefinition == nil {
+			fileRecordOf(it.versions).ordinary == nil && originOf(model.ObjectFlag, it.versions).trackingBase == nil {
 			continue
 		}
 		if settled := normalizeForComparison(f, it.Flag()); digestOf(settled.Canonical()) == it.digest() {

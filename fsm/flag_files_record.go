@@ -63,8 +63,8 @@ func fileRecordOf(history []*itemVersion) fileRecord {
 
 // appliedVersion returns a version from files without the automatic writes that its apply has kept.
 func (v *itemVersion) appliedVersion() *itemVersion {
-	if v.origin != nil && v.origin.appliedDefinition != nil {
-		return versionOf(v.origin.appliedDefinition)
+	if v.origin != nil && v.origin.trackingBase != nil {
+		return versionOf(v.origin.trackingBase)
 	}
 	return v.fullVersion()
 }

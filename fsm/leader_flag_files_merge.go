@@ -252,8 +252,8 @@ func (h itemHistory) keepAutomaticWrites(base, files []byte) (result []byte, kep
 	if len(origin.automaticWrites) == 0 || h.current == nil {
 		return files, nil
 	}
-	if base == nil {
-		base = origin.appliedDefinition
+	if base == nil { // no apply is recorded
+		base = origin.trackingBase
 	}
 	applied, current := mustDecodeFlag(base), mustDecodeFlag(h.current)
 	written, selected := normalizeForComparison(mustDecodeFlag(files), applied), applied

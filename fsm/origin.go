@@ -21,10 +21,10 @@ type definitionOrigin struct {
 	kill       *model.Override // that kill; nil before state version 6
 	killLifted bool            // the deletion ended the kill, so only an undo restores it
 
-	// The other fields are those of a flag; see flag_files.go.
-	matchesFiles      bool             // the definition itself matches the applied files
-	appliedDefinition []byte           // otherwise the definition that last did; nil if there is none
-	automaticWrites   []automaticWrite // the parts that were written automatically since, and not changed again
+	// The other fields track the automatic writes to a flag. Only fileRecordOf reports what its files had.
+	matchesFiles    bool             // the definition itself matches the applied files
+	trackingBase    []byte           // otherwise the definition since which automaticWrites are tracked, or nil
+	automaticWrites []automaticWrite // the parts that were written automatically since, and not changed again
 }
 
 // automaticWrite is the write of a rollout, an experiment or a schedule to one part of a flag.
@@ -50,7 +50,7 @@ func (v *itemVersion) matchesFiles() bool {
 
 // newOrigin returns the origin to store with the item edit's new version, or nil if it follows from the history.
 func (d *draft) newOrigin(t *itemEdit) *definitionOrigin {
-	o := cmp.Or(t.restoredOrigin(), t.keptOrigin(d.state.index, d.fromFiles && d.differsFromFiles(t)))
+	o := cmp.Or(t.restoredOrigin(), t.keptOrigin(d.state.index, d.fromFiles && d.differsFromFiles(t)), t.expiryOrigin(d.state.index))
 	if d.state.version < stateversion.Undo {
 		return o
 	}
@@ -66,9 +66,20 @@ func (d *draft) newOrigin(t *itemEdit) *definitionOrigin {
 	return o
 }
 
+// expiryOrigin returns the origin that an expiry passes on, so that expiries cannot evict the automatic writes which flag files keep. It
+// returns nil for another write, and if there are no automatic writes.
+func (ie *itemEdit) expiryOrigin(revision uint64) *definitionOrigin {
+	if ie.verb != verbExpireFlag {
+		return nil
+	}
+	o := originOf(ie.kind, ie.before.versions)
+	o.revision = revision
+	return ifElse(len(o.automaticWrites) > 0, o, nil)
+}
+
 // isMergedFromFiles reports whether a change request from flag files wrote the version of a flag, together with other writes.
 func (v *itemVersion) isMergedFromFiles() bool {
-	return !v.Files && v.origin != nil && v.origin.revision == v.Revision && v.origin.appliedDefinition != nil
+	return !v.Files && !isExpiry(v.Verb) && v.origin != nil && v.origin.revision == v.Revision && v.origin.trackingBase != nil
 }
 
 // keptOrigin returns the origin of a flag that an apply has changed while it kept automatic writes, or was merged with later writes. It
@@ -83,13 +94,13 @@ func (ie *itemEdit) keptOrigin(revision uint64, isMerged bool) *definitionOrigin
 		if (isMerged || slices.Contains(ie.keptWrites, w.rolloutTarget)) &&
 			rolloutTargetText(previousFlag, w.rolloutTarget) == rolloutTargetText(files, w.rolloutTarget) {
 			files, o.automaticWrites =
-				withTargetServe(files, mustDecode(evaluator.FlagOf(old.appliedDefinition)), w.rolloutTarget), append(o.automaticWrites, w)
+				withTargetServe(files, mustDecode(evaluator.FlagOf(old.trackingBase)), w.rolloutTarget), append(o.automaticWrites, w)
 		}
 	}
 	if len(o.automaticWrites) == 0 && !isMerged {
 		return nil
 	}
-	o.appliedDefinition = files.Canonical()
+	o.trackingBase = files.Canonical()
 	return o
 }
 
@@ -118,13 +129,13 @@ func originOf(kind model.ObjectKind, history []*itemVersion) *definitionOrigin {
 }
 
 // afterWrite returns the origin of a flag's version, given that of the previous one. For a flag that was never applied from files, the
-// definition before its first automatic write counts as applied.
+// definition before its first automatic write is the base.
 func (o definitionOrigin) afterWrite(previous, v *itemVersion) definitionOrigin {
 	if previous.Record == nil {
 		return definitionOrigin{}
 	}
-	if o.matchesFiles || o.appliedDefinition == nil && v.isAutomatic() {
-		o.matchesFiles, o.appliedDefinition = false, previous.Record
+	if o.matchesFiles || o.trackingBase == nil && v.isAutomatic() {
+		o.matchesFiles, o.trackingBase = false, previous.Record
 	}
 	if !v.isAutomatic() && len(o.automaticWrites) == 0 {
 		return o
@@ -156,7 +167,7 @@ func (o *definitionOrigin) encode() []byte {
 		return appendBytes(appendString(binary.AppendUvarint(nil, o.revision), ifElse(o.killLifted, "lifted", "kill")), mustEncode(o.kill))
 	}
 	b := appendBytes(appendString(binary.AppendUvarint(nil, o.revision), ifElse(o.matchesFiles, "files", ifElse(o.killed, "killed", ""))),
-		o.appliedDefinition)
+		o.trackingBase)
 	for _, w := range o.automaticWrites {
 		b = appendString(binary.AppendVarint(binary.AppendUvarint(appendString(b, w.rolloutTarget), w.revision), w.at), w.verb)
 	}
@@ -178,7 +189,7 @@ func (l *snapshotLoader) readOrigin(outer *recordReader) *definitionOrigin {
 		o.killed, o.killLifted, o.kill = true, mark == "lifted", &model.Override{}
 		r.Failed = json.Unmarshal(r.Bytes(), o.kill, json.RejectUnknownMembers(true)) != nil || r.Failed
 	} else if applied := r.Bytes(); len(applied) > 0 {
-		o.appliedDefinition = slices.Clone(applied)
+		o.trackingBase = slices.Clone(applied)
 		r.Failed = r.Failed || checkRecord(model.ObjectFlag, applied) != nil
 	}
 	for len(r.Rest) > 0 && !r.Failed {

@@ -89,8 +89,7 @@ func (e *Environment) formerEndDates(flag string) enddate.Dates {
 		if len(keys) == 0 {
 			return nil
 		}
-		listed := enddate.Of(e.flagAsOf(flag, revision)).Listed(keys)
-		return keys.Filter(func(key string) bool { return listed[key] == "" })
+		return enddate.Of(e.flagAsOf(flag, revision)).Unlisted(keys)
 	}
 	for _, v := range history { // a deleted flag has lost its schedules, but not the versions that they wrote
 		if v.Verb == verbAdvanceSchedule {

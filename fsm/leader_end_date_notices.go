@@ -33,6 +33,26 @@ func (s *State) EndDateNotices(c Command, now int64) []enddate.Notice {
 	return f.notices
 }
 
+// RevivedKeys returns the expired keys that a put adds again with neither a date nor evaluator.NoEndDate, each with its past date. It
+// finds the dates that the item's history still has. now is in unix ms.
+func (e *Environment) RevivedKeys(put Command, now int64) enddate.Dates {
+	t := put.target()
+	stored, exists := e.item(t.Object, t.Key)
+	if !exists || !isPut(put) {
+		return nil
+	}
+	dates := expiriesOf(stored.versions).migrated
+	for _, v := range withBase(stored.versions) {
+		if v.delta == nil {
+			dates = dates.With(enddate.InRecord(v.Record))
+		}
+	}
+	if dates = writtenItem(put).Undated(dates.Due(now)); len(dates) == 0 {
+		return nil
+	}
+	return decodeDatedItem(t.Object, stored.fullVersion().Record).Unlisted(dates)
+}
+
 type noticeFinder struct {
 	state   *State
 	env     *Environment

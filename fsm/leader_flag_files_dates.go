@@ -28,6 +28,7 @@ func (h itemHistory) lastDefinition() []byte {
 type datedFiles struct {
 	files, record []byte
 	ended         enddate.Dates // the keys of the files that are left out
+	revived       enddate.Dates // the expired keys that the files add again without a date
 }
 
 // resolveEndDates returns the files and their record, which may be nil, with the stored dates that they omit and without the ended keys.
@@ -43,6 +44,7 @@ func (h itemHistory) resolveEndDates(files, record []byte, o drift.Options) date
 	if !o.Force {
 		ended = own.Unedited(cmp.Or(recorded, own.WithDates(nil)), expired)
 	}
+	revived := current.Unlisted(own.Undated(recorded.Dates().Due(o.Now).With(expired)))
 	undeclared := stored.Filter(func(key string) bool { return o.OmitsEndDates || recorded.Dates()[key] != stored[key] })
 	own = own.Inherit(current.WithDates(undeclared))
 	ended = ended.With(own.Dates().LeftOut(stored, o.Now))
@@ -50,7 +52,7 @@ func (h itemHistory) resolveEndDates(files, record []byte, o drift.Options) date
 
 	expired = expired.With(recorded.Dates().LeftOut(stored, o.Now))
 	recorded = recorded.WithDates(recorded.Listed(stored).With(recorded.Dates())).WithoutKeys(expired, emptyTargetLists(current)...)
-	return datedFiles{files: own.Canonical(), record: recorded.Canonical(), ended: ended}
+	return datedFiles{files: own.Canonical(), record: recorded.Canonical(), ended: ended, revived: own.Listed(revived)}
 }
 
 // emptyTargetLists returns the IDs of the lists of targets that an expiry has left in place, because an override controls them.

@@ -109,7 +109,7 @@ func (m *filesMerger) mergeItem(h itemHistory, r fileRecord, files []byte) (resu
 		recorded = record
 	}
 	declared, dated := files, h.resolveEndDates(files, record, m.Options)
-	files, record, it.Ended = dated.files, dated.record, dated.ended
+	files, record = dated.files, dated.record
 	base, reverts := h.withoutRevertedApplies(record, m.Applier)
 	switch {
 	case m.Force:
@@ -124,9 +124,9 @@ func (m *filesMerger) mergeItem(h itemHistory, r fileRecord, files []byte) (resu
 			it.Kept = h.keptWrites(record, files, result)
 		}
 	}
-	if len(it.Ended) > 0 { // kept drift may have postponed a date
-		kept := decodeDatedItem(h.kind, result).Listings(it.Ended)
-		it.Ended = dated.ended.Filter(func(key string) bool { return kept[key] == "" })
+	if len(dated.ended)+len(dated.revived) > 0 { // kept drift may have postponed a date
+		merged := decodeDatedItem(h.kind, result)
+		it.Ended, it.Revived = merged.Unlisted(dated.ended), merged.Undated(dated.revived)
 	}
 	isWritten, hasDrift := !h.matches(result, h.current), !bytes.Equal(result, declared)
 	if isWritten {

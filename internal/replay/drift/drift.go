@@ -18,7 +18,7 @@ const (
 	WarningKept        = "kept"
 	WarningOverwritten = "overwritten"
 	WarningReverted    = "reverted"
-	WarningEnded       = "ended" // not drift: a key is left out because its end date has passed
+	WarningEnded       = "ended" // not drift: the files list a key whose end date has passed
 )
 
 // CodeOverwritesDrift is the code of the warning about overwritten drift in a receipt or on a change request.
@@ -65,7 +65,8 @@ type Item struct {
 	Overwritten []Write // the drift that the files undo, newest first
 	Reverts     []Write // the reverts of an apply because of which the item is not written
 
-	Ended map[string]string // the end dates because of which keys of the files are left out
+	Ended   map[string]string // the end dates because of which keys of the files are left out
+	Revived map[string]string // the past dates of the expired keys that the files add again without a date
 
 	Merged     []byte // canonical JSON of the result, if that differs from both the files and the stored definition
 	IsPruned   bool   // the files lack the item, and delete it

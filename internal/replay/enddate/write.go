@@ -57,6 +57,17 @@ func (it Item) Unedited(base Item, keys Dates) Dates {
 	})
 }
 
+// Undated returns the dates of those keys that the item lists with neither a date nor evaluator.NoEndDate.
+func (it Item) Undated(keys Dates) Dates {
+	return it.Listed(keys.Filter(func(key string) bool { return it.Dates()[key] == "" }))
+}
+
+// Unlisted returns the dates whose keys the item does not list.
+func (it Item) Unlisted(dates Dates) Dates {
+	listings := it.Listings(dates)
+	return dates.Filter(func(key string) bool { return listings[key] == "" })
+}
+
 // AsWritten returns a canonical record as a write at the time now, in unix ms, would store it over another. Either record may be empty.
 // It is for diffs, which must not show a key that the write leaves out.
 func AsWritten(record, stored []byte, now int64) []byte {

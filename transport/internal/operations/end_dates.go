@@ -138,6 +138,22 @@ func endDateWarnings(state *fsm.State, c fsm.Command, startAt string) (warnings 
 	return warnings
 }
 
+// revivedKeyWarnings names the expired keys that a put adds again without a date. The server cannot distinguish a caller who wants that
+// from a client that repeats an old definition, such as a Terraform provider that does not know end dates.
+func revivedKeyWarnings(state *fsm.State, scope model.Scope, put fsm.Command) problem.List {
+	if env, ok := state.Environment(scope.Tenant, scope.Environment); ok {
+		if keys := env.RevivedKeys(put, currentTime(state).UnixMilli()); len(keys) > 0 {
+			return problem.List{problem.New(problem.EndDateRemoved, "%s", revivedText(targetNode(put), keys))}
+		}
+	}
+	return nil
+}
+
+func revivedText(node string, dates enddate.Dates) string {
+	return fmt.Sprintf("%s gets back a key that has expired, now without an end date: %s; if that is not intended, remove the key",
+		nodeText(node), datedKeysText(dates))
+}
+
 func leftOutText(node string, dates enddate.Dates) string {
 	return fmt.Sprintf("%s leaves out %s, whose end date is before this write; to add a key again, give it a later date or none",
 		nodeText(node), datedKeysText(dates))

@@ -49,7 +49,7 @@ func TestEndDates_RandomCopies(t *testing.T) {
 		runWithFakeClock(t, fmt.Sprint(seed), func(t *testing.T, f *fixture) {
 			w := newTrialWorld(f, seed)
 			steps := []func(){w.putRandomList, w.putRandomList, w.wait, w.wait, w.restore, w.promote, w.addByRequest, w.applyEditedFiles,
-				w.applyUnchangedFiles, w.export, w.revertEnvironment, w.revertByGuard, w.reloadSnapshot, w.editOneKey}
+				w.applyUnchangedFiles, w.export, w.revertEnvironment, w.revertByGuard, w.reloadSnapshot, w.editOneKey, w.scheduleEnd}
 			for range 50 {
 				next := w.random.IntN(len(steps))
 				steps[next]()
@@ -196,6 +196,14 @@ func (w *trialWorld) editOneKey() {
 	key, date := w.randomKey(), w.randomDate()
 	w.addKey(key, date, nil)
 	w.lists[dev] = writtenOver(w.lists[dev].With(trialList{key: date}), w.lists[dev])
+}
+
+func (w *trialWorld) scheduleEnd() {
+	key, hours := w.randomKey(), 1+w.random.IntN(3)
+	if _, isListed := w.lists[dev][key]; isListed && w.object == model.ObjectFlag {
+		w.apply(endSchedule(dev, key, hours))
+		w.lists[dev] = w.lists[dev].With(trialList{key: dateIn(hours)})
+	}
 }
 
 func (w *trialWorld) restore() {

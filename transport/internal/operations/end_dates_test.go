@@ -112,6 +112,29 @@ func TestEndDates_ExpiryBlocksNoRequest(t *testing.T) {
 			f.moveChange(f.admin, id, fsm.ChangeActionApply)
 			require.True(t, f.servesOn(staging, "trial", "customer-1"))
 		})
+		runWithFakeClock(t, fmt.Sprint("other edits among ", count), func(t *testing.T, f *fixture) {
+			f.mustPut(staging, datedFlag(t, hourlyTrials(count+1).With(enddate.Dates{"hooli": ""})))
+			f.passHours(1)
+			describe := func(text string, options *writeOptions) string {
+				flag := f.storedFlag(staging, "trial")
+				flag.Description = text
+				return f.mustPut(staging, flag, options).GetChangeId()
+			}
+			added := datedFlag(t, enddate.Dates{"hooli": "", "acme": ""}.With(f.storedFlag(staging, "trial").Until))
+			id := approve(f, f.mustPut(staging, added, &writeOptions{ChangeTitle: "acme"}).GetChangeId())
+			conflicting := approve(f, describe("Mine", &writeOptions{ChangeTitle: "describe"}))
+			f.passHours(count / 3)
+			describe("Reports", nil)
+			f.passHours(count - count/3)
+			f.reloadSnapshot()
+			f.moveChange(f.admin, id, fsm.ChangeActionApply)
+			require.True(t, f.servesOn(staging, "trial", "acme"))
+			require.False(t, f.servesOn(staging, "trial", "customer-2"))
+			require.Equal(t, "Reports", f.storedFlag(staging, "trial").Description)
+			apply := fsm.TransitionChange{ID: conflicting, Move: fsm.ChangeActionApply}
+			_, err := f.Changes.Move(t.Context(), f.request(f.admin), operations.FindChange, apply)
+			requireRejected(t, err, model.KindConflict, "description")
+		})
 		runWithFakeClock(t, fmt.Sprint("promotion after ", count), func(t *testing.T, f *fixture) {
 			f.mustPut(staging, datedFlag(t, hourlyTrials(count)))
 			f.mustPut(dev, datedFlag(t, hourlyTrials(count).With(enddate.Dates{"acme": ""})))
@@ -272,6 +295,101 @@ func TestEndDates_MigrateFromSchedules(t *testing.T) {
 	})
 }
 
+func TestEndDates_PassedBeforeMigration(t *testing.T) {
+	t.Parallel()
+	put := func(keys string) fsm.Command { return fsm.PutFlag{Scope: dev, Flag: trialFlag(t, keys)} }
+	for name, c := range map[string]struct {
+		since    func(*fixture)
+		isServed bool
+	}{
+		"expired":                 {func(f *fixture) { f.passHours(1) }, false},
+		"removed before its date": {func(f *fixture) { f.apply(put(`"globex"`)) }, false},
+		"expired and deleted":     {func(f *fixture) { f.passHours(1); f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"}) }, false},
+		"expired and added again": {func(f *fixture) { f.passHours(1); f.apply(put(`"acme"`)) }, true},
+		"made permanent": {func(f *fixture) {
+			f.apply(fsm.DropSchedule{Scope: dev, Flag: "trial", ID: f.listedSchedules()[0].GetId()})
+			f.apply(put(`"globex"`))
+		}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f, files := newFixtureAtVersion(t, stateversion.TargetEnds), manifestOfFlags(trialFlag(t, `"acme","globex"`))
+				f.mustApplyFiles(dev, files)
+				old, _ := f.env(dev).Flag("trial")
+				f.apply(endSchedule(dev, "acme", 1))
+				point := strconv.FormatUint(f.state().Index(), 10)
+				c.since(f)
+				f.passHours(1)
+				f.applyAsSystem(fsm.RaiseVersion{Version: stateversion.EndDates})
+				_, err := f.History.Revert(t.Context(), f.request(f.admin), dev, point)
+				require.NoError(t, err)
+				require.Equal(t, c.isServed, f.servesOn(dev, "trial", "acme"), "after the revert")
+				f.reloadSnapshot()
+				item := operations.ItemRef{Scope: dev, Object: model.ObjectFlag, Key: "trial"}
+				restored := f.accepted(f.Items.Restore(t.Context(), f.request(f.admin), item, old.Revision))
+				require.Equal(t, c.isServed, f.servesOn(dev, "trial", "acme"), "after the restore")
+				require.Equal(t, c.isServed, len(linesWith(restored.GetWarnings(), `leaves out "acme"`)) == 0)
+				f.mustApplyFiles(dev, files)
+				require.Equal(t, c.isServed, f.servesOn(dev, "trial", "acme"), "after the apply")
+				require.True(t, f.servesOn(dev, "trial", "globex"))
+			})
+		})
+	}
+}
+
+// endSchedule returns the command that sets the end date of a target as a schedule.
+func endSchedule(scope model.Scope, key string, hours int) fsm.Command {
+	return fsm.PutSchedule{Scope: scope, Schedule: &model.Schedule{
+		Flag: "trial", Action: model.ActionRemoveTarget, TargetingKey: key, Start: model.Instant(enddate.Parse(dateIn(hours))), Land: true,
+	}}
+}
+
+func TestEndDates_CreatedAsSchedules(t *testing.T) {
+	t.Parallel()
+	runWithFakeClock(t, "the date blocks no scheduled promotion", func(t *testing.T, f *fixture) {
+		f.mustPut(dev, datedFlag(t, enddate.Dates{"globex": ""}))
+		f.mustPut(staging, datedFlag(t, enddate.Dates{"acme": ""}))
+		f.apply(endSchedule(staging, "acme", 1))
+		id := f.promoteAll(dev, staging)
+		f.moveChange(f.caller("bob", model.RoleApprover), id, fsm.ChangeActionApprove)
+		schedule := fsm.TransitionChange{ID: id, Move: fsm.ChangeActionSchedule, At: enddate.Parse(dateIn(2))}
+		f.accepted(f.Changes.Move(t.Context(), f.request(f.admin), operations.FindChange, schedule))
+	})
+	for _, key := range []string{"acme", "globex"} {
+		runWithFakeClock(t, "a request for acme after a new date of "+key, func(t *testing.T, f *fixture) {
+			keys := enddate.Dates{"acme": "", "globex": ""}
+			f.mustPut(dev, datedFlag(t, keys))
+			f.apply(fsm.OpenChange{Scope: dev, Title: "end", Commands: []fsm.Command{endSchedule(dev, "acme", 3)}})
+			request := f.env(dev).Changes()[0]
+			f.mustPut(dev, datedFlag(t, keys.With(enddate.Dates{key: dateIn(1)})))
+			apply := fsm.TransitionChange{ID: request.ID, Move: fsm.ChangeActionApply}
+			_, err := f.Changes.Move(t.Context(), f.request(f.admin), operations.FindChange, apply)
+			require.Equal(t, key == "acme", err != nil, "%v", err)
+			require.False(t, f.willServeOn(dev, "trial", key, 1))
+			require.False(t, f.willServeOn(dev, "trial", "acme", 3))
+		})
+	}
+}
+
+func TestEndDates_WarnsIfExpiredKeyReturnsWithoutDate(t *testing.T) {
+	t.Parallel()
+	writes := map[string]func(*fixture, *evaluator.Flag) []string{
+		"put":   func(f *fixture, flag *evaluator.Flag) []string { return f.mustPut(dev, flag).GetWarnings() },
+		"files": func(f *fixture, flag *evaluator.Flag) []string { return f.applyKeepingDrift(manifestOfFlags(flag)) },
+	}
+	for name, write := range writes {
+		for date, count := range map[string]int{"": 1, evaluator.NoEndDate: 0, "2090-01-01T00:00:00Z": 0} {
+			runWithFakeClock(t, name+" "+date, func(t *testing.T, f *fixture) {
+				write(f, datedFlag(t, enddate.Dates{"acme": dateIn(1)}))
+				f.passHours(1)
+				require.Len(t, linesWith(write(f, datedFlag(t, enddate.Dates{"acme": date})), "has expired"), count)
+				require.True(t, f.servesOn(dev, "trial", "acme"))
+				require.Empty(t, linesWith(write(f, datedFlag(t, enddate.Dates{"acme": "", "globex": ""})), "has expired"))
+			})
+		}
+	}
+}
+
 func (f *fixture) reloadSnapshot() {
 	var snapshot bytes.Buffer
 	require.NoError(f.t, f.state().Save(&snapshot))
@@ -295,6 +413,31 @@ func TestEndDates_Writes(t *testing.T) {
 		}
 		renamed.Until = enddate.Dates{"acme": evaluator.NoEndDate}
 		f.mustPut(dev, renamed)
+	})
+	runWithFakeClock(t, "a client removes a key and sends its date back", func(t *testing.T, f *fixture) {
+		f.mustPut(dev, datedFlag(t, hourlyTrials(2)))
+		edited := datedFlag(t, hourlyTrials(1))
+		edited.Until = enddate.Dates{"customer-2": dateIn(2)}
+		f.mustPut(dev, edited)
+		require.Equal(t, datedFlag(t, hourlyTrials(1)), f.storedFlag(dev, "trial"))
+	})
+	runWithFakeClock(t, "inherited dates count towards the limit", func(t *testing.T, f *fixture) {
+		trials := hourlyTrials(1000)
+		f.apply(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "trials", Include: trials.Keys(), Until: trials}})
+		more := &evaluator.Segment{Key: "trials", Include: append(trials.Keys(), "acme"), Until: enddate.Dates{"acme": dateIn(1)}}
+		_, err := f.Items.PutSegment(t.Context(), f.request(f.admin), dev, more)
+		requireRejected(t, err, model.KindInvalid, "at most 1000 keys")
+	})
+	runWithFakeClock(t, "files keep an automatic write from before many expiries", func(t *testing.T, f *fixture) {
+		files := manifestOfFlags(datedFlag(t, hourlyTrials(30).With(enddate.Dates{"acme": ""})))
+		f.mustApplyFiles(dev, files)
+		start := model.Instant(enddate.Parse(dateIn(1)))
+		disable := &model.Schedule{Flag: "trial", Action: model.ActionDisable, Start: start, Land: true}
+		f.apply(fsm.PutSchedule{Scope: dev, Schedule: disable})
+		f.passHours(30)
+		f.reloadSnapshot()
+		f.mustApplyFiles(dev, files)
+		require.False(t, f.servesOn(dev, "trial", "acme"))
 	})
 	runWithFakeClock(t, "warnings", func(t *testing.T, f *fixture) {
 		undated := f.mustPut(dev, datedFlag(t, enddate.Dates{"acme": "", "globex": dateIn(-1)}))

@@ -112,7 +112,8 @@ func putBuilder(req Request, item ItemRef, c fsm.Command) commandBuilder {
 func (items Items) writeDefinition(
 	ctx context.Context, req Request, scope model.Scope, c fsm.Command, builder commandBuilder,
 ) (*hoistv1.Receipt, error) {
-	warnings := segmentWarnings(items.store.State(), scope, c)
+	state := items.store.State()
+	warnings := append(segmentWarnings(state, scope, c), revivedKeyWarnings(state, scope, c)...)
 	receipt, err := items.write(ctx, req, builder)
 	if err != nil {
 		return nil, err

@@ -43,6 +43,9 @@ func (r *driftReport) manifestWarnings(merged fsm.Content) (warnings []*hoistv1.
 		if len(it.Ended) > 0 {
 			warn(drift.WarningEnded, leftOutText(it.Node, it.Ended))
 		}
+		if len(it.Revived) > 0 {
+			warn(drift.WarningEnded, revivedText(it.Node, it.Revived))
+		}
 		for _, w := range it.Reverts {
 			warn(drift.WarningReverted, r.describeWrite(it, w)+"; it stays reverted until the files change what it serves"+
 				listValues(", which also repeats the reverted edit: ", w, describeValue))

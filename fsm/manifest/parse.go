@@ -236,12 +236,14 @@ func (p *parser) parseObject(o parsedObject) {
 	var segment *evaluator.Segment
 	if o.kind == model.ObjectFlag {
 		if flag, o.sources, err = shortform.DecodeFlag(record); err == nil {
+			normalizeEndDates(flag.Until)
 			if problems = flag.Check(); len(problems) > 0 {
 				p.addProblems(o, SeverityWarning, dropOutdatedRanges(flag, problems))
 				problems = flag.Check()
 			}
 		}
 	} else if segment, err = evaluator.DecodeSegment(record); err == nil {
+		normalizeEndDates(segment.Until)
 		problems = segment.Check()
 	}
 	if err != nil && !errors.As(err, &problems) {
@@ -288,7 +290,7 @@ func (p *parser) parseSchedule(o parsedObject, record []byte) {
 		return
 	}
 	for i, level := range s.Levels {
-		if at, err := time.Parse(time.RFC3339, level.At); err == nil { // Check reports any other text
+		if at, err := time.Parse(time.RFC3339, normalizeTimestamp(level.At)); err == nil { // Check reports any other text
 			s.Levels[i].At = model.Instant(at.UnixMilli())
 		}
 	}

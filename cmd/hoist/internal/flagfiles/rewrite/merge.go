@@ -13,18 +13,37 @@ import (
 )
 
 // mergeNode edits written, which means the same as before, so that it means the same as after. path holds the field names that lead to the
-// node, such as "flags/rules/then". An alias is replaced, and never followed.
-func mergeNode(path string, written, before, after *yaml.Node) {
+// node, such as "flags/rules/then". An alias that must change becomes a copy, so that its anchor stays as it is.
+func (f *file) mergeNode(path string, written, before, after *yaml.Node) {
+	if written.Kind == yaml.AliasNode && !equalNodes(before, after) {
+		f.expandAlias(written)
+	}
 	before, after = inFormOf(path, written, before), inFormOf(path, written, after)
 	switch {
 	case equalNodes(before, after):
 	case written.Kind == yaml.ScalarNode || written.Kind != before.Kind || written.Kind != after.Kind:
 		replaceNode(written, after)
 	case written.Kind == yaml.MappingNode:
-		mergeMapping(path, written, before, after)
+		f.mergeMapping(path, written, before, after)
 	default:
-		mergeList(path, written, before, after)
+		f.mergeList(path, written, before, after)
 	}
+}
+
+// expandAlias replaces an alias with the original content of its anchor, in the same layout. It skips an anchor with a merge key, whose
+// fields could not be removed from the copy.
+func (f *file) expandAlias(alias *yaml.Node) {
+	expanded := cloneNode(f.anchors[alias.Alias])
+	for n := range descendants(expanded) {
+		if fieldIndex(n, "<<") >= 0 {
+			return
+		}
+		n.Anchor, n.HeadComment, n.LineComment, n.FootComment = "", "", "", ""
+	}
+	if expanded.Kind == yaml.MappingNode && expanded.Style != yaml.FlowStyle { // a block has no line of its own for the comment
+		expanded.Content[0].LineComment, alias.LineComment = alias.LineComment, ""
+	}
+	replaceNode(alias, expanded)
 }
 
 // replaceNode overwrites a node, except for its comments and its anchor.
@@ -38,12 +57,12 @@ func replaceNode(written, with *yaml.Node) {
 	}
 }
 
-func mergeMapping(path string, written, before, after *yaml.Node) {
+func (f *file) mergeMapping(path string, written, before, after *yaml.Node) {
 	for key, value := range fields(after) {
 		own, old := field(written, key.Value), field(before, key.Value)
 		switch {
 		case own != nil && old != nil:
-			mergeNode(path+"/"+key.Value, own, old, value)
+			f.mergeNode(path+"/"+key.Value, own, old, value)
 		case own != nil:
 			replaceNode(own, value)
 		case old == nil || !equalNodes(old, value) || path == "flags" && key.Value == "off" && needsOffVariant(written):
@@ -83,7 +102,7 @@ func needsOffVariant(flag *yaml.Node) bool {
 }
 
 // mergeList gives the list the elements of after, in their order. Elements that the list already has keep their nodes.
-func mergeList(path string, written, before, after *yaml.Node) {
+func (f *file) mergeList(path string, written, before, after *yaml.Node) {
 	old := before.Content
 	if len(old) != len(written.Content) || len(old) > 0 && old[0].Kind == yaml.ScalarNode {
 		old = cloneNode(written).Content // a set may be in another order
@@ -96,7 +115,7 @@ func mergeList(path string, written, before, after *yaml.Node) {
 	for _, n := range after.Content {
 		if id := identity(n); len(unused[id]) > 0 {
 			i := unused[id][0]
-			mergeNode(path, written.Content[i], old[i], n)
+			f.mergeNode(path, written.Content[i], old[i], n)
 			n, unused[id] = written.Content[i], unused[id][1:]
 		}
 		merged = append(merged, n)

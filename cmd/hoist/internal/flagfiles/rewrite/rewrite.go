@@ -83,7 +83,7 @@ func editFile(source manifest.Source, defined, additions []item, wanted map[stri
 		if err != nil {
 			return nil, err
 		}
-		if err := f.update(written, func(n *yaml.Node) { mergeNode(it.list, n, before, after) }); err != nil {
+		if err := f.update(written, func(n *yaml.Node) { f.mergeNode(it.list, n, before, after) }); err != nil {
 			return nil, err
 		}
 	}

@@ -93,7 +93,7 @@ func TestFiles_ChangesOnlyWhatDiffers(t *testing.T) {
 		"removed rule":   {between("      - id: rest", `    default: "off" #`), ""},
 		"variants":       {"green: g", "green: g2, red: r"},
 		"merged field":   {"-   {<<: *team,   key: spelling}", "- {<<: *team, key: spelling, owner: shop, enabled: false}"},
-		"alias":          {"default: *color", "default: {variant: red}"},
+		"alias":          {"default: *color", "default: red"},
 		"segment":        {"- ann\n", "- bob\n"},
 		"removed item":   {between("  # The checkout", "\n  # The color"), ""},
 		"emptied list":   {"segments:\n  - key: staff\n    include:\n      - zoe # support\n      - ann\n", "segments: []\n"},
@@ -241,4 +241,17 @@ func TestFiles_WritesAssignmentThatWeightsDoNotImply(t *testing.T) {
 		edited := stored(t, got, strings.NewReplacer("50%", "45%", "10%", "15%").Replace(got))
 		require.Equal(t, 45000, edited.Flags[0].Default.Split.Weights[0].Weight, "the weights can still be edited alone")
 	}
+}
+
+func TestFiles_CopiesAnEditedAliasInItsLayout(t *testing.T) {
+	const rule = `
+        if: [{attribute: plan, operator: in, values: [team]}]
+        then: "on"
+        disabled: `
+	const flag = "\n    type: boolean\n    default: \"off\"\n    rules:\n      - "
+	const start = "flags:\n  - key: a" + flag + "&beta\n        id: beta" + rule + "true\n  - key: b" + flag
+	const text, want = start + "*beta # shared\n", start + "id: beta # shared" + rule + "false\n"
+	got, err := rewriteFile("flags.yaml", text, stored(t, text, want))
+	require.NoError(t, err)
+	require.Equal(t, want, got)
 }

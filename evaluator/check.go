@@ -246,7 +246,7 @@ func (c *checker) checkConfig(root *fieldPath, f *Flag) {
 func (c *checker) checkValue(at fieldPath, want Type, v Value) {
 	switch kind, known := want.kind(); {
 	case v.kind == KindUnusable, !v.exact():
-		c.add(at, "value.number", "the number cannot be represented exactly in JSON; integers are limited to ±9007199254740991")
+		c.checkExact(at, v)
 	case known && v.kind == KindList:
 		c.add(at, "value.type", `a list is not a value of type %s; use the type object and wrap the list, as in {"items": [...]}`, want)
 	case known && v.kind != kind:

@@ -381,3 +381,9 @@ func TestLint_WarnsAboutCopiedSalt(t *testing.T) {
 		fieldsAndCodes(f.Lint()))
 	require.Empty(t, decodeFlag(t, `{"key":"copy",`+onOffFields+`,"default":`+split("shared by two on purpose")+`}`).Lint())
 }
+
+func TestCheck_NamesFieldOfInexactNumber(t *testing.T) {
+	f, err := evaluator.DecodeFlag([]byte(`{"key":"c","kind":"config","type":"object","value":{"a":[1,1e21]}}`))
+	require.NoError(t, err)
+	require.Equal(t, "/value/a/1", f.Check()[0].Field)
+}

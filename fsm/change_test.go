@@ -295,8 +295,8 @@ func TestTransitionChange_ApplyConflictsWithLaterWrite(t *testing.T) {
 	e := n.requireProposalRejected(model.KindConflict,
 		n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionApply)))
 	require.Contains(t, e.Detail, fmt.Sprintf("based on revision %d", base))
-	require.Contains(t, e.Problems.Error(), `"owner":"one"`)
-	require.Contains(t, e.Problems.Error(), `"owner":"three"`)
+	require.Contains(t, e.Problems.Error(), `it was "one"`)
+	require.Contains(t, e.Problems.Error(), `it is now "three"`)
 	require.Equal(t, fsm.ChangeApproved, n.changeRequest(staging, id).Status)
 }
 

@@ -87,7 +87,7 @@ func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []stri
 			m.commands[i], m.nodes[nodeOf(command)] = merged, true
 		}
 		if reason != (messageText{}) {
-			x := e.itemConflict(stateVersion, c, i, reason)
+			x := e.itemConflict(stateVersion, c, i, reason, values...)
 			x.isOneValue = len(values) == 1 && command.Verb() != verbPutSegment && values[0].CanBeNamed()
 			m.conflicts = append(m.conflicts, x)
 		}
@@ -105,13 +105,32 @@ func (e *Environment) isDecidedByMerge(c Command) bool {
 	return setsDate || isMergeable(c)
 }
 
+// maxQuotedDefinitionBytes is the size up to which a conflict quotes both definitions. Longer ones would hide its reason.
+const maxQuotedDefinitionBytes = 320
+
 // itemConflict returns the conflict of a command whose item has a version from after the request.
-func (e *Environment) itemConflict(stateVersion int, c *Change, index int, reason messageText) conflict {
+func (e *Environment) itemConflict(stateVersion int, c *Change, index int, reason messageText, values ...merge.Conflict) conflict {
 	x := e.versionConflict(stateVersion, c, index)
 	definitions := x.values
 	x.summary = textf("%s (%s)", x.summary, reason)
-	x.values = func() messageText { return textf("%s: %s", reason, definitions()) }
+	x.values = func() messageText {
+		if both := definitions(); len(values) == 0 || len(both.Current) <= maxQuotedDefinitionBytes {
+			return textf("%s: %s", reason, both)
+		}
+		return e.withBaseValue(x.summary, c, c.Commands()[index].target(), values[0].Path)
+	}
 	return x
+}
+
+// withBaseValue adds to the text of a conflict the value that a path had at the base of a merged request, if that value is short.
+func (e *Environment) withBaseValue(text messageText, c *Change, t model.Target, path string) messageText {
+	h, base := e.historyOf(t.Object, t.Key), historyUpTo(e.versionsForRequests(t.Object, t.Key), c.Base)
+	for _, d := range h.differences(base[len(base)-1].fullVersion().Record, h.current) {
+		if d.Path == path && d.Before != "" && len(d.Before) <= valuediff.ShortText {
+			return textf("%s; it was %s at revision %d", text, d.Before, c.Base)
+		}
+	}
+	return text
 }
 
 // maxMergedHistoryBytes limits the versions of one item that a merge decodes.

@@ -282,7 +282,7 @@ const (
 	ChangeActionSchedule ChangeAction = "schedule"
 	ChangeActionCancel   ChangeAction = "cancel"
 	ChangeActionRollback ChangeAction = "rollback"
-	ChangeActionComment  ChangeAction = "comment" // adds an event to an open request, and changes nothing else
+	ChangeActionComment  ChangeAction = "comment" // adds an event to an open or applied request, and changes nothing else
 	ChangeActionDue      ChangeAction = "due"     // the scheduled time has come
 	ChangeActionRecheck  ChangeAction = "recheck" // records that the effect has grown, or that there is a conflict
 )

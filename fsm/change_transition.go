@@ -151,7 +151,7 @@ func beginChange(d *draft, cmd Command, id string, move ChangeAction, reason str
 		move = ChangeActionApprove // a review can be requested whenever it can be given
 	}
 	if !slices.Contains(c.allowedUnder(d.state.version), move) && move != ChangeActionRecheck &&
-		(move != ChangeActionComment || !c.Open()) {
+		(move != ChangeActionComment || !c.acceptsComments(d.state.version)) {
 		return nil, m.illegalActionError()
 	}
 	if err := m.acceptVerdict(); err != nil {
@@ -161,6 +161,13 @@ func beginChange(d *draft, cmd Command, id string, move ChangeAction, reason str
 		return nil, err
 	}
 	return m, nil
+}
+
+func (c *Change) acceptsComments(stateVersion int) bool {
+	if stateVersion < stateversion.LateComments {
+		return c.Open()
+	}
+	return c.Open() || c.Executed > 0
 }
 
 // WithRequiredApprovals returns the change request with Required set from the current policy, which may have changed since the request's

@@ -69,6 +69,11 @@ func TestTransitionChange_CommentChangesNothingElse(t *testing.T) {
 	require.Equal(t, "checked in dev", c.Events[len(c.Events)-1].Comment)
 
 	p.mustApplyBy(p.ann, p.transitionCommand(fsm.ChangeActionApply))
+	p.mustApplyBy(p.ann, comment)
+	require.Equal(t, fsm.ChangeCompleted, p.changeRequest(staging, p.id).Status)
+
+	comment.Scope, comment.ID = dev, p.openEdit(0, fsm.SetEnabled{Key: "a"})
+	p.mustApply(changeTransition(dev, comment.ID, fsm.ChangeActionCancel))
 	p.requireProposalRejected(model.KindState, p.proposalFrom(p.ann, comment))
 }
 

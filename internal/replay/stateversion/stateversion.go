@@ -146,5 +146,7 @@ const (
 
 	FileRecords = 8 // every apply records what the flag files have, and a version stores the comment of its write
 
+	LateComments = 8 // a request that has been applied can be commented on
+
 	EndDates = 8 // the end dates of targets and of a segment's keys are part of the definition
 )

@@ -58,6 +58,7 @@ func (changes Changes) Move(ctx context.Context, req Request, find ChangeFinder,
 func (changes Changes) RequestReview(
 	ctx context.Context, req Request, id string, reviewers []string, comment string,
 ) (*hoistv1.Receipt, error) {
+	req.setDefaultComment(comment)
 	return changes.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, _, err := FindChange(state, req.Caller, id)
 		if err != nil {

@@ -551,3 +551,14 @@ func TestChangedItems_NameKindAndTimes(t *testing.T) {
 		Schedule: &model.Schedule{Flag: "pay", Action: model.ActionDisable, Start: "2099-01-05T09:00:00.000Z"}}))[0]
 	require.Len(t, schedule.GetTimes(), 1)
 }
+
+func TestChangeComment_KeepsLineBreaksWithoutWarning(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	id := f.mustPut(dev, booleanFlag(t, "trial"), &writeOptions{ChangeTitle: "create"}).GetChangeId()
+	move := fsm.TransitionChange{ID: id, Move: fsm.ChangeActionComment, Comment: "first\nsecond"}
+	req := f.request(f.admin, &writeOptions{Comment: move.Comment})
+	receipt := f.accepted(f.Changes.Move(t.Context(), req, operations.FindChange, move))
+	require.Empty(t, linesWith(receipt.GetWarnings(), "line breaks"))
+	require.Equal(t, move.Comment, f.storedChange(id).Events[1].Comment)
+}

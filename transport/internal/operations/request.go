@@ -106,6 +106,9 @@ func (r *Request) setDefaultComment(comment string) {
 	if r.Options == nil {
 		r.Options = &hoistv1.WriteOptions{}
 	}
+	if r.Options.GetComment() == comment { // the CLI sends its --comment in both fields
+		r.Options.Comment = ""
+	}
 	comment, _ = freetext.Normalize(comment, freetext.Comment)
 	r.Options.Comment = cmp.Or(r.Options.GetComment(), comment)
 }

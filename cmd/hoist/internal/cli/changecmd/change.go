@@ -205,8 +205,8 @@ func showChangeRequest(a *command.App, c *hoistv1.Change) {
 	a.Print("opened by %s at %s, based on revision %d\n", output.ActorName(c.GetAuthor()),
 		output.Time(c.GetCreatedAt()), c.GetBaseRevision())
 	showNotes(a, c.GetNotes())
-	for _, line := range commentLines(c.GetEvents()) {
-		a.Print("comment by %s\n", line)
+	for _, line := range commentLines("comment by ", c.GetEvents()) {
+		a.Print("%s\n", line)
 	}
 	showReviewers(a, c.GetReviewers())
 	showApprovals(a, c.GetApprovals(), c.GetRequiredApprovals())
@@ -270,10 +270,13 @@ func showMissingOperator(a *command.App, c *hoistv1.Change) {
 }
 
 // commentLines returns the comments that were added without a verdict, oldest first.
-func commentLines(events []*hoistv1.ChangeEvent) (lines []string) {
+func commentLines(label string, events []*hoistv1.ChangeEvent) (lines []string) {
 	for _, e := range events {
 		if isComment(e) {
-			lines = append(lines, output.ActorName(e.GetActor())+": "+strings.Join(strings.Fields(e.GetComment()), " "))
+			prefix := label + output.ActorName(e.GetActor()) + ": "
+			for line := range strings.Lines(strings.TrimSpace(e.GetComment())) {
+				lines, prefix = append(lines, prefix+strings.Join(strings.Fields(line), " ")), "  | "
+			}
 		}
 	}
 	return lines

@@ -80,7 +80,7 @@ func (r reviewSubject) addReview(p *output.Page, a *command.App, now time.Time) 
 	p.Field("Findings", findings...)
 	p.Field("Notes", strings.Split(m.GetNotes(), "\n")...)
 	p.Field("Approvals", approvalLines(m)...)
-	p.Field("Comments", commentLines(m.GetEvents())...)
+	p.Field("Comments", commentLines("", m.GetEvents())...)
 	p.Field("Reviewers", strings.Join(m.GetReviewers(), ", "))
 	p.Field("Start", startTimeText(m))
 	if g := m.GetGuard(); g.GetId() != "" {

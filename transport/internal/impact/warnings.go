@@ -53,8 +53,8 @@ func (checker *Checker) Written(ctx context.Context, state *fsm.State, w Write) 
 // check checks a write against the clients, the trigger tokens and the flags of other teams.
 func (checker *Checker) check(ctx context.Context, state *fsm.State, w Write, committed bool) problem.List {
 	c := w.changes()
-	return slices.Concat(omissionWarnings(w), c.renameWarnings(), checker.checkClients(ctx, state, w, &c, committed),
-		triggerWarnings(state, w, &c), templateWarnings(w), teamWarnings(state, w))
+	return slices.Concat(omissionWarnings(w), c.renameWarnings(), c.reusedKeyWarnings(w),
+		checker.checkClients(ctx, state, w, &c, committed), triggerWarnings(state, w, &c), templateWarnings(w), teamWarnings(state, w))
 }
 
 // findings is the result of one check.

@@ -309,3 +309,18 @@ func TestMergeSegment_LimitsRulesOfDraft(t *testing.T) {
 func (f *fixture) editMembers(req operations.Request, scope model.Scope, key string, add, remove []string) (*hoistv1.Receipt, error) {
 	return f.Items.EditMembers(f.t.Context(), req, fsm.EditMembers{Scope: scope, Key: key, Add: add, Remove: remove})
 }
+
+func TestPutFlag_WarnsAboutKeyOfRecentlyDeletedFlag(t *testing.T) {
+	t.Parallel()
+	runWithFakeClock(t, "unless it is restored", func(t *testing.T, f *fixture) {
+		create := func(keys string) []string {
+			defer f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
+			return linesWith(f.mustPut(dev, trialFlag(t, keys)).GetWarnings(), "that was deleted")
+		}
+		require.Empty(t, create(`"acme"`))
+		require.Empty(t, create(`"acme"`))
+		require.Len(t, create(`"globex"`), 1)
+		f.passHours(31 * 24)
+		require.Empty(t, create(`"hooli"`))
+	})
+}

@@ -59,6 +59,7 @@ const (
 	NoMatch       Code = "no-match"   // a name in the write refers to nothing
 	Ignored       Code = "ignored"    // an option of the write has no effect
 	Reassigned    Code = "reassigned" // a renamed flag assigns the users of a split anew
+	ReusedKey     Code = "reused-key" // a new flag has the key of a recently deleted flag
 	MoreFindings  Code = "more-findings"
 	NoDifference  Code = phrase.CodeNoDifference // a flag's targets and rules serve what its default serves
 	ServesNobody  Code = phrase.CodeServesNobody // an enabled flag serves its off variant to all users

@@ -195,7 +195,9 @@ export class Follower {
     this.replica.lose(error);
     if (!this.#reported.has(topic)) this.events.disconnected(error);
     this.#reported.add(topic);
-    const pauseMs = backoff(this.#failures++);
+    // One throttled address must not delay the failover to the others.
+    const throttledMs = cause instanceof ServerError && this.#failures >= this.servers.length - 1 ? cause.retryAfterMs : 0;
+    const pauseMs = Math.min(LONGEST_PAUSE_MS, throttledMs) + backoff(this.#failures++);
     if (this.replica.synced || this.#failures > this.servers.length) return pauseMs;
     if (connectionRefused(cause)) this.#econnrefusedCount++;
     if (this.#failures < this.servers.length) return this.replica.starting ? 0 : pauseMs; // try every address before the cache wait ends

@@ -22,6 +22,9 @@ type Method<I, O> = DescMethod & { input: I; output: O };
 
 /** An error response from a server or proxy. */
 export class ServerError extends Error {
+  /** The delay that the header Retry-After of a 429 response specifies, or 0. */
+  retryAfterMs = 0;
+
   constructor(
     /** The Connect error code, such as `unauthenticated`. */
     readonly code: string,
@@ -122,10 +125,16 @@ export class Server {
     const responseType = response.headers["content-type"] ?? "no content type";
     if (response.statusCode === 200 && responseType.startsWith(type)) return response;
     const error = responseType.includes("json") ? parseError(await readAll(response)) : void response.destroy();
-    if (error) throw error;
     const message = `the response (HTTP ${response.statusCode}, ${responseType}) is not from hoist; check addr and any proxy`;
-    throw new ServerError(CODES_OF_STATUS[response.statusCode!] ?? "unavailable", message);
+    const failure = error ?? new ServerError(CODES_OF_STATUS[response.statusCode!] ?? "unavailable", message);
+    if (response.statusCode === 429) failure.retryAfterMs = parseRetryAfter(response.headers["retry-after"]);
+    throw failure;
   }
+}
+
+/** Converts a number of seconds or an HTTP date to a delay in milliseconds. Returns 0 for any other value. */
+function parseRetryAfter(header = ""): number {
+  return Math.max(0, /^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - Date.now()) || 0;
 }
 
 /** Whether a call failed before a connection was established, so that no server has seen it. */

@@ -285,3 +285,13 @@ test("exposures: carry only attributes that are allowed and declared", async (t)
   }
   assert.throws(() => new Client({ addr: "127.0.0.1:1", exposureAttributes: "spend" as never }), /exposureAttributes must be a list/);
 });
+
+test("stream: waits for the time in Retry-After", async (t) => {
+  const fake = await startFake(t);
+  watch(t, { addr: fake.addr });
+  const { response } = await fake.accept();
+  const began = performance.now();
+  response.writeHead(429, { "retry-after": "1" }).end();
+  await fake.accept();
+  assert.ok(performance.now() - began > 900);
+});

@@ -26,6 +26,8 @@ const CLOCK_SLACK_MS = 5000;
 /** The fields that precede the records, in all releases. */
 interface Header {
   owner: string;
+  /** A hash of the token, if the token selects the tenant. Missing in files of released versions. */
+  tokenHash?: string | undefined;
   form: number;
   epoch: string;
   revision: number;
@@ -48,6 +50,7 @@ export class Cache {
   readonly #path: string;
   /** Identifies the environment that the file must belong to. Serving another environment's flags would be worse than serving none. */
   readonly #owner: string;
+  readonly #tokenHash: string | undefined;
   #saved = { version: 0, knownAt: -Infinity };
   /** The first two lines that this process last wrote. */
   #head = `${FIRST_LINE}\nnothing yet`;
@@ -58,7 +61,9 @@ export class Cache {
     private readonly events: Events,
   ) {
     this.#path = resolve(path);
-    this.#owner = `${tenant.trim()}/${environment.trim() || `token ${sha256(token.trim()).slice(0, 16)}`}`;
+    const tokenHash = sha256(token.trim()).slice(0, 16);
+    this.#owner = `${tenant.trim()}/${environment.trim() || `token ${tokenHash}`}`;
+    this.#tokenHash = tenant.trim() ? undefined : tokenHash;
   }
 
   /** Reads the file, if there is a usable one. */
@@ -118,7 +123,7 @@ export class Cache {
 
   #headerOf({ epoch, revision, changed, changedAt }: Copy, ageMs: number): Header {
     const knownAt = Math.max(0, Math.floor(Date.now() - ageMs));
-    return { owner: this.#owner, form: SCHEMA_VERSION, epoch, revision, changed, changedAt, knownAt };
+    return { owner: this.#owner, tokenHash: this.#tokenHash, form: SCHEMA_VERSION, epoch, revision, changed, changedAt, knownAt };
   }
 
   /** Checks a file's format, checksum and owner without parsing its records. */
@@ -136,6 +141,11 @@ export class Cache {
 
   *#decode(file: Buffer): Steps<Kept> {
     const content = JSON.parse((yield* this.#verify(file)).json.toString()) as Content;
+    if (content.tokenHash && content.tokenHash !== this.#tokenHash) {
+      // Without a server, a rotated token cannot be distinguished from a token of another tenant.
+      const message = `the cache file ${this.#path} was written with another token, and may belong to another tenant; set the option tenant`;
+      this.events.warn("cache read", message);
+    }
     const copy = new Copy(content.epoch, content.revision, content.changed, content.changedAt);
     const [records, unreadable] = [new Batch(), new Batch()];
     for (const [name, record] of content.records) yield* records.add(name, record);

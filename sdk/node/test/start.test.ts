@@ -39,3 +39,19 @@ test("cache file: has an unknown age after the clock was set back", async (t) =>
 test("waitCurrent: rejects an invalid timeout", async (t) => {
   await assert.rejects(watch(t, { addr: (await startFake(t)).addr }).client.waitCurrent(-1), /invalid timeoutMs/);
 });
+
+test("cache file: warns about another token unless the tenant is set", async (t) => {
+  for (const tenant of ["", "shop"]) {
+    const fake = await startFake(t);
+    const options = { addr: fake.addr, cacheFile: join(scratch(), "flags"), environment: "prod", tenant, token: "first" };
+    const { client } = watch(t, options);
+    (await fake.accept()).send({ case: "snapshot", value: { epoch: "e", revision: 5n, last: true } }, progress(5n));
+    await client.ready();
+    await client.close();
+    for (const token of ["first", "second"]) {
+      const { log } = watch(t, { ...options, token });
+      (await fake.accept()).send(progress(5n));
+      assert.equal(log.join().includes("another tenant"), !tenant && token === "second");
+    }
+  }
+});

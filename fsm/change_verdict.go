@@ -156,7 +156,7 @@ func (c *Change) keepsStrictConflicts() bool {
 // mergesFreely reports whether only a merge can find the conflicts of the request.
 func (c *Change) mergesFreely() bool { return c.merges() && !c.keepsStrictConflicts() }
 
-// isMergeable reports whether mergeCommand decides if a command conflicts with a later version of its item.
+// isMergeable reports whether every command of this type is merged with the later versions of its item.
 func isMergeable(c Command) bool {
 	switch c.(type) {
 	case PutFlag, SetEnabled, SetArchived, DeleteFlag, Kill, Unkill, PutSegment, EditMembers, DeleteSegment:

@@ -28,11 +28,16 @@ type overrideUndo struct {
 	DeletedEnds []model.Override `json:"deletedEnds,omitempty"`
 }
 
+// maxStateVersion returns the newest state version that can have stored the undo data. A guard can outlast an upgrade.
+func (u overrideUndo) maxStateVersion() int {
+	return ifElse(slices.ContainsFunc(slices.Concat(u.Before, u.After), isEndSchedule), stateversion.TargetEnds, StateVersion)
+}
+
 // overridesOf returns the undo data of a flag that has some overrides now. The schedules of end dates count as unchanged by the write,
 // because the dates are reverted with the definition.
 func (u *guardUndo) overridesOf(flag string, current []model.Override) overrideUndo {
 	undo, ends := u.overrides[flag], selectOverrides(current, isEndSchedule)
-	if undo.hasEndsOfVersion7() {
+	if undo.maxStateVersion() < stateversion.EndDates {
 		return undo.withLaterEnds(current)
 	}
 	undo.Before, undo.After = slices.Concat(undo.Before, ends), slices.Concat(undo.After, ends)

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/internal/definitions/merge"
 	"github.com/hoistflags/hoist/internal/definitions/valuediff"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
@@ -73,7 +74,7 @@ func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []stri
 	for i, command := range m.commands {
 		t := command.target()
 		if !e.isDecidedByMerge(command) || command.Verb() == verbKill || command.Verb() == verbUnkill ||
-			e.editsEndOfVersion7(stateVersion, c, command) {
+			e.editsUnmigratedEnd(stateVersion, c, command) {
 			continue
 		}
 		if !isEditedAfter(e.versions(t.Object, t.Key), c.Base, command) {
@@ -323,4 +324,32 @@ func mergeSegmentCommand(c *Change, command Command, history []merge.Write[evalu
 	}
 	put.Segment = segment
 	return put, conflicts
+}
+
+// editsUnmigratedEnd reports whether a command of a request sets or deletes an end date that the request's base version cannot hold. Such
+// a command is independent of the flag's other edits.
+func (e *Environment) editsUnmigratedEnd(stateVersion int, c *Change, command Command) bool {
+	_, setsDate := e.endDatesSetBy(command)
+	if stateVersion < stateversion.EndDates {
+		return setsDate
+	}
+	return setsDate && c.Base < expiriesOf(e.versions(model.ObjectFlag, command.target().Key)).migratedAt
+}
+
+// endDatesSetBy returns the date that a schedule command sets or removes. ok is false for any other command. The deletion of a schedule
+// that no longer exists counts, but has no date, because an end date disappears with its target.
+func (e *Environment) endDatesSetBy(c Command) (dates enddate.Dates, ok bool) {
+	if put, isPut := c.(PutSchedule); isPut && endsTarget(put.Schedule) {
+		return enddate.Dates{put.Schedule.TargetingKey: put.Schedule.Start}, true
+	}
+	drop, isDrop := c.(DropSchedule)
+	if !isDrop || drop.ID == "" {
+		return nil, false
+	}
+	schedules := slices.Concat(e.Overrides(drop.Flag), e.EndDateSchedules(drop.Flag))
+	at := slices.IndexFunc(schedules, ownedBy(scheduleOwner("", drop.ID)))
+	if at >= 0 && isPendingEnd(schedules[at]) {
+		return enddate.Dates{schedules[at].Schedule.TargetingKey: evaluator.NoEndDate}, true
+	}
+	return nil, at < 0 || isEndSchedule(schedules[at])
 }

@@ -440,7 +440,9 @@ func (d scheduleDraft) writeDefinition(t *itemEdit, s *model.Schedule) error {
 	case s.RolloutTarget() == model.TargetEnabled:
 		f.Enabled = s.Action == model.ActionEnable
 	case endsTarget(s):
-		f = *withoutTargetInVersion7(t, s)
+		if d.state.version < stateversion.EndDates { // later versions run no such schedule
+			f = *withoutTargetInVersion7(t, s)
+		}
 	case s.Value != nil:
 		f.Value = s.Value
 	default:

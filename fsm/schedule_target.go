@@ -170,24 +170,6 @@ func (d scheduleDraft) dropOutdatedEndSchedules(t *itemEdit) {
 	})
 }
 
-// endDatesSetBy returns the date that a schedule command sets or removes. ok is false for any other command. The deletion of a schedule
-// that no longer exists counts, but has no date, because an end date disappears with its target.
-func (e *Environment) endDatesSetBy(c Command) (dates enddate.Dates, ok bool) {
-	if put, isPut := c.(PutSchedule); isPut && endsTarget(put.Schedule) {
-		return enddate.Dates{put.Schedule.TargetingKey: put.Schedule.Start}, true
-	}
-	drop, isDrop := c.(DropSchedule)
-	if !isDrop || drop.ID == "" {
-		return nil, false
-	}
-	schedules := slices.Concat(e.Overrides(drop.Flag), e.EndDateSchedules(drop.Flag))
-	at := slices.IndexFunc(schedules, ownedBy(scheduleOwner("", drop.ID)))
-	if at >= 0 && isPendingEnd(schedules[at]) {
-		return enddate.Dates{schedules[at].Schedule.TargetingKey: evaluator.NoEndDate}, true
-	}
-	return nil, at < 0 || isEndSchedule(schedules[at])
-}
-
 // restoreEndSchedules stores the schedules that a guarded write has deleted again, as far as its revert has restored their dates.
 func (d scheduleDraft) restoreEndSchedules(t *itemEdit, undo overrideUndo) {
 	d.dropOutdatedEndSchedules(t)

@@ -6,30 +6,14 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // In state version 7, the end date of a target was only a REMOVE_TARGET schedule, which ran like any other. This file has the rules for
-// the logs of that version, and for its guards and requests that are still open after the upgrade.
+// the logs of that version, and for its guards that still run after the upgrade.
 
 // withoutTargetInVersion7 returns the definition after the run of a REMOVE_TARGET schedule.
 func withoutTargetInVersion7(t *itemEdit, s *model.Schedule) *evaluator.Flag {
 	return t.datedItem().WithoutKeys(enddate.Dates{s.TargetingKey: s.Start}, controlledRules(t.overrides)...).Flag
-}
-
-// editsEndOfVersion7 reports whether a command of a request sets or deletes an end date that the request's base version cannot hold. Such
-// a command is independent of the flag's other edits.
-func (e *Environment) editsEndOfVersion7(stateVersion int, c *Change, command Command) bool {
-	_, setsDate := e.endDatesSetBy(command)
-	if stateVersion < stateversion.EndDates {
-		return setsDate
-	}
-	return setsDate && c.Base < expiriesOf(e.versions(model.ObjectFlag, command.target().Key)).migratedAt
-}
-
-// hasEndsOfVersion7 reports whether the undo data was stored in state version 7, for a flag with end dates.
-func (u overrideUndo) hasEndsOfVersion7() bool {
-	return slices.ContainsFunc(u.Before, isEndSchedule) || slices.ContainsFunc(u.After, isEndSchedule)
 }
 
 // withLaterEnds returns the undo data of a guarded write as if the flag's stored end schedules had existed then. Each belongs to

@@ -71,7 +71,7 @@ func TestFlagCheck_ReportsFieldAndCode(t *testing.T) {
 		{"list for an object", kind("object", `{"key":"a","value":[1]}`), "/variants/0/value flag.value.type"},
 		{"integer beyond 2^53-1", kind("number", `{"key":"a","value":9007199254740992}`), "/variants/0/value flag.value.number"},
 		{"integer beyond 2^53-1 inside", kind("object", `{"key":"a","value":{"x":[9007199254740993]}}`),
-			"/variants/0/value flag.value.number"},
+			"/variants/0/value/x/0 flag.value.number"},
 		{"large value", kind("string", `{"key":"a","value":"`+strings.Repeat("x", 64<<10)+`"}`), "/variants/0/value flag.value.size"},
 		{
 			"two true variants",
@@ -380,10 +380,4 @@ func TestLint_WarnsAboutCopiedSalt(t *testing.T) {
 	require.Equal(t, []string{"/rules/0/then/split/salt lint.salt", "/rules/1 lint.unreachable", "/default/split/salt lint.salt"},
 		fieldsAndCodes(f.Lint()))
 	require.Empty(t, decodeFlag(t, `{"key":"copy",`+onOffFields+`,"default":`+split("shared by two on purpose")+`}`).Lint())
-}
-
-func TestCheck_NamesFieldOfInexactNumber(t *testing.T) {
-	f, err := evaluator.DecodeFlag([]byte(`{"key":"c","kind":"config","type":"object","value":{"a":[1,1e21]}}`))
-	require.NoError(t, err)
-	require.Equal(t, "/value/a/1", f.Check()[0].Field)
 }

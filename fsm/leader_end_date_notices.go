@@ -66,6 +66,9 @@ func (f *noticeFinder) addCommands(commands []Command) {
 		switch c := c.(type) {
 		case EditMembers:
 			f.add(nodeOf(c), c.endDates(), nil)
+		case PutSchedule:
+			dates, _ := f.env.endDatesSetBy(c)
+			f.add(nodeOf(c), dates, nil)
 		case Restore:
 			f.addRestore(c)
 		case PutFlag, PutSegment:

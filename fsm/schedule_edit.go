@@ -92,7 +92,7 @@ func (d scheduleDraft) checkNew(s *model.Schedule, t *itemEdit) evaluator.Proble
 	case f.Archived:
 		return problem("/schedule/flagId", "schedule.archived",
 			"the flag is archived, so the schedule would have no effect; unarchive it first")
-	case s.Start != "" && s.Start <= now:
+	case s.Start != "" && s.Start <= now && (d.appliedChange == nil || !d.describesEndDate(s)): // a late request leaves the key out
 		return problem("/schedule/startTime", "schedule.past", textf("%s is in the past: the current time is %s", s.Start, now))
 	case s.End != "" && s.End <= now:
 		return problem("/schedule/endTime", "schedule.past", textf("%s is in the past: the current time is %s", s.End, now))

@@ -153,7 +153,8 @@ func (d scheduleDraft) syncEndSchedules(t *itemEdit) {
 	}
 }
 
-// dropOutdatedEndSchedules deletes the schedules whose target or date is gone, and the derived schedules that are no longer stopped.
+// dropOutdatedEndSchedules deletes the schedules whose target, date or reason for a suspension is gone, and the derived schedules that
+// are no longer stopped.
 func (d scheduleDraft) dropOutdatedEndSchedules(t *itemEdit) {
 	if !slices.ContainsFunc(t.overrides, isEndSchedule) {
 		return
@@ -166,7 +167,7 @@ func (d scheduleDraft) dropOutdatedEndSchedules(t *itemEdit) {
 		}
 		key := x.Schedule.TargetingKey
 		isRedated := was[key]+is[key] != "" && is.At(key) != scheduled.At(key)
-		return scheduled[key] == "" || isRedated || isDerivedEnd(x) && x.Progress.State == ""
+		return scheduled[key] == "" || isRedated || d.isNeedlesslySuspended(t, x) || isDerivedEnd(x) && x.Progress.State == ""
 	})
 }
 
@@ -199,4 +200,10 @@ func (d scheduleDraft) describesEndDate(s *model.Schedule) bool {
 		return false
 	}
 	return endsTarget(s)
+}
+
+// isNeedlesslySuspended reports whether a kill has suspended the date of an off target, and the edit gives that target a feature.
+func (d scheduleDraft) isNeedlesslySuspended(t *itemEdit, x model.Override) bool {
+	return d.describesEndDate(x.Schedule) && t.before != t.after && x.Progress.State == model.ScheduleSuspended &&
+		!excludesTarget(t.flagDefinition(), x.Schedule.TargetingKey)
 }

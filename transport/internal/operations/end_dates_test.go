@@ -234,6 +234,13 @@ func TestEndDates_KillsAndSchedules(t *testing.T) {
 		env, _ := restored.Environment(dev.Tenant, dev.Environment)
 		require.Equal(t, []string{"globex"}, env.PendingEndDates("flag/trial").Keys())
 	})
+	runWithFakeClock(t, "a suspension ends when the target gets the feature", func(t *testing.T, f *fixture) {
+		f.mustPut(dev, excludingFlag(t, enddate.Dates{"acme": dateIn(1)}))
+		f.apply(fsm.KillRollouts{Scope: dev})
+		f.mustPut(dev, datedFlag(t, enddate.Dates{"acme": ""}))
+		f.passHours(1)
+		require.False(t, f.servesOn(dev, "trial", "acme"))
+	})
 	runWithFakeClock(t, "a trial ends during a kill", func(t *testing.T, f *fixture) {
 		f.mustPut(dev, datedFlag(t, enddate.Dates{"acme": dateIn(1)}))
 		f.apply(fsm.Kill{Scope: dev, Key: "trial"})
@@ -354,6 +361,14 @@ func TestEndDates_CreatedAsSchedules(t *testing.T) {
 		f.moveChange(f.caller("bob", model.RoleApprover), id, fsm.ChangeActionApprove)
 		schedule := fsm.TransitionChange{ID: id, Move: fsm.ChangeActionSchedule, At: enddate.Parse(dateIn(2))}
 		f.accepted(f.Changes.Move(t.Context(), f.request(f.admin), operations.FindChange, schedule))
+	})
+	runWithFakeClock(t, "a request is applied after its date", func(t *testing.T, f *fixture) {
+		f.mustPut(dev, datedFlag(t, enddate.Dates{"acme": ""}))
+		f.apply(fsm.OpenChange{Scope: dev, Title: "end", Commands: []fsm.Command{endSchedule(dev, "acme", 1)}})
+		f.passHours(2)
+		applied := f.moveChange(f.admin, f.env(dev).Changes()[0].ID, fsm.ChangeActionApply)
+		require.Len(t, linesWith(applied.GetWarnings(), `leaves out "acme"`), 1)
+		require.False(t, f.servesOn(dev, "trial", "acme"))
 	})
 	for _, key := range []string{"acme", "globex"} {
 		runWithFakeClock(t, "a request for acme after a new date of "+key, func(t *testing.T, f *fixture) {

@@ -73,11 +73,13 @@ func (e *Environment) flagsWithPossibleEnds() (keys []string) {
 func (d *draft) recordMigratedDates(key string) {
 	former, history := d.before.formerEndDates(key), d.env.versions(model.ObjectFlag, key)
 	h := &expiryHistory{migrated: former.With(scheduledEnds(d.before.Overrides(key))), migratedAt: d.state.index}
-	if len(h.migrated) == 0 {
+	last := history[len(history)-1]
+	mayHaveLostDates := last.Record == nil && enddate.Of(d.before.flagAsOf(key, last.Revision-1)).ListsKeys() // a restore then warns
+	if len(h.migrated) == 0 && !mayHaveLostDates {
 		return
 	}
 	h.ended = h.listedInFiles(model.ObjectFlag, fileRecordOf(history), former.Due(d.state.now))
-	v := *history[len(history)-1]
+	v := *last
 	v.expiries = h
 	d.replaceNewestVersion(model.ObjectFlag, key, &v)
 }

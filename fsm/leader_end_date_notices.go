@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/canonical"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
 )
 
@@ -36,21 +37,31 @@ func (s *State) EndDateNotices(c Command, now int64) []enddate.Notice {
 // RevivedKeys returns the expired keys that a put adds again with neither a date nor evaluator.NoEndDate, each with its past date. It
 // finds the dates that the item's history still has. now is in unix ms.
 func (e *Environment) RevivedKeys(put Command, now int64) enddate.Dates {
-	t := put.target()
-	stored, exists := e.item(t.Object, t.Key)
-	if !exists || !isPut(put) {
+	if !isPut(put) {
+		return nil
+	}
+	return e.revivedKeys(put.target().Object, put.target().Key, now, func() enddate.Item { return writtenItem(put) })
+}
+
+// revivedKeys is RevivedKeys for any write of a definition. It calls written only if a date of the item has passed.
+func (e *Environment) revivedKeys(kind model.ObjectKind, key string, now int64, written func() enddate.Item) enddate.Dates {
+	stored, exists := e.item(kind, key)
+	if !exists {
 		return nil
 	}
 	dates := expiriesOf(stored.versions).migrated
 	for _, v := range withBase(stored.versions) {
-		if v.delta == nil {
+		if v.delta == nil && canonical.EndDates(v.Record) != nil {
 			dates = dates.With(enddate.InRecord(v.Record))
 		}
 	}
-	if dates = writtenItem(put).Undated(dates.Due(now)); len(dates) == 0 {
+	if dates = dates.Due(now); len(dates) == 0 {
 		return nil
 	}
-	return decodeDatedItem(t.Object, stored.fullVersion().Record).Unlisted(dates)
+	if dates = written().Undated(dates); len(dates) == 0 {
+		return nil
+	}
+	return decodeDatedItem(kind, stored.fullVersion().Record).Unlisted(dates)
 }
 
 type noticeFinder struct {
@@ -119,11 +130,10 @@ func (f *noticeFinder) addAction(move TransitionChange) {
 }
 
 func (f *noticeFinder) addPromotion(c *Change) {
-	source, ok := f.state.Environment(f.env.tenant, c.Promotion.Source)
-	if !ok || source.expiries.byNode.Len()+f.env.expiries.byNode.Len() == 0 {
+	p, ok := planPromotion(f.state, f.env, c)
+	if !ok {
 		return
 	}
-	p, _ := planPromotion(f.state, f.env, c) // its source exists
 	for _, s := range p.steps {
 		if s.change != ChangeRemoved {
 			f.addCopy(s.kind, s.key, s.source.fullVersion().Record)
@@ -140,6 +150,14 @@ func (f *noticeFinder) addCopy(kind model.ObjectKind, key string, record []byte)
 		removed = decodeDatedItem(kind, record).Listed(removed)
 	}
 	f.add(nodeName(kind, key), dates, removed)
+	written := func() enddate.Item { return decodeDatedItem(kind, record) }
+	n := enddate.Notice{Node: nodeName(kind, key), Revived: f.env.revivedKeys(kind, key, f.now, written)}
+	if history := f.env.versions(kind, key); stored == nil && len(history) > 0 {
+		n.MayLackDates = history[len(history)-1].Revision < expiriesOf(history).migratedAt && written().ListsKeys()
+	}
+	if len(n.Revived) > 0 || n.MayLackDates {
+		f.notices = append(f.notices, n)
+	}
 }
 
 func (f *noticeFinder) add(node string, written, removed enddate.Dates) {

@@ -126,6 +126,14 @@ func endDateWarnings(state *fsm.State, c fsm.Command, startAt string) (warnings 
 		if len(n.LeftOut) > 0 {
 			warnings = append(warnings, problem.New(problem.EndDatePassed, "%s", leftOutText(n.Node, n.LeftOut)))
 		}
+		if len(n.Revived) > 0 {
+			warnings = append(warnings, problem.New(problem.EndDateRemoved, "%s", revivedText(n.Node, n.Revived)))
+		}
+		if n.MayLackDates {
+			warnings = append(warnings, problem.New(problem.EndDateRemoved,
+				"%s was deleted before cluster version 8, together with any pending end dates; set those again with --until",
+				nodeText(n.Node)))
+		}
 		if len(n.Removed) > 0 {
 			warnings = append(warnings, problem.New(problem.EndDateRemoved,
 				"%s loses the end date of %s, because the copied version has none; set the date again with --until",

@@ -312,6 +312,7 @@ func TestEndDates_PassedBeforeMigration(t *testing.T) {
 		"expired":                 {func(f *fixture) { f.passHours(1) }, false},
 		"removed before its date": {func(f *fixture) { f.apply(put(`"globex"`)) }, false},
 		"expired and deleted":     {func(f *fixture) { f.passHours(1); f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"}) }, false},
+		"deleted":                 {func(f *fixture) { f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"}) }, true},
 		"expired and added again": {func(f *fixture) { f.passHours(1); f.apply(put(`"acme"`)) }, true},
 		"made permanent": {func(f *fixture) {
 			f.apply(fsm.DropSchedule{Scope: dev, Flag: "trial", ID: f.listedSchedules()[0].GetId()})
@@ -328,6 +329,8 @@ func TestEndDates_PassedBeforeMigration(t *testing.T) {
 				c.since(f)
 				f.passHours(1)
 				f.applyAsSystem(fsm.RaiseVersion{Version: stateversion.EndDates})
+				notices := f.state().EndDateNotices(fsm.Restore{Scope: dev, Object: "flag", Key: "trial", Revision: old.Revision}, 0)
+				require.Equal(t, strings.HasSuffix(name, "deleted"), len(notices) == 1 && notices[0].MayLackDates)
 				_, err := f.History.Revert(t.Context(), f.request(f.admin), dev, point)
 				require.NoError(t, err)
 				require.Equal(t, c.isServed, f.servesOn(dev, "trial", "acme"), "after the revert")
@@ -392,6 +395,13 @@ func TestEndDates_WarnsIfExpiredKeyReturnsWithoutDate(t *testing.T) {
 		"put":   func(f *fixture, flag *evaluator.Flag) []string { return f.mustPut(dev, flag).GetWarnings() },
 		"files": func(f *fixture, flag *evaluator.Flag) []string { return f.applyKeepingDrift(manifestOfFlags(flag)) },
 	}
+	runWithFakeClock(t, "promotion", func(t *testing.T, f *fixture) {
+		f.mustPut(dev, datedFlag(t, enddate.Dates{"acme": ""}))
+		f.mustPut(staging, datedFlag(t, enddate.Dates{"acme": dateIn(1)}))
+		f.passHours(1)
+		approved := f.moveChange(f.caller("bob", model.RoleApprover), f.promoteAll(dev, staging), fsm.ChangeActionApprove)
+		require.Len(t, linesWith(approved.GetWarnings(), "has expired"), 1)
+	})
 	for name, write := range writes {
 		for date, count := range map[string]int{"": 1, evaluator.NoEndDate: 0, "2090-01-01T00:00:00Z": 0} {
 			runWithFakeClock(t, name+" "+date, func(t *testing.T, f *fixture) {

@@ -38,7 +38,7 @@ func (d guardDraft) applyVerdict(c EndGuard, old *storedGuard) error {
 	}
 	g := failed.Concluded() // for the phases of the metrics
 	g.Status, g.Reason, g.Conflict, g.Undone, g.Blamed, g.Retained = v.Status, v.Reason, v.Conflict, v.Undone, v.Blamed, v.Retained
-	g.SecondStage, g.Concurrent, g.RevertUnverified = v.SecondStage, v.Concurrent, v.RevertUnverified
+	g.SecondStage, g.Concurrent, g.RevertUnverified, g.StopCommand = v.SecondStage, v.Concurrent, v.RevertUnverified, v.StopCommand
 	for i := range g.Metrics {
 		if slices.Contains(v.Failing, i) {
 			g.Metrics[i].State.Phase = model.RunFailed

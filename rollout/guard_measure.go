@@ -166,6 +166,9 @@ func (q guardQuery) measureWrite(env *fsm.Environment, now time.Time) model.Metr
 		out.Dip = guardrule.FindDip(g, q.metric, now, q.past)
 		q.compareDefinitions(env, now, &out)
 	}
+	if left <= 0 && out.Measurement.Recent == model.VerdictSuccessful && q.past != nil {
+		out.Measurement.Recent = q.past(now, period).Verdict // too few errors for the query's minimum do not clear the write
+	}
 	if !guardrule.HasStages(g) {
 		out.Measurement.Recent = ""
 	}

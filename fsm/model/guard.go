@@ -129,6 +129,8 @@ type Guard struct {
 
 	FailureReported  bool `json:"failureReported,omitzero"`  // it has reported a failure for which it keeps the write so far
 	RevertUnverified bool `json:"revertUnverified,omitzero"` // its revert restored definitions that were not measured as healthy
+	// StopCommand has the arguments of hoist that stop an unguarded release, if that is the likelier cause of the failure.
+	StopCommand string `json:"stopCommand,omitempty"`
 }
 
 // GuardRecheck is the period in which a metric has to recover after the revert of another release.

@@ -72,14 +72,33 @@ func AdviceAfterRevert(state *fsm.State, env *fsm.Environment, g *model.Guard) s
 		return "Next, " + sentence.AfterRevert(g) + "."
 	}
 	purpose, command := "undo the revert and all later writes", fmt.Sprintf("env revert --at %d", g.EndRevision-1)
-	history := historyOf(env, g.Objects[0])
-	at := slices.IndexFunc(history, func(v fsm.Version) bool { return v.Revision < g.EndRevision })
-	if kind, key, _ := strings.Cut(g.Objects[0], "/"); g.Count == 1 && at >= 0 && history[at].Record != nil {
-		purpose, command = "restore the write", fmt.Sprintf("%s restore %s --revision %d", kind, key, history[at].Revision)
+	if restore := restoreCommand(env, g.Objects[0], g.EndRevision); g.Count == 1 && restore != "" {
+		purpose, command = "restore the write", restore
 	}
-	options := writeOptions(state, env, "Restore the write of guard "+g.ID)
-	return fmt.Sprintf("What the revert restored was not measured as healthy. If the metric gets worse, %s: `hoist %s --guard off%s`. "+
-		"Otherwise, %s.", purpose, command, options, sentence.AfterRevert(g))
+	redo := fmt.Sprintf("%s: `hoist %s --guard off%s`", purpose, command, writeOptions(state, env, "Restore the write of guard "+g.ID))
+	if g.StopCommand == "" {
+		return "What the revert restored was not measured as healthy. If the metric gets worse, " + redo + ". Otherwise, " +
+			sentence.AfterRevert(g) + "."
+	}
+	options := writeOptions(state, env, "Revert the release that failed guard "+g.ID)
+	if strings.HasPrefix(g.StopCommand, killCommand) {
+		options = " -e " + env.Key()
+	}
+	return "If the metric keeps failing, stop the unguarded release: `hoist " + g.StopCommand + options + "`. Then repeat this write."
+}
+
+// killCommand precedes the key of the flag in the arguments of a kill.
+const killCommand = "flag kill "
+
+// restoreCommand returns the arguments of hoist that restore an object as it was before a revision, or "" if it did not exist then.
+func restoreCommand(env *fsm.Environment, object string, revision uint64) string {
+	history := historyOf(env, object)
+	at := slices.IndexFunc(history, func(v fsm.Version) bool { return v.Revision < revision })
+	if at <= 0 || history[at].Record == nil || history[at-1].Revision != revision {
+		return ""
+	}
+	kind, key, _ := strings.Cut(object, "/")
+	return fmt.Sprintf("%s restore %s --revision %d", kind, key, history[at].Revision)
 }
 
 // writeOptions returns the options that a write to an environment needs. title is that of the change request, if it needs one.
@@ -101,7 +120,9 @@ func lacksData(g *model.Guard) bool {
 func ShortDurationWarning(g *model.Guard) string {
 	for i := range g.Metrics {
 		m := &g.Metrics[i]
-		if window := querywindow.Of(g.Args, &m.Spec).Length; !m.State.DryRun && m.Spec.BurnRate == nil && g.Duration().Of() < window {
+		w := querywindow.Of(g.Args, &m.Spec)
+		hasWindow := (w.Length > 0 || w.IsPrecomputed) && m.Spec.BurnRate == nil
+		if window := w.PresumedLength(); !m.State.DryRun && hasWindow && g.Duration().Of() < window {
 			return fmt.Sprintf(
 				"the guard of %s is shorter than the %s window of metric %s, so the time before the write can hide a failure; "+
 					"guard for at least %[2]s, or shorten the window in template %[4]q",
@@ -128,7 +149,8 @@ func IsOutdated(env *fsm.Environment, g *model.Guard) bool {
 func mayBeEarlierIncident(g *model.Guard) bool {
 	return !slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool {
 		last := m.State.Newest()
-		return m.State.Phase == model.RunFailed && (m.Before == nil || last == nil || IsNoticeablyWorse(&m.Spec, m.Before, last))
+		isConfirmed := m.State.Phase == model.RunFailed && (last == nil || last.Verdict != model.VerdictUndecided)
+		return isConfirmed && (m.Before == nil || last == nil || IsNoticeablyWorse(&m.Spec, m.Before, last))
 	})
 }
 
@@ -150,10 +172,8 @@ func undoCommand(state *fsm.State, env *fsm.Environment, g *model.Guard) (purpos
 	request := writeOptions(state, env, "Revert the write of guard "+g.ID)
 	if g.Count == 1 {
 		kind, key, _ := strings.Cut(g.Objects[0], "/")
-		history := historyOf(env, g.Objects[0])
-		at := slices.IndexFunc(history, func(v fsm.Version) bool { return v.Revision < g.Revision })
-		if at > 0 && history[at].Record != nil && history[at-1].Revision == g.Revision {
-			return "to revert the write", fmt.Sprintf("hoist %s restore %s --revision %d%s", kind, key, history[at].Revision, request)
+		if restore := restoreCommand(env, g.Objects[0], g.Revision); restore != "" {
+			return "to revert the write", "hoist " + restore + request
 		}
 		if record, exists := env.Flag(key); exists && kind == string(model.ObjectFlag) && record.Flag().Value == nil {
 			return "to turn the flag off", "hoist flag kill " + key + " -e " + env.Key()

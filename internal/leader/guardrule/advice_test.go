@@ -88,3 +88,10 @@ func TestNextCommand_NamesOneCommandThatApplies(t *testing.T) {
 		})
 	}
 }
+
+func TestShortDurationWarning_CoversRecordingRules(t *testing.T) {
+	for query, warns := range map[string]bool{"job:errors:ratio5m": true, "job:errors:ratio1m": false, "queue_length": false} {
+		g := &model.Guard{Until: 90_000, Metrics: []model.GuardMetric{{Spec: model.Metric{Prometheus: &model.Prometheus{Query: query}}}}}
+		assert.Equal(t, warns, ShortDurationWarning(g) != "", query)
+	}
+}

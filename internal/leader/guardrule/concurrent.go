@@ -51,13 +51,19 @@ func (e edit) isUnguardedRelease(env *fsm.Environment) bool {
 	return env.EffectAt(e.Revision).Changes(model.ObjectKind(kind), key)
 }
 
-// describeUnguarded names the schedules that took effect and the unguarded writes, during a guard or too shortly before it to show in its
-// baseline. It names each write once, the newest first.
-func describeUnguarded(env *fsm.Environment, g *model.Guard) (names []string) {
-	since := g.Started - longestScrapeInterval.Milliseconds()
+// unguardedRelease is a schedule that took effect, or a write without a guard.
+type unguardedRelease struct {
+	name, object string
+	stopCommand  string // the arguments of hoist that take it away from users
+	at           int64
+}
+
+// unguardedReleasesSince returns the unguarded releases after a time: first the schedules, and then each write once, the newest first.
+func unguardedReleasesSince(env *fsm.Environment, since int64) (releases []unguardedRelease) {
 	for _, x := range env.Scheduled() {
 		if x.Effect != nil && x.At > since {
-			names = append(names, "a schedule of flag "+x.Flag)
+			object := string(model.ObjectFlag) + "/" + x.Flag
+			releases = append(releases, unguardedRelease{"a schedule of flag " + x.Flag, object, killCommand + x.Flag, x.At})
 		}
 	}
 	var edits []edit
@@ -83,12 +89,27 @@ func describeUnguarded(env *fsm.Environment, g *model.Guard) (names []string) {
 		if strings.HasPrefix(e.Verb, "schedule.") {
 			name = "a schedule of " + objectName(e.object)
 		}
-		named, names = e.Revision, append(names, name)
+		stop := cmp.Or(restoreCommand(env, e.object, e.Revision), fmt.Sprintf("env revert --at %d", e.Revision-1))
+		named, releases = e.Revision, append(releases, unguardedRelease{name, e.object, stop, e.At})
 	}
-	return names
+	return releases
 }
 
-// maxExaminedEdits limits the work of describeUnguarded, which delays a revert.
+// findUnguardedCause returns an unguarded release of another object that came after a guard's write, and so shortly before its failure
+// that it is the likelier cause. The result is empty if there is none, or if the write is not established.
+func findUnguardedCause(env *fsm.Environment, g *model.Guard, now int64) unguardedRelease {
+	if f, ok := lateFailureOf(g, now); ok {
+		for _, r := range unguardedReleasesSince(env, max(g.Started, f.healthyAt-f.span)) {
+			mayBeResponse := r.at == env.LastMitigation() || f.isContinued && r.at > f.healthyAt
+			if !mayBeResponse && !slices.Contains(g.Objects, r.object) {
+				return r
+			}
+		}
+	}
+	return unguardedRelease{}
+}
+
+// maxExaminedEdits limits the work of unguardedReleasesSince, which delays a revert.
 const maxExaminedEdits = 200
 
 // maxConcurrent limits how many other releases a result names.
@@ -102,7 +123,10 @@ func describeConcurrent(env *fsm.Environment, g *model.Guard, showsHarm bool) st
 	}
 	var failed, others, unguarded []string
 	if showsHarm {
-		unguarded = describeUnguarded(env, g)
+		// A release just before the write does not show in its baseline.
+		for _, r := range unguardedReleasesSince(env, g.Started-longestScrapeInterval.Milliseconds()) {
+			unguarded = append(unguarded, r.name)
+		}
 	}
 	for _, other := range env.Guards() {
 		if other.ID == g.ID || other.Status != model.GuardRunning && (other.Ended <= g.Started || other.EndRevision == other.Revision) {

@@ -71,6 +71,10 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 			v.Reason += ", so the writes that were reverted first are no longer remembered as having failed"
 		}
 	}
+	if cause := findUnguardedCause(env, g, now); v.Failed && cause.name != "" {
+		v.SecondStage, v.Blamed, v.StopCommand = true, false, cause.stopCommand
+		v.Reason += "; the likelier cause is " + cause.name + ", which hoist does not revert"
+	}
 	switch {
 	case result.Undone:
 		v.Status, v.Reason, v.Undone = result.Status, result.Reason, true
@@ -80,8 +84,24 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 		v.Status = model.GuardInconclusive
 	default:
 		v.Status, v.Reason = result.Status, cmp.Or(otherFailureReason(result), result.Reason)
+		v.Failing = unrefutedFailures(result)
 	}
 	return Decision{Verdict: v}
+}
+
+// unrefutedFailures returns the indexes of the metrics whose whole window fails at the end of a guard, while the time since the write has
+// too little data for a result. They make the write failing and still live.
+func unrefutedFailures(result *model.Guard) (indexes []int) {
+	if !HasStages(result) || result.Mitigation || result.Status != model.GuardInconclusive || result.Exposure.Mask != "" {
+		return nil
+	}
+	for i := range result.Metrics {
+		state := &result.Metrics[i].State
+		if x := state.Newest(); !state.DryRun && x != nil && x.Verdict == model.VerdictUndecided && x.Recent != model.VerdictSuccessful {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
 }
 
 // factsOf returns the facts about one metric of a guard.
@@ -212,7 +232,7 @@ func withRevert(v *verdict.Guard, env *fsm.Environment, g *model.Guard, now int6
 	case plan.Left != "":
 		v.Reason += "; a later change was kept" + parenthesized(plan.Left)
 	}
-	v.RevertUnverified = HasStages(g) && v.Status == model.GuardReverted && !isRevertVerified(env, g, v.Failing)
+	v.RevertUnverified = HasStages(g) && v.Status == model.GuardReverted && (v.StopCommand != "" || !isRevertVerified(env, g, v.Failing))
 	return Decision{Verdict: v}
 }
 

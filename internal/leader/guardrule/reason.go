@@ -130,7 +130,7 @@ func undecidedReason(m *model.GuardMetric) string {
 	case model.VerdictSuccessful:
 		return window + "; the time since the write shows no failure"
 	case model.VerdictNoData:
-		return window + "; the time since the write has no data yet"
+		return window + "; the time since the write has too little data yet"
 	}
 	return window + "; the time since the write is too short for a result"
 }

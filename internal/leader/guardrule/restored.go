@@ -38,6 +38,9 @@ func CorrectBaseline(
 		return nil
 	}
 	restored := query(time.UnixMilli(g.Started), length)
+	if length < longestScrapeInterval {
+		restored = worstScrapeAtWrite(g, m, restored, recent(), query)
+	}
 	if restored.Verdict != model.VerdictFailed || !IsNoticeablyWorse(&m.Spec, m.Before, &restored) {
 		return nil
 	}
@@ -46,6 +49,29 @@ func CorrectBaseline(
 	}
 	restored.At = g.Started
 	return &restored
+}
+
+// worstScrapeAtWrite finds the errors of an edit that lasted for few scrapes. It returns the last scrape interval before the write, or the
+// interval that includes the write, if that is noticeably worse than the time since the write. Otherwise it returns worst unchanged.
+func worstScrapeAtWrite(g *model.Guard, m *model.GuardMetric, worst, recent model.Measurement, query PastQuery) model.Measurement {
+	if recent.Verdict != model.VerdictFailed {
+		return worst
+	}
+	for _, scrape := range scrapeIntervals {
+		hasData := true
+		for _, step := range stepsAround {
+			x := query(time.UnixMilli(g.Started).Add(step*scrape), 2*scrape)
+			isWorst := worst.Verdict != model.VerdictFailed || sentence.WorseBy(&m.Spec, &worst, &x, 1)
+			if x.Verdict == model.VerdictFailed && isWorst && IsNoticeablyWorse(&m.Spec, &recent, &x) {
+				worst = x
+			}
+			hasData = hasData && !isEmpty(&x)
+		}
+		if hasData {
+			break
+		}
+	}
+	return worst
 }
 
 // isRevertVerified reports whether a revert restores only what was measured as healthy. failing has the indexes of the failed metrics.

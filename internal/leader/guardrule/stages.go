@@ -39,6 +39,7 @@ type revertStage struct {
 // lateFailure describes the failing metrics of an established write.
 type lateFailure struct {
 	at          int64 // when the guard stopped measuring
+	healthyAt   int64 // when a failing metric was last healthy
 	span        int64 // the longest recoverySpan
 	isContinued bool  // a metric has not been healthy since the guard's last recheck began
 }
@@ -88,7 +89,7 @@ func lateFailureOf(g *model.Guard, now int64) (f lateFailure, ok bool) {
 			return f, false
 		}
 		f.at, f.span = max(f.at, last.At), max(f.span, recoverySpan(window).Milliseconds())
-		f.isContinued = f.isContinued || m.HealthyAt < g.Recheck.Until
+		f.healthyAt, f.isContinued = max(f.healthyAt, m.HealthyAt), f.isContinued || m.HealthyAt < g.Recheck.Until
 	}
 	return f, f.at > 0
 }

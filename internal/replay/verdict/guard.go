@@ -28,6 +28,7 @@ type Guard struct {
 	SecondStage      bool   `json:"secondStage,omitzero"`
 	Concurrent       string `json:"concurrent,omitempty"`
 	RevertUnverified bool   `json:"revertUnverified,omitzero"`
+	StopCommand      string `json:"stopCommand,omitempty"`
 
 	// Cleared has the IDs of the guards whose marks end, because their reverts did not help. Since state version 8.
 	Cleared []string `json:"cleared,omitempty"`

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +21,7 @@ const lowTrafficQuery = "(sum(rate(errors[600s])) and sum(increase(errors[600s])
 var doubtScenarios = []func(*teamRelease){
 	(*teamRelease).repairPartlyWithLowTraffic, (*teamRelease).repairUnmeasuredFailurePartly, (*teamRelease).releaseMildlyBadAfterOutage,
 	(*teamRelease).releaseSlowFailureAmongHealthy, (*teamRelease).releaseBadAfterHealthyWithRecordingRule,
+	(*teamRelease).repairPartlyWithinTwoScrapes, (*teamRelease).releaseBadWithTooFewErrors, (*teamRelease).releaseUnguardedAfterHealthy,
 }
 
 // releaseInDoubt returns the scenario of a seed.
@@ -33,7 +35,7 @@ func releaseInDoubt(seed uint64) func(*closedLoop) {
 
 func TestClosedLoop_ResolvesOrReportsDoubt_Long(t *testing.T) {
 	cli := startCLIBridge(t)
-	for seed := uint64(defaultLoopSeeds + 1); seed <= defaultLoopSeeds+uint64(8*len(doubtScenarios)); seed++ {
+	for seed := uint64(defaultLoopSeeds + 1); seed <= defaultLoopSeeds+uint64(5*len(doubtScenarios)); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			l := runScenario(t, cli, seed, fsm.StateVersion, releaseInDoubt(seed))
 			require.Empty(t, l.violations, l.transcript.String())
@@ -137,5 +139,44 @@ func (r *teamRelease) releaseBadAfterHealthyWithRecordingRule() {
 	}
 	if summary, isPaged := r.pager.summaries.Load("guard/" + bad.guard); isPaged {
 		r.reportViolation(needlessAlarm, "%s", summary)
+	}
+}
+
+func (r *teamRelease) repairPartlyWithinTwoScrapes() {
+	r.startWithPrometheus(rangeQuery)
+	r.editNextFlag(0.4)
+	r.waitBetween(15, 25)
+	repair := r.writeNextFlag(0.15)
+	if r.awaitResult(repair); !r.isServed(repair) {
+		r.reportViolation(repairReverted, "%s", repair.variant)
+	}
+}
+
+// releaseBadWithTooFewErrors has a guard that ends before the write has caused the query's minimum number of errors.
+func (r *teamRelease) releaseBadWithTooFewErrors() {
+	r.startWithLowTraffic(pickOne(r.random, 45*time.Second, 150*time.Second))
+	r.setOutside(0.7)
+	r.waitBetween(70, 90)
+	r.setOutside(0)
+	r.waitBetween(15, 25)
+	r.checkBadWrite(r.writeNextFlag(0.07), true)
+}
+
+var firstAdvisedCommand = regexp.MustCompile("`hoist ([^`]+)`")
+
+func (r *teamRelease) releaseUnguardedAfterHealthy() {
+	r.startWithPrometheus(rangeQuery)
+	healthy, cause := r.writeNextFlag(0), teamWrite{flag: r.unused[0], variant: variantName(r.unused[0], 2)}
+	r.waitBetween(65, 90)
+	r.releaseWithoutGuard()
+	if r.awaitResult(healthy).Blamed {
+		r.reportViolation(bystanderBlamed, "%s", healthy.variant)
+	}
+	summary, _ := r.pager.summaries.Load("guard/" + healthy.guard)
+	if match := firstAdvisedCommand.FindStringSubmatch(fmt.Sprint(summary)); match != nil {
+		r.mustRunCommand(r.operator, strings.Fields(match[1])...)
+	}
+	if r.advanceTime(loopDelivery); r.isServed(cause) {
+		r.reportViolation(noWorkingAdvice, "%s", cause.variant)
 	}
 }

@@ -161,16 +161,21 @@ func (r *teamRelease) releaseTwiceToOneFlag() {
 	}
 }
 
+// releaseWithoutGuard serves a bad variant of the next flag, by an edit or by a schedule.
+func (r *teamRelease) releaseWithoutGuard() {
+	if r.random.IntN(2) == 0 {
+		r.editNextFlag(0.6)
+		return
+	}
+	variant, at := variantName(r.unused[0], 2), time.Now().Add(time.Minute).UTC().Format(time.RFC3339)
+	r.setErrors(variant, 0.6)
+	r.mustRunCommand(r.operator, "flag", "schedule", "create", r.unused[0], "--value", variant, "--at", at)
+}
+
 func (r *teamRelease) releaseBeforeUnguardedFailure() {
 	r.startWithPrometheus(rangeQuery)
 	harmless, cause := r.writeNextFlag(0), r.unused[0]
-	if r.random.IntN(2) == 0 {
-		r.editNextFlag(0.6)
-	} else {
-		r.setErrors(variantName(cause, 1), 0.6)
-		at := time.Now().Add(time.Minute).UTC().Format(time.RFC3339)
-		r.mustRunCommand(r.operator, "flag", "schedule", "create", cause, "--value", variantName(cause, 1), "--at", at)
-	}
+	r.releaseWithoutGuard()
 	if g := r.awaitResult(harmless); g.Status != model.GuardReverted || !strings.Contains(g.Concurrent, cause) {
 		r.reportViolation(otherWriteUnnamed, "%s: %s", cause, g.Concurrent)
 	}

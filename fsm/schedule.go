@@ -359,7 +359,7 @@ func (d scheduleDraft) runRecurring(c AdvanceSchedule, t *itemEdit, at int) mode
 	}
 	if p.Next = c.Next; c.Next == "" || s.End != "" && c.Next > s.End {
 		p.Next, p.Over = ifElse(p.On, d.recurrenceEnd(s), ""), true
-		if c.At == "" {
+		if c.At == "" && (p.Reached == 0 || d.recurrenceEnd(s) == "") {
 			p = p.Note(d.newOccurrence(model.Instant(d.state.now), 1, recordf("its cron line matches no date")))
 		}
 	}

@@ -57,7 +57,8 @@ func (d scheduleDraft) add(c PutSchedule, t *itemEdit) error {
 	if f := d.env.FrozenFor(s.Flag); f != nil {
 		return frozenError(c, f)
 	}
-	if problems := d.checkNew(&s, t); len(problems) > 0 {
+	progress, continues := d.continueDropped(&s, t)
+	if problems := d.checkNew(&s, t); len(problems) > 0 && !continues {
 		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
 			"the schedule does not fit the flag; correct the named fields")
 	}
@@ -78,8 +79,37 @@ func (d scheduleDraft) add(c PutSchedule, t *itemEdit) error {
 		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
 			textf("flag %q has %d schedules; delete one first", s.Flag, maxSchedules))
 	}
-	t.setOverrides(c, "", append(list, d.override(&s, model.Progress{}, d.proposal.Actor)))
+	t.setOverrides(c, "", append(list, d.override(&s, progress, d.proposal.Actor)))
 	return nil
+}
+
+// continueDropped reports whether s only changes the end of a running schedule that has begun, and that the same write has dropped. It
+// then validates and completes s, and returns the progress with which s continues, so that users see no interruption.
+func (d scheduleDraft) continueDropped(s *model.Schedule, t *itemEdit) (_ model.Progress, ok bool) {
+	if d.state.version < stateversion.RecurringEnds {
+		return model.Progress{}, false
+	}
+	now, completed := model.Instant(d.state.now), *s
+	if completed.Start = ""; s.Land || s.Start > now || len(d.checkNew(&completed, t)) > 0 {
+		return model.Progress{}, false
+	}
+	completed.Start = s.Start
+	for _, x := range d.before.Overrides(s.Flag) {
+		if x.Schedule == nil || x.Progress.State != "" || slices.ContainsFunc(t.overrides, ownedBy(x.Owner)) {
+			continue
+		}
+		old, p := *x.Schedule, *x.Progress
+		hasEnded := old.End != "" && old.End <= now
+		if old.ID, old.End = "", s.End; hasEnded || !old.Equal(&completed) {
+			continue
+		}
+		if p.Over || s.End != "" && p.Next > s.End {
+			p.Over, p.Next = false, "" // the leader computes the next run again
+		}
+		*s = completed
+		return p, true
+	}
+	return model.Progress{}, false
 }
 
 // checkNew validates a new schedule against its flag, and fills in defaults from the flag.

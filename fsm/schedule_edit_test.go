@@ -167,6 +167,39 @@ func TestAdvanceSchedule_EndsLastOccurrenceSinceVersion8(t *testing.T) {
 	}
 }
 
+func TestPutSchedule_StartsInThePastOnlyToChangeAnEnd(t *testing.T) {
+	at := instantAfterMinutes
+	for _, obstacle := range []string{"none", "version", "not dropped", "action", "past end", "ended", "killed"} {
+		t.Run(obstacle, func(t *testing.T) {
+			n := nodeOfVersion(t, map[bool]int{true: 7, false: 8}[obstacle == "version"])
+			n.putFlags(flagServingOn("a", ""))
+			s := model.Schedule{Flag: "a", Action: model.ActionDisable, Start: at(10), End: at(60)}
+			id := n.createSchedule(s)
+			n.advanceScheduleAtMinute(20, "a", id)
+			s.End = at(90)
+			batch := fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.DropSchedule{Flag: "a", ID: id}, fsm.PutSchedule{Schedule: &s}}}
+			switch obstacle {
+			case "none":
+				n.mustApply(batch)
+				require.Equal(t, "off", n.variantOfA())
+				n.requireSnapshotLoads()
+				return
+			case "not dropped":
+				batch.Commands = batch.Commands[1:]
+			case "action":
+				s.Action = model.ActionEnable
+			case "past end":
+				s.End = at(15)
+			case "ended":
+				n.advanceScheduleAtMinute(60, "a", id)
+			case "killed":
+				n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+			}
+			require.Error(t, n.requireRejected(model.KindInvalid, batch))
+		})
+	}
+}
+
 func TestAdvanceSchedule_EndsCronThatMatchesNoDate(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""))

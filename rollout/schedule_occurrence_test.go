@@ -92,6 +92,31 @@ func TestSchedule_RecurrenceEndsAfterAnyInterruption(t *testing.T) {
 	}
 }
 
+// A window, or a repetition with runs at minute 30 of each hour, lasts until minute 100. Its end is changed while it is in effect.
+func TestSchedule_NewEndDoesNotInterruptIt(t *testing.T) {
+	for _, cron := range []string{"", "30 * * * *"} {
+		for _, c := range []struct{ changedAt, end time.Duration }{{40, 50}, {40, 200}, {95, 98}, {95, 200}} {
+			withController(t, func(w *world) {
+				w.createFlagServingOff("a")
+				w.mustApply(fsm.SetEnabled{Scope: dev, Key: "a"})
+				s := model.Schedule{Flag: "a", Action: model.ActionEnable, Cron: cron, Start: instantIn(time.Minute)}
+				changed := s
+				s.End, changed.End = instantIn(100*time.Minute), instantIn(c.end*time.Minute)
+				w.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &s})
+				w.advanceTime(c.changedAt * time.Minute)
+				drop := fsm.DropSchedule{Flag: "a", ID: w.scheduleOverrides()[0].Schedule.ID}
+				w.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{drop, fsm.PutSchedule{Schedule: &changed}}})
+				for minute := c.changedAt; minute < c.end; minute++ {
+					require.True(t, w.isEnabled("a"), "%q at minute %d", cron, minute)
+					w.advanceTime(time.Minute)
+				}
+				w.advanceTime(time.Second)
+				require.False(t, w.isEnabled("a"))
+			})
+		}
+	}
+}
+
 func TestSchedule_RunsNewestMissedOccurrence(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlagServingOff("a")

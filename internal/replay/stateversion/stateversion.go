@@ -140,7 +140,7 @@ const (
 	RequestPlans = 8 // the approval of a request covers what it adds to scheduled requests, and a weakened removal is announced
 
 	EndedSchedules = 8 // an edit can remove the rule or the variant of a schedule that has ended
-	RecurringEnds  = 8 // the last occurrence of a recurring schedule ends at the schedule's end
+	RecurringEnds  = 8 // a recurring schedule stops serving at its end, and the end of a running schedule can be changed
 
 	ScheduledWrites = 8 // a write that needs no approval now can be scheduled without one
 

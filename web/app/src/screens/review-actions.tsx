@@ -315,7 +315,8 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
   const alternative = edits.length === 0 && isMine(change) && editAlternative(change);
   const roleObstacle = missingRole("change.approve", env) ? `You cannot approve: that needs the approver role in ${env}.` : "";
   const reviewsNow = canApprove && !missingRole("change.approve", env);
-  const mayComment = (allows(change, "cancel") || allows(change, "approve")) && !missingRole("change.comment", env);
+  const mayComment =
+    (allows(change, "cancel") || allows(change, "approve") || Boolean(change.executedRevision)) && !missingRole("change.comment", env);
   const commenting = step("comment", reviewsNow ? "Comment only" : "Comment");
   return (
     <form class="panel stack" aria-labelledby="decide" onSubmit={(e) => e.preventDefault()}>

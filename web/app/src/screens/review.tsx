@@ -12,7 +12,8 @@ import { withFlagNames } from "../effect-text";
 import { counted } from "../format";
 import { useLoaded } from "../loaded";
 import { formatInstant } from "../local-time";
-import { actorName, Icon, When } from "../parts/basics";
+import { plannedChanges } from "../planned";
+import { actorName, CodeText, Icon, When } from "../parts/basics";
 import { LoadState } from "../parts/load-state";
 import { describeWarning, warningsOf } from "../problems";
 import { allows, promotionAsChange, samePerson, startsLater, withTitle } from "../review-status";
@@ -41,9 +42,34 @@ function AffectedUsers({ change }: { change: ChangeJson }) {
 }
 
 /** ChangedItems shows the write that prepares a flag for its rollout as one line, because its diff seems to contradict the launch. */
+/** describePlan words the items of a request as the timeline does, if they are the schedules of one draft and those that it replaces. */
+function describePlan({ items = [], environment = "" }: ChangeJson): string | undefined {
+  const created = items.flatMap((item) => scheduleOf(item) ?? []);
+  const { flag: key = "", start, metadata } = created[0] ?? {};
+  const dropped = items.filter((item) => item.verb === "schedule.drop");
+  const [plan, ...others] = plannedChanges(flags.value.get(environment)?.get(key)?.flag, created, []);
+  return plan && start && metadata?.group && others.length === 0 && created.length + dropped.length === items.length
+    ? `From ${formatInstant(start)}: ${plan.what}.${dropped.length > 0 ? " This replaces an earlier plan." : ""}`
+    : undefined;
+}
+
 function ChangedItems({ change }: { change: ChangeJson }) {
   const { items = [], environment: env } = change;
   const rollout = proposedRollout(change)?.item;
+  const plan = describePlan(change);
+  if (plan) {
+    return (
+      <>
+        <p>
+          <CodeText text={plan} />
+        </p>
+        <details>
+          <summary>Individual schedules</summary>
+          <ItemList items={items} env={env} />
+        </details>
+      </>
+    );
+  }
   return rollout && items.length > 1 ? (
     <>
       <ItemList items={[rollout]} env={env} />
@@ -89,7 +115,7 @@ function Activity({ change }: { change: ChangeJson }) {
         {change.events?.map((e, i) => (
           <li key={i}>
             <When at={e.at} />
-            <p class="disclosure">
+            <p class="disclosure review-event">
               {e.move === "due" ? (
                 `${e.to === "FAILED" ? "Failed" : "Applied"} at the scheduled time`
               ) : (

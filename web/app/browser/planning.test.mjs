@@ -360,6 +360,52 @@ test("later: a launch that is being limited releases nothing if its window is no
   assert.deepEqual(await served(), ["on", "off"]);
 });
 
+testInEachMode(
+  "later: an open window gets a new end without a gap, and ends as a whole",
+  async (_, { hoist, mode, open, waitUntilApplied }) => {
+    await hoist.call("FlagService/Put", { flag: flag("open", { default: { variant: "off" } }) });
+    const start = new Date(Date.now() + 5000).toISOString();
+    const window = { flag: "open", start, end: "2040-01-08T08:00:00Z", metadata: { group: "g" } };
+    const schedules = [{ action: "SET_VALUE", targetValue: "on" }, { action: "ENABLE" }].map((s) => ({ ...s, ...window }));
+    await hoist.call("ScheduleService/Create", { schedules });
+    const page = await open("flag=open", berlin);
+    await eventually("the start", async () => (await hoist.evaluateVariant("open")) === "on");
+    const later = (day) => variantAt(hoist, "open", "ann", `2040-01-${day}T08:00:00Z`);
+    await button(timeline(page), "Change end").click();
+    await typeInto(page.getByLabel("Ends at"), "2040-01-15T09:00");
+    await page.locator(".dialog .effect", { hasText: /^From 8 January 2040.* until 15 January 2040/ }).waitFor();
+    await assertAccessible(page, "change-end");
+    await button(page.getByRole("dialog"), mode.label("Save")).click();
+    await waitUntilApplied(page, "The change ends on");
+    assert.deepEqual([await hoist.evaluateVariant("open"), await later(14), await later(15)], ["on", "on", "off"]);
+    await button(timeline(page), "End now").click();
+    await button(page.getByRole("dialog"), mode.label("End the change")).click();
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+    await waitUntilApplied(page, "The change has ended.");
+    assert.deepEqual([await hoist.evaluateVariant("open"), await later(14)], ["off", "off"]);
+  },
+);
+
+test("later: a repetition includes its last day, and its review words it as one change", async (t) => {
+  const own = await startDevServer(definitions);
+  t.after(own.stop);
+  const { page } = await visit(
+    t,
+    browser,
+    own.url,
+    await modes.find((mode) => mode.protected).configure(own),
+    "?env=dev&flag=sale",
+    berlin,
+  );
+  await page.getByRole("switch", { name: "Targeting" }).click();
+  await chooseLater(page, "2040-01-05T09:00", "2040-01-12T09:00");
+  await page.getByLabel("Repeat").selectOption("Monday to Friday");
+  await button(page, "Propose to release to everyone").click();
+  await page.getByRole("link", { name: "on a schedule" }).first().click();
+  await page.getByText("Targeting is on, Monday to Friday from 09:00 to 17:00, until 12 January 2040, 23:59 CET.").waitFor();
+  await assertAccessible(page, "repetition-review");
+});
+
 test("later: a restore and a selection offer it too", async (t) => {
   await hoist.call("FlagService/Put", { flag: flag("restored", { enabled: true }) });
   await hoist.call("FlagService/Put", { flag: flag("restored") });
@@ -388,6 +434,8 @@ test("later: needs no approval where now needs none, and the timeline moves, lim
   const schedule = async (control, ...times) => {
     await control.click();
     await chooseLater(page, ...times);
+    const effect = page.locator(".draft-bar [aria-busy=false] .effect", { hasText: "January 2040" });
+    assert.ok(times.length > 1 || !(await effect.innerText()).includes("does not run"));
     await button(page, "Schedule to release to everyone").click();
     await page.getByText("Scheduled for").waitFor();
     await waitForPolls(page);
@@ -458,6 +506,11 @@ test("unkill: an editor proposes it, and the flag stays killed until an operator
   const operator = await open(t, `review=${new URL(page.url()).searchParams.get("review")}`);
   await button(operator, "Approve and apply").click();
   await eventually("the unkill", async () => (await hoist.evaluateVariant("stopped")) === "on");
+  await waitForPolls(operator);
+  await typeInto(operator.getByLabel("Add a comment"), "Fixed.\nThanks");
+  await button(operator, "Comment").click();
+  assert.match(await operator.locator(".review-event", { hasText: "Thanks" }).innerText(), /Fixed\.\nThanks/);
+  await assertAccessible(operator, "late-comment");
 });
 
 test("duplicate: the copy has the targets and is off, and the search finds every mention of a key", async (t) => {

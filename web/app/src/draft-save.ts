@@ -9,7 +9,7 @@ import { needsSchedules, planSchedules } from "./draft-schedules";
 import { describeProblems, rejectMistakes } from "./mistakes";
 import { errorText } from "./parts/dialog";
 import { startOf, whenError } from "./parts/when-field";
-import { describeRecurrence } from "./planned";
+import { describeRecurrence, isReturn } from "./planned";
 import { activeSchedulesOf, cacheFlag, flags, refresh, schedulesOf } from "./store";
 import { flagTitle } from "./titles";
 import { dryRun, type Proposal, reportWriteAt, showProposal, write, writeAt, type Written } from "./write";
@@ -22,6 +22,9 @@ const onlySwitches = (draft: Draft): boolean =>
 
 /** timingProblem returns why a draft cannot take effect at the time that it names, or "". */
 export function timingProblem(env: string, draft: Draft): string {
+  if (activeSchedulesOf(env, draft.flag.key).some((s) => draft.replaces?.includes(s.id ?? "") && !isReturn(s))) {
+    return "The planned change has begun, and this edit would interrupt it. Discard the draft, and use the timeline.";
+  }
   if (whenError(draft.later) || needsSchedules(draft)) {
     return whenError(draft.later) || (planSchedules(draft).problem ?? "");
   }
@@ -61,6 +64,12 @@ function writeSchedules(environment: string, draft: Draft, options: WriteOptions
 
 /** dryRunDraft checks a draft as save would send it. */
 export async function dryRunDraft(environment: string, draft: Draft): Promise<Written> {
+  const { request } = draft;
+  if (!needsSchedules(draft) && request?.startAt && request.whole) {
+    // As a separate write, the draft would be compared with the planned change that it replaces.
+    const written = await writeEdit(environment, draft, { dryRun: true }, { replaces: request.id, whole: true });
+    return { ...written, proposed: request.needsApproval };
+  }
   if (!needsSchedules(draft)) {
     return writeEdit(environment, draft, { dryRun: true }, "Dry run");
   }
@@ -73,7 +82,7 @@ export async function dryRunDraft(environment: string, draft: Draft): Promise<Wr
   const { receipt } = await writeEdit(environment, { ...draft, later: undefined }, { dryRun: true }, "Dry run");
   const period = { start: schedules[0]?.start, end: schedules[0]?.end, event: describeRecurrence(schedules) };
   const rows = receipt?.effect?.rows?.filter((row) => !row.start).map((row) => ({ ...row, ...period }));
-  const effect = rows?.length ? { flags: receipt?.effect?.flags, rows } : undefined;
+  const effect = rows?.length ? { flags: receipt?.effect?.flags, rows } : checked.receipt?.effect;
   return { proposed: checked.proposed, receipt: { ...receipt, changed: true, effect } };
 }
 

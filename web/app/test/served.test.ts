@@ -39,7 +39,7 @@ test("describeClause: renders clauses as sentences", () => {
 
 test("isTargetList: decides as the server does, and names the rule", () => {
   const clause = { attribute: "targetingKey", operator: "in", values: ["acme", 7] };
-  const lists = [{}, { description: "Trials" }, { disabled: true }, { if: [{ ...clause, coerce: "string" }] }];
+  const lists = [{}, { description: "Trials" }, { disabled: true }, { if: [{ ...clause, ignoreCase: true }] }];
   const others = [{ id: "acme" }, { then: { split: {} } }, { if: [clause, clause] }, { if: [{ ...clause, negate: true }] }];
   for (const [i, fields] of [...lists, ...others].entries()) {
     const rule = { id: "targets-on", if: [clause], then: { variant: "on" }, ...fields };

@@ -15,6 +15,10 @@ export function DraftTiming({ draft, change }: { draft: Draft; change: (timing: 
   const { later, until, weekdays = "", dailyEnd = "", request } = draft;
   const setStart = (time: string | undefined) =>
     change(time === undefined ? { later: time, until: undefined, weekdays: undefined } : { later: time });
+  // A repetition that ended at its daily start would omit the last day.
+  const withLastDay = (end: string | undefined, days: string) =>
+    end && days && end.slice(11) === later?.slice(11) ? `${end.slice(0, 11)}23:59` : end;
+  const setDays = (days: string) => change({ weekdays: days, until: withLastDay(until, days), dailyEnd: draft.dailyEnd ?? "17:00" });
   // A schedule would not replace one of several items of a request.
   const canSchedule = later !== undefined && (!request || request.whole);
   return (
@@ -26,7 +30,7 @@ export function DraftTiming({ draft, change }: { draft: Draft; change: (timing: 
               <input
                 type="checkbox"
                 checked={until !== undefined}
-                onChange={(e) => change({ until: e.currentTarget.checked ? weekAfter(later) : undefined })}
+                onChange={(e) => change({ until: e.currentTarget.checked ? withLastDay(weekAfter(later), weekdays) : undefined })}
               />
               Until
             </label>
@@ -35,11 +39,7 @@ export function DraftTiming({ draft, change }: { draft: Draft; change: (timing: 
             )}
           </span>
           <span class="inline">
-            <select
-              aria-label="Repeat"
-              value={weekdays}
-              onChange={(e) => change({ weekdays: e.currentTarget.value, dailyEnd: draft.dailyEnd ?? "17:00" })}
-            >
+            <select aria-label="Repeat" value={weekdays} onChange={(e) => setDays(e.currentTarget.value)}>
               <option value="">Does not repeat</option>
               {[...recurrences].map(([days, { label }]) => (
                 <option key={days} value={days}>

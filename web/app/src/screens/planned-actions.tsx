@@ -14,7 +14,6 @@ import { dryRun, isProtected, reportWrite, write } from "../write";
 import { WriteEffect } from "./effect";
 import { editEnd, setEnd } from "./target-ends";
 import { toLocalInput } from "../local-time";
-import { weekAfter } from "./draft-timing";
 
 const wording = {
   Pause: { verb: "Pause", done: "Paused." },
@@ -87,26 +86,26 @@ function actionsOf(editor: FlagEditor, change: PlannedChange): (Action | false |
   }
   const draft = !isStopped && draftOfSchedules(state.flag ?? {}, schedules);
   const replaces = schedules.map((s) => s.id ?? "");
-  // A schedule cannot start in the past. A running window is therefore continued by another one, and a repetition restarts at its next run.
   const { status, cron, next, end } = schedules.at(-1) ?? {};
-  const isRunningWindow = status === "active" && !cron;
-  // A paused schedule keeps its effect, so a period that has begun would never end.
-  const isInEffect = status === "active" && (!cron || Boolean(end) || schedules.some(isReturn));
-  const later = toLocalInput(next);
-  const timing = isRunningWindow ? { later, until: weekAfter(later) } : { later, replaces };
   const confirm = (method: ScheduleMethod) => () => confirmScheduleAction(method, editor, change);
+  // An edit would interrupt a period that has begun, and a pause would keep it from ending.
+  if (!isStopped && status === "active" && (end || cron) && !schedules.every(isReturn)) {
+    return [
+      ["Change end", "schedule.put", () => onDemand(async () => (await import("./schedule-end")).editScheduleEnd(env, schedules))],
+      ["End now", "schedule.drop", confirm("Delete")],
+    ];
+  }
+  // A schedule cannot start in the past, so an edited repetition starts at its next run.
+  const hasNextRun = Boolean(next) && next !== end;
   return [
     draft &&
-      Boolean(next) &&
-      (isRunningWindow || next !== end) && [
-        isRunningWindow ? "Extend" : "Edit",
+      hasNextRun && [
+        "Edit",
         "schedule.put",
-        () => openDraft(env, { ...draft, ...timing, base: state, problems: [] }),
+        () => openDraft(env, { ...draft, later: toLocalInput(next), replaces, base: state, problems: [] }),
       ],
-    isStopped
-      ? ["Resume", "schedule.resume", confirm("Resume")]
-      : Boolean(next) && !isInEffect && ["Pause", "schedule.pause", confirm("Pause")],
-    [isRunningWindow ? "End now" : "Cancel", "schedule.drop", confirm("Delete")],
+    isStopped ? ["Resume", "schedule.resume", confirm("Resume")] : hasNextRun && ["Pause", "schedule.pause", confirm("Pause")],
+    [status === "active" && !cron ? "End now" : "Cancel", "schedule.drop", confirm("Delete")],
   ];
 }
 

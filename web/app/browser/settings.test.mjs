@@ -116,6 +116,8 @@ test("members: a colleague acts as themself until they are offboarded", async ()
   );
   assert.equal(Math.round((Date.parse(token.expires) - Date.parse(token.createdAt)) / 86_400_000), 30);
   await row(/^bob/).getByText("Approver in dev, production, limited to owner:payments").waitFor();
+  await row(/^bob/).getByText("Has an unnamed token from").waitFor();
+  await assertAccessible(page, "unnamed-token");
 
   const { receipt } = await hoist.call("FlagService/Put", {
     environment: "production",
@@ -125,7 +127,7 @@ test("members: a colleague acts as themself until they are offboarded", async ()
   await hoist.call("ChangeService/Move", { id: receipt.changeId, move: "approve" }, secret);
   const { secret: key } = await hoist.call("TokenService/Create", { kind: "srv", name: "shop", owner: "bob", environments: ["dev"] });
   await clickButton("Offboard bob");
-  await dialog.getByText(`${token.id}: approver token of bob`).waitFor();
+  await dialog.getByText("Unnamed token: approver token of bob").waitFor();
   await dialog.getByText("New flag: change request in production").waitFor();
   await dialog.getByText("shop: server-side SDK key").waitFor();
   assert.equal(await httpStatusWithToken(secret), 200, "the preview changes nothing");

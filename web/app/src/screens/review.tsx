@@ -63,10 +63,8 @@ function ChangedItems({ change }: { change: ChangeJson }) {
         <p>
           <CodeText text={plan} />
         </p>
-        <details>
-          <summary>Individual schedules</summary>
-          <ItemList items={items} env={env} />
-        </details>
+        {/* The summary relies on metadata that the author sets, so the schedules stay visible. */}
+        <ItemList items={items} env={env} />
       </>
     );
   }

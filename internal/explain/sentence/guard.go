@@ -189,6 +189,15 @@ func WorseBy(m *model.Metric, before, after *model.Measurement, factor float64) 
 	return is < was && (is <= was/factor || l.at <= 1 && 1-is >= factor*(1-was))
 }
 
+// ExceedsLimitIfScaled reports whether a metric would be beyond its limit if its change between two measurements were larger by a factor.
+// It is false if the metric's condition has no plain limit.
+func ExceedsLimitIfScaled(m *model.Metric, before, after *model.Measurement, factor float64) bool {
+	l, limited := limitOf(m)
+	first := ParseResult(before.Value, m)
+	scaled := first + factor*(ParseResult(after.Value, m)-first)
+	return limited && (l.failsAbove && scaled > l.at || !l.failsAbove && scaled < l.at)
+}
+
 // GuardFailure describes the measurement that has failed a guard, or returns "" if there is none.
 func GuardFailure(g *model.Guard) string {
 	if list := guardMetrics(g); list.anyFailed() {

@@ -8,7 +8,6 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
-	"github.com/hoistflags/hoist/internal/leader/querywindow"
 )
 
 // NextCommand returns the one command that resolves an ended guard or an alarm, and its purpose. Both are empty if none is needed.
@@ -114,26 +113,6 @@ func isStillWorse(m model.GuardMetric) bool { return m.Worsened && !hasImproved(
 // lacksData reports whether a guard has reported a loss of data that still lasts.
 func lacksData(g *model.Guard) bool {
 	return g.DataStopped && slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool { return !m.State.DryRun && hasLostData(g, &m) })
-}
-
-// ShortDurationWarning returns a warning if a guard is shorter than the window of a deciding metric, and otherwise "".
-func ShortDurationWarning(g *model.Guard) string {
-	for i := range g.Metrics {
-		m := &g.Metrics[i]
-		w := querywindow.Of(g.Args, &m.Spec)
-		hasWindow := (w.Length > 0 || w.IsPrecomputed) && m.Spec.BurnRate == nil
-		if window := w.PresumedLength(); !m.State.DryRun && hasWindow && g.Duration().Of() < window {
-			return fmt.Sprintf(
-				"the guard of %s is shorter than the %s window of metric %s, so the time before the write can hide a failure; "+
-					"guard for at least %[2]s, or shorten the window in template %[4]q",
-				g.Duration(),
-				model.Duration(window.Milliseconds()),
-				m.Spec.Name,
-				g.Template,
-			)
-		}
-	}
-	return ""
 }
 
 // IsOutdated reports whether a guard has ended as failing and still live, and each of its objects has been changed or killed since.

@@ -85,6 +85,9 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 	default:
 		v.Status, v.Reason = result.Status, cmp.Or(otherFailureReason(result), result.Reason)
 		v.Failing = unrefutedFailures(result)
+		if index, reason := findDilutedFailure(result); reason != "" {
+			v.Status, v.Reason, v.Failing = model.GuardInconclusive, reason, []int{index}
+		}
 	}
 	return Decision{Verdict: v}
 }

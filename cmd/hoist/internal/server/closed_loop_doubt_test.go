@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 )
 
 // This file has the closed-loop releases whose metric leaves the cause of a failure in doubt: it has low traffic, is a recording rule, or
@@ -22,6 +23,7 @@ var doubtScenarios = []func(*teamRelease){
 	(*teamRelease).repairPartlyWithLowTraffic, (*teamRelease).repairUnmeasuredFailurePartly, (*teamRelease).releaseMildlyBadAfterOutage,
 	(*teamRelease).releaseSlowFailureAmongHealthy, (*teamRelease).releaseBadAfterHealthyWithRecordingRule,
 	(*teamRelease).repairPartlyWithinTwoScrapes, (*teamRelease).releaseBadWithTooFewErrors, (*teamRelease).releaseUnguardedAfterHealthy,
+	(*teamRelease).releaseWithGuardShorterThanRecordingRule,
 }
 
 // releaseInDoubt returns the scenario of a seed.
@@ -160,6 +162,19 @@ func (r *teamRelease) releaseBadWithTooFewErrors() {
 	r.setOutside(0)
 	r.waitBetween(15, 25)
 	r.checkBadWrite(r.writeNextFlag(0.07), true)
+}
+
+// releaseWithGuardShorterThanRecordingRule raises the errors twice: once within the limit, and once beyond it. Neither write fails the
+// whole window before its guard ends.
+func (r *teamRelease) releaseWithGuardShorterThanRecordingRule() {
+	r.duration = 150 * time.Second
+	r.startWithPrometheus("job:errors:ratio600s")
+	r.advanceTime(10 * time.Minute)
+	if tolerable := r.writeNextFlag(0.02); r.awaitResult(tolerable).Status != model.GuardPassed {
+		r.reportViolation(needlessAlarm, "%s", tolerable.variant)
+	}
+	r.advanceTime(10 * time.Minute)
+	r.checkBadWrite(r.writeNextFlag(0.08), true)
 }
 
 var firstAdvisedCommand = regexp.MustCompile("`hoist ([^`]+)`")

@@ -1,0 +1,58 @@
+package guardrule
+
+import (
+	"fmt"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/leader/querywindow"
+)
+
+// A guard that is shorter than the window of a metric ends while that window still holds the time before the write.
+
+// ShortDurationWarning returns a warning if a guard is shorter than the window of a deciding metric, and otherwise "".
+func ShortDurationWarning(g *model.Guard) string {
+	for i := range g.Metrics {
+		m := &g.Metrics[i]
+		if window, isLonger := longerWindow(g, m); isLonger {
+			return fmt.Sprintf(
+				"the guard of %s is shorter than the %s window of metric %s, so the time before the write can hide a failure; "+
+					"guard for at least %[2]s, or shorten the window in template %[4]q",
+				g.Duration(),
+				model.Duration(window.PresumedLength().Milliseconds()),
+				m.Spec.Name,
+				g.Template,
+			)
+		}
+	}
+	return ""
+}
+
+// longerWindow returns the window of a deciding metric, and reports whether it is longer than the guard.
+func longerWindow(g *model.Guard, m *model.GuardMetric) (w querywindow.Window, isLonger bool) {
+	w = querywindow.Of(g.Args, &m.Spec)
+	hasWindow := (w.Length > 0 || w.IsPrecomputed) && m.Spec.BurnRate == nil
+	return w, !m.State.DryRun && hasWindow && g.Duration().Of() < w.PresumedLength()
+}
+
+// findDilutedFailure returns a metric of a passed guard that is healthy only because the write fills a small part of its window, and the
+// reason for the result. The reason is "" if there is none. A window that can be shortened needs no such estimate, because the guard has
+// measured the time since the write.
+func findDilutedFailure(result *model.Guard) (index int, reason string) {
+	if !HasStages(result) || result.Mitigation || result.Status != model.GuardPassed || result.Recheck.From > 0 {
+		return 0, ""
+	}
+	for i := range result.Metrics {
+		m, last := &result.Metrics[i], result.Metrics[i].State.Newest()
+		w, isLonger := longerWindow(result, m)
+		if !isLonger || w.CanShorten() || m.Before == nil || last == nil || !IsNoticeablyWorse(&m.Spec, m.Before, last) {
+			continue
+		}
+		if sentence.ExceedsLimitIfScaled(&m.Spec, m.Before, last, float64(w.PresumedLength())/float64(result.Duration().Of())) {
+			return i, fmt.Sprintf("metric %s went from %s to %s in %s, and at that rate it will fail once the write fills its %s window",
+				m.Spec.Name, sentence.FormatResult(m.Before.Value, &m.Spec), sentence.FormatResult(last.Value, &m.Spec),
+				result.Duration(), model.Duration(w.PresumedLength().Milliseconds()))
+		}
+	}
+	return 0, ""
+}

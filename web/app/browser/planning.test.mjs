@@ -335,7 +335,7 @@ test("later: a repetition is one write, so a closed tab cannot leave a part of i
   await button(page, "Schedule to release to everyone").click();
   const list = async () => (await hoist.call("ScheduleService/List", { environment: "dev", flag: "halfway" })).schedules;
   const revisions = (await eventually("the schedules", list)).map(({ id }) => id.split("-")[0]);
-  assert.deepEqual(revisions, Array(4).fill(revisions[0]));
+  assert.deepEqual([revisions.length, new Set(revisions).size], [4, 1]);
   await page.goto(`${hoist.url}/ui/?env=dev&at=activity`);
   await page.locator(".upcoming").getByText("halfway").first().waitFor();
   assert.equal(await button(page, "Pause halfway").count(), 0);

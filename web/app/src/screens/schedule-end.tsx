@@ -25,7 +25,12 @@ export async function editScheduleEnd(environment: string, [first = {}]: Schedul
   });
   openDialog({
     title: `Change the end for ${flag}`,
-    effect: () => <WriteEffect dryRun={async () => dryRun("ScheduleService/Create", request())} inputs={[typed.value]} />,
+    effect: () =>
+      typed.value === toLocalInput(end) ? (
+        <p class="previewed muted">Choose another end to see the effect.</p>
+      ) : (
+        <WriteEffect dryRun={async () => dryRun("ScheduleService/Create", request())} inputs={[typed.value]} />
+      ),
     text: "This change is in effect, and continues without interruption. To edit anything else, wait for this period to end, or end it now.",
     wide: true,
     more: () => (

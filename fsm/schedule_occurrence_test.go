@@ -171,7 +171,8 @@ func TestSetEnabled_IsAuditedOnlyIfItEndsAnOccurrence(t *testing.T) {
 	n.holdSwitch(model.ActionDisable)
 	enable, guard := fsm.SetEnabled{Scope: dev, Key: "a", Enabled: true}, ""
 	require.Equal(t, []string{"flag.enable", "guard.start"}, n.auditVerbsOf(func() { guard = n.applyWithOneMinuteGuard(enable) }))
-	require.Equal(t, []string{"guard.revert", "guard.revert"}, n.auditVerbsOf(func() { n.failGuard(guard) }), "of the flag and the guard")
+	want := []string{"guard.revert-unverified", "guard.revert", "guard.revert"}
+	require.Equal(t, want, n.auditVerbsOf(func() { n.failGuard(guard) }), "of the flag and the guard")
 
 	n.putFlags(flagServingOff("f"))
 	enable.Key = "f"

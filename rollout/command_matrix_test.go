@@ -349,8 +349,8 @@ func commandMatrix() map[string]commandRow {
 		}},
 
 		"guard.end": {
-			prepare: guard(false), policy: appliesApprovedChange, audit: "guard.revert guard.revert",
-			webhook: "guard.reverted flag.changed",
+			prepare: guard(false), policy: appliesApprovedChange, audit: "guard.revert-unverified guard.revert guard.revert",
+			webhook: "guard.revert-unverified guard.reverted flag.changed",
 		},
 		"guard.cancel": {prepare: guard(true), apply: applyReverts, audit: "guard.cancel", webhook: "guard.cancelled"},
 		"guard.measure": {

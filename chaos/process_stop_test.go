@@ -139,11 +139,8 @@ func TestProcesses_LowDiskAcceptsEveryStop_Long(t *testing.T) {
 		key, output := fmt.Sprint("f", i), ""
 		require.NoError(t, os.WriteFile(
 			plan,
-			fmt.Appendf(
-				nil,
-				"{name: %s, flag: %[1]s, target: {variant: 'on'}, steps: [{setWeight: 50}, {hold: 1h}], analysis: none}",
-				key,
-			),
+			fmt.Appendf(nil, "{name: %s, flag: %[1]s, target: {variant: 'on'}, steps: [{setWeight: 50}, {hold: 1h}], analysis: none}",
+				key),
 			0o600,
 		))
 		for command := range strings.SplitSeq("flag create KEY --default off --enabled;"+c[0], ";") {

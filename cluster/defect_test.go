@@ -324,11 +324,8 @@ func TestRecover_StopBeforeKeepsOrNamesMitigations(t *testing.T) {
 
 	r, err := cluster.RecoverWith(s.config.DataDir, cluster.RecoverOptions{StopBefore: cause})
 	require.NoError(t, err)
-	require.Contains(
-		t,
-		r.Rewind.Discarded[0],
-		fmt.Sprintf("revision %d: flag.put of flag %s in default/dev, by ada", cause, fault.PanicMarker),
-	)
+	require.Contains(t, r.Rewind.Discarded[0],
+		fmt.Sprintf("revision %d: flag.put of flag %s in default/dev, by ada", cause, fault.PanicMarker))
 	require.Len(t, r.Rewind.Discarded, 12)
 	require.Regexp(t, `^.*flag.kill of flag plant .*\n.*flag.disable of flag new .*$`, strings.Join(r.Rewind.NotKept, "\n"))
 	require.Regexp(t, `^.*flag.kill of flag panics .*\n.*flag.disable of flag deleted .*$`, strings.Join(r.Rewind.Repeated, "\n"))

@@ -60,11 +60,8 @@ func (o offlineReplay) replayAll(last uint64) (*stateMachine, error) {
 // replayBefore returns a machine that has applied the log before a revision. The log ends at last.
 func (o offlineReplay) replayBefore(revision, last uint64) (*stateMachine, error) {
 	if revision > last {
-		return nil, fmt.Errorf(
-			"revision %d is not in the log, which ends at %d: choose an earlier revision or another server",
-			revision,
-			last,
-		)
+		return nil, fmt.Errorf("revision %d is not in the log, which ends at %d: choose an earlier revision or another server",
+			revision, last)
 	}
 	first, err := o.stores.Log.FirstIndex()
 	if err != nil {

@@ -51,10 +51,8 @@ func coreBenchCases() []benchCase {
 		{name: "split half", flag: `{"key":"f",` + onOffFields + `,"default":` + evenSplitJSON + `}`},
 		{
 			name: "list of 10000",
-			flag: flagServingOnIfClauses(
-				"f",
-				`{"attribute":"targetingKey","operator":"in","values":[`+quotedStringList("user-", 10_000)+`]}`,
-			),
+			flag: flagServingOnIfClauses("f",
+				`{"attribute":"targetingKey","operator":"in","values":[`+quotedStringList("user-", 10_000)+`]}`),
 		},
 		{
 			name: "segment of 10000", flag: flagServingOnIfClauses("f", `{"operator":"segment","values":["s"]}`),

@@ -310,10 +310,8 @@ func TestLint_WarnsAboutSpacesInAttribute(t *testing.T) {
 }
 
 func TestCheck_ReportsMissingRuleID(t *testing.T) {
-	f := decodeFlag(
-		t,
-		`{"key":"f",`+onOffFields+`,"rules":[{"then":{"variant":"on"}},{"then":{"variant":"on"}}],"default":{"variant":"off"}}`,
-	)
+	f := decodeFlag(t,
+		`{"key":"f",`+onOffFields+`,"rules":[{"then":{"variant":"on"}},{"then":{"variant":"on"}}],"default":{"variant":"off"}}`)
 	require.ErrorContains(t, f.Check(), "/rules/0/id: the rule needs an id")
 	require.NotContains(t, f.Check().Error(), `""`)
 }

@@ -45,11 +45,8 @@ func TestEvaluate_SupportsMaximumDepth(t *testing.T) {
 		if i > 0 {
 			text = fmt.Sprintf(`{"key":"s%d","rules":[{"if":[{"operator":"segment","values":["s%d"]}]}]}`, i, i-1)
 		}
-		texts = append(
-			texts,
-			text,
-			flagServingOnIfClauses(fmt.Sprintf("in-s%d", i), fmt.Sprintf(`{"operator":"segment","values":["s%d"]}`, i)),
-		)
+		texts = append(texts, text,
+			flagServingOnIfClauses(fmt.Sprintf("in-s%d", i), fmt.Sprintf(`{"operator":"segment","values":["s%d"]}`, i)))
 	}
 	s, c := snapshotAtRevision7(t, texts...), evaluator.NewContext("u")
 	require.Equal(t, "on", s.Evaluate("f8", c).Variant, "eight flags below it")
@@ -80,11 +77,9 @@ func TestEvaluate_TerminatesOnPrerequisiteLattice(t *testing.T) {
 }
 
 func TestEvaluate_ResolvesReferencesLate(t *testing.T) {
-	s := snapshotAtRevision7(
-		t,
+	s := snapshotAtRevision7(t,
 		`{"key":"f",`+onOffFields+`,"prerequisites":[{"flag":"later","variants":["on"]}],"default":{"variant":"on"}}`,
-		flagServingOnIfClauses("g", `{"operator":"segment","values":["later"],"negate":true}`),
-	)
+		flagServingOnIfClauses("g", `{"operator":"segment","values":["later"],"negate":true}`))
 	c := evaluator.NewContext("u")
 	require.Equal(t, evaluator.ReasonPrerequisiteFailed, s.Evaluate("f", c).Reason)
 	require.Equal(t, "on", s.Evaluate("g", c).Variant)

@@ -72,10 +72,8 @@ func TestExplain_NamesKill(t *testing.T) {
 }
 
 func TestExplain_TruncatesLongValueLists(t *testing.T) {
-	s := snapshotAtRevision7(
-		t,
-		flagServingOnIfClauses("f", `{"attribute":"plan","operator":"in","negate":true,"values":[`+quotedStringList("p", 12)+`]}`),
-	)
+	s := snapshotAtRevision7(t,
+		flagServingOnIfClauses("f", `{"attribute":"plan","operator":"in","negate":true,"values":[`+quotedStringList("p", 12)+`]}`))
 	clause := s.Explain("f", evaluator.NewContext("u")).Steps[0].Clauses[0]
 	require.Equal(t, `["p0","p1","p2","p3","p4"] and 7 more`, clause.Asked)
 	require.True(t, clause.Negate)

@@ -17,10 +17,8 @@ func TestShareOperator_ValidatesPercentageSyntax(t *testing.T) {
 		"100.001%": false, "0-101%": false, "20": false, "20 %": false, "20%-40%": false, "-20%": false, "1e1%": false,
 		"0.0005%": false, "5.%": false, ".5%": false, "%": false, "": false, "٢%": false,
 	} {
-		problems := decodeFlag(
-			t,
-			flagServingOnIfClauses("f", fmt.Sprintf(`{"attribute":"a","operator":"share","values":[%q],"salt":"s"}`, text)),
-		).
+		problems := decodeFlag(t,
+			flagServingOnIfClauses("f", fmt.Sprintf(`{"attribute":"a","operator":"share","values":[%q],"salt":"s"}`, text))).
 			Check()
 		require.Equal(t, good, len(problems) == 0, "%q: %v", text, problems)
 		if !good {

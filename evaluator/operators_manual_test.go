@@ -23,10 +23,7 @@ func TestOperators_ManualExamplesMatch(t *testing.T) {
 			more += `,"salt":"early-adopters"`
 		}
 		clause := `{"attribute":"a","operator":"` + operator + `","values":` + cmp.Or(values, "[]") + more + `}`
-		return snapshotAtRevision7(
-			t,
-			flagServingOnIfClauses("f", clause),
-		).Evaluate("f", parseContext(t, `{"a":`+attribute+`}`)).
+		return snapshotAtRevision7(t, flagServingOnIfClauses("f", clause)).Evaluate("f", parseContext(t, `{"a":`+attribute+`}`)).
 			Variant == "on"
 	}
 	var named []string

@@ -147,11 +147,8 @@ func TestReallocate_KeepsInvariantsOverAnyHistory(t *testing.T) {
 				require.Equal(t, falls, moved, "the arithmetic minimum")
 			}
 			shuffled := rapid.Permutation(next).Draw(t, "shuffled")
-			require.True(
-				t,
-				after == variantInitialPerGridUnit(t, evaluator.Reallocate(got, shuffled)),
-				"reordering the list moves no users",
-			)
+			require.True(t, after == variantInitialPerGridUnit(t, evaluator.Reallocate(got, shuffled)),
+				"reordering the list moves no users")
 			ranges, before, old = got, after, next
 		}
 	})
@@ -167,13 +164,8 @@ func TestReallocate_TwoVariantsDependOnlyOnWeights(t *testing.T) {
 		last := generateWeights(t, "last", variants)
 		require.True(
 			t,
-			variantInitialPerGridUnit(
-				t,
-				evaluator.Reallocate(nil, last),
-			) == variantInitialPerGridUnit(
-				t,
-				evaluator.Reallocate(ranges, last),
-			),
+			variantInitialPerGridUnit(t, evaluator.Reallocate(nil, last)) == variantInitialPerGridUnit(t,
+				evaluator.Reallocate(ranges, last)),
 		)
 	})
 }

@@ -198,10 +198,8 @@ func TestExpectedRevision_RejectsSecondWriter(t *testing.T) {
 	again.ExpectedRevision = &none
 	require.Equal(t, created, n.requireProposalRejected(model.KindExists, again).Revision)
 
-	first, second :=
-		n.proposalFromAnn(
-			fsm.SetEnabled{Scope: dev, Key: "checkout"},
-		), n.proposalFromAnn(putFlagCommand(t, flagServingOn("checkout", `,"name":"late"`)))
+	first := n.proposalFromAnn(fsm.SetEnabled{Scope: dev, Key: "checkout"})
+	second := n.proposalFromAnn(putFlagCommand(t, flagServingOn("checkout", `,"name":"late"`)))
 	first.ExpectedRevision, second.ExpectedRevision = &created, &created
 	require.NoError(t, n.apply(first).Err)
 	e := n.requireProposalRejected(model.KindConflict, second)

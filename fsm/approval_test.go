@@ -352,11 +352,8 @@ func TestApproverShortage_CountsUsersWhoCanApprove(t *testing.T) {
 			n.mustApply(fsm.CreateTenant{Tenant: "acme"})
 			n.putFlags(flagServingOn("a", ""))
 			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(2)}})
-			id := n.openChangeAs(
-				n.createToken("ann", model.Grant{Role: model.RoleEditor}),
-				dev,
-				changeRequestCommand(fsm.SetEnabled{Key: "a"}),
-			)
+			id := n.openChangeAs(n.createToken("ann", model.Grant{Role: model.RoleEditor}), dev,
+				changeRequestCommand(fsm.SetEnabled{Key: "a"}))
 			for i, g := range c.grants {
 				n.createToken(fmt.Sprint("token", i+1), g)
 			}

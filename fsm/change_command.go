@@ -81,14 +81,8 @@ func (c OpenChange) check() evaluator.Problems {
 	if c.Title == "" {
 		problems = append(problems, problem("/title", "command.required", "a title is required: describe the change in a few words")...)
 	}
-	return slices.Concat(
-		problems,
-		checkStartTime(c.StartAt),
-		checkNamed(c.Named),
-		checkShown(c.Shown),
-		checkFileRecord(c.Record),
-		checkChangeCommands(c.Scope, c.Commands),
-	)
+	return slices.Concat(problems, checkStartTime(c.StartAt), checkNamed(c.Named), checkShown(c.Shown), checkFileRecord(c.Record),
+		checkChangeCommands(c.Scope, c.Commands))
 }
 
 // EditChange replaces the commands of a change request. It discards the approvals, which were given for a different diff.
@@ -156,14 +150,8 @@ func (c EditChange) check() evaluator.Problems {
 	if c.StartAt != nil {
 		problems = append(problems, checkStartTime(*c.StartAt)...)
 	}
-	return slices.Concat(
-		problems,
-		checkKey("/id", c.ID),
-		checkNamed(c.Named),
-		checkShown(c.Shown),
-		checkFileRecord(c.Record),
-		checkChangeCommands(c.Scope, c.Commands),
-	)
+	return slices.Concat(problems, checkKey("/id", c.ID), checkNamed(c.Named), checkShown(c.Shown), checkFileRecord(c.Record),
+		checkChangeCommands(c.Scope, c.Commands))
 }
 
 // TransitionChange performs an action on a change request, such as approving it. Hash, if set, identifies the diff that the caller

@@ -183,10 +183,8 @@ func TestBlockers_ReportMissingAndLapsedApprovals(t *testing.T) {
 			id := n.openChangeAsUser("ann", dev,
 				fsm.OpenChange{Scope: dev, Title: "t", StartAt: c.startAt, Commands: []fsm.Command{fsm.SetEnabled{Key: "a"}}})
 			for _, user := range c.approvers {
-				n.mustApplyAs(
-					n.createToken(user, model.Grant{Role: model.RoleApprover}),
-					changeTransition(dev, id, fsm.ChangeActionApprove),
-				)
+				n.mustApplyAs(n.createToken(user, model.Grant{Role: model.RoleApprover}),
+					changeTransition(dev, id, fsm.ChangeActionApprove))
 			}
 			if c.revoked {
 				n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: tokenID("bob")})
@@ -244,13 +242,8 @@ func TestConflict_DescribesAbsentBaseVersionByStateVersion(t *testing.T) {
 
 func TestCertainConflict_NeedsAStartTimeInTheFuture(t *testing.T) {
 	n := nodeOfVersion(t, fsm.StateVersion)
-	timed, untimed := n.openAndApprove(
-		monday,
-		editDescriptionCommand(t, "a", "one"),
-	), n.openAndApprove(
-		0,
-		editDescriptionCommand(t, "a", "two"),
-	)
+	timed := n.openAndApprove(monday, editDescriptionCommand(t, "a", "one"))
+	untimed := n.openAndApprove(0, editDescriptionCommand(t, "a", "two"))
 	n.mustApply(editDescriptionCommand(t, "a", "direct"))
 	require.NotNil(t, n.store.State().CertainConflict(n.devEnv(), n.changeRequest(dev, timed)))
 	require.Nil(t, n.store.State().CertainConflict(n.devEnv(), n.changeRequest(dev, untimed)))

@@ -334,10 +334,8 @@ func TestLaunchApproval_EndOfExperimentIsNoLaunch(t *testing.T) {
 }
 
 func TestLaunchOrder_IsNotCheckedInLogsOfVersion3(t *testing.T) {
-	write := devBatch(
-		fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)},
-		editDescriptionCommand(t, "a", "1"),
-	)
+	write := devBatch(fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)},
+		editDescriptionCommand(t, "a", "1"))
 	for version, accepted := range map[int]bool{3: true, 4: false} {
 		n := nodeOfVersion(t, version)
 		n.putFlags(flagServingOff("f"))

@@ -7,8 +7,9 @@ import (
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
-// This file stops the open requests of a flag after these mitigations: a revert, a rollback, an undo, an emergency change, KillRollouts, and
-// the failure of a scheduled request. Afterwards the flag can look just as a later request expects, so no conflict would stop that request.
+// This file stops the open requests of a flag after these mitigations: a revert, a rollback, an undo, an emergency change, KillRollouts,
+// and the failure of a scheduled request. Afterwards the flag can look just as a later request expects, so no conflict would stop that
+// request.
 
 // stopChangesAfterMitigations stops the open requests for the flags that the draft's command has mitigated.
 func (d *draft) stopChangesAfterMitigations() {

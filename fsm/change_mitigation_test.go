@@ -54,20 +54,10 @@ func TestMitigation_StopsAllRequestsButReductions(t *testing.T) {
 			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
 			n.mustApply(putPercentageCommand(t, true, 10))
 			guard := n.applyWithOneMinuteGuard(putPercentageCommand(t, true, 25))
-			raise, unscheduled := n.openAndApprove(
-				monday,
-				putPercentageCommand(t, true, 100),
-			), n.openAndApprove(
-				0,
-				putPercentageCommand(t, true, 90),
-			)
-			lower, disable := n.openAndApprove(
-				monday+1000,
-				putPercentageCommand(t, true, 5),
-			), n.openAndApprove(
-				monday+2000,
-				fsm.SetEnabled{Key: "sale"},
-			)
+			raise := n.openAndApprove(monday, putPercentageCommand(t, true, 100))
+			unscheduled := n.openAndApprove(0, putPercentageCommand(t, true, 90))
+			lower := n.openAndApprove(monday+1000, putPercentageCommand(t, true, 5))
+			disable := n.openAndApprove(monday+2000, fsm.SetEnabled{Key: "sale"})
 			other := n.openAndApprove(monday, editDescriptionCommand(t, "a", "new"))
 			reviewed := changeTransition(dev, raise, fsm.ChangeActionApprove)
 			reviewed.Hash = n.changeRequest(dev, raise).Hash

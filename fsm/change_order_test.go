@@ -90,13 +90,8 @@ func TestScheduledChanges_InterruptionBlocksAllButReductions(t *testing.T) {
 			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
 			n.mustApply(putPercentageCommand(t, true, 10))
 			first := n.openAndApprove(friday, putPercentageCommand(t, true, 25))
-			raise, lower := n.openAndApprove(
-				monday,
-				putPercentageCommand(t, true, 100),
-			), n.openAndApprove(
-				monday+1000,
-				putPercentageCommand(t, true, 5),
-			)
+			raise := n.openAndApprove(monday, putPercentageCommand(t, true, 100))
+			lower := n.openAndApprove(monday+1000, putPercentageCommand(t, true, 5))
 			disable := n.openAndApprove(monday+2000, fsm.SetEnabled{Key: "sale"})
 			interrupt(n, first)
 			require.Contains(t, n.blockerKinds(dev, raise), model.KindConflict)
@@ -298,8 +293,7 @@ func TestScheduleChange_OnlyWaitingPermanentSchedulesConflict(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := nodeOfVersion(t, fsm.StateVersion)
 			schedule := n.createSchedule(
-				model.Schedule{Flag: "a", Action: model.ActionDisable, Land: c.permanent, Start: model.Instant(friday)},
-			)
+				model.Schedule{Flag: "a", Action: model.ActionDisable, Land: c.permanent, Start: model.Instant(friday)})
 			if c.paused {
 				n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: schedule})
 			}

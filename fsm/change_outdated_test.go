@@ -52,12 +52,8 @@ func TestOutdatedChange_OnlyRelatedEditsResetApprovals(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := nodeRequiringOneApproval(t)
 			n.mustApply(devBatch(putSegmentCommand(t, segmentJSON("s")), putSegmentCommand(t, segmentJSON("deep"))))
-			n.putFlags(
-				flagServingOffToSegments("base", "deep"),
-				flagServingOff("f"),
-				flagWithPrerequisites("user", "f"),
-				flagServingOff("other"),
-			)
+			n.putFlags(flagServingOffToSegments("base", "deep"), flagServingOff("f"), flagWithPrerequisites("user", "f"),
+				flagServingOff("other"))
 			startAt := n.now + 3_600_000
 			id := n.openAndApprove(0, putSegmentCommand(t, `{"key":"s","include":["new"]}`),
 				putFlagCommand(t, `{"prerequisites":[{"flag":"base","variants":["on"]}],`+flagServingOffToSegments("f", "s")[1:]))
@@ -72,10 +68,8 @@ func TestOutdatedChange_OnlyRelatedEditsResetApprovals(t *testing.T) {
 			for _, x := range n.devEnv().Scheduled() {
 				n.now = startMillis + 60_000
 				advance := fsm.AdvanceSchedule{Scope: dev, Flag: x.Flag, ID: x.Schedule.ID}
-				require.NoError(
-					t,
-					n.apply(&fsm.Proposal{RequestID: "run", Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(advance)}).Err,
-				)
+				require.NoError(t,
+					n.apply(&fsm.Proposal{RequestID: "run", Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(advance)}).Err)
 				require.Equal(t, n.store.State().Index(), n.devEnv().DeclaredRevision())
 			}
 			requireSameStateAfterReload(t, n)
@@ -87,11 +81,8 @@ func TestOutdatedChange_OnlyRelatedEditsResetApprovals(t *testing.T) {
 				require.Empty(t, change.Approvals)
 				require.Contains(t, change.Events[len(change.Events)-1].Comment, c.cause)
 				require.Len(t, n.devEnv().OutdatedChanges(revision), 1)
-				require.Contains(
-					t,
-					n.requireProposalRejected(model.KindConflict, n.proposalFrom(userActor("bob"), approval)).Detail,
-					c.cause,
-				)
+				require.Contains(t, n.requireProposalRejected(model.KindConflict, n.proposalFrom(userActor("bob"), approval)).Detail,
+					c.cause)
 				n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
 			}
 			n.runDueChangeAt(startAt, id, fsm.ChangeApplied)

@@ -134,11 +134,8 @@ func (ct *changeTransition) enforceCoverage() (isDone bool, err error) {
 		return true, nil
 	}
 	ct.action = action
-	return true, ct.newError(
-		ifElse(c.Kind == ChangePromotion, model.KindStale, model.KindState),
-		"%s; it needs approval again",
-		v.Uncovered,
-	)
+	return true, ct.newError(ifElse(c.Kind == ChangePromotion, model.KindStale, model.KindState), "%s; it needs approval again",
+		v.Uncovered)
 }
 
 // dropUncoveredApprovals clears the approvals of a request whose effect has grown. The hash stays, because the leader compares the effect

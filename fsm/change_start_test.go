@@ -62,10 +62,8 @@ func TestStartTime_PassedTimeDoesNotStart(t *testing.T) {
 	n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
 	require.Equal(t, fsm.ChangeApproved, n.changeRequest(dev, id).Status)
 	require.Empty(t, n.devEnv().ScheduledChanges())
-	n.requireRejected(
-		model.KindInvalid,
-		fsm.OpenChange{Scope: dev, Title: "t", StartAt: monday, Commands: n.changeRequest(dev, id).Commands()},
-	)
+	n.requireRejected(model.KindInvalid,
+		fsm.OpenChange{Scope: dev, Title: "t", StartAt: monday, Commands: n.changeRequest(dev, id).Commands()})
 	n.mustApply(changeTransition(dev, id, fsm.ChangeActionApply))
 }
 

@@ -661,14 +661,8 @@ func (e *Environment) OutdatedChanges(revision uint64) (warnings []string) {
 			by += " (" + strings.Join(sortedSet(owners), ", ") + ")"
 		}
 		kind, key := splitNode(c.Footprint.OutdatedBy)
-		text := fmt.Sprintf(
-			"open request: this edit of %s %s changes the effect of change request %s (%q) by %s",
-			kind,
-			key,
-			c.ID,
-			c.Title,
-			by,
-		)
+		text := fmt.Sprintf("open request: this edit of %s %s changes the effect of change request %s (%q) by %s",
+			kind, key, c.ID, c.Title, by)
 		if last := c.Events[len(c.Events)-1]; last.Revision == revision && last.Move == changeActionReset {
 			text += ", which must then be approved again"
 		}

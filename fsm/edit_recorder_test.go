@@ -51,13 +51,8 @@ func TestDeletedHistory_IsEvictedAndRecreatedInOneWrite(t *testing.T) {
 	var puts, deletions []fsm.Command
 	for i := range 10_001 {
 		key := fmt.Sprint("s", i)
-		puts, deletions = append(
-			puts,
-			fsm.PutSegment{Segment: &evaluator.Segment{Key: key}},
-		), append(
-			deletions,
-			fsm.DeleteSegment{Key: key},
-		)
+		puts = append(puts, fsm.PutSegment{Segment: &evaluator.Segment{Key: key}})
+		deletions = append(deletions, fsm.DeleteSegment{Key: key})
 	}
 	n.mustApply(devBatch(puts...))
 	n.mustApply(devBatch(deletions[:10_000]...))

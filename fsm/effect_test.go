@@ -60,8 +60,7 @@ func TestWriteEffect_EventsNameSwitches(t *testing.T) {
 	assert.Equal(t, []string{"created"}, events("b"))
 	assert.Empty(t, events("missing"))
 	id := n.createSchedule(
-		model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(10), End: instantAfterMinutes(20)},
-	)
+		model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(10), End: instantAfterMinutes(20)})
 	assert.Equal(t, []string{"changed"}, events("a"))
 	n.advanceScheduleAtMinute(10, "a", id)
 	assert.Equal(t, []string{"disabled"}, events("a"))

@@ -86,8 +86,8 @@ func onlyGrowsLargestVariant(before *evaluator.Split, after evaluator.Serve, off
 		return (mayMove(before.Missing, after.Variant) || before.Missing == "" && mayGainKeyless) &&
 			!slices.ContainsFunc(before.Ranges, func(r evaluator.Range) bool { return r.From < r.To && !mayMove(r.Variant, after.Variant) })
 	}
-	return before.By == current.By && before.Salt == current.Salt && before.Hash == current.Hash && mayMove(before.Missing, current.Missing) &&
-		onlyReassigns(before, current, mayMove)
+	return before.By == current.By && before.Salt == current.Salt && before.Hash == current.Hash &&
+		mayMove(before.Missing, current.Missing) && onlyReassigns(before, current, mayMove)
 }
 
 // undoesConfigValue reports whether an undo gives a config its previous value. A config cannot be killed, so this is its emergency remedy.

@@ -152,10 +152,8 @@ func TestDeleteEnvironment_NamesEachBlocker(t *testing.T) {
 	n.mustApply(putShopRoute("red", "blue", "green"))
 	var changes []string
 	for i := range 4 {
-		changes = append(
-			changes,
-			n.openChangeAsUser("ann", dev, changeRequestCommand(editDescriptionCommand(t, fmt.Sprint("f", i), "new"))),
-		)
+		changes = append(changes,
+			n.openChangeAsUser("ann", dev, changeRequestCommand(editDescriptionCommand(t, fmt.Sprint("f", i), "new"))))
 	}
 	detail := n.requireRejected(model.KindConflict, deleteDev).Detail
 	require.Contains(t, detail, "open promotions from it: "+promotion+"; cancel them")

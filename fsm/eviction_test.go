@@ -65,11 +65,8 @@ func TestRollout_EvictsOldestEnded_Long(t *testing.T) {
 		_, ok := n.devEnv().Rollout(id)
 		return ok
 	})
-	require.Contains(
-		t,
-		n.requireRejected(model.KindNotFound, changeTransition(dev, retry, fsm.ChangeActionApply)).Detail,
-		"rollout not found",
-	)
+	require.Contains(t, n.requireRejected(model.KindNotFound, changeTransition(dev, retry, fsm.ChangeActionApply)).Detail,
+		"rollout not found")
 }
 
 func TestExperiment_EvictsOldestArchived_Long(t *testing.T) {

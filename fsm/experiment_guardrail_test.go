@@ -49,10 +49,8 @@ func TestPauseOnGuardrail_AuditsFailuresOfPausedExperiment(t *testing.T) {
 	n.mustApply(colorExperimentTransition(model.ExperimentPause))
 	seq, _ := n.store.State().AuditHead()
 	arms, worse := make([]model.OutcomeCount, 3), []model.OutcomeVerdict{{Arm: 1, Worse: true}, {Arm: 2, Worse: true}}
-	require.NoError(t, n.recordColorExperimentOutcomes(
-		model.OutcomeBlock{Metric: "errors", Seq: 1, Arms: arms, Verdicts: worse},
-		model.OutcomeBlock{Metric: "crashes", Seq: 1, Arms: arms, Verdicts: worse[:1]},
-	).Err)
+	require.NoError(t, n.recordColorExperimentOutcomes(model.OutcomeBlock{Metric: "errors", Seq: 1, Arms: arms, Verdicts: worse},
+		model.OutcomeBlock{Metric: "crashes", Seq: 1, Arms: arms, Verdicts: worse[:1]}).Err)
 	events := n.store.State().Audit(seq, 10)
 	require.Len(t, events, 1)
 	require.Equal(t, "experiment.guardrail-failed", events[0].Verb)

@@ -314,16 +314,12 @@ func TestRecordOutcomes_RejectsInvalidBlocks(t *testing.T) {
 	}
 	out := n.apply(n.proposalFromAnn(fsm.RecordOutcomes{Scope: dev, Experiment: "colours", Round: 1}))
 	require.ErrorContains(t, out.Err, "only the cluster itself may do this")
-	require.NoError(
-		t,
-		n.recordColorExperimentOutcomes(model.OutcomeBlock{Metric: "sales", Seq: 1, Arms: threeArmsWithUsersAndEvents(9, 1)}).Err,
-	)
+	require.NoError(t,
+		n.recordColorExperimentOutcomes(model.OutcomeBlock{Metric: "sales", Seq: 1, Arms: threeArmsWithUsersAndEvents(9, 1)}).Err)
 	require.Equal(t, revision, n.colorExperiment().Revision, "recorded outcomes do not conflict with an operator's writes")
 	n.mustApply(colorExperimentTransition(model.ExperimentKeep))
-	require.NoError(
-		t,
-		n.recordColorExperimentOutcomes(model.OutcomeBlock{Metric: "sales", Seq: 2, Arms: threeArmsWithUsersAndEvents(9, 1)}).Err,
-	)
+	require.NoError(t,
+		n.recordColorExperimentOutcomes(model.OutcomeBlock{Metric: "sales", Seq: 2, Arms: threeArmsWithUsersAndEvents(9, 1)}).Err)
 	require.EqualValues(t, 9, n.colorExperiment().Metrics[0].Arms[0].People, "who is counted late is not")
 }
 

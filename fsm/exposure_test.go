@@ -20,12 +20,8 @@ func TestOnlyReducesExposure(t *testing.T) {
 			a, percent*1000, b, (100-percent)*1000, more)
 	}
 	rule := func(id, keys, variant string) string {
-		return fmt.Sprintf(
-			`{"id":%q,"if":[{"attribute":"targetingKey","operator":"in","values":[%s]}],"then":%s}`,
-			id,
-			keys,
-			serve(variant),
-		)
+		return fmt.Sprintf(`{"id":%q,"if":[{"attribute":"targetingKey","operator":"in","values":[%s]}],"then":%s}`,
+			id, keys, serve(variant))
 	}
 	flag := func(enabled bool, rules, otherwise string) string {
 		return fmt.Sprintf(`{"key":"f","type":"string","enabled":%t,"off":"off","rules":[%s],"default":%s,

@@ -96,10 +96,8 @@ func (d *definitions) Merge(files Content, force bool) (Content, []OutOfBandWrit
 		history := d.versions(kind, key)
 		o := ifElse(kind == model.ObjectFlag, OutOfBandWrite{Flag: key}, OutOfBandWrite{Segment: key})
 		for _, w := range it.Kept {
-			out = append(
-				out,
-				OutOfBandWrite{Flag: key, Version: versionOfWrite(history, w), Seat: w.RolloutTarget, Serve: w.Serve, Kept: true},
-			)
+			out = append(out,
+				OutOfBandWrite{Flag: key, Version: versionOfWrite(history, w), Seat: w.RolloutTarget, Serve: w.Serve, Kept: true})
 		}
 		// The only automatic write that no apply keeps is the end of a target in state version 7.
 		newest := slices.IndexFunc(it.Overwritten, func(w drift.Write) bool { return !w.IsAutomatic || w.EndsTarget })

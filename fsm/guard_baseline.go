@@ -69,10 +69,7 @@ func excuseOf(g *model.Guard, m *model.GuardMetric) string {
 	case !endsByVerdict(g):
 		return recordf(
 			"metric %s was already failing before the write (%s) and still is (%s); it cannot revert the write until it has recovered",
-			m.Spec.Name,
-			before,
-			now,
-		)
+			m.Spec.Name, before, now)
 	case g.Suspect != "", m.Repaired:
 		return ""
 	}

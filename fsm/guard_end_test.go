@@ -40,11 +40,8 @@ func TestGuardCanEnd_HealthyGuardDoesNotWaitForLaterGuard(t *testing.T) {
 
 func TestGuard_RevertLeavesChangeRequestApplied(t *testing.T) {
 	n := nodeWithGuardTemplateAndFlagsAB(t)
-	id := n.openChangeAsUser(
-		"ann",
-		dev,
-		fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{editDescriptionCommand(t, "a", "1")}},
-	)
+	id := n.openChangeAsUser("ann", dev,
+		fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{editDescriptionCommand(t, "a", "1")}})
 	n.applyWithOneMinuteGuard(changeTransition(dev, id, fsm.ChangeActionApply))
 	require.Equal(t, model.GuardReverted, n.failGuard(model.GuardID(n.changeRequest(dev, id).Executed)).Status)
 	assert.Equal(t, fsm.ChangeApplied, n.changeRequest(dev, id).Status)

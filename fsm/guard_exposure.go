@@ -192,11 +192,7 @@ func (d guardDraft) editChangesResults(t *itemEdit) bool {
 	_, revision, _ := d.env.snapshot.Flag(t.key)
 	return revision == d.state.index &&
 		!guardComparison(
-			d.state.version,
-		)(
-			model.Effective(t.before.Flag(), t.oldOverrides),
-			model.Effective(t.flagDefinition(), t.overrides),
-		)
+			d.state.version)(model.Effective(t.before.Flag(), t.oldOverrides), model.Effective(t.flagDefinition(), t.overrides))
 }
 
 // replacesUnpassedGuard reports whether the previous guard of an object has not passed. The result of g replaces it, so users must get the

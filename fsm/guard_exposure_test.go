@@ -112,11 +112,8 @@ func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 				assert.Equal(t, model.GuardInconclusive, g.Status)
 			}
 			assert.Contains(t, g.Reason, c.masked)
-			assert.Same(
-				t,
-				g,
-				n.devEnv().LastGuard(model.ObjectKind(strings.Split(g.Objects[0], "/")[0]), strings.Split(g.Objects[0], "/")[1]),
-			)
+			assert.Same(t, g,
+				n.devEnv().LastGuard(model.ObjectKind(strings.Split(g.Objects[0], "/")[0]), strings.Split(g.Objects[0], "/")[1]))
 		})
 	}
 }
@@ -136,11 +133,8 @@ func TestGuard_IgnoresLaggingClientsIfNoResultChanges(t *testing.T) {
 func TestGuard_OfVersion7AnnouncesFailureAndBoundsWait(t *testing.T) {
 	n := guardNodeOfVersion(t, 7)
 	n.mustApply(putSplitOfFlagA(t, "r", "on", 10))
-	first, second := n.applyWithOneMinuteGuard(
-		putSplitOfFlagA(t, "r", "on", 50),
-	), n.applyWithOneMinuteGuard(
-		putSplitOfFlagA(t, "r", "on", 80),
-	)
+	first := n.applyWithOneMinuteGuard(putSplitOfFlagA(t, "r", "on", 50))
+	second := n.applyWithOneMinuteGuard(putSplitOfFlagA(t, "r", "on", 80))
 	n.measureGuard(first, model.VerdictFailed)
 	failed := n.now
 	receiver, _ := n.store.State().Receiver("on-call")
@@ -160,11 +154,8 @@ func TestGuard_OfVersion7AnnouncesFailureAndBoundsWait(t *testing.T) {
 
 func TestGuard_OfVersion6AnnouncesFailureAndBoundsWait(t *testing.T) {
 	n := guardNodeOfVersion(t, 6)
-	first, second := n.applyWithOneMinuteGuard(
-		editDescriptionCommand(t, "a", "bad"),
-	), n.applyWithOneMinuteGuard(
-		editDescriptionCommand(t, "a", "repair"),
-	)
+	first := n.applyWithOneMinuteGuard(editDescriptionCommand(t, "a", "bad"))
+	second := n.applyWithOneMinuteGuard(editDescriptionCommand(t, "a", "repair"))
 	n.measureGuard(first, model.VerdictFailed)
 	receiver, _ := n.store.State().Receiver("on-call")
 	notice := receiver.Waiting()[2]

@@ -241,11 +241,8 @@ func TestResolveGuard_AcceptNeedsApproverIfWritesDo(t *testing.T) {
 
 func TestResolveGuard_AcceptNeedsApproverRoleForObjects(t *testing.T) {
 	n := nodeWithGuardTemplateAndFlagsAB(t)
-	ofA, ofB := n.applyWithOneMinuteGuard(
-		editDescriptionCommand(t, "a", "1"),
-	), n.applyWithOneMinuteGuard(
-		editDescriptionCommand(t, "b", "1"),
-	)
+	ofA := n.applyWithOneMinuteGuard(editDescriptionCommand(t, "a", "1"))
+	ofB := n.applyWithOneMinuteGuard(editDescriptionCommand(t, "b", "1"))
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true), RequiredApprovals: new(1)}})
 	signIn := signInWithRoleAndDevEditor("bob", model.RoleViewer)
 	signIn.ScopedRoles = []model.ScopedRole{{Role: model.RoleApprover, Scope: model.Selector{"key:b"}}}

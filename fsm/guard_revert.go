@@ -101,7 +101,8 @@ func (d *draft) changesOverridesRevertibly(t *itemEdit) bool {
 }
 
 func (d *draft) revertibleSchedules(overrides []model.Override) []model.Override {
-	return slices.DeleteFunc(scheduleOverrides(overrides), func(x model.Override) bool { return d.schedules().describesEndDate(x.Schedule) })
+	isEndDate := func(x model.Override) bool { return d.schedules().describesEndDate(x.Schedule) }
+	return slices.DeleteFunc(scheduleOverrides(overrides), isEndDate)
 }
 
 func findKill(overrides []model.Override) *model.Override {

@@ -80,10 +80,8 @@ func (n *node) measureGuard(id string, verdict model.Verdict) {
 		Metrics: []model.MetricMeasured{{Measurement: model.Measurement{Verdict: verdict, Value: "[0.5]"}}}}}}))
 	if env, g, _ := n.store.State().Guard(scope.Tenant, id); guardrule.Applies(g) && g.Status == model.GuardRunning {
 		if wait := guardrule.Judge(env, g, n.now).Wait; wait != "" { // the leader's step
-			require.NoError(
-				n.t,
-				n.applyAsController(fsm.Measured{Observations: []fsm.GuardObservation{{Scope: scope, ID: id, Wait: wait}}}),
-			)
+			require.NoError(n.t,
+				n.applyAsController(fsm.Measured{Observations: []fsm.GuardObservation{{Scope: scope, ID: id, Wait: wait}}}))
 		}
 	}
 }
@@ -304,11 +302,8 @@ func TestGuard_RevertKeepsKills(t *testing.T) {
 func TestGuard_OverlappingGuards(t *testing.T) {
 	start := func(t *testing.T) (n *node, first, second string) {
 		n = nodeWithGuardTemplateAndFlagsAB(t)
-		first, second = n.applyWithOneMinuteGuard(
-			editDescriptionCommand(t, "a", "1"),
-		), n.applyWithOneMinuteGuard(
-			editDescriptionCommand(t, "a", "2"),
-		)
+		first = n.applyWithOneMinuteGuard(editDescriptionCommand(t, "a", "1"))
+		second = n.applyWithOneMinuteGuard(editDescriptionCommand(t, "a", "2"))
 		n.measureGuard(second, model.VerdictSuccessful)
 		n.measureGuard(first, model.VerdictFailed)
 		require.ErrorContains(t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: first}), "no result yet")

@@ -25,13 +25,8 @@ func (e *Environment) missedEnds(c *Change, commands []Command) (found []conflic
 				found = append(found, conflict{
 					command:  i,
 					revision: end.Executed,
-					summary: textf(
-						"the request %s (%q), which was to end this edit of %s %q, has already run",
-						end.ID,
-						end.Title,
-						t.Object,
-						t.Key,
-					),
+					summary: textf("the request %s (%q), which was to end this edit of %s %q, has already run",
+						end.ID, end.Title, t.Object, t.Key),
 				})
 			}
 		}

@@ -51,11 +51,8 @@ func TestDiff_AppliesOnlyAfterExperimentEnds(t *testing.T) {
 			target.mustApply(colorExperimentTransition(action))
 		}
 		batch := fsm.Batch{Scope: dev, Commands: fsm.Diff(dev, target.devEnv(), to, true)}
-		require.ErrorContains(
-			t,
-			target.apply(target.proposalFromAnn(batch)).Err,
-			`experiment "colours" controls the default of flag "button"`,
-		)
+		require.ErrorContains(t, target.apply(target.proposalFromAnn(batch)).Err,
+			`experiment "colours" controls the default of flag "button"`)
 		target.endRolloutsAndExperiments()
 		target.mustApply(batch)
 		require.Empty(t, fsm.Diff(dev, target.devEnv(), to, true))
@@ -155,11 +152,7 @@ func TestDiff_DetectsNewSplitsAndWeights(t *testing.T) {
 		"further weight":        {flag("", off+","+on), 1},
 		"new rule with a split": {flag(`,"rules":[{"id":"r","then":{"split":{"weights":[`+on+`]}}}]`, on), 1},
 	} {
-		require.Len(
-			t,
-			fsm.Diff(dev, n.devEnv(), fsm.Content{Flags: []*evaluator.Flag{decodeFlag(t, c.definition)}}, false),
-			c.commands,
-			name,
-		)
+		require.Len(t, fsm.Diff(dev, n.devEnv(), fsm.Content{Flags: []*evaluator.Flag{decodeFlag(t, c.definition)}}, false), c.commands,
+			name)
 	}
 }

@@ -281,10 +281,8 @@ func (h itemHistory) servesSame(a, b []byte) bool {
 		return true
 	}
 	asStored := func(definition []byte) string {
-		return resultsDigest(
-			h.kind,
-			withTargetServe(mustDecodeFlag(definition), mustDecodeFlag(h.current), model.TargetEnabled).Canonical(),
-		)
+		return resultsDigest(h.kind,
+			withTargetServe(mustDecodeFlag(definition), mustDecodeFlag(h.current), model.TargetEnabled).Canonical())
 	}
 	return asStored(a) == asStored(b)
 }

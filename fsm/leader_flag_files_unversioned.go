@@ -9,7 +9,8 @@ import (
 	"github.com/hoistflags/hoist/internal/replay/drift"
 )
 
-// This file continues leader_flag_files_merge.go for file-defined schedules and templates. They have no history, and each is merged as one value.
+// This file continues leader_flag_files_merge.go for file-defined schedules and templates. They have no history, and each is merged as one
+// value.
 
 type unversionedMerger struct {
 	*filesMerger

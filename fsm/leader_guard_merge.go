@@ -230,10 +230,8 @@ func (e *Environment) encodeRevert(g *storedGuard, list []*reversal) (*verdict.R
 	case !changes:
 		return nil, nil
 	case size > maxMergedBytes:
-		return nil, fmt.Errorf(
-			"later writes have changed too much of the write: more than %d KiB would have to be merged",
-			maxMergedBytes>>10,
-		)
+		return nil, fmt.Errorf("later writes have changed too much of the write: more than %d KiB would have to be merged",
+			maxMergedBytes>>10)
 	}
 	return revert, nil
 }

@@ -20,10 +20,8 @@ import (
 const ruleOnForTesters = `,"rules":[{"id":"testers","if":[` + clauseIsTester + `],"then":{"variant":"on"}}]`
 
 func timeoutCommand(t testing.TB, value, description string) fsm.Command {
-	return putFlagCommand(
-		t,
-		fmt.Sprintf(`{"key":"timeout","kind":"config","type":"string","value":%q,"description":%q}`, value, description),
-	)
+	return putFlagCommand(t,
+		fmt.Sprintf(`{"key":"timeout","kind":"config","type":"string","value":%q,"description":%q}`, value, description))
 }
 
 func (n *node) servedTimeout() string { return n.evaluateForUser1("timeout").Value.AsString() }
@@ -168,8 +166,7 @@ func TestGuardRevert_KeepsNewFlagThatIsUsedSince(t *testing.T) {
 			n := nodeWithGuardTemplateAndFlagsAB(t)
 			n.mustApply(timeoutCommand(t, "30s", ""))
 			id := n.applyWithOneMinuteGuard(
-				devBatch(timeoutCommand(t, "1ms", ""), putFlagCommand(t, c.flag), putSegmentCommand(t, `{"key":"s"}`)),
-			)
+				devBatch(timeoutCommand(t, "1ms", ""), putFlagCommand(t, c.flag), putSegmentCommand(t, `{"key":"s"}`)))
 			c.use(n)
 			percent := n.percentServedOn("f")
 			g := n.failGuard(id)

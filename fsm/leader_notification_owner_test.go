@@ -109,8 +109,7 @@ func TestOwnerFinder_FollowsTheCycleOfARing(t *testing.T) {
 	n.putFlags(ownedBy("search", flagServingOffToSegments("rank", "s")))
 	n.startRollout(decodePlan(t, laterRingPlan))
 	revision := n.mustApply(
-		devBatch(fsm.EditMembers{Scope: dev, Key: "s", Add: []string{"x"}}, fsm.SetEnabled{Scope: dev, Key: "f"}),
-	).Revision
+		devBatch(fsm.EditMembers{Scope: dev, Key: "s", Add: []string{"x"}}, fsm.SetEnabled{Scope: dev, Key: "f"})).Revision
 	find := n.store.State().OwnerFinder()
 	for _, target := range []string{"segment/s", "flag/f"} {
 		require.Equal(t, []string{"payments", "search"},

@@ -53,11 +53,8 @@ func TestSegmentLoad_CountsStoredAndRestoredSegments(t *testing.T) {
 	require.Equal(t, fsm.SegmentLoadHeavy, load(restore))
 	require.Equal(t, fsm.SegmentLoadHeavy, load(fsm.EndGuard{Scope: dev, ID: guard}), "it may restore the long list")
 	require.Equal(t, fsm.SegmentLoadNone, load(fsm.EndGuard{Scope: dev, ID: guard, Cancel: true}))
-	require.Equal(
-		t,
-		fsm.SegmentLoadNone,
-		load(fsm.EndGuard{Scope: dev, ID: n.applyWithOneMinuteGuard(fsm.SetEnabled{Scope: dev, Key: "a"})}),
-	)
+	require.Equal(t, fsm.SegmentLoadNone,
+		load(fsm.EndGuard{Scope: dev, ID: n.applyWithOneMinuteGuard(fsm.SetEnabled{Scope: dev, Key: "a"})}))
 }
 
 func TestSegmentLoad_EditIsHeavyShortlyBeforeTheListIsStoredInFull(t *testing.T) {

@@ -206,8 +206,7 @@ func TestNotificationTarget_KeepsAuthorsAcrossAnUpgrade(t *testing.T) {
 	}
 	edit := func(key string) {
 		p := n.proposalFromAnn(
-			fsm.PutNotificationTarget{Tenant: dev.Tenant, Key: key, Settings: &fsm.NotificationSettings{Format: "teams"}},
-		)
+			fsm.PutNotificationTarget{Tenant: dev.Tenant, Key: key, Settings: &fsm.NotificationSettings{Format: "teams"}})
 		p.Actor.ID = "editor"
 		require.NoError(t, n.apply(p).Err)
 	}
@@ -256,11 +255,8 @@ func TestPutNotificationTarget_LimitsTargetsPerTenant(t *testing.T) {
 	for i := range 250 {
 		n.mustApply(createSlackTargetCommand(dev.Tenant, fmt.Sprint("t", i)))
 	}
-	require.Contains(
-		t,
-		n.requireRejected(model.KindInvalid, createSlackTargetCommand(dev.Tenant, "more")).Detail,
-		"250 notification targets",
-	)
+	require.Contains(t, n.requireRejected(model.KindInvalid, createSlackTargetCommand(dev.Tenant, "more")).Detail,
+		"250 notification targets")
 	n.mustApply(fsm.CreateTenant{Tenant: "acme"})
 	n.mustApply(createSlackTargetCommand("acme", "more"))
 }

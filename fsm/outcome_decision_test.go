@@ -31,8 +31,7 @@ func TestRecordOutcomes_StoresTheTotalsOfTheFirstVerdict(t *testing.T) {
 	record := func(seq uint64, verdicts ...model.OutcomeVerdict) error {
 		n.now += 10
 		return n.applyAsSystem(
-			fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: 1, Blocks: blockWithSeqUntilAndVerdicts(seq, n.now, verdicts...)},
-		)
+			fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: 1, Blocks: blockWithSeqUntilAndVerdicts(seq, n.now, verdicts...)})
 	}
 	require.NoError(t, record(1))
 	n.transitionRollout(id, model.RolloutActionPromote)
@@ -60,11 +59,9 @@ func TestCheckSupported_NewOutcomeFieldsNeedVersion4(t *testing.T) {
 	n.raiseStateVersion(3)
 	state := n.store.State()
 	require.NoError(t, state.CheckSupported(fsm.RecordOutcomes{Blocks: blockWithSeqUntilAndVerdicts(1, 1)}))
-	require.ErrorContains(
-		t,
+	require.ErrorContains(t,
 		state.CheckSupported(fsm.RecordOutcomes{Blocks: blockWithSeqUntilAndVerdicts(1, 1, model.OutcomeVerdict{Arm: 1})}),
-		"it needs cluster version 4",
-	)
+		"it needs cluster version 4")
 	require.ErrorContains(t, state.CheckSupported(fsm.RecordOutcomes{Accepted: []string{"error"}}), "it needs cluster version 4")
 	require.ErrorContains(t, state.CheckSupported(fsm.RecordOutcomes{Intake: &model.Intake{}}), "it needs cluster version 4")
 	passing := decodePlan(t, strings.Replace(outcomePlanJSON, `"interval"`, `"noData":"pass","interval"`, 1))

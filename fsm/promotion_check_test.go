@@ -243,11 +243,8 @@ func TestPromotionRollback_CannotChangeTheTypeOfARecreatedFlag(t *testing.T) {
 	n.putFlags(flagServingOn("f", ""))
 	n.putFlagsIn(staging, flagServingOff("f"))
 	before := n.envAt(staging).DeclaredHash()
-	force := changeTransition(
-		staging,
-		n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull)),
-		fsm.ChangeActionRollback,
-	)
+	force := changeTransition(staging, n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull)),
+		fsm.ChangeActionRollback)
 	force.Force = true
 	n.mustApply(fsm.DeleteFlag{Scope: staging, Key: "f"})
 	n.putFlagsIn(staging, flagServingRed("f"))

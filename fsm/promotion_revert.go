@@ -57,8 +57,7 @@ func (ct *changeTransition) reviewRollback(c TransitionChange, permitted bool) (
 			request.action, own.Status, own.Executed, own.ExecutedAt = ChangeActionApply, ChangeApplied, d.state.index, d.state.now
 		case permitted:
 			request.action, request.reason, own.Status = ChangeActionCancel, recordf(
-				"the promotion was rolled back directly",
-			), ChangeCancelled
+				"the promotion was rolled back directly"), ChangeCancelled
 		case !isCurrent:
 			request.action, request.reason, own.Status = ChangeActionCancel, recordf("a new request replaces it"), ChangeCancelled
 		}

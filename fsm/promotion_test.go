@@ -381,10 +381,8 @@ func TestOpenPromotion_RejectsItemInTheListOfTheOtherKind(t *testing.T) {
 func TestOpenPromotion_RejectsUnknownSource(t *testing.T) {
 	n := newNode(t)
 	for _, actor := range []model.Actor{userActor("ann"), n.createScopedToken("scoped", model.RoleEditor, "owner:payments")} {
-		e := n.requireProposalRejected(
-			model.KindInvalid,
-			n.proposalFrom(actor, promotionCommand(branchEnv, staging, fsm.PromotionSelective, "f")),
-		)
+		e := n.requireProposalRejected(model.KindInvalid,
+			n.proposalFrom(actor, promotionCommand(branchEnv, staging, fsm.PromotionSelective, "f")))
 		require.Contains(t, e.Detail, `environment "branch" not found`)
 	}
 }

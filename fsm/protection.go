@@ -219,7 +219,8 @@ func findExcessiveStep(previous, current *evaluator.Flag, step int) (field strin
 			if key == "" { // these users fall through to the next rule, which is compared separately
 				continue
 			}
-			if more := (weightsOf(*now)[key]*fractionAfter - before[key]*fractionBefore) / int(model.All); key != current.Off && more > step {
+			more := (weightsOf(*now)[key]*fractionAfter - before[key]*fractionBefore) / int(model.All)
+			if key != current.Off && more > step {
 				return field, textf("%q would rise by %g%% at once, %g%% are allowed; raise it with a rollout, or in several steps",
 					key, float64(more)/1000, float64(step)/1000)
 			}

@@ -188,21 +188,16 @@ func TestReferences_DeeperSegmentCountsForItsReferrers(t *testing.T) {
 	for i := 1; i <= 4; i++ {
 		n.mustApply(putSegmentCommand(t, segmentJSON(fmt.Sprint("s", i), fmt.Sprint("s", i-1))))
 	}
-	require.Equal(
-		t,
-		"reference.depth",
-		n.requireRejected(model.KindInvalid, putSegmentCommand(t, segmentJSON("s0", "below"))).Problems[0].Code,
-	)
+	require.Equal(t, "reference.depth",
+		n.requireRejected(model.KindInvalid, putSegmentCommand(t, segmentJSON("s0", "below"))).Problems[0].Code)
 }
 
 func TestReferences_RejectedBatchNamesTheFlagAtFault(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("first", ""), flagServingOn("second", ""), flagWithPrerequisites("top", "first", "second"))
 	renamed := func(key, variant string) fsm.Command {
-		return putFlagCommand(
-			t,
-			strings.NewReplacer(`"key":"`+variant+`"`, `"key":"new"`, `:"`+variant+`"`, `:"new"`).Replace(flagServingOn(key, "")),
-		)
+		return putFlagCommand(t,
+			strings.NewReplacer(`"key":"`+variant+`"`, `"key":"new"`, `:"`+variant+`"`, `:"new"`).Replace(flagServingOn(key, "")))
 	}
 	e := n.requireRejected(model.KindConflict, devBatch(renamed("first", "off"), renamed("second", "on")))
 	require.Contains(t, e.Target, "second", "no flag needs the variant that first loses")

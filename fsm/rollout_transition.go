@@ -94,10 +94,8 @@ func (d rolloutDraft) checkStableIsServed(c StartRollout, rolloutTarget string) 
 		if r.Flag == c.Plan.Flag && r.Seat == rolloutTarget && r.Phase.Live() {
 			return withDetail(
 				&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: r.Revision},
-				textf(
-					"rollout %[1]s is moving users away from the plan's target; to return them to it, run: hoist rollout abort %[1]s",
-					r.ID,
-				),
+				textf("rollout %[1]s is moving users away from the plan's target; to return them to it, run: hoist rollout abort %[1]s",
+					r.ID),
 			)
 		}
 	}

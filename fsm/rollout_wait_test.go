@@ -227,8 +227,7 @@ func TestReplay_Version1WaitsKeepTheirHash(t *testing.T) {
 func buildVersion1WaitLog(t *testing.T, n *node) {
 	n.putFlags(flagServingOff("f"), flagServingOff("g"))
 	id := n.startRollout(
-		planForFWithMetricFromStep(t, 1, `[{"setWeight":10},{"hold":"60s"},{"approval":{}},{"setWeight":20},{"hold":"60s"}]`),
-	)
+		planForFWithMetricFromStep(t, 1, `[{"setWeight":10},{"hold":"60s"},{"approval":{}},{"setWeight":20},{"hold":"60s"}]`))
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.recordVerdicts(id, model.VerdictError, model.VerdictError, model.VerdictSuccessful, model.VerdictNoData)
 	n.transitionRolloutAs("bob", id, model.RolloutActionPause, "the database is being moved")

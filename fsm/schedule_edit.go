@@ -67,10 +67,8 @@ func (d scheduleDraft) add(c PutSchedule, t *itemEdit) error {
 			textf("%[3]s controls the %[1]s of flag %[2]q; end that first", rolloutTargetMessage(s.RolloutTarget()), s.Flag, x.Owner))
 	}
 	// A target has one end date, so a new one replaces it.
-	list := slices.DeleteFunc(
-		slices.Clone(t.overrides),
-		func(x model.Override) bool { return endsTarget(&s) && x.Seat == s.RolloutTarget() },
-	)
+	list := slices.DeleteFunc(slices.Clone(t.overrides),
+		func(x model.Override) bool { return endsTarget(&s) && x.Seat == s.RolloutTarget() })
 	// One batch may add several schedules to a flag at the same revision.
 	for nth := 1; s.ID == "" || slices.ContainsFunc(list, ownedBy(s.Owner())); nth++ {
 		s.ID = model.ScheduleID(d.state.index, nth)

@@ -54,8 +54,7 @@ func TestPutSchedule_InfersVariantsAndSaltOfPercentage(t *testing.T) {
 		n := newNode(t)
 		n.putFlags(c.flag)
 		id := n.createSchedule(
-			model.Schedule{Flag: "a", Action: model.ActionPercentage, Variant: c.variant, Start: instantAfterMinutes(10)},
-		)
+			model.Schedule{Flag: "a", Action: model.ActionPercentage, Variant: c.variant, Start: instantAfterMinutes(10)})
 		s := n.scheduleOverride(id).Schedule
 		require.Equal(t, c.want, s.Variant+" "+s.Base+" "+s.Salt)
 	}
@@ -100,11 +99,8 @@ func TestSwitchSchedule_ResumesOnlyOnFreeDefault(t *testing.T) {
 	resume := fsm.SwitchSchedule{Scope: dev, Flag: "a", Running: true}
 	require.ErrorContains(t, n.requireRejected(model.KindConflict, resume), id+" controls the default now")
 	n.transitionRollout(id, model.RolloutActionAbort)
-	require.ErrorContains(
-		t,
-		n.requireRejected(model.KindNotFound, devBatch(fsm.DeleteFlag{Scope: dev, Key: "a"}, resume)),
-		"no such schedule",
-	)
+	require.ErrorContains(t, n.requireRejected(model.KindNotFound, devBatch(fsm.DeleteFlag{Scope: dev, Key: "a"}, resume)),
+		"no such schedule")
 	n.mustApply(resume)
 	require.Equal(t, "on", n.variantOfA())
 }

@@ -41,11 +41,8 @@ func addSampleTargetEnds(n *node) {
 	n.mustApply(fsm.EditMembers{Scope: dev, Key: "trials", Add: []string{"acme"}, Until: model.Instant(n.now + 60_000)})
 	n.now += 60_000
 	require.NoError(n.t, n.applyAsSystem(fsm.ExpireKeys{Scope: dev, Node: "segment/trials"}))
-	id := n.openChangeAsUser(
-		"ann",
-		dev,
-		fsm.OpenChange{Scope: dev, Title: "discussed", Commands: []fsm.Command{fsm.SetEnabled{Key: "trial"}}},
-	)
+	id := n.openChangeAsUser("ann", dev,
+		fsm.OpenChange{Scope: dev, Title: "discussed", Commands: []fsm.Command{fsm.SetEnabled{Key: "trial"}}})
 	n.mustApplyAsUser("bob", fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionComment, Comment: "why now?"})
 }
 

@@ -52,23 +52,13 @@ func TestApproverScopes_DoNotApplyWithoutAuthentication(t *testing.T) {
 func TestApproverScopes_OneItemSufficesToReturnOrReject(t *testing.T) {
 	n := nodeRequiringOneApproval(t)
 	n.putFlags(ownedBy("payments", flagServingOn("pay", "")), ownedBy("search", flagServingOn("rank", "")))
-	payments, ads := n.createScopedToken(
-		"payments",
-		model.RoleApprover,
-		"owner:payments",
-	), n.createScopedToken(
-		"ads",
-		model.RoleApprover,
-		"owner:ads",
-	)
+	payments := n.createScopedToken("payments", model.RoleApprover, "owner:payments")
+	ads := n.createScopedToken("ads", model.RoleApprover, "owner:ads")
 	for action, want := range map[fsm.ChangeAction]fsm.ChangeStatus{
 		fsm.ChangeActionReturn: fsm.ChangeRequested, fsm.ChangeActionReject: fsm.ChangeRejected,
 	} {
-		id := n.openChangeAsUser(
-			"ann",
-			dev,
-			changeRequestCommand(fsm.SetEnabled{Scope: dev, Key: "pay"}, fsm.SetEnabled{Scope: dev, Key: "rank"}),
-		)
+		id := n.openChangeAsUser("ann", dev,
+			changeRequestCommand(fsm.SetEnabled{Scope: dev, Key: "pay"}, fsm.SetEnabled{Scope: dev, Key: "rank"}))
 		n.requireDenied(ads, changeTransition(dev, id, action))
 		n.mustApplyAs(payments, changeTransition(dev, id, action))
 		require.Equal(t, want, n.changeRequest(dev, id).Status)

@@ -40,10 +40,8 @@ func TestCheckScope_EndedGuards(t *testing.T) {
 	passedGuard := func(flags int) string {
 		batch := devBatch()
 		for i := range flags {
-			batch.Commands = append(
-				batch.Commands,
-				putFlagCommand(t, ownedBy("payments", flagServingOn(fmt.Sprint("f", flags, "-", i), ""))),
-			)
+			batch.Commands = append(batch.Commands,
+				putFlagCommand(t, ownedBy("payments", flagServingOn(fmt.Sprint("f", flags, "-", i), ""))))
 		}
 		return n.passGuard(n.applyWithOneMinuteGuard(batch)).ID
 	}

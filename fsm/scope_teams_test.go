@@ -86,11 +86,8 @@ func TestTeamApproval_FollowsReferencesThatPromotionAdds(t *testing.T) {
 }
 
 func TestOwnersOf_IncludesAffectedTeams(t *testing.T) {
-	n := teamApprovalNodeWithPaymentsFAndVIP(
-		t,
-		ownedBy("search", flagServingOffToSegments("rank", "vip")),
-		ownedBy("ads", flagServingOff("banner")),
-	)
+	n := teamApprovalNodeWithPaymentsFAndVIP(t, ownedBy("search", flagServingOffToSegments("rank", "vip")),
+		ownedBy("ads", flagServingOff("banner")))
 	both := []string{"payments", "search"}
 	id := n.openChangeAsUser("ann", dev, changeRequestCommand(addToVIP))
 	require.Equal(t, both, n.notifiedOwners())
@@ -215,10 +212,8 @@ func TestTeamApproval_OversizedRequestNeedsEveryDependentTeam_Long(t *testing.T)
 		apply := changeTransition(dev, id, fsm.ChangeActionApply)
 		if oversized {
 			require.Contains(t, n.requireRejected(model.KindState, apply).Detail, "its team must approve")
-			n.mustApplyAs(
-				n.createScopedToken("search", model.RoleApprover, "owner:search"),
-				changeTransition(dev, id, fsm.ChangeActionApprove),
-			)
+			n.mustApplyAs(n.createScopedToken("search", model.RoleApprover, "owner:search"),
+				changeTransition(dev, id, fsm.ChangeActionApprove))
 		}
 		n.mustApply(apply)
 	}

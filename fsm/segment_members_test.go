@@ -205,11 +205,8 @@ func TestEditMembers_ComparesByContent(t *testing.T) {
 	differs := fsm.Compare(n.devEnv(), n.envAt(staging)).Entries[0]
 	require.Equal(t, [][]byte{want.Canonical(), tester.On(want).Canonical()}, [][]byte{differs.Source, differs.Target})
 	n.mustApply(
-		changeTransition(
-			staging,
-			n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull)),
-			fsm.ChangeActionRollback,
-		),
+		changeTransition(staging, n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull)),
+			fsm.ChangeActionRollback),
 	)
 	require.Equal(t, tester.On(want).Canonical(), stored(staging))
 

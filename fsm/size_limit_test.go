@@ -50,10 +50,8 @@ func newGuardLimitFixture(t *testing.T) *limitFixture {
 		Prometheus: &model.Prometheus{Address: "http://p:9090", Query: "errors"}}
 	plan := &model.Plan{Steps: []model.Step{{SetWeight: new(model.All)}, {Hold: &model.Hold{For: 60_000}}},
 		Analysis: model.Analysis{Background: &model.Background{Metrics: []model.Metric{metric}}}}
-	require.NoError(
-		t,
-		f.execute(PutTemplate{Scope: f.scope, Template: &model.PlanTemplate{Key: "standard", Default: true, Plan: plan}}, nil),
-	)
+	require.NoError(t,
+		f.execute(PutTemplate{Scope: f.scope, Template: &model.PlanTemplate{Key: "standard", Default: true, Plan: plan}}, nil))
 	for _, key := range []string{"a", "b", "c"} {
 		require.NoError(t, f.execute(f.putConfigCommand(key, 1), nil))
 	}

@@ -72,11 +72,8 @@ func TestCommit_OfFilesEqualsBatch(t *testing.T) {
 			got := staged.apply(staged.proposalFromAnn(commit))
 			require.Equal(t, []bool{c.rejected, c.rejected}, []bool{want.Err != nil, got.Err != nil})
 			require.Equal(t, whole.store.State().DomainHash(), staged.store.State().DomainHash())
-			require.Equal(
-				t,
-				whole.devEnv().History(model.ObjectFlag, "a")[0].Files,
-				staged.devEnv().History(model.ObjectFlag, "a")[0].Files,
-			)
+			require.Equal(t, whole.devEnv().History(model.ObjectFlag, "a")[0].Files,
+				staged.devEnv().History(model.ObjectFlag, "a")[0].Files)
 			next := fileOfFWithDefaultAndRule(t, "v1 v3")
 			require.Equal(t, whole.applyFilesAndReportDrift(next, false), staged.applyFilesAndReportDrift(next, false))
 		})

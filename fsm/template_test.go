@@ -221,11 +221,8 @@ func TestPutTemplate_LimitsTemplatesPerEnvironment(t *testing.T) {
 }
 
 func TestDeleteTemplate_RejectsUnknownKey(t *testing.T) {
-	require.Contains(
-		t,
-		newNode(t).requireRejected(model.KindNotFound, fsm.DeleteTemplate{Scope: dev, Key: "a"}).Detail,
-		"template not found",
-	)
+	require.Contains(t, newNode(t).requireRejected(model.KindNotFound, fsm.DeleteTemplate{Scope: dev, Key: "a"}).Detail,
+		"template not found")
 }
 
 func TestDiff_CreatesTheFirstDefaultTemplate(t *testing.T) {

@@ -41,10 +41,8 @@ func TestCreateToken_LimitEvictsOnlyEndedTokensOfTheTenant(t *testing.T) {
 	add(Token{ID: "other tenant", Grant: model.Grant{Tenant: "shop"}, Expires: 1})
 	s.tokenTable.byID = tokens.Done()
 	create := func(id string) error {
-		return s.executeCommand(
-			&Proposal{Actor: model.Actor{Kind: model.ActorSystem}},
-			CreateToken{ID: id, Digest: digest{}.Hex(), Grant: own},
-		).Err
+		return s.executeCommand(&Proposal{Actor: model.Actor{Kind: model.ActorSystem}},
+			CreateToken{ID: id, Digest: digest{}.Hex(), Grant: own}).Err
 	}
 	require.NoError(t, create("token0010000"))
 	_, kept := s.Token("expired")

@@ -254,10 +254,8 @@ func TestValueSchema_NeverBlocksSafetyActions(t *testing.T) {
 		},
 		func(string) *fsm.Proposal { return n.proposalFromAnn(fsm.Kill{Scope: dev, Key: "c"}) },
 	} {
-		id := model.RolloutID(
-			planForConfigCWithValue(t, "45").Name,
-			n.mustValidateAndApply(fsm.StartRollout{Scope: dev, Plan: planForConfigCWithValue(t, "45")}),
-		)
+		id := model.RolloutID(planForConfigCWithValue(t, "45").Name,
+			n.mustValidateAndApply(fsm.StartRollout{Scope: dev, Plan: planForConfigCWithValue(t, "45")}))
 		unblocked(n.controllerProposal(id, model.RolloutActionAdvance, ""))
 		unblocked(n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPause}))
 		unblocked(n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionResume}))
@@ -326,11 +324,8 @@ func TestSubmitValidated_TimeoutDoesNotInvalidateAPromotion(t *testing.T) {
 		return nil, evaluator.Problems{{Code: "schema.timeout", Message: "it took too long"}}
 	}
 	p := n.proposalFromAnn(changeTransition(staging, id, fsm.ChangeActionValidate))
-	require.ErrorContains(
-		t,
-		n.store.State().SubmitValidated(p, slow, func(p *fsm.Proposal) error { return n.apply(p).Err }),
-		"took too long",
-	)
+	require.ErrorContains(t, n.store.State().SubmitValidated(p, slow, func(p *fsm.Proposal) error { return n.apply(p).Err }),
+		"took too long")
 	require.Equal(t, fsm.ChangeDraft, n.changeRequest(staging, id).Status)
 }
 

@@ -78,12 +78,8 @@ func TestStateVersions_AreNamedInTheCode(t *testing.T) {
 			hidden := (n.Op == token.LAND || n.Op == token.LOR) && (comparesWithGate(n.X) || comparesWithGate(n.Y))
 			assert.False(t, hidden, "%s: move the gate out of this condition, to the first line of a predicate", position)
 		case *ast.AssignStmt:
-			assert.False(
-				t,
-				slices.ContainsFunc(n.Rhs, comparesWithGate),
-				"%s: branch on the gate instead of storing the comparison",
-				position,
-			)
+			assert.False(t, slices.ContainsFunc(n.Rhs, comparesWithGate), "%s: branch on the gate instead of storing the comparison",
+				position)
 		case *ast.ValueSpec:
 			bare = len(n.Values) == 1 && isNumber(n.Values[0]) && namesGate(n.Names[0].Name)
 		case *ast.FuncDecl:

@@ -93,8 +93,7 @@ func TestParseBudget_ReportsInvalidDocuments(t *testing.T) {
 
 func TestCheck_NamesEveryProvider(t *testing.T) {
 	_, err := rollout.ParsePlan(
-		[]byte(planForFWithStepsAndMetric("{setWeight: 10}, {hold: 1m}", `interval: 5s, failureCondition: "result > 1"`)),
-	)
+		[]byte(planForFWithStepsAndMetric("{setWeight: 10}, {hold: 1m}", `interval: 5s, failureCondition: "result > 1"`)))
 	assert.ErrorContains(t, err, "a metric needs exactly one provider: "+strings.Join(model.MetricProviderNames(), ", "))
 }
 

@@ -370,13 +370,7 @@ func (o *operator) overlapRequests() {
 	for range 2 {
 		c, text := pick(o.random, o.flagEditCommand, o.segmentEditCommand)(dev)
 		open := fsm.OpenChange{Scope: dev, Title: "title", Commands: []fsm.Command{c}}
-		if delay := pick(
-			o.random,
-			0,
-			0,
-			10*time.Second,
-			30*time.Second,
-		); delay > 0 &&
+		if delay := pick(o.random, 0, 0, 10*time.Second, 30*time.Second); delay > 0 &&
 			o.store.State().ClusterVersion() == fsm.StateVersion {
 			open.StartAt, text = time.Now().Add(delay).UnixMilli(), fmt.Sprintf("%s --start-in %s", text, delay)
 		}

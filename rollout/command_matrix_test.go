@@ -420,10 +420,8 @@ func commandMatrix() map[string]commandRow {
 				Operator:  evaluator.OpIn,
 				Values:    []evaluator.Value{evaluator.String("acme")},
 			}
-			flag.Rules = append(
-				flag.Rules,
-				evaluator.Rule{ID: "targets-new", If: []evaluator.Clause{isAcme}, Then: evaluator.Serve{Variant: "new"}},
-			)
+			flag.Rules = append(flag.Rules,
+				evaluator.Rule{ID: "targets-new", If: []evaluator.Clause{isAcme}, Then: evaluator.Serve{Variant: "new"}})
 			flag.Until = map[string]string{"acme": at}
 			f.mustApply(fsm.PutFlag{Scope: env, Flag: flag})
 			f.now += 60_000

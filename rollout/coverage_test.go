@@ -23,11 +23,8 @@ func (w *world) approveLaunch(at time.Time) (id string) {
 }
 
 func (w *world) approveAsBob(id string) {
-	_, err := w.tryApplyAs(
-		model.Actor{Kind: "user", ID: "bob"},
-		fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApprove},
-		nil,
-	)
+	_, err := w.tryApplyAs(model.Actor{Kind: "user", ID: "bob"}, fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApprove},
+		nil)
 	require.NoError(w.t, err)
 }
 

@@ -387,10 +387,8 @@ func TestDecide_DeadlineFollowsWaitForQueryWindow(t *testing.T) {
 
 func TestDecide_WaitsForTwoScrapesAtStart(t *testing.T) {
 	for waited, want := range map[int64]model.RolloutAction{30_000: "", 70_000: model.RolloutActionHold} {
-		r := rolloutWithMetric(
-			t,
-			`failureCondition: "result[0] > 1", prometheus: {address: "http://p", query: "rate({{args.cohort}}[1m])"}`,
-		)
+		r := rolloutWithMetric(t,
+			`failureCondition: "result[0] > 1", prometheus: {address: "http://p", query: "rate({{args.cohort}}[1m])"}`)
 		addVerdicts(r, 0, r.Since+1, model.VerdictNoData)
 		addVerdicts(r, 0, r.Since+1+waited, model.VerdictNoData)
 		d := rollout.Decide(time.UnixMilli(r.Since+1+waited), r, rollout.Gates{Version: fsm.StateVersion})

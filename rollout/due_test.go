@@ -301,8 +301,7 @@ func TestController_RemovesKeyOnceAtItsEndDate(t *testing.T) {
 	withObservedController(t, fsm.StateVersion, nil, func(w *observedWorld) {
 		until := map[string]string{"acme": instantIn(time.Second), "globex": instantIn(3 * time.Second)}
 		w.mustApply(
-			fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "trials", Include: []string{"acme", "globex"}, Until: until}},
-		)
+			fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "trials", Include: []string{"acme", "globex"}, Until: until}})
 		expiriesAfter := func(d time.Duration) int {
 			w.advanceTime(d)
 			return len(proposedCommands[fsm.ExpireKeys](w))

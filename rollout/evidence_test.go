@@ -103,10 +103,8 @@ func TestCondition_MissingValueIsNoData(t *testing.T) {
 func TestVerifier_AcceptsVerdictsOfEarlierReleases(t *testing.T) {
 	plan, err := rollout.ParsePlan(
 		[]byte(
-			planForFWithStepsAndMetric(
-				"{setWeight: 10}, {hold: 1m}",
-				"interval: 5s, failureCondition: 'asFloat(result) > 0.05', "+webSource,
-			),
+			planForFWithStepsAndMetric("{setWeight: 10}, {hold: 1m}",
+				"interval: 5s, failureCondition: 'asFloat(result) > 0.05', "+webSource),
 		),
 	)
 	require.NoError(t, err)

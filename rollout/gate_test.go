@@ -249,8 +249,7 @@ func TestGates_ResultDoesNotCountForNextStepOrAttempt(t *testing.T) {
 				w.createFlagServingOff("f")
 				w.setMetricProvider(constantProvider(1))
 				id := w.startRollout(
-					planHeaderForFlagF + "analysis: none\nsteps: [" + step + ", " + step + ", {setWeight: 50}, {hold: {}}]",
-				)
+					planHeaderForFlagF + "analysis: none\nsteps: [" + step + ", " + step + ", {setWeight: 50}, {hold: {}}]")
 				w.advanceTime(time.Second)
 				require.Contains(t, w.gateVerdicts(id)[0], "up open")
 				w.setMetricProvider(constantProvider(0))

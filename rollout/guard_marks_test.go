@@ -200,7 +200,8 @@ func TestGuard_DoesNotRememberWriteJustAfterMitigation(t *testing.T) {
 			for w.guards()[0].Status == model.GuardRunning {
 				w.advanceTime(time.Second)
 			}
-			require.Equal(t, model.GuardReverted, w.guards()[0].Status, "a mitigation may have ended the failure before attempt %d", attempt)
+			require.Equal(t, model.GuardReverted, w.guards()[0].Status, "a mitigation may have ended the failure before attempt %d",
+				attempt)
 			assert.Contains(t, w.guards()[0].Reason, "if it has continued, repeat the write")
 		}
 

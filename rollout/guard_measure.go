@@ -316,11 +316,8 @@ func describeProbe(g *model.Guard, results []model.Measurement) (warnings []stri
 				{
 					Field: "/guard",
 					Code:  "guard.source",
-					Message: fmt.Sprintf(
-						"%s cannot be measured: %s; fix the metric or its source, or write with the guard off",
-						name,
-						x.Detail,
-					),
+					Message: fmt.Sprintf("%s cannot be measured: %s; fix the metric or its source, or write with the guard off",
+						name, x.Detail),
 				},
 			}...)
 		case x.Verdict == model.VerdictNoData:

@@ -389,8 +389,7 @@ func TestGuard_RecordsResultOfClientChecks(t *testing.T) {
 			withObservedController(t, c.version, nil, func(w *observedWorld) {
 				clients := &scriptedClients{world: w.world, responses: c.responses}
 				w.whileStopped(
-					func() { w.controller.Clients, w.providerDelay = clients, 29*time.Second },
-				) // the guard outlasts its duration
+					func() { w.controller.Clients, w.providerDelay = clients, 29*time.Second }) // the guard outlasts its duration
 				w.guardAllWritesForOneMinute()
 				w.createFlagServingOff("f")
 				w.advanceTime(80 * time.Second)

@@ -95,14 +95,8 @@ func (s Sources) measureMetric(
 ) {
 	now := time.Now()
 	query := func(m *model.Metric, maxBurnWindow time.Duration, into *model.MetricMeasured) {
-		s.queryMetric(
-			ctx,
-			m,
-			argumentReplacer(environment, r, r.Candidate),
-			argumentReplacer(environment, r, r.Stable),
-			maxBurnWindow,
-			into,
-		)
+		s.queryMetric(ctx, m, argumentReplacer(environment, r, r.Candidate), argumentReplacer(environment, r, r.Stable), maxBurnWindow,
+			into)
 	}
 	if spec.Outcomes != nil {
 		out.Measurement = measureOutcomes(r, spec, now)

@@ -137,11 +137,8 @@ func TestGuardedRollout_CompletesWithoutHarm(t *testing.T) {
 func TestGuardedRollout_EndsHoldEarlyWithinMargin(t *testing.T) {
 	withCheckoutShopAndErrorMargin(t, 5000, func(s *simulatedShop) {
 		r := s.sendUsersPerSecondWithErrorRates(
-			s.startRollout(fmt.Sprintf(outcomePlanFormat, ", consecutiveSuccessLimit: 1", ", earlyPromote: true")),
-			50,
-			map[string]float64{"off": 0.02, "on": 0.02},
-			time.Hour,
-		)
+			s.startRollout(fmt.Sprintf(outcomePlanFormat, ", consecutiveSuccessLimit: 1", ", earlyPromote: true")), 50,
+			map[string]float64{"off": 0.02, "on": 0.02}, time.Hour)
 		require.Equal(t, model.PhaseCompleted, r.Phase, r.Cause)
 		require.Less(t, r.EndedAt-r.CreatedAt, (25 * time.Minute).Milliseconds())
 	})
@@ -245,12 +242,8 @@ func TestGuardedRollout_MissingEvent(t *testing.T) {
 	})
 	t.Run("noData: fail rolls back", func(t *testing.T) {
 		withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
-			r := s.sendUsersPerSecondWithErrorRates(
-				s.startRollout(fmt.Sprintf(outcomePlanFormat, ", noData: fail", "")),
-				2,
-				none,
-				time.Hour,
-			)
+			r := s.sendUsersPerSecondWithErrorRates(s.startRollout(fmt.Sprintf(outcomePlanFormat, ", noData: fail", "")), 2, none,
+				time.Hour)
 			require.Equal(t, model.PhaseRolledBack, r.Phase)
 			require.Contains(t, r.Cause, "no data")
 		})
@@ -260,12 +253,8 @@ func TestGuardedRollout_MissingEvent(t *testing.T) {
 			require.Equal(
 				t,
 				model.ReasonNoDataTimeout,
-				s.sendUsersPerSecondWithErrorRates(
-					s.startRollout(fmt.Sprintf(outcomePlanFormat, ", noDataTimeout: 5m", "")),
-					2,
-					none,
-					20*time.Minute,
-				).Reason,
+				s.sendUsersPerSecondWithErrorRates(s.startRollout(fmt.Sprintf(outcomePlanFormat, ", noDataTimeout: 5m", "")), 2, none,
+					20*time.Minute).Reason,
 			)
 		})
 	})

@@ -42,10 +42,8 @@ func TestGuardedRollout_HarmAtALaterWeight(t *testing.T) {
 				s.mustApply(fsm.PutMetric{Scope: dev, Metric: &c.metric})
 				id := s.startRollout(strings.Replace(fmt.Sprintf(outcomePlanFormat, "", ""), "setWeight: 10}", "setWeight: 40}", 1))
 				for s.rollout(id).Weight < 50_000 {
-					require.True(
-						t,
-						s.sendUsersPerSecondWithErrorRates(id, 50, map[string]float64{"off": 0.3, "on": 0.3}, time.Second).Phase.Live(),
-					)
+					require.True(t,
+						s.sendUsersPerSecondWithErrorRates(id, 50, map[string]float64{"off": 0.3, "on": 0.3}, time.Second).Phase.Live())
 				}
 				r := s.sendUsersPerSecondWithErrorRates(id, 2, map[string]float64{"off": 0.3, "on": c.harmful}, time.Hour)
 				require.Equal(t, model.PhaseRolledBack, r.Phase)
@@ -122,10 +120,8 @@ func TestGuardedRollout_OutcomesMoveToAnotherIDAtALaterWeight(t *testing.T) {
 		withCheckoutShopAndErrorMargin(t, 5000, func(s *simulatedShop) {
 			id := s.startRollout(strings.ReplaceAll(fmt.Sprintf(outcomePlanFormat, ", noDataTimeout: 3m", ""), "10m", "4m"))
 			for s.rollout(id).Weight < weight {
-				require.True(
-					t,
-					s.sendUsersPerSecondWithErrorRates(id, 20, map[string]float64{"off": 0.03, "on": 0.03}, time.Second).Phase.Live(),
-				)
+				require.True(t,
+					s.sendUsersPerSecondWithErrorRates(id, 20, map[string]float64{"off": 0.03, "on": 0.03}, time.Second).Phase.Live())
 			}
 			s.variantWithOtherID = "on"
 			r := s.sendUsersPerSecondWithErrorRates(id, 10, map[string]float64{"off": 0.03, "on": 0.5}, time.Hour)
@@ -142,10 +138,8 @@ func TestGuardedRollout_OutcomesOfOtherUsersDoNotHoldLaterWeights(t *testing.T) 
 		s.outsiderErrorsPerSecond = 1
 		id := s.startRollout(strings.ReplaceAll(fmt.Sprintf(outcomePlanFormat, "", ""), "10m", "4m"))
 		for s.rollout(id).Weight < 50_000 {
-			require.True(
-				t,
-				s.sendUsersPerSecondWithErrorRates(id, 10, map[string]float64{"off": 0.02, "on": 0.02}, time.Second).Phase.Live(),
-			)
+			require.True(t,
+				s.sendUsersPerSecondWithErrorRates(id, 10, map[string]float64{"off": 0.02, "on": 0.02}, time.Second).Phase.Live())
 		}
 		for s.sendUsersPerSecondWithErrorRates(id, 2, map[string]float64{"off": 0.002, "on": 0.002}, 5*time.Second).Phase.Live() {
 			require.False(t, s.rollout(id).WaitsFor(model.ReasonNoData))

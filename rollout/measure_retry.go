@@ -92,9 +92,8 @@ func isBad(m *model.Measurement) bool {
 }
 
 // excludeEarlier corrects a bad measurement whose window reaches back to something that ended age ago. It repeats the query with a window
-// that
-// covers only the time since, so that a change that is bad itself fails without a wait. A success there is no evidence, because a limit may
-// be meant for the whole window; a burn rate is a ratio, and is exempt from that. It returns the measurement of the shorter
+// that covers only the time since, so that a change that is bad itself fails without a wait. A success there is no evidence, because a
+// limit may be meant for the whole window; a burn rate is a ratio, and is exempt from that. It returns the measurement of the shorter
 // window, which has no verdict if there was none.
 func excludeEarlier(
 	w querywindow.Window, earlier string, age time.Duration, spec *model.Metric, query metricQuery, out *model.MetricMeasured,

@@ -75,11 +75,9 @@ func TestRetry_IgnoresErrorsOfPreviousAttempt(t *testing.T) {
 				w.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRetry})
 				w.advanceTime(min(c.within, 3*time.Minute))
 				if c.waits {
-					require.Regexp(
-						t,
+					require.Regexp(t,
 						`^Waiting until 2000-01-01T00:05:1\dZ at the latest for attempt 1 to leave the query window of m\. Next`,
-						sentence.Rollout(w.rollout(id), sentence.Hindrances{}),
-					)
+						sentence.Rollout(w.rollout(id), sentence.Hindrances{}))
 					w.advanceTime(c.within - 3*time.Minute)
 				}
 				r := w.rollout(id)

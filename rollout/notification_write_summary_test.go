@@ -87,20 +87,14 @@ func TestNotifier_ReportsWhatARequestStillNeeds(t *testing.T) {
 		env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 		id := env.Changes()[0].ID
 		approveAs := func(name string) {
-			_, err := w.tryApplyAs(
-				model.Actor{Kind: "user", ID: name},
-				fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApprove},
-				nil,
-			)
+			_, err := w.tryApplyAs(model.Actor{Kind: "user", ID: name},
+				fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApprove}, nil)
 			require.NoError(t, err)
 			w.advanceTime(2 * time.Second)
 		}
 		approveAs("bob")
-		require.Equal(
-			t,
-			"It needs 1 more approval. To approve it: hoist change approve "+id,
-			c.newestNotification(t, "change.approval_added").Next,
-		)
+		require.Equal(t, "It needs 1 more approval. To approve it: hoist change approve "+id,
+			c.newestNotification(t, "change.approval_added").Next)
 		approveAs("cy")
 		require.Empty(t, c.newestNotification(t, "change.approved").Next)
 
@@ -279,11 +273,8 @@ func TestNotifier_DoesNotClaimThatHiddenFlagsAreUnaffected(t *testing.T) {
 			putBooleanCommand(t, "ours", `,"tags":["web"],"name":"Ours"`), putBooleanCommand(t, "theirs", `,"enabled":true`),
 		}})
 		w.advanceTime(2 * time.Second)
-		assert.Equal(
-			t,
-			"No user is affected through the flags that this receiver follows.",
-			c.newestNotification(t, "flag.changed").Summary,
-		)
+		assert.Equal(t, "No user is affected through the flags that this receiver follows.",
+			c.newestNotification(t, "flag.changed").Summary)
 	})
 }
 
@@ -299,11 +290,8 @@ func TestNotifier_DiffOfSegmentMembers(t *testing.T) {
 			members = append(members, fmt.Sprint("user-", i))
 		}
 		w.mustApply(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "s", Include: members}})
-		assert.Regexp(
-			t,
-			`^segment s: \D+ \+2 −1: adds a, b; removes user-0$`,
-			diff(fsm.EditMembers{Scope: dev, Key: "s", Add: []string{"a", "b"}, Remove: members[:1]}),
-		)
+		assert.Regexp(t, `^segment s: \D+ \+2 −1: adds a, b; removes user-0$`,
+			diff(fsm.EditMembers{Scope: dev, Key: "s", Add: []string{"a", "b"}, Remove: members[:1]}))
 		assert.Equal(t, "segment s: owner (none) → sales", diff(fsm.PutSegment{
 			Scope: dev, Segment: &evaluator.Segment{Key: "s", Owner: "sales", Include: slices.Concat(members[1:], []string{"a", "b"})},
 		}), "the members are unchanged")

@@ -323,10 +323,8 @@ func TestNotifier_ReportsEventsThatLeftAuditLog(t *testing.T) {
 			for batch := range 9 {
 				var commands []fsm.Command
 				for i := range 915 {
-					commands = append(
-						commands,
-						fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: fmt.Sprint("s", batch, "-", i)}},
-					)
+					commands = append(commands,
+						fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: fmt.Sprint("s", batch, "-", i)}})
 				}
 				w.mustApply(fsm.Batch{Scope: dev, Commands: commands})
 			}
@@ -351,8 +349,7 @@ func TestNotifier_SkipsRolloutsAndGuardsOfDeletedEnvironment(t *testing.T) {
 					require.NoError(t, err)
 					w.mustApply(fsm.TransitionChange{Scope: qa, ID: env.Changes()[0].ID, Move: fsm.ChangeActionCancel})
 					w.mustApply(
-						fsm.PutTemplate{Scope: qa, Template: &model.PlanTemplate{Key: "standard", Default: true, Plan: guardPlan()}},
-					)
+						fsm.PutTemplate{Scope: qa, Template: &model.PlanTemplate{Key: "standard", Default: true, Plan: guardPlan()}})
 					_, err = w.tryApplyGuarded(fsm.SetEnabled{Scope: qa, Key: "f"}, &model.GuardOptions{For: 60_000})
 					require.NoError(t, err)
 					env, _ = w.store.State().Environment(qa.Tenant, qa.Environment)

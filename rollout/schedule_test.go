@@ -55,8 +55,7 @@ func TestSchedule_RunsOnTime(t *testing.T) {
 // scheduleDisablingOfF schedules the flag f to be disabled in a second.
 func (w *world) scheduleDisablingOfF() {
 	w.mustApply(
-		fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "f", Action: model.ActionDisable, Start: instantIn(time.Second)}},
-	)
+		fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "f", Action: model.ActionDisable, Start: instantIn(time.Second)}})
 }
 
 // scheduleNewestChange schedules the newest change request or promotion to be applied in a second, and returns its ID.

@@ -41,9 +41,7 @@ func (w *world) useHangingSource() *hangingSource {
 func prometheusMetric(name, fields string) string {
 	return fmt.Sprintf(
 		`{name: %s, %s, failureCondition: "result[0] > 0.05", prometheus: {address: "http://p", query: "%[1]s{{args.cohort}}"}}`,
-		name,
-		fields,
-	)
+		name, fields)
 }
 
 func TestController_HangingDryRunDelaysNeitherOtherMetricsNorHold(t *testing.T) {

@@ -210,13 +210,8 @@ func TestRollback_ResetsReleasedSubscribers(t *testing.T) {
 		defer leave()
 		synctest.Wait()
 		requireReset := func(host string) {
-			frames := readUntilNthProgressFrame(
-				t,
-				s.httpClient,
-				host,
-				&hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: abandoned.Index},
-				2,
-			)
+			frames := readUntilNthProgressFrame(t, s.httpClient, host,
+				&hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: abandoned.Index}, 2)
 			require.Len(t, frames, 4, host)
 			require.Equal(t, apitest.Epoch+"-reset", frames[0].GetSnapshot().GetEpoch())
 			require.Equal(t, apitest.Epoch+"-reset", frames[1].GetProgress().GetEpoch())
@@ -228,13 +223,8 @@ func TestRollback_ResetsReleasedSubscribers(t *testing.T) {
 			kept.PutFlagJSON(t, apitest.BoolFlagServing(fmt.Sprint("kept-", i), "on"))
 		}
 		requireReset("node") // no longer ahead, but the server remembers that this position was abandoned
-		frames := readUntilNthProgressFrame(
-			t,
-			s.httpClient,
-			"node",
-			&hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: kept.Index - 1},
-			1,
-		)
+		frames := readUntilNthProgressFrame(t, s.httpClient, "node",
+			&hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: kept.Index - 1}, 1)
 		require.NotNil(t, frames[0].GetDifference())
 	})
 }
@@ -297,11 +287,7 @@ func TestRollback_ReplacesTokensOfEdges(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		for _, host := range []string{"first", "second"} {
 			require.Equal(t, []int{200, 401, 401}, []int{
-				s.bannerEvaluationStatus(
-					t,
-					host,
-					valid,
-				),
+				s.bannerEvaluationStatus(t, host, valid),
 				s.bannerEvaluationStatus(t, host, revoked),
 				s.bannerEvaluationStatus(t, host, lost),
 			}, host)

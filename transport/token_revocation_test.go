@@ -197,12 +197,8 @@ func TestEdge_AuthenticatesWithUpstreamTokens(t *testing.T) {
 			require.Equal(t, 401, s.bannerEvaluationStatus(t, host, apitest.TokenCredential(model.TokenServer, "eve")), host)
 			require.Equal(t, 403, s.bannerEvaluationStatus(t, host, edg), host)
 		}
-		require.Equal(
-			t,
-			401,
-			s.bannerEvaluationStatus(t, "edge", elsewhere),
-			"an edge knows no tokens of an environment that it does not follow",
-		)
+		require.Equal(t, 401, s.bannerEvaluationStatus(t, "edge", elsewhere),
+			"an edge knows no tokens of an environment that it does not follow")
 		late := n.CreateToken(t, "late", apitest.ServerGrant())
 		time.Sleep(5 * time.Second)
 		require.Equal(t, 200, s.bannerEvaluationStatus(t, "last", late), "a new token reaches the last edge")
@@ -330,12 +326,8 @@ func TestEdge_ReturnsRetryableErrorBeforeFirstTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newMemoryNetwork()
 		leave := s.startEdgeWithAuth(t, "edge", dir, apitest.TokenCredential(model.TokenEdge, "edge"), "http://node")
-		known, mistyped :=
-			s.bannerEvaluationStatus(
-				t,
-				"edge",
-				apitest.TokenCredential(model.TokenServer, "srv"),
-			), s.bannerEvaluationStatus(t, "edge", "hst_srv")
+		known := s.bannerEvaluationStatus(t, "edge", apitest.TokenCredential(model.TokenServer, "srv"))
+		mistyped := s.bannerEvaluationStatus(t, "edge", "hst_srv")
 		leave()
 		s.httpClient.CloseIdleConnections()
 		require.Equal(t, 503, known)

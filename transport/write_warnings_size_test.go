@@ -45,10 +45,8 @@ func TestWarnings_NameEachFlagBeyondTheSizeLimit(t *testing.T) {
 		flagOfSegment := func(key string) string {
 			return flagServingOff(key, ruleServingOnIf(`{"operator":"segment","values":["paying"]}`))
 		}
-		f.node.Write(
-			t,
-			fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "paying", Include: hundredByteKeys("a", 1000)}},
-		)
+		f.node.Write(t,
+			fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "paying", Include: hundredByteKeys("a", 1000)}})
 		for i := range 36 {
 			f.node.PutFlagJSON(t, flagOfSegment(fmt.Sprintf("premium-%02d", i)))
 		}
@@ -61,14 +59,8 @@ func TestWarnings_NameEachFlagBeyondTheSizeLimit(t *testing.T) {
 			require.Contains(t, text, "exceed the 3.75 MiB that flagd clients accept")
 			for i := range 36 {
 				key := fmt.Sprintf("premium-%02d", i)
-				require.Equal(
-					t,
-					slices.Contains(now, key) && !slices.Contains(omitted, key),
-					strings.Contains(text, key),
-					"%s in %s",
-					key,
-					text,
-				)
+				require.Equal(t, slices.Contains(now, key) && !slices.Contains(omitted, key), strings.Contains(text, key), "%s in %s",
+					key, text)
 			}
 			omitted = now
 		}

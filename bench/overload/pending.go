@@ -76,10 +76,8 @@ func (b *benchmark) compareWrites(
 					return err
 				}
 				for i, w := range writes {
-					samples, err := interleave(
-						b.rounds,
-						func(side int) (float64, error) { return []*cluster{busy, idle}[side].cpuPerRun(w.run) },
-					)
+					samples, err := interleave(b.rounds,
+						func(side int) (float64, error) { return []*cluster{busy, idle}[side].cpuPerRun(w.run) })
 					if err != nil {
 						return err
 					}

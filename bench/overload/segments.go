@@ -68,10 +68,8 @@ func (b *benchmark) measureSegments() (rows []row, err error) {
 
 func measureLargeApply(binary string) (cost writeCost, err error) {
 	err = withCluster(binary, 1, func(c *cluster) error {
-		file, err := c.writeManifest(
-			"flags",
-			newFlags(referenceFlags, object{"attribute": "plan", "operator": "in", "values": []string{"pro"}}),
-		)
+		file, err := c.writeManifest("flags",
+			newFlags(referenceFlags, object{"attribute": "plan", "operator": "in", "values": []string{"pro"}}))
 		if err == nil {
 			cost, err = c.measureWrite([]string{"apply", file})
 		}

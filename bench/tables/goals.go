@@ -20,11 +20,7 @@ type goalGroup struct {
 
 // goalGroups returns the groups in the order of the table.
 func goalGroups(hoist string) []goalGroup {
-	return slices.Concat(
-		streamGoals(),
-		startGoals(hoist),
-		writeThroughputGoals(),
-	)
+	return slices.Concat(streamGoals(), startGoals(hoist), writeThroughputGoals())
 }
 
 // goalRow compares a measurement with its goal.

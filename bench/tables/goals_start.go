@@ -67,10 +67,8 @@ func measureStart(hoist string) (rows []goalRow, err error) {
 		return all
 	}
 	files := [2]string{filepath.Join(dir, "flags.json"), filepath.Join(dir, "flags.yaml")}
-	if err := errors.Join(
-		os.WriteFile(files[0], []byte("{\"flags\": [\n"+strings.Join(items(jsonFlag), ",\n")+"\n]}\n"), 0o600),
-		os.WriteFile(files[1], []byte("flags:\n"+strings.Join(items(yamlFlag), "")), 0o600),
-	); err != nil {
+	if err := errors.Join(os.WriteFile(files[0], []byte("{\"flags\": [\n"+strings.Join(items(jsonFlag), ",\n")+"\n]}\n"), 0o600),
+		os.WriteFile(files[1], []byte("flags:\n"+strings.Join(items(yamlFlag), "")), 0o600)); err != nil {
 		return nil, err
 	}
 	var ms, mb [2][]float64

@@ -86,10 +86,8 @@ func (h *gitHistory) runScript(script string) {
 		// The first hold keeps the controller from raising the weight while a merge is being checked.
 		"$GATED": h.writeFile(".gated.yaml", "{kind: RolloutPlan, name: gated, flag: other, target: {variant: b}, analysis: none, "+
 			"steps: [{gates: [{name: review, approval: {count: 1}}]}, {hold: 1h}, {setWeight: 50}, {hold: 1h}]}"),
-		"$FLAGD": h.writeFile(
-			".flagd.json",
-			`{"flags": {"other": {"state": "ENABLED", "variants": {"a": "a", "b": "b"}, "defaultVariant": "b"}}}`,
-		),
+		"$FLAGD": h.writeFile(".flagd.json",
+			`{"flags": {"other": {"state": "ENABLED", "variants": {"a": "a", "b": "b"}, "defaultVariant": "b"}}}`),
 	}
 	commands := strings.Split(script, "; ")
 	for i, command := range commands {

@@ -184,12 +184,8 @@ func (h *gitHistory) write(args ...string) (output, review string, code int) {
 func (h *gitHistory) served(environment string, users []string, exact bool) map[string]string {
 	results := map[string]string{}
 	for _, user := range users {
-		r, status := h.server.post(
-			h.t,
-			environment,
-			"/ofrep/v1/evaluate/flags",
-			object{"context": object{"targetingKey": user, "group": user}},
-		)
+		r, status := h.server.post(h.t, environment, "/ofrep/v1/evaluate/flags",
+			object{"context": object{"targetingKey": user, "group": user}})
 		require.Equal(h.t, http.StatusOK, status)
 		for _, f := range r.Flags {
 			if results[f.Key+" for "+user] = strings.Trim(string(f.Value), `"`); f.Reason == "SPLIT" && !exact {

@@ -77,20 +77,8 @@ func startServer(t *testing.T, binary string) *server {
 	for name, role := range roles {
 		s.tokens[name] = s.mustRun(t, "", "token", "create", "--kind", "admin", "--role", role, "--owner", name)
 	}
-	s.tokens[segmentApprover] = s.mustRun(
-		t,
-		"",
-		"token",
-		"create",
-		"--kind",
-		"admin",
-		"--role",
-		"approver",
-		"--owner",
-		segmentApprover,
-		"--scope",
-		"key:trial*",
-	)
+	s.tokens[segmentApprover] = s.mustRun(t, "", "token", "create", "--kind", "admin", "--role", "approver", "--owner", segmentApprover,
+		"--scope", "key:trial*")
 	s.tokens[application] = s.mustRun(t, "", "token", "create", "--kind", "server", "-e", "production")
 	s.storeFailingTemplate(t)
 	return s

@@ -63,9 +63,21 @@ var (
 	packagesBelowState = []string{"evaluator", "fsm/model", "internal/definitions", "internal/replay"}
 
 	// The packages that an application compiles when it imports the Go SDK, and their third-party dependencies.
-	sdkPackages = []string{"evaluator", "transport/api", "transport/certificate", "transport/client", "transport/sealed", "transport/wire",
-		"transport/internal/counter", "transport/internal/report", "transport/internal/upstream", "internal/system/atomicfile", "internal/format/sdkfile",
-		"internal/format/schemabounds", "internal/format/knownfields"}
+	sdkPackages = []string{
+		"evaluator",
+		"transport/api",
+		"transport/certificate",
+		"transport/client",
+		"transport/sealed",
+		"transport/wire",
+		"transport/internal/counter",
+		"transport/internal/report",
+		"transport/internal/upstream",
+		"internal/system/atomicfile",
+		"internal/format/sdkfile",
+		"internal/format/schemabounds",
+		"internal/format/knownfields",
+	}
 	sdkModules = []string{"connectrpc.com/connect", "github.com/google/uuid", "google.golang.org/protobuf"}
 )
 
@@ -112,8 +124,10 @@ var restrictions = []restriction{
 	{folder: "transport/internal/upstream", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/sealed", imports: []string{"internal/system/atomicfile"}, modules: sdkModules},
 	{
-		folder:  "transport/wire",
-		imports: append([]string{"fsm", "internal/definitions/lint", "internal/explain/sentence", "transport/internal/measurement"}, sdkPackages...),
+		folder: "transport/wire",
+		imports: append(
+			[]string{"fsm", "internal/definitions/lint", "internal/explain/sentence", "transport/internal/measurement"},
+			sdkPackages...),
 		modules: sdkModules,
 	},
 }

@@ -29,11 +29,9 @@ func TestSDKs_ScopedKeysWithReleasedEdgeAndClient(t *testing.T) {
 	require.NoError(t, err)
 	apply := func(ownerOfB string) {
 		file := filepath.Join(t.TempDir(), "flags.yaml")
-		require.NoError(t, os.WriteFile(file, fmt.Appendf(
-			nil,
-			"flags: [{key: a, kind: config, type: number, value: 1, owner: red}, {key: b, kind: config, type: number, value: 2, owner: %s}]",
-			ownerOfB,
-		), 0o600))
+		flags := "flags: [{key: a, kind: config, type: number, value: 1, owner: red}, " +
+			"{key: b, kind: config, type: number, value: 2, owner: " + ownerOfB + "}]"
+		require.NoError(t, os.WriteFile(file, []byte(flags), 0o600))
 		d.runCLI(t, "apply", "-f", file, "-e", "dev")
 	}
 	apply("blue")

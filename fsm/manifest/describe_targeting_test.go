@@ -42,10 +42,8 @@ func TestDescribe_ShowsConditionsOfDisabledFlag(t *testing.T) {
 	sample := func(salt string) string {
 		return rule("s", `{attribute: targetingKey, operator: share, values: ["10%"], salt: `+salt+`}`)
 	}
-	europe := rule(
-		"eu",
-		`{attribute: country, operator: in, values: [DE, AT]}, {attribute: plan, operator: in, values: [free], negate: true}`,
-	)
+	europe := rule("eu",
+		`{attribute: country, operator: in, values: [DE, AT]}, {attribute: plan, operator: in, values: [free], negate: true}`)
 	const inEurope = "on if country is DE or AT, and plan is not free"
 	for name, c := range map[string]struct{ from, to, want string }{
 		"added":       {staff("@a"), staff("@a") + "," + europe, "rule eu added: " + inEurope},

@@ -20,12 +20,8 @@ func TestFreeze_CoversItsScopeAndNamesItsEnd(t *testing.T) {
 		`{"kind":"budget"}`:               {true, "hoist env budget --remove"},
 	} {
 		f := decode[model.Frozen](t, fields)
-		assert.Equal(
-			t,
-			[]bool{true, c.coversOthers, c.coversOthers},
-			[]bool{f.Covers("checkout"), f.Covers("search"), f.Covers("")},
-			fields,
-		)
+		assert.Equal(t, []bool{true, c.coversOthers, c.coversOthers}, []bool{f.Covers("checkout"), f.Covers("search"), f.Covers("")},
+			fields)
 		assert.Equal(t, c.command, f.UnfreezeCommand())
 		assert.Equal(t, fields == `{}`, f.Same(&model.Frozen{Kind: model.FreezeWindow}), fields)
 	}
@@ -33,9 +29,6 @@ func TestFreeze_CoversItsScopeAndNamesItsEnd(t *testing.T) {
 
 func TestOrderFreezes_PutsLatestEndFirst(t *testing.T) {
 	soon, later, open := &model.Frozen{Until: start}, &model.Frozen{Until: start + hour}, &model.Frozen{}
-	assert.Equal(
-		t,
-		[]*model.Frozen{open, later, soon},
-		slices.SortedFunc(slices.Values([]*model.Frozen{soon, open, later}), model.OrderFreezes),
-	)
+	assert.Equal(t, []*model.Frozen{open, later, soon},
+		slices.SortedFunc(slices.Values([]*model.Frozen{soon, open, later}), model.OrderFreezes))
 }

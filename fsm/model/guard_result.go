@@ -186,16 +186,12 @@ func (g *Guard) Concluded() *Guard {
 		next.Status, next.Reason = GuardInconclusive, recordf("users did not get the write for most of the guard: %s", g.Exposure.Reason)
 	}
 	if next.Status == GuardPassed && g.mayStillServeMask() {
-		next.Status, next.Reason = GuardInconclusive, recordf(
-			"the write was interrupted, and had not resumed for all users: %s",
-			g.Exposure.Reason,
-		)
+		next.Status, next.Reason = GuardInconclusive, recordf("the write was interrupted, and had not resumed for all users: %s",
+			g.Exposure.Reason)
 	}
 	if next.Status == GuardPassed && g.recoveredWithInterruption() {
 		next.Status, next.Reason = GuardInconclusive, recordf(
-			"a failing metric may have recovered only because users did not get the write: %s",
-			g.Exposure.Reason,
-		)
+			"a failing metric may have recovered only because users did not get the write: %s", g.Exposure.Reason)
 	}
 	return &next
 }

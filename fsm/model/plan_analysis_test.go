@@ -32,11 +32,8 @@ func TestPlanCheck_ValidatesEveryAnalysis(t *testing.T) {
 		return provider(fmt.Sprintf(`"failureCondition":"result[0] > 1","prometheus":{"address":%q,"query":%q}`, address, query))
 	}
 	blueGreen := func(stage, metric string) string {
-		return `"steps":[],"strategy":"blueGreen","blueGreen":{"wayBack":"1h","` + stage + `":` + analysisOf(
-			metric,
-		) + `},` + background(
-			errors,
-		)
+		return `"steps":[],"strategy":"blueGreen","blueGreen":{"wayBack":"1h","` + stage + `":` + analysisOf(metric) + `},` + background(
+			errors)
 	}
 	setting := func(field string) string {
 		return `"analysis":{"background":{` + field + `,"metrics":[` + finite + `]}}`

@@ -68,10 +68,8 @@ func TestBlueGreen_SwitchesAllUsersAtOnce(t *testing.T) {
 
 func TestConfigRollout_ReachesCallersWithoutKeyLast(t *testing.T) {
 	config := decode[evaluator.Flag](t, `{"key":"checkout","kind":"config","type":"string","value":"30s"}`)
-	d := newRolloutDriver(
-		t,
-		`"target":{"variant":"","value":"60s"},"steps":[{"setWeight":99.999},{"hold":"1m"},{"setWeight":100},{"hold":"1m"}]`,
-	)
+	d := newRolloutDriver(t,
+		`"target":{"variant":"","value":"60s"},"steps":[{"setWeight":99.999},{"hold":"1m"},{"setWeight":100},{"hold":"1m"}]`)
 	d.Stable = model.ConfigStable
 	d.begin()
 	served := func(key string) []string {

@@ -42,11 +42,8 @@ func TestConvert_CanarySteps(t *testing.T) {
 		{"", "{setWeight: 100}", "100000 hold:1000", "all users at once"},
 		{"", "", "100000 hold:1000", "all users at once"},
 	} {
-		plan, notes, err := convertCanaryWithSampleTemplates(
-			t,
-			"      trafficRouting: {maxTrafficWeight: "+c.total+"}\n      steps: ["+c.steps+"]",
-			nil,
-		)
+		plan, notes, err := convertCanaryWithSampleTemplates(t,
+			"      trafficRouting: {maxTrafficWeight: "+c.total+"}\n      steps: ["+c.steps+"]", nil)
 		require.NoError(t, err, c.steps)
 		require.Equal(t, c.want, stepsOutline(plan), c.steps)
 		require.Contains(t, notes, c.note, c.steps)

@@ -240,11 +240,8 @@ func TestConvert_ReplacesPodTemplateHash(t *testing.T) {
 	require.Contains(t, notes, "hash was a pod template hash and is now the name of the new variant")
 	require.Contains(t, notes, "metric error-rate evaluated empty results in Argo; it now waits for data")
 
-	plan, notes, err = convertCanaryWithSampleTemplates(
-		t,
-		steps,
-		func(in *argo.Input) { in.Args = map[string]string{"hash": "{{args.cohort}}"} },
-	)
+	plan, notes, err = convertCanaryWithSampleTemplates(t, steps,
+		func(in *argo.Input) { in.Args = map[string]string{"hash": "{{args.cohort}}"} })
 	require.NoError(t, err)
 	require.Equal(t, model.NoDataEvaluate, plan.Analysis.Background.Metrics[0].NoData, "the caller says what selects the cohort")
 	require.NotContains(t, notes, "hash")

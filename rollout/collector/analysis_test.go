@@ -178,8 +178,7 @@ func TestRecord_BreakdownIsBounded(t *testing.T) {
 func TestIngest_UnusableAttributesAreReported(t *testing.T) {
 	c := newClusterWithCheckoutExperiment(t)
 	current := c.replaceExperimentWithPlan(
-		model.ExperimentPlan{Metric: "purchases", Covariate: "spend", Breakdown: []string{"country", "plan"}},
-	)
+		model.ExperimentPlan{Metric: "purchases", Covariate: "spend", Breakdown: []string{"country", "plan"}})
 	s := c.startLeader()
 	attributeSets := []map[string]string{
 		{"spend": "much"}, {"spend": "NaN"}, {"spend": "1e10"}, {"country": strings.Repeat("x", 65)},
@@ -250,13 +249,8 @@ func TestRecord_PlannedEndRunsOneFinalTest(t *testing.T) {
 		require.Regexp(t, `^no significant difference at the planned end: purchases \+20.0 % \(-`, ended.Words)
 		require.False(t, ended.PlannedEndAt.IsZero())
 
-		s.recordUsersAndEventsPerArm(
-			"checkout",
-			analysedLabel,
-			"purchase",
-			[2]int{50, 50},
-			[2]int{0, 18},
-		) // a second final test would be significant
+		s.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{50, 50},
+			[2]int{0, 18}) // a second final test would be significant
 		require.Equal(t, ended.Words, results().Words)
 		require.Equal(t, ended.PlannedEndAt, results().PlannedEndAt)
 		require.False(t, results().Metrics[0].Arms[1].Difference.Latest.Final)

@@ -375,11 +375,9 @@ func TestOpen_OldOutcomesDoNotExhaustCapacity(t *testing.T) {
 	s = c.startServerWithCapacity(300)
 	s.isLeader = true
 	for i := range users {
-		require.NotContains(
-			t,
+		require.NotContains(t,
 			s.sendEvents(collector.Events{Exposures: []collector.Exposure{checkoutExposureOfUser(i, []string{"off", "on"}[i%2])}}),
-			collector.LeftOut,
-		)
+			collector.LeftOut)
 	}
 	c.now = c.now.Add(time.Hour)
 	s.Record(t.Context())

@@ -72,11 +72,8 @@ func TestIngest_LateOutcome(t *testing.T) {
 			require.Equal(t, resultCounts{step.want: 2}, s.sendEvents(purchaseWorth3ByUser(1, startTime.Add(step.occurred))))
 			c.now = c.now.Add(7 * time.Hour)
 			c.startLeader().Record(t.Context())
-			require.Equal(
-				t,
-				map[bool][3]int64{true: {2, 1, 3}, false: {2, 0, 0}}[step.want == collector.Counted],
-				c.usersBuyersAndRevenue(),
-			)
+			require.Equal(t, map[bool][3]int64{true: {2, 1, 3}, false: {2, 0, 0}}[step.want == collector.Counted],
+				c.usersBuyersAndRevenue())
 		})
 	}
 }

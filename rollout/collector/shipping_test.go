@@ -161,11 +161,8 @@ func TestResults_GuardrailsBlockShipping(t *testing.T) {
 		requireBlockers(t, got, "no_result")
 	})
 	t.Run("its event never arrived", func(t *testing.T) {
-		requireBlockers(
-			t,
-			startPurchasesExperiment(t, model.ExperimentPlan{}, refunds).recordUsersAndBuyersPerArm(500, 50, 150),
-			"no_events",
-		)
+		requireBlockers(t, startPurchasesExperiment(t, model.ExperimentPlan{}, refunds).recordUsersAndBuyersPerArm(500, 50, 150),
+			"no_events")
 	})
 	t.Run("its margin is open", func(t *testing.T) {
 		strict := refunds

@@ -97,8 +97,7 @@ func TestRecord_BurstShowsTheHarmOfARollout(t *testing.T) {
 func TestRecord_RolloutCombinesItsWeights(t *testing.T) {
 	forEachVersionWithExperiment(t, func(t *testing.T, c *cluster, version int) {
 		id := c.startBannerRolloutWithErrorMetric(
-			`[{setWeight: 20}, {hold: 1h}, {setWeight: 50}, {hold: 1h}, {setWeight: 100}, {hold: 1h}]`,
-		)
+			`[{setWeight: 20}, {hold: 1h}, {setWeight: 50}, {hold: 1h}, {setWeight: 100}, {hold: 1h}]`)
 		s := c.startLeader()
 		s.recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "error", [2]int{4000, 1000}, [2]int{200, 72})
 		require.Equal(t, experiment.Harmless, experiment.RolloutResultOf(c.rollout(id), "errors").Verdict)

@@ -98,8 +98,7 @@ func TestDifference_OfAnEarlierRelease(t *testing.T) {
 			t,
 			experiment.Better,
 			treatmentDifference(
-				stored(model.OutcomeProofs{}, armWithUsersAndEvents(10_000, 1000), armWithUsersAndEvents(10_000, 1500)),
-			).Verdict,
+				stored(model.OutcomeProofs{}, armWithUsersAndEvents(10_000, 1000), armWithUsersAndEvents(10_000, 1500))).Verdict,
 		)
 	})
 	t.Run("a verdict stays although the current test would not reach it", func(t *testing.T) {
@@ -135,13 +134,8 @@ func TestDifference_NoDataIsNotSafe(t *testing.T) {
 
 func TestForecast_MatchesTheTest(t *testing.T) {
 	x := runningExperimentWithRedControl([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
-	addBlockToMetricIndex(
-		t,
-		x,
-		0,
-		armWithUsersAndEvents(10_000, 1000),
-		armWithUsersAndEvents(10_000, 1080),
-	) // one burst, in the first ten hours
+	addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(10_000, 1000),
+		armWithUsersAndEvents(10_000, 1080)) // one burst, in the first ten hours
 	forecast, hours := experiment.Of(x, 10*hourMillis).Left.Hours(), 0.0
 	for ; treatmentDifference(x).Verdict == experiment.Undecided; hours++ {
 		addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(1000, 100), armWithUsersAndEvents(1000, 108))

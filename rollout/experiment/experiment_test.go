@@ -226,14 +226,8 @@ func TestOf_ForecastsDecisionInMinutes(t *testing.T) {
 func TestOf_PrefersATreatmentWhoseEffectLasts(t *testing.T) {
 	x := runningExperimentWithRedControl([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue", "green")
 	addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(500, 50), armWithUsersAndEvents(500, 200), armWithUsersAndEvents(500, 50))
-	addBlockToMetricIndex(
-		t,
-		x,
-		0,
-		armWithUsersAndEvents(20_000, 2000),
-		armWithUsersAndEvents(20_000, 1900),
-		armWithUsersAndEvents(20_000, 2400),
-	)
+	addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(20_000, 2000), armWithUsersAndEvents(20_000, 1900),
+		armWithUsersAndEvents(20_000, 2400))
 	got := experiment.Of(x, hourMillis)
 	require.Equal(t, "green", got.Variant)
 	require.True(t, got.SafeToShip)

@@ -236,12 +236,8 @@ func (*countingOutput) Count(context.Context) (map[string]Count, error) {
 
 // Each report with new counts is a log entry.
 func TestReconciler_CountsRequestsOnlyOnDemand(t *testing.T) {
-	r, split := newTestReconciler(
-		&countingOutput{memoryOutput{lines: map[string]string{}}},
-	), mustParseShopSplit(
-		t,
-		"7|one|cookie:uid||v1|0,v1",
-	)
+	r := newTestReconciler(&countingOutput{memoryOutput{lines: map[string]string{}}})
+	split := mustParseShopSplit(t, "7|one|cookie:uid||v1|0,v1")
 	route := desiredRoute{Route: Route{Route: &model.Route{RoutePlan: model.RoutePlan{Key: "shop"}}}, split: split}
 	require.Nil(t, r.count(t.Context(), route, State{}))
 	route.CountEvery = time.Second

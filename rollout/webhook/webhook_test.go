@@ -150,11 +150,8 @@ func TestDeliver_SignsWithBothSecrets(t *testing.T) {
 	t.Cleanup(server.Close)
 	require.NoError(
 		t,
-		registryWithReleasesReceiver(
-			t,
-			server.URL,
-			signingSecret+"\n"+strings.Repeat("n", 32)+"\n",
-		).Deliver(t.Context(), pausedNotification()),
+		registryWithReleasesReceiver(t, server.URL,
+			signingSecret+"\n"+strings.Repeat("n", 32)+"\n").Deliver(t.Context(), pausedNotification()),
 	)
 	for _, one := range []string{signingSecret, strings.Repeat("n", 32)} {
 		secrets, err := webhook.ParseSecrets(one)

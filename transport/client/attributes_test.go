@@ -51,13 +51,8 @@ func TestReporter_SendsOnlyAllowedAndDeclaredAttributes(t *testing.T) {
 			p, expose := newTestReporter(t)
 			p.allowed = c.allowed
 			server := &Services{Events: &c.sink}
-			buffer := []byte(
-				`{"targetingKey":"ann","spend":12.5,"country":"DE","beta":true,"tags":["a"],"plan":"pro","email":"ann@example.com","long":"` +
-					strings.Repeat(
-						"x",
-						999,
-					) + `"}`,
-			)
+			buffer := []byte(`{"targetingKey":"ann","spend":12.5,"country":"DE","beta":true,"tags":["a"],"plan":"pro",` +
+				`"email":"ann@example.com","long":"` + strings.Repeat("x", 999) + `"}`)
 			var about evaluator.Context
 			require.NoError(t, evaluator.ParseContext(buffer, &about))
 			expose(&about)

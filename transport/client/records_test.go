@@ -86,8 +86,7 @@ func TestAssembly_IgnoresDifferenceThatIsAlreadyApplied(t *testing.T) {
 	require.NoError(
 		t,
 		a.addDifference(
-			&hoistv1.Difference{Epoch: "e", From: 1, To: 2, Upserts: []*hoistv1.Record{flagRecordAtRevision("f", defaultOnJSON, 2)}},
-		),
+			&hoistv1.Difference{Epoch: "e", From: 1, To: 2, Upserts: []*hoistv1.Record{flagRecordAtRevision("f", defaultOnJSON, 2)}}),
 	)
 	require.Equal(t, "off", a.snapshot.Evaluate("f", &evaluator.Context{}).Variant, "the kill stays")
 	require.EqualValues(t, 3, a.revision)

@@ -195,11 +195,9 @@ func parseWriteOptions(w http.ResponseWriter, r *http.Request) (*hoistv1.WriteOp
 		return nil, err
 	}
 	opts := &hoistv1.WriteOptions{
-		Comment: r.Header.Get("Hoist-Comment"),
-		DryRun:  dryRun,
-		ChangeTitle: r.Header.Get(
-			auth.HeaderChange,
-		),
+		Comment:       r.Header.Get("Hoist-Comment"),
+		DryRun:        dryRun,
+		ChangeTitle:   r.Header.Get(auth.HeaderChange),
 		ChangeId:      r.Header.Get(auth.HeaderChangeID),
 		StartAt:       r.Header.Get(auth.HeaderStartAt),
 		Guard:         r.Header.Get(auth.HeaderGuard),

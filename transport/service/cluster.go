@@ -151,10 +151,8 @@ func (s clusterService) Status(_ context.Context, _ *hoistv1.ClusterStatusReques
 func expiringTokens(state *fsm.State, now time.Time) (list []*hoistv1.ExpiringToken) {
 	for _, t := range tokenexpiry.Watched(state, now) {
 		if tokenexpiry.RenewalTime(t) <= now.UnixMilli() {
-			list = append(
-				list,
-				&hoistv1.ExpiringToken{Id: t.ID, Tenant: t.Tenant, Kind: string(t.Kind), Name: t.Name, ExpiresMs: t.Expires},
-			)
+			list = append(list,
+				&hoistv1.ExpiringToken{Id: t.ID, Tenant: t.Tenant, Kind: string(t.Kind), Name: t.Name, ExpiresMs: t.Expires})
 		}
 	}
 	return list

@@ -25,10 +25,8 @@ func TestEndDates_OlderClientNeitherSeesNorRemovesThem(t *testing.T) {
 		return ctx
 	}
 	apply := func(fields, record string) {
-		_, err := manifests.Apply(
-			clientKnowing(fields),
-			&hoistv1.ApplyRequest{Manifest: &hoistv1.Manifest{Segments: [][]byte{[]byte(record)}}},
-		)
+		_, err := manifests.Apply(clientKnowing(fields),
+			&hoistv1.ApplyRequest{Manifest: &hoistv1.Manifest{Segments: [][]byte{[]byte(record)}}})
 		require.NoError(t, err)
 	}
 	apply(knownfields.All, dated)

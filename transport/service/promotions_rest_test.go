@@ -146,12 +146,8 @@ func TestPromotionsREST_DraftToRollback(t *testing.T) {
 	valid := d.sendAndRequireStatus(200, "ann", "POST", at+"/validate", "")
 	require.Equal(t, "VALIDATED", valid["status"])
 	require.Equal(t, true, valid["validation"].(map[string]any)["valid"])
-	require.Equal(
-		t,
-		valid["validation"],
-		d.sendAndRequireStatus(200, "ann", "POST", at+"/validate", `{}`)["validation"],
-		"twice the same answer",
-	)
+	require.Equal(t, valid["validation"], d.sendAndRequireStatus(200, "ann", "POST", at+"/validate", `{}`)["validation"],
+		"twice the same answer")
 	require.Equal(t, []any{map[string]any{"kind": "flag", "key": "checkout", "change": "added"}}, valid["items"])
 
 	require.Equal(t, "PERM_SELF_APPROVAL", d.sendAndRequireStatus(403, "ann", "POST", at+"/approve", `{"comment":"mine"}`)["code"])
@@ -269,13 +265,8 @@ func TestPromotionsREST_DiffFormat(t *testing.T) {
 				"targetValue":{"type":"boolean","owner":"payments","tags":["shop"],"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}},
 			{"key":"query.timeout","sourceValue":"180s","targetValue":"120s","kind":"config","changes":["/value"]}],
 		"removed":[{"key":"old","value":7,"kind":"config"}],"unchanged":0,"sourceRevision":5,"targetRevision":8}`, got.Body)
-	filtered := d.sendAndRequireStatus(
-		200,
-		"ann",
-		"GET",
-		"/promotions/diff?source=staging&target=production&kind=config&keyPattern=query.*",
-		"",
-	)
+	filtered := d.sendAndRequireStatus(200, "ann", "GET",
+		"/promotions/diff?source=staging&target=production&kind=config&keyPattern=query.*", "")
 	require.Empty(t, filtered["added"])
 	require.Len(t, filtered["modified"], 1)
 	require.Empty(t, d.sendAndRequireStatus(200, "ann", "GET", "/promotions/diff?source=staging&target=staging", "")["modified"])
@@ -307,13 +298,8 @@ func TestApprovalsREST_Lifecycle(t *testing.T) {
 	require.Equal(t, "APPLIED", d.sendAndRequireStatus(200, "ann", "POST", at+"/apply", "")["status"])
 	require.Equal(t, "60s", d.sendAndRequireStatus(200, "ann", "GET", "/configs/query.timeout?environment=production", "")["value"])
 
-	toggled := d.sendAndRequireStatus(
-		201,
-		"ann",
-		"POST",
-		"/approvals/flags/checkout/toggle?environment=production",
-		`{"justification":"later"}`,
-	)
+	toggled := d.sendAndRequireStatus(201, "ann", "POST", "/approvals/flags/checkout/toggle?environment=production",
+		`{"justification":"later"}`)
 	require.Equal(t, "FLAG_TOGGLE", toggled["changeType"])
 	require.Equal(t, true, toggled["currentValue"])
 	require.Equal(t, false, toggled["proposedValue"])

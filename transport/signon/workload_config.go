@@ -111,11 +111,8 @@ func checkBlankLimits(data []byte) error {
 			for _, field := range []string{"environments", "scope"} {
 				value, present := binding[field]
 				if list, _ := value.([]any); present && len(list) == 0 {
-					return fmt.Errorf(
-						"binding \"%v\": %s is empty; list at least one entry, or leave it out to allow all",
-						binding["name"],
-						field,
-					)
+					return fmt.Errorf("binding \"%v\": %s is empty; list at least one entry, or leave it out to allow all",
+						binding["name"], field)
 				}
 			}
 		}

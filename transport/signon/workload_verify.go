@@ -119,12 +119,9 @@ func (i *workloadIssuer) checkStandardClaims(c jwt.Claims, now time.Time) error 
 	case c.IssuedAt.Time().Sub(now) > clockTolerance || c.NotBefore != nil && c.NotBefore.Time().Sub(now) > clockTolerance:
 		return newError(model.KindDenied, "the ID token is not valid yet; correct the clock of this server or of the issuer")
 	case now.Sub(c.IssuedAt.Time()) > i.maxAge:
-		return newError(
-			model.KindDenied,
+		return newError(model.KindDenied,
 			"the ID token was issued at %s, and is older than max_age in workloads_file (%s); request a new one",
-			c.IssuedAt.Time().UTC().Format(time.RFC3339),
-			duration.Format(i.maxAge),
-		)
+			c.IssuedAt.Time().UTC().Format(time.RFC3339), duration.Format(i.maxAge))
 	}
 	return nil
 }

@@ -112,12 +112,8 @@ func TestImport_InvalidMetadataDoesNotExcludeFlag(t *testing.T) {
 	require.Equal(t, "ab\nc d", result.Content.Flags[0].Description)
 	require.Equal(t, "a b", result.Content.Segments[0].Name)
 
-	result, _ = mustImport(
-		t,
-		systems["goff"],
-		[]byte(goffFlagFWithFields(`metadata: {hoist.x: 1, ticket: 12345678901234567890, team: web}`)),
-		importer.Options{},
-	)
+	result, _ = mustImport(t, systems["goff"],
+		[]byte(goffFlagFWithFields(`metadata: {hoist.x: 1, ticket: 12345678901234567890, team: web}`)), importer.Options{})
 	require.Len(t, importedItem(t, result, "f").Notes, 2)
 	require.Equal(t, []string{"team"}, importer.Sorted(result.Content.Flags[0].Metadata))
 }
@@ -157,12 +153,8 @@ func TestImport_FlagdFallsBackToTargetingKey(t *testing.T) {
 		o := importer.Options{Dialect: dialect}
 		_, byKey := mustImport(t, systems["flagd"], []byte(flagdFlagFWithTargeting(`{fractional: [[a, 50], [b, 50]]}`)), o)
 		for _, hashed := range []string{"{var: email}", "null"} {
-			_, snapshot := mustImport(
-				t,
-				systems["flagd"],
-				[]byte(flagdFlagFWithTargeting(`{fractional: [`+hashed+`, [a, 50], [b, 50]]}`)),
-				o,
-			)
+			_, snapshot := mustImport(t, systems["flagd"],
+				[]byte(flagdFlagFWithTargeting(`{fractional: [`+hashed+`, [a, 50], [b, 50]]}`)), o)
 			for i := range 50 {
 				evalContext, want := evaluator.NewContext(fmt.Sprint(i)), "a"
 				if fallsBack {

@@ -32,10 +32,8 @@ func addPlanVerdict(ctx context.Context, state *fsm.State, p *fsm.Proposal, now 
 	action, _ := fsm.DecodeChangeAction(p.Command) // it has a verdict, so it is an action on an existing request
 	env, _ := state.Environment(action.Tenant, action.Environment)
 	c, _ := env.Change(action.ID)
-	planned := slices.DeleteFunc(
-		env.ScheduledChanges(),
-		func(other *fsm.Change) bool { return other.Shown == nil || len(other.Approvals) == 0 },
-	)
+	planned := slices.DeleteFunc(env.ScheduledChanges(),
+		func(other *fsm.Change) bool { return other.Shown == nil || len(other.Approvals) == 0 })
 	if len(planned) == 0 || c.Oversized() || c.Status == fsm.ChangeScheduled && action.Move != fsm.ChangeActionSchedule {
 		return
 	}

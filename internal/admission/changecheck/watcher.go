@@ -64,12 +64,8 @@ func AfterRechecks(
 	for hasChanged := true; hasChanged; {
 		hasChanged = false
 		for c := range w.Outdated(ctx, after, env, now) {
-			next, receipt, err := SimulateAction(
-				ctx,
-				after,
-				fsm.TransitionChange{Scope: scope, ID: c.ID, Move: fsm.ChangeActionRecheck},
-				now,
-			)
+			next, receipt, err := SimulateAction(ctx, after, fsm.TransitionChange{Scope: scope, ID: c.ID, Move: fsm.ChangeActionRecheck},
+				now)
 			if err != nil {
 				return env, err
 			}

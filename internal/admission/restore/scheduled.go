@@ -62,10 +62,8 @@ func pausedExclusionEnds(restored, current *fsm.Environment) (commands []fsm.Com
 // sharesHistory reports whether the current environment knows any flag or request of the restored one. The environments of a new cluster
 // have the same names, but nothing was stopped in them.
 func sharesHistory(restored, current *fsm.Environment) bool {
-	return slices.ContainsFunc(
-		restored.Flags(),
-		func(f *fsm.FlagRecord) bool { return len(current.History(model.ObjectFlag, f.Key)) > 0 },
-	) ||
+	return slices.ContainsFunc(restored.Flags(),
+		func(f *fsm.FlagRecord) bool { return len(current.History(model.ObjectFlag, f.Key)) > 0 }) ||
 		slices.ContainsFunc(restored.Changes(), func(c *fsm.Change) bool {
 			_, ok := current.Change(c.ID)
 			return ok

@@ -107,10 +107,8 @@ func compare[T any](edit Edit[T], writes []Write[T], divide func(*T) parts) comp
 	}
 	ownChanges := maps.Clone(c.edited)
 	for i, w := range writes {
-		maps.DeleteFunc(
-			ownChanges,
-			func(path string, _ bool) bool { return w.IsEarlierStage && history[i+1][path].value == own[path].value },
-		)
+		maps.DeleteFunc(ownChanges,
+			func(path string, _ bool) bool { return w.IsEarlierStage && history[i+1][path].value == own[path].value })
 	}
 	named, isUnchanged := setOf(edit.Named), len(c.edited) == 0
 	setsBack := func(w Write[T], path string) bool {

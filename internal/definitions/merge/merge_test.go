@@ -169,10 +169,8 @@ func TestFlag_IgnoresDerivedSaltsAndRanges(t *testing.T) {
 	base := flag("default=10").WithRanges(nil)
 	stored := flag("default=25").WithRanges(base)
 	for edited, want := range map[string]string{"default=10 enabled": "", "default=25": "", "default=50": "default"} {
-		_, conflicts := merge.Flag(
-			merge.Edit[evaluator.Flag]{Base: base, Edited: flag(edited)},
-			[]merge.Write[evaluator.Flag]{{Definition: stored}},
-		)
+		_, conflicts := merge.Flag(merge.Edit[evaluator.Flag]{Base: base, Edited: flag(edited)},
+			[]merge.Write[evaluator.Flag]{{Definition: stored}})
 		require.Equal(t, want, conflictPaths(conflicts), edited)
 	}
 }
@@ -189,10 +187,8 @@ func TestFlag_KeepsCoercionThatEitherSideNeeds(t *testing.T) {
 		{flag("targets-on:key=a,b>on"), coerced("targets-on:key=a,42>on")},
 		{coerced("targets-on:key=a>on"), flag("targets-on:key=a,b>on")},
 	} {
-		merged, conflicts := merge.Flag(
-			merge.Edit[evaluator.Flag]{Base: base, Edited: sides[0]},
-			[]merge.Write[evaluator.Flag]{{Definition: sides[1]}},
-		)
+		merged, conflicts := merge.Flag(merge.Edit[evaluator.Flag]{Base: base, Edited: sides[0]},
+			[]merge.Write[evaluator.Flag]{{Definition: sides[1]}})
 		require.Empty(t, conflicts)
 		require.True(t, merged.Rules[0].If[0].Coerce)
 	}
@@ -240,10 +236,7 @@ func TestSegment_MergesOrConflicts(t *testing.T) {
 func TestInStoredOrder_ReordersOnlyEqualSets(t *testing.T) {
 	stored := flag("r:c=DE,FR>on s:c=DE,FR>on")
 	require.Equal(t, flag("r:c=DE,FR>on s:c=FR,CH>on"), merge.FlagInStoredOrder(flag("r:c=FR,DE>on s:c=FR,CH>on"), stored))
-	require.Equal(
-		t,
-		segment("+a +b -d -c :c=DE,FR"),
-		merge.SegmentInStoredOrder(segment("+b +a -d -c :c=FR,DE"), segment("+a +b -c -e :c=DE,FR")),
-	)
+	require.Equal(t, segment("+a +b -d -c :c=DE,FR"),
+		merge.SegmentInStoredOrder(segment("+b +a -d -c :c=FR,DE"), segment("+a +b -c -e :c=DE,FR")))
 	require.Equal(t, segment("+a +a"), merge.SegmentInStoredOrder(segment("+a +a"), segment("+a +b")))
 }

@@ -37,10 +37,8 @@ func TestFlag_MergesObjectsByField(t *testing.T) {
 			t.Run(name+" in "+path, func(t *testing.T) {
 				with := func(value string) *evaluator.Flag { return decodeFlag(t, strings.Replace(format, "V", value, 1)) }
 				edit := merge.Edit[evaluator.Flag]{Base: with(base), Edited: with(x.edited), Named: strings.Split(path, "/")[:1]}
-				merged, conflicts := merge.Flag(
-					edit,
-					[]merge.Write[evaluator.Flag]{{Definition: with(x.stored), IsEarlierStage: x.isStage}},
-				)
+				merged, conflicts := merge.Flag(edit,
+					[]merge.Write[evaluator.Flag]{{Definition: with(x.stored), IsEarlierStage: x.isStage}})
 				if x.conflict != "" {
 					require.Equal(t, path+x.conflict, conflictPaths(conflicts))
 					return

@@ -38,11 +38,7 @@ func BenchmarkDescribe_NestedSegments(b *testing.B) {
 			n.mustApply(nestedSegmentsBatch(segments, 10*segments, "first"), nestedSegmentsBatch(segments, 0, "second"))
 			for b.Loop() {
 				write := n.devEnv().EffectAt(n.store.State().Index())
-				if e, teams := Describe(
-					n.store.State(),
-					write,
-					Options{},
-				), n.store.State().
+				if e, teams := Describe(n.store.State(), write, Options{}), n.store.State().
 					AffectedTeams(write); e.Count == 0 ||
 					len(teams) == 0 {
 					b.Fatal(e.Summary)
@@ -79,8 +75,7 @@ func nestedSegmentsBatch(segments, flags int, member string) fsm.Batch {
 	batch.Commands = append(
 		batch.Commands,
 		putSegmentCommand(
-			`{"key":"beta","owner":"sales","rules":[{"if":[{"operator":"segment","values":[`+strings.Join(keys, ",")+`]}]}]}`,
-		),
+			`{"key":"beta","owner":"sales","rules":[{"if":[{"operator":"segment","values":[`+strings.Join(keys, ",")+`]}]}]}`),
 	)
 	for i := range flags {
 		batch.Commands = append(batch.Commands,

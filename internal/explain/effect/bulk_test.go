@@ -148,11 +148,8 @@ func TestDescribe_CreationsThatWereDeletedSince(t *testing.T) {
 func TestDescribe_CountsOnlyVisibleCreations(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putBooleanFlagsBatch("a b c d e", enabledServingOn))
-	e := Describe(
-		n.store.State(),
-		n.devEnv().EffectAt(n.store.State().Index()),
-		Options{Visible: func(f fsm.AffectedFlag) bool { return f.Key != "a" }},
-	)
+	e := Describe(n.store.State(), n.devEnv().EffectAt(n.store.State().Index()),
+		Options{Visible: func(f fsm.AffectedFlag) bool { return f.Key != "a" }})
 	require.Equal(t, "Creates 4 flags: `b`, `c`, `d` and `e`; all 4 are enabled.", e.Summary)
 }
 
@@ -193,12 +190,9 @@ func TestDescribe_IsNeverFalseForCreations(t *testing.T) {
 		}
 		summarized++
 		count := choose(enabled == created, "all", choose(enabled == 0, "none of the", fmt.Sprint(enabled, " of the")))
-		require.Regexp(
-			t,
+		require.Regexp(t,
 			fmt.Sprintf("(?m)^Creates %d flags: `%s`, [^;]+; %s %[1]d (is|are) enabled[. ]", created, flagKey(existing), count),
-			e.Summary,
-			c.name,
-		)
+			e.Summary, c.name)
 		require.NotContains(t, e.Summary, "New flag", c.name)
 	}
 	if proptest.UsesDefaultSeed() {

@@ -23,16 +23,8 @@ func TestDescribe_WordsOperators(t *testing.T) {
 		{"semver-lte", `"1.0.0"`, "is at most version", "is missing or newer than version"},
 		{"semver-gt", `"1.0.0"`, "is newer than version", "is missing or at most version"},
 	} {
-		clause, value := clauseJSON(
-			"x",
-			c.operator,
-			c.value,
-		), " `"+strings.Replace(
-			strings.Trim(c.value, `"`),
-			"T00:00:00Z",
-			" 00:00 UTC",
-			1,
-		)+"`"
+		clause := clauseJSON("x", c.operator, c.value)
+		value := " `" + strings.Replace(strings.Trim(c.value, `"`), "T00:00:00Z", " 00:00 UTC", 1) + "`"
 		checkSentences(t,
 			newCase(c.operator+" in a new rule", "Users whose `x` "+c.matching+value+getOn, putF("off"), putFMatching(clause)),
 			newCase(c.operator+" added to a rule", proUsers+" and `x` "+c.failing+value+getOff,
@@ -48,49 +40,30 @@ func TestDescribe_WordsConditionOfNewRule(t *testing.T) {
 	long := strings.Repeat("a", 50)
 	checkSentences(
 		t,
-		added(
-			"five values",
-			"Users whose `age` is `1`, `2`, `3`, `4` or `20` get `on` instead of `off`.",
-			clauseJSON("age", "in", "1,2,3,4,20"),
-		),
-		added(
-			"six values",
-			"Users whose `age` is `1`, `2`, `3`, `4` or 2 more get `on` instead of `off`.",
-			clauseJSON("age", "in", "1,2,3,4,5,20"),
-		),
-		added(
-			"six strings",
-			"Users whose `plan` is `pro`, `b`, `c`, `d` or 2 more get `on` instead of `off`.",
-			clauseJSON("plan", "in", stringsJSON("pro b c d e f")),
-		),
+		added("five values", "Users whose `age` is `1`, `2`, `3`, `4` or `20` get `on` instead of `off`.",
+			clauseJSON("age", "in", "1,2,3,4,20")),
+		added("six values", "Users whose `age` is `1`, `2`, `3`, `4` or 2 more get `on` instead of `off`.",
+			clauseJSON("age", "in", "1,2,3,4,5,20")),
+		added("six strings", "Users whose `plan` is `pro`, `b`, `c`, `d` or 2 more get `on` instead of `off`.",
+			clauseJSON("plan", "in", stringsJSON("pro b c d e f"))),
 		added("a long condition", "Users whose `x` contains `aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa` or "+
 			"`baaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa` and `plan` is `pro` get `on` instead of `off`.", clauseJSON("x", "contains", stringsJSON(long+" b"+long)), isPro),
-		added(
-			"ignoring case",
-			"Users whose `plan` is `pro` (ignoring case) get `on` instead of `off`.",
-			withField(isPro, `"ignoreCase":true`),
-		),
+		added("ignoring case", "Users whose `plan` is `pro` (ignoring case) get `on` instead of `off`.",
+			withField(isPro, `"ignoreCase":true`)),
 		added(
 			"users without the attribute match",
 			"Users whose `plan is pro (or is missing)` get `on` instead of `off`.",
 			withField(isPro, `"ifMissing":true`),
 		),
-		added(
-			"lists do not match",
-			"Users whose `age is at least 18 (not in a list)` get `on` instead of `off`.",
-			withField(isAdult, `"scalar":true`),
-		),
+		added("lists do not match", "Users whose `age is at least 18 (not in a list)` get `on` instead of `off`.",
+			withField(isAdult, `"scalar":true`)),
 		added(
 			"another reading of the attribute",
 			"Users who match the condition `the number of plan is at least 2` get `on` instead of `off`.",
 			withField(clauseJSON("plan", "gte", "2"), `"as":"size"`),
 		),
 		added("two thresholds", "Users whose `age is at least 18 or 21` get `on` instead of `off`.", clauseJSON("age", "gte", "18,21")),
-		added(
-			"a negated threshold",
-			"Users whose `age is not at least 18` get `on` instead of `off`.",
-			negatedJSON(isAdult),
-		),
+		added("a negated threshold", "Users whose `age is not at least 18` get `on` instead of `off`.", negatedJSON(isAdult)),
 		added("a negated empty list", "Users whose `plan is not ` get `on` instead of `off`.", negatedJSON(clauseJSON("plan", "in", ""))),
 		added(
 			"an empty list that users without the attribute match",
@@ -99,34 +72,20 @@ func TestDescribe_WordsConditionOfNewRule(t *testing.T) {
 		),
 		added("an operator without wording", "Users whose `plan exists` get `on` instead of `off`.", hasPlan),
 		added("a segment", "Users in segment `beta` get `on` instead of `off`.", inBeta),
-		added(
-			"a segment and an attribute",
-			"Users whose `plan` is `pro` and who are in segment `beta` get `on` instead of `off`.",
-			isPro,
-			inBeta,
-		),
+		added("a segment and an attribute", "Users whose `plan` is `pro` and who are in segment `beta` get `on` instead of `off`.",
+			isPro, inBeta),
 		added("a negated segment", "Users who are not in segment `beta` get `on` instead of `off`.", negatedJSON(inBeta)),
-		added(
-			"another flag",
-			"Users who get `on` from flag `api` (unless it is killed or disabled) get `on` instead of `off`.",
-			servesJSON("api", "on"),
-		),
-		added(
-			"another flag, negated",
+		added("another flag", "Users who get `on` from flag `api` (unless it is killed or disabled) get `on` instead of `off`.",
+			servesJSON("api", "on")),
+		added("another flag, negated",
 			"Users who match the condition `flag api does not serve on (unless it is killed or disabled)` get `on` instead of `off`.",
-			negatedJSON(servesJSON("api", "on")),
-		),
+			negatedJSON(servesJSON("api", "on"))),
 		added("a sample by another attribute", "Users in a sample of 25 % by `org` get `on` instead of `off`.", shareByOrgJSON("25")),
 		added("a negated sample", "Users who are outside a sample of 25 % get `on` instead of `off`.", negatedJSON(shareJSON("25"))),
 		added("two samples", "25 % of users in a sample of 50 % by `org` get `on` instead of `off`.",
 			shareJSON("25"), shareByOrgJSON("50")),
-		added(
-			"a sample of listed users",
-			"`u0` and `u1` get `on` instead of `off` if in a sample of 99.999 % and `plan` is `pro`.",
-			keysJSON("u0 u1"),
-			shareJSON("99.999"),
-			isPro,
-		),
+		added("a sample of listed users", "`u0` and `u1` get `on` instead of `off` if in a sample of 99.999 % and `plan` is `pro`.",
+			keysJSON("u0 u1"), shareJSON("99.999"), isPro),
 		added("a number is not a targeting key", "", clauseJSON(targetingKey, "in", "5")),
 		added(
 			"an empty string is not a targeting key",
@@ -137,12 +96,8 @@ func TestDescribe_WordsConditionOfNewRule(t *testing.T) {
 			"`ééééééééééééééééééééééééééééééééééééééééééééééééééééééé\xc3"+
 			"\xa9éééé…` get `on` instead of `off`.",
 			clauseJSON("plan", "in", stringsJSON(strings.Repeat("é", 61)))),
-		added(
-			"one of two clauses has no wording",
-			"Users whose `plan exists` and `age` is at least `18` get `on` instead of `off`.",
-			hasPlan,
-			isAdult,
-		),
+		added("one of two clauses has no wording",
+			"Users whose `plan exists` and `age` is at least `18` get `on` instead of `off`.", hasPlan, isAdult),
 		added("a remainder", "Users whose `age modulo 10 is 0` get `on` instead of `off`.", clauseJSON("age", "modulo", "10,0")),
 		added(
 			"a coerced key is not looked up",
@@ -159,11 +114,8 @@ func TestDescribe_WordsUsersWhoFailAddedClause(t *testing.T) {
 	}
 	checkSentences(
 		t,
-		added(
-			"a negated list",
-			"Users whose `plan` is `pro` and `country` is missing or is `de` get `off` instead of `on`.",
-			negatedJSON(isGerman),
-		),
+		added("a negated list", "Users whose `plan` is `pro` and `country` is missing or is `de` get `off` instead of `on`.",
+			negatedJSON(isGerman)),
 		added(
 			"a negated sample",
 			"Users whose `plan` is `pro` and who are in a sample of 25 % (or have no `targetingKey`) get `off` instead of "+
@@ -177,21 +129,16 @@ func TestDescribe_WordsUsersWhoFailAddedClause(t *testing.T) {
 			negatedJSON(shareByOrgJSON("25")),
 		),
 		added("a segment", "Users whose `plan` is `pro` and who are not in segment `beta` get `off` instead of `on`.", inBeta),
-		added(
-			"a negated segment",
-			"Users whose `plan` is `pro` and who are in segment `beta` get `off` instead of `on`.",
-			negatedJSON(inBeta),
-		),
+		added("a negated segment", "Users whose `plan` is `pro` and who are in segment `beta` get `off` instead of `on`.",
+			negatedJSON(inBeta)),
 		added(
 			"another flag",
 			"Users whose `plan` is `pro` and who do not get `on` from flag `api` (or while it is killed or disabled) get `off` instead of `on`.",
 			servesJSON("api", "on"),
 		),
-		added(
-			"a sample by another attribute",
+		added("a sample by another attribute",
 			"Users whose `plan` is `pro` and who are outside a sample of 25 % by `org` get `off` instead of `on`.",
-			shareByOrgJSON("25"),
-		),
+			shareByOrgJSON("25")),
 	)
 }
 
@@ -208,19 +155,12 @@ func TestDescribe_OmitsRuleThatCannotMatch(t *testing.T) {
 	checkSentences(
 		t,
 		newCase("any of empty lists", "", putF("off"), putFMatching(nested("any", empty, empty))),
-		newCase(
-			"any with one list of values",
-			"Users who match the condition `(plan is  or plan is pro)` get `on` instead of `off`.",
-			putF("off"),
-			putFMatching(nested("any", empty, isPro)),
-		),
+		newCase("any with one list of values", "Users who match the condition `(plan is  or plan is pro)` get `on` instead of `off`.",
+			putF("off"), putFMatching(nested("any", empty, isPro))),
 		newCase("all with one empty list", "", putF("off"), putFMatching(nested("all", empty, isPro))),
-		newCase(
-			"all without an empty list",
+		newCase("all without an empty list",
 			"Users who match the condition `(age is at least 18 and plan is pro)` get `on` instead of `off`.",
-			putF("off"),
-			putFMatching(nested("all", isAdult, isPro)),
-		),
+			putF("off"), putFMatching(nested("all", isAdult, isPro))),
 		newCase("an empty segment", "", putBeta(""), putF("off"), putFMatching(inBeta)),
 		newCase("a segment whose rule has an empty list", "", putBeta("", empty), putF("off"), putFMatching(inBeta)),
 		newCase("a segment that only excludes", "", putBeta(excludeField("u0")), putF("off"), putFMatching(inBeta)),

@@ -75,10 +75,8 @@ func (c *comparison) entering(from, to []evaluator.Clause, d direction) (cohorts
 		}
 		at := slices.IndexFunc(to, failed.Equal)
 		if at < 0 {
-			at = slices.IndexFunc(
-				to,
-				func(x evaluator.Clause) bool { return areComparable(failed, x) && !slices.ContainsFunc(from, x.Equal) },
-			)
+			at = slices.IndexFunc(to,
+				func(x evaluator.Clause) bool { return areComparable(failed, x) && !slices.ContainsFunc(from, x.Equal) })
 		}
 		parts, others := unnamedCohort, to
 		if at >= 0 {

@@ -143,8 +143,7 @@ func TestDescribe_IsNeverFalseForRenames(t *testing.T) {
 		n.mustApply(fsm.PutSegment{Scope: dev, Segment: g.segment(0)}, fsm.PutFlag{Scope: dev, Flag: f})
 		before := n.devEnv()
 		renamed, err := evaluator.DecodeFlag(
-			[]byte(strings.NewReplacer(`"a"`, `"z"`, `"b"`, `"y"`, `"c"`, `"x"`).Replace(string(f.Canonical()))),
-		)
+			[]byte(strings.NewReplacer(`"a"`, `"z"`, `"b"`, `"y"`, `"c"`, `"x"`).Replace(string(f.Canonical()))))
 		require.NoError(t, err)
 		for _, r := range append(renamed.Rules, evaluator.Rule{Then: *renamed.Default}) {
 			if r.Then.Split != nil {

@@ -21,34 +21,19 @@ func TestDescribe_EditedClause(t *testing.T) {
 	checkSentences(
 		t,
 		edit("reordered values", "", plan("pro team"), plan("team pro")),
-		edit(
-			"a value that a list can have besides another",
-			"Users whose `plan` is `team` get `on` instead of `off`.",
-			isPro,
-			plan("pro team"),
-		),
-		edit(
-			"a value of an attribute that is not a list",
-			"Users whose `plan` is `team` get `on` instead of `off`.",
-			scalar(isPro),
-			scalar(plan("pro team")),
-		),
-		edit(
-			"a value is added to a negated list",
-			"Users whose `plan` is `team` get `off` instead of `on`.",
-			negatedJSON(isPro),
-			negatedJSON(plan("pro team")),
-		),
+		edit("a value that a list can have besides another",
+			"Users whose `plan` is `team` get `on` instead of `off`.", isPro, plan("pro team")),
+		edit("a value of an attribute that is not a list",
+			"Users whose `plan` is `team` get `on` instead of `off`.", scalar(isPro), scalar(plan("pro team"))),
+		edit("a value is added to a negated list",
+			"Users whose `plan` is `team` get `off` instead of `on`.", negatedJSON(isPro), negatedJSON(plan("pro team"))),
 		edit("a value is removed from a negated list", "Users whose `plan` is `team` get `on` instead of `off`.",
 			negatedJSON(plan("pro team")), negatedJSON(isPro)),
 		edit("a value is added while users without the attribute match", "Users whose `plan` is `team` get `on` instead of `off`.",
 			withField(isPro, `"ifMissing":true`), withField(plan("pro team"), `"ifMissing":true`)),
-		edit(
-			"a value is replaced",
+		edit("a value is replaced",
 			"Users whose `plan` is `team` get `on` instead of `off`. Users whose `plan` is `pro` get `off` instead of `on`.",
-			isPro,
-			isTeam,
-		),
+			isPro, isTeam),
 		edit("a prefix is added", "Users whose `plan` starts with `t` get `on`.",
 			clauseJSON("plan", "starts-with", `"p"`), clauseJSON("plan", "starts-with", `"p","t"`)),
 		edit(
@@ -57,24 +42,13 @@ func TestDescribe_EditedClause(t *testing.T) {
 			scalar(clauseJSON("plan", "starts-with", `"p"`)),
 			scalar(clauseJSON("plan", "starts-with", `"p","t"`)),
 		),
-		edit(
-			"a threshold becomes exclusive",
-			"Users whose `age` is at least `18` but at most `18` get `off` instead of `on`.",
-			isAdult,
-			age("gt", "18"),
-		),
-		edit(
-			"an upper threshold rises",
-			"Users whose `age` is less than `30` but at least `20` get `on` instead of `off`.",
-			age("lt", "20"),
-			age("lt", "30"),
-		),
-		edit(
-			"a threshold without wording rises",
+		edit("a threshold becomes exclusive",
+			"Users whose `age` is at least `18` but at most `18` get `off` instead of `on`.", isAdult, age("gt", "18")),
+		edit("an upper threshold rises", "Users whose `age` is less than `30` but at least `20` get `on` instead of `off`.",
+			age("lt", "20"), age("lt", "30")),
+		edit("a threshold without wording rises",
 			"Users who no longer match the rule (`age is at least 21 (not in a list)`) get `off` instead of `on`.",
-			scalar(isAdult),
-			scalar(age("gte", "21")),
-		),
+			scalar(isAdult), scalar(age("gte", "21"))),
 		edit(
 			"a threshold of a size becomes exclusive",
 			"Users who now match the rule (`the number of plan is more than 2`) get `on` instead of `off`. "+
@@ -93,12 +67,8 @@ func TestDescribe_EditedClause(t *testing.T) {
 			isPro,
 			isAdult,
 		),
-		edit(
-			"a clause without wording is replaced",
-			"Users whose `age` is at least `18` get `on`. Users whose `age` is missing or less than `18` get `off`.",
-			hasPlan,
-			isAdult,
-		),
+		edit("a clause without wording is replaced",
+			"Users whose `age` is at least `18` get `on`. Users whose `age` is missing or less than `18` get `off`.", hasPlan, isAdult),
 		edit("another salt", "Users who join the sample as it is reassigned from 10 % to 10 % get `on` instead of `off`. "+
 			"Users who leave the sample as it is reassigned from 10 % to 10 % get `off` instead of `on`.", shareJSON("10"), resalted("10")),
 		edit("another salt and percentage", "Users who join the sample as it is reassigned from 10 % to 20 % get `on` instead of `off`. "+
@@ -142,13 +112,9 @@ func TestDescribe_EditedListOfClauses(t *testing.T) {
 		newCase("a value is removed beside another clause",
 			"Users whose `plan` is `team` and `age` is at least `18` get `off` instead of `on`.",
 			putFMatching(isAdult, proOrTeam), putFMatching(isAdult, isPro)),
-		newCase(
-			"a value is removed beside a segment",
+		newCase("a value is removed beside a segment",
 			"Users whose `plan` is `team` and who are in segment `beta` get `off` instead of `on`.",
-			putBeta("", isAdult),
-			putFMatching(inBeta, proOrTeam),
-			putFMatching(inBeta, isPro),
-		),
+			putBeta("", isAdult), putFMatching(inBeta, proOrTeam), putFMatching(inBeta, isPro)),
 		newCase(
 			"a value and a clause are removed",
 			"Users whose `plan` is `pro` and `age` is missing or less than `18` get `on` instead of `off`. "+
@@ -209,12 +175,8 @@ func TestDescribe_EditedSegment(t *testing.T) {
 		edit("the first rule", "Users whose `plan` is `pro` get `on` instead of `off`.", putBeta(""), putBeta("", isPro)),
 		edit("a second rule", "Users whose `age` is at least `18` get `on`.", putBeta("", isPro), putBeta("", isPro, isAdult)),
 		edit("a rule before another", "Users whose `age` is at least `18` get `on`.", putBeta("", isPro), putBeta("", isAdult, isPro)),
-		edit(
-			"a rule without wording",
-			"Users who are now in segment `beta` get `on` instead of `off`.",
-			putBeta("", isAdult),
-			putBeta("", isAdult, hasPlan),
-		),
+		edit("a rule without wording", "Users who are now in segment `beta` get `on` instead of `off`.",
+			putBeta("", isAdult), putBeta("", isAdult, hasPlan)),
 		edit("reordered rules", "", putBeta("", isPro, isAdult), putBeta("", isAdult, isPro)),
 		edit(
 			"a rule moves into the position of a removed one",
@@ -236,12 +198,8 @@ func TestDescribe_EditedSegment(t *testing.T) {
 			putBeta("", isPro, isAdult),
 			putBeta("", isPro, isPro),
 		),
-		edit(
-			"a threshold",
-			"Users whose `age` is at least `18` but less than `21` get `off` instead of `on`.",
-			putBeta("", isAdult),
-			putBeta("", clauseJSON("age", "gte", "21")),
-		),
+		edit("a threshold", "Users whose `age` is at least `18` but less than `21` get `off` instead of `on`.",
+			putBeta("", isAdult), putBeta("", clauseJSON("age", "gte", "21"))),
 		edit("a rule beside an exclusion", "Users whose `plan` is `pro` and who are now in segment `beta` get `on` instead of `off`.",
 			putBeta(excludeField("u0")), putBeta(excludeField("u0"), isPro)),
 		edit("an exclusion without rules", "", putBeta(includeField("u0")), putBeta(includeField("u0")+excludeField("u1"))),
@@ -260,14 +218,8 @@ func TestDescribe_EditedSegment(t *testing.T) {
 			"Users who are no longer in segment `beta` get `off` instead of `on`.", putBeta(includeField("u0")), putBeta(byOrg+includeField("u0"))),
 		newCase("a member joins a negated segment", "`u1` gets `off` instead of `on`.",
 			putBeta(includeField("u0")), putFMatching(negatedJSON(inBeta)), putBeta(includeField("u0 u1"))),
-		newCase(
-			"one of two segments gets a rule",
-			"Users whose `plan` is `pro` get `on`.",
-			putBeta(""),
-			qa,
-			putFMatching(inBoth),
-			putBeta("", isPro),
-		),
+		newCase("one of two segments gets a rule",
+			"Users whose `plan` is `pro` get `on`.", putBeta(""), qa, putFMatching(inBoth), putBeta("", isPro)),
 		newCase(
 			"a segment leaves the rule",
 			"Users in segment `qa` and who no longer match the rule (`the user is in segment beta`) get `off` instead of "+
@@ -277,14 +229,9 @@ func TestDescribe_EditedSegment(t *testing.T) {
 			putFMatching(inBoth),
 			putFMatching(inBeta),
 		),
-		newCase(
-			"a segment leaves the rule and changes",
+		newCase("a segment leaves the rule and changes",
 			"Users who no longer match the rule (`the user is in segment beta`) get `off` instead of `on`.",
-			putBeta("", isPro),
-			qa,
-			putFMatching(inBoth),
-			batchOf(putFMatching(inBeta), putSegmentWithRule("qa", isGerman)),
-		),
+			putBeta("", isPro), qa, putFMatching(inBoth), batchOf(putFMatching(inBeta), putSegmentWithRule("qa", isGerman))),
 		newCase("a flag that the segment refers to", "Users whose `plan` is `pro` get `on` instead of `off`.",
 			putAPI("off"), putBeta("", servesJSON("api", "on")), putFMatching(inBeta), putAPI("off", ruleJSON("r", "on", isPro))),
 		newCase("the segment is created with its rule", "Users in segment `beta` get `on` instead of `off`.",
@@ -325,12 +272,9 @@ func TestDescribe_EditedPrerequisite(t *testing.T) {
 		edit("a rule is added", "Users whose `plan` is `pro` get `on` instead of `off`.", putAPI("off"), putAPI("off", proOn)),
 		edit("a rule is removed", "Users whose `plan` is `pro` and who now fail prerequisite `api` get `off` instead of `on`.",
 			putAPI("off", proOn, ruleJSON("adults", "on", isAdult)), putAPI("off", ruleJSON("adults", "on", isAdult))),
-		edit(
-			"a rule without wording is added",
+		edit("a rule without wording is added",
 			"Users who now meet prerequisite `api` get `on` instead of `off`.",
-			putAPI("off"),
-			putAPI("off", ruleJSON("r", "on", hasPlan)),
-		),
+			putAPI("off"), putAPI("off", ruleJSON("r", "on", hasPlan))),
 		edit("a threshold falls", "Users whose `age` is at least `18` but less than `21` get `on` instead of `off`.",
 			putAPI("off", ruleJSON("r", "on", clauseJSON("age", "gte", "21"))), putAPI("off", ruleJSON("r", "on", isAdult))),
 		edit("a rule is added after another", "Users whose `plan` is `pro` and who now meet prerequisite `api` get `on` instead of `off`.",
@@ -345,30 +289,19 @@ func TestDescribe_EditedPrerequisite(t *testing.T) {
 			putAPI("on=10 off=90", ruleJSON("r", "on=10 off=90", isAdult)), putAPI("on=50 off=50", ruleJSON("r", "on=50 off=50", isAdult))),
 		edit("the split grows to all users", "Users who now get `on` from flag `api` get `on` instead of `off`.",
 			putAPI("on=10 off=90"), putAPI("on=100 off=0")),
-		edit(
-			"the split shrinks from all users",
-			"Users who no longer get `on` from flag `api` get `off` instead of `on`.",
-			putAPI("on=100 off=0"),
-			putAPI("on=10 off=90"),
-		),
+		edit("the split shrinks from all users",
+			"Users who no longer get `on` from flag `api` get `off` instead of `on`.", putAPI("on=100 off=0"), putAPI("on=10 off=90")),
 		edit("another salt", "Users who no longer get `on` from flag `api` get `off` instead of `on`. "+
 			"Users who now get `on` from flag `api` get `on` instead of `off`.",
 			putAPI("on=10 off=90"), putAPI("on=10 off=90 salt=other")),
-		edit(
-			"only users without a key change",
+		edit("only users without a key change",
 			"Users who now meet prerequisite `api` get `on` instead of `off`.",
-			putAPI("on=10 off=90"),
-			putAPI("on=10 off=90 missing=on"),
-		),
+			putAPI("on=10 off=90"), putAPI("on=10 off=90 missing=on")),
 		newCase("a variant is added", "Users who get `blue` from flag `api` (unless it is killed or disabled) get `on` instead of `off`.",
 			putAPI("off", proOn, adultsBlue), follower("on"), follower("on blue")),
-		newCase(
-			"a variant without a value is added",
+		newCase("a variant without a value is added",
 			"Users who now meet prerequisite `api` get `on` instead of `off`.",
-			putAPI("off", proOn, adultsBare),
-			follower("on"),
-			follower("on bare"),
-		),
+			putAPI("off", proOn, adultsBare), follower("on"), follower("on bare")),
 		newCase(
 			"a variant without a value is added as the flag changes",
 			"Users who now fail prerequisite `api` get `off` instead of `on`. "+
@@ -387,39 +320,22 @@ func TestDescribe_EditedPrerequisite(t *testing.T) {
 		),
 		newCase("only a variant without a value is required", "Users who fail prerequisite `api` get `off` instead of `on`.",
 			putAPI("off", proBare), putF("on"), follower("bare")),
-		newCase(
-			"a flag that requires a variant without a value is edited",
+		newCase("a flag that requires a variant without a value is edited",
 			"Everyone gets `blue` instead of `on`, unless prerequisite `api` fails.",
-			putAPI("off", proBare),
-			follower("bare"),
-			putEnabled("f", requiresField("api", "bare"), "blue"),
-		),
+			putAPI("off", proBare), follower("bare"), putEnabled("f", requiresField("api", "bare"), "blue")),
 		newCase(
 			"a variant without a value is no longer served",
 			"Users who now fail prerequisite `api` get `off` instead of `on`. "+
 				"Users who now meet prerequisite `api` get `on` instead of `off`.",
-			putAPI(
-				"off",
-				proBare,
-				ruleJSON("adults", "on", isAdult),
-			),
+			putAPI("off", proBare, ruleJSON("adults", "on", isAdult)),
 			follower("on bare"),
 			putAPI("off", ruleJSON("adults", "on", isAdult)),
 		),
-		newCase(
-			"a prerequisite is added",
-			"Users who fail prerequisite `api` get `off` instead of `on`.",
-			putAPI("off", proOn),
-			putF("on"),
-			follower("on"),
-		),
-		newCase(
-			"a prerequisite is removed",
+		newCase("a prerequisite is added", "Users who fail prerequisite `api` get `off` instead of `on`.",
+			putAPI("off", proOn), putF("on"), follower("on")),
+		newCase("a prerequisite is removed",
 			"Users who failed prerequisite `api` get `on` instead of `off`, unless `age` is at least `18` (then `blue`).",
-			putAPI("off", proOn),
-			putEnabled("f", requiresField("api", "on"), "on", adultsBlue),
-			putF("on", adultsBlue),
-		),
+			putAPI("off", proOn), putEnabled("f", requiresField("api", "on"), "on", adultsBlue), putF("on", adultsBlue)),
 		newCase(
 			"ifMissing takes no user out of a rule",
 			"Users who do not get `off` from flag `api` (or while it is killed or disabled) and who now match the rule "+
@@ -439,45 +355,22 @@ func TestDescribe_EditedPrerequisite(t *testing.T) {
 		edit("two splits grow for different users", "Users who now meet prerequisite `api` get `on` instead of `off`.",
 			putAPI("on=10 off=90", ruleJSON("r", "on=10 off=90 missing=off", isAdult)),
 			putAPI("on=50 off=50", ruleJSON("r", "on=50 off=50 missing=off", isAdult))),
-		edit(
-			"a rule with a threshold is added",
-			"Users whose `age` is at least `18` get `on` instead of `off`.",
-			putAPI("off"),
-			putAPI("off", ruleJSON("r", "on", isAdult)),
-		),
+		edit("a rule with a threshold is added",
+			"Users whose `age` is at least `18` get `on` instead of `off`.", putAPI("off"), putAPI("off", ruleJSON("r", "on", isAdult))),
 		edit("a rule is added before another", "Users whose `plan` is `pro` get `on`.",
 			putAPI("off", ruleJSON("r", "on", isAdult)), putAPI("off", proOn, ruleJSON("r", "on", isAdult))),
-		edit(
-			"another salt for variants that are not required",
-			"",
-			putAPI("blue=50 red=50", proOn),
-			putAPI("blue=50 red=50 salt=x", proOn),
-		),
-		newCase(
-			"a split grows as a variant is added",
+		edit("another salt for variants that are not required",
+			"", putAPI("blue=50 red=50", proOn), putAPI("blue=50 red=50 salt=x", proOn)),
+		newCase("a split grows as a variant is added",
 			"Users who now meet prerequisite `api` get `on` instead of `off`.",
-			putAPI("on=10 blue=10 off=80"),
-			follower("on"),
-			batchOf(putAPI("on=20 blue=10 off=70"), follower("on blue")),
-		),
-		newCase(
-			"a disabled flag did not meet the prerequisite with its off variant",
+			putAPI("on=10 blue=10 off=80"), follower("on"), batchOf(putAPI("on=20 blue=10 off=70"), follower("on blue"))),
+		newCase("a disabled flag did not meet the prerequisite with its off variant",
 			"Users who now meet prerequisite `api` get `on` instead of `off`.",
-			putAPI(
-				"off",
-				proOn,
-			),
-			follower("off"),
-			fsm.SetEnabled{Scope: dev, Key: "api"},
-			fsm.SetEnabled{Scope: dev, Key: "api", Enabled: true},
-		),
-		newCase(
-			"the value of a variant does not matter to a clause",
-			"",
-			putAPI("off", proOn),
-			putFMatching(negatedJSON(servesJSON("api", "on"))),
-			putFlagCommand(strings.Replace(string(putAPI("off", proOn).(fsm.PutFlag).Flag.Canonical()), `"value":1`, `"value":7`, 1)),
-		),
+			putAPI("off", proOn), follower("off"), fsm.SetEnabled{Scope: dev, Key: "api"},
+			fsm.SetEnabled{Scope: dev, Key: "api", Enabled: true}),
+		newCase("the value of a variant does not matter to a clause",
+			"", putAPI("off", proOn), putFMatching(negatedJSON(servesJSON("api", "on"))),
+			putFlagCommand(strings.Replace(string(putAPI("off", proOn).(fsm.PutFlag).Flag.Canonical()), `"value":1`, `"value":7`, 1))),
 	)
 }
 
@@ -489,19 +382,11 @@ func shareByPlanJSON(percent string) string {
 func TestDescribe_RuleThatDependsOnCycle(t *testing.T) {
 	for name, clause := range map[string]string{"through the flag": servesJSON("f", "on"), "through the segment": inBeta} {
 		n := newNodeAtVersion(t, 5)
-		n.mustApply(
-			putF("off"),
-			putBeta(includeField("u0"), servesJSON("f", "on")),
-			ringRolloutOfFCommand(`{"setRing":"staff"},{"hold":{}}`),
-			putEnabled("g", "", "off"),
-		)
+		n.mustApply(putF("off"), putBeta(includeField("u0"), servesJSON("f", "on")),
+			ringRolloutOfFCommand(`{"setRing":"staff"},{"hold":{}}`), putEnabled("g", "", "off"))
 		e := n.applyAndDescribe(putEnabled("g", "", "off", ruleJSON("r", "on", clause)))
 		require.Equal(t, "on", n.devEnv().Snapshot().Evaluate("g", parseUser(`{"targetingKey":"u0"}`)).Variant, name)
-		require.Regexp(
-			t,
-			"^(Users who get `on` from flag `f` .unless it is killed or disabled.|Users in segment `beta`)"+getOn,
-			e.Summary,
-			name,
-		)
+		require.Regexp(t, "^(Users who get `on` from flag `f` .unless it is killed or disabled.|Users in segment `beta`)"+getOn,
+			e.Summary, name)
 	}
 }

@@ -240,11 +240,8 @@ func TestDescribe_LargeWriteIsSummarized(t *testing.T) {
 			"The effect is partial: only 100 flags have rows."), e.Summary)
 
 	n.mustApply(batch(maxExamined+1, `"description":"text",`+disabledServingOn))
-	e = Describe(
-		n.store.State(),
-		n.devEnv().EffectAt(n.store.State().Index()),
-		Options{Limit: 2 * maxExamined},
-	) // the highest limit applies
+	e = Describe(n.store.State(), n.devEnv().EffectAt(n.store.State().Index()),
+		Options{Limit: 2 * maxExamined}) // the highest limit applies
 	require.False(t, e.Complete)
 	require.Contains(t, e.Summary, partialFlags)
 }

@@ -20,10 +20,8 @@ func nodeWithSchedules(t testing.TB, flags, levels int) *node {
 	for i := range flags {
 		s := &model.Schedule{Flag: fmt.Sprint("f", i), Variant: "on", Base: "off"}
 		for level := range levels {
-			s.Levels = append(
-				s.Levels,
-				model.Level{At: model.Instant(march.UnixMilli() + int64(level)*3600_000), Weight: (level + 1) % 2 * weightSum},
-			)
+			s.Levels = append(s.Levels,
+				model.Level{At: model.Instant(march.UnixMilli() + int64(level)*3600_000), Weight: (level + 1) % 2 * weightSum})
 		}
 		batch.Commands = append(batch.Commands, putBooleanCommand(s.Flag, enabledServingOff), fsm.PutSchedule{Scope: dev, Schedule: s})
 	}

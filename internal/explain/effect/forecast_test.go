@@ -217,11 +217,8 @@ func TestStatus_ReflectsOverrides(t *testing.T) {
 func TestOutlookOf_NamesOnlyVariant(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putF("on"), putAPI("off", ruleJSON("r", "on", isPro)))
-	assert.Equal(
-		t,
-		Outlook{Serves: "Everyone gets `on`.", OnlyVariant: "on", Complete: true},
-		OutlookOf(n.store.State(), n.devEnv(), "f", today),
-	)
+	assert.Equal(t, Outlook{Serves: "Everyone gets `on`.", OnlyVariant: "on", Complete: true},
+		OutlookOf(n.store.State(), n.devEnv(), "f", today))
 	assert.Equal(t, Outlook{Serves: proUsers + " get `on`. Users who match no rule get `off`.", Complete: true},
 		OutlookOf(n.store.State(), n.devEnv(), "api", today))
 	n.mustApply(putEnabled("f", `"archived":true,`, "on"))

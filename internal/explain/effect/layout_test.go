@@ -33,18 +33,9 @@ func TestArrange_SeveralRowsAreTable(t *testing.T) {
 	assert.Equal(t, `Flag | Who | Before | After
 f | u0 | on | off, unless plan is pro
 search | u0 | on | off
-Also affects one-click, which requires f.`, layoutText(
-		t,
-		Format{},
-		putBeta(
-			includeField("u0 u1"),
-		),
-		putF("off", beta, pro),
-		putEnabled("search", "", "off", german, beta, ruleJSON("x", "off", isAdult)),
-		putEnabled("search", "", "off", beta),
-		putEnabled("one-click", requiresField("f", "on"), "on"),
-		fsm.EditMembers{Scope: dev, Key: "beta", Remove: []string{"u0"}},
-	))
+Also affects one-click, which requires f.`, layoutText(t, Format{}, putBeta(includeField("u0 u1")), putF("off", beta, pro),
+		putEnabled("search", "", "off", german, beta, ruleJSON("x", "off", isAdult)), putEnabled("search", "", "off", beta),
+		putEnabled("one-click", requiresField("f", "on"), "on"), fsm.EditMembers{Scope: dev, Key: "beta", Remove: []string{"u0"}}))
 
 	disabled := putBooleanCommand("f", rulesField(beta)+`"default":`+splitJSON(10, ""))
 	window := putScheduleOfFCommand(model.Schedule{Action: model.ActionEnable, Start: marchInstant, End: marchDay(5)})
@@ -77,12 +68,8 @@ func TestArrange_CountsOmittedRows(t *testing.T) {
 	assert.Equal(
 		t,
 		"Flag f: Users whose plan is pro get on instead of off.\nThe effect has 1 more row.",
-		layoutText(
-			t,
-			Format{MaxRows: 1, NamesFlag: true},
-			putF("off"),
-			putF("off", ruleJSON("a", "on", isPro), ruleJSON("b", "on", isAdult)),
-		),
+		layoutText(t, Format{MaxRows: 1, NamesFlag: true}, putF("off"),
+			putF("off", ruleJSON("a", "on", isPro), ruleJSON("b", "on", isAdult))),
 	)
 }
 
@@ -131,9 +118,6 @@ func TestDescribe_LaterRowsStateOnlyWhatBeginsThen(t *testing.T) {
 		"the kill turns the flag off, and the request does not")
 
 	n = setUp(putF("off"), putF("off", ruleJSON("r", "on", keysJSON("x"))))
-	assert.Equal(
-		t,
-		"`y` gets `on` instead of `off`. "+fromMarch+": `x` gets `off` instead of `on`. Change request `later` will not run.",
-		n.applyAndDescribe(putF("off", ruleJSON("r", "on", keysJSON("y")))).Summary,
-	)
+	assert.Equal(t, "`y` gets `on` instead of `off`. "+fromMarch+": `x` gets `off` instead of `on`. Change request `later` will not run.",
+		n.applyAndDescribe(putF("off", ruleJSON("r", "on", keysJSON("y")))).Summary)
 }

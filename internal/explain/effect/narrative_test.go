@@ -76,19 +76,12 @@ func TestDescribe_LaterStagesOfSchedules(t *testing.T) {
 		newCase("two stages", level(1)+" "+level(2), off, levels(2)),
 		newCase("a time with seconds", "From 1 March, 05:00:30 UTC: everyone gets `on` instead of `off`.",
 			off, valueOfFCommand("on", "2030-03-01T05:00:30.000Z", "")),
-		newCase(
-			"a window on a flag with rules",
+		newCase("a window on a flag with rules",
 			"From 1 March, 05:00 UTC until 5 March, 05:00 UTC: users who match no rule get `on` instead of `off`.",
-			putF("off", pro),
-			window,
-		),
-		newCase(
-			"a schedule ends the difference",
+			putF("off", pro), window),
+		newCase("a schedule ends the difference",
 			"Until 1 March, 05:00 UTC: everyone gets `on` instead of `off`.",
-			off,
-			valueOfFCommand("blue", marchInstant, ""),
-			putF("on"),
-		),
+			off, valueOfFCommand("blue", marchInstant, ""), putF("on")),
 		newCase(
 			"a window interrupts the difference",
 			"Until 1 March, 05:00 UTC: everyone gets `on` instead of `off`. "+
@@ -106,32 +99,19 @@ func TestDescribe_LaterStagesOfSchedules(t *testing.T) {
 		newCase("a recurring schedule ends the difference",
 			"Until the next run at 09:00 UTC (every day): everyone gets `on` instead of `off`.",
 			off, daily("blue", "9"), putF("on")),
-		newCase(
-			"two recurring schedules end the difference once",
+		newCase("two recurring schedules end the difference once",
 			"Until the next run at 17:00 UTC (every day): everyone gets `on` instead of `off`.",
-			off,
-			daily("blue", "9"),
-			daily("red", "17"),
-			putF("on"),
-		),
+			off, daily("blue", "9"), daily("red", "17"), putF("on")),
 		newCase("a recurring schedule in a time zone",
 			"After each run at 09:00 Europe/Berlin (every day): everyone gets `on` instead of `off`.",
 			off, putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Cron: "0 9 * * *", Zone: "Europe/Berlin"})),
-		newCase(
-			"recurring schedules on two parts",
+		newCase("recurring schedules on two parts",
 			"From 16 January, 09:00 UTC, after a run at 09:00 UTC (every day): everyone gets `on` instead of `off`.",
-			off,
-			cronOfFCommand(model.ActionEnable, "", "0 17 * * *"),
-			daily("on", "9"),
-		),
-		newCase(
-			"a schedule of a prerequisite is deleted",
+			off, cronOfFCommand(model.ActionEnable, "", "0 17 * * *"), daily("on", "9")),
+		newCase("a schedule of a prerequisite is deleted",
 			"From 1 March, 05:00 UTC: everyone gets `off` instead of `on`.",
-			putAPI("off"),
-			scheduleOfAPICommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: marchInstant}),
-			follower,
-			fsm.DropSchedule{Scope: dev, Flag: "api", ID: "s4"},
-		),
+			putAPI("off"), scheduleOfAPICommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: marchInstant}), follower,
+			fsm.DropSchedule{Scope: dev, Flag: "api", ID: "s4"}),
 		newCase("business hours interrupt the difference",
 			"Until the next run at 17:00 UTC (every day): everyone gets `on` instead of `off`. "+
 				"After each run at 09:00 UTC (every day): everyone gets `on` instead of `off`.",
@@ -143,23 +123,12 @@ func TestDescribe_LaterStagesOfSchedules(t *testing.T) {
 			cronOfFCommand(model.ActionDisable, "", "0 19 * * *"), putF("on")),
 		newCase("recurring schedules alternate between two differences", "Users whose `plan` is `pro` get `blue` instead of `off`.",
 			off, daily("off", "9"), daily("on", "17"), putF("off", pro)),
-		newCase(
-			"a recurring schedule replaces a one-time schedule",
+		newCase("a recurring schedule replaces a one-time schedule",
 			"From 1 March, 05:00 UTC, until the next run at 09:00 UTC (every day): everyone gets `blue` instead of `on`.",
-			off,
-			daily("on", "9"),
-			valueOfFCommand("blue", marchInstant, ""),
-		),
-		newCase(
-			"recurring schedules take turns on two parts",
-			partialTimeline,
-			putF("off", pro),
-			daily("off", "9"),
-			daily("on", "17"),
-			cronOfFCommand(model.ActionEnable, "", "0 8 * * *"),
-			cronOfFCommand(model.ActionDisable, "", "0 20 * * 5"),
-			putF("off", ruleJSON("renamed", "blue", isPro)),
-		),
+			off, daily("on", "9"), valueOfFCommand("blue", marchInstant, "")),
+		newCase("recurring schedules take turns on two parts",
+			partialTimeline, putF("off", pro), daily("off", "9"), daily("on", "17"), cronOfFCommand(model.ActionEnable, "", "0 8 * * *"),
+			cronOfFCommand(model.ActionDisable, "", "0 20 * * 5"), putF("off", ruleJSON("renamed", "blue", isPro))),
 		newCase("a segment begins to refer to a flag with a schedule", "From 1 March, 05:00 UTC: everyone gets `on` instead of `off`.",
 			putAPI("off"), scheduleOfAPICommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: marchInstant}),
 			putBeta(""), putFMatching(inBeta), putBeta("", servesJSON("api", "on"))),
@@ -182,14 +151,9 @@ func TestDescribe_LaterStagesOfRollouts(t *testing.T) {
 	follower := func(fallback string) fsm.Command { return putEnabled("f", requiresField("api", "on"), fallback) }
 	checkSentences(
 		t,
-		newCase(
-			"a ring after a wait for an operator",
+		newCase("a ring after a wait for an operator",
 			"Once the rollout has added ring `staff`: `u1` gets `on` instead of `off`.",
-			beta,
-			off,
-			ringRolloutOfFCommand(`{"hold":{}},{"setRing":"staff"},{"hold":"1h"}`),
-			addMember,
-		),
+			beta, off, ringRolloutOfFCommand(`{"hold":{}},{"setRing":"staff"},{"hold":"1h"}`), addMember),
 		newCase(
 			"a window during the rollout",
 			"Until 1 March, 05:00 UTC, once the rollout has added ring `staff`: `u1` gets `on` instead of `off`. "+
@@ -202,43 +166,26 @@ func TestDescribe_LaterStagesOfRollouts(t *testing.T) {
 		),
 		newCase("a rollout that begins with a hold", "When the rollout completes: everyone gets `on` instead of `off`.",
 			off, startRolloutOfFCommand(`"steps":[{"hold":"1h"},{"setWeight":10},{"hold":"1h"}]`)),
-		newCase(
-			"a rollout of a prerequisite reveals the edit",
+		newCase("a rollout of a prerequisite reveals the edit",
 			"When the rollout of `api` completes: everyone gets `blue` instead of `on`.",
-			putAPI("off"),
-			follower("on"),
-			rolloutOfAPICommand(`"steps":[{"hold":"1h"},{"setWeight":10},{"hold":"1h"}]`),
-			follower("blue"),
-		),
-		newCase(
-			"a waiting rollout of a prerequisite reveals the edit",
+			putAPI("off"), follower("on"), rolloutOfAPICommand(`"steps":[{"hold":"1h"},{"setWeight":10},{"hold":"1h"}]`),
+			follower("blue")),
+		newCase("a waiting rollout of a prerequisite reveals the edit",
 			"When the rollout of `api` completes: everyone gets `blue` instead of `on`.",
-			putAPI("off"),
-			follower("on"),
-			rolloutOfAPICommand(`"steps":[{"hold":{}},{"setWeight":10},{"hold":"1h"}]`),
-			follower("blue"),
-		),
+			putAPI("off"), follower("on"), rolloutOfAPICommand(`"steps":[{"hold":{}},{"setWeight":10},{"hold":"1h"}]`), follower("blue")),
 		newCase(
 			"a rollout of a prerequisite hides the edit from users with a key",
 			"Everyone gets `blue` instead of `on`, unless prerequisite `api` fails. "+
 				"If the rollout of `api` is aborted: everyone gets `blue` instead of `on`.",
-			putAPI(
-				"off",
-			),
+			putAPI("off"),
 			putEnabled("f", requiresField("api", "off"), "on"),
 			rolloutOfAPICommand(`"steps":[{"setWeight":100},{"hold":"1h"}]`),
 			putEnabled("f", requiresField("api", "off"), "blue"),
 		),
-		newCase(
-			"a ring after a change for tokens",
-			"Client tokens now get the flag. "+ringAdded,
-			beta,
-			off,
-			ringRolloutOfFCommand(
-				`{"hold":"1h"},{"setRing":"staff"},{"hold":"1h"}`,
-			),
-			batchOf(addMember, putEnabled("f", `"clientVisible":true,`, "off")),
-		),
+		newCase("a ring after a change for tokens",
+			"Client tokens now get the flag. "+ringAdded, beta, off,
+			ringRolloutOfFCommand(`{"hold":"1h"},{"setRing":"staff"},{"hold":"1h"}`),
+			batchOf(addMember, putEnabled("f", `"clientVisible":true,`, "off"))),
 		newCase(
 			"a rollout reveals the edit, and then waits",
 			"During the rollout of `api`: everyone gets `blue` instead of `on`, unless prerequisite `api` fails. "+
@@ -248,17 +195,10 @@ func TestDescribe_LaterStagesOfRollouts(t *testing.T) {
 			rolloutOfAPICommand(`"steps":[{"hold":"1h"},{"setWeight":10},{"hold":{}}]`),
 			follower("blue"),
 		),
-		newCase(
-			"a frozen rollout reveals the edit",
+		newCase("a frozen rollout reveals the edit",
 			"When the rollout of `api` completes, if the freeze has ended: everyone gets `blue` instead of `on`.",
-			putAPI(
-				"off",
-			),
-			follower("on"),
-			rolloutOfAPICommand(`"steps":[{"hold":"1h"},{"setWeight":10},{"hold":"1h"}]`),
-			endlessFreeze,
-			follower("blue"),
-		),
+			putAPI("off"), follower("on"), rolloutOfAPICommand(`"steps":[{"hold":"1h"},{"setWeight":10},{"hold":"1h"}]`), endlessFreeze,
+			follower("blue")),
 	)
 }
 
@@ -312,11 +252,8 @@ func TestDescribe_EventsThatRevealWrite(t *testing.T) {
 		n.mustApply(putF("off"), valueOfFCommand("blue", marchInstant, ""))
 		n.runUntil(march)
 		write := n.applyAll(putF("on"))
-		assert.Equal(
-			t,
-			"If the schedule that overrides the flag is deleted: everyone gets `on` instead of `off`.",
-			Describe(n.store.State(), write.WriteEffect, Options{Now: march}).Summary,
-		)
+		assert.Equal(t, "If the schedule that overrides the flag is deleted: everyone gets `on` instead of `off`.",
+			Describe(n.store.State(), write.WriteEffect, Options{Now: march}).Summary)
 	})
 	t.Run("a request does not run", func(t *testing.T) {
 		n := newNode(t)
@@ -338,42 +275,22 @@ func TestDescribe_EventsThatRevealWrite(t *testing.T) {
 	landing := putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: marchInstant, Land: true})
 	checkSentences(
 		t,
-		newCase(
-			"a schedule that has not begun is deleted",
+		newCase("a schedule that has not begun is deleted",
 			"From 1 March, 05:00 UTC, if the schedule that overrides `api` is deleted: everyone gets `on` instead of `off`.",
-			putAPI("on"),
-			follower("off"),
-			disableAPI,
-			landing,
-		),
+			putAPI("on"), follower("off"), disableAPI, landing),
 		newCase("deleting a schedule does not reveal another schedule", "",
 			putAPI("on"), follower("off"), disableAPI, valueOfFCommand("on", marchInstant, "")),
-		newCase(
-			"a kill ends before a schedule",
+		newCase("a kill ends before a schedule",
 			"From 1 March, 05:00 UTC, if the kill of `api` has ended: everyone gets `on` instead of `off`.",
-			putAPI("on"),
-			follower("off"),
-			fsm.Kill{Scope: dev, Key: "api"},
-			valueOfFCommand("on", marchInstant, ""),
-		),
-		newCase(
-			"a rollout is aborted before a schedule",
+			putAPI("on"), follower("off"), fsm.Kill{Scope: dev, Key: "api"}, valueOfFCommand("on", marchInstant, "")),
+		newCase("a rollout is aborted before a schedule",
 			"From 1 March, 05:00 UTC, if the rollout of `api` is aborted: everyone gets `on` instead of `off`.",
-			putAPI(
-				"off",
-			),
-			putEnabled("f", requiresField("api", "off"), "off"),
-			rolloutOfAPICommand(`"steps":[{"setWeight":100},{"hold":"1h"}]`),
-			valueOfFCommand("on", marchInstant, ""),
-		),
-		newCase(
-			"a rollout is promoted before a schedule",
+			putAPI("off"), putEnabled("f", requiresField("api", "off"), "off"),
+			rolloutOfAPICommand(`"steps":[{"setWeight":100},{"hold":"1h"}]`), valueOfFCommand("on", marchInstant, "")),
+		newCase("a rollout is promoted before a schedule",
 			"From 1 March, 05:00 UTC, if the rollout is promoted: everyone gets `on` instead of `off`.",
-			putAPI("off"),
-			follower("off"),
-			rolloutOfAPICommand(`"steps":[{"hold":{}},{"setWeight":10},{"hold":"1h"}]`),
-			valueOfFCommand("on", marchInstant, ""),
-		),
+			putAPI("off"), follower("off"), rolloutOfAPICommand(`"steps":[{"hold":{}},{"setWeight":10},{"hold":"1h"}]`),
+			valueOfFCommand("on", marchInstant, "")),
 		newCase("the write's own kill hides nothing", turnsOff, putF("on"), killF),
 		newCase("a description under a kill", "", putF("on"), killF, putEnabled("f", `"description":"text",`, "on")),
 		newCase("deleting a schedule does not reveal another schedule that follows an edit", "", putAPI("on"), follower("off"), disableAPI,

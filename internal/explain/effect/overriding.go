@@ -104,10 +104,8 @@ func hasWrittenPart(f, before, written *evaluator.Flag, part string) bool {
 		return samePart(f, written, part)
 	}
 	present := valuediff.Fields(before.Value, f.Value)
-	return !slices.ContainsFunc(
-		valuediff.Fields(before.Value, written.Value),
-		func(x valuediff.Field) bool { return !slices.Contains(present, x) },
-	)
+	return !slices.ContainsFunc(valuediff.Fields(before.Value, written.Value),
+		func(x valuediff.Field) bool { return !slices.Contains(present, x) })
 }
 
 // samePart reports whether two flags serve the same in one part. The conditions of a rule are not compared, because edits of them merge.

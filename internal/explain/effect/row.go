@@ -57,10 +57,7 @@ func (d *difference) renamesRow() Row {
 		parts = append(parts, quote(old)+ifTrue(len(parts) == 0, " is renamed")+" to "+quote(d.renamed[old]))
 	}
 	return Row{
-		Who: "users who get " + quoteList(
-			oldKeys,
-			"or",
-		),
+		Who:      "users who get " + quoteList(oldKeys, "or"),
 		Before:   quoteList(oldKeys, "or"),
 		After:    "renamed to " + quoteList(newKeys, "and"),
 		Sentence: "Variant " + joinFirst(parts, "and") + "; the " + plural(len(parts), "value stays.", "values stay."),

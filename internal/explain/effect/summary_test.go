@@ -27,14 +27,9 @@ func TestDescribe_NamesRoutes(t *testing.T) {
 		newCase("a route ignores a rule", "Users whose `plan` is `pro` get `on` instead of `off`. "+
 			"The traffic of route `shop` follows the flag, but ignores its targets and rules.",
 			putF("off"), putRouteCommand("shop", "f"), putF("off", ruleJSON("pro", "on", isPro))),
-		newCase(
-			"two routes follow the flag",
+		newCase("two routes follow the flag",
 			"Everyone gets `on` instead of `off`. This also applies to the traffic of routes `cart` and `shop`.",
-			putF("off"),
-			putRouteCommand("shop", "f"),
-			putRouteCommand("cart", "f"),
-			putF("on"),
-		),
+			putF("off"), putRouteCommand("shop", "f"), putRouteCommand("cart", "f"), putF("on")),
 	)
 }
 
@@ -78,11 +73,9 @@ func TestDescribe_FoldsOnlyFlagsThatFollowPrerequisite(t *testing.T) {
 		n := newNode(t)
 		write := n.applyAll(before, follower("on", "on"), putEnabled("g", "", "off"), batchOf(after, putEnabled("g", "", "on")))
 		e := Describe(n.store.State(), write.WriteEffect, Options{Visible: func(f fsm.AffectedFlag) bool { return f.Key != "api" }})
-		assert.Equal(
-			t,
+		assert.Equal(t,
 			"Flag `g`: Everyone gets `on` instead of `off`.\nFlag `f`: Users whose `plan` is `pro` get `on` instead of `off`.",
-			e.Summary,
-		)
+			e.Summary)
 	})
 	t.Run("a token of the flag gains a dependency", func(t *testing.T) {
 		n := newNode(t)
@@ -132,13 +125,8 @@ func TestDescribe_OrdersFlagsByEstimatedSize(t *testing.T) {
 	names := map[string]string{}
 	for i, c := range changes {
 		key := fmt.Sprintf("f%02d", len(changes)-i)
-		before, after = append(
-			before,
-			putEnabled(key, "", c.before, c.rulesBefore...),
-		), append(
-			after,
-			putEnabled(key, "", c.after, c.rulesAfter...),
-		)
+		before = append(before, putEnabled(key, "", c.before, c.rulesBefore...))
+		after = append(after, putEnabled(key, "", c.after, c.rulesAfter...))
 		names[key], want = c.name, append(want, c.name)
 	}
 	n := newNode(t)

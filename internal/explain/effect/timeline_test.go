@@ -224,10 +224,8 @@ func TestDescribe_ScopedTokens(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.mustApply(
-				createTokenCommand("shop", model.TokenServer, "owner:payments"),
-				createTokenCommand("web", model.TokenClient, "owner:payments"),
-			)
+			n.mustApply(createTokenCommand("shop", model.TokenServer, "owner:payments"),
+				createTokenCommand("web", model.TokenClient, "owner:payments"))
 			n.mustApply(c.commands[:len(c.commands)-1]...)
 			require.Equal(t, c.want, n.applyAndDescribe(c.commands[len(c.commands)-1]).Summary)
 		})

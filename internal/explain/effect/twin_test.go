@@ -165,17 +165,11 @@ func (tw twins) checkEffect(key string, at time.Time, without, with *evaluator.S
 	if !asPlanned {
 		return
 	}
-	c.checkRows(
-		key,
-		slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return !r.Start.Equal(at) || r.Event != "" || usesRolloutSalt(r) }),
-		nil,
-	)
+	c.checkRows(key,
+		slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return !r.Start.Equal(at) || r.Event != "" || usesRolloutSalt(r) }), nil)
 	if tw.effect.Complete {
-		c.checkCoverage(
-			key,
-			slices.DeleteFunc(rows, func(r Row) bool { return r.Start.After(at) || !r.End.IsZero() && !r.End.After(at) }),
-			nil,
-		)
+		c.checkCoverage(key,
+			slices.DeleteFunc(rows, func(r Row) bool { return r.Start.After(at) || !r.End.IsZero() && !r.End.After(at) }), nil)
 	}
 }
 

@@ -58,13 +58,8 @@ func (l *lists) withCommonKeys(all []*evaluator.Snapshot) *evaluator.Snapshot {
 		}
 		common := *l.decode(first)
 		for _, other := range versions[1:] {
-			common.Include, common.Exclude = intersect(
-				common.Include,
-				l.decode(other).Include,
-			), intersect(
-				common.Exclude,
-				l.decode(other).Exclude,
-			)
+			common.Include = intersect(common.Include, l.decode(other).Include)
+			common.Exclude = intersect(common.Exclude, l.decode(other).Exclude)
 		}
 		compiled, err := evaluator.CompileSegment(&common)
 		if err != nil {

@@ -177,7 +177,8 @@ func hasEvidence(g *model.Guard, m *model.GuardMetric) bool {
 	return m.State.Successful > 0 || (m.Before != nil || !g.ByPolicy) && !mayBeRepair
 }
 
-// hasPresumedRecovery reports whether a metric was failing before the write, and no later measurement shows whether a mitigation ended that.
+// hasPresumedRecovery reports whether a metric was failing before the write, and no later measurement shows whether a mitigation ended
+// that.
 func hasPresumedRecovery(m *model.GuardMetric) bool {
 	return hasUnknownBaseline(m) && m.Before.Recent != model.VerdictSuccessful
 }

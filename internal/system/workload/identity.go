@@ -90,11 +90,8 @@ func requestGitHubTokenOnce(ctx context.Context, address *url.URL, requestToken 
 	r.Header.Set("Authorization", "Bearer "+requestToken)
 	response, err := gitHubClient.Do(r)
 	if err != nil {
-		return "", signInError(
-			connect.CodeUnavailable,
-			codeNotReady,
-			fmt.Sprintf("cannot request an ID token from GitHub Actions: %v", err),
-		)
+		return "", signInError(connect.CodeUnavailable, codeNotReady,
+			fmt.Sprintf("cannot request an ID token from GitHub Actions: %v", err))
 	}
 	defer func() { _ = response.Body.Close() }() // the body is only read
 	var reply struct{ Value string }

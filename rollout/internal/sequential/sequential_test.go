@@ -103,23 +103,15 @@ func TestCompare_Strata(t *testing.T) {
 	t.Run("a base rate that rises with the weight is not an effect", func(t *testing.T) {
 		require.True(t, mustCompare(t, errorRateMetric, stratumOfEventsAndUsersPerArm(99+400, 9900+5000, 1+400, 100+5000)).Significant,
 			"pooled totals are confounded")
-		r := mustCompare(
-			t,
-			errorRateMetric,
-			stratumOfEventsAndUsersPerArm(99, 9900, 1, 100),
-			stratumOfEventsAndUsersPerArm(400, 5000, 400, 5000),
-		)
+		r := mustCompare(t, errorRateMetric, stratumOfEventsAndUsersPerArm(99, 9900, 1, 100),
+			stratumOfEventsAndUsersPerArm(400, 5000, 400, 5000))
 		require.False(t, r.Significant)
 		require.InDelta(t, 1, r.Ratio().Estimate, 1e-6)
 	})
 	t.Run("equal strata are equivalent to their sum", func(t *testing.T) {
 		whole, halves := mustCompare(t, errorRateMetric, stratumOfEventsAndUsersPerArm(200, 2000, 300, 2000)),
-			mustCompare(
-				t,
-				errorRateMetric,
-				stratumOfEventsAndUsersPerArm(100, 1000, 150, 1000),
-				stratumOfEventsAndUsersPerArm(100, 1000, 150, 1000),
-			)
+			mustCompare(t, errorRateMetric, stratumOfEventsAndUsersPerArm(100, 1000, 150, 1000),
+				stratumOfEventsAndUsersPerArm(100, 1000, 150, 1000))
 		require.InDelta(t, whole.LogE, halves.LogE, 1e-6)
 		require.InDelta(t, whole.Ratio().Low, halves.Ratio().Low, 1e-6)
 		require.InDelta(t, whole.Difference().High, halves.Difference().High, 1e-6)
@@ -128,12 +120,8 @@ func TestCompare_Strata(t *testing.T) {
 		require.Equal(
 			t,
 			mustCompare(t, errorRateMetric, stratumOfEventsAndUsersPerArm(5, 100, 9, 100)).LogE,
-			mustCompare(
-				t,
-				errorRateMetric,
-				stratumOfEventsAndUsersPerArm(5, 100, 9, 100),
-				stratumOfEventsAndUsersPerArm(0, 0, 900, 1000),
-			).LogE,
+			mustCompare(t, errorRateMetric, stratumOfEventsAndUsersPerArm(5, 100, 9, 100),
+				stratumOfEventsAndUsersPerArm(0, 0, 900, 1000)).LogE,
 		)
 	})
 }
@@ -173,22 +161,16 @@ func TestCompare_MeansUseTheLargerVariance(t *testing.T) {
 	require.InDelta(
 		t,
 		1/(1./9000+0.1),
-		mustCompare(
-			t,
-			revenueMetric,
-			sequential.Stratum{Control: armWithUsersMeanAndStdDev(9000, 5, 1), Treatment: armWithUsersMeanAndStdDev(1000, 6, 10)},
-		).G(),
+		mustCompare(t, revenueMetric,
+			sequential.Stratum{Control: armWithUsersMeanAndStdDev(9000, 5, 1), Treatment: armWithUsersMeanAndStdDev(1000, 6, 10)}).G(),
 		1e-9,
 	)
 	pooled := (8999*100 + 999*1 + 900.) / 9999
 	require.InDelta(
 		t,
 		1/(pooled*(1./9000+1./1000)),
-		mustCompare(
-			t,
-			revenueMetric,
-			sequential.Stratum{Control: armWithUsersMeanAndStdDev(9000, 5, 10), Treatment: armWithUsersMeanAndStdDev(1000, 6, 1)},
-		).G(),
+		mustCompare(t, revenueMetric,
+			sequential.Stratum{Control: armWithUsersMeanAndStdDev(9000, 5, 10), Treatment: armWithUsersMeanAndStdDev(1000, 6, 1)}).G(),
 		1e-9,
 	)
 }

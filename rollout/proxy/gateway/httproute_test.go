@@ -113,13 +113,8 @@ func TestState_UnresolvedBackendBlocksOnlyIfTheSplitMayUseIt(t *testing.T) {
 	} {
 		entry := fmt.Sprintf(`{"parentRef": %s, "conditions": [{"type": "Accepted", "status": "True"},
 			{"type": "ResolvedRefs", "status": "False", "message": %q}]}`, webParentRef, c.message)
-		state := routeWithCanaryPercentAndWeights(
-			t,
-			float64(c.canary),
-			[2]int{100 - c.canary, c.canary},
-			webParentRef,
-			entry,
-		).state("hoist")
+		state := routeWithCanaryPercentAndWeights(t, float64(c.canary), [2]int{100 - c.canary, c.canary}, webParentRef,
+			entry).state("hoist")
 		require.Equal(t, c.inEffect, state.Problem == nil, c.message)
 		require.Contains(t, fmt.Sprint(state.Note, state.Problem), c.message)
 	}

@@ -55,10 +55,8 @@ func TestRead_IdentifiesAlertmanagerAlerts(t *testing.T) {
 	require.Equal(
 		t,
 		one,
-		readFiringAlerts(
-			t,
-			alertmanagerPayload(errorsAlertJSON("firing", "a", "2026-03-01T13:00:00.500+01:00"), errorsAlertJSON("firing", "a", noon)),
-		),
+		readFiringAlerts(t,
+			alertmanagerPayload(errorsAlertJSON("firing", "a", "2026-03-01T13:00:00.500+01:00"), errorsAlertJSON("firing", "a", noon))),
 	)
 	require.NotEqual(t, one, readFiringAlerts(t, alertmanagerPayload(errorsAlertJSON("firing", "b", noon))))
 	require.NotEqual(t, one, readFiringAlerts(t, alertmanagerPayload(errorsAlertJSON("firing", "a", "2026-03-01T12:00:01Z"))))
@@ -67,12 +65,8 @@ func TestRead_IdentifiesAlertmanagerAlerts(t *testing.T) {
 	require.NotZero(t, readFiringAlerts(t, alertmanagerPayload(errorsAlertJSON("firing", "", noon)))[0].AlertID,
 		"the labels replace a missing fingerprint")
 	for _, start := range []string{"", "yesterday", "0001-01-01T00:00:00Z"} {
-		require.Equal(
-			t,
-			[]model.Alert{{Name: "Errors"}},
-			readFiringAlerts(t, alertmanagerPayload(errorsAlertJSON("firing", "a", start))),
-			start,
-		)
+		require.Equal(t, []model.Alert{{Name: "Errors"}}, readFiringAlerts(t, alertmanagerPayload(errorsAlertJSON("firing", "a", start))),
+			start)
 	}
 }
 
@@ -136,11 +130,8 @@ func TestRead_IgnoresGrafanaDatasourceAlerts(t *testing.T) {
 	for _, name := range []string{"DatasourceNoData", "DatasourceError"} {
 		generated := `{"status":"firing","labels":{"alertname":"` + name + `","rulename":"Errors","datasource_uid":"p"}}`
 		require.Equal(t, Notification{Ignored: true}, mustReadWithinOneMiB(t, alertmanagerPayload(generated)))
-		require.Equal(
-			t,
-			[]model.Alert{{Name: "Errors"}},
-			readFiringAlerts(t, alertmanagerPayload(generated, errorsAlertJSON("firing", "", ""))),
-		)
+		require.Equal(t, []model.Alert{{Name: "Errors"}},
+			readFiringAlerts(t, alertmanagerPayload(generated, errorsAlertJSON("firing", "", ""))))
 		require.Len(t, readFiringAlerts(t, alertmanagerPayload(`{"labels":{"alertname":"`+name+`"}}`)),
 			1, "a user's rule with that name fires")
 	}

@@ -98,13 +98,9 @@ func TestLoad_RejectsPeriodDiscardedByRestore(t *testing.T) {
 
 func TestChanges_NamesCauseThroughDependencies(t *testing.T) {
 	f := newFixtureAtStateVersion(t, fsm.StateVersion)
-	start := f.mustApply(putSalesMetricCommand, putSegmentCommand("beta", "other"), f.putFlagServingCommand(
-		"base",
-		"a",
-		ruleServingBToSegment(
-			"beta",
-		),
-	), f.putFlagServingCommand("top", "a", prerequisiteOnVariantA("base")), f.putFlagServingCommand("unrelated", "a", ""))
+	start := f.mustApply(putSalesMetricCommand, putSegmentCommand("beta", "other"),
+		f.putFlagServingCommand("base", "a", ruleServingBToSegment("beta")),
+		f.putFlagServingCommand("top", "a", prerequisiteOnVariantA("base")), f.putFlagServingCommand("unrelated", "a", ""))
 	f.mustApply(fsm.Batch{
 		Scope: devScope, Commands: []fsm.Command{
 			putSegmentCommand("beta", "u"), f.putFlagServingCommand("unrelated", "b", ""),

@@ -156,12 +156,8 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 	if len(groups) > maxListed {
 		out.Gaps = append(
 			out.Gaps,
-			fmt.Sprintf(
-				"only %d of %d groups in %d flags are listed: the largest, preferring existing flags",
-				maxListed,
-				len(groups),
-				len(flags),
-			),
+			fmt.Sprintf("only %d of %d groups in %d flags are listed: the largest, preferring existing flags",
+				maxListed, len(groups), len(flags)),
 		)
 	}
 	return out, nil

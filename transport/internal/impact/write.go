@@ -71,10 +71,7 @@ func (w Write) changes() changes {
 	}
 	isUnfinished := func(x model.Override) bool { return x.Schedule != nil && !x.Done() }
 	for _, node := range c.write.WrittenNodes() {
-		if key, isFlag := strings.CutPrefix(
-			node,
-			string(model.ObjectFlag)+"/",
-		); isFlag &&
+		if key, isFlag := strings.CutPrefix(node, string(model.ObjectFlag)+"/"); isFlag &&
 			slices.ContainsFunc(w.After.Overrides(key), isUnfinished) {
 			c.scheduled = append(c.scheduled, key)
 		}

@@ -343,11 +343,9 @@ func TestAuditLog_VerifyCoversRolloutLedger(t *testing.T) {
 		}()
 		report, err = f.Audit.Verify(t.Context(), f.state())
 		require.NoError(t, err)
-		require.Equal(
-			t,
+		require.Equal(t,
 			[]model.AuditFinding{{Seq: 2, Where: "files of rollouts", Why: fmt.Sprintf("events 2 to %d are missing", oldest-1)}},
-			report.Findings,
-		)
+			report.Findings)
 		synctest.Wait()
 		require.ErrorIs(t, second, context.Canceled, "one verification runs at a time")
 	})

@@ -142,10 +142,8 @@ func mayLaunch(cmd fsm.Command) bool {
 func newlyBlockedSchedules(before, after *fsm.Environment) (warnings problem.List) {
 	for _, x := range after.Scheduled() {
 		if why := after.ScheduleBlocker(x); why != "" && before.ScheduleBlocker(x) == "" {
-			warnings = append(
-				warnings,
-				problem.New(problem.Blocked, "schedule %s: %s", x.Schedule.ID, why).About(objectSchedule, x.Schedule.ID),
-			)
+			warnings = append(warnings,
+				problem.New(problem.Blocked, "schedule %s: %s", x.Schedule.ID, why).About(objectSchedule, x.Schedule.ID))
 		}
 	}
 	return warnings

@@ -69,10 +69,8 @@ func replacedValueWarnings(after *fsm.Environment, c *fsm.Change) (warnings prob
 			if i == 0 || v.Revision <= c.Base || v.Record == nil || history[i-1].Record == nil {
 				continue
 			}
-			paths := merge.ChangedFlagPaths(
-				(&fsm.FlagRecord{Record: history[i-1].Record}).Flag(),
-				(&fsm.FlagRecord{Record: v.Record}).Flag(),
-			)
+			paths := merge.ChangedFlagPaths((&fsm.FlagRecord{Record: history[i-1].Record}).Flag(),
+				(&fsm.FlagRecord{Record: v.Record}).Flag())
 			for _, path := range slices.Sorted(slices.Values(paths)) {
 				if earlier := writers[path]; earlier != nil && v.Origin != nil && v.Origin.ChangeID == c.ID && merge.IsValuePath(path) {
 					warning := problem.New(problem.Replaced, "this request replaces %.200q of %s, which request %s (%q) sets before it",

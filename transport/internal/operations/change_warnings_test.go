@@ -88,12 +88,7 @@ func TestChangeWarnings_ReportChangedOrder(t *testing.T) {
 	requireLines(t, 0, f.scheduleChangeAt(kill, hoursAhead(8)).GetWarnings(), warning)
 
 	removeTime := f.request(f.admin, &writeOptions{ChangeId: id, StartAt: "none"})
-	requireLines(
-		t,
-		0,
-		f.accepted(f.editMembers(removeTime, dev, "beta", []string{"user-3"}, nil)).GetWarnings(),
-		warning,
-	)
+	requireLines(t, 0, f.accepted(f.editMembers(removeTime, dev, "beta", []string{"user-3"}, nil)).GetWarnings(), warning)
 }
 
 func TestChangeWarnings_ReportCertainConflictOnce(t *testing.T) {
@@ -196,13 +191,8 @@ func TestBlockedWarning_NamesScheduledPromotionToItsReaders(t *testing.T) {
 			editor = f.editorOf("dev")
 		}
 		warnings := f.accepted(f.Items.PutFlag(t.Context(), f.request(editor), dev, flagServing(t, "pay", "off"))).GetWarnings()
-		require.Equal(
-			t,
-			mayRead,
-			len(linesWith(linesWith(warnings, "promotion "+id), "will fail at its scheduled time")) == 1,
-			"%q",
-			warnings,
-		)
+		require.Equal(t, mayRead, len(linesWith(linesWith(warnings, "promotion "+id), "will fail at its scheduled time")) == 1, "%q",
+			warnings)
 		require.Empty(t, f.mustPut(dev, booleanFlag(t, "pay", "shop")).GetWarnings(), "it was already blocked")
 
 		requireLines(t, 1, changeBlockerLines(f.viewChange(id, nil)), "PROM_STALE")

@@ -46,10 +46,8 @@ func (changes Changes) Move(ctx context.Context, req Request, find ChangeFinder,
 		return nil, err
 	}
 	if _, unknown := zone.Load(move.Zone); unknown != nil && move.Move == fsm.ChangeActionSchedule {
-		addWarnings(
-			receipt,
-			problem.New(problem.Ignored, "the scheduled time is absolute and does not depend on the time zone: %v", unknown),
-		)
+		addWarnings(receipt,
+			problem.New(problem.Ignored, "the scheduled time is absolute and does not depend on the time zone: %v", unknown))
 	}
 	return receipt, nil
 }

@@ -30,12 +30,8 @@ func TestChangesMove_BindsApprovalToDiffThatServerHas(t *testing.T) {
 		f.apply(fsm.EditChange{Scope: staging, ID: id, Commands: []fsm.Command{fsm.PutFlag{Scope: staging, Flag: booleanFlag(t, "cart")}}})
 		return nil
 	}
-	_, err := f.Changes.Move(
-		t.Context(),
-		f.request(f.admin),
-		operations.FindChange,
-		fsm.TransitionChange{ID: id, Move: fsm.ChangeActionApprove},
-	)
+	_, err := f.Changes.Move(t.Context(), f.request(f.admin), operations.FindChange,
+		fsm.TransitionChange{ID: id, Move: fsm.ChangeActionApprove})
 	require.Error(t, err)
 	require.Empty(t, f.storedChange(id).Approvals)
 	f.node.beforePropose = nil
@@ -222,15 +218,12 @@ func TestChangedItem_DescribesPromotedRecords(t *testing.T) {
 	t.Parallel()
 	before, after := segmentOfKeys("beta", "user-1").Canonical(), segmentOfKeys("beta", "user-1", "user-2").Canonical()
 	edited := operations.ChangedItem(
-		fsm.ChangeItem{Kind: fsm.ItemSegment, Key: "beta", Change: fsm.ChangeModified, Before: before, After: after},
-	)
+		fsm.ChangeItem{Kind: fsm.ItemSegment, Key: "beta", Change: fsm.ChangeModified, Before: before, After: after})
 	require.Len(t, edited.GetLines(), 1)
 	require.Contains(t, edited.GetLines()[0], "included +1")
 	require.NotContains(t, edited.GetLines()[0], "segment beta")
-	require.Empty(
-		t,
-		operations.ChangedItem(fsm.ChangeItem{Kind: fsm.ItemSegment, Key: "beta", Change: fsm.ChangeRemoved, Before: before}).GetLines(),
-	)
+	require.Empty(t,
+		operations.ChangedItem(fsm.ChangeItem{Kind: fsm.ItemSegment, Key: "beta", Change: fsm.ChangeRemoved, Before: before}).GetLines())
 }
 
 func TestChangedItems_CompareWithThePlan(t *testing.T) {
@@ -299,10 +292,8 @@ func TestChangedItems_DistinguishNewFromReplacedSchedule(t *testing.T) {
 	f.putFlags(dev, flagServing(t, "pay", "off"))
 	open := func(weight int) string {
 		levels := []model.Level{{At: model.Instant(hoursAhead(1).UnixMilli()), Weight: weight}}
-		return f.openChangeOf(
-			dev,
-			fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "pay", Variant: "on", Base: "off", Levels: levels}},
-		)
+		return f.openChangeOf(dev,
+			fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "pay", Variant: "on", Base: "off", Levels: levels}})
 	}
 	change := func(id string) string {
 		return operations.ChangedItems(f.state(), f.env(dev), f.storedChange(id))[0].GetChange()

@@ -46,11 +46,8 @@ func TestDelivery_ListsLimitedNumberOfClients(t *testing.T) {
 		f.cfg.Peers.HandleQuery("clients", func(context.Context, []byte) ([]byte, error) {
 			return proto.MarshalOptions{}.MarshalAppend([]byte{0}, report)
 		})
-		waited, err := f.Delivery.Wait(
-			t.Context(),
-			dev,
-			&hoistv1.WaitForDeliveryRequest{Epoch: epoch, Revision: revision, TimeoutMs: 30_000},
-		)
+		waited, err := f.Delivery.Wait(t.Context(), dev,
+			&hoistv1.WaitForDeliveryRequest{Epoch: epoch, Revision: revision, TimeoutMs: 30_000})
 		require.NoError(t, err)
 		require.True(t, waited.GetConfirmed())
 		require.Equal(t, []uint32{1, 101}, []uint32{waited.GetCounts().GetCurrent(), waited.GetCounts().GetUnconfirmed()})

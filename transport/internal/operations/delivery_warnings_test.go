@@ -72,11 +72,8 @@ func TestRolloutStart_NamesProxyWithoutOffTarget(t *testing.T) {
 	f.putFlags(dev, flagServing(t, "pay", "off"))
 	f.apply(fsm.PutRoute{Scope: dev, Plan: payRoute("blue")})
 	f.reportProxy(model.RouteOutput{HasTarget: map[string]bool{"old": false}})
-	out, err := f.Rollouts.Start(
-		t.Context(),
-		f.request(f.admin),
-		&hoistv1.StartRolloutRequest{Environment: "dev", Plan: canaryDocument("pay")},
-	)
+	out, err := f.Rollouts.Start(t.Context(), f.request(f.admin),
+		&hoistv1.StartRolloutRequest{Environment: "dev", Plan: canaryDocument("pay")})
 	requireLines(t, 1, f.accepted(out.GetReceipt(), err).GetWarnings(), "proxy front of route web lacks old")
 }
 

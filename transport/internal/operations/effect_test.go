@@ -59,12 +59,8 @@ func TestReceiptEffect_IsHiddenFromTrigger(t *testing.T) {
 	f.putFlags(dev, booleanFlag(t, "pay"))
 	trigger := f.callerWithGrant(model.Grant{Kind: model.TokenTrigger, Owner: "alerts", Environments: []string{"dev"},
 		Action: model.TriggerKill, Flags: []string{"pay"}})
-	out, err := f.Triggers.Fire(
-		t.Context(),
-		f.request(trigger),
-		trigger.Record(),
-		alerts.Notification{Firing: []model.Alert{{Name: "errors"}}},
-	)
+	out, err := f.Triggers.Fire(t.Context(), f.request(trigger), trigger.Record(),
+		alerts.Notification{Firing: []model.Alert{{Name: "errors"}}})
 	require.NoError(t, err)
 	require.Equal(t, []string{"pay"}, f.killedKeys(dev))
 	require.Nil(t, out.GetReceipt().GetEffect(), "a trigger token may not read definitions")

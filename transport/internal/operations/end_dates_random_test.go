@@ -149,13 +149,8 @@ func (w *trialWorld) check() {
 		}
 		key, hours := w.randomKey(), 1+w.random.IntN(4)
 		date, isListed := list[key]
-		require.Equal(
-			w.t,
-			isListed && (date == "" || date > dateIn(hours)),
-			w.willServeOn(scope, "trial", key, hours),
-			"forecast of %s",
-			key,
-		)
+		require.Equal(w.t, isListed && (date == "" || date > dateIn(hours)), w.willServeOn(scope, "trial", key, hours), "forecast of %s",
+			key)
 	}
 	w.forgetRelistedKeys()
 	w.versions = append(w.versions, trialVersion{w.stored().Revision, w.lists[dev]})

@@ -223,13 +223,8 @@ func TestEndDates_KillsAndSchedules(t *testing.T) {
 		f.mustPut(dev, excludingFlag(t, enddate.Dates{"acme": dateIn(1), "globex": dateIn(1)}))
 		backup, now := f.state(), time.Now()
 		f.mustPut(dev, excludingFlag(t, enddate.Dates{"acme": evaluator.NoEndDate, "globex": ""}))
-		restored, err := restore.Amend(
-			backup,
-			f.state(),
-			restore.FromSurvivor(now),
-			restore.Options{KeepMitigations: true},
-			now.UnixMilli(),
-		)
+		restored, err := restore.Amend(backup, f.state(), restore.FromSurvivor(now), restore.Options{KeepMitigations: true},
+			now.UnixMilli())
 		require.NoError(t, err)
 		env, _ := restored.Environment(dev.Tenant, dev.Environment)
 		require.Equal(t, []string{"globex"}, env.PendingEndDates("flag/trial").Keys())

@@ -13,11 +13,8 @@ import (
 
 func TestAsProblems_WrapsErrorWithoutFields(t *testing.T) {
 	t.Parallel()
-	require.Equal(
-		t,
-		evaluator.Problems{{Code: "decode.json", Message: "unexpected EOF"}},
-		operations.AsProblems(errors.New("unexpected EOF")),
-	)
+	require.Equal(t, evaluator.Problems{{Code: "decode.json", Message: "unexpected EOF"}},
+		operations.AsProblems(errors.New("unexpected EOF")))
 }
 
 func TestAsInvalid_KeepsErrorWithoutFields(t *testing.T) {

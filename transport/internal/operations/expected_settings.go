@@ -85,11 +85,8 @@ func revisionWarnings(cmd fsm.Command, expected *uint64) problem.List {
 	default:
 		return nil
 	}
-	warning := problem.New(
-		problem.Ignored,
-		"the expected revision does not detect a concurrent change of %s, which has no revision",
-		object,
-	)
+	warning := problem.New(problem.Ignored, "the expected revision does not detect a concurrent change of %s, which has no revision",
+		object)
 	return problem.List{warning.WithRemedy(remedy)}
 }
 

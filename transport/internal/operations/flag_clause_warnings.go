@@ -50,9 +50,7 @@ func clausesExpectingOff(env *fsm.Environment, key string) (found []flagClause) 
 			if visit(rule, c.Clauses); c.Operator != evaluator.OpPrerequisite || c.IfMissing {
 				continue
 			}
-			if other, ok := env.Flag(
-				c.Attribute,
-			); ok &&
+			if other, ok := env.Flag(c.Attribute); ok &&
 				slices.ContainsFunc(c.Values, evaluator.String(other.Flag().Off).Equal) != c.Negate {
 				found = append(found, flagClause{rule, c.Attribute})
 			}

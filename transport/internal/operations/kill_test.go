@@ -92,13 +92,8 @@ func TestKill_BreakGlassTokenCanRepeatBulkKill(t *testing.T) {
 	f := newKillFixture(t)
 	caller := f.callerWithGrant(model.Grant{Kind: model.TokenBreakGlass, Owner: "on-call"})
 	for _, want := range [][]string{{"cart", "pay"}, nil} {
-		out, err := f.Items.Kill(
-			t.Context(),
-			f.request(caller, &writeOptions{Comment: "incident"}),
-			dev,
-			operations.Selection{Tag: "shop"},
-			"x",
-		)
+		out, err := f.Items.Kill(t.Context(), f.request(caller, &writeOptions{Comment: "incident"}), dev,
+			operations.Selection{Tag: "shop"}, "x")
 		require.NoError(t, err)
 		require.Equal(t, want, out.GetKeys())
 		require.Equal(t, []string{"cart", "pay"}, f.killedKeys(dev))
@@ -139,12 +134,8 @@ func TestKillWarnings_DescribeWritesToKilledFlag(t *testing.T) {
 
 	edited := booleanFlag(t, "pay")
 	edited.Off = "on"
-	requireLines(
-		t,
-		1,
-		f.mustPut(dev, edited).GetWarnings(),
-		"killed: flag pay still serves off (false). The edit to on (true) takes effect",
-	)
+	requireLines(t, 1, f.mustPut(dev, edited).GetWarnings(),
+		"killed: flag pay still serves off (false). The edit to on (true) takes effect")
 	out, err := f.Items.UpdateKill(t.Context(), f.request(f.admin), dev, operations.Selection{Key: "pay"}, "incident")
 	require.NoError(t, err)
 	requireLines(t, 1, out.GetReceipt().GetWarnings(), "killed: the kill of flag pay changes from off (false) to on (true)")

@@ -42,9 +42,7 @@ func AddFindings(receipt *hoistv1.Receipt, findings []*hoistv1.Problem) {
 		problem.AddWarnings(receipt, warning)
 	}
 	if more := len(findings) - maxLintWarnings; more > 0 {
-		problem.AddWarnings(
-			receipt,
-			problem.New(problem.MoreFindings, "%d more findings", more).WithCommand("to list all", "hoist validate"),
-		)
+		problem.AddWarnings(receipt,
+			problem.New(problem.MoreFindings, "%d more findings", more).WithCommand("to list all", "hoist validate"))
 	}
 }

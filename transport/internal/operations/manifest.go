@@ -65,10 +65,8 @@ func (m Manifests) Apply(ctx context.Context, req Request, r *hoistv1.ApplyReque
 		}
 		// The rest would describe the current state, not that of the first attempt. A reverted item must fail every attempt.
 		out.Changes = nil
-		out.Warnings = slices.DeleteFunc(
-			out.Warnings,
-			func(w *hoistv1.ManifestWarning) bool { return w.GetKind() != drift.WarningReverted },
-		)
+		out.Warnings = slices.DeleteFunc(out.Warnings,
+			func(w *hoistv1.ManifestWarning) bool { return w.GetKind() != drift.WarningReverted })
 	}
 	if req.Options.GetDryRun() {
 		return out, nil

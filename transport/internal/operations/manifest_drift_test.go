@@ -38,11 +38,8 @@ func (f *fixture) servedTiers() string {
 }
 
 func (f *fixture) tryKeepingDrift(m *hoistv1.Manifest, options ...*writeOptions) (*hoistv1.ApplyResponse, error) {
-	return f.Manifests.Apply(
-		f.t.Context(),
-		f.request(f.admin, options...),
-		&hoistv1.ApplyRequest{Manifest: m, Prune: true, KeepDrift: true},
-	)
+	return f.Manifests.Apply(f.t.Context(), f.request(f.admin, options...),
+		&hoistv1.ApplyRequest{Manifest: m, Prune: true, KeepDrift: true})
 }
 
 // applyKeepingDrift applies files to dev with pruning, and returns the warnings. It also checks that a snapshot holds the records.

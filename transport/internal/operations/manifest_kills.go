@@ -57,9 +57,7 @@ func skipKilledFlags(env *fsm.Environment, commands []fsm.Command) ([]fsm.Comman
 		if t.Object == model.ObjectFlag && t.Key == killed {
 			text = fmt.Sprintf(
 				"flag %s is not pruned, because it is killed; when no application uses it, run: hoist flag delete %[1]s -e %s",
-				killed,
-				env.Key(),
-			)
+				killed, env.Key())
 		}
 		warnings = append(warnings, &hoistv1.ManifestWarning{Flag: killed, Kind: "killed", Message: text})
 		return true

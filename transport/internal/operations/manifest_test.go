@@ -110,11 +110,8 @@ func TestManifestApply_ToOpenRequestAcceptsRevisionOfEnvironmentOrRequest(t *tes
 					flags = append(flags, flagServing(t, key, "off"))
 				}
 				options := &writeOptions{ChangeId: id, ExpectedRevision: new(revisions[expected])}
-				_, err := f.Manifests.Apply(
-					t.Context(),
-					f.request(f.admin, options),
-					&hoistv1.ApplyRequest{Manifest: manifestOfFlags(flags...)},
-				)
+				_, err := f.Manifests.Apply(t.Context(), f.request(f.admin, options),
+					&hoistv1.ApplyRequest{Manifest: manifestOfFlags(flags...)})
 				if expected == "outdated" {
 					requireRejected(t, err, model.KindConflict, "expected at revision")
 					return
@@ -146,10 +143,8 @@ func TestManifestApply_WorksAtOlderStateVersions(t *testing.T) {
 	for _, version := range []int{1, 2} {
 		f := newFixtureAtVersion(t, version)
 		f.mustApplyFiles(dev, manifestOfFlags(booleanFlag(t, "pay")))
-		require.NotEmpty(
-			t,
-			f.mustApplyFiles(dev, manifestOfFlags(booleanFlag(t, "cart")), &writeOptions{ChangeTitle: "sync"}).GetReceipt().GetChangeId(),
-		)
+		require.NotEmpty(t,
+			f.mustApplyFiles(dev, manifestOfFlags(booleanFlag(t, "cart")), &writeOptions{ChangeTitle: "sync"}).GetReceipt().GetChangeId())
 		require.Len(t, f.env(dev).Flags(), 1)
 	}
 }
@@ -179,12 +174,8 @@ func TestManifest_RejectsInvalidFiles(t *testing.T) {
 			"/prune", "would delete every flag"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := f.Manifests.Diff(
-				t.Context(),
-				f.state(),
-				f.admin,
-				&hoistv1.DiffRequest{Manifest: proto.CloneOf(tc.manifest), Prune: true},
-			)
+			_, err := f.Manifests.Diff(t.Context(), f.state(), f.admin,
+				&hoistv1.DiffRequest{Manifest: proto.CloneOf(tc.manifest), Prune: true})
 			requireProblemAt(t, err, tc.field, tc.phrase)
 			_, err = f.Manifests.Apply(t.Context(), f.request(f.admin), &hoistv1.ApplyRequest{Manifest: tc.manifest, Prune: true})
 			requireProblemAt(t, err, tc.field, tc.phrase)
@@ -268,12 +259,8 @@ func TestManifestDiff_ReviewsChangesWithoutWriting(t *testing.T) {
 	f := newFixture(t)
 	f.putFlags(dev, booleanFlag(t, "pay"))
 	diff := func(caller auth.Caller, impact bool, flags ...*evaluator.Flag) *hoistv1.DiffResponse {
-		out, err := f.Manifests.Diff(
-			t.Context(),
-			f.state(),
-			caller,
-			&hoistv1.DiffRequest{Manifest: manifestOfFlags(flags...), Impact: impact},
-		)
+		out, err := f.Manifests.Diff(t.Context(), f.state(), caller,
+			&hoistv1.DiffRequest{Manifest: manifestOfFlags(flags...), Impact: impact})
 		require.NoError(t, err)
 		return out
 	}

@@ -225,16 +225,8 @@ func TestOffboard_ReportsWorkOfUser(t *testing.T) {
 	gated := startRolloutFromPlan(
 		f,
 		f.admin,
-		editedCheckoutPlan(
-			"launch",
-			"gated",
-			"checkout",
-			"gated",
-			`"on"`,
-			`"off"`,
-			`{"setWeight":10}`,
-			`{"approval":{"count":2}},{"setWeight":10}`,
-		),
+		editedCheckoutPlan("launch", "gated", "checkout", "gated", `"on"`, `"off"`, `{"setWeight":10}`,
+			`{"approval":{"count":2}},{"setWeight":10}`),
 	)
 	write(fsm.TransitionRollout{Scope: dev, ID: gated, Move: model.RolloutActionApprove})
 

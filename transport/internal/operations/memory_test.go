@@ -86,12 +86,8 @@ func TestMemory_FullServerRejectsLargeRequestsOnly(t *testing.T) {
 
 	id := openPromotionToStaging(f, fsm.OpenPromotion{Type: fsm.PromotionFull})
 	requireTooLarge(
-		f.Changes.Move(
-			t.Context(),
-			f.request(f.admin),
-			operations.FindPromotion,
-			fsm.TransitionChange{ID: id, Move: fsm.ChangeActionValidate},
-		),
+		f.Changes.Move(t.Context(), f.request(f.admin), operations.FindPromotion,
+			fsm.TransitionChange{ID: id, Move: fsm.ChangeActionValidate}),
 	)
 }
 
@@ -138,11 +134,8 @@ func TestMemoryEstimate_GrowsWithWhatCommandWrites(t *testing.T) {
 	} {
 		require.Equal(t, estimate(put), estimate(c), "%T", c)
 	}
-	require.Equal(
-		t,
-		estimate(fsm.PutSegment{Segment: segment}),
-		estimate(fsm.Restore{Scope: dev, Object: model.ObjectSegment, Key: "beta"}),
-	)
+	require.Equal(t, estimate(fsm.PutSegment{Segment: segment}),
+		estimate(fsm.Restore{Scope: dev, Object: model.ObjectSegment, Key: "beta"}))
 	require.Greater(t, estimate(fsm.EditMembers{Scope: dev, Key: "beta"}), estimate(fsm.EditMembers{Scope: dev, Key: "missing"}))
 	require.Positive(t, estimate(fsm.DeleteFlag{Scope: dev, Key: "checkout"}))
 }

@@ -13,12 +13,8 @@ import (
 
 // MergeFlag applies the edit of a flag to its stored version.
 func MergeFlag(r *hoistv1.MergeFlagRequest) (*hoistv1.MergeFlagResponse, error) {
-	flag, conflicts, err := mergeDraft(
-		[]*hoistv1.Flag{r.GetBase(), r.GetEdited(), r.GetStored()},
-		r.GetKeepStored(),
-		wire.DecodeFlag,
-		merge.Flag,
-	)
+	flag, conflicts, err := mergeDraft([]*hoistv1.Flag{r.GetBase(), r.GetEdited(), r.GetStored()}, r.GetKeepStored(), wire.DecodeFlag,
+		merge.Flag)
 	if err != nil {
 		return nil, err
 	}
@@ -54,10 +50,8 @@ func mergeDraft[Message interface{ GetRules() []Rule }, Rule, T any](
 			return nil, nil, err
 		}
 	}
-	merged, found := apply(
-		merge.Edit[T]{Base: versions[0], Edited: versions[1], Yields: keepStored},
-		[]merge.Write[T]{{Definition: versions[2]}},
-	)
+	merged, found := apply(merge.Edit[T]{Base: versions[0], Edited: versions[1], Yields: keepStored},
+		[]merge.Write[T]{{Definition: versions[2]}})
 	for _, c := range found {
 		conflicts = append(conflicts, &hoistv1.MergeConflict{Path: c.Path, Label: c.Label, Edited: c.Edited, Stored: c.Stored})
 	}

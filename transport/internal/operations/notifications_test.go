@@ -135,11 +135,8 @@ func TestNotificationPut_EncryptsURLAndSecret(t *testing.T) {
 
 	settings.keys = nil
 	requireRejected(t, put(operations.TargetEdit{Key: "chat", URL: edit.URL}), model.KindInvalid, "has no secrets_key_file")
-	out = putNotificationTarget(
-		f,
-		f.admin,
-		operations.TargetEdit{Key: "chat", Secret: new(""), Settings: &fsm.NotificationSettings{Format: "slack"}},
-	)
+	out = putNotificationTarget(f, f.admin,
+		operations.TargetEdit{Key: "chat", Secret: new(""), Settings: &fsm.NotificationSettings{Format: "slack"}})
 	require.Zero(t, out.GetTarget().GetSecretRevision(), "removing the secret needs no key")
 	require.Nil(t, out.GetTarget().GetSecretSetBy())
 	listed, err := f.Notifications.List(t.Context(), f.state(), dev.Tenant)

@@ -22,10 +22,8 @@ func (*writer) defaultPolicyWarnings(_ context.Context, w *checkedWrite) (warnin
 		is, _ := w.after.Governance(env.Tenant(), key)
 		add := func(setting string, before, after any) {
 			warning := problem.New(problem.PolicyChanged, "the %s of %s: %v → %v", setting, key, before, after)
-			warnings = append(
-				warnings,
-				warning.About(model.ObjectEnvironment, key).WithRemedy("to override this default, set it in the policy"),
-			)
+			warnings = append(warnings,
+				warning.About(model.ObjectEnvironment, key).WithRemedy("to override this default, set it in the policy"))
 		}
 		if existed && was.RequiredApprovals != is.RequiredApprovals {
 			add("required approvals", was.RequiredApprovals, is.RequiredApprovals)

@@ -83,13 +83,8 @@ func TestPriority_OfCommands(t *testing.T) {
 func TestPriority_OfWritesThatStopLaunches(t *testing.T) {
 	f := newFixture(t)
 	previous := f.apply(fsm.PutFlag{Scope: dev, Flag: stringConfig(t, "timeout", "30s")}).Revision
-	f.putFlags(
-		dev,
-		booleanFlag(t, "live"),
-		flagServing(t, "planned", "off"),
-		flagServing(t, "ramp", "off"),
-		stringConfig(t, "timeout", "1ms"),
-	)
+	f.putFlags(dev, booleanFlag(t, "live"), flagServing(t, "planned", "off"), flagServing(t, "ramp", "off"),
+		stringConfig(t, "timeout", "1ms"))
 	launch := []fsm.Command{fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "planned")}}
 	id, at := f.openChangeOf(dev, launch...), hoursAhead(2).UnixMilli()
 	change := func(action fsm.ChangeAction, at int64) fsm.Command {

@@ -55,16 +55,10 @@ func keptOffWarnings(env *fsm.Environment, revision uint64) (warnings problem.Li
 	}
 	for _, x := range env.Experiments() {
 		if x.State == model.ExperimentRunning {
-			warning := problem.New(
-				problem.KeptOff,
-				"experiment %s keeps running, because a pause would serve %s to more users",
-				x.Key,
-				x.Flag,
-			)
-			warnings = append(
-				warnings,
-				warning.About(model.ObjectExperiment, x.Key).WithCommand("to pause it", "hoist experiment pause "+x.Key),
-			)
+			warning := problem.New(problem.KeptOff, "experiment %s keeps running, because a pause would serve %s to more users",
+				x.Key, x.Flag)
+			warnings = append(warnings,
+				warning.About(model.ObjectExperiment, x.Key).WithCommand("to pause it", "hoist experiment pause "+x.Key))
 		}
 	}
 	return warnings

@@ -217,10 +217,8 @@ func TestRolloutDryRun_WarnsAboutQueriesThatDoNotPass(t *testing.T) {
 
 func TestRolloutDryRun_QueriesOnlyForCallerWhoCouldStart(t *testing.T) {
 	t.Parallel()
-	countedOnly := editedCheckoutPlan(
-		`"none"`,
-		`{"background":{"metrics":[{"name":"sales","interval":"1m","outcomes":{"metric":"sales"}}]}}`,
-	)
+	countedOnly := editedCheckoutPlan(`"none"`,
+		`{"background":{"metrics":[{"name":"sales","interval":"1m","outcomes":{"metric":"sales"}}]}}`)
 	ownAddress := strings.Replace(measuredCheckoutPlan, `"source":"main"`, `"address":"http://prometheus.example.com"`, 1)
 	for name, c := range map[string]struct {
 		flag, rollouts, plan string

@@ -20,10 +20,8 @@ import (
 // checkoutFlagWith returns the boolean flag checkout with the variants on and off, and further JSON fields.
 func checkoutFlagWith(t *testing.T, fields string) *evaluator.Flag {
 	t.Helper()
-	return decodeFlag(
-		t,
-		`{"key":"checkout","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],`+fields+`}`,
-	)
+	return decodeFlag(t,
+		`{"key":"checkout","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],`+fields+`}`)
 }
 
 const (
@@ -178,11 +176,8 @@ func TestRolloutHistory_DependsOnLedger(t *testing.T) {
 		f, _, ledger := newFixtureWithLedgers(t, fsm.StateVersion)
 		id := startCheckoutRollout(f)
 		history := func(f *fixture, environment, id string, limit int32) ([]*hoistv1.RolloutHistoryRow, error) {
-			out, err := f.Rollouts.History(
-				t.Context(),
-				f.admin,
-				&hoistv1.RolloutHistoryRequest{Environment: environment, Id: id, Limit: limit},
-			)
+			out, err := f.Rollouts.History(t.Context(), f.admin,
+				&hoistv1.RolloutHistoryRequest{Environment: environment, Id: id, Limit: limit})
 			return out.GetRows(), err
 		}
 		ledger.stallAt(0)

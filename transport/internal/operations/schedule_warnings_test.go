@@ -114,12 +114,8 @@ func TestScheduleWarnings_NameNextRunThatUndoesSwitch(t *testing.T) {
 	disable := createCheckoutSchedule(f, operations.ScheduleRequest{Action: "DISABLE", Start: "2102-01-01T00:00:00Z"})
 	enable := createCheckoutSchedule(f, operations.ScheduleRequest{Action: "ENABLE", Start: "2101-01-01T00:00:00Z"})
 	want := []string{ends + "schedule " + disable + " disables it again at 2102-01-01T00:00:00Z"}
-	proposed, err := f.Items.SetEnabled(
-		t.Context(),
-		f.request(f.admin, &hoistv1.WriteOptions{ChangeTitle: "Enable"}),
-		checkoutFlagRef,
-		new(true),
-	)
+	proposed, err := f.Items.SetEnabled(t.Context(), f.request(f.admin, &hoistv1.WriteOptions{ChangeTitle: "Enable"}), checkoutFlagRef,
+		new(true))
 	require.Equal(t, want, scheduledWarnings(f)(proposed, err))
 	require.Equal(t, want, scheduledWarnings(f)(f.Changes.Move(t.Context(), f.request(f.admin), operations.FindChange,
 		fsm.TransitionChange{ID: proposed.GetChangeId(), Move: fsm.ChangeActionApply})))
@@ -172,11 +168,8 @@ func TestScheduleWarnings_ForFlagFiles(t *testing.T) {
 		return texts
 	}
 	apply := func(options *hoistv1.WriteOptions) (*hoistv1.Receipt, error) {
-		out, err := f.Manifests.Apply(
-			t.Context(),
-			f.request(f.admin, options),
-			&hoistv1.ApplyRequest{Environment: "dev", Manifest: manifest()},
-		)
+		out, err := f.Manifests.Apply(t.Context(), f.request(f.admin, options),
+			&hoistv1.ApplyRequest{Environment: "dev", Manifest: manifest()})
 		return out.GetReceipt(), err
 	}
 	require.Empty(t, diff(), "the files declare the schedule")
@@ -265,11 +258,8 @@ func TestScheduleWarnings_AreOmittedAfterConcurrentDeletion(t *testing.T) {
 				f.apply(fsm.DeleteEnvironment{Tenant: dev.Tenant, Environment: dev.Environment})
 			}
 		}
-		require.Empty(
-			t,
-			scheduledWarnings(f)(f.Items.SetEnabled(t.Context(), f.request(f.admin, options), checkoutFlagRef, new(true))),
-			name,
-		)
+		require.Empty(t, scheduledWarnings(f)(f.Items.SetEnabled(t.Context(), f.request(f.admin, options), checkoutFlagRef, new(true))),
+			name)
 	}
 }
 

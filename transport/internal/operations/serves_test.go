@@ -45,13 +45,8 @@ func TestFlagEncoder_SumsUpDefinition(t *testing.T) {
 	requiring := func(key string) string { return `"prerequisites":[{"flag":"` + key + `","variants":["on"]}],` }
 	f := newFixture(t)
 	f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("staff", "ann")})
-	f.putFlags(
-		dev,
-		flagServing(t, "all", "on"),
-		flagServing(t, "none", "off"),
-		flagServing(t, "dead", "on"),
-		flagForSegment(t, "some", "staff"),
-	)
+	f.putFlags(dev, flagServing(t, "all", "on"), flagServing(t, "none", "off"), flagServing(t, "dead", "on"),
+		flagForSegment(t, "some", "staff"))
 	f.apply(fsm.Kill{Scope: dev, Key: "dead", Reason: "test"})
 	require.Equal(t, "Killed", f.listedFlag("dead").GetServes())
 	for i, c := range []struct{ fields, want string }{

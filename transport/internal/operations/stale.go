@@ -40,12 +40,8 @@ func (items Items) Stale(
 		return nil, rest.Malformed("days", "must be between 1 and 3650")
 	}
 	period := time.Duration(days) * day
-	evidence := items.usage.ReadEvidence(
-		ctx,
-		env,
-		max(state.Now(), time.Now().UnixMilli()),
-		period,
-	) // the state's time advances only with writes
+	evidence := items.usage.ReadEvidence(ctx, env, max(state.Now(), time.Now().UnixMilli()),
+		period) // the state's time advances only with writes
 	if r.GetIncludeRecent() {
 		evidence.SettledSince = evidence.Now
 	}

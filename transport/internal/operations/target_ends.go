@@ -44,11 +44,8 @@ func (items Items) PutFlagWithEnds(
 // checkTargeted rejects an end date for a key that is not an individual target of the flag.
 func checkTargeted(field string, flag *evaluator.Flag, key string) error {
 	if fsm.TargetedVariant(flag, key) == "" {
-		return FieldProblem(
-			field,
-			"target.end",
-			fmt.Sprintf("%q is not an individual target of flag %q; add the target first", key, flag.Key),
-		)
+		return FieldProblem(field, "target.end",
+			fmt.Sprintf("%q is not an individual target of flag %q; add the target first", key, flag.Key))
 	}
 	return nil
 }

@@ -68,10 +68,8 @@ func EvaluateFuture(
 	case at.Before(now.Add(-time.Minute)):
 		return nil, rest.Malformed(field, text+" has passed; choose a later time, and check its time zone")
 	case at.After(now.AddDate(maxForecastYears, 0, 0)):
-		return nil, rest.Malformed(
-			field,
-			fmt.Sprintf("%s is in the future by more than %d years; choose an earlier time", text, maxForecastYears),
-		)
+		return nil, rest.Malformed(field,
+			fmt.Sprintf("%s is in the future by more than %d years; choose an earlier time", text, maxForecastYears))
 	}
 	budget := newResponseBudget(ctx, memory)
 	out := &hoistv1.EvaluateAtResponse{SelectedRevision: state.Index(), Forecast: &hoistv1.Forecast{}}

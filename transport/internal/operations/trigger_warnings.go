@@ -47,13 +47,9 @@ func (*writer) unresolvedAlertWarnings(_ context.Context, w *checkedWrite) (warn
 			kill, _ := before.KillOf(key)
 			isRelevant := w.after.Now()-since < maxAlertAge.Milliseconds() || kill != nil && kill.By.Token == t.ID
 			if object := releasedObject(before, after, t.Action, key); isRelevant && object != "" {
-				warning := problem.New(
-					problem.Trigger,
+				warning := problem.New(problem.Trigger,
 					"the alert that has been firing since %s has not resolved, and will not %s %s again",
-					problem.TimeText(since),
-					t.Action,
-					object,
-				)
+					problem.TimeText(since), t.Action, object)
 				warnings = append(
 					warnings,
 					warning.About(model.ObjectFlag, key).

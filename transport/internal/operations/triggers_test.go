@@ -104,11 +104,8 @@ func TestTriggerFire_WarnsAboutSkippedFlags(t *testing.T) {
 func TestTriggerToken_RejectsOtherTokens(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	created, err := f.Tokens.Create(
-		t.Context(),
-		f.request(f.admin),
-		&hoistv1.CreateTokenRequest{Kind: "srv", Environments: []string{"dev"}},
-	)
+	created, err := f.Tokens.Create(t.Context(), f.request(f.admin),
+		&hoistv1.CreateTokenRequest{Kind: "srv", Environments: []string{"dev"}})
 	require.NoError(t, err)
 	_, err = f.Triggers.Token(http.Header{"Authorization": {"Bearer " + created.GetSecret()}})
 	requireRejected(t, err, model.KindDenied, "needs a trigger token")

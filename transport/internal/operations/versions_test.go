@@ -177,19 +177,15 @@ func TestRestore_LimitsWarningsAboutWeakenedKills(t *testing.T) {
 	t.Parallel()
 	risks := slices.Repeat([]fsm.UndoRisk{{Object: model.ObjectFlag, Key: "checkout"}}, 22)
 	require.Equal(t, slices.Repeat([]string{risks[0].String()}, 20), operations.UndoWarnings(risks[:20]).Strings())
-	require.Equal(
-		t,
-		[]string{"2 more flags and segments may serve what a kill has turned off"},
-		operations.UndoWarnings(risks)[20:].Strings(),
-	)
+	require.Equal(t, []string{"2 more flags and segments may serve what a kill has turned off"},
+		operations.UndoWarnings(risks)[20:].Strings())
 }
 
 func TestVersionPage_NamesChangeRequestOfArchivedVersion(t *testing.T) {
 	t.Parallel()
 	f, _, _ := newFixtureWithLedgers(t, fsm.StateVersion)
 	opened := f.apply(
-		fsm.OpenChange{Scope: dev, Title: "Create", Commands: []fsm.Command{fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "checkout")}}},
-	)
+		fsm.OpenChange{Scope: dev, Title: "Create", Commands: []fsm.Command{fsm.PutFlag{Scope: dev, Flag: booleanFlag(t, "checkout")}}})
 	id := changeOpenedAt(f, dev, opened.Revision)
 	f.apply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApply})
 	putCheckoutVersions(f, 20)

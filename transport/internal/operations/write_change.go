@@ -141,11 +141,8 @@ func withStartTime(cmd fsm.Command, text string) (fsm.Command, error) {
 			return c, nil
 		}
 	}
-	return nil, FieldProblem(
-		field,
-		"change.start",
-		"none removes the start time of a change request; name that request, or omit the option",
-	)
+	return nil, FieldProblem(field, "change.start",
+		"none removes the start time of a change request; name that request, or omit the option")
 }
 
 // changeRequestID returns the ID of the change request that a write opened or extended, or "".

@@ -80,10 +80,8 @@ func findEqualChange(state *fsm.State, open fsm.OpenChange, req Request) string 
 		held, heldErr := fsm.EncodeCommand(fsm.Batch{Scope: open.Scope, Commands: c.Commands(), Record: c.FileRecord()})
 		sent, sentErr := fsm.EncodeCommand(fsm.Batch{Scope: open.Scope, Commands: open.Commands, Record: open.Record})
 		if heldErr == nil && sentErr == nil && bytes.Equal(held, sent) && (!c.Files || storesItsDefinitions(state, env, c)) &&
-			!slices.ContainsFunc(
-				state.Blockers(env, c, req.Caller.Actor),
-				func(e *model.Error) bool { return e.Kind != model.KindFrozen },
-			) {
+			!slices.ContainsFunc(state.Blockers(env, c, req.Caller.Actor),
+				func(e *model.Error) bool { return e.Kind != model.KindFrozen }) {
 			return c.ID
 		}
 	}

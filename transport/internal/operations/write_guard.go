@@ -227,11 +227,8 @@ func simulatedGuardWarnings(w *checkedWrite) problem.List {
 	}
 	warnings := unmeasuredWarnings(g)
 	if g.Suspect != "" && g.Status == model.GuardRunning {
-		warning := problem.New(
-			problem.Guard,
-			"%s, so its guard would revert it even for a metric that is already failing",
-			fsm.Reword(g.Suspect),
-		)
+		warning := problem.New(problem.Guard, "%s, so its guard would revert it even for a metric that is already failing",
+			fsm.Reword(g.Suspect))
 		warnings = append(warnings, warning.WithRemedy("to keep it, write with --guard off"))
 	}
 	return warnings

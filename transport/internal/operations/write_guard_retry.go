@@ -202,10 +202,8 @@ func reportEarlierGuards(w *checkedWrite) {
 			warnings = append(warnings, failureWarning(failure).WithCommand("to keep it", "hoist guard accept "+g.ID))
 		} else if g.Status == model.GuardRunning {
 			warning := problem.New(problem.Guard, "guard %s of an earlier write is still running, and can revert %s", g.ID, objects[g])
-			warnings = append(
-				warnings,
-				warning.About(model.ObjectGuard, g.ID).WithCommand("to keep that write", "hoist guard cancel "+g.ID),
-			)
+			warnings = append(warnings,
+				warning.About(model.ObjectGuard, g.ID).WithCommand("to keep that write", "hoist guard cancel "+g.ID))
 		} else if isServed := env.IsServedUnmeasured(g.ID); guarded && (g.Status != model.GuardNotMeasured || isServed) {
 			warning := problem.New(problem.Guard, "the last guard of %s, %s, ended as %s, and its write is %s", objects[g], g.ID, g.Status,
 				sentence.OutcomeWords(sentence.GuardOutcome(g)))

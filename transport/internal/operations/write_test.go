@@ -148,13 +148,7 @@ func TestWrite_ExplainsWhyServerIsNotReady(t *testing.T) {
 	cfg.Store, f.node.readIndex = fsm.NewStore(), func() error { return noQuorum }
 	for _, dryRun := range []bool{false, true} {
 		_, err = operations.New(
-			cfg,
-		).Items.PutFlag(
-			t.Context(),
-			f.request(f.admin, &writeOptions{DryRun: dryRun}),
-			dev,
-			booleanFlag(t, "pay"),
-		)
+			cfg).Items.PutFlag(t.Context(), f.request(f.admin, &writeOptions{DryRun: dryRun}), dev, booleanFlag(t, "pay"))
 		requireRejected(t, err, apierror.KindNotReady, "waiting for server s2")
 	}
 }

@@ -16,28 +16,13 @@ import (
 
 // Routes returns all routes of a server. Large bodies reserve their size in memory.
 func Routes(ops *operations.Operations, places *source.ServedEnvironments, memory *limit.Memory) []rest.Route {
-	return reserveForBodies(memory, slices.Concat(
-		itemRoutes(ops.Items, places),
-		tenantAPI{ops.Tenants}.routes(),
-		memberAPI{ops.Members}.routes(),
-		environmentAPI{ops.Environments}.routes(),
-		auditAPI{ops}.routes(),
-		historyAPI{ops.History}.routes(),
-		rolloutAPI{ops.Rollouts}.routes(),
-		templateRoutes(ops.Templates),
-		notificationAPI{ops.Notifications}.routes(),
-		experimentAPI{ops.Experiments}.routes(),
-		metricRoutes(ops.Experiments),
-		splitAPI{ops.Items}.routes(),
-		guardAPI{ops.Guards}.routes(),
-		routeAPI{ops.Routes}.routes(),
-		usageAPI{ops.Usage}.routes(),
-		scheduleAPI{ops.Schedules}.routes(),
-		deliveryAPI{ops.Delivery}.routes(),
-		promotionAPI{ops.Changes}.routes(),
-		changeAPI{ops.Changes}.routes(),
-		[]rest.Route{flagManifestRoute(), EventRoute(ops.Events), triggerAPI{ops.Triggers}.route()},
-	))
+	return reserveForBodies(memory, slices.Concat(itemRoutes(ops.Items, places), tenantAPI{ops.Tenants}.routes(),
+		memberAPI{ops.Members}.routes(), environmentAPI{ops.Environments}.routes(), auditAPI{ops}.routes(),
+		historyAPI{ops.History}.routes(), rolloutAPI{ops.Rollouts}.routes(), templateRoutes(ops.Templates),
+		notificationAPI{ops.Notifications}.routes(), experimentAPI{ops.Experiments}.routes(), metricRoutes(ops.Experiments),
+		splitAPI{ops.Items}.routes(), guardAPI{ops.Guards}.routes(), routeAPI{ops.Routes}.routes(), usageAPI{ops.Usage}.routes(),
+		scheduleAPI{ops.Schedules}.routes(), deliveryAPI{ops.Delivery}.routes(), promotionAPI{ops.Changes}.routes(),
+		changeAPI{ops.Changes}.routes(), []rest.Route{flagManifestRoute(), EventRoute(ops.Events), triggerAPI{ops.Triggers}.route()}))
 }
 
 // perJSONValue is the estimated bytes of memory per value, as limit.CountJSONValues counts.

@@ -67,8 +67,7 @@ func TestAccept_CountsRetryOnce(t *testing.T) {
 			require.NoError(
 				t,
 				c.servers[0].acceptBatch(
-					batchWithSessionAndSequence("session", 2, applicationEvaluationCount("shop", "checkout", "on", 100)),
-				),
+					batchWithSessionAndSequence("session", 2, applicationEvaluationCount("shop", "checkout", "on", 100))),
 			)
 			require.EqualValues(t, 107, c.servers[0].evaluationsInLastDay("checkout"))
 		})
@@ -92,8 +91,7 @@ func TestAccept_CountsAtTheTimeOfTheBatch(t *testing.T) {
 				s.acceptBatch(
 					retryWithAge(
 						batchWithSessionAndSequence("session", uint64(i+1), applicationEvaluationCount("shop", "checkout", "on", 1)),
-						age,
-					),
+						age),
 				),
 			)
 		}

@@ -192,11 +192,8 @@ func FuzzFiles(f *testing.F) {
 
 			require.NoError(
 				t,
-				s.Accept(
-					t.Context(),
-					apitest.DevScope,
-					batchWithSessionAndSequence("shop", math.MaxUint64, applicationEvaluationCount("shop", "checkout", "on", 1)),
-				),
+				s.Accept(t.Context(), apitest.DevScope,
+					batchWithSessionAndSequence("shop", math.MaxUint64, applicationEvaluationCount("shop", "checkout", "on", 1))),
 			)
 			s.Close()
 			after := x.listUsage(t, x.openStore(files))

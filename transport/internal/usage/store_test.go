@@ -43,10 +43,8 @@ func TestStore_MatchesModelAcrossHoursAndDays(t *testing.T) {
 			}
 			all = append(all, e)
 			s := c.servers[random.IntN(2)]
-			s.reportUsage(
-				applicationEvaluationCount(e.application, "fresh", e.variant, e.n),
-				applicationEvaluationCount("noise", "search", "on", 1),
-			)
+			s.reportUsage(applicationEvaluationCount(e.application, "fresh", e.variant, e.n),
+				applicationEvaluationCount("noise", "search", "on", 1))
 			if random.IntN(3) > 0 {
 				s.runMaintenance()
 			}
@@ -150,15 +148,8 @@ func TestStore_PartitionMakesBothSidesPartial(t *testing.T) {
 		s.reportUsage(applicationEvaluationCount("shop", "checkout", "on", 1<<i))
 	}
 	c.servers[2].setPartitioned(true)
-	majority, minority := c.servers[0].usageByWindowAndStep(
-		"checkout",
-		day,
-		time.Hour,
-	), c.servers[2].usageByWindowAndStep(
-		"checkout",
-		day,
-		time.Hour,
-	)
+	majority := c.servers[0].usageByWindowAndStep("checkout", day, time.Hour)
+	minority := c.servers[2].usageByWindowAndStep("checkout", day, time.Hour)
 	require.EqualValues(t, 3, majority.GetFlag().GetEvaluations())
 	require.Equal(t, []string{"unreachable c"}, coverageGaps(t, majority.GetCoverage()))
 	require.EqualValues(t, 4, minority.GetFlag().GetEvaluations())
@@ -185,11 +176,8 @@ func TestStore_CrashLosesTheLastMinuteAndReportsIt(t *testing.T) {
 		require.Equal(t, []string{"lost a"}, coverageGaps(t, got.GetCoverage()))
 		require.Contains(t, got.GetCoverage().GetGaps()[0].GetMessage(), "between 2000-01-01T00:01:00Z and 2000-01-01T00:01:01Z")
 		time.Sleep(62 * time.Minute)
-		require.Empty(
-			t,
-			coverageGaps(t, s.usageByWindowAndStep("checkout", time.Hour, time.Minute).GetCoverage()),
-			"the loss precedes the window",
-		)
+		require.Empty(t, coverageGaps(t, s.usageByWindowAndStep("checkout", time.Hour, time.Minute).GetCoverage()),
+			"the loss precedes the window")
 	})
 }
 

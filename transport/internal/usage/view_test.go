@@ -104,11 +104,8 @@ func TestLimits_ClientTokenCannotDisplaceServerTokens(t *testing.T) {
 		require.Len(t, got.GetAttributes(), 101)
 		require.Equal(t, "targetingKey", got.GetAttributes()[100].GetName())
 		require.Equal(t, []string{"limit", "limit"}, coverageGaps(t, got.GetCoverage()))
-		require.Empty(
-			t,
-			coverageGaps(t, s.usageByWindowAndStep("checkout", day, time.Hour).GetCoverage()),
-			"the counts of flags are complete",
-		)
+		require.Empty(t, coverageGaps(t, s.usageByWindowAndStep("checkout", day, time.Hour).GetCoverage()),
+			"the counts of flags are complete")
 	}
 }
 

@@ -161,20 +161,8 @@ func TestChangeApply_LimitsThePatternsOfAMerge(t *testing.T) {
 func TestScheduledRequests_EditAConfigByField(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	mustRun(
-		t,
-		"flag",
-		"create",
-		"quota",
-		"--kind",
-		"config",
-		"--type",
-		"object",
-		"--value",
-		`{"export":{"maxRows":1000}}`,
-		"--schema",
-		`{"maxProperties":2}`,
-	)
+	mustRun(t, "flag", "create", "quota", "--kind", "config", "--type", "object", "--value", `{"export":{"maxRows":1000}}`, "--schema",
+		`{"maxProperties":2}`)
 	request := func(day, value string) string {
 		return openRequest(t, "flag", "set", "quota", "--value", value, "--start-at", "2090-11-"+day+"T00:00:00Z")
 	}
@@ -193,36 +181,11 @@ func TestRuleRemove_EndsARuleThatIsOnlyRequested(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	openRequest(
-		t,
-		"flag",
-		"rule",
-		"add",
-		"beta",
-		"--id",
-		"week",
-		"--if",
-		"targetingKey is acme",
-		"--then",
-		"on",
-		"--start-at",
-		"2090-11-10T00:00Z",
-	)
+	openRequest(t, "flag", "rule", "add", "beta", "--id", "week", "--if", "targetingKey is acme", "--then", "on", "--start-at",
+		"2090-11-10T00:00Z")
 	openRequest(t, "flag", "rule", "remove", "beta", "week", "--start-at", "2090-11-12T00:00Z")
-	mustFail(
-		t,
-		failure.ExitNotFound,
-		"not found",
-		"flag",
-		"rule",
-		"remove",
-		"beta",
-		"weak",
-		"--change",
-		"x",
-		"--start-at",
-		"2090-11-12T00:00Z",
-	)
+	mustFail(t, failure.ExitNotFound, "not found", "flag", "rule", "remove", "beta", "weak", "--change", "x", "--start-at",
+		"2090-11-12T00:00Z")
 	require.Equal(t, "on off", betaVariantOn(t, "11", "acme")+" "+betaVariantOn(t, "13", "acme"))
 }
 
@@ -254,8 +217,7 @@ func TestChangeApprove_ByTheTeamOfAnEarlierRequestSchedulesALaterOne(t *testing.
 	startDevServer(t)
 	approver := func(key string) string {
 		return strings.TrimSpace(
-			mustRun(t, "token", "create", "--kind", "admin", "--role", "approver", "--owner", key, "--scope", "key:"+key),
-		)
+			mustRun(t, "token", "create", "--kind", "admin", "--role", "approver", "--owner", key, "--scope", "key:"+key))
 	}
 	ofFlag, ofSegment := approver("beta"), approver("pilot")
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")

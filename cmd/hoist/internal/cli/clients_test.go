@@ -50,13 +50,8 @@ func TestWaitForClients_CoversEveryKindOfWrite(t *testing.T) {
 	url := hoisttest.StartDevServer(t)
 	wait := func(args ...string) []string { return append(args, "--wait-for", "clients", "--timeout", "1m") }
 	require.Contains(t, mustRun(t, wait("flag", "create", "beta")...), "no client of dev is known")
-	sdk := openShopSDKClient(
-		t,
-		url,
-		"staging",
-		strings.TrimSpace(mustRun(t, "token", "create", "--kind", "server", "-e", "staging")),
-		"pod-1",
-	)
+	sdk := openShopSDKClient(t, url, "staging", strings.TrimSpace(mustRun(t, "token", "create", "--kind", "server", "-e", "staging")),
+		"pod-1")
 	waitForCurrentClients(t, "staging", 1)
 	require.Equal(t, "shop on pod-1\n", mustRun(t, "clients", "staging", "-o", "name"))
 

@@ -113,12 +113,8 @@ func TestClusterRestore_NamesAndKeepsSafetyActions(t *testing.T) {
 
 func TestClusterRestore_KeepsEveryMitigation(t *testing.T) {
 	startDevServer(t)
-	require.NotRegexp(
-		t,
-		"--join|backup|memory|drain|retention|notification",
-		mustRun(t, "doctor"),
-		"the production checklist does not apply",
-	)
+	require.NotRegexp(t, "--join|backup|memory|drain|retention|notification",
+		mustRun(t, "doctor"), "the production checklist does not apply")
 	for _, key := range []string{"killed", "disabled", "rolling", "tested", "requested"} {
 		mustRun(t, "flag", "create", key, "--default", "off", "--enabled")
 	}

@@ -177,13 +177,8 @@ func TestEditChange_AddsAFlagEditToARolloutStart(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustRun(t, "env", "policy", "--rollouts", "approval")
-	id := requireRejectedThenOpenChange(
-		t,
-		"rollout",
-		"start",
-		"-f",
-		writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"),
-	)
+	id := requireRejectedThenOpenChange(t, "rollout", "start", "-f",
+		writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
 	mustFail(t, failure.ExitFailed, "skip the steps", "flag", "set", "beta", "--default", "on", "--edit-change", id)
 	mustRun(t, "flag", "set", "beta", "--owner", "web", "--edit-change", id)
 	mustRun(t, "change", "apply", id)
@@ -196,13 +191,8 @@ func TestChangeGet_OmitsThePlanOfARolloutThatWouldNotStart(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustRun(t, "env", "policy", "--rollouts", "approval")
-	id := requireRejectedThenOpenChange(
-		t,
-		"rollout",
-		"start",
-		"-f",
-		writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"),
-	)
+	id := requireRejectedThenOpenChange(t, "rollout", "start", "-f",
+		writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
 	require.Contains(t, mustRun(t, "change", "get", id), "setWeight")
 	mustRun(t, "flag", "set", "beta", "--default", "on")
 	review := mustRun(t, "change", "get", id)

@@ -178,11 +178,8 @@ func TestFreeze_NamesHeldChangeRequests(t *testing.T) {
 	mustRun(t, "flag", "create", "beta", "--default", "on")
 	id := strings.Fields(mustRun(t, "flag", "enable", "beta", "--change", "launch"))[2]
 	mustRun(t, "change", "schedule", id, "--at", "2099-01-01T00:00:00Z")
-	assert.Contains(
-		t,
-		mustRunWithStderr(t, "will wait for the end of the freeze", "env", "freeze", "dev", "--reason", "incident").Stderr,
-		id,
-	)
+	assert.Contains(t, mustRunWithStderr(t, "will wait for the end of the freeze", "env", "freeze", "dev", "--reason", "incident").Stderr,
+		id)
 	assert.Contains(t, mustRun(t, "change", "get", id), "frozen")
 }
 

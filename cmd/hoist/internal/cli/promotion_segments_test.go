@@ -21,11 +21,8 @@ func TestPromotion_KeepsOrReplacesSegmentMembers(t *testing.T) {
 		return mustRun(t, append([]string{"promotion", "create", "--from", "dev", "--to", "staging", "--flag", "checkout"}, options...)...)
 	}
 	requireServed := func(user, variant string) {
-		require.Regexp(
-			t,
-			`"variant":\s*"`+variant+`"`,
-			mustRun(t, "eval", "checkout", "-c", "targetingKey="+user, "-e", "staging", "-o", "json"),
-		)
+		require.Regexp(t, `"variant":\s*"`+variant+`"`,
+			mustRun(t, "eval", "checkout", "-c", "targetingKey="+user, "-e", "staging", "-o", "json"))
 	}
 
 	require.NotContains(t, promote("--keep-segments", "--execute"), "Replaces")

@@ -159,11 +159,8 @@ func TestUndo_WarnsOfAnotherOperatorsKill(t *testing.T) {
 func TestUndo_RestoresConfigValueInEmergency(t *testing.T) {
 	startDevServer(t)
 	for _, value := range []string{"30s", "1ms"} {
-		mustRun(
-			t,
-			"apply",
-			hoisttest.WriteTempFile(t, "flags.yaml", "flags: [{key: timeout, kind: config, type: string, value: "+value+"}]"),
-		)
+		mustRun(t, "apply",
+			hoisttest.WriteTempFile(t, "flags.yaml", "flags: [{key: timeout, kind: config, type: string, value: "+value+"}]"))
 	}
 	mustRun(t, "env", "policy", "--protected", "--approvals", "1")
 	undo := []string{"flag", "undo", "timeout", "--comment", "all requests time out"}

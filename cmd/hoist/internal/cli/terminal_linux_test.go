@@ -105,12 +105,8 @@ func TestTerminal_ShowsFlagsAndSegments(t *testing.T) {
 	colored := runOnTerminal(t, nil, "segment", "get", "beta-testers")
 	assert.Contains(t, colored, "\x1b[1mbeta-testers in dev")
 	assert.NotContains(t, runOnTerminal(t, []string{"TERM=dumb"}, "flag", "list"), "\x1b")
-	assert.Regexp(
-		t,
-		`^KEY +TYPE +STATE +SERVES +REVISION +OWNER\nbanner-text `,
-		mustRun(t, "flag", "get", "banner-text"),
-		"a pipe gets rows",
-	)
+	assert.Regexp(t, `^KEY +TYPE +STATE +SERVES +REVISION +OWNER\nbanner-text `,
+		mustRun(t, "flag", "get", "banner-text"), "a pipe gets rows")
 }
 
 func TestTerminal_ShowsSuspendedSchedules(t *testing.T) {
@@ -182,21 +178,8 @@ analysis:
 
 func TestTerminal_ShowsExperiments(t *testing.T) {
 	startDevServer(t)
-	mustRun(
-		t,
-		"flag",
-		"create",
-		"button",
-		"--type",
-		"string",
-		"--variant",
-		"red=red",
-		"--variant",
-		"blue=blue",
-		"--default",
-		"red",
-		"--enabled",
-	)
+	mustRun(t, "flag", "create", "button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red",
+		"--enabled")
 	mustRun(t, "metric", "put", "sales", "--event", "purchase")
 	mustRun(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "sales")
 	mustRun(t, "experiment", "start", "colour")

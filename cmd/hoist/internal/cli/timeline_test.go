@@ -52,11 +52,8 @@ func TestTimeline_ReportsConsequencesForScheduledRequests(t *testing.T) {
 	again, out := schedule("14", "flag", "enable", "sale")
 	require.NotContains(t, out, "duplicate")
 	run("change", "cancel", again)
-	require.Contains(
-		t,
-		run("change", "cancel", disable, "--dry-run"),
-		"everyone gets on instead of off.\nChange request later will not run.",
-	)
+	require.Contains(t, run("change", "cancel", disable, "--dry-run"),
+		"everyone gets on instead of off.\nChange request later will not run.")
 	require.Contains(t, run("change", "schedule", enable, "--at", "2090-11-13T00:00:00Z"), "order changed: request "+disable)
 
 	run("flag", "create", "ramp")

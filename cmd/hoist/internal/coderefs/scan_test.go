@@ -257,10 +257,8 @@ Sprintf("%s-checkout-enabled", provider)
 }
 
 func TestScan_DoubtsCommonWord(t *testing.T) {
-	chdirToTempTree(
-		t,
-		map[string]string{"a": strings.Repeat("load(user, \"phones\")\n", 20) + "client.getBooleanValue(\n  \"phones\", false)"},
-	)
+	chdirToTempTree(t,
+		map[string]string{"a": strings.Repeat("load(user, \"phones\")\n", 20) + "client.getBooleanValue(\n  \"phones\", false)"})
 	result, err := Scan(t.Context(), []string{"."}, Options{Keys: []string{"phones"}})
 	require.NoError(t, err)
 	require.Len(t, result.References["phones"], 21)

@@ -210,12 +210,8 @@ func (a *App) GuardResult(g *hoistv1.Guard) error {
 		show += "  # if the write was at fault and came from flag files, also revert its commit"
 		return fail(failure.ExitRolledBack, " reverted the write at revision %d: %s", g.GetEndRevision(), g.GetReason())
 	case status == model.GuardConflict:
-		return fail(
-			failure.ExitConflict,
-			" could not revert the write, which is failing and still live: %s; %s",
-			g.GetReason(),
-			g.GetConflict(),
-		)
+		return fail(failure.ExitConflict, " could not revert the write, which is failing and still live: %s; %s",
+			g.GetReason(), g.GetConflict())
 	case g.GetOutcome() == sentence.OutcomeFailingAndLive:
 		return fail(failure.ExitPaused, " ended, and the write is failing and still live: %s", g.GetReason())
 	case g.GetOutcome() == sentence.OutcomeReverted:

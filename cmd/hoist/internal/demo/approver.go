@@ -88,11 +88,8 @@ func needsSimulatedApproval(author *hoistv1.Actor, approvals []*hoistv1.ChangeAp
 
 func (a *simulatedApprover) approve(ctx context.Context, r pendingRequest) error {
 	if !r.isPromotion {
-		return moveChange(
-			ctx,
-			a.node,
-			&hoistv1.MoveChangeRequest{Id: r.id, Move: "approve", DiffHash: r.diffHash, Comment: approvalComment},
-		)
+		return moveChange(ctx, a.node,
+			&hoistv1.MoveChangeRequest{Id: r.id, Move: "approve", DiffHash: r.diffHash, Comment: approvalComment})
 	}
 	request := &hoistv1.MovePromotionRequest{Id: r.id, Move: "approve", DiffHash: r.diffHash, Comment: approvalComment}
 	_, err := command.Send(ctx, newQuietApp(), &command.Writing{},

@@ -108,10 +108,8 @@ func (r *result) violations() string {
 		problems = append(problems, "nothing was evaluated")
 	}
 	if r.FailedEvaluations > 0 {
-		problems = append(
-			problems,
-			fmt.Sprintf("%s failed; first error: %s", message.Counted(r.FailedEvaluations, "evaluation"), r.firstError),
-		)
+		problems = append(problems,
+			fmt.Sprintf("%s failed; first error: %s", message.Counted(r.FailedEvaluations, "evaluation"), r.firstError))
 	}
 	if r.LostWrites > 0 {
 		problems = append(problems, fmt.Sprintf("lost %s", message.Counted(r.LostWrites, "acknowledged write")))

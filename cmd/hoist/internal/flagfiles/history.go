@@ -70,11 +70,8 @@ func (h *History) Read(ctx context.Context, a *command.App, c Commit) (*Loaded, 
 	}
 	l, err := Read(a, &snapshot)
 	if err != nil {
-		return nil, failure.New(
-			failure.From(err).Try,
-			"%s",
-			output.Lines(strings.ReplaceAll(failure.From(err).Message, snapshot.Path, h.source.Path)),
-		)
+		return nil, failure.New(failure.From(err).Try, "%s",
+			output.Lines(strings.ReplaceAll(failure.From(err).Message, snapshot.Path, h.source.Path)))
 	}
 	for i, f := range l.Findings {
 		l.Findings[i].File = filepath.Join(h.source.Path, strings.TrimPrefix(f.File, snapshot.Path))

@@ -239,12 +239,8 @@ func ParseSources(sources ...manifest.Source) *Loaded {
 	l.skipped = slices.Compact(l.skipped)
 	l.Summary = fmt.Sprintf("%s and %s", message.Counted(len(l.Content.Flags), "flag"), message.Counted(len(l.Content.Segments), "segment"))
 	if n := len(l.Content.Templates); n > 0 {
-		l.Summary = fmt.Sprintf(
-			"%s, %s and %s",
-			message.Counted(len(l.Content.Flags), "flag"),
-			message.Counted(len(l.Content.Segments), "segment"),
-			message.Counted(n, "template"),
-		)
+		l.Summary = fmt.Sprintf("%s, %s and %s", message.Counted(len(l.Content.Flags), "flag"),
+			message.Counted(len(l.Content.Segments), "segment"), message.Counted(n, "template"))
 	}
 	return l
 }
@@ -307,18 +303,9 @@ func fromCloudBees(got *cloudbees.Imported, folder string) *Loaded {
 		l.skipped[i] = filepath.Join(folder, l.skipped[i])
 	}
 	sum := got.Summary
-	l.Summary = fmt.Sprintf(
-		"%s, %d of them disabled, %d archived, %s, %s, %s",
-		message.Counted(
-			sum.Flags,
-			"flag",
-		),
-		sum.Disabled,
-		sum.Archived,
-		message.Counted(sum.Groups, "target group"),
-		message.Counted(sum.Splits, "split"),
-		message.Counted(sum.Schedules, "schedule"),
-	)
+	l.Summary = fmt.Sprintf("%s, %d of them disabled, %d archived, %s, %s, %s",
+		message.Counted(sum.Flags, "flag"), sum.Disabled, sum.Archived, message.Counted(sum.Groups, "target group"),
+		message.Counted(sum.Splits, "split"), message.Counted(sum.Schedules, "schedule"))
 	return l
 }
 

@@ -101,20 +101,15 @@ func (t *table) collect(literal bool) (*Result, error) {
 	}
 	note := func(rows tally, noun, format string) {
 		if rows.count > 0 {
-			result.Notes = append(
-				result.Notes,
-				fmt.Sprintf(format+", the first in line %d", message.Counted(rows.count, noun), rows.firstLine),
-			)
+			result.Notes = append(result.Notes,
+				fmt.Sprintf(format+", the first in line %d", message.Counted(rows.count, noun), rows.firstLine))
 		}
 	}
 	note(headers, "repeated header", "skipped %s")
 	note(duplicates, "duplicate key", "skipped %s")
 	note(empty, "row", "warning: skipped %s without a key")
-	note(
-		converted,
-		"key",
-		"warning: %s kept as written, despite looking like formatted numbers or missing values (42.0, 1,042, '042, NULL)",
-	)
+	note(converted, "key",
+		"warning: %s kept as written, despite looking like formatted numbers or missing values (42.0, 1,042, '042, NULL)")
 	return result, nil
 }
 

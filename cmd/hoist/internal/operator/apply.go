@@ -45,12 +45,8 @@ func (o *operator) apply(ctx context.Context, set *flagSet, all []*flagSet) (str
 		return "", err
 	}
 	env, manifest := set.Spec.Environment, flagfiles.Manifest(content)
-	status := fmt.Sprintf(
-		"%s and %s applied to %s",
-		message.Counted(len(content.Flags), "flag"),
-		message.Counted(len(content.Segments), "segment"),
-		env,
-	)
+	status := fmt.Sprintf("%s and %s applied to %s", message.Counted(len(content.Flags), "flag"),
+		message.Counted(len(content.Segments), "segment"), env)
 	if warning := set.Spec.booleanWarning(); warning != "" {
 		status += "; " + warning
 	}

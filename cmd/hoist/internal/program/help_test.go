@@ -143,11 +143,8 @@ func TestUsageErrors_SuggestNextStep(t *testing.T) {
 
 func TestHelp_ListsOwnOptionsFirst(t *testing.T) {
 	help := mustRun(t, "flag", "set", "--help")
-	require.Regexp(
-		t,
-		`(?s)\nOptions:\n.*--split .*\nWrite options:\n +--dry-run .*--wait-for [^\n]*\n\nConnection options: [^\n]*\n$`,
-		help,
-	)
+	require.Regexp(t, `(?s)\nOptions:\n.*--split .*\nWrite options:\n +--dry-run .*--wait-for [^\n]*\n\nConnection options: [^\n]*\n$`,
+		help)
 	require.NotContains(t, help, "--ca-file")
 	require.Contains(t, mustRun(t, "--help"), "--ca-file")
 }

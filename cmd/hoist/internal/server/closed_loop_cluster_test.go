@@ -181,8 +181,7 @@ func startSimulatedCluster(t *testing.T, version int, metricSource *application)
 	t.Cleanup(func() { replica.Close() })
 	require.NoError(t, replica.Ready(t.Context()))
 	edge, err := transport.NewEdge(
-		transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true},
-	)
+		transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
 	require.NoError(t, err)
 	_, toEdge := c.serveInMemory(edge)
 	c.sdk, err = client.Open(t.Context(), client.Config{

@@ -45,8 +45,7 @@ func (c commit) renderFile() string {
 	}
 	if c.schedule {
 		out.WriteString(
-			`schedules: [{flag: banner, variant: "on", base: "off", levels: [{at: "2100-01-08T06:00:00.000Z", weight: 100000}]}]`,
-		)
+			`schedules: [{flag: banner, variant: "on", base: "off", levels: [{at: "2100-01-08T06:00:00.000Z", weight: 100000}]}]`)
 	}
 	return out.String()
 }
@@ -386,10 +385,8 @@ func (g *guardedRelease) checkNotServedAgain(at time.Time, flag int, s symptom, 
 		return
 	}
 	if !g.awaitCondition(time.Until(detected), func() bool {
-		return slices.ContainsFunc(
-			g.app.samplesBetween(delivered, detected),
-			func(s trafficSample) bool { return s.served[flag] != variant },
-		)
+		return slices.ContainsFunc(g.app.samplesBetween(delivered, detected),
+			func(s trafficSample) bool { return s.served[flag] != variant })
 	}) && !g.isStoppedAsFailedRepair(at, s) {
 		g.reportViolation(s, "%s", variant)
 	}

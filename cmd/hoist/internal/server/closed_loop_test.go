@@ -193,12 +193,8 @@ func requireFaults(t *testing.T, faults map[symptom]uint64, version int) {
 			delete(missing, s)
 		}
 	}
-	require.Empty(
-		t,
-		slices.Sorted(maps.Keys(missing)),
-		"no seed shows these at state version %d; if they are fixed, delete their rows",
-		version,
-	)
+	require.Empty(t, slices.Sorted(maps.Keys(missing)), "no seed shows these at state version %d; if they are fixed, delete their rows",
+		version)
 }
 
 // loopStart is ahead of the real clock, from which the CLI takes the times of its request IDs.

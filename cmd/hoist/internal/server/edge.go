@@ -119,12 +119,8 @@ standard output as soon as it serves. Port 0 selects a free port.`,
 // runEdgeCommand runs an edge until ctx ends. It validates all settings before opening the port, and opens the port before subscribing. On
 // a later failure it closes everything opened so far.
 func runEdgeCommand(ctx context.Context, a *command.App, o *edgeOptions) (err error) {
-	checkErr := cmp.Or(
-		checkNoAuth(o.http, o.insecure),
-		checkPrefix(o.publicPrefix),
-		checkTLS(o.certificate, o.tlsMinVersion),
-		o.checkLists(),
-	)
+	checkErr := cmp.Or(checkNoAuth(o.http, o.insecure), checkPrefix(o.publicPrefix), checkTLS(o.certificate, o.tlsMinVersion),
+		o.checkLists())
 	if checkErr != nil {
 		return checkErr
 	}

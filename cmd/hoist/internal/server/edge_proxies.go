@@ -110,10 +110,8 @@ func exchangeRoutes(ctx context.Context, f transport.Followed, reports []fsm.Rou
 		for _, o := range m.GetOutputs() {
 			route.Outputs = append(route.Outputs, model.RouteOutput{Name: o.GetName(), At: o.GetReportedAt().AsTime().UnixMilli()})
 		}
-		routes = append(
-			routes,
-			proxy.Route{Route: route, CountEvery: m.GetCountEvery().AsDuration(), ReportsTargets: got.GetAcceptsTargets()},
-		)
+		routes = append(routes,
+			proxy.Route{Route: route, CountEvery: m.GetCountEvery().AsDuration(), ReportsTargets: got.GetAcceptsTargets()})
 	}
 	return routes, nil
 }

@@ -34,10 +34,8 @@ func TestEdge_ServesFromMultipleSources(t *testing.T) {
 	require.NoError(t, err)
 	old := httptest.NewServer(httputil.NewSingleHostReverseProxy(target)) // a real OFREP server that the test can stop
 	defer old.Close()
-	upstream := startDevServer(
-		t,
-		writeTempFile(t, "first.yaml", manifestWithValueForConfigs("first", append(keys, "old.only-upstream")...)),
-	)
+	upstream := startDevServer(t,
+		writeTempFile(t, "first.yaml", manifestWithValueForConfigs("first", append(keys, "old.only-upstream")...)))
 	site := writeTempFile(t, "site.yaml", manifestWithValueForConfigs("file", keys...))
 	edge, log, _ := startEdge(t, "--upstream", upstream, "--data-dir", t.TempDir(),
 		"--sources-file", writeTempFile(t, "sources.yaml", fmt.Sprintf(`

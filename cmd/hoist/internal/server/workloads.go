@@ -18,12 +18,8 @@ func (s *settings) workloads() (*signon.Workloads, error) {
 	}
 	w, err := signon.ReadWorkloads(s.WorkloadsFile)
 	if err != nil {
-		return nil, failure.New(
-			"fix the file; docs/guides/workload-identity.md has examples",
-			"workloads_file %s: %v",
-			s.WorkloadsFile,
-			err,
-		)
+		return nil, failure.New("fix the file; docs/guides/workload-identity.md has examples",
+			"workloads_file %s: %v", s.WorkloadsFile, err)
 	}
 	return w, nil
 }

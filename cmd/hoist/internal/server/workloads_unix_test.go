@@ -157,11 +157,8 @@ func TestWorkloads_HintsFitAWorkload(t *testing.T) {
 	s.reload("binding shop-release was removed")
 	require.NotContains(t, s.runAsAdmin("change", "get", id), "cannot be applied")
 	s.runAsAdmin("token", "revoke", session)
-	require.Contains(
-		t,
-		s.runAsAdmin("change", "get", id),
-		"shop-deploy was revoked; an approval does not unblock it, so cancel the request",
-	)
+	require.Contains(t, s.runAsAdmin("change", "get", id),
+		"shop-deploy was revoked; an approval does not unblock it, so cancel the request")
 }
 
 func TestWorkloads_RestoreKeepsTheCurrentBindings(t *testing.T) {
@@ -232,11 +229,8 @@ func TestWorkloads_FiftyParallelJobsKeepTheirSessions(t *testing.T) {
 func TestWorkloads_WaitOutlastsItsSession_Long(t *testing.T) {
 	s := startWorkloadServer(t, "role: editor", "role: editor\n        lifetime: 3s")
 	s.runAsAdmin("flag", "create", "beta", "--default", "off", "--enabled")
-	plan := writeTempFile(
-		t,
-		"plan.yaml",
-		`{kind: RolloutPlan, name: p, flag: beta, target: {variant: "on"}, analysis: none, steps: [{setWeight: 10}, {hold: 10s}]}`,
-	)
+	plan := writeTempFile(t, "plan.yaml",
+		`{kind: RolloutPlan, name: p, flag: beta, target: {variant: "on"}, analysis: none, steps: [{setWeight: 10}, {hold: 10s}]}`)
 	require.Contains(t, mustRun(t, "rollout", "start", "-f", plan, "--wait", "--timeout", "2m"), "completed")
 	require.Greater(t, int(s.github.Requested.Load()), 1)
 }

@@ -116,15 +116,8 @@ func TestFlag_KeepsLiveAndCompletedRollouts(t *testing.T) {
 	w := newWorkspace(t)
 	w.writeConfig(rolloutFlagsConfig)
 	w.apply()
-	color, limit := w.startRolloutHeldAt10Percent(
-		"color",
-		"variant: green",
-		"default",
-	), w.startRolloutHeldAt10Percent(
-		"limit",
-		"value: 7",
-		"default",
-	)
+	color := w.startRolloutHeldAt10Percent("color", "variant: green", "default")
+	limit := w.startRolloutHeldAt10Percent("limit", "value: 7", "default")
 	require.Empty(t, w.plan().changes)
 
 	w.replaceInConfig(`"first"`, `"second"`, `jsonencode("red")`, `jsonencode("blue")`)

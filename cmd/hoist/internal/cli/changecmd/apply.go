@@ -203,14 +203,10 @@ The comparison includes every acknowledged write; without a quorum it fails with
 				&hoistv1.DiffRequest{
 					Environment: n.Environment,
 					Manifest:    flagfiles.Manifest(l.Content),
-					Prune: flagfiles.ShouldPrune(
-						a,
-						options.prune,
-						l.Findings,
-					),
-					Force:     options.force,
-					KeepDrift: options.keepDrift,
-					Impact:    impact,
+					Prune:       flagfiles.ShouldPrune(a, options.prune, l.Findings),
+					Force:       options.force,
+					KeepDrift:   options.keepDrift,
+					Impact:      impact,
 				},
 			)
 			if err != nil {

@@ -54,10 +54,8 @@ func (r reviewSubject) addReview(p *output.Page, a *command.App, now time.Time) 
 		}
 		r.addNextStep(p, m, "promotion", options)
 		if awaitsRollback(subject) {
-			p.Marked(
-				output.Attention,
-				"Its rollback is not applied yet. The effect below is that of the rollback, and the diff that of the promotion.",
-			)
+			p.Marked(output.Attention,
+				"Its rollback is not applied yet. The effect below is that of the rollback, and the diff that of the promotion.")
 		}
 		if id := subject.GetRollbackChangeId(); id != "" {
 			p.Commands("Rollback", "hoist change get "+id+options)

@@ -108,11 +108,8 @@ func describeUpgrade(s *hoistv1.ClusterStatusResponse) string {
 	if releases = slices.Compact(releases); len(releases) < 2 || !strings.HasPrefix(s.GetUpgrade(), phrase.UpgradeComplete) {
 		return s.GetUpgrade()
 	}
-	return fmt.Sprintf(
-		"in progress: the servers run %s; cluster version %d is active",
-		strings.Join(releases, " and "),
-		s.GetClusterVersion(),
-	)
+	return fmt.Sprintf("in progress: the servers run %s; cluster version %d is active",
+		strings.Join(releases, " and "), s.GetClusterVersion())
 }
 
 // isVoter reports whether a server takes part in the quorum. A new server joins as a non-voter.

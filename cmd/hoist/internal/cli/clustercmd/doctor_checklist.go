@@ -134,12 +134,10 @@ const restoreReminderTime = 24 * time.Hour
 // checkRecentRestore reminds the operator of the writes that a recent restore or recovery may have lost.
 func (d *diagnosis) checkRecentRestore(s *hoistv1.ClusterStatusResponse, now time.Time) {
 	if at := time.UnixMilli(s.GetRestoredAtMs()); now.Sub(at) < restoreReminderTime {
-		d.add(
-			cluster.SeverityWarning,
+		d.add(cluster.SeverityWarning,
 			"repeat the lost kills and token revocations; hoist audit list has the time, and edges and SDKs log the kills that they drop",
 			"the cluster was restored or recovered at %s, so writes may be lost; this warning ends after a day",
-			at.UTC().Format(time.RFC3339),
-		)
+			at.UTC().Format(time.RFC3339))
 	}
 }
 

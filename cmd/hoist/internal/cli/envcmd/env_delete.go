@@ -68,12 +68,8 @@ func confirmEnvDeletion(
 	if e.GetFlags()+e.GetSegments() == 0 {
 		return nil
 	}
-	a.Notef(
-		"%s holds %s and %s. Type its name to delete them all:",
-		key,
-		message.Counted(e.GetFlags(), "flag"),
-		message.Counted(e.GetSegments(), "segment"),
-	)
+	a.Notef("%s holds %s and %s. Type its name to delete them all:",
+		key, message.Counted(e.GetFlags(), "flag"), message.Counted(e.GetSegments(), "segment"))
 	return confirmName(c, "environment", key)
 }
 

@@ -36,8 +36,7 @@ type evalOptions struct {
 
 // Eval returns the "hoist eval" command, which evaluates on the server. With an admin or break-glass token, or with --explain, --at or
 // --since, the evaluation counts neither as flag usage nor as an exposure. Otherwise it counts like an application's call, for "hoist flag
-// stale" and
-// for experiments.
+// stale" and for experiments.
 func Eval(a *command.App) *cobra.Command {
 	e := &evalOptions{}
 	c := &cobra.Command{

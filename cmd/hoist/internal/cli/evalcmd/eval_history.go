@@ -88,11 +88,8 @@ func reportUnknown(a *command.App, unknown []*hoistv1.UnknownFlag) error {
 	if len(unknown) == 0 {
 		return nil
 	}
-	return failure.New(
-		"a later time",
-		"the output is incomplete: the history of %s cannot be reconstructed",
-		message.Counted(len(unknown), "flag"),
-	)
+	return failure.New("a later time", "the output is incomplete: the history of %s cannot be reconstructed",
+		message.Counted(len(unknown), "flag"))
 }
 
 // listResultChanges implements "hoist eval --since". It prints one row per change, oldest first.

@@ -88,12 +88,8 @@ func stepRows(step *hoistv1.ExplainStep, position int) (rows [][]output.Cell) {
 	}
 	if b := step.GetBucket(); b != nil {
 		add(
-			fmt.Sprintf(
-				"%s to %s gets %s",
-				percentOf(b.GetFrom(), 1<<32),
-				percentOf(b.GetTo(), 1<<32),
-				cmp.Or(b.GetVariant(), "the next rule"),
-			),
+			fmt.Sprintf("%s to %s gets %s", percentOf(b.GetFrom(), 1<<32), percentOf(b.GetTo(), 1<<32),
+				cmp.Or(b.GetVariant(), "the next rule")),
 			output.Plain.Of(fmt.Sprintf("%s %q is at %s", b.GetBy(), b.GetKey(), percentOf(uint64(b.GetUnit()), 100_000))),
 		)
 	}

@@ -41,12 +41,8 @@ func (c *conversion) checkOptions(cmd *cobra.Command, target *flagfiles.Source) 
 	case c.from == "" || target.Format != formatSDK:
 		return failure.Usage(cmd, "to convert flag files, specify both --format sdk and --from FOLDER")
 	case target.Path != "" && target.Path != "-" && isWithin(target.Path, c.from):
-		return failure.Usage(
-			cmd,
-			"invalid --file %q: expected a path outside %s, because the result is not a flag file",
-			target.Path,
-			c.from,
-		)
+		return failure.Usage(cmd, "invalid --file %q: expected a path outside %s, because the result is not a flag file",
+			target.Path, c.from)
 	}
 	return nil
 }

@@ -65,11 +65,8 @@ func noEffectHint(a *command.App, s *hoistv1.FlagState, timeline *hoistv1.FlagTi
 		hint = fmt.Sprintf("no effect until the flag is enabled, which also serves its default to all other users. "+
 			"To keep them at %s: hoist flag set %s --enabled --default %[1]s", off, key)
 	case s.GetStatus() == statusOff && !selectsUsers && f.GetDefault().GetVariant() != "" && f.GetDefault().GetVariant() != off:
-		hint = fmt.Sprintf(
-			"no effect until the flag is enabled. To serve %s to all users: hoist flag enable %s",
-			f.GetDefault().GetVariant(),
-			key,
-		)
+		hint = fmt.Sprintf("no effect until the flag is enabled. To serve %s to all users: hoist flag enable %s",
+			f.GetDefault().GetVariant(), key)
 	case s.GetStatus() == statusOff:
 		hint = "no effect until the flag is enabled: hoist flag enable " + key
 	case servesOnlyOff(f, timeline) && len(s.GetExposures()) == 0 && f.GetDefault().GetVariant() == off:

@@ -36,12 +36,8 @@ func showFlagPage(ctx context.Context, a *command.App, n *remote.Node, response 
 	suspended := schedulesInState(ctx, n, model.ScheduleSuspended, f.GetKey())
 	a.ShowPage(func(p *output.Page) {
 		status := stateText(s)
-		p.Title(
-			f.GetKey()+" in "+n.Environment,
-			output.StatusStyle(status).Of(status),
-			output.Plain.Of(typeText(f)),
-			ownerFact(f.GetOwner()),
-		)
+		p.Title(f.GetKey()+" in "+n.Environment, output.StatusStyle(status).Of(status), output.Plain.Of(typeText(f)),
+			ownerFact(f.GetOwner()))
 		schedules := addOverrides(p, s, now)
 		p.Text(output.Plain.Of(f.GetName()))
 		p.Text(output.Faint.Of(f.GetDescription()))
@@ -197,9 +193,7 @@ func serveCells(f *hoistv1.Flag, serve evaluator.Serve) (results [][]output.Cell
 // variantValue returns the value of a variant. It is empty if the variant's name already states the value.
 func variantValue(f *hoistv1.Flag, key string) output.Cell {
 	for _, v := range f.GetVariants() {
-		if value := output.Literal(
-			v.GetValue(),
-		); v.GetKey() == key && (key != "on" || value != "true") &&
+		if value := output.Literal(v.GetValue()); v.GetKey() == key && (key != "on" || value != "true") &&
 			(key != "off" || value != "false") {
 			return output.Plain.Of(value)
 		}

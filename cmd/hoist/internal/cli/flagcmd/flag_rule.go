@@ -109,12 +109,8 @@ contains a comma in double quotes. The symbols =, !=, <, <=, > and >= are operat
 A condition that is almost certainly a mistake, such as 'country in DE AT', is rejected. Double quotes make a value literal.
 You can also use words, as in 'plan is not free', 'email ends with @acme.com' and 'in segment beta'.
 
-Operators: ` + strings.Join(
-			operators[:len(operators)/2],
-			", ",
-		) + ",\n" + strings.Join(
-			operators[len(operators)/2:],
-			", ",
+Operators: ` + joinOnTwoLines(
+			operators,
 		) + ".",
 		Example: `  hoist flag rule add new-checkout --if 'plan in pro,team' --then on
   hoist flag rule add new-checkout --if 'segment staff' --then on --position 1
@@ -390,4 +386,9 @@ func findRule(flag *evaluator.Flag, name string) (int, error) {
 	return 0, &failure.Error{Code: failure.ExitNotFound, Try: "hoist flag get " + flag.Key,
 		Message: fmt.Sprintf("rule %q not found: flag %s has %s%s", name, flag.Key, message.Counted(len(ids), "rule"),
 			failure.DidYouMean(spelling.Nearest(name, ids)))}
+}
+
+func joinOnTwoLines(words []string) string {
+	half := len(words) / 2
+	return strings.Join(words[:half], ", ") + ",\n" + strings.Join(words[half:], ", ")
 }

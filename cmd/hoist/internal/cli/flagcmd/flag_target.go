@@ -138,11 +138,8 @@ func readTargets(cmd *cobra.Command, a *command.App, args []string, remove bool)
 		case !remove && strings.Trim(user, ",") != user:
 			return nil, failure.Usage(cmd, "invalid USER %.80q: separate users with spaces, without commas", user)
 		case !remove && strings.ContainsAny(user, "\r\n"):
-			return nil, failure.Usage(
-				cmd,
-				"invalid USER %.80q: it contains a line break; pass - to read one key per line from standard input",
-				user,
-			)
+			return nil, failure.Usage(cmd,
+				"invalid USER %.80q: it contains a line break; pass - to read one key per line from standard input", user)
 		case strings.Contains(user, ","):
 			a.Notef("warning: %.80q is one user, not a list; separate users with spaces", user)
 		}
@@ -221,11 +218,7 @@ func removeTargets(flag *evaluator.Flag, variant string, users []string, targetO
 					Try:  "hoist flag edit " + flag.Key + targetOptions,
 					Message: fmt.Sprintf(
 						"rule %d (%s) lists %.80q and serves %s, but is not a list of individual targets; nothing was removed",
-						i+1,
-						rule.ID,
-						user,
-						variant,
-					),
+						i+1, rule.ID, user, variant),
 				}
 			}
 		}

@@ -21,8 +21,8 @@ const (
 	endsKillWarning = "warning: this ends the kill of flag %s by %s at %s"
 )
 
-// checkUndoIsIntended keeps an undo from reverting a mitigation that came just before it. It rejects the undo of an automatic mitigation. At the
-// terminal, which may be nil, it asks before it ends a kill or reverts a restore.
+// checkUndoIsIntended keeps an undo from reverting a mitigation that came just before it. It rejects the undo of an automatic mitigation.
+// At the terminal, which may be nil, it asks before it ends a kill or reverts a restore.
 func checkUndoIsIntended(
 	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, terminal io.Reader, key string, last *hoistv1.AuditRow,
 ) error {

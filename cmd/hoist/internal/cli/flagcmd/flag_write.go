@@ -87,11 +87,8 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 			response.Receipt.ObjectRevision = kill.GetRevision()
 		}
 		if defersEdit(response.GetState()) {
-			hint = fmt.Sprintf(
-				"the kill defers an edit; to see both values: hoist flag kill %s --update --dry-run%s",
-				key,
-				a.ScopedOptions(),
-			)
+			hint = fmt.Sprintf("the kill defers an edit; to see both values: hoist flag kill %s --update --dry-run%s",
+				key, a.ScopedOptions())
 		}
 	}
 	if err := a.Report(ctx, n, w, response, result); err != nil {
@@ -153,11 +150,8 @@ func suggestUnarchive(ctx context.Context, a *command.App, n *remote.Node, key s
 		return rejection
 	}
 	explained := failure.From(rejection)
-	explained.Message = fmt.Sprintf(
-		"flag %s already exists in %s, and is archived; unarchive it, or choose another key",
-		key,
-		n.Environment,
-	)
+	explained.Message = fmt.Sprintf("flag %s already exists in %s, and is archived; unarchive it, or choose another key",
+		key, n.Environment)
 	explained.Try = "hoist flag archive " + key + " --undo" + a.ScopedOptions()
 	return explained
 }

@@ -116,13 +116,8 @@ func (k *keyFileOptions) read(cmd *cobra.Command, a *command.App, literal []stri
 	for _, note := range result.Notes {
 		a.Notef("%s: %s", name, note)
 	}
-	a.Notef(
-		"%s: read %s, from %.80q to %.80q",
-		name,
-		message.Counted(len(result.Keys), "key"),
-		result.Keys[0],
-		result.Keys[len(result.Keys)-1],
-	)
+	a.Notef("%s: read %s, from %.80q to %.80q",
+		name, message.Counted(len(result.Keys), "key"), result.Keys[0], result.Keys[len(result.Keys)-1])
 	return append(literal, result.Keys...), nil
 }
 

@@ -93,12 +93,8 @@ func replayRollout(ctx context.Context, a *command.App, n *remote.Node, id strin
 		mismatches++
 		chain = "the hash chain is broken: a record was altered"
 	}
-	a.Print(
-		"\n%s and %s recomputed; %s\n",
-		message.Counted(verdicts, "verdict"),
-		message.Counted(transitions, "automatic transition"),
-		chain,
-	)
+	a.Print("\n%s and %s recomputed; %s\n", message.Counted(verdicts, "verdict"), message.Counted(transitions, "automatic transition"),
+		chain)
 	if mismatches > 0 {
 		return failure.New(
 			"hoist rollout explain "+id,

@@ -222,12 +222,8 @@ func (f *file) checkAnchors() error {
 				intact[n] = equalNodes(n, original)
 			}
 			if n.Kind == yaml.AliasNode && !intact[n.Alias] {
-				return fmt.Errorf(
-					"the anchor &%s in line %d must change, but line %d uses it too",
-					n.Value,
-					f.anchors[n.Alias].Line,
-					n.Line,
-				)
+				return fmt.Errorf("the anchor &%s in line %d must change, but line %d uses it too",
+					n.Value, f.anchors[n.Alias].Line, n.Line)
 			}
 		}
 	}

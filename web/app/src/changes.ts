@@ -132,6 +132,7 @@ const verbs: Record<string, string> = {
   "guard.pass": "Guard passed",
   "guard.revert": "Reverted by a guard",
   "guard.fail": "Guard: metric failing, change still live",
+  "guard.revert-unverified": "Guard: reverted, but the metric may keep failing",
   "guard.relapsed": "Guard: metric fails again, change still live",
   "guard.data-stopped": "Guard: metric lost its data",
   "guard.conflict": "Failing and still live",

@@ -287,7 +287,7 @@ func (n *narrative) periodOf(t *timeline, m *moment, c cause) period {
 	case c.kind == rolloutStep && !c.completes && c.rollout.Steps()[c.rollout.Step+1].SetRing != "":
 		return period{event: "once the rollout" + of + " has added ring " + quote(c.rollout.Steps()[c.rollout.Step+1].SetRing)}
 	case c.kind == rolloutStep:
-		return period{event: "during the rollout" + of}
+		return period{event: "at a later step of the rollout" + of}
 	case !c.recurs():
 		return period{start: start}
 	}

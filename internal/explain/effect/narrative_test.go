@@ -188,7 +188,7 @@ func TestDescribe_LaterStagesOfRollouts(t *testing.T) {
 			batchOf(addMember, putEnabled("f", `"clientVisible":true,`, "off"))),
 		newCase(
 			"a rollout reveals the edit, and then waits",
-			"During the rollout of `api`: everyone gets `blue` instead of `on`, unless prerequisite `api` fails. "+
+			"At a later step of the rollout of `api`: everyone gets `blue` instead of `on`, unless prerequisite `api` fails. "+
 				"When the rollout of `api` completes: everyone gets `blue` instead of `on`.",
 			putAPI("off"),
 			follower("on"),

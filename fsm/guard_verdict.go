@@ -260,7 +260,7 @@ func (d guardDraft) postponeRevert(e *Environment, old *storedGuard, list []verd
 // needsStagedReverts reports whether the command has a field of the gate StagedReverts.
 func (measured Measured) needsStagedReverts() bool {
 	hasRecent := func(m model.MetricMeasured) bool {
-		return m.Measurement.Recent != "" || m.Dip != "" || m.Baseline != nil
+		return m.Measurement.Recent != "" || m.Dip != "" || m.BrieflyHealthy || m.Baseline != nil
 	}
 	return slices.ContainsFunc(measured.Guards, func(g RolloutMeasured) bool { return slices.ContainsFunc(g.Metrics, hasRecent) }) ||
 		slices.ContainsFunc(measured.Observations, func(x GuardObservation) bool {

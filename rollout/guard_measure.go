@@ -164,6 +164,7 @@ func (q guardQuery) measureWrite(env *fsm.Environment, now time.Time) model.Metr
 	}
 	if out.Measurement.Verdict == model.VerdictFailed && q.past != nil {
 		out.Dip = guardrule.FindDip(g, q.metric, now, q.past)
+		out.BrieflyHealthy = left <= 0 && q.window.IsAverage && guardrule.WasBrieflyHealthy(g, q.metric, q.past)
 		q.compareDefinitions(env, now, &out)
 	}
 	if left <= 0 && out.Measurement.Recent == model.VerdictSuccessful && q.past != nil {

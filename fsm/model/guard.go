@@ -208,6 +208,8 @@ type GuardMetric struct {
 	EarlierEdit string `json:"earlierEdit,omitempty"` // such as "revision 42 of flag checkout"
 	// Dip is the value to which a failing metric had fallen at the time of the write, if it rose again afterwards.
 	Dip string `json:"dip,omitempty"`
+	// BrieflyHealthy is set if a failing metric was healthy just after the write, for too short a time to set Repaired.
+	BrieflyHealthy bool `json:"brieflyHealthy,omitzero"`
 	// Corrected is set if the baseline was healthy, and was replaced because it had missed the failure of the earlier definitions.
 	Corrected bool `json:"corrected,omitzero"`
 }

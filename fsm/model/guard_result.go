@@ -51,6 +51,7 @@ func (g *Guard) Measured(list []MetricMeasured, now int64) *Guard {
 			}
 		}
 		m.Dip = cmp.Or(m.Dip, x.Dip)
+		m.BrieflyHealthy = m.BrieflyHealthy || x.BrieflyHealthy
 		next.trackRecovery(m)
 		if g.isFailedBy(m) {
 			if m.State.Phase = RunFailed; !m.State.DryRun {

@@ -324,6 +324,8 @@ type MetricMeasured struct {
 
 	Dip      string       `json:"dip,omitempty"`     // sets GuardMetric.Dip; since state version 8
 	Baseline *Measurement `json:"baseline,omitzero"` // a failure that replaces GuardMetric.Before; since state version 8
+
+	BrieflyHealthy bool `json:"brieflyHealthy,omitzero"` // sets GuardMetric.BrieflyHealthy; since state version 8
 }
 
 // RawResponse is a provider's raw response, possibly truncated.

@@ -13,8 +13,9 @@ import (
 // NextCommand returns the one command that resolves an ended guard or an alarm, and its purpose. Both are empty if none is needed.
 func NextCommand(state *fsm.State, env *fsm.Environment, g *model.Guard) (purpose, command string) {
 	measure := "hoist guard measure " + g.ID + " --wait"
+	failsAgain := g.Relapsed || slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool { return m.BrieflyHealthy })
 	switch {
-	case g.Relapsed && (g.Status == model.GuardRunning || g.FailingAndLive() && !IsOutdated(env, g)):
+	case failsAgain && (g.Status == model.GuardRunning || g.FailingAndLive() && !IsOutdated(env, g)):
 		purpose, command = undoCommand(state, env, g)
 		return purpose + ", only if it has caused the new failure", command
 	case g.Status == model.GuardRunning && g.Blocked && g.Failed > 0:

@@ -130,7 +130,7 @@ func factsOf(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) Facts {
 	f.FailsAtEnd = last.At >= g.Until && isFailure(m, last)
 	if hasFailingBaseline(m) {
 		f.ClearlyWorse = last.Verdict == model.VerdictFailed && sentence.WorseBy(&m.Spec, m.Before, last, clearly)
-		f.Improved = hasImproved(m)
+		f.Improved = hasImproved(m) || m.BrieflyHealthy
 		f.Strict = f.FailsAtEnd && (!g.ByPolicy || len(g.Repeated) > 0 || m.Lingering || m.Corrected || replacesFailedWrite(env, g))
 	}
 	return f

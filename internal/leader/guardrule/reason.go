@@ -82,6 +82,9 @@ func reasonOf(row Row, g *model.Guard, m *model.GuardMetric) string {
 		if hasImproved(m) {
 			return reason + "; " + before + ", and is better than it was then, so the write was not reverted"
 		}
+		if m.BrieflyHealthy {
+			return reason + "; " + before + ", and was briefly healthy after it, so the write may be a repair, and was not reverted"
+		}
 		if HasWorsened(g, m) {
 			return reason + "; " + before + " and may still have been rising, so the write was not reverted"
 		}

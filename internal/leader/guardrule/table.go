@@ -21,7 +21,7 @@ type Facts struct {
 	Fails        bool // since the write or its recovery, it has failed more often than its failureLimit allows
 	FailsAtEnd   bool // so has its final measurement
 	ClearlyWorse bool // its newest measurement is twice as bad as the baseline
-	Improved     bool // it is at least a fifth better
+	Improved     bool // it is at least a fifth better, or was healthy just after the write
 
 	Mitigation bool // the write only reduces exposure, or is an undo or an emergency change that repeats no failure
 	Repeats    bool // the write repeats a failed write, or serves the definition that a kill stopped

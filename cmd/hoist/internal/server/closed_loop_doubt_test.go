@@ -23,7 +23,7 @@ var doubtScenarios = []func(*teamRelease){
 	(*teamRelease).repairPartlyWithLowTraffic, (*teamRelease).repairUnmeasuredFailurePartly, (*teamRelease).releaseMildlyBadAfterOutage,
 	(*teamRelease).releaseSlowFailureAmongHealthy, (*teamRelease).releaseBadAfterHealthyWithRecordingRule,
 	(*teamRelease).repairPartlyWithinTwoScrapes, (*teamRelease).releaseBadWithTooFewErrors, (*teamRelease).releaseUnguardedAfterHealthy,
-	(*teamRelease).releaseWithGuardShorterThanRecordingRule,
+	(*teamRelease).releaseWithGuardShorterThanRecordingRule, (*teamRelease).repairJustBeforeOutage,
 }
 
 // releaseInDoubt returns the scenario of a seed.
@@ -175,6 +175,21 @@ func (r *teamRelease) releaseWithGuardShorterThanRecordingRule() {
 	}
 	r.advanceTime(10 * time.Minute)
 	r.checkBadWrite(r.writeNextFlag(0.08), true)
+}
+
+// repairJustBeforeOutage leaves the repair one healthy scrape interval.
+func (r *teamRelease) repairJustBeforeOutage() {
+	r.requested = true
+	r.startWithPrometheus(rangeQuery)
+	r.editNextFlag(0.2)
+	r.waitBetween(70, 85)
+	repair := r.writeNextFlag(0)
+	r.waitBetween(31, 34)
+	r.setOutside(0.3)
+	if r.awaitResult(repair); !r.isServed(repair) {
+		r.reportViolation(repairReverted, "%s", repair.variant)
+	}
+	r.setOutside(0)
 }
 
 var firstAdvisedCommand = regexp.MustCompile("`hoist ([^`]+)`")

@@ -75,12 +75,12 @@ func TestOutdatedChange_OnlyRelatedEditsResetApprovals(t *testing.T) {
 			requireSameStateAfterReload(t, n)
 			if change := n.changeRequest(dev, id); c.cause == "" {
 				require.Equal(t, fsm.ChangeScheduled, change.Status)
-				require.Empty(t, n.devEnv().OutdatedChanges(revision))
+				require.Empty(t, n.devEnv().OutdatedChanges(revision)) // released name
 			} else {
 				require.Equal(t, fsm.ChangePending, change.Status)
 				require.Empty(t, change.Approvals)
 				require.Contains(t, change.Events[len(change.Events)-1].Comment, c.cause)
-				require.Len(t, n.devEnv().OutdatedChanges(revision), 1)
+				require.Len(t, n.devEnv().OutdatedChanges(revision), 1) // released name
 				require.Contains(t, n.requireProposalRejected(model.KindConflict, n.proposalFrom(userActor("bob"), approval)).Detail,
 					c.cause)
 				n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
@@ -116,7 +116,7 @@ func TestOutdatedChange_PreviewNamesTheRequestAndItsTeam(t *testing.T) {
 	after, err := n.store.State().AfterChange(n.devEnv(), wider)
 	require.NoError(t, err)
 	require.Equal(t, []string{fmt.Sprintf(`open request: this edit of segment pilot changes the effect of change request %s ("t") `+
-		"by ann (search), which must then be approved again", pilot)}, after.OutdatedChanges(n.store.State().Index()+1))
+		"by ann (search), which must then be approved again", pilot)}, after.OutdatedChanges(n.store.State().Index()+1)) // released name
 	require.Equal(t, fsm.ChangeApproved, n.changeRequest(dev, pilot).Status)
 }
 

@@ -1,1 +1,0 @@
-import{c as s}from"./chunk-JAFAVK3B.js";import{q as t}from"./chunk-ODE3DSWE.js";function i({request:e}){return e?t("p",{class:"small muted",children:["This draft updates the request ",t("a",{href:s({review:e.id}),children:e.title}),e.needsApproval&&", which keeps its discussion and loses its approvals","."]}):null}export{i as a};

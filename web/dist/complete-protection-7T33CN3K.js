@@ -1,1 +1,0 @@
-import{a}from"./chunk-WBVEA4IF.js";import"./chunk-UVYZHRAU.js";import"./chunk-6CW5JYH7.js";import"./chunk-JAFAVK3B.js";import"./chunk-MEHFNI47.js";import"./chunk-ODE3DSWE.js";export{a as completeProtection};

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-NSB7I6IF.js";import"./chunk-JH3I74YQ.js";import"./chunk-QIOKM3V7.js";import"./chunk-UVYZHRAU.js";import"./chunk-EANBJQSS.js";import"./chunk-F7B3L5I5.js";import"./chunk-JAFAVK3B.js";import"./chunk-MEHFNI47.js";import"./chunk-ODE3DSWE.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-577LO5SE.js";import"./chunk-DL6VBQZE.js";import"./chunk-LBFM2YU2.js";import"./chunk-R6MFSXSE.js";import"./chunk-YNUA7PUJ.js";import"./chunk-6CW5JYH7.js";import"./chunk-F7B3L5I5.js";import"./chunk-JAFAVK3B.js";import"./chunk-MEHFNI47.js";import"./chunk-ODE3DSWE.js";export{a as removeFlags};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-BHQHTD42.js";import"./chunk-RIBSDMCT.js";import"./chunk-QIOKM3V7.js";import"./chunk-7QFAFPWQ.js";import"./chunk-IOKBIQNI.js";import"./chunk-A2J3HULJ.js";import"./chunk-EANBJQSS.js";import"./chunk-F7B3L5I5.js";import"./chunk-JAFAVK3B.js";import"./chunk-MEHFNI47.js";import"./chunk-ODE3DSWE.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

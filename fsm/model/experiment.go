@@ -15,34 +15,47 @@ type ExperimentPlan struct {
 	Key        string `json:"key"`
 	Name       string `json:"name,omitempty"`
 	Hypothesis string `json:"hypothesis,omitempty"` // The expected result, and why.
-	Flag       string `json:"flag"`
-	Controls   string `json:"controls,omitempty"` // Part of the flag that is split: default (the default) or rule:ID.
-	SplitBy    string `json:"splitBy,omitempty"`  // Attribute that identifies a unit. Default: targetingKey.
-	// The first is the control: the variant served without the experiment. Weights add up to 100.
+	// Key of the flag whose variants are compared.
+	Flag string `json:"flag"`
+	// Part of the flag whose users take part: `rule:ID` for the rule with that ID, or `default` for the users who match no rule. Default:
+	// `default`.
+	Controls string `json:"controls,omitempty"`
+	// Context attribute that identifies the unit, such as a user or an account, that is assigned to a variant. Default: targetingKey.
+	SplitBy string `json:"splitBy,omitempty"`
+	// The variants to compare, with percentages that add up to 100. The first entry is the control, which is the variant that the flag
+	// serves without the experiment.
 	Arms       []ExperimentArm `json:"arms"`
 	Metric     string          `json:"metric"`               // Key of the primary metric.
 	Guardrails []string        `json:"guardrails,omitempty"` // Keys of metrics that must not get worse.
-	Group      string          `json:"group,omitempty"`      // Running experiments of one group are mutually exclusive.
-	GroupShare Percent         `json:"groupShare,omitzero"`  // Percentage of the group's users that take part.
+	// Name of a group of mutually exclusive experiments. A user takes part in at most one running experiment of the group.
+	Group string `json:"group,omitempty"`
+	// Percentage of users that this experiment reserves within its `group`. The other experiments of the group cannot use these users.
+	GroupShare Percent `json:"groupShare,omitzero"`
 
 	// PlannedUsers is the expected sample size of all variants together, for which the test is tuned. 0 means none. Since VersionTotals.
 	PlannedUsers int64 `json:"plannedUsers,omitzero"` // Expected sample size of all variants together.
 
 	// Also since VersionTotals.
-	PlannedEnd bool     `json:"plannedEnd,omitzero"` // Runs one fixed-horizon test of the primary metric at plannedUsers.
+
+	// If true, the primary metric also gets one fixed-horizon significance test, once the experiment has counted `plannedUsers` users.
+	PlannedEnd bool     `json:"plannedEnd,omitzero"`
 	Covariate  string   `json:"covariate,omitempty"` // Numeric context attribute for variance reduction (CUPED).
 	Breakdown  []string `json:"breakdown,omitempty"` // Context attributes by which the results are broken down.
 
-	PauseOnGuardrail bool `json:"pauseOnGuardrail,omitzero"` // Pauses the experiment when a guardrail is proven worse.
+	// If true, the experiment pauses when a metric in `guardrails` is significantly worse than in the control.
+	PauseOnGuardrail bool `json:"pauseOnGuardrail,omitzero"`
 
 	// MinDuration needs state version 5.
-	MinDuration Duration `json:"minDuration,omitzero"` // Running time, such as 7d, that the results must cover before a positive verdict.
+
+	// Minimum running time, such as 7d. No variant is declared better until all users who entered during that time have been counted.
+	MinDuration Duration `json:"minDuration,omitzero"`
 }
 
 // ExperimentArm is a variant with its percentage of the experiment's users.
 type ExperimentArm struct {
-	Variant string  `json:"variant"`
-	Weight  Percent `json:"weight"`
+	Variant string `json:"variant"`
+	// Percentage of the experiment's users who get the variant.
+	Weight Percent `json:"weight"`
 }
 
 // Limits of an experiment.

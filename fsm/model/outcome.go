@@ -10,25 +10,35 @@ import (
 
 // OutcomeMetric defines what an experiment measures for each user, and which direction is an improvement.
 type OutcomeMetric struct {
-	Key       string      `json:"key"`
-	Name      string      `json:"name,omitempty"`
-	Kind      OutcomeKind `json:"kind"`
-	Event     string      `json:"event,omitempty"`    // Name of the outcome event.
-	Good      Direction   `json:"good"`               // Direction of an improvement.
-	Window    Duration    `json:"window,omitzero"`    // How long after a user's first exposure outcomes count, such as 24h.
-	Threshold float64     `json:"threshold,omitzero"` // For a quantile: users with a value above it are counted.
-	Margin    Percent     `json:"margin,omitzero"`    // Differences up to this percentage do not matter in practice.
+	Key  string      `json:"key"`
+	Name string      `json:"name,omitempty"`
+	Kind OutcomeKind `json:"kind"`
+	// Name of the event that applications report for this metric, such as purchase.
+	Event string `json:"event,omitempty"`
+	// Whether higher values (`up`) or lower values (`down`) are better.
+	Good Direction `json:"good"`
+	// How long a user's events are counted after the user was first served a variant, such as 24h.
+	Window Duration `json:"window,omitzero"`
+	// A metric of the kind `quantile` counts the users who had the event with a value above this threshold.
+	Threshold float64 `json:"threshold,omitzero"`
+	// How much worse than the control a variant may be and still be acceptable: in percentage points for a rate, and in percent for a mean.
+	Margin Percent `json:"margin,omitzero"`
 
-	Prometheus Counters `json:"prometheus,omitzero"` // Replaces event and window.
+	// Reads the metric from Prometheus counters instead of from reported events. Set it instead of `event` and `window`.
+	Prometheus Counters `json:"prometheus,omitzero"`
 
 	// Grace is how long after a user's window that user's events are still accepted; 0 means 105 s. Since VersionTotals.
-	Grace Duration `json:"grace,omitzero"` // How long after the window late events are accepted. Default: 105s.
+
+	// How long hoist waits for delayed events after a user's `window` has ended. Default: 105s.
+	Grace Duration `json:"grace,omitzero"`
 
 	// Cap and Denominator need VersionTotals.
 
-	// For mean and count: largest magnitude of a user's value, or of a ratio per denominator event.
+	// Limits outliers in a metric of the kind `mean` or `count`. For example, 500 clamps each user's total to the range from -500 to 500.
+	// With `denominator`, the limit is multiplied by the user's number of denominator events.
 	Cap float64 `json:"cap,omitzero"`
-	// For mean and count: the event by whose count the metric is divided. Default: per user.
+	// For the kinds `mean` and `count`: name of the event by whose count the total is divided, as in revenue per order. By default, the
+	// total is divided by the number of users.
 	Denominator string `json:"denominator,omitempty"`
 }
 

@@ -9,10 +9,13 @@ import (
 
 // Counters are two Prometheus counters whose ratio is the rate of a metric. They count requests, not users.
 type Counters struct {
-	Address string  `json:"address,omitempty"` // URL of the Prometheus server.
-	Source  string  `json:"source,omitempty"`  // Name of an entry of the servers' metrics_file. Replaces address.
-	Events  Counter `json:"events"`            // Requests with the event, such as sum by (variant) (errors_total).
-	Total   Counter `json:"total"`             // All requests, in the same form.
+	Address string `json:"address,omitempty"` // URL of the Prometheus server.
+	// Name of a metric source, which is a URL with credentials in the servers' metrics_file. Set it instead of `address`.
+	Source string `json:"source,omitempty"`
+	// Counter of the requests in which the measured event occurred, such as sum by (variant) (errors_total).
+	Events Counter `json:"events"`
+	// Counter of all requests, such as sum by (variant) (requests_total).
+	Total Counter `json:"total"`
 }
 
 // Counter is a query of the form sum by (variant) (requests_total{job="shop"}), where the label holds a variant key. No other form is

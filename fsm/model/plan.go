@@ -19,26 +19,43 @@ import (
 //	steps: [{setWeight: 10}, {hold: 1h}, {setWeight: 50}, {hold: 1h}]
 //	analysis: none                  # or the metrics that must stay healthy
 type Plan struct {
-	Kind        string `json:"kind,omitempty"`        // Identifies the file as a rollout plan.
-	Name        string `json:"name"`                  // Prefix of the rollout's id.
-	Environment string `json:"environment,omitempty"` // Default: the environment of the request.
-	Flag        string `json:"flag"`                  // Key of the flag or config.
-	// Part of the flag that the rollout controls: default (the default) or rule:ID.
-	Seat             string          `json:"seat,omitempty"`
-	Target           PlanTarget      `json:"target"`                    // The variant or value to roll out.
-	Strategy         string          `json:"strategy,omitempty"`        // Default: canary.
-	Rings            []PlanRing      `json:"rings,omitempty"`           // Audiences that setRing steps add.
-	Steps            []Step          `json:"steps,omitempty"`           // Run in order. Each step has exactly one field.
-	Generate         *Generator      `json:"generate,omitzero"`         // Generates the steps. Excludes steps.
-	BlueGreen        *BlueGreen      `json:"blueGreen,omitzero"`        // Stages of the strategy blueGreen.
-	Analysis         Analysis        `json:"analysis,omitzero"`         // Background analysis, or none.
-	ProgressDeadline Duration        `json:"progressDeadline,omitzero"` // Time without progress before onDeadline applies. Default: 10m.
-	OnFailure        string          `json:"onFailure,omitempty"`       // Action when an analysis fails. Default: rollback.
-	OnDeadline       string          `json:"onDeadline,omitempty"`      // Action when the progress deadline passes. Default: none.
-	EarlyPromote     bool            `json:"earlyPromote,omitzero"`     // Ends a hold as soon as its evidence is complete.
-	RollbackWindow   *RollbackWindow `json:"rollbackWindow,omitzero"`   // Skips the steps for a variant that was rolled out recently.
-	Resalt           bool            `json:"resalt,omitzero"`           // A retry starts with different users.
-	Notify           []string        `json:"notify,omitempty"`          // Receivers of notifications, as webhook:NAME.
+	Kind string `json:"kind,omitempty"` // Identifies the file as a rollout plan.
+	// Name of the plan. The ID of the rollout begins with it.
+	Name string `json:"name"`
+	// Environment of the flag. Default: the environment of the request that starts the rollout.
+	Environment string `json:"environment,omitempty"`
+	Flag        string `json:"flag"` // Key of the flag or config.
+	// Part of the flag that the rollout changes: `rule:ID` for the rule with that ID, or `default` for what the flag serves when no rule
+	// matches. Default: `default`.
+	Seat   string     `json:"seat,omitempty"`
+	Target PlanTarget `json:"target"` // The variant or value to roll out.
+	// How users get the new variant: in rising percentages (`canary`, the default), one group of segments after another (`rings`), or all
+	// at once after a preview (`blueGreen`).
+	Strategy string `json:"strategy,omitempty"`
+	// Named groups of segments. A `setRing` step serves the new variant to one of these groups.
+	Rings []PlanRing `json:"rings,omitempty"`
+	// The steps of the rollout, which run in order. Each step has exactly one field.
+	Steps []Step `json:"steps,omitempty"`
+	// Generates the steps from a progression of percentages. Set either `generate` or `steps`, not both.
+	Generate  *Generator `json:"generate,omitzero"`
+	BlueGreen *BlueGreen `json:"blueGreen,omitzero"` // Stages of the strategy blueGreen.
+	// The metrics that are measured while the steps run, and settings for all metrics of the plan. Write `none` for a plan without metrics.
+	Analysis Analysis `json:"analysis,omitzero"`
+	// How long the rollout may be unable to advance before hoist takes the action in `onDeadline`. Pauses and the planned duration of a
+	// `hold` step are not counted. Default: 10m.
+	ProgressDeadline Duration `json:"progressDeadline,omitzero"`
+	// What happens to the rollout when one of its metrics fails. Default: rollback.
+	OnFailure string `json:"onFailure,omitempty"`
+	// What happens to the rollout when `progressDeadline` is exceeded. With `none`, the default, the rollout is only marked as stalled.
+	OnDeadline string `json:"onDeadline,omitempty"`
+	// If true, a timed `hold` step ends as soon as every metric has succeeded, even if its duration is not over.
+	EarlyPromote bool `json:"earlyPromote,omitzero"`
+	// Lets the rollout skip all its steps if it returns the flag to a variant that a recent rollout released.
+	RollbackWindow *RollbackWindow `json:"rollbackWindow,omitzero"`
+	// If true, each retry of the rollout uses a new hash salt, so that different users get the new variant first.
+	Resalt bool `json:"resalt,omitzero"`
+	// Webhooks that are notified about the rollout, each written as webhook:NAME.
+	Notify []string `json:"notify,omitempty"`
 }
 
 // PlanKind is the value of Plan.Kind.
@@ -60,31 +77,43 @@ const (
 
 // PlanTarget is the variant of a flag, or the value of a config, that all users get when the rollout completes.
 type PlanTarget struct {
-	Variant string           `json:"variant,omitempty"` // For a flag: key of the variant that all users get at the end.
-	By      string           `json:"by,omitempty"`      // Attribute to bucket by. Default: targetingKey.
-	Value   *evaluator.Value `json:"value,omitzero"`    // For a config: the value that all users get at the end.
+	// For a flag: key of the variant that all users get when the rollout completes.
+	Variant string `json:"variant,omitempty"`
+	// Context attribute whose value is hashed to assign a user to a variant. Default: targetingKey.
+	By string `json:"by,omitempty"`
+	// For a config: the value that all users get when the rollout completes.
+	Value *evaluator.Value `json:"value,omitzero"`
 }
 
 // PlanRing is an audience that a setRing step adds: the members of the segments, of which Weight get the candidate.
 type PlanRing struct {
-	Name     string   `json:"name"`
+	// Name by which a `setRing` step refers to the ring.
+	Name string `json:"name"`
+	// Keys of the segments whose members belong to the ring.
 	Segments []string `json:"segments"`
-	Weight   *Percent `json:"weight,omitzero"` // Percentage of the segments' members. Default: 100.
+	// Percentage of the segments' members who get the new variant. Default: 100.
+	Weight *Percent `json:"weight,omitzero"`
 }
 
 // Step raises the audience or waits for something; exactly one of its fields is set.
 type Step struct {
-	SetWeight *Percent      `json:"setWeight,omitzero"` // Serves the target variant to this percentage of users.
-	SetRing   string        `json:"setRing,omitempty"`  // Adds the named ring to the audience.
-	Hold      *Hold         `json:"hold,omitzero"`      // Waits for a duration, or with {} until an operator promotes.
-	Approval  *Approval     `json:"approval,omitzero"`  // Waits for approvals.
-	Analysis  *StepAnalysis `json:"analysis,omitzero"`  // Waits until these metrics succeed.
-	Gates     *GateList     `json:"gates,omitzero"`     // Waits until all gates are open.
+	// Serves the new variant to this percentage of users.
+	SetWeight *Percent `json:"setWeight,omitzero"`
+	// Serves the new variant to the users of this entry of the plan's `rings`, in addition to the users who already get it.
+	SetRing string `json:"setRing,omitempty"`
+	// Keeps the current percentage for a duration, such as 1h. `hold: {}` waits until an operator runs `hoist rollout promote`.
+	Hold *Hold `json:"hold,omitzero"`
+	// Waits for approvals. The operator who started the rollout cannot approve.
+	Approval *Approval     `json:"approval,omitzero"`
+	Analysis *StepAnalysis `json:"analysis,omitzero"` // Waits until these metrics succeed.
+	// Waits until the conditions of all these gates are met at the same time.
+	Gates *GateList `json:"gates,omitzero"`
 }
 
 // Approval waits for Count approvers other than the user who started the rollout.
 type Approval struct {
-	Count int `json:"count,omitzero"` // Number of approvers. Default: 1.
+	// Number of approvers who must approve. Default: 1.
+	Count int `json:"count,omitzero"`
 }
 
 // Needed returns the required number of approvals.
@@ -92,6 +121,7 @@ func (a *Approval) Needed() int { return max(1, a.Count) }
 
 // StepAnalysis is measured while the step lasts; success ends the step.
 type StepAnalysis struct {
+	// Metrics that must succeed before the rollout continues.
 	Metrics []Metric `json:"metrics"`
 }
 
@@ -100,40 +130,57 @@ type StepAnalysis struct {
 //	generate: {linear: {step: 25}, hold: 1h}         # 25, 50, 75, 100
 //	generate: {exponential: {start: 10}, hold: 1h}   # 10, 20, 40, 80, 100
 type Generator struct {
-	Linear      *Linear      `json:"linear,omitzero"`      // Raises the percentage by a fixed step.
-	Exponential *Exponential `json:"exponential,omitzero"` // Multiplies the percentage by a factor.
-	Fibonacci   bool         `json:"fibonacci,omitzero"`   // Raises the percentage to 5, 8, 13 and so on, up to 100.
-	List        []Percent    `json:"list,omitempty"`       // Raises the percentage to each of these values.
-	Hold        Hold         `json:"hold"`                 // Hold after each raise.
-	Gates       *GateList    `json:"gates,omitzero"`       // Gates before each raise.
-	Delivery    bool         `json:"delivery,omitzero"`    // Starts each hold only after the clients have confirmed the raise.
+	Linear *Linear `json:"linear,omitzero"` // Raises the percentage by a fixed step.
+	// Multiplies the percentage by a fixed factor at each step, up to 100.
+	Exponential *Exponential `json:"exponential,omitzero"`
+	// If true, the percentages are 5, 8, 13, 21, 34, 55, 89 and 100.
+	Fibonacci bool      `json:"fibonacci,omitzero"`
+	List      []Percent `json:"list,omitempty"` // Raises the percentage to each of these values.
+	// How long the rollout waits after each increase of the percentage. With `{}`, it waits until an operator runs `hoist rollout promote`.
+	Hold Hold `json:"hold"`
+	// Conditions that must be met before each increase of the percentage.
+	Gates *GateList `json:"gates,omitzero"`
+	// If true, the wait in `hold` begins only after the clients have confirmed that they serve the new percentage.
+	Delivery bool `json:"delivery,omitzero"`
 }
 
 // Linear rises by Step up to Max.
 type Linear struct {
+	// Percentage points that each step adds. For example, 25 gives 25, 50, 75 and 100.
 	Step Percent `json:"step"`
-	Max  Percent `json:"max,omitzero"` // Default: 100.
+	// Percentage of the last generated step. Default: 100.
+	Max Percent `json:"max,omitzero"`
 }
 
 // Exponential begins at Start and multiplies by Factor up to 100.
 type Exponential struct {
-	Start  Percent `json:"start"`
-	Factor int     `json:"factor,omitzero"` // Default: 2.
+	// Percentage of the first step.
+	Start Percent `json:"start"`
+	// Factor by which each step multiplies the percentage. Default: 2.
+	Factor int `json:"factor,omitzero"`
 }
 
 // BlueGreen serves the candidate to a preview audience, and then switches all users at once.
 type BlueGreen struct {
-	Preview     Preview       `json:"preview,omitzero"`     // Users who get the target variant before the switch.
-	PreAnalysis *StepAnalysis `json:"preAnalysis,omitzero"` // Must succeed before the switch.
-	// Delay from the success of preAnalysis to the switch. Default: an operator promotes.
-	AutoPromote    Duration      `json:"autoPromote,omitzero"`
-	PostAnalysis   *StepAnalysis `json:"postAnalysis,omitzero"`    // Runs after the switch.
-	WayBack        Duration      `json:"wayBack,omitzero"`         // How long the rollout can be aborted after the switch.
-	PreviewOnAbort string        `json:"previewOnAbort,omitempty"` // Default: remove.
+	// Users who get the new variant before all other users are switched to it.
+	Preview Preview `json:"preview,omitzero"`
+	// Metrics that must succeed before all users are switched to the new variant.
+	PreAnalysis *StepAnalysis `json:"preAnalysis,omitzero"`
+	// How long after `preAnalysis` has succeeded all users are switched to the new variant. By default, the rollout waits for one approval
+	// instead.
+	AutoPromote Duration `json:"autoPromote,omitzero"`
+	// Metrics that are measured after all users were switched to the new variant. They must succeed for the rollout to complete.
+	PostAnalysis *StepAnalysis `json:"postAnalysis,omitzero"`
+	// How long you can still abort the rollout after all users were switched to the new variant.
+	WayBack Duration `json:"wayBack,omitzero"`
+	// Whether the users in `preview` keep the new variant after the rollout is aborted. With `remove`, the default, they return to the old
+	// variant.
+	PreviewOnAbort string `json:"previewOnAbort,omitempty"`
 }
 
 // Preview is the audience that gets the candidate before the switch.
 type Preview struct {
+	// Keys of the segments whose members get the new variant first.
 	Segments []string `json:"segments,omitempty"`
 }
 
@@ -145,22 +192,30 @@ const (
 
 // RollbackWindow lets a rollout to a variant that completed recently skip its steps.
 type RollbackWindow struct {
-	Landings int `json:"landings"` // The variant must be from one of this many completed rollouts before the newest.
+	// How many completed rollouts before the newest one count as recent. For example, if rollouts of the variants a, b and c completed in
+	// this order, the value 1 lets a rollout of b skip its steps, but not a rollout of a.
+	Landings int `json:"landings"`
 }
 
 // Analysis configures the background analysis, the dry-run metrics, and the arguments of all metric templates.
 type Analysis struct {
-	None       bool              `json:"-"`                   // the plan has `analysis: none`
-	Background *Background       `json:"background,omitzero"` // Metrics that are measured while the steps run.
-	DryRun     []string          `json:"dryRun,omitempty"`    // RE2 patterns for the whole names of metrics that only report.
-	Args       map[string]string `json:"args,omitempty"`      // Values for {{args.NAME}} placeholders.
+	None       bool        `json:"-"`                   // the plan has `analysis: none`
+	Background *Background `json:"background,omitzero"` // Metrics that are measured while the steps run.
+	// RE2 patterns. A metric whose whole name matches a pattern is measured and reported, but does not affect the rollout.
+	DryRun []string `json:"dryRun,omitempty"`
+	// Values, by name, for the {{args.NAME}} placeholders in the queries and requests of metrics.
+	Args map[string]string `json:"args,omitempty"`
 }
 
 // Background is an analysis that runs from StartingStep to the end of the rollout, one run at a time.
 type Background struct {
-	StartingStep int      `json:"startingStep,omitzero"` // Index of the step at which the analysis starts, from 0.
-	Repeat       string   `json:"repeat,omitempty"`      // Whether a finished run restarts at each weight. Default: perWeight.
-	Metrics      []Metric `json:"metrics"`
+	// Index of the step at which hoist starts to measure these metrics. The first step has the index 0.
+	StartingStep int `json:"startingStep,omitzero"`
+	// What happens after every metric has a final result. With `perWeight`, the default, the metrics are measured again at each new
+	// percentage. With `once`, they are not.
+	Repeat string `json:"repeat,omitempty"`
+	// Metrics that are measured while the steps run.
+	Metrics []Metric `json:"metrics"`
 }
 
 // The values of Background.Repeat.
@@ -180,33 +235,52 @@ const (
 //	  address: http://prometheus:9090
 //	  query: sum(rate(errors_total{variant="{{args.cohort}}"}[1m]))
 type Metric struct {
-	Name string `json:"name"` // Unique in the plan.
+	// Name of the metric, which must be unique in its `metrics` list.
+	Name string `json:"name"`
 	// Time between measurements. Default: a single measurement.
 	Interval     Duration `json:"interval,omitzero"`
 	InitialDelay Duration `json:"initialDelay,omitzero"` // Delay before the first measurement.
-	// Number of measurements. Default: 1, or unlimited with an interval.
+	// Number of measurements to take. The default is 1 without `interval`, and unlimited with it.
 	Count int `json:"count,omitzero"`
-	// Expression over result and stable, such as result[0] < 0.01.
-	SuccessCondition        string   `json:"successCondition,omitempty"`
-	FailureCondition        string   `json:"failureCondition,omitempty"`       // Like successCondition, and takes precedence over it.
-	FailureLimit            int      `json:"failureLimit,omitzero"`            // Tolerated failed measurements; -1 for unlimited.
-	InconclusiveLimit       int      `json:"inconclusiveLimit,omitzero"`       // Tolerated inconclusive measurements; -1 for unlimited.
-	ConsecutiveErrorLimit   *int     `json:"consecutiveErrorLimit,omitzero"`   // Tolerated provider errors in a row. Default: 4.
-	ConsecutiveSuccessLimit int      `json:"consecutiveSuccessLimit,omitzero"` // The metric succeeds after this many successes in a row.
-	NoData                  string   `json:"noData,omitempty"`                 // How a measurement without data counts. Default: wait.
-	NoDataTimeout           Duration `json:"noDataTimeout,omitzero"`           // Longest wait for data. Default: 1h.
-	// Successes that a hold needs after each raise. Default: 1.
+	// Expression that is true for a successful measurement, such as result[0] < 0.01. In it, `result` is the value measured for the new
+	// variant, and `stable` is the value for the old variant.
+	SuccessCondition string `json:"successCondition,omitempty"`
+	// Expression that is true for a failed measurement, such as result[0] > 0.05. If `successCondition` is true as well, the measurement
+	// fails.
+	FailureCondition string `json:"failureCondition,omitempty"`
+	// The metric fails when more than this many measurements have failed. The default is 0, and -1 means no limit.
+	FailureLimit int `json:"failureLimit,omitzero"`
+	// Number of inconclusive measurements that the metric tolerates, such as those that meet neither `successCondition` nor
+	// `failureCondition`. The default is 0, and -1 means no limit.
+	InconclusiveLimit int `json:"inconclusiveLimit,omitzero"`
+	// Number of measurements in a row that may end in an error, such as a timeout of the query. One more error has the same result as a
+	// failed metric. Default: 4.
+	ConsecutiveErrorLimit   *int `json:"consecutiveErrorLimit,omitzero"`
+	ConsecutiveSuccessLimit int  `json:"consecutiveSuccessLimit,omitzero"` // The metric succeeds after this many successes in a row.
+	// What happens if a measurement returns no data. With `wait`, the default, the rollout waits for data. With `inconclusive`, `fail` or
+	// `pass`, the measurement gets that result. With `evaluate`, the metric's conditions are applied anyway.
+	NoData string `json:"noData,omitempty"`
+	// How long the metric may return no data before the rollout needs an operator. Default: 1h.
+	NoDataTimeout Duration `json:"noDataTimeout,omitzero"`
+	// Number of successful measurements that are needed after each increase of the percentage before a `hold` step can end. Default: 1.
 	MinMeasurements *int `json:"minMeasurements,omitzero"`
-	// Declares that the query deliberately covers all cohorts.
-	Scope       string `json:"scope,omitempty"`
-	GuardStable bool   `json:"guardStable,omitzero"` // Measures the stable cohort too.
-	// For display, such as ms. With ratio, 0.02 is shown as 2 %.
-	Unit       string      `json:"unit,omitempty"`
+	// Set it to `global` if the query measures all users together. Otherwise the query must select one variant's users with {{args.cohort}}
+	// or {{args.candidate}}.
+	Scope string `json:"scope,omitempty"`
+	// If true, the old variant is measured too. If both variants fail, the rollout waits for an operator instead of being rolled back.
+	GuardStable bool `json:"guardStable,omitzero"`
+	// Unit in which values are displayed, such as ms. With the unit `ratio`, 0.02 is displayed as 2 %.
+	Unit string `json:"unit,omitempty"`
+	// Measures the result of a Prometheus query. A metric has exactly one of `prometheus`, `web`, `burnRate`, `outcomes` and `traffic`.
 	Prometheus *Prometheus `json:"prometheus,omitzero"`
-	Web        *Web        `json:"web,omitzero"`
-	BurnRate   *BurnRate   `json:"burnRate,omitzero"`
-	Outcomes   *Outcomes   `json:"outcomes,omitzero"`
-	Traffic    *Traffic    `json:"traffic,omitzero"`
+	// Measures a value in the response to an HTTP request.
+	Web *Web `json:"web,omitzero"`
+	// Measures how fast failed requests use up the error budget of a service level objective.
+	BurnRate *BurnRate `json:"burnRate,omitzero"`
+	// Compares events that applications report, such as checkout errors, between the users of the new and of the old variant.
+	Outcomes *Outcomes `json:"outcomes,omitzero"`
+	// Measures the fraction of a variant's requests that failed, as counted by the proxies that split the traffic.
+	Traffic *Traffic `json:"traffic,omitzero"`
 }
 
 // The values of Metric.NoData.
@@ -223,39 +297,54 @@ const ScopeGlobal = "global"
 
 // Prometheus is an instant query.
 type Prometheus struct {
-	Address string   `json:"address,omitempty"`
-	Source  string   `json:"source,omitempty"` // Name of an entry of the servers' metrics_file. Replaces address.
-	Query   string   `json:"query"`
-	Timeout Duration `json:"timeout,omitzero"` // Default: 30s.
+	// URL of the Prometheus server, without credentials.
+	Address string `json:"address,omitempty"`
+	// Name of a metric source, which is a URL with credentials in the servers' metrics_file. Set it instead of `address`.
+	Source string `json:"source,omitempty"`
+	// PromQL expression, which is sent as an instant query.
+	Query string `json:"query"`
+	// How long to wait for the response to a query. Default: 30s.
+	Timeout Duration `json:"timeout,omitzero"`
 }
 
 // Web is a JSON endpoint.
 type Web struct {
-	URL         string   `json:"url,omitempty"`
-	Source      string   `json:"source,omitempty"`      // Name of an entry of the servers' metrics_file. Replaces url.
-	Path        string   `json:"path,omitempty"`        // Path and query to append to the URL of the source.
-	Method      string   `json:"method,omitempty"`      // GET or POST. Default: POST if there is a body, otherwise GET.
-	Body        string   `json:"body,omitempty"`        // Body of a POST request.
-	ContentType string   `json:"contentType,omitempty"` // Media type of the body. Default: application/json.
-	JSONPath    string   `json:"jsonPath,omitempty"`    // Such as $.data.ok. Default: the whole response.
-	Timeout     Duration `json:"timeout,omitzero"`      // Default: 10s.
+	// The http or https URL to request, without credentials.
+	URL string `json:"url,omitempty"`
+	// Name of a metric source, which is a URL with credentials in the servers' metrics_file. Set it instead of `url`.
+	Source      string `json:"source,omitempty"`
+	Path        string `json:"path,omitempty"`        // Path and query to append to the URL of the source.
+	Method      string `json:"method,omitempty"`      // GET or POST. Default: POST if there is a body, otherwise GET.
+	Body        string `json:"body,omitempty"`        // Body of a POST request.
+	ContentType string `json:"contentType,omitempty"` // Media type of the body. Default: application/json.
+	// Selects the value in the JSON response that conditions read as `result`, such as $.data.ok. Default: the whole response.
+	JSONPath string `json:"jsonPath,omitempty"`
+	// How long to wait for the response. Default: 10s.
+	Timeout Duration `json:"timeout,omitzero"`
 }
 
 // BurnRate is the multi-window gate on an error budget: it fails when the budget of Objective burns faster than 14.4
 // times over 1 h and 5 m, or 6 times over 6 h and 30 m; slower burns (3 over 1 d and 2 h, 1 over 3 d and 6 h) are
 // inconclusive. Bad and Total are queries for counts; each must hold {{window}}.
 type BurnRate struct {
-	Address   string   `json:"address,omitempty"`
-	Source    string   `json:"source,omitempty"` // Name of an entry of the servers' metrics_file. Replaces address.
-	Objective float64  `json:"objective"`        // Such as 0.999.
-	Bad       string   `json:"bad"`
-	Total     string   `json:"total"`
-	Timeout   Duration `json:"timeout,omitzero"` // Default: 30s.
+	// URL of the Prometheus server, without credentials.
+	Address string `json:"address,omitempty"`
+	// Name of a metric source, which is a URL with credentials in the servers' metrics_file. Set it instead of `address`.
+	Source string `json:"source,omitempty"`
+	// Fraction of requests that should succeed, such as 0.999.
+	Objective float64 `json:"objective"`
+	// PromQL query for the failed requests. It must use {{window}} as its range, as in rate(errors_total[{{window}}]).
+	Bad string `json:"bad"`
+	// PromQL query for all requests. It must use {{window}} as its range.
+	Total string `json:"total"`
+	// How long to wait for the response to a query. Default: 30s.
+	Timeout Duration `json:"timeout,omitzero"`
 }
 
 // Outcomes compares an experiment metric between the users of the candidate and those of the stable variant.
 type Outcomes struct {
-	Metric string `json:"metric"` // Key of a metric of the environment.
+	// Key of a metric that was defined in the environment with `hoist metric put`.
+	Metric string `json:"metric"`
 }
 
 // Metrics lists every metric of the plan in order.

@@ -18,19 +18,29 @@ import (
 //	  - {name: sign-off, approval: {count: 2, of: [ann, bob, cy]}}
 //	  - {name: backend, rollout: {flag: new-api}}
 type Gate struct {
-	Name string `json:"name"` // Shown in the rollout's status.
+	// Name of the gate, which the rollout's status shows. It must be unique in the step.
+	Name string `json:"name"`
 
-	Window     *WindowGate   `json:"window,omitzero"`     // Open at certain hours of the week.
-	Approval   *ApprovalGate `json:"approval,omitzero"`   // Open after enough approvals.
-	Policy     *PolicyGate   `json:"policy,omitzero"`     // Open when the environment's policy is met.
-	Rollout    *RolloutGate  `json:"rollout,omitzero"`    // Open when another rollout is healthy and far enough.
-	Delivery   *DeliveryGate `json:"delivery,omitzero"`   // Open when the clients of the environment serve the current state of the flag.
-	Web        *Web          `json:"web,omitzero"`        // Open depending on the response of a URL.
-	Prometheus *Prometheus   `json:"prometheus,omitzero"` // Open depending on the result of a query.
+	// Lets the rollout continue only on the given days and between the given times.
+	Window *WindowGate `json:"window,omitzero"`
+	// Lets the rollout continue once the given number of approvers have approved.
+	Approval *ApprovalGate `json:"approval,omitzero"`
+	// Lets the rollout continue while it meets the environment's policy, such as the required number of approvals. Write `policy: {}`.
+	Policy *PolicyGate `json:"policy,omitzero"`
+	// Lets the rollout continue once another rollout has completed, or is healthy and has reached a given percentage.
+	Rollout *RolloutGate `json:"rollout,omitzero"`
+	// Lets the rollout continue once the clients of the environment serve the current state of the flag. Write `delivery: {}`.
+	Delivery *DeliveryGate `json:"delivery,omitzero"`
+	// Lets the rollout continue while a URL responds with a 2xx status, and the response meets `successCondition` if that is set.
+	Web *Web `json:"web,omitzero"`
+	// Lets the rollout continue while the result of a Prometheus query meets `successCondition`.
+	Prometheus *Prometheus `json:"prometheus,omitzero"`
 
-	// Expression over the result of web or prometheus. Default for web: any 2xx status.
-	SuccessCondition string   `json:"successCondition,omitempty"`
-	Interval         Duration `json:"interval,omitzero"` // Time between requests. Default: 30s.
+	// Expression that the result of a `web` or `prometheus` gate must meet, such as result[0] < 0.01. A `web` gate without `jsonPath` may
+	// omit it, and then needs only a 2xx status.
+	SuccessCondition string `json:"successCondition,omitempty"`
+	// Time between the requests of a `web` or `prometheus` gate, from 1s to 10m. Default: 30s.
+	Interval Duration `json:"interval,omitzero"`
 }
 
 // GateList are the gates of one step.
@@ -38,17 +48,23 @@ type GateList []Gate
 
 // WindowGate is open at certain hours of the week.
 type WindowGate struct {
-	Days  []string `json:"days,omitempty"`  // mon to sun. Default: every day.
-	From  string   `json:"from,omitempty"`  // Such as 09:00. Default: the start of the day.
-	Until string   `json:"until,omitempty"` // Default: the end of the day. A time before from is on the next day.
-	Zone  string   `json:"zone,omitempty"`  // IANA time zone. Default: UTC.
+	// Days on which the gate opens: mon, tue, wed, thu, fri, sat or sun. Default: every day.
+	Days []string `json:"days,omitempty"`
+	// Time of day at which the gate opens, such as 09:00. Default: the start of the day.
+	From string `json:"from,omitempty"`
+	// Time of day at which the gate closes. If it is earlier than `from`, the gate closes on the next day. Default: the end of the day.
+	Until string `json:"until,omitempty"`
+	Zone  string `json:"zone,omitempty"` // IANA time zone. Default: UTC.
 }
 
 // ApprovalGate is open after enough approvals. If it lists no users or groups, any user with the permission may approve.
 type ApprovalGate struct {
-	Count  int      `json:"count,omitzero"`   // Number of approvers. Default: 1.
-	Of     []string `json:"of,omitempty"`     // Permitted approvers.
-	Groups []string `json:"groups,omitempty"` // Groups whose members may approve too.
+	// Number of approvers who must approve. Default: 1.
+	Count int `json:"count,omitzero"`
+	// Names of the approvers who may approve. If both `of` and `groups` are empty, any approver may.
+	Of []string `json:"of,omitempty"`
+	// Groups whose members may approve, in addition to the approvers in `of`.
+	Groups []string `json:"groups,omitempty"`
 }
 
 // PolicyGate is open when the environment's current policy is met. It lets one plan be fast in staging and strict in production.
@@ -56,10 +72,14 @@ type PolicyGate struct{}
 
 // RolloutGate is open when the newest rollout of a flag is healthy and has reached the required weight.
 type RolloutGate struct {
-	Flag        string   `json:"flag"`                  // Flag whose newest rollout is checked.
-	Environment string   `json:"environment,omitempty"` // Default: the environment of the waiting rollout.
-	Variant     string   `json:"variant,omitempty"`     // Required target variant. Default: any.
-	Weight      *Percent `json:"weight,omitzero"`       // Required percentage. Default: the rollout must have completed.
+	// Key of the flag whose newest rollout the gate waits for.
+	Flag string `json:"flag"`
+	// Environment of the rollout to wait for. Default: the environment of the waiting rollout.
+	Environment string `json:"environment,omitempty"`
+	// Variant that the other rollout must be releasing. By default, any variant is accepted.
+	Variant string `json:"variant,omitempty"`
+	// Percentage that the other rollout must have reached. By default, that rollout must have completed.
+	Weight *Percent `json:"weight,omitzero"`
 }
 
 // QueriesServer reports whether the gate queries an external server.

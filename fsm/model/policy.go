@@ -15,27 +15,37 @@ import (
 // its tenant's order; State.Governance fills in the defaults. The fields are pointers to distinguish an explicit zero, such as no
 // approvals, from an omitted field.
 type Policy struct {
-	// Distinct approvers other than the author. Default: 1, or 0 in a first environment that is not protected.
-	RequiredApprovals *int      `json:"requiredApprovals,omitzero"`
-	Approvers         *[]string `json:"approvers,omitzero"` // Approver groups. Default and empty: anyone with the permission.
-	// Environments that may be promoted to this one. Default: the previous one.
+	// Number of approvers, other than the author, who must approve a change request or promotion. The default is 1, or 0 if the environment
+	// is first in the promotion order and is not protected.
+	RequiredApprovals *int `json:"requiredApprovals,omitzero"`
+	// Groups whose members may approve. If the list is empty, as it is by default, any operator with the permission to approve may do so.
+	Approvers *[]string `json:"approvers,omitzero"`
+	// Environments from which definitions may be promoted to this environment. Default: the preceding environment in the promotion order.
 	AllowFrom *[]string `json:"allowFrom,omitzero"`
-	Protected *bool     `json:"protected,omitzero"` // Edits need a change request. Default: true for production.
-	// Largest increase of a variant's weight in one step, in thousandths of a percent. Default: 100000.
-	MaxStep        *int  `json:"maxStep,omitzero"`
-	TemporaryOwner *bool `json:"temporaryOwner,omitzero"` // Temporary flags need an owner.
-	// What a rollout or experiment needs to start: direct (the default), templates or approval.
+	// If true, edits need a change request. By default, only the environment `production` is protected.
+	Protected *bool `json:"protected,omitzero"`
+	// Largest increase of a variant's percentage of users in one step, in thousandths of a percent. The default is 100000, which is no
+	// limit.
+	MaxStep *int `json:"maxStep,omitzero"`
+	// If true, a flag with `temporary: true` must have an `owner`.
+	TemporaryOwner *bool `json:"temporaryOwner,omitzero"`
+	// How rollouts and experiments start. With `direct`, the default, any editor can start them. With `approval`, they need a change
+	// request. With `templates`, they need a change request too, except for a rollout that uses a plan template unchanged.
 	Rollouts *string `json:"rollouts,omitzero"`
-	// Duration of the guard of writes that specify none, such as 15m. Default: 0s, no guard.
+	// How long metrics are checked after a write that requests no guard of its own, such as 15m. With 0s, the default, such writes are not
+	// guarded.
 	Guard *Duration `json:"guard,omitzero"`
-	// Template of guards that name none. Default and empty: the default template.
+	// Plan template whose metrics a guard checks if the write names no template. If it is empty, the environment's default template is
+	// used.
 	GuardTemplate *string `json:"guardTemplate,omitzero"`
 
-	// The flags and segments that groups of approvers may approve, by group. Default: all.
+	// Maps a group of approvers to the flags and segments whose changes that group may approve. By default, a group may approve all
+	// changes.
 	ApproverScopes *map[string]Selector `json:"approverScopes,omitzero"`
-	// Editing a segment or prerequisite needs the approval of other teams that use it.
+	// If true, an edit of a segment or prerequisite flag needs an approval from each other team whose flags it affects.
 	TeamApproval *bool `json:"teamApproval,omitzero"`
-	// Editors and approvers may kill the flags in their scope. Unkill still needs the operator role.
+	// If true, editors and approvers may kill the flags within the scope of their token. Releasing the kill switch still needs the role
+	// `operator`.
 	EditorsMayKill *bool `json:"editorsMayKill,omitzero"`
 }
 

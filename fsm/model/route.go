@@ -12,18 +12,25 @@ import (
 
 // RoutePlan defines a traffic split that proxies apply: each user's requests go to the service version that a flag assigns.
 type RoutePlan struct {
-	Key     string        `json:"key"`
-	Flag    string        `json:"flag"`
-	User    string        `json:"user"`              // Where a request identifies its user: a header such as X-User, or cookie:NAME.
-	Targets []RouteTarget `json:"targets"`           // Each variant that the flag's default serves needs a target.
-	Matches []RouteMatch  `json:"matches,omitempty"` // Take precedence over the split while the flag is on. The first match decides.
+	Key string `json:"key"`
+	// Key of the flag whose percentages the proxies apply.
+	Flag string `json:"flag"`
+	User string `json:"user"` // Where a request identifies its user: a header such as X-User, or cookie:NAME.
+	// Maps variants to backends of the proxy. Each variant that the flag's `default` serves needs an entry.
+	Targets []RouteTarget `json:"targets"`
+	// Send requests with a given header or cookie to a fixed variant, regardless of the percentages. They apply only while the flag is on,
+	// and the first matching entry is used.
+	Matches []RouteMatch `json:"matches,omitempty"`
 }
 
 // RouteMatch assigns a variant to requests with a given header or cookie value, regardless of the split.
 type RouteMatch struct {
-	On      string `json:"on"`      // A header such as X-Canary, or cookie:NAME.
-	Value   string `json:"value"`   // Compared exactly.
-	Variant string `json:"variant"` // A variant that has a target.
+	// The part of the request to test: a header such as X-Canary, or cookie:NAME.
+	On string `json:"on"`
+	// The exact value that the header or cookie must have.
+	Value string `json:"value"`
+	// Variant whose backend receives the matching requests. It must be listed in the route's `targets`.
+	Variant string `json:"variant"`
 }
 
 // RouteTarget maps a variant to a destination in the proxy, such as an HAProxy backend or an nginx upstream.
@@ -71,8 +78,9 @@ const (
 
 // RouteShare is the percentage of users that a target gets.
 type RouteShare struct {
-	Target string  `json:"target"`
-	Share  Percent `json:"share"`
+	Target string `json:"target"`
+	// Percentage of the traffic that the target receives.
+	Share Percent `json:"share"`
 }
 
 const (

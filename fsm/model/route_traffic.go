@@ -10,8 +10,10 @@ import (
 // Traffic is a metric provider that needs no metrics server. It reports the fraction of a variant's requests that failed, from the proxies'
 // counters.
 type Traffic struct {
-	Route       string `json:"route"`
-	MinRequests int    `json:"minRequests,omitzero"` // fewer requests count as no data; 0: 20
+	// Key of the route whose proxies count the requests.
+	Route string `json:"route"`
+	// A measurement that is based on fewer requests than this is treated as having no data. Default: 20.
+	MinRequests int `json:"minRequests,omitzero"`
 }
 
 // RouteTraffic holds one proxy's request counts for the last minute, or since its split changed if that is shorter.

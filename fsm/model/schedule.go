@@ -42,33 +42,54 @@ const (
 // Other schedules have an ID, an action and times. Start alone makes a one-time schedule, Start and End a window, and Cron a recurring
 // schedule. They control their part of the flag only while they are in effect.
 type Schedule struct {
-	ID       string            `json:"id,omitempty"` // Assigned by the server. Schedules in files have none.
-	Name     string            `json:"name,omitempty"`
-	Flag     string            `json:"flag"`           // Key of the flag.
-	Rule     string            `json:"rule,omitempty"` // Id of the rule that the schedule controls. Empty: the flag's default.
-	Action   Action            `json:"action,omitempty"`
-	Variant  string            `json:"variant,omitempty"` // Variant for the scheduled percentage of users.
-	Base     string            `json:"base,omitempty"`    // Variant for all other users.
-	By       string            `json:"by,omitempty"`      // Attribute to bucket by. Default: targetingKey.
-	Salt     string            `json:"salt,omitempty"`    // Hash salt, as in a split.
-	Hash     string            `json:"hash,omitempty"`
-	Levels   []Level           `json:"levels,omitempty"` // In chronological order. Before the first level, all users get base.
-	Value    *evaluator.Value  `json:"value,omitzero"`   // For SET_VALUE of a config.
-	Weight   int               `json:"weight,omitzero"`  // For SET_PERCENTAGE, in thousandths of a percent.
-	Start    string            `json:"start,omitempty"`  // In UTC with milliseconds. A recurring schedule does not run earlier.
-	End      string            `json:"end,omitempty"`    // In UTC with milliseconds. The definition applies again from then.
-	Cron     string            `json:"cron,omitempty"`   // Five fields, evaluated in zone.
-	Zone     string            `json:"zone,omitempty"`   // IANA time zone.
-	Land     bool              `json:"land,omitzero"`    // A one-time schedule edits the flag instead of overriding it.
+	ID string `json:"id,omitempty"` // Assigned by the server. Schedules in files have none.
+	// Display name of a schedule that has an `action`.
+	Name string `json:"name,omitempty"`
+	Flag string `json:"flag"` // Key of the flag.
+	// ID of the rule whose result the schedule sets. If it is empty, the schedule sets what the flag serves when no rule matches.
+	Rule string `json:"rule,omitempty"`
+	// ENABLE, DISABLE, SET_VALUE, SET_PERCENTAGE or REMOVE_TARGET, for a schedule that was created with a command or the API. A schedule in
+	// a file has `levels` instead.
+	Action  Action `json:"action,omitempty"`
+	Variant string `json:"variant,omitempty"` // Variant for the scheduled percentage of users.
+	// Variant for the users who are outside the scheduled percentage.
+	Base string `json:"base,omitempty"`
+	// Context attribute whose value is hashed to assign a user to a variant. Default: targetingKey.
+	By string `json:"by,omitempty"`
+	// String that is hashed together with the attribute `by` to assign users to variants.
+	Salt string `json:"salt,omitempty"`
+	// Hashing scheme that assigns users to variants. Default: murmur3-32.
+	Hash string `json:"hash,omitempty"`
+	// The percentages of users who get `variant`, each with its start time, in chronological order. Before the first of these times, all
+	// users get the variant `base`.
+	Levels []Level `json:"levels,omitempty"`
+	// The value that the action SET_VALUE gives to a config.
+	Value *evaluator.Value `json:"value,omitzero"`
+	// The percentage that the action SET_PERCENTAGE sets, in thousandths of a percent: 50000 is 50%.
+	Weight int `json:"weight,omitzero"`
+	// When the action runs, in UTC with milliseconds, such as 2030-12-01T06:00:00.000Z. With `cron`, it is the earliest time of a run.
+	Start string `json:"start,omitempty"`
+	// When the schedule stops overriding the flag, which then serves its own definition again. It has the same format as `start`.
+	End string `json:"end,omitempty"`
+	// Cron expression with five fields that makes the action recur. Its times are in the time zone `zone`.
+	Cron string `json:"cron,omitempty"`
+	Zone string `json:"zone,omitempty"` // IANA time zone.
+	// If true, a one-time schedule edits the flag's definition permanently. Otherwise it overrides what the flag serves, and leaves the
+	// definition unchanged.
+	Land     bool              `json:"land,omitzero"`
 	Metadata map[string]string `json:"metadata,omitempty"`
 
-	TargetingKey string `json:"targetingKey,omitempty"` // For REMOVE_TARGET.
+	// Key of the user whom the action REMOVE_TARGET removes from the flag's individually targeted users.
+	TargetingKey string `json:"targetingKey,omitempty"`
 }
 
 // Level serves the schedule's variant to Weight thousandths of a percent of users, starting at At.
 type Level struct {
-	At     string `json:"at"`     // In UTC with milliseconds, such as 2030-12-01T06:00:00.000Z. Files accept any RFC 3339 time.
-	Weight int    `json:"weight"` // Thousandths of a percent: 50000 is 50%.
+	// When the percentage takes effect. A file may use any RFC 3339 time, which hoist stores in UTC with milliseconds, such as
+	// 2030-12-01T06:00:00.000Z.
+	At string `json:"at"`
+	// Percentage of users who get the schedule's variant, in thousandths of a percent: 50000 is 50%.
+	Weight int `json:"weight"`
 }
 
 // Equal reports whether two schedules have the same canonical JSON.

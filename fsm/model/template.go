@@ -12,9 +12,11 @@ import (
 
 // PlanTemplate is a named rollout plan of an environment that any flag or config can use. A stored template is immutable.
 type PlanTemplate struct {
-	Key         string `json:"key"`                   // Unique in the environment.
+	// Identifies the template, and is unique in the environment.
+	Key         string `json:"key"`
 	Description string `json:"description,omitempty"` // What the template is for.
-	Default     bool   `json:"default,omitzero"`      // Used when a rollout names no template. An environment has at most one default.
+	// If true, a rollout that is started without naming a template uses this template. An environment has at most one default template.
+	Default bool `json:"default,omitzero"`
 	// A rollout plan without name, environment, flag, controls, target.variant and target.value.
 	Plan *Plan `json:"plan"`
 }

@@ -339,8 +339,10 @@ func isRead(r *http.Request) bool { return r.Method == http.MethodGet || r.Metho
 
 // Position is the log position that a response reflects.
 type Position struct {
-	Epoch    string `json:"epoch"`    // Identifies the cluster's history. It changes with a restore.
-	Revision uint64 `json:"revision"` // Log position that was read or written.
+	// ID that changes when the cluster is restored from a backup. Revisions are comparable only within one epoch.
+	Epoch string `json:"epoch"`
+	// Revision of the state that the request read, or of the write that it made.
+	Revision uint64 `json:"revision"`
 }
 
 // At returns the position of a state.
@@ -348,9 +350,10 @@ func At(state *fsm.State) Position { return Position{state.Epoch(), state.Index(
 
 // List is a page of items.
 type List[T any] struct {
-	Items      []T    `json:"items"`
-	Place             // embeds Position under its released name
-	NextCursor string `json:"nextCursor,omitempty"` // The cursor parameter for the next page. Absent on the last page.
+	Items []T `json:"items"`
+	Place     // embeds Position under its released name
+	// Send this value as the parameter `cursor` to get the next page. It is absent on the last page.
+	NextCursor string `json:"nextCursor,omitempty"`
 }
 
 // Extend appends the fields of members to the JSON object definition. Both must be non-empty objects.

@@ -47,8 +47,8 @@ func Document(title string, files ...File) ([]byte, error) {
 // flagFile is a document that package manifest parses.
 type flagFile struct {
 	Flags     []evaluator.Flag     `json:"flags,omitempty" jsonschema_description:"Feature flags and configs."`
-	Segments  []evaluator.Segment  `json:"segments,omitempty" jsonschema_description:"Named audiences that rules refer to."`
-	Schedules []model.Schedule     `json:"schedules,omitempty" jsonschema_description:"Percentages that change at fixed times."`
+	Segments  []evaluator.Segment  `json:"segments,omitempty" jsonschema_description:"Named sets of users that rules refer to."`
+	Schedules []model.Schedule     `json:"schedules,omitempty" jsonschema_description:"Timed changes of a variant's percentage."`
 	Templates []model.PlanTemplate `json:"templates,omitempty" jsonschema_description:"Named rollout plans that any flag or config can use."`
 }
 
@@ -66,7 +66,7 @@ func Flags() File {
 	d.Set("Percentages", &Schema{
 		Type:                 "object",
 		MinProperties:        new(uint64(1)),
-		Description:          "Percentage by variant key. They add up to 100%.",
+		Description:          "Maps the key of each variant to its percentage of users, such as 12.5%. The percentages add up to 100%.",
 		AdditionalProperties: &Schema{Type: "string", Pattern: shortform.PercentPattern},
 	})
 	allowAlso(Property(d.Get("Split"), "weights"), Ref("Percentages"))
@@ -115,7 +115,7 @@ func AddTemplateForms(d *Definitions) {
 	target.Properties.Delete("variant")
 	target.Properties.Delete("value")
 	plan.Required, target.OneOf = nil, nil
-	plan.Properties.Set("target", &Schema{Ref: Ref("TemplateTarget").Ref, Description: "The attribute to bucket by."})
+	plan.Properties.Set("target", &Schema{Ref: Ref("TemplateTarget").Ref, Description: "How users are assigned to variants."})
 	template := d.Get("PlanTemplate")
 	template.Properties.Set("plan", &Schema{Ref: Ref("TemplatePlan").Ref, Description: Property(template, "plan").Description})
 }
@@ -124,6 +124,6 @@ func AddTemplateForms(d *Definitions) {
 func addAlias(object *Schema, documented, stored string) {
 	property := Property(object, stored)
 	object.Properties.Set(documented, new(*property))
-	property.Description, property.Deprecated = "Older name of "+documented+".", true
+	property.Description, property.Deprecated = "Deprecated name of the field `"+documented+"`.", true
 	Optional(object, stored)
 }

@@ -82,13 +82,18 @@ type StartOptions struct{ Supersede, Enable bool }
 
 // TemplateStart selects a template and what to roll out with it.
 type TemplateStart struct {
-	Template string            `json:"template,omitempty"` // Default: the environment's default template.
-	Flag     string            `json:"flag"`               // Key of the flag or config.
-	Variant  string            `json:"variant,omitempty"`  // For a flag: the variant to roll out.
-	Value    *evaluator.Value  `json:"value,omitzero"`     // For a config: the value to roll out.
-	Controls string            `json:"controls,omitempty"` // Part of the flag that the rollout controls: default (the default) or rule:ID.
-	By       string            `json:"by,omitempty"`       // Attribute to bucket by, instead of the template's.
-	Args     map[string]string `json:"args,omitempty"`     // Other values for the template's analysis.args.
+	// Key of the plan template. Default: the environment's default template.
+	Template string           `json:"template,omitempty"`
+	Flag     string           `json:"flag"`              // Key of the flag or config.
+	Variant  string           `json:"variant,omitempty"` // For a flag: the variant to roll out.
+	Value    *evaluator.Value `json:"value,omitzero"`    // For a config: the value to roll out.
+	// Part of the flag that the rollout changes: `rule:ID` for the rule with that ID, or `default` for what the flag serves when no rule
+	// matches. Default: `default`.
+	Controls string `json:"controls,omitempty"`
+	// Context attribute whose value is hashed to assign a user to a variant. It replaces the template's `target.by`.
+	By string `json:"by,omitempty"`
+	// Values, by name, that replace those in the template's `analysis.args` for this rollout.
+	Args map[string]string `json:"args,omitempty"`
 }
 
 // StartFromTemplate builds the plan from the stored template. The state machine decides whether the template's approval covers that plan.

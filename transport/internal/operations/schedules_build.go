@@ -13,19 +13,30 @@ import (
 
 // ScheduleRequest creates a schedule. Times are RFC 3339. A time without an offset is local to the given time zone.
 type ScheduleRequest struct {
-	Flag        string            `json:"flagId,omitzero"`
-	Environment string            `json:"environment,omitzero"`
-	Name        string            `json:"name,omitzero"`
-	Rule        string            `json:"rule,omitzero"` // Id of the rule to control. Empty: the flag's default.
-	Action      string            `json:"action,omitzero"`
-	Value       *evaluator.Value  `json:"targetValue,omitzero"`
-	Percentage  *float64          `json:"targetPercentage,omitzero"`
-	Start       string            `json:"startTime,omitzero"`
-	End         string            `json:"endTime,omitzero"`
-	Cron        string            `json:"cron,omitzero"`
-	Zone        string            `json:"timezone,omitzero"`
-	Land        bool              `json:"land,omitzero"` // For a one-time schedule: edits the flag permanently instead of overriding it.
-	Metadata    map[string]string `json:"metadata,omitzero"`
+	// Key of the flag or config that the schedule changes.
+	Flag        string `json:"flagId,omitzero"`
+	Environment string `json:"environment,omitzero"`
+	Name        string `json:"name,omitzero"`
+	// ID of the rule whose result the schedule sets. If it is empty, the schedule sets what the flag serves when no rule matches.
+	Rule   string `json:"rule,omitzero"`
+	Action string `json:"action,omitzero"`
+	// The variant or config value that SET_VALUE or SET_PERCENTAGE serves. For REMOVE_TARGET, it is the key of the user to remove from the
+	// flag's individually targeted users.
+	Value *evaluator.Value `json:"targetValue,omitzero"`
+	// Percentage of users that the action SET_PERCENTAGE sets: 0 to 100, with up to three decimals.
+	Percentage *float64 `json:"targetPercentage,omitzero"`
+	// When the action runs. For a recurring schedule, it is the earliest time of a run.
+	Start string `json:"startTime,omitzero"`
+	// When the schedule ends. A one-time schedule has no end time.
+	End string `json:"endTime,omitzero"`
+	// Cron expression with five fields. Only a recurring schedule has it.
+	Cron string `json:"cron,omitzero"`
+	// IANA time zone of `cron`, and of times that have no UTC offset.
+	Zone string `json:"timezone,omitzero"`
+	// If true, a one-time schedule edits the flag's definition permanently. Otherwise it overrides what the flag serves, and leaves the
+	// definition unchanged.
+	Land     bool              `json:"land,omitzero"`
+	Metadata map[string]string `json:"metadata,omitzero"`
 }
 
 // buildSchedule converts a request to an model.Schedule, with absolute times and a variant instead of a value. Local times are resolved

@@ -140,29 +140,34 @@ type (
 	auditList struct {
 		Items []auditBody `json:"items"`
 		rest.Position
-		Head       auditHead `json:"head"`
-		NextCursor string    `json:"nextCursor,omitempty"`
+		// Sequence number and hash of the newest event in the audit log.
+		Head auditHead `json:"head"`
+		// Send this value as the parameter `cursor` to get the next page. It is absent on the last page.
+		NextCursor string `json:"nextCursor,omitempty"`
 	}
 	auditHead struct {
 		Hash string `json:"hash"`
 		Seq  uint64 `json:"seq"`
 	}
 	auditBody struct {
-		Seq           uint64    `json:"seq"`
-		Revision      uint64    `json:"revision"`
-		At            string    `json:"at"`
-		Actor         actorBody `json:"actor"`
-		Verb          string    `json:"verb"`
-		Target        string    `json:"target"`
-		Tenant        string    `json:"tenant,omitempty"`
-		Environment   string    `json:"environment,omitempty"`
-		RequestID     string    `json:"requestId,omitempty"`
-		CorrelationID string    `json:"correlationId,omitempty"`
-		Before        string    `json:"before,omitempty"` // Hash of the object before the change.
-		After         string    `json:"after,omitempty"`  // Hash of the object after the change.
-		Reason        string    `json:"reason,omitempty"`
-		Approvals     []string  `json:"approvals,omitempty"`
-		Hash          string    `json:"hash"` // Chained hash of this audit event and all earlier ones.
+		// Sequence number of the event in the audit log.
+		Seq      uint64    `json:"seq"`
+		Revision uint64    `json:"revision"`
+		At       string    `json:"at"`
+		Actor    actorBody `json:"actor"`
+		// The kind of write, such as flag.put.
+		Verb string `json:"verb"`
+		// The object that was written, such as flag/checkout.
+		Target        string   `json:"target"`
+		Tenant        string   `json:"tenant,omitempty"`
+		Environment   string   `json:"environment,omitempty"`
+		RequestID     string   `json:"requestId,omitempty"`
+		CorrelationID string   `json:"correlationId,omitempty"`
+		Before        string   `json:"before,omitempty"` // Hash of the object before the change.
+		After         string   `json:"after,omitempty"`  // Hash of the object after the change.
+		Reason        string   `json:"reason,omitempty"`
+		Approvals     []string `json:"approvals,omitempty"`
+		Hash          string   `json:"hash"` // Chained hash of this audit event and all earlier ones.
 	}
 	// actorBody identifies the actor of a change and the token that was used.
 	actorBody struct {
@@ -224,15 +229,17 @@ type auditFinding struct {
 
 // auditReport is the result of verifying the hash chain.
 type auditReport struct {
-	Sound    bool           `json:"sound"` // True if there are no findings.
-	Rows     uint64         `json:"rows"`  // Number of audit events that were verified.
+	// True if the verification found no inconsistency in the audit log.
+	Sound    bool           `json:"sound"`
+	Rows     uint64         `json:"rows"` // Number of audit events that were verified.
 	First    uint64         `json:"first"`
 	Last     uint64         `json:"last"`
 	Hash     string         `json:"hash"`
 	Findings []auditFinding `json:"findings"`
-	// The audit events up to this one were deleted by archive_retention.
-	Expired   uint64 `json:"expired,omitzero"`
-	ExpiredAt string `json:"expiredAt,omitempty" jsonschema:"format=date-time"` // Time of that audit event.
+	// The audit events up to this sequence number were deleted because they were older than the setting archive_retention.
+	Expired uint64 `json:"expired,omitzero"`
+	// Time of the newest deleted audit event, whose sequence number is `expired`.
+	ExpiredAt string `json:"expiredAt,omitempty" jsonschema:"format=date-time"`
 	rest.Position
 }
 

@@ -21,11 +21,15 @@ var changeActionFields = map[string]string{
 
 // changeActionRequest is the body of an action on a change request or promotion.
 type changeActionRequest struct {
-	Comment     string `json:"comment,omitempty"`
-	Force       bool   `json:"force,omitzero"`        // Rolls back even if the items were edited since.
-	DiffHash    string `json:"diffHash,omitempty"`    // Hash of the reviewed diff. A different diff is a conflict.
-	ScheduledAt string `json:"scheduledAt,omitempty"` // RFC 3339, or a local time together with timezone.
-	Timezone    string `json:"timezone,omitempty"`    // IANA time zone.
+	Comment string `json:"comment,omitempty"`
+	// If true, the promotion is rolled back even if its flags, configs or segments were edited after it was executed.
+	Force bool `json:"force,omitzero"`
+	// The `diffHash` of the change request or promotion as you reviewed it. If the diff has changed since, the request fails with a
+	// conflict.
+	DiffHash string `json:"diffHash,omitempty"`
+	// When to apply the change: an RFC 3339 time, or a local time in the time zone `timezone`.
+	ScheduledAt string `json:"scheduledAt,omitempty"`
+	Timezone    string `json:"timezone,omitempty"` // IANA time zone.
 }
 
 // decodeChangeAction decodes the body of the named action. It rejects fields that the action does not use, because the sender expects them

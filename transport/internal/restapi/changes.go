@@ -40,37 +40,48 @@ func (a changeAPI) routes() []rest.Route {
 // changeBody is a change request. The current and proposed values are set only if it has exactly one command.
 type changeBody struct {
 	ID string `json:"id"`
-	// What applying it would do to users, or what it did. Set only when it is read by its ID.
-	Effect            string           `json:"effect,omitempty"`
-	RequesterID       string           `json:"requesterId"`
-	RequesterEmail    string           `json:"requesterEmail"`
-	ChangeType        string           `json:"changeType"`
-	TargetID          string           `json:"targetId"`
-	Environment       string           `json:"environment"`
-	CurrentValue      jsontext.Value   `json:"currentValue"`
-	ProposedValue     jsontext.Value   `json:"proposedValue"`
-	Status            fsm.ChangeStatus `json:"status"`
-	Title             string           `json:"title"`
-	Justification     string           `json:"justification"`
-	Targets           []string         `json:"targets"`
-	Approvals         []approvalBody   `json:"approvals"`
-	RequiredApprovals int              `json:"requiredApprovals"`
-	BaseRevision      uint64           `json:"baseRevision"` // Revision that the change request is based on.
-	DiffHash          string           `json:"diffHash"`     // Identifies the diff that approvals apply to.
-	ScheduledAt       *string          `json:"scheduledAt" jsonschema:"format=date-time"`
-	StartAt           string           `json:"startAt,omitempty" jsonschema:"format=date-time"` // The start time that is reviewed with it.
-	CreatedAt         string           `json:"createdAt" jsonschema:"format=date-time"`
-	AppliedAt         *string          `json:"appliedAt" jsonschema:"format=date-time"`
-	Reason            string           `json:"reason,omitempty"` // Why it failed or was rejected.
-	// Why it cannot be applied now or at its scheduled time, apart from missing approvals.
+	// Describes which users would get, or got, a different result from the change. It is set only when you get a single change request by
+	// its ID.
+	Effect         string `json:"effect,omitempty"`
+	RequesterID    string `json:"requesterId"`
+	RequesterEmail string `json:"requesterEmail"`
+	// The kind of write, such as FLAG_TOGGLE, FLAG_UPDATE or CONFIG_UPDATE. It is BATCH if the change request has several writes.
+	ChangeType string `json:"changeType"`
+	// Key of the changed object, if the change request has exactly one write.
+	TargetID    string `json:"targetId"`
+	Environment string `json:"environment"`
+	// The value or definition before the change. It is null unless the change request has exactly one write.
+	CurrentValue jsontext.Value `json:"currentValue"`
+	// The value or definition after the change. It is null unless the change request has exactly one write.
+	ProposedValue jsontext.Value   `json:"proposedValue"`
+	Status        fsm.ChangeStatus `json:"status"`
+	Title         string           `json:"title"`
+	Justification string           `json:"justification"`
+	// The objects that the change request writes, such as flag/checkout.
+	Targets           []string       `json:"targets"`
+	Approvals         []approvalBody `json:"approvals"`
+	RequiredApprovals int            `json:"requiredApprovals"`
+	BaseRevision      uint64         `json:"baseRevision"` // Revision that the change request is based on.
+	// Hash of the proposed changes. Send it with an approval to make sure that you approve the changes that you reviewed.
+	DiffHash    string  `json:"diffHash"`
+	ScheduledAt *string `json:"scheduledAt" jsonschema:"format=date-time"`
+	// The time at which the author wants the change to be applied. Approvers review this time together with the diff.
+	StartAt   string  `json:"startAt,omitempty" jsonschema:"format=date-time"`
+	CreatedAt string  `json:"createdAt" jsonschema:"format=date-time"`
+	AppliedAt *string `json:"appliedAt" jsonschema:"format=date-time"`
+	// Why the change request failed or was rejected.
+	Reason string `json:"reason,omitempty"`
+	// Reasons why the change request cannot be applied now or at its scheduled time. Missing approvals are not listed.
 	Blockers []blockerBody `json:"blockers,omitempty"`
-	// How applying it now would harm clients. Set only when it is read by its ID.
-	Warnings       []string         `json:"warnings,omitempty"`
-	Guard          *changeGuardBody `json:"guard,omitzero"`
-	CorrelationID  string           `json:"correlationId"`
-	ObjectRevision uint64           `json:"objectRevision"` // Revision of its last transition.
-	Epoch          string           `json:"epoch,omitempty"`
-	Revision       uint64           `json:"revision,omitzero"` // Revision that was read or written.
+	// Problems that applying the change now would cause for clients. They are set only when you get a single change request by its ID.
+	Warnings      []string         `json:"warnings,omitempty"`
+	Guard         *changeGuardBody `json:"guard,omitzero"`
+	CorrelationID string           `json:"correlationId"`
+	// Revision at which the change request itself last changed.
+	ObjectRevision uint64 `json:"objectRevision"`
+	Epoch          string `json:"epoch,omitempty"`
+	// Revision of the state that the request read, or of the write that it made.
+	Revision uint64 `json:"revision,omitzero"`
 }
 
 func changeBodyOf(v *operations.ChangeView) changeBody {
@@ -143,8 +154,9 @@ func jsonField(record jsontext.Value, name string) jsontext.Value {
 
 // changeList is a page of change requests.
 type changeList struct {
-	Items      []changeBody `json:"items"`
-	NextCursor string       `json:"nextCursor,omitempty"`
+	Items []changeBody `json:"items"`
+	// Send this value as the parameter `cursor` to get the next page. It is absent on the last page.
+	NextCursor string `json:"nextCursor,omitempty"`
 }
 
 // list lists change requests and promotions, newest first. The cursor identifies the last item instead of an offset, so new items do not
@@ -264,10 +276,14 @@ func blockerBodies(list []*hoistv1.ChangeBlocker) (out []blockerBody) {
 
 // changeGuardBody is the guard that a change request or promotion has requested or started.
 type changeGuardBody struct {
-	Duration string `json:"duration"` // Such as 15m0s, or off.
+	// How long metrics are checked after the change is applied, such as 15m0s. The value `off` means that the change is not guarded.
+	Duration string `json:"duration"`
+	// Plan template whose metrics the guard checks.
 	Template string `json:"template,omitempty"`
-	ID       string `json:"id,omitempty"`     // Set once the guard has started.
-	Status   string `json:"status,omitempty"` // Set once the guard has started.
+	// ID of the guard. It is set once the guard has started.
+	ID string `json:"id,omitempty"`
+	// Status of the guard. It is set once the guard has started.
+	Status string `json:"status,omitempty"`
 }
 
 func changeGuardBodyOf(env *fsm.Environment, c *fsm.Change) *changeGuardBody {

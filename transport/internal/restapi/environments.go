@@ -28,34 +28,50 @@ func (a environmentAPI) routes() []rest.Route {
 
 // environmentBody is an environment.
 type environmentBody struct {
-	Key            string     `json:"key"`
-	Name           string     `json:"name"`
-	ObjectRevision uint64     `json:"objectRevision"` // Revision of the last change in the environment.
-	DeclaredHash   string     `json:"declaredHash"`   // Hash of all definitions, for comparing environments.
-	Flags          int        `json:"flags"`
-	Segments       int        `json:"segments"`
+	Key            string `json:"key"`
+	Name           string `json:"name"`
+	ObjectRevision uint64 `json:"objectRevision"` // Revision of the last change in the environment.
+	DeclaredHash   string `json:"declaredHash"`   // Hash of all definitions, for comparing environments.
+	// Number of flags in the environment.
+	Flags int `json:"flags"`
+	// Number of segments in the environment.
+	Segments int `json:"segments"`
+	// The rules for changing the environment, with the defaults filled in.
 	Policy         policyBody `json:"policy"`
 	*rest.Position            // nil in a list
 }
 
 // policyBody is the effective policy of an environment, including defaults.
 type policyBody struct {
-	AllowFrom         []string `json:"allowFrom"`
-	Approvers         []string `json:"approvers"` // Approver groups. Empty: anyone with the permission.
-	MaxStep           int      `json:"maxStep"`   // In thousandths of a percent.
-	Protected         bool     `json:"protected"`
-	RequiredApprovals int      `json:"requiredApprovals"`
-	Rollouts          string   `json:"rollouts"` // What a rollout or experiment needs to start: direct, templates or approval.
-	TemporaryOwner    bool     `json:"temporaryOwner"`
+	// Environments from which definitions may be promoted to this environment.
+	AllowFrom []string `json:"allowFrom"`
+	// Groups whose members may approve. If the list is empty, as it is by default, any operator with the permission to approve may do so.
+	Approvers []string `json:"approvers"`
+	// Largest increase of a variant's percentage of users in one step, in thousandths of a percent.
+	MaxStep int `json:"maxStep"`
+	// If true, edits need a change request.
+	Protected bool `json:"protected"`
+	// Number of approvers, other than the author, who must approve a change request or promotion.
+	RequiredApprovals int `json:"requiredApprovals"`
+	// How rollouts and experiments start. With `direct`, the default, any editor can start them. With `approval`, they need a change
+	// request. With `templates`, they need a change request too, except for a rollout that uses a plan template unchanged.
+	Rollouts string `json:"rollouts"`
+	// If true, a flag with `temporary: true` must have an `owner`.
+	TemporaryOwner bool `json:"temporaryOwner"`
 
-	Guard         model.Duration `json:"guard,omitzero"`          // Duration of the guard of writes that specify none.
-	GuardTemplate string         `json:"guardTemplate,omitempty"` // Template of guards that name none.
+	// How long metrics are checked after a write that requests no guard of its own.
+	Guard model.Duration `json:"guard,omitzero"`
+	// Plan template whose metrics a guard checks if the write names no template. If it is empty, the environment's default template is
+	// used.
+	GuardTemplate string `json:"guardTemplate,omitempty"`
 
-	// The flags and segments that approver groups may approve, by group.
+	// Maps a group of approvers to the flags and segments whose changes that group may approve. By default, a group may approve all
+	// changes.
 	ApproverScopes map[string]model.Selector `json:"approverScopes,omitempty"`
-	// Editing a segment or prerequisite needs the approval of other teams that use it.
+	// If true, an edit of a segment or prerequisite flag needs an approval from each other team whose flags it affects.
 	TeamApproval bool `json:"teamApproval,omitzero"`
-	// Editors and approvers may kill the flags in their scope. Unkill still needs the operator role.
+	// If true, editors and approvers may kill the flags within the scope of their token. Releasing the kill switch still needs the role
+	// `operator`.
 	EditorsMayKill bool `json:"editorsMayKill,omitzero"`
 }
 

@@ -20,26 +20,35 @@ const EventsPath = "/api/v1/events"
 
 // eventBatch is a batch of exposures and outcomes. IDs can be numbers, as in evaluation contexts.
 type eventBatch struct {
-	SentAt    time.Time      `json:"sentAt,omitzero"` // Send time by the sender's clock. It corrects the other times for clock skew.
+	// When the batch was sent, by the sender's clock. The server uses it to correct the times of the events for clock skew.
+	SentAt time.Time `json:"sentAt,omitzero"`
+	// Events that record that a user was served a variant.
 	Exposures []exposureBody `json:"exposures,omitempty" jsonschema:"maxItems=1000"`
-	Outcomes  []outcomeBody  `json:"outcomes,omitempty" jsonschema:"maxItems=1000"`
+	// Events that record what a user did, such as a purchase.
+	Outcomes []outcomeBody `json:"outcomes,omitempty" jsonschema:"maxItems=1000"`
 }
 
 type exposureBody struct {
-	Flag       string     `json:"flag,omitempty"`
-	Variant    string     `json:"variant,omitempty"`
-	Label      string     `json:"label,omitempty"`      // hoist.label from the evaluation's metadata. Without it, nothing is counted.
-	Units      units      `json:"units,omitempty"`      // Ids by attribute, such as targetingKey: strings, integers or booleans.
-	At         time.Time  `json:"at,omitzero"`          // Default: now.
-	Attributes attributes `json:"attributes,omitempty"` // Context attributes that the experiment declares as covariate or breakdown.
+	Flag    string `json:"flag,omitempty"`
+	Variant string `json:"variant,omitempty"`
+	// The value of `hoist.label` in the metadata of the evaluation result. An exposure without it is not counted.
+	Label string `json:"label,omitempty"`
+	// The user's IDs by context attribute, such as {"targetingKey": "user-1"}. An ID is a string, an integer or a boolean.
+	Units units `json:"units,omitempty"`
+	// When the event occurred. Default: now.
+	At time.Time `json:"at,omitzero"`
+	// Values of the context attributes that the experiment names in its fields `covariate` and `breakdown`.
+	Attributes attributes `json:"attributes,omitempty"`
 }
 
 type outcomeBody struct {
-	Event string    `json:"event,omitempty"` // Event name that metrics refer to, such as purchase.
-	Units units     `json:"units,omitempty"` // Ids by attribute, as in exposures.
-	Value float64   `json:"value,omitzero"`
-	At    time.Time `json:"at,omitzero"`  // Default: now.
-	ID    string    `json:"id,omitempty"` // Deduplication key: events with the same id count once.
+	Event string `json:"event,omitempty"` // Event name that metrics refer to, such as purchase.
+	// The user's IDs by context attribute, such as {"targetingKey": "user-1"}. An ID is a string, an integer or a boolean.
+	Units units   `json:"units,omitempty"`
+	Value float64 `json:"value,omitzero"`
+	// When the event occurred. Default: now.
+	At time.Time `json:"at,omitzero"`
+	ID string    `json:"id,omitempty"` // Deduplication key: events with the same id count once.
 }
 
 type units map[string]evaluator.Value

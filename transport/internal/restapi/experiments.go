@@ -44,18 +44,23 @@ func (a experimentAPI) routes() []rest.Route {
 // experimentBody is an experiment. Times are RFC 3339 in UTC, and are omitted until they occur.
 type experimentBody struct {
 	model.ExperimentPlan
-	Environment    string                `json:"environment"`
-	State          model.ExperimentState `json:"state"`
-	Winner         string                `json:"winner,omitempty"` // Variant that all users get after completion.
-	Reason         string                `json:"reason,omitempty"` // Reason given for the last action.
-	CreatedBy      actorBody             `json:"createdBy"`
-	CreatedAt      string                `json:"createdAt"`
-	StartedAt      string                `json:"startedAt,omitempty"`
-	Since          string                `json:"since"`             // Time of the last state transition.
-	ObjectRevision uint64                `json:"objectRevision"`    // Revision of the last edit or action. Outcomes do not change it.
-	Moves          []string              `json:"moves"`             // Actions that are permitted in this state.
-	Results        jsontext.Value        `json:"results,omitempty"` // Absent on a server that does not analyze experiments.
-	*rest.Position                       // nil in a list
+	Environment string                `json:"environment"`
+	State       model.ExperimentState `json:"state"`
+	Winner      string                `json:"winner,omitempty"` // Variant that all users get after completion.
+	// Reason that was given for the last action on the experiment, such as a pause.
+	Reason    string    `json:"reason,omitempty"`
+	CreatedBy actorBody `json:"createdBy"`
+	CreatedAt string    `json:"createdAt"`
+	StartedAt string    `json:"startedAt,omitempty"`
+	// When the experiment entered its current `state`.
+	Since string `json:"since"`
+	// Revision of the last edit of the experiment or action on it. Newly reported events do not change it.
+	ObjectRevision uint64 `json:"objectRevision"`
+	// Actions, such as `pause`, that the experiment's current state permits.
+	Moves []string `json:"moves"`
+	// The statistical results. They are absent if the server does not analyze experiments.
+	Results        jsontext.Value `json:"results,omitempty"`
+	*rest.Position                // nil in a list
 }
 
 func (a experimentAPI) body(state *fsm.State, env *fsm.Environment, x *model.Experiment, at *rest.Position) (experimentBody, error) {
@@ -83,9 +88,11 @@ func (a experimentAPI) body(state *fsm.State, env *fsm.Environment, x *model.Exp
 
 // experimentActionRequest is the body of an action on an experiment.
 type experimentActionRequest struct {
-	Variant string `json:"variant,omitempty"` // For ship: the variant that all users get.
+	// For the action `ship`, which ends the experiment: the variant that all users then get.
+	Variant string `json:"variant,omitempty"`
 	Reason  string `json:"reason,omitempty"`
-	Enable  bool   `json:"enable,omitzero"` // For start: enable a disabled flag in the same write, with its off variant as the control.
+	// If true, the action `start` also enables a disabled flag, in the same write. The flag's `off` variant is then the control.
+	Enable bool `json:"enable,omitzero"`
 }
 
 // act performs an action. promote and rollback are aliases of ship and keep.

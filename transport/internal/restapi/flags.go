@@ -32,7 +32,8 @@ func (c collection) enabled(_ context.Context, r *rest.Call) (*rest.Reply, error
 
 // toggleRequest enables or disables a flag.
 type toggleRequest struct {
-	Enabled *bool `json:"enabled,omitzero"` // Absent: the opposite of the current state.
+	// True enables the flag, and false disables it. If the field is absent, the flag's current state is inverted.
+	Enabled *bool `json:"enabled,omitzero"`
 }
 
 // toggle sets the enabled state from the body, or inverts it.

@@ -28,22 +28,27 @@ func (a historyAPI) routes() []rest.Route {
 
 // evaluateAtBody selects a past evaluation.
 type evaluateAtBody struct {
-	At      string         `json:"at"`                // An RFC 3339 time, or a revision.
+	// The point in the environment's history, as an RFC 3339 time or a revision.
+	At      string         `json:"at"`
 	Context map[string]any `json:"context,omitempty"` // Evaluation context: targetingKey and any other attributes.
-	Key     string         `json:"key,omitempty"`     // Only this flag.
+	// If set, only the flag with this key is evaluated.
+	Key string `json:"key,omitempty"`
 }
 
 // changesBody selects the changes of a context's results.
 type changesBody struct {
-	Since   string         `json:"since"`             // An RFC 3339 time, or a revision.
+	// The point in the environment's history, as an RFC 3339 time or a revision.
+	Since   string         `json:"since"`
 	Context map[string]any `json:"context,omitempty"` // Evaluation context: targetingKey and any other attributes.
-	Key     string         `json:"key,omitempty"`     // Only this flag.
-	Limit   int32          `json:"limit,omitzero"`    // Maximum number of changes per flag: 100 by default, at most 1000.
+	// If set, only the flag with this key is evaluated.
+	Key   string `json:"key,omitempty"`
+	Limit int32  `json:"limit,omitzero"` // Maximum number of changes per flag: 100 by default, at most 1000.
 }
 
 // revertBody selects the definitions to restore.
 type revertBody struct {
-	At string `json:"at"` // An RFC 3339 time, or a revision.
+	// The point in the environment's history, as an RFC 3339 time or a revision.
+	At string `json:"at"`
 }
 
 func (a historyAPI) postEvaluate(ctx context.Context, r *rest.Call) (*rest.Reply, error) {

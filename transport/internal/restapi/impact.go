@@ -10,32 +10,50 @@ import (
 // REST bodies of an impact report.
 type (
 	impactBody struct {
-		Effect string `json:"effect,omitempty"` // The exact effect, to which the sample adds numbers.
-		// Recent users that were compared. 0 means that there is no data.
-		Users   uint32 `json:"users"`
-		Changed uint32 `json:"changed"` // Users who would get another result from any flag.
-		// Users who would get another result later. Absent if nothing is deferred.
-		ChangedLater *uint32                 `json:"changedLater,omitzero"`
-		Flags        []impactFlagBody        `json:"flags"`                // Flags whose result changes, most users first.
-		LaterFlags   []impactFlagBody        `json:"laterFlags,omitempty"` // Flags whose result changes later, most users first.
-		Groups       []impactGroupBody       `json:"groups"`               // Changed results by flag, rule and variant, most users first.
-		Applications []impactApplicationBody `json:"applications"`         // Applications that contributed the users.
-		Gaps         []string                `json:"gaps"`                 // Why the report is incomplete.
-		Disabled     bool                    `json:"disabled"`             // The server keeps no contexts, because no_preview is set.
+		// Describes which users would get a different result. It is derived from the definitions, whereas the numbers in this report come
+		// from a sample of recently evaluated users.
+		Effect string `json:"effect,omitempty"`
+		// Number of recently evaluated users whose results were compared with and without the change. 0 means that there is no data.
+		Users uint32 `json:"users"`
+		// Number of compared users who would get a different result from at least one flag.
+		Changed uint32 `json:"changed"`
+		// Number of compared users who would get a different result later, when a schedule runs, a rollout advances or a kill ends. It is
+		// absent if the whole change takes effect at once.
+		ChangedLater *uint32 `json:"changedLater,omitzero"`
+		// Flags whose result would change, starting with the flag that affects the most users.
+		Flags []impactFlagBody `json:"flags"`
+		// Flags whose result would change later, when a schedule runs, a rollout advances or a kill ends. The flag that affects the most
+		// users is first.
+		LaterFlags []impactFlagBody `json:"laterFlags,omitempty"`
+		// The affected users, grouped by flag, rule and variant, starting with the largest group.
+		Groups []impactGroupBody `json:"groups"`
+		// Applications from whose evaluations the compared users were sampled.
+		Applications []impactApplicationBody `json:"applications"`
+		Gaps         []string                `json:"gaps"` // Why the report is incomplete.
+		// True if no users can be compared, because the setting no_preview stops the server from keeping evaluation contexts.
+		Disabled bool `json:"disabled"`
 	}
 	impactFlagBody struct {
-		Key    string `json:"key"`
-		Change string `json:"change"` // added, modified, removed, or indirect: through a segment or a prerequisite.
+		Key string `json:"key"`
+		// How the flag changes: `added`, `modified`, `removed`, or `indirect` if a segment or prerequisite that it uses changes.
+		Change string `json:"change"`
 		Users  uint32 `json:"users"`
 	}
 	impactGroupBody struct {
-		Flag         string `json:"flag"`
-		BeforeRuleID string `json:"beforeRuleId"`     // Empty for the default.
-		RuleID       string `json:"ruleId"`           // Empty for the default.
-		Reason       string `json:"reason,omitempty"` // Set if neither a rule nor the default decides after the change.
-		Before       string `json:"before"`           // Variant; empty for a config or the default in code.
-		After        string `json:"after"`
-		Users        uint32 `json:"users"`
+		Flag string `json:"flag"`
+		// ID of the rule that matches these users before the change. It is empty if they get the flag's `default`.
+		BeforeRuleID string `json:"beforeRuleId"`
+		// ID of the rule that matches these users after the change. It is empty if they get the flag's `default`.
+		RuleID string `json:"ruleId"`
+		// Why these users get neither a rule's result nor the flag's `default` after the change: DISABLED, PREREQUISITE_FAILED, or an error
+		// code such as FLAG_NOT_FOUND.
+		Reason string `json:"reason,omitempty"`
+		// Variant that these users get before the change. It is empty for a config, or if applications use the fallback value in their
+		// code.
+		Before string `json:"before"`
+		// Variant that these users get after the change.
+		After string `json:"after"`
+		Users uint32 `json:"users"`
 	}
 	impactApplicationBody struct {
 		Name        string `json:"name"`

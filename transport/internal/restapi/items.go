@@ -84,13 +84,19 @@ func (c collection) serveSubresource(ctx context.Context, r *rest.Call) (*rest.R
 
 // serverFields are the read-only fields of an item. They are ignored in requests.
 type serverFields struct {
-	Environment     string   `json:"environment"`    // Set by the server, like the fields below. Ignored in requests.
-	ObjectRevision  uint64   `json:"objectRevision"` // Revision of the item's last change.
-	CreatedRevision uint64   `json:"createdRevision"`
-	UpdatedAt       string   `json:"updatedAt"`
-	*rest.Position           // nil in a list
-	Killed          *bool    `json:"killed,omitzero"`    // Whether the kill switch is on.
-	Exposures       []string `json:"exposures,omitzero"` // Owners of the overrides, such as a rollout or the kill switch.
+	// Key of the environment. The server sets this field, and ignores it in requests.
+	Environment string `json:"environment"`
+	// Revision at which this object last changed. It is ignored in requests.
+	ObjectRevision uint64 `json:"objectRevision"`
+	// Revision at which this object was created. It is ignored in requests.
+	CreatedRevision uint64 `json:"createdRevision"`
+	// When this object last changed. It is ignored in requests.
+	UpdatedAt      string `json:"updatedAt"`
+	*rest.Position        // nil in a list
+	// True while the flag's kill switch is on. It is ignored in requests.
+	Killed *bool `json:"killed,omitzero"`
+	// Lists what overrides the flag's definition, such as a rollout or the kill switch. It is ignored in requests.
+	Exposures []string `json:"exposures,omitzero"`
 }
 
 // itemJSON returns the JSON of a definition together with its serverFields.

@@ -30,8 +30,10 @@ func (a memberAPI) list(ctx context.Context, r *rest.Call) (*rest.Reply, error) 
 
 // offboardRequest names the user in the body, because a name can contain any character.
 type offboardRequest struct {
-	User   string `json:"user"`             // Name or email address, in any case.
-	Reason string `json:"reason,omitempty"` // Recorded with the tokens and in the audit log.
+	// Name or email address of the user. It is compared case-insensitively.
+	User string `json:"user"`
+	// Why the tokens are revoked. The reason is stored with each token and in the audit log.
+	Reason string `json:"reason,omitempty"`
 }
 
 func (a memberAPI) offboard(ctx context.Context, r *rest.Call) (*rest.Reply, error) {

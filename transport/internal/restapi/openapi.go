@@ -32,17 +32,19 @@ type (
 	}
 	// problemBody is an error response (RFC 9457).
 	problemBody struct {
-		Type         string              `json:"type"`
-		Title        string              `json:"title"`
-		Status       int                 `json:"status"`
-		Detail       string              `json:"detail,omitempty"`
-		Instance     string              `json:"instance,omitempty"`
-		Code         string              `json:"code"` // Stable error code for programs.
-		RequestID    string              `json:"requestId,omitempty"`
-		CurrentState string              `json:"currentState,omitempty"` // State in which the action is not permitted.
-		Allowed      []string            `json:"allowed,omitempty"`      // Actions that are permitted in that state.
-		Hint         string              `json:"hint,omitempty"`         // Suggested remedy.
-		Errors       []evaluator.Problem `json:"errors,omitempty"`       // One entry per invalid field.
+		Type      string `json:"type"`
+		Title     string `json:"title"`
+		Status    int    `json:"status"`
+		Detail    string `json:"detail,omitempty"`
+		Instance  string `json:"instance,omitempty"`
+		Code      string `json:"code"` // Stable error code for programs.
+		RequestID string `json:"requestId,omitempty"`
+		// Current state of the object, if that state does not permit the requested action.
+		CurrentState string `json:"currentState,omitempty"`
+		// Actions that the object permits in the state `currentState`.
+		Allowed []string            `json:"allowed,omitempty"`
+		Hint    string              `json:"hint,omitempty"`   // Suggested remedy.
+		Errors  []evaluator.Problem `json:"errors,omitempty"` // One entry per invalid field.
 		*rest.Position
 	}
 )
@@ -139,7 +141,8 @@ func addMessages(d *schema.Definitions) {
 	schema.Property(results, "verdict").Enum = schema.Enum("nobody", "undecided", "better", "worse", "untrusted")
 	schema.Property(results, "words").Description = "The verdict in one sentence."
 	schema.Property(results, "metrics").
-		Description = "The primary metric is first. Except in lists, each has a history of at most 60 points."
+		Description = "Results by metric, the primary metric first. " +
+		"A response for one experiment includes up to 60 earlier results of each metric."
 	schema.Property(results, "notes").Description = "Caveats about the numbers."
 	d.Set("ExperimentResults", results)
 	schema.Property(d.Get("Experiment"), "results").Ref = schema.Ref("ExperimentResults").Ref

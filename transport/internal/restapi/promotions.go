@@ -57,7 +57,8 @@ type (
 		operatorBody
 		At      string `json:"at" jsonschema:"format=date-time"`
 		Comment string `json:"comment"`
-		// The request is open and this approval no longer counts, for example because its token was revoked.
+		// True if the change request or promotion is still open but this approval is no longer valid, for example because the approver's
+		// token was revoked.
 		Lapsed bool `json:"lapsed,omitzero"`
 	}
 	validationBody struct {
@@ -70,37 +71,49 @@ type (
 	}
 	promotionBody struct {
 		PromotionID string `json:"promotionId"`
-		// What executing it would do to users, or what it did. Set only when it is read by its ID.
+		// Describes which users would get, or got, a different result from the promotion. It is set only when you get a single promotion by
+		// its ID.
 		Effect            string            `json:"effect,omitempty"`
 		Status            fsm.ChangeStatus  `json:"status"`
 		SourceEnvironment string            `json:"sourceEnvironment"`
 		TargetEnvironment string            `json:"targetEnvironment"`
 		PromotionType     fsm.PromotionType `json:"promotionType"`
-		ConfigIDs         []string          `json:"configIds"`
-		FlagIDs           []string          `json:"flagIds"`
-		KeyPatterns       []string          `json:"keyPatterns"`
-		KeepSegments      bool              `json:"keepSegments,omitzero"`
-		ReplaceSegments   []string          `json:"replaceSegments,omitempty"`
-		Notes             string            `json:"notes"`
-		Items             []itemBody        `json:"items"`
-		Validation        *validationBody   `json:"validation"` // Null before the first validation.
-		Approvals         []approvalBody    `json:"approvals"`
-		RequiredApprovals int               `json:"requiredApprovals"`
-		ScheduledAt       *string           `json:"scheduledAt" jsonschema:"format=date-time"`
-		StartAt           string            `json:"startAt,omitempty" jsonschema:"format=date-time"` // The start time that is reviewed with it.
-		Timezone          string            `json:"timezone,omitempty"`
-		CreatedBy         operatorBody      `json:"createdBy"`
-		CreatedAt         string            `json:"createdAt" jsonschema:"format=date-time"`
-		ExecutedAt        *string           `json:"executedAt" jsonschema:"format=date-time"`
-		RollbackOf        *string           `json:"rollbackOf"` // Always null. A rollback sets the status ROLLED_BACK instead.
-		CorrelationID     string            `json:"correlationId"`
-		Warnings          []string          `json:"warnings"`
-		// Its diff, a dependency or the affected flags changed since the validation.
+		// Keys of the configs to promote if `promotionType` is SELECTIVE.
+		ConfigIDs []string `json:"configIds"`
+		// Keys of the flags to promote if `promotionType` is SELECTIVE.
+		FlagIDs []string `json:"flagIds"`
+		// Glob patterns for the keys to promote if `promotionType` is PATTERN.
+		KeyPatterns []string `json:"keyPatterns"`
+		// If true, segments that already exist in the target environment are not overwritten.
+		KeepSegments bool `json:"keepSegments,omitzero"`
+		// Keys of segments that are overwritten even though `keepSegments` is true.
+		ReplaceSegments []string   `json:"replaceSegments,omitempty"`
+		Notes           string     `json:"notes"`
+		Items           []itemBody `json:"items"`
+		// Result of the latest validation, or null if the promotion has not been validated.
+		Validation        *validationBody `json:"validation"`
+		Approvals         []approvalBody  `json:"approvals"`
+		RequiredApprovals int             `json:"requiredApprovals"`
+		ScheduledAt       *string         `json:"scheduledAt" jsonschema:"format=date-time"`
+		// The time at which the author wants the change to be applied. Approvers review this time together with the diff.
+		StartAt    string       `json:"startAt,omitempty" jsonschema:"format=date-time"`
+		Timezone   string       `json:"timezone,omitempty"`
+		CreatedBy  operatorBody `json:"createdBy"`
+		CreatedAt  string       `json:"createdAt" jsonschema:"format=date-time"`
+		ExecutedAt *string      `json:"executedAt" jsonschema:"format=date-time"`
+		// Always null. A rollback does not create a new promotion, but sets the status of the original promotion to ROLLED_BACK.
+		RollbackOf    *string  `json:"rollbackOf"`
+		CorrelationID string   `json:"correlationId"`
+		Warnings      []string `json:"warnings"`
+		// True if the promotion must be validated again, for example because its diff has changed since the last validation, or because its
+		// effect on users exceeds what was approved.
 		Stale bool `json:"stale,omitzero"`
-		// Why it cannot be applied now or at its scheduled time, apart from missing approvals.
-		Blockers         []blockerBody    `json:"blockers,omitempty"`
-		Reason           string           `json:"reason,omitempty"`           // Why it failed or was rejected.
-		RollbackRequests []approvalBody   `json:"rollbackRequests,omitempty"` // Approvals of a rollback that needs more of them.
+		// Reasons why the promotion cannot be executed now or at its scheduled time. Missing approvals are not listed.
+		Blockers []blockerBody `json:"blockers,omitempty"`
+		// Why the promotion failed or was rejected.
+		Reason string `json:"reason,omitempty"`
+		// The approvals that a requested rollback of the promotion has received so far.
+		RollbackRequests []approvalBody   `json:"rollbackRequests,omitempty"`
 		Guard            *changeGuardBody `json:"guard,omitzero"`
 		Epoch            string           `json:"epoch,omitempty"`
 		Revision         uint64           `json:"revision"`
@@ -186,16 +199,19 @@ func (p promotionAPI) promotionReply(r *rest.Call, id string, receipt *hoistv1.R
 
 // promotionRequest creates a promotion.
 type promotionRequest struct {
-	SourceEnvironment string   `json:"sourceEnvironment"`
-	TargetEnvironment string   `json:"targetEnvironment"`
-	PromotionType     string   `json:"promotionType"`
-	ConfigIDs         []string `json:"configIds,omitempty"`   // For SELECTIVE.
-	FlagIDs           []string `json:"flagIds,omitempty"`     // For SELECTIVE.
-	KeyPatterns       []string `json:"keyPatterns,omitempty"` // For PATTERN.
-	Notes             string   `json:"notes,omitempty"`
-	// Leaves the segments that the target already has as they are.
+	SourceEnvironment string `json:"sourceEnvironment"`
+	TargetEnvironment string `json:"targetEnvironment"`
+	PromotionType     string `json:"promotionType"`
+	// Keys of the configs to promote if `promotionType` is SELECTIVE.
+	ConfigIDs []string `json:"configIds,omitempty"`
+	// Keys of the flags to promote if `promotionType` is SELECTIVE.
+	FlagIDs []string `json:"flagIds,omitempty"`
+	// Glob patterns for the keys to promote if `promotionType` is PATTERN.
+	KeyPatterns []string `json:"keyPatterns,omitempty"`
+	Notes       string   `json:"notes,omitempty"`
+	// If true, segments that already exist in the target environment are not overwritten.
 	KeepSegments bool `json:"keepSegments,omitzero"`
-	// With keepSegments: the keys of segments that are promoted nevertheless.
+	// Keys of segments that are overwritten even though `keepSegments` is true.
 	ReplaceSegments []string `json:"replaceSegments,omitempty"`
 }
 
@@ -223,8 +239,9 @@ func (p promotionAPI) create(ctx context.Context, r *rest.Call) (*rest.Reply, er
 
 // promotionList is a page of promotions.
 type promotionList struct {
-	Items      []promotionBody `json:"items"`
-	NextCursor string          `json:"nextCursor,omitempty"`
+	Items []promotionBody `json:"items"`
+	// Send this value as the parameter `cursor` to get the next page. It is absent on the last page.
+	NextCursor string `json:"nextCursor,omitempty"`
 }
 
 func (p promotionAPI) list(_ context.Context, r *rest.Call) (*rest.Reply, error) {

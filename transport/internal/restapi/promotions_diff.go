@@ -13,14 +13,17 @@ import (
 // REST bodies of an environment comparison.
 type (
 	diffBody struct {
-		SourceEnvironment string               `json:"sourceEnvironment"`
-		TargetEnvironment string               `json:"targetEnvironment"`
-		Added             []addedOrRemovedBody `json:"added"`
-		Modified          []modifiedBody       `json:"modified"`
-		Removed           []addedOrRemovedBody `json:"removed"`
-		Unchanged         int                  `json:"unchanged"`
-		SourceRevision    uint64               `json:"sourceRevision"`
-		TargetRevision    uint64               `json:"targetRevision"`
+		SourceEnvironment string `json:"sourceEnvironment"`
+		TargetEnvironment string `json:"targetEnvironment"`
+		// Flags, configs and segments that exist only in the source environment.
+		Added []addedOrRemovedBody `json:"added"`
+		// Flags, configs and segments that differ between the two environments.
+		Modified []modifiedBody `json:"modified"`
+		// Flags, configs and segments that exist only in the target environment.
+		Removed        []addedOrRemovedBody `json:"removed"`
+		Unchanged      int                  `json:"unchanged"`
+		SourceRevision uint64               `json:"sourceRevision"`
+		TargetRevision uint64               `json:"targetRevision"`
 	}
 	addedOrRemovedBody struct {
 		Key   string         `json:"key"`
@@ -32,7 +35,8 @@ type (
 		SourceValue jsontext.Value `json:"sourceValue"`
 		TargetValue jsontext.Value `json:"targetValue"`
 		Kind        fsm.ItemKind   `json:"kind"`
-		Changes     []string       `json:"changes"` // JSON pointers of the changed fields.
+		// JSON pointers of the fields that differ, at most 50.
+		Changes []string `json:"changes"`
 	}
 )
 

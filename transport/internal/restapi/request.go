@@ -50,7 +50,8 @@ func canonicalJSON(body []byte) string {
 
 // reasonRequest is the body of a kill, and of the writes that call rest.Call.OnlyReason.
 type reasonRequest struct {
-	Reason string `json:"reason,omitempty"` // Recorded in the audit log.
+	// Reason for the action, which is recorded in the audit log.
+	Reason string `json:"reason,omitempty"`
 }
 
 // parsePositiveInt parses a query parameter between 1 and most. It returns 0 if the parameter is absent.

@@ -111,7 +111,8 @@ func (a rolloutAPI) get(_ context.Context, r *rest.Call) (*rest.Reply, error) {
 // rolloutActionRequest is the body of an action on a rollout.
 type rolloutActionRequest struct {
 	Reason string `json:"reason,omitempty"`
-	Full   bool   `json:"full,omitzero"` // For promote: skips all remaining steps.
+	// If true, the action `promote` skips all remaining steps instead of only the current step.
+	Full bool `json:"full,omitzero"`
 }
 
 // act performs an action. The body can have a reason, and for promote `"full": true`.

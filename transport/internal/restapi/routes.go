@@ -51,26 +51,35 @@ func (a routeAPI) routes() []rest.Route {
 // routeBody is a traffic route.
 type routeBody struct {
 	model.RoutePlan
-	Environment    string             `json:"environment"`
-	UpdatedBy      actorBody          `json:"updatedBy"`
-	UpdatedAt      string             `json:"updatedAt"`
-	ObjectRevision uint64             `json:"objectRevision"`        // Revision of the last edit.
-	Wanted         []model.RouteShare `json:"wanted,omitempty"`      // Desired traffic split, derived from what the flag serves.
-	WantedSince    uint64             `json:"wantedSince,omitempty"` // Revision at which the desired split last changed.
-	Problem        string             `json:"problem,omitempty"`     // Why no split can be derived from the flag.
-	Outputs        []routeOutput      `json:"outputs,omitempty"`
-	*rest.Position                    // nil in a list
+	Environment    string    `json:"environment"`
+	UpdatedBy      actorBody `json:"updatedBy"`
+	UpdatedAt      string    `json:"updatedAt"`
+	ObjectRevision uint64    `json:"objectRevision"` // Revision of the last edit.
+	// Percentage of traffic that the proxies should send to each backend. It is derived from what the flag serves.
+	Wanted []model.RouteShare `json:"wanted,omitempty"`
+	// Revision at which the traffic split in `wanted` last changed.
+	WantedSince uint64 `json:"wantedSince,omitempty"`
+	// Why hoist cannot derive a traffic split from the flag.
+	Problem string `json:"problem,omitempty"`
+	// The status that each proxy last reported.
+	Outputs        []routeOutput `json:"outputs,omitempty"`
+	*rest.Position               // nil in a list
 }
 
 // routeOutput is the status that one proxy reported.
 type routeOutput struct {
-	Name     string             `json:"name"`
-	Kind     string             `json:"kind"`
-	Applied  []model.RouteShare `json:"applied"` // Split that was read back from the proxy.
-	Revision uint64             `json:"appliedRevision"`
-	Problem  string             `json:"problem,omitempty"` // Why the desired split is not in effect.
-	Note     string             `json:"note,omitempty"`    // Requests that go to another target than the flag specifies.
-	// Stickiness: `people` (same users as the SDKs), `sessions` or `share`. Absent if unknown.
+	Name string `json:"name"`
+	Kind string `json:"kind"`
+	// Percentage of traffic for each backend, as read back from the proxy.
+	Applied []model.RouteShare `json:"applied"`
+	// Revision whose traffic split is in effect in the proxy.
+	Revision uint64 `json:"appliedRevision"`
+	// Why the proxy has not applied the traffic split in the route's field `wanted`.
+	Problem string `json:"problem,omitempty"`
+	// Describes which requests the proxy sends to a different backend than the flag specifies.
+	Note string `json:"note,omitempty"`
+	// How the proxy assigns requests. With `people`, each user gets the same variant as in the SDKs. With `sessions`, each session keeps a
+	// randomly assigned variant. With `share`, only the percentages match the flag. The field is absent if this is unknown.
 	Keeps      string `json:"keeps,omitempty"`
 	ReportedAt string `json:"reportedAt"`
 }

@@ -158,23 +158,32 @@ func (s scheduleAPI) actionHandler(action operations.ScheduleAction) func(contex
 // REST bodies of schedules.
 type (
 	scheduleBody struct {
-		ID               string           `json:"id"`
-		Kind             string           `json:"kind"` // Follows from endTime and cron.
-		FlagID           string           `json:"flagId"`
-		Environment      string           `json:"environment"`
-		Action           string           `json:"action"`
-		Status           string           `json:"status"`
-		Name             string           `json:"name,omitempty"`
-		Rule             string           `json:"rule,omitempty"` // Id of the controlled rule. Empty: the flag's default.
-		StartTime        string           `json:"startTime,omitempty"`
-		EndTime          string           `json:"endTime,omitempty"`
-		Cron             string           `json:"cron,omitempty"`
-		Timezone         string           `json:"timezone,omitempty"`
-		NextRun          string           `json:"nextRun,omitempty"`
-		Blocker          string           `json:"blocker,omitempty"` // Why the next run would be skipped in the current state.
-		TargetValue      *evaluator.Value `json:"targetValue,omitzero"`
-		TargetPercentage *float64         `json:"targetPercentage,omitzero"`
-		// For a one-time schedule: edits the flag permanently instead of overriding it.
+		ID string `json:"id"`
+		// The schedule is `recurring` if it has `cron`, a `window` if it has `endTime` but no `cron`, and otherwise `one-time`.
+		Kind string `json:"kind"`
+		// Key of the flag or config that the schedule changes.
+		FlagID      string `json:"flagId"`
+		Environment string `json:"environment"`
+		Action      string `json:"action"`
+		Status      string `json:"status"`
+		Name        string `json:"name,omitempty"`
+		// ID of the rule whose result the schedule sets. If it is empty, the schedule sets what the flag serves when no rule matches.
+		Rule string `json:"rule,omitempty"`
+		// When the action runs. For a recurring schedule, it is the earliest time of a run.
+		StartTime string `json:"startTime,omitempty"`
+		// When the schedule ends. A one-time schedule has no end time.
+		EndTime string `json:"endTime,omitempty"`
+		// Cron expression with five fields. Only a recurring schedule has it.
+		Cron     string `json:"cron,omitempty"`
+		Timezone string `json:"timezone,omitempty"`
+		NextRun  string `json:"nextRun,omitempty"`
+		// Why the schedule's next run would be skipped if it were due now.
+		Blocker     string           `json:"blocker,omitempty"`
+		TargetValue *evaluator.Value `json:"targetValue,omitzero"`
+		// Percentage of users that the action SET_PERCENTAGE sets: 0 to 100, with up to three decimals.
+		TargetPercentage *float64 `json:"targetPercentage,omitzero"`
+		// If true, a one-time schedule edits the flag's definition permanently. Otherwise it overrides what the flag serves, and leaves the
+		// definition unchanged.
 		Land           bool              `json:"land,omitzero"`
 		Metadata       map[string]string `json:"metadata,omitempty"`
 		CreatedBy      actorBody         `json:"createdBy"`
@@ -183,11 +192,13 @@ type (
 		*rest.Position                   // nil in a list
 	}
 	scheduleRun struct {
-		At       string `json:"at"`
+		At string `json:"at"`
+		// When the run was due.
 		Due      string `json:"due"`
 		Revision uint64 `json:"revision"`
-		Skipped  uint32 `json:"skipped"` // Number of runs that were missed before this one.
-		Why      string `json:"why"`
+		// Number of consecutive runs that were skipped, starting with the run at `due`. It is 0 if the run took place.
+		Skipped uint32 `json:"skipped"`
+		Why     string `json:"why"`
 	}
 )
 

@@ -27,9 +27,10 @@ func (s splitAPI) routes() []rest.Route {
 
 // splitBody is the default of a flag, as percentages by variant.
 type splitBody struct {
-	Flag    string                   `json:"flag"`
-	Weights map[string]model.Percent `json:"weights"` // Percentage by variant key.
-	// The override of the default: a rollout, schedule, experiment or kill.
+	Flag string `json:"flag"`
+	// Maps the key of each variant to the percentage of users who get that variant.
+	Weights map[string]model.Percent `json:"weights"`
+	// The rollout, schedule, experiment or kill that currently overrides the flag's `default`, if there is one.
 	ControlledBy string `json:"controlledBy,omitempty"`
 	rest.Position
 }
@@ -64,7 +65,8 @@ func splitOf(record *fsm.FlagRecord, overrides []model.Override, at rest.Positio
 
 // splitRequest sets the percentages of a flag's default.
 type splitRequest struct {
-	Weights map[string]model.Percent `json:"weights"` // Percentage by variant key.
+	// Maps the key of each variant to the percentage of users who get that variant.
+	Weights map[string]model.Percent `json:"weights"`
 }
 
 // put sets the percentages of the default.

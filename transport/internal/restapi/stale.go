@@ -13,20 +13,24 @@ import (
 
 // staleFlag is a candidate for removal.
 type staleFlag struct {
-	Key       string   `json:"key"`
-	Owner     string   `json:"owner"`
-	Reasons   []string `json:"reasons"`
-	Since     string   `json:"since"`
-	Expires   string   `json:"expires"`
-	Temporary bool     `json:"temporary"`
-	Verdict   string   `json:"verdict"` // unused, constant or review.
+	Key     string   `json:"key"`
+	Owner   string   `json:"owner"`
+	Reasons []string `json:"reasons"`
+	// When the oldest of the `reasons` began to apply.
+	Since     string `json:"since"`
+	Expires   string `json:"expires"`
+	Temporary bool   `json:"temporary"`
+	// The verdict is `unused` if nothing evaluates or needs the flag, `constant` if a fixed value can replace the flag in the code, and
+	// `review` if you must decide from the `reasons`.
+	Verdict string `json:"verdict"`
 }
 
 // staleList lists the stale flags of an environment.
 type staleList struct {
 	Items []staleFlag `json:"items"`
 	rest.Position
-	ReadWhole bool     `json:"readWhole"`          // A client receives all flags and reports no usage, so no flag is reported as unused.
+	// True if a client downloads all flags without reporting which flags it evaluates. No flag is then reported as unused.
+	ReadWhole bool     `json:"readWhole"`
 	Warnings  []string `json:"warnings,omitempty"` // Why some flags without evaluations are not reported as unused.
 }
 

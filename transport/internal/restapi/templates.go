@@ -13,7 +13,8 @@ import (
 
 // templateBody is a stored plan template.
 type templateBody struct {
-	Template       *model.PlanTemplate `json:"template,omitzero"` // In the format of a PUT request.
+	// The template, in the format that PUT /api/v1/templates/{key} accepts.
+	Template       *model.PlanTemplate `json:"template,omitzero"`
 	UpdatedBy      actorBody           `json:"updatedBy"`
 	UpdatedAt      string              `json:"updatedAt"`
 	ObjectRevision uint64              `json:"objectRevision"` // Revision of the last edit.

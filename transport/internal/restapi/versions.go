@@ -52,14 +52,17 @@ func (c collection) versions(ctx context.Context, r *rest.Call) (*rest.Reply, er
 
 // versionBody is one version of an item.
 type versionBody struct {
-	Version uint64 `json:"version"` // Revision of the change.
-	// What the version did to users. Absent if the state no longer keeps the preceding version.
+	// Version number, which is the revision of the write that created the version.
+	Version uint64 `json:"version"`
+	// Describes which users got a different result because of this version. It is absent if the preceding version is no longer in the
+	// cluster's replicated state.
 	Effect string         `json:"effect,omitempty"`
 	At     string         `json:"at"`
 	Actor  actorBody      `json:"actor"`
 	Verb   string         `json:"verb"`
-	Value  jsontext.Value `json:"value"`           // The definition, or null for a deletion.
-	Origin *originBody    `json:"origin,omitzero"` // The request that wrote the version; absent for a direct write.
+	Value  jsontext.Value `json:"value"` // The definition, or null for a deletion.
+	// The change request or promotion that wrote the version. It is absent for a direct write.
+	Origin *originBody `json:"origin,omitzero"`
 }
 
 // originBody describes the change request or promotion that made a write. The actor of such a write is the user who applied the request.
@@ -138,6 +141,7 @@ func (c collection) versionFromQuery(r *rest.Call, env *fsm.Environment, name st
 
 // restoreRequest selects the version to restore.
 type restoreRequest struct {
+	// Number of the version to restore.
 	Version uint64 `json:"version"`
 }
 

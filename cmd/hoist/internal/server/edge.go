@@ -85,33 +85,35 @@ standard output as soon as it serves. Port 0 selects a free port.`,
 		"environments to subscribe to, repeatable or separated by commas")
 	f.StringVar(&o.http, "http", "127.0.0.1:7710", "listen address")
 	f.StringVar(&o.tenant, "tenant", remote.DefaultTenant, "tenant of the environments")
-	f.StringVar(&o.token, "token", "", "token of kind edge for the upstreams (HOIST_TOKEN)")
+	f.StringVar(&o.token, "token", "", "token of kind edge that authenticates this edge to its upstreams (HOIST_TOKEN)")
 	remote.TrustFlags(f, &o.trust)
 	f.StringVar(&o.certificate.Cert, "tls-cert-file", "", "PEM certificate file; enables TLS and is reloaded when it changes")
 	f.StringVar(&o.certificate.Key, "tls-key-file", "", "PEM private key file for --tls-cert-file")
 	f.StringVar(&o.certificate.ClientCA, "tls-client-ca-file", "",
 		"PEM file with CAs; requires every client to present a certificate signed by one of them (mTLS)")
 	f.StringVar(&o.tlsMinVersion, "tls-min-version", tls13, "oldest TLS version that the edge accepts: 1.3 or 1.2")
-	f.BoolVar(&o.behindProxy, "behind-proxy", false, "a reverse proxy terminates TLS; suppresses the warning about missing TLS")
+	f.BoolVar(&o.behindProxy, "behind-proxy", false, "do not warn about missing TLS, because a reverse proxy terminates it")
 	f.StringVar(&o.dataDir, "data-dir", "./hoist-edge", "directory for the cached state of each environment")
 	input.DurationFlag(f, &o.cacheWait, "cache-wait", 0, time.Second,
 		"how long to wait for an upstream at startup before serving the files in --data-dir; 0 serves them at once")
 	input.DurationFlag(f, &o.drainTime, "drain-time", 0, 0, drainTimeHelp+" (default 0s)")
 	f.StringVar(&o.proxiesFile, "proxies-file", "",
-		"YAML file with the local proxies that apply routes; docs/guides/proxies.md has an example")
+		"YAML file with the local proxies whose traffic split this edge sets from flags; docs/guides/proxies.md has an example")
 	f.StringVar(&o.sourcesFile, "sources-file", "",
-		"YAML file that delegates some flag keys to another cluster, an OFREP server or a file; docs/operations/edge.md has an example")
+		"YAML file that lists flag keys to serve from another cluster, an OFREP server or a file; docs/operations/edge.md has an example")
 	f.StringSliceVar(&o.exposureAttributes, "exposure-attributes", nil,
-		"context attributes that this edge may send upstream for experiments that declare them (default: none)")
+		"context attributes that this edge may send upstream if an experiment uses them as a covariate or breakdown (default: none)")
 	f.StringVar(&o.publicPrefix, "public-prefix", "", "path under which a proxy publishes this edge, for example /flags")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
 	f.BoolVar(&o.insecure, "insecure-no-auth", false, "disable authentication; requires a loopback address for --http")
-	f.BoolVar(&o.insecureUpstream, "insecure-token", false, "allow sending --token without TLS beyond loopback")
-	f.BoolVar(&o.noFastPath, "no-fast-path", false, "disable the HTTP fast path; slower, for troubleshooting")
+	f.BoolVar(&o.insecureUpstream, "insecure-token", false, "allow sending --token without TLS to a non-loopback address")
+	f.BoolVar(&o.noFastPath, "no-fast-path", false,
+		"disable the optimized HTTP handling of evaluation requests, which makes them slower; for troubleshooting")
 	f.BoolVar(&o.noFlagd, "no-flagd", false, "disable the flagd protocol")
 	f.BoolVar(&o.noUnleash, "no-unleash", false, "disable the Unleash protocol")
 	f.BoolVar(&o.sampleContexts, "sample-contexts", false,
-		"send a sample of the evaluated contexts, with their values, to the servers for the impact preview")
+		"send a sample of the evaluated contexts, with their values, to the servers, which use it to preview how many users a "+
+			"change would affect")
 	f.IntVar(&o.traceEvery, "trace-every", 1000, "trace one in this many evaluations if OTEL_* variables enable tracing; 0 for none")
 	return command.StopsWithStdin(command.WithOutboundCA(c, "sources, proxy webhooks and traces"))
 }

@@ -113,20 +113,23 @@ func serverOptions() []option {
 		{"tls_cert_file", "", "PEM certificate file for the API; enables TLS and is reloaded when it changes"},
 		{"tls_key_file", "", "PEM private key file for tls_cert_file"},
 		{"tls_client_ca_file", "", "PEM file with CAs; requires every API client to present a certificate signed by one of them (mTLS)"},
-		{"tls_min_version", tls13, "oldest TLS version that the API accepts: 1.3, or 1.2 for senders such as PagerDuty"},
+		{
+			"tls_min_version", tls13,
+			"oldest TLS version that the API accepts: 1.3, or 1.2 for clients that lack TLS 1.3, such as PagerDuty's webhooks",
+		},
 		{
 			"outbound_ca_file",
 			"",
 			"PEM file with private CAs to trust, in addition to the system's, for the OIDC issuer, S3, webhooks, metric providers and traces",
 		},
-		{"behind_proxy", false, "a reverse proxy terminates TLS; suppresses the warning about missing TLS"},
+		{"behind_proxy", false, "do not warn about missing TLS, because a reverse proxy terminates it"},
 		{"data_dir", "./hoist-data", "directory for all persistent data"},
 		{
 			"log_store", "",
-			"Raft log store: bolt, or wal for higher write throughput (default: the store in data_dir, or bolt for a new one)",
+			"Raft log store: bolt, or wal for higher write throughput (default: the store that data_dir already uses, otherwise bolt)",
 		},
 		{"node_name", "", "display name of this server (default: host name)"},
-		{"cluster_name", "hoist", "name of the cluster; servers of another cluster are ignored"},
+		{"cluster_name", "hoist", "name of the cluster; servers with a different cluster name are ignored"},
 		{"join", []string{}, "gossip addresses of servers in the cluster to join, repeatable or separated by commas"},
 		{
 			"bootstrap_expect", 0,
@@ -134,29 +137,37 @@ func serverOptions() []option {
 		},
 		{
 			"profile", string(cluster.ProfileAuto),
-			"timeout profile between servers: auto tolerates stalls and detects a crashed leader; lan and wan use fixed timeouts",
+			"Raft timeouts: auto tolerates a leader that stalls for about a second, and replaces a crashed leader without waiting " +
+				"for a timeout; lan uses short fixed timeouts, and wan longer ones",
 		},
 		{"gossip_key_file", "", "file with a key of 64 hex digits, shared by all servers, that encrypts traffic between them"},
 		{"webhooks_file", "", "YAML file with webhooks for notifications about rollouts and other changes"},
 		{
 			"secrets_key_file",
 			"",
-			"file with keys of 64 hex digits, shared by all servers, that encrypt the URLs and secrets of notification targets; the first key encrypts (default: secrets.key in data_dir, which a single server creates)",
+			"file with keys of 64 hex digits, shared by all servers, that encrypt the URLs and secrets of notification targets; the " +
+				"first key is used to encrypt, and all keys to decrypt (default: secrets.key in data_dir, which is created " +
+				"automatically in a one-server cluster)",
 		},
 		{"notification_allowlist", []string{}, allowlistHelp},
 		{
 			"metrics_file",
 			"",
-			"YAML file with the named metric sources that rollouts may query, and their credentials (default: any address, without credentials)",
+			"YAML file with the named metric sources that rollouts may query, and their credentials (without this file, rollouts " +
+				"may query any address, but without credentials)",
 		},
-		{"oidc_file", "", "YAML file with the OpenID Connect issuer for single sign-on, and the roles of groups"},
-		{"workloads_file", "", "YAML file with the pipelines and pods that may sign in with their workload identity, and their roles"},
+		{"oidc_file", "", "YAML file with the OpenID Connect issuer for single sign-on, and the role that each group of users gets"},
+		{
+			"workloads_file", "",
+			"YAML file with the CI pipelines and Kubernetes pods that may sign in with their workload identity, and their roles",
+		},
 		{"insecure", false, "allow non-loopback peer and gossip addresses without a gossip key"},
 		{"insecure_no_auth", false, "disable authentication; requires a loopback address for --http"},
 		{"log_level", "info", "debug, info, warn or error"},
 		{
 			"downgrade_window", "24h",
-			"how long a downgrade to the previous release remains possible after the last server is upgraded; 0s finalizes immediately",
+			"how long a downgrade to the previous release remains possible after the last server is upgraded; with 0s, the upgrade " +
+				"is irreversible at once",
 		},
 		{"drain_time", "0s", drainTimeHelp},
 		{"backup_dir", "", "directory for scheduled backups (default: no backups)"},
@@ -166,28 +177,48 @@ func serverOptions() []option {
 		},
 		{"backup_every", "24h", "interval between scheduled backups"},
 		{"backup_keep", 7, "number of this server's backups to keep; older ones are deleted after a new one is verified"},
-		{"export_dir", "", "directory to which exposures and outcomes are exported, with their user IDs (default: no export)"},
+		{
+			"export_dir", "",
+			"directory to which experiment events (which variant each user got, and what the user did) are exported, with their " +
+				"user IDs (default: no export)",
+		},
 		{
 			"export_s3", "",
-			"S3 bucket for the event export, instead of export_dir: https://HOST/BUCKET/FOLDER; credentials as for backup_s3",
+			"S3 bucket for the event export, instead of export_dir: https://HOST/BUCKET/FOLDER; credentials come from the AWS " +
+				"credential chain",
 		},
 		{"export_every", "1m", "interval between export uploads, 1s to 1h"},
-		{"export_buffer", "1GiB", "disk space in data_dir for events that wait for upload; beyond it, events are dropped from the export"},
+		{
+			"export_buffer", "1GiB",
+			"disk space in data_dir for events that wait for upload; when it is full, events are dropped from the export",
+		},
 		{
 			"archive_retention", "",
-			"how long archived audit events and rollout history are kept at least, such as 400d (default: unlimited)",
+			"minimum time for which archived audit events and rollout history are kept, such as 400d (default: unlimited)",
 		},
-		{"disk_reserve", "256MiB", "reject ordinary writes below this free disk space or below 5 %; capped at a quarter of the disk"},
+		{
+			"disk_reserve", "256MiB",
+			"free disk space that is reserved for important writes, such as kills and rollbacks; ordinary writes are rejected when " +
+				"less is free; the reserve is at least 5 % and at most 25 % of the disk",
+		},
 		{
 			"disk_ballast", "64MiB",
-			"size of a ballast file that is deleted when the disk is full, or 0 for none; capped at 1/16 of the disk",
+			"size of a placeholder file that the server deletes to free space when the disk is full, or 0 for no file; the file " +
+				"takes at most 1/16 of the disk",
 		},
-		{"no_fast_path", false, "disable the HTTP fast path; slower, for troubleshooting"},
+		{"no_fast_path", false, "disable the optimized HTTP handling of evaluation requests, which makes them slower; for troubleshooting"},
 		{"no_flagd", false, "disable the flagd protocol"},
 		{"no_unleash", false, "disable the Unleash protocol"},
-		{"no_preview", false, "keep no evaluation contexts in memory; disables the impact preview"},
+		{
+			"no_preview", false,
+			"keep no evaluation contexts in memory; hoist then cannot preview how many recent users a change would affect",
+		},
 		{"trace_every", 1000, "trace one in this many evaluations if OTEL_* variables enable tracing; 0 for none"},
-		{"dial_via", []string{}, "SERVER=OTHER: dial OTHER to reach the peer or gossip address SERVER, behind NAT or a proxy; repeatable"},
+		{
+			"dial_via", []string{},
+			"a pair of addresses, SERVER=OTHER: connect to OTHER instead of the peer or gossip address SERVER, for a server behind " +
+				"NAT or a proxy; repeatable",
+		},
 	}
 }
 
@@ -197,7 +228,7 @@ func (o option) variable() string { return "HOIST_SERVER__" + strings.ToUpper(o.
 
 // settingsFlags adds --config and one flag per option.
 func settingsFlags(f *pflag.FlagSet) {
-	f.String("config", "", "YAML file with these settings (keys with _ instead of -)")
+	f.String("config", "", "YAML file with these settings; its keys use underscores, such as data_dir for --data-dir")
 	for _, o := range serverOptions() {
 		help := o.help + " (" + o.variable() + ")"
 		switch fallback := o.fallback.(type) {

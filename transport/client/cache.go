@@ -39,6 +39,7 @@ type cache struct {
 	path                string
 	tenant, environment string // the file must match these
 	token               string // prefix of the token's hash; set only if the token selects the environment
+	tenantToken         string // the same prefix; set only if the token selects the tenant but not the environment
 	logger              *slog.Logger
 	failing             bool // the last save failed
 	// historySince is when the replica last switched to another history. The revision of an older file is not comparable.
@@ -47,9 +48,12 @@ type cache struct {
 
 func newCache(cfg ReplicaConfig) *cache {
 	c := &cache{path: cfg.CacheFile, tenant: cfg.Tenant, environment: cfg.Environment, logger: cfg.Logger}
-	if cfg.Environment == "" && cfg.Token != "" {
-		sum := sha256.Sum256([]byte(cfg.Token))
-		c.token = hex.EncodeToString(sum[:8])
+	sum := sha256.Sum256([]byte(cfg.Token))
+	switch hash := hex.EncodeToString(sum[:8]); {
+	case cfg.Environment == "" && cfg.Token != "":
+		c.token = hash
+	case cfg.Environment != "" && cfg.Tenant == "":
+		c.tenantToken = hash
 	}
 	return c
 }
@@ -59,6 +63,7 @@ type cacheHeader struct {
 	Tenant      string   `json:"tenant"`
 	Environment string   `json:"environment"`
 	Token       string   `json:"token,omitempty"`
+	TenantToken string   `json:"tenantToken,omitempty"` // absent in files of earlier releases
 	Position    Position `json:"position"`
 	Snapshot    uint64   `json:"snapshot"` // the snapshot's own revision
 	ChangedAt   int64    `json:"changedAt"`
@@ -84,6 +89,7 @@ type cacheState struct {
 	position      Position
 	unread        []string // see Replica.Unreadable
 	formatChanged bool     // the writer supported a different definition format, so a full snapshot is required
+	tenantToken   string   // the writer's cache.tenantToken
 }
 
 // restore loads and serves the cache file. An unusable file is logged, and the replica starts without it.
@@ -103,7 +109,15 @@ func (r *Replica) restore() {
 		k.position.KnownAt = time.Unix(0, 0)
 	}
 	k.position.KnownAt = time.Now().Add(-max(0, time.Since(k.position.KnownAt))) // switch to the monotonic clock
-	r.needsSnapshot = k.formatChanged
+	// Without a server, a rotated token cannot be distinguished from a token of another tenant. The file remains a fallback, but
+	// resuming from it could mix the flags of two tenants.
+	tenantUnknown := k.tenantToken != r.cache.tenantToken
+	if tenantUnknown && k.tenantToken != "" {
+		r.start.otherToken = true
+		r.logger.Warn("the cache file was written with another token, and may belong to another tenant; set the option Tenant",
+			slog.String("file", r.cache.path))
+	}
+	r.needsSnapshot = k.formatChanged || tenantUnknown
 	r.setUnreadable(k.unread)
 	r.publish(k.snapshot, k.position.Revision, true)
 	r.setStatus(Status{Position: k.position, Err: errNotYet})
@@ -213,7 +227,7 @@ func (c *cache) write(to io.Writer, k cacheState) error {
 		Tenant: c.tenant, Environment: c.environment, Token: c.token, Position: k.position, Snapshot: p.Revision, ChangedAt: p.ChangedAt,
 		Scope: p.ScopeRevision, Client: p.ClientRevision, Segment: p.SegmentRevision, Floor: p.Floor,
 		Flags: len(p.Flags), Segments: len(p.Segments), Tombstones: p.Tombstones, Form: evaluator.NewestSchemaVersion, Unread: k.unread,
-		HasOwners: !p.WithoutOwners, Owners: owners, OwnerRevisions: p.OwnerRevisions,
+		HasOwners: !p.WithoutOwners, Owners: owners, OwnerRevisions: p.OwnerRevisions, TenantToken: c.tenantToken,
 	})
 	if err != nil {
 		return err
@@ -293,7 +307,9 @@ func (c *cache) decode(data []byte) (cacheState, error) {
 	}
 	// A writer that supported a different definition format omitted the records that it could not decode.
 	grown := max(h.Form, evaluator.FirstSchemaVersion) != evaluator.NewestSchemaVersion
-	return cacheState{snapshot: evaluator.RestoreSnapshot(p), position: h.Position, unread: h.Unread, formatChanged: grown}, nil
+	return cacheState{
+		snapshot: evaluator.RestoreSnapshot(p), position: h.Position, unread: h.Unread, formatChanged: grown, tenantToken: h.TenantToken,
+	}, nil
 }
 
 // readRecords reads n records. It skips those that it cannot decode, which occur after a downgrade; the server sends them again.

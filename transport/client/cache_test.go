@@ -102,3 +102,21 @@ func TestCache_ReplacesFileOfAbandonedHistory(t *testing.T) {
 	c.historySince.Store(new(k.position.KnownAt.Add(-time.Second)))
 	require.EqualValues(t, 9, saved())
 }
+
+// Earlier releases did not record the token, so the tenant of their files is known only if the client names it.
+func TestCache_FileWithoutTokenHashResumesOnlyForNamedTenant(t *testing.T) {
+	for tenant, wantEpoch := range map[string]string{"": "", "shop": "epoch"} {
+		c, k := writeCacheFile(t, sampleSnapshot(t))
+		c.tenant = tenant
+		require.NoError(t, c.save(k))
+		empty := evaluator.EmptySnapshot("")
+		r := &Replica{logger: c.logger, live: evaluator.NewLive(empty), kills: newEarlyKills(empty)}
+		r.state.Store(r.newStatusVersion(Status{}))
+		r.cache = newCache(ReplicaConfig{CacheFile: c.path, Tenant: tenant, Environment: "dev", Token: "secret"})
+		r.restore()
+		require.Equal(t, "v", r.Evaluate("a", &evaluator.Context{}).Variant)
+		require.False(t, r.start.otherToken)
+		request, _ := r.resume()
+		require.Equal(t, wantEpoch, request.GetEpoch())
+	}
+}

@@ -48,7 +48,8 @@ type Config struct {
 	// discards events. The file's data counts as stale only if StaleAfter is set.
 	OfflineFile string
 	// CacheWait is how long Open and Ready wait for a server before they fall back to the cache file. They do not wait once every
-	// address has refused the connection. nil means 1 s; new(time.Duration(0)) starts from the file at once.
+	// address has refused the connection. nil means 1 s; new(time.Duration(0)) starts from the file at once, unless Tenant is empty and
+	// the file was written with another token.
 	CacheWait *time.Duration
 	// StartEmpty makes Open return at once. Until a server responds, getters use the cache file, or return their defaults with the
 	// error code PROVIDER_NOT_READY.

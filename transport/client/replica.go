@@ -130,6 +130,9 @@ func OpenReplica(cfg ReplicaConfig) (*Replica, error) {
 		r.restore()
 	}
 	cacheWait := *cmp.Or(cfg.CacheWait, new(defaultCacheWait))
+	if r.start.otherToken && cacheWait <= 0 {
+		cacheWait = defaultCacheWait
+	}
 	if r.start.restored && cacheWait <= 0 {
 		r.fallBack(slog.LevelInfo, "the cache wait is 0")
 	}

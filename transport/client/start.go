@@ -41,11 +41,12 @@ func (l *latch) isOpen() bool {
 // startup tracks the start of a Replica. The cache file is a fallback: the start completes with a server's flags if they arrive in
 // time.
 type startup struct {
-	restored bool   // the cache file was loaded; set before the subscription starts
-	synced   *latch // a server's first progress mark was applied
-	saved    *latch // the cache file was renewed after that
-	failed   *latch // every address has failed once
-	ready    *latch // the start is complete
+	restored   bool   // the cache file was loaded; set before the subscription starts
+	otherToken bool   // the file was written with another token, which may belong to another tenant
+	synced     *latch // a server's first progress mark was applied
+	saved      *latch // the cache file was renewed after that
+	failed     *latch // every address has failed once
+	ready      *latch // the start is complete
 }
 
 func newStartup() startup {

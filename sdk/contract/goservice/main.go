@@ -22,13 +22,13 @@ import (
 type object = map[string]any
 
 type options struct {
-	Addr, Token, Environment, CacheFile, OfflineFile, TestFile, WhenStale string
-	Application, ApplicationVersion, Instance                             string
-	StaleAfterMs, StartTimeoutMs                                          int64
-	CacheWaitMs                                                           *int64
-	ReportUse                                                             *bool
-	SampleContexts                                                        bool
-	ExposureAttributes                                                    []string
+	Addr, Token, Tenant, Environment, CacheFile, OfflineFile, TestFile, WhenStale string
+	Application, ApplicationVersion, Instance                                     string
+	StaleAfterMs, StartTimeoutMs                                                  int64
+	CacheWaitMs                                                                   *int64
+	ReportUse                                                                     *bool
+	SampleContexts                                                                bool
+	ExposureAttributes                                                            []string
 }
 
 type request struct {
@@ -129,7 +129,7 @@ func (s *service) start(o options) (err error) {
 	}
 	config := client.Config{
 		Addr: o.Addr, Token: o.Token, Environment: o.Environment, CacheFile: o.CacheFile, OfflineFile: o.OfflineFile, StartEmpty: true,
-		StaleAfter: milliseconds(o.StaleAfterMs), Application: o.Application,
+		Tenant: o.Tenant, StaleAfter: milliseconds(o.StaleAfterMs), Application: o.Application,
 		ApplicationVersion: o.ApplicationVersion, Instance: o.Instance,
 		NoUseReport: o.ReportUse != nil && !*o.ReportUse, SampleContexts: o.SampleContexts, ExposureAttributes: o.ExposureAttributes,
 		WhenStale: map[string]client.Staleness{"default": client.ServeDefault, "error": client.ServeError}[o.WhenStale],

@@ -26,7 +26,7 @@ const CLOCK_SLACK_MS = 5000;
 /** The fields that precede the records, in all releases. */
 interface Header {
   owner: string;
-  /** A hash of the token, if the token selects the tenant. Missing in files of released versions. */
+  /** A hash of the token, if the token selects the tenant but not the environment. Missing in files of released versions. */
   tokenHash?: string | undefined;
   form: number;
   epoch: string;
@@ -47,6 +47,8 @@ interface Content extends Header {
 export class Cache {
   /** The delay until the next save. It grows so that saving uses at most a tenth of the elapsed time. */
   pauseMs = 1000;
+  /** Whether the loaded file was written with another token, which may belong to another tenant. */
+  otherToken = false;
   readonly #path: string;
   /** Identifies the environment that the file must belong to. Serving another environment's flags would be worse than serving none. */
   readonly #owner: string;
@@ -63,7 +65,7 @@ export class Cache {
     this.#path = resolve(path);
     const tokenHash = sha256(token.trim()).slice(0, 16);
     this.#owner = `${tenant.trim()}/${environment.trim() || `token ${tokenHash}`}`;
-    this.#tokenHash = tenant.trim() ? undefined : tokenHash;
+    this.#tokenHash = environment.trim() && !tenant.trim() ? tokenHash : undefined;
   }
 
   /** Reads the file, if there is a usable one. */
@@ -141,8 +143,11 @@ export class Cache {
 
   *#decode(file: Buffer): Steps<Kept> {
     const content = JSON.parse((yield* this.#verify(file)).json.toString()) as Content;
-    if (content.tokenHash && content.tokenHash !== this.#tokenHash) {
-      // Without a server, a rotated token cannot be distinguished from a token of another tenant.
+    // Without a server, a rotated token cannot be distinguished from a token of another tenant. The file remains a fallback, but
+    // resuming from it could mix the flags of two tenants.
+    const tenantUnknown = this.#tokenHash !== undefined && content.tokenHash !== this.#tokenHash;
+    if (tenantUnknown && content.tokenHash) {
+      this.otherToken = true;
       const message = `the cache file ${this.#path} was written with another token, and may belong to another tenant; set the option tenant`;
       this.events.warn("cache read", message);
     }
@@ -152,7 +157,7 @@ export class Cache {
     for (const [name, why] of content.unreadable) yield* unreadable.add(name, new Error(why));
     copy.apply(records);
     copy.apply(unreadable);
-    const complete = content.form === SCHEMA_VERSION && content.unreadable.length === 0 && copy.unreadable.size === 0;
+    const complete = !tenantUnknown && content.form === SCHEMA_VERSION && content.unreadable.length === 0 && copy.unreadable.size === 0;
     return { copy, ageMs: ageOf(content), complete };
   }
 }

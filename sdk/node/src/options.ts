@@ -15,7 +15,8 @@ export interface Options {
   cacheFile?: string | undefined;
   /**
    * How long `open` and `ready` wait for a server before they fall back to the cache file; 0 starts from it at once. They do not wait
-   * once every address has refused the connection. Default: 1,000.
+   * once every address has refused the connection. Default: 1,000, which also replaces 0 if `tenant` is not set and the file was
+   * written with another token.
    */
   cacheWaitMs?: number | undefined;
   /** How long `open` and `ready` wait for flags. Default: 10,000. */

@@ -14,7 +14,7 @@ const MAX_NAMED_KILLS = 1000;
 export interface Kept {
   copy: Copy;
   ageMs: number;
-  /** Whether a stream can resume from the copy. Another release may have omitted definitions that this release reads. */
+  /** Whether a stream can resume from the copy. It cannot if another release omitted definitions, or if the tenant is unknown. */
   complete: boolean;
 }
 

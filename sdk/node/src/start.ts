@@ -4,6 +4,7 @@ import type { Follower } from "./follower.js";
 import type { Replica } from "./replica.js";
 import { settlesWithin } from "./timing.js";
 
+export const DEFAULT_CACHE_WAIT_MS = 1000;
 /** How long a slow disk may delay the start. */
 const FIRST_SAVE_WAIT_MS = 1000;
 /** How long closing waits for a server's first response. */
@@ -26,6 +27,7 @@ export class Start {
   /** Completes the start. The first save comes before that, because a short-lived process may exit without `close`. */
   async run(cacheWaitMs: number, cache: Cache, save: () => Promise<void>, closing: Promise<void>): Promise<void> {
     const { replica, follower } = this;
+    if (cache.otherToken) cacheWaitMs ||= DEFAULT_CACHE_WAIT_MS;
     if (this.#restored && cacheWaitMs === 0) return this.fallBack("cacheWaitMs is 0");
     const decided = Promise.race([follower.synced, closing, ...(this.#restored ? [follower.connectionRefused] : [])]);
     if (!this.#restored) await decided;

@@ -13,7 +13,7 @@ import type { Options } from "./options.js";
 import { Replica } from "./replica.js";
 import { Server } from "./server.js";
 import type { Source } from "./source.js";
-import { Start } from "./start.js";
+import { DEFAULT_CACHE_WAIT_MS, Start } from "./start.js";
 import { StatusReporter } from "./status.js";
 import { deferred, pause, repeat, within } from "./timing.js";
 import { Tracker } from "./tracker.js";
@@ -46,7 +46,7 @@ export class Upstream implements Source {
   readonly #done: Promise<void>;
 
   constructor(options: Options) {
-    const { reportUse = true, sampleContexts = false, cacheFile, cacheWaitMs = 1000 } = options;
+    const { reportUse = true, sampleContexts = false, cacheFile, cacheWaitMs = DEFAULT_CACHE_WAIT_MS } = options;
     const closing = this.#closing.signal;
     const events = (this.events = new Events(options.logger));
     const replica = (this.#replica = new Replica(events, options.staleAfterMs));

@@ -292,19 +292,19 @@ def test_events_compare_large_snapshots_outside_the_event_loop(
 
 def test_cache_of_a_release_loads_and_is_checked(scripted: Scripted, connect: Connect, gate: Gate, tmp_path: Path) -> None:
     records = [*many(1), record("bad", 1, novelty=True), record("member", True, rules=IN_SEGMENT), segment("other")]
-    head = {"owner": ["", "dev", ""], "form": 3, "epoch": "e", "revision": 5, "changed": 5, "knownAt": 1.0, "flags": MANY + 2}
+    head = {"owner": ["shop", "dev", ""], "form": 3, "epoch": "e", "revision": 5, "changed": 5, "knownAt": 1.0, "flags": MANY + 2}
     lines = [json.dumps(head | {"edits": {"s": {"user-7": True}}}).encode(), *(base64.b64decode(str(r["body"])) for r in records)]
     lines[1] = json.dumps(json.loads(lines[1]), sort_keys=True).encode()  # the key is not the first field
     body, file = b"\n".join(lines), tmp_path / "flags"
     file.write_bytes(b"hoist python cache 1\n" + hashlib.sha256(body).hexdigest().encode() + b"\n" + body)
-    flags = connect(scripted.addr, environment="dev", cache_file=file)
+    flags = connect(scripted.addr, tenant="shop", environment="dev", cache_file=file)
     assert (flags.integer("f0", 0), flags.integer("bad", 0), is_member(flags)) == (1, 0, True)
     scripted.accept().send(HEAD, difference(5, 6))
     gate.open()
     until(lambda: flags._live.checked.revision == 6)
     flags.close()
     assert (header(file)["unreadable"], header(file)["flags"]) == (["bad"], MANY + 1)
-    again = connect(scripted.addr, environment="dev", cache_file=file)
+    again = connect(scripted.addr, tenant="shop", environment="dev", cache_file=file)
     assert (again._live.checked.revision, again.integer("f1", 0), is_member(again)) == (6, 1, True)
 
 

@@ -39,8 +39,11 @@ class Cache:
 
     def __init__(self, live: Live, path: str | os.PathLike[str], tenant: str, environment: str, token: str) -> None:
         self._live, self.path = live, Path(path).expanduser().absolute()
+        token_hash = hashlib.sha256(token.encode()).hexdigest()[:16]
         # Without an explicit environment, the token selects the environment, so the file is bound to the token.
-        self._owner = [tenant, environment, "" if environment else hashlib.sha256(token.encode()).hexdigest()[:16]]
+        self._owner = [tenant, environment, "" if environment else token_hash]
+        self._token_hash = token_hash if environment and not tenant else ""  # set if the token selects only the tenant
+        self.other_token = False  # the restored file was written with another token, which may belong to another tenant
         self._saved = live.checked
         self.renewed = False  # the first save after a server's response has finished
 
@@ -53,6 +56,9 @@ class Cache:
         except (OSError, ValueError) as error:
             self._live.warn("cache read", f"the cache file {self.path} is not used: {error}")
             return False
+        if self.other_token:
+            message = f"the cache file {self.path} was written with another token, and may belong to another tenant; set the option tenant"
+            self._live.warn("cache read", message)
         self._live.restore(self._saved)
         return True
 
@@ -113,6 +119,10 @@ class Cache:
         snapshot = draft.finish(get(head, "epoch", str), get(head, "changed", int), get(head, "changedAt", int))
         for _ in paced(snapshot.prepare()):
             pass
+        # Without a server, a rotated token cannot be distinguished from a token of another tenant. The file remains a fallback, but
+        # resuming from it could mix the flags of two tenants. Files of earlier releases have no hash.
+        if (token_hash := get(head, "tokenHash", str)) != self._token_hash:
+            resumable, self.other_token = False, bool(token_hash)
         return State(snapshot, get(head, "revision", int), time.monotonic() - _age(head), resumable and not snapshot.unreadable, serial=1)
 
     def _save(self, refresh_after: float) -> None:
@@ -148,6 +158,7 @@ class Cache:
         segments = [segment for record in paced(snapshot.segments.values()) if (segment := record.load())]
         head = {
             "owner": self._owner,
+            "tokenHash": self._token_hash,
             "form": SCHEMA_VERSION,
             "checkedBy": VERSION,  # this release can load the records without checking them again
             "epoch": snapshot.epoch,

@@ -29,7 +29,7 @@ from ._offline import read_offline_file
 from ._pacing import paced
 from ._publisher import Publisher
 from ._reporter import Reporter
-from ._start import Start
+from ._start import DEFAULT_CACHE_WAIT, Start
 from ._status import Session
 from ._usage import Usage
 
@@ -97,7 +97,7 @@ class Client(Getters):
         environment: str | None = None,
         cache_file: str | os.PathLike[str] | None = None,
         offline_file: str | os.PathLike[str] | None = None,
-        cache_wait: float = 1,
+        cache_wait: float = DEFAULT_CACHE_WAIT,
         stale_after: float | None = None,
         when_stale: WhenStale = "serve",
         hooks: Iterable[Hook] = (),
@@ -118,7 +118,8 @@ class Client(Getters):
             environment: defaults to the token's environment.
             cache_file: stores the last known flags, so that the application can start while no server responds.
             offline_file: instead of addr, a file from `hoist export --format sdk`. The client never connects, and discards events.
-            cache_wait: seconds that wait_ready and ready wait for a server before they fall back to the cache file; 0 for none.
+            cache_wait: seconds that wait_ready and ready wait for a server before they fall back to the cache file; 0 for none,
+                unless tenant is not set and the file was written with another token.
                 They do not wait once every address has refused the connection.
             stale_after: the age in seconds at which data counts as stale, at least 5. The default is 15, and no limit for offline_file.
             when_stale: what getters return for stale data: the last known value ("serve"), your "default", or your default with an "error".

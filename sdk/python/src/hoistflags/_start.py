@@ -8,6 +8,7 @@ from ._cache import Cache
 from ._live import Live, log
 
 # In seconds.
+DEFAULT_CACHE_WAIT = 1
 FIRST_SAVE_WAIT = 1.0  # how long a slow disk may delay the start
 RENEW_WAIT = 2.0  # how long close waits for a server's first response
 
@@ -19,7 +20,9 @@ class Start:
         self._live, self._cache, self._cache_wait = live, cache, cache_wait
         live.starting = True
         self._restored = cache.restore()
-        if self._restored and cache_wait == 0:
+        if cache.other_token:
+            self._cache_wait = cache_wait or DEFAULT_CACHE_WAIT
+        elif self._restored and cache_wait == 0:
             self.fall_back("cache_wait is 0", logging.INFO)
 
     def run(self, stopped: Stop) -> None:

@@ -39,6 +39,12 @@ final class CacheFile {
    */
   private final String owner;
 
+  /** A hash of the token if it selects the tenant but not the environment, and otherwise empty. */
+  private final String tokenHash;
+
+  /** Whether the restored file was written with another token, possibly of another tenant. */
+  volatile boolean otherToken;
+
   // Guarded by this.
   private Environment saved = Environment.EMPTY;
   private double savedKnownAt = Clock.NEVER;
@@ -50,12 +56,12 @@ final class CacheFile {
     this.replica = replica;
     this.events = events;
     path = options.cacheFile.toAbsolutePath();
+    String hash = sha256(options.token).substring(0, 16);
     owner =
         options.tenant
             + "/"
-            + (options.environment.isEmpty()
-                ? "token " + sha256(options.token).substring(0, 16)
-                : options.environment);
+            + (options.environment.isEmpty() ? "token " + hash : options.environment);
+    tokenHash = options.tenant.isEmpty() && !options.environment.isEmpty() ? hash : "";
   }
 
   /** Serves the file's content, and reports whether there was a usable file. */
@@ -82,10 +88,25 @@ final class CacheFile {
               content.integer("revision"),
               content.integer("changed"),
               content.integer("changedAt"));
+      // Without a server, a rotated token cannot be distinguished from a token of another tenant.
+      // The file remains a fallback, but resuming from it could mix the flags of two tenants.
+      // Files of earlier releases have no hash.
+      boolean tenantUnknown = !content.text("tokenHash").equals(tokenHash);
+      otherToken = tenantUnknown && !content.text("tokenHash").isEmpty();
+      if (otherToken) {
+        events.warn(
+            "cache read",
+            "the cache file "
+                + path
+                + " was written with another token, and may belong to another tenant;"
+                + " set the option tenant");
+      }
       replica.restore(
           copy,
           ageOf(content),
-          content.integer("form") == Environment.SCHEMA_VERSION && saved.unreadable().isEmpty());
+          !tenantUnknown
+              && content.integer("form") == Environment.SCHEMA_VERSION
+              && saved.unreadable().isEmpty());
       return true;
     } catch (NoSuchFileException absent) {
       return false;
@@ -177,6 +198,8 @@ final class CacheFile {
         Map.of(
             "owner",
             owner,
+            "tokenHash",
+            tokenHash,
             "form",
             Environment.SCHEMA_VERSION,
             "epoch",

@@ -17,6 +17,8 @@ import javax.net.ssl.SSLContext;
  * value.
  */
 public final class Options {
+  static final Duration DEFAULT_CACHE_WAIT = Duration.ofSeconds(1);
+
   static final int MAX_NAME_BYTES = 128;
 
   final List<String> addresses;
@@ -81,7 +83,7 @@ public final class Options {
     private String environment = "";
     private Path cacheFile;
     private Path offlineFile;
-    private Duration cacheWait = Duration.ofSeconds(1);
+    private Duration cacheWait = DEFAULT_CACHE_WAIT;
     private Duration startTimeout = Duration.ofSeconds(10);
     private Duration staleAfter;
     private WhenStale whenStale = WhenStale.SERVE;
@@ -139,7 +141,8 @@ public final class Options {
 
     /**
      * Sets how long the start waits for a server before it uses the cache file. The default is 1 s;
-     * zero does not wait.
+     * zero does not wait. The default also replaces zero if no tenant is set and the file was
+     * written with another token.
      */
     public Builder cacheWait(Duration cacheWait) {
       this.cacheWait = atLeast("cacheWait", cacheWait, 0);

@@ -3,6 +3,7 @@ package com.github.hoistflags;
 import com.github.hoistflags.internal.Flag;
 import com.github.hoistflags.internal.Result;
 import com.github.hoistflags.internal.Value;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.Objects;
@@ -73,10 +74,14 @@ final class Upstream implements Backend {
       workers.start(usage::run);
     }
     if (cache != null) {
-      if (restored && options.cacheWait.isZero()) {
+      Duration cacheWait =
+          cache.otherToken && options.cacheWait.isZero()
+              ? Options.DEFAULT_CACHE_WAIT
+              : options.cacheWait;
+      if (restored && cacheWait.isZero()) {
         fallBack("cacheWait is 0");
       }
-      workers.start(() -> startWithCache(Clock.millis(options.cacheWait)));
+      workers.start(() -> startWithCache(Clock.millis(cacheWait)));
     }
     try {
       Runtime.getRuntime().addShutdownHook(exitHook);

@@ -102,6 +102,7 @@ public final class ContractService {
       switch (name) {
         case "addr" -> options.addr(given.text(name));
         case "token" -> options.token(given.text(name));
+        case "tenant" -> options.tenant(given.text(name));
         case "environment" -> options.environment(given.text(name));
         case "cacheFile" -> options.cacheFile(Path.of(given.text(name)));
         case "cacheWaitMs" -> options.cacheWait(Duration.ofMillis(given.integer(name)));

@@ -102,20 +102,3 @@ func (c dipCheck) hasRisen(spec *model.Metric, low *model.Measurement, later []m
 	isWorse := func(x model.Measurement) bool { return sentence.WorseBy(spec, low, &x, c.factor) }
 	return slices.ContainsFunc(later, isWorse) && math.Abs(mean-sentence.ParseResult(low.Value, spec)) > c.deviations*deviation
 }
-
-// WasBrieflyHealthy reports whether a failing metric was healthy between two of the first scrapes after the write. Unlike a dip, that time
-// lies wholly after the write, so the write may be a repair that another incident followed. The metric must not be a count.
-func WasBrieflyHealthy(g *model.Guard, m *model.GuardMetric, query PastQuery) bool {
-	if !HasStages(g) || g.Restarted || !hasFailingBaseline(m) || m.Repaired {
-		return false
-	}
-	for _, scrape := range scrapeIntervals {
-		for _, step := range []time.Duration{2, 3} {
-			end := time.UnixMilli(g.Started).Add(step * scrape)
-			if end.UnixMilli() < g.Until && query(end, 2*scrape).Verdict == model.VerdictSuccessful {
-				return true
-			}
-		}
-	}
-	return false
-}

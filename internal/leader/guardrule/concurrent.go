@@ -61,7 +61,7 @@ type unguardedRelease struct {
 // unguardedReleasesSince returns the unguarded releases after a time: first the schedules, and then each write once, the newest first.
 func unguardedReleasesSince(env *fsm.Environment, since int64) (releases []unguardedRelease) {
 	for _, x := range env.Scheduled() {
-		if x.Effect != nil && x.At > since {
+		if x = beforeKill(env, x); x.Effect != nil && x.At > since {
 			object := string(model.ObjectFlag) + "/" + x.Flag
 			releases = append(releases, unguardedRelease{"a schedule of flag " + x.Flag, object, killCommand + x.Flag, x.At})
 		}
@@ -95,13 +95,45 @@ func unguardedReleasesSince(env *fsm.Environment, since int64) (releases []ungua
 	return releases
 }
 
-// findUnguardedCause returns an unguarded release of another object that came after a guard's write, and so shortly before its failure
-// that it is the likelier cause. The result is empty if there is none, or if the write is not established.
-func findUnguardedCause(env *fsm.Environment, g *model.Guard, now int64) unguardedRelease {
+// beforeKill returns a schedule as it was before the current kill of its flag, which may have suspended it.
+func beforeKill(env *fsm.Environment, x model.Override) model.Override {
+	if kill, _ := env.KillOf(x.Flag); kill != nil {
+		earlier, _ := env.OverridesAt(x.Flag, kill.Revision-1)
+		if at := slices.IndexFunc(earlier, func(other model.Override) bool { return other.Owner == x.Owner }); at >= 0 {
+			return earlier[at]
+		}
+	}
+	return x
+}
+
+// unguardedCauses returns the unguarded releases of other objects that came after a guard's write, and so shortly before its failure that
+// they are likelier causes.
+func unguardedCauses(env *fsm.Environment, g *model.Guard, f lateFailure) []unguardedRelease {
+	return slices.DeleteFunc(unguardedReleasesSince(env, max(g.Started, f.healthyAt-f.span)), func(r unguardedRelease) bool {
+		mayBeResponse := r.at == env.LastMitigation() || f.isContinued && r.at > f.healthyAt
+		return mayBeResponse || slices.Contains(g.Objects, r.object)
+	})
+}
+
+// findStop returns the time and the revision of the kill or the other mitigation that has stopped a release, or zeros.
+func (r unguardedRelease) findStop(env *fsm.Environment) (at int64, revision uint64) {
+	if key, isFlag := strings.CutPrefix(r.object, string(model.ObjectFlag)+"/"); isFlag {
+		if kill, _ := env.KillOf(key); kill != nil && kill.At > r.at {
+			return kill.At, kill.Revision
+		}
+	}
+	if later := editsSince(env, r.object, r.at); len(later) > 0 && later[0].At == env.LastMitigation() {
+		return later[0].At, later[0].Revision
+	}
+	return 0, 0
+}
+
+// findLiveUnguardedCause returns the first of the unguardedCauses that has not been stopped. The result is empty if there is none, or if
+// the write is not established.
+func findLiveUnguardedCause(env *fsm.Environment, g *model.Guard, now int64) unguardedRelease {
 	if f, ok := lateFailureOf(g, now); ok {
-		for _, r := range unguardedReleasesSince(env, max(g.Started, f.healthyAt-f.span)) {
-			mayBeResponse := r.at == env.LastMitigation() || f.isContinued && r.at > f.healthyAt
-			if !mayBeResponse && !slices.Contains(g.Objects, r.object) {
+		for _, r := range unguardedCauses(env, g, f) {
+			if stoppedAt, _ := r.findStop(env); stoppedAt == 0 {
 				return r
 			}
 		}

@@ -71,7 +71,7 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 			v.Reason += ", so the writes that were reverted first are no longer remembered as having failed"
 		}
 	}
-	if cause := findUnguardedCause(env, g, now); v.Failed && cause.name != "" {
+	if cause := findLiveUnguardedCause(env, g, now); v.Failed && cause.name != "" {
 		v.SecondStage, v.Blamed, v.StopCommand = true, false, cause.stopCommand
 		v.Reason += "; the likelier cause is " + cause.name + ", which hoist does not revert"
 	}
@@ -124,7 +124,7 @@ func factsOf(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) Facts {
 	case g.Mitigation, m.Recovered > 0, m.Before != nil && m.Before.Verdict == model.VerdictSuccessful:
 		f.Before = Healthy // for a mitigation without a healthy baseline, Assess would have set FailingBefore
 	}
-	if f.Fails = counted.HasFailed() || g.HasMissedRecovery(m); !f.Fails {
+	if f.Fails = counted.HasFailed() || g.HasMissedRecovery(m) || isRecheckInterrupted(g, m); !f.Fails {
 		return f
 	}
 	f.FailsAtEnd = last.At >= g.Until && isFailure(m, last)

@@ -46,6 +46,9 @@ type lateFailure struct {
 
 // stageOf returns the stage of a guard that would end now.
 func stageOf(env *fsm.Environment, g *model.Guard, now int64) revertStage {
+	if slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool { return isRecheckInterrupted(g, &m) }) {
+		return revertStage{reason: "the write was stopped before a measurement showed whether the cause was " + g.Recheck.Release}
+	}
 	f, ok := lateFailureOf(g, now)
 	if !ok {
 		return revertStage{}
@@ -71,6 +74,13 @@ func stageOf(env *fsm.Environment, g *model.Guard, now int64) revertStage {
 		return revertStage{reason: established + "it is the newest of the guarded writes that may be the cause"}
 	}
 	return revertStage{}
+}
+
+// isRecheckInterrupted reports whether users have stopped getting a write, for example by a kill, before its failed metric has recovered in
+// a recheck. A recovery can then no longer speak for the write, so the failure counts.
+func isRecheckInterrupted(g *model.Guard, m *model.GuardMetric) bool {
+	isRechecked, last := !m.State.DryRun && !m.Repaired && m.Discounted > 0 && m.HealthyAt < g.Recheck.Until, m.State.Newest()
+	return isRechecked && g.Exposure.Mask != "" && last.Verdict != model.VerdictSuccessful && last.Recent != model.VerdictSuccessful
 }
 
 // lateFailureOf returns the failure of a guard that has stopped measuring. ok is false if no metric is failing, or if one is failing for
@@ -104,7 +114,7 @@ func isEstablished(g *model.Guard, m *model.GuardMetric) bool {
 	return m.HealthyAfter.Of() >= querywindow.Of(g.Args, &m.Spec).PresumedLength()
 }
 
-// findLastRevert returns the last revert or rollback that may have removed the cause of a failure, unless the guard has already
+// findLastRevert returns the last revert, rollback or kill that may have removed the cause of a failure, unless the guard has already
 // rechecked it. hasConflict is set if another write has failed in that time, and could not be reverted.
 func findLastRevert(env *fsm.Environment, g *model.Guard, f lateFailure) (last *Recheck, hasConflict bool) {
 	since := max(f.at-f.span, g.Recheck.From, g.Started)
@@ -125,6 +135,12 @@ func findLastRevert(env *fsm.Environment, g *model.Guard, f lateFailure) (last *
 	for _, r := range env.Rollouts() {
 		if r.Phase == model.PhaseRolledBack || r.Phase == model.PhaseAborted {
 			consider("rollout "+r.ID, r.EndedAt, r.Revision)
+		}
+	}
+	if g.Exposure.Mask == "" && env.LastMitigation() > since { // if the write was stopped too, a recovery would not clear it
+		for _, r := range unguardedCauses(env, g, f) {
+			at, revision := r.findStop(env)
+			consider(r.name, at, revision)
 		}
 	}
 	return last, hasConflict

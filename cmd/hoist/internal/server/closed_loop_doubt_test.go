@@ -24,6 +24,7 @@ var doubtScenarios = []func(*teamRelease){
 	(*teamRelease).releaseSlowFailureAmongHealthy, (*teamRelease).releaseBadAfterHealthyWithRecordingRule,
 	(*teamRelease).repairPartlyWithinTwoScrapes, (*teamRelease).releaseBadWithTooFewErrors, (*teamRelease).releaseUnguardedAfterHealthy,
 	(*teamRelease).releaseWithGuardShorterThanRecordingRule, (*teamRelease).repairJustBeforeOutage,
+	(*teamRelease).stopUnguardedAfterHealthy, (*teamRelease).stopUnguardedDuringSlowFailure,
 }
 
 // releaseInDoubt returns the scenario of a seed.
@@ -208,5 +209,49 @@ func (r *teamRelease) releaseUnguardedAfterHealthy() {
 	}
 	if r.advanceTime(loopDelivery); r.isServed(cause) {
 		r.reportViolation(noWorkingAdvice, "%s", cause.variant)
+	}
+}
+
+// releaseAndStop serves a variant of the next flag without a guard, and stops it before the next scrape.
+func (r *teamRelease) releaseAndStop(errors float64) {
+	r.advanceTime(time.Until(time.Now().Truncate(lateDataScrape).Add(lateDataScrape)))
+	flag, stop := r.unused[0], pickOne(r.random, "kill", "undo")
+	if stop == "kill" && r.random.IntN(2) == 0 {
+		at := time.Now().Add(2 * time.Second).UTC().Format(time.RFC3339)
+		r.setErrors(variantName(flag, 2), errors)
+		r.mustRunCommand(r.operator, "flag", "schedule", "create", flag, "--value", variantName(flag, 2), "--at", at)
+	} else {
+		r.editNextFlag(errors)
+	}
+	r.advanceTime(10 * time.Second)
+	r.mustRunCommand(r.operator, "flag", stop, flag)
+}
+
+func (r *teamRelease) stopUnguardedAfterHealthy() {
+	r.startWithPrometheus(pickOne(r.random, rangeQuery, "job:errors:ratio60s"))
+	healthy := r.writeNextFlag(0)
+	r.waitBetween(65, 90)
+	r.releaseAndStop(0.9)
+	if r.awaitResult(healthy).Status != model.GuardPassed || !r.isServed(healthy) {
+		r.reportViolation(establishedWriteFails, "%s", healthy.variant)
+	}
+}
+
+// stopUnguardedDuringSlowFailure has an operator who suspects the wrong release, and may then kill the right one.
+func (r *teamRelease) stopUnguardedDuringSlowFailure() {
+	r.failureLimit = 0
+	r.startWithPrometheus(rangeQuery)
+	slow := r.writeNextFlag(0)
+	r.waitBetween(65, 90)
+	r.releaseAndStop(0)
+	r.setErrors(slow.variant, 0.9)
+	if r.random.IntN(2) == 0 {
+		r.waitBetween(4, 25)
+		r.mustRunCommand(r.operator, "flag", "kill", slow.flag)
+		r.awaitResult(slow)
+		r.mustRunCommand(r.operator, "flag", "unkill", slow.flag, "--guard", "off")
+	}
+	if r.advanceTime(r.detectionTime()); r.isServed(slow) {
+		r.reportViolation(badWriteStays, "%s", slow.variant)
 	}
 }

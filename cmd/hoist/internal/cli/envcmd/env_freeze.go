@@ -116,19 +116,6 @@ func (s *freezeScope) describe(n *remote.Node) string {
 	return "environment " + n.Environment
 }
 
-// unfreezeHint returns the command line that ends a freeze.
-func unfreezeHint(of, flag, kind string) string {
-	switch {
-	case kind == string(model.FreezeBudget):
-		return "hoist env budget --remove"
-	case of == string(model.OfFlag):
-		return "hoist env unfreeze --flag " + flag
-	case of != "":
-		return "hoist env unfreeze --whole " + of
-	}
-	return "hoist env unfreeze"
-}
-
 // envUnfreezeCommand ends only the freeze with exactly the given scope. If a wider freeze still applies, it prints the command that ends
 // that freeze.
 func envUnfreezeCommand(a *command.App) *cobra.Command {
@@ -165,8 +152,10 @@ func envUnfreezeCommand(a *command.App) *cobra.Command {
 			if err := a.Report(cmd.Context(), n, w, response, scope.describe(n)+" has no freeze of its own"); err != nil {
 				return err
 			}
+			freeze := model.Frozen{Of: model.FreezeOf(remaining.GetOf()), Flag: remaining.GetFlag(),
+				Kind: model.FreezeKind(remaining.GetKind())}
 			a.Notef("it is still frozen %s: %s; to end that freeze: %s", output.ByActor(remaining.GetBy()), remaining.GetReason(),
-				unfreezeHint(remaining.GetOf(), remaining.GetFlag(), remaining.GetKind()))
+				freeze.UnfreezeCommand())
 			return nil
 		},
 	}

@@ -152,10 +152,12 @@ func (f *noticeFinder) addCopy(kind model.ObjectKind, key string, record []byte)
 	f.add(nodeName(kind, key), dates, removed)
 	written := func() enddate.Item { return decodeDatedItem(kind, record) }
 	n := enddate.Notice{Node: nodeName(kind, key), Revived: f.env.revivedKeys(kind, key, f.now, written)}
-	if history := f.env.versions(kind, key); stored == nil && len(history) > 0 {
-		n.MayLackDates = history[len(history)-1].Revision < expiriesOf(history).migratedAt && written().ListsKeys()
+	history := f.env.versions(kind, key)
+	if stored == nil && len(history) > 0 && history[len(history)-1].Revision < expiriesOf(history).migratedAt {
+		it := written()
+		n.MayLackDates = it.Undated(it.AllKeys()).Keys()
 	}
-	if len(n.Revived) > 0 || n.MayLackDates {
+	if len(n.Revived)+len(n.MayLackDates) > 0 {
 		f.notices = append(f.notices, n)
 	}
 }

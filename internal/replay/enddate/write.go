@@ -89,7 +89,8 @@ type Notice struct {
 	Removed Dates  // the stored dates that a copied or restored definition lacks, although it lists their keys
 	Revived Dates  // the past dates of the expired keys that such a definition lists without a date
 
-	MayLackDates bool // the flag was deleted while end dates were schedules, which were deleted with it
+	// MayLackDates has the undated targets of a flag that was deleted while end dates were schedules, which were deleted with it.
+	MayLackDates []string
 }
 
 // Expiry is the next removal of keys from one flag or segment.

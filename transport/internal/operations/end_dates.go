@@ -129,10 +129,10 @@ func endDateWarnings(state *fsm.State, c fsm.Command, startAt string) (warnings 
 		if len(n.Revived) > 0 {
 			warnings = append(warnings, problem.New(problem.EndDateRemoved, "%s", revivedText(n.Node, n.Revived)))
 		}
-		if n.MayLackDates {
+		if len(n.MayLackDates) > 0 {
 			warnings = append(warnings, problem.New(problem.EndDateRemoved,
-				"%s was deleted before cluster version 8, together with any pending end dates; set those again with --until",
-				nodeText(n.Node)))
+				"%s was deleted before cluster version 8, together with any pending end dates, so these targets get no end: %s; "+
+					"set their dates with --until", nodeText(n.Node), keysText(n.MayLackDates, nil)))
 		}
 		if len(n.Removed) > 0 {
 			warnings = append(warnings, problem.New(problem.EndDateRemoved,
@@ -167,11 +167,16 @@ func leftOutText(node string, dates enddate.Dates) string {
 		nodeText(node), datedKeysText(dates))
 }
 
-func datedKeysText(dates enddate.Dates) string {
+func datedKeysText(dates enddate.Dates) string { return keysText(dates.Keys(), dates) }
+
+// keysText lists the first keys, each with its date if it has one.
+func keysText(keys []string, dates enddate.Dates) string {
 	const maxKeys = 5
-	var texts []string
-	for _, key := range dates.Keys() {
-		texts = append(texts, fmt.Sprintf("%.80q (%s)", key, dates[key]))
+	texts := make([]string, len(keys))
+	for i, key := range keys {
+		if texts[i] = fmt.Sprintf("%.80q", key); dates[key] != "" {
+			texts[i] += " (" + dates[key] + ")"
+		}
 	}
 	return joinFirst(texts, maxKeys)
 }

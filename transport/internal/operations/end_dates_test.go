@@ -324,8 +324,11 @@ func TestEndDates_PassedBeforeMigration(t *testing.T) {
 				c.since(f)
 				f.passHours(1)
 				f.applyAsSystem(fsm.RaiseVersion{Version: stateversion.EndDates})
-				notices := f.state().EndDateNotices(fsm.Restore{Scope: dev, Object: "flag", Key: "trial", Revision: old.Revision}, 0)
-				require.Equal(t, strings.HasSuffix(name, "deleted"), len(notices) == 1 && notices[0].MayLackDates)
+				var undated []string
+				for _, n := range f.state().EndDateNotices(fsm.Restore{Scope: dev, Object: "flag", Key: "trial", Revision: old.Revision}, 0) {
+					undated = append(undated, n.MayLackDates...)
+				}
+				require.Equal(t, map[string][]string{"deleted": {"acme", "globex"}, "expired and deleted": {"globex"}}[name], undated)
 				_, err := f.History.Revert(t.Context(), f.request(f.admin), dev, point)
 				require.NoError(t, err)
 				require.Equal(t, c.isServed, f.servesOn(dev, "trial", "acme"), "after the revert")
@@ -338,6 +341,38 @@ func TestEndDates_PassedBeforeMigration(t *testing.T) {
 				require.Equal(t, c.isServed, f.servesOn(dev, "trial", "acme"), "after the apply")
 				require.True(t, f.servesOn(dev, "trial", "globex"))
 			})
+		})
+	}
+}
+
+func TestEndDates_FilesKeepExpiryBeforeMigration(t *testing.T) {
+	t.Parallel()
+	for first, isServed := range map[string]bool{`"acme","globex","hooli"`: false, `"globex","hooli"`: true} {
+		synctest.Test(t, func(t *testing.T) {
+			f, flag := newFixtureAtVersion(t, stateversion.TargetEnds), trialFlag(t, `"acme","globex","hooli"`)
+			apply := func(description string) {
+				flag.Description = description
+				f.mustApplyFiles(dev, manifestOfFlags(flag))
+				require.Equal(t, isServed, f.servesOn(dev, "trial", "acme"), "files began with %s; edit %q", first, description)
+				require.True(t, f.servesOn(dev, "trial", "globex"))
+			}
+			f.mustApplyFiles(dev, manifestOfFlags(trialFlag(t, first)))
+			f.mustPut(dev, flag)
+			f.apply(endSchedule(dev, "acme", 1))
+			f.apply(endSchedule(dev, "hooli", 2))
+			f.passHours(1)
+			for _, description := range []string{"", "edited", "edited"} {
+				apply(description)
+			}
+			f.applyAsSystem(fsm.RaiseVersion{Version: stateversion.EndDates})
+			f.passHours(1)
+			f.reloadSnapshot()
+			for _, description := range []string{"edited", "migrated", "migrated"} {
+				apply(description)
+				require.False(t, f.servesOn(dev, "trial", "hooli"))
+			}
+			flag.Until, isServed = enddate.Dates{"acme": evaluator.NoEndDate}, true
+			apply("on purpose")
 		})
 	}
 }

@@ -110,6 +110,9 @@ func (h *expiryHistory) listedInFiles(kind model.ObjectKind, files fileRecord, e
 	if files.ordinary == nil {
 		return expired.Filter(func(key string) bool { return h.migrated[key] != "" })
 	}
+	if files.ordinary.revision < h.migratedAt { // see everListedInFiles
+		listed = h.ended
+	}
 	for _, f := range []*fileDefinition{files.ordinary, files.keepDrift} {
 		recorded := decodeDatedItem(kind, f.definition())
 		listed = listed.With(recorded.Listed(expired).Filter(func(key string) bool { return recorded.Dates()[key] != expired[key] }))

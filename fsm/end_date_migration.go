@@ -78,10 +78,23 @@ func (d *draft) recordMigratedDates(key string) {
 	if len(h.migrated) == 0 && !mayHaveLostDates {
 		return
 	}
-	h.ended = h.listedInFiles(model.ObjectFlag, fileRecordOf(history), former.Due(d.state.now))
+	h.ended = everListedInFiles(history, former.Due(d.state.now))
 	v := *last
 	v.expiries = h
 	d.replaceNewestVersion(model.ObjectFlag, key, &v)
+}
+
+// everListedInFiles returns the expired targets that the files of a flag may still list. State version 7 records what an apply has stored,
+// which lacks the keys that it has left out, so every recorded apply counts. Without any record, all keys do.
+func everListedInFiles(history []*itemVersion, expired enddate.Dates) (listed enddate.Dates) {
+	if len(expired) == 0 || fileRecordOf(history).ordinary == nil {
+		return expired
+	}
+	for i := range history {
+		files := fileRecordOf(history[i : i+1]).ordinary.definition()
+		listed = listed.With(decodeDatedItem(model.ObjectFlag, files).Listed(expired))
+	}
+	return listed
 }
 
 // formerEndDates returns the dates that the removed targets of a flag had when they were removed, as far as its histories show.

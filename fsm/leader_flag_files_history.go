@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
 	"github.com/hoistflags/hoist/internal/replay/drift"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 )
 
 // This file finds the writes behind an item's drift in its history. Apply must never reach it. Its functions take definitions as canonical
@@ -22,6 +23,8 @@ type itemHistory struct {
 	versions []*itemVersion // oldest first
 	current  []byte
 	created  uint64 // 0 if the item does not exist
+
+	unmigrated enddate.Dates // before state version 8, it takes the place of expiryHistory.ended
 }
 
 func (d *definitions) historyOf(kind model.ObjectKind, key string) itemHistory {

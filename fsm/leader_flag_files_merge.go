@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/internal/definitions/merge"
 	"github.com/hoistflags/hoist/internal/replay/drift"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // This file merges flag files with their records and the stored definitions. It runs before a write is proposed. Apply must never reach
@@ -19,6 +20,9 @@ import (
 func (s *State) MergeFiles(e *Environment, files Content, o drift.Options) (Content, []drift.Item) {
 	o.Now = max(o.Now, s.now)
 	m := newFilesMerger(&e.definitions, o, s.scopeFor(o.Actor, verbPutFlag, e.key))
+	if s.version < stateversion.EndDates {
+		m.formerEndDates = e.formerEndDates
+	}
 	merged := m.mergeItems(files)
 	for i := range m.items {
 		e.addPrunedSchedules(&m.items[i])
@@ -33,6 +37,8 @@ type filesMerger struct {
 	stored *definitions
 	scope  model.Selector
 	items  []drift.Item
+
+	formerEndDates func(flag string) enddate.Dates // nil unless end dates are still schedules
 
 	inFiles map[string]bool // by node
 	// hasOwnRecords is set if these files have been applied with KeepsDrift before. An item that has only an ordinary record then comes
@@ -62,6 +68,9 @@ func mergeDefinitions[T any](m *filesMerger, kind model.ObjectKind, files []*T, 
 	merged := make([]*T, 0, len(files))
 	for _, definition := range files {
 		h := m.stored.historyOf(kind, keyOf(definition))
+		if m.formerEndDates != nil && kind == model.ObjectFlag {
+			h.unmigrated = everListedInFiles(h.versions, m.formerEndDates(keyOf(definition)).Due(m.Now))
+		}
 		r := fileRecordOf(h.versions)
 		m.inFiles[h.node] = true
 		m.hasOwnRecords = m.hasOwnRecords || r.keepDrift != nil && m.isInScope(h.node)

@@ -9,8 +9,8 @@ import (
 // batchWithoutRecord completes the batch of an apply for a cluster that runs state version 7 or older. Such a cluster only marks the
 // versions that match the files, and only in a direct write.
 func (p *filesPlan) batchWithoutRecord(batch fsm.Batch, files fsm.Content, isRequest bool) fsm.Batch {
-	merged, outOfBand := p.env.Merge(files, p.options.Force)
-	batch.Commands = p.state.MarkKept(batch.Commands, merged, outOfBand)
+	_, outOfBand := p.env.Merge(files, p.options.Force)
+	batch.Commands = p.state.MarkKept(batch.Commands, p.merged, outOfBand)
 	if isRequest {
 		batch.Files = p.state.CheckSupported(fsm.OpenChange{Files: true}) == nil
 	} else if batch.Files = p.state.CheckSupported(fsm.Batch{Files: true}) == nil; batch.Files {

@@ -388,17 +388,17 @@ func (dec *decider) checkPaused() (Decision, bool) {
 	return Decision{Rule: rolloutrule.Paused, Why: "the rollout is paused: " + strings.Join(all, ", "), Wake: dec.nextMeasurement()}, true
 }
 
-// checkBlocked implements D6. A freeze always blocks. A burning error budget and out-of-sync proxies block only once the step is done.
+// checkBlocked implements D6. A freeze always blocks. A burning error budget and out-of-sync proxies block only an advance.
 func (dec *decider) checkBlocked() (Decision, bool) {
-	f := dec.frozen()
-	if f == nil && dec.burning() && dec.r.StepDone(dec.now) {
+	f, mayAdvance := dec.frozen(), dec.r.StepDone(dec.now) || dec.r.CanPromoteEarly()
+	if f == nil && dec.burning() && mayAdvance {
 		return Decision{
 			Rule: rolloutrule.Blocked,
 			Why:  "the environment's error budget is burning: " + dec.gates.Burn.Numbers,
 			Wake: dec.nextMeasurement(),
 		}, true
 	}
-	if f == nil && dec.gates.Proxies != "" && (dec.r.StepDone(dec.now) || dec.r.CanPromoteEarly()) {
+	if f == nil && dec.gates.Proxies != "" && mayAdvance {
 		return Decision{
 			Rule: rolloutrule.Blocked,
 			Why:  "proxies do not follow its flag yet: " + dec.gates.Proxies,

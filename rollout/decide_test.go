@@ -309,6 +309,15 @@ func TestDecide_EarlyAdvanceNeedsMoreSuccessesThanErrors(t *testing.T) {
 	}
 }
 
+func TestDecide_BurningBudgetBlocksEarlyAdvance(t *testing.T) {
+	r := holdingRollout(mustParsePlan(t, planForFWithStepsAndMetric("{setWeight: 10}, {hold: 1m}, {setWeight: 100}, {hold: 1m}",
+		`interval: 5s, consecutiveSuccessLimit: 1, failureCondition: "result > 1", `+webSource)+"earlyPromote: true"))
+	addVerdicts(r, 0, holdStart, model.VerdictSuccessful)
+	for want, burn := range map[string]model.Burn{rolloutrule.EarlyAdvance: {}, rolloutrule.Blocked: {Tier: model.BurnPage}} {
+		assert.Equal(t, want, rollout.Decide(time.UnixMilli(holdStart), r, rollout.Gates{Version: fsm.StateVersion, Burn: burn}).Rule)
+	}
+}
+
 func TestDecide_ReasonNamesKindOfStep(t *testing.T) {
 	const analysis = `{analysis: {metrics: [{name: m, failureCondition: "result > 1", ` + webSource + `}]}}`
 	for step, c := range map[string]struct {

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -31,14 +30,9 @@ func guardedTransport(certificate func(*tls.CertificateRequestInfo) (*tls.Certif
 // dialControl is the check of guarded transports. Tests replace it, so that a mock on loopback can take the place of a metadata endpoint.
 var dialControl = rejectMetadataDial
 
-// metadataAddresses are the cloud metadata endpoints that are not link-local: AWS and Google over IPv6, and Alibaba.
-var metadataAddresses = []netip.Addr{
-	netip.MustParseAddr("fd00:ec2::254"), netip.MustParseAddr("fd20:ce::254"), netip.MustParseAddr("100.100.100.200"),
-}
-
 // checkAddress rejects cloud metadata endpoints, which hand out the machine's credentials.
 func checkAddress(to netip.Addr) error {
-	if to = to.Unmap().WithZone(""); to.IsLinkLocalUnicast() || slices.Contains(metadataAddresses, to) {
+	if to = to.Unmap().WithZone(""); outbound.MayServeMetadata(to) {
 		return fmt.Errorf("%s is a link-local or cloud metadata address; see docs/guides/metric-sources.md", to)
 	}
 	return nil

@@ -20,6 +20,13 @@ var blockedMetadataIPs = []string{
 	"169.254.169.254", "fe80::1", "::ffff:169.254.169.254", "fd00:ec2::254", "fd20:ce::254", "100.100.100.200",
 }
 
+func TestCheckAddress_RejectsMetadataAddressesOfAllClouds(t *testing.T) {
+	for _, address := range []string{"168.63.129.16", "192.0.0.192", "fd00:ec2::23", "64:ff9b::a9fe:a9fe", "fd00:ec2::254%eth0"} {
+		require.Error(t, checkAddress(netip.MustParseAddr(address)), address)
+	}
+	require.NoError(t, checkAddress(netip.MustParseAddr("64:ff9b::a00:1")))
+}
+
 // The test calls the guard directly, so it never sends a request to a metadata endpoint.
 func TestGuard_RejectsMetadataAddresses(t *testing.T) {
 	for _, address := range blockedMetadataIPs {

@@ -117,6 +117,12 @@ func embeddedIPv4(address netip.Addr) netip.Addr {
 	return address.Unmap()
 }
 
+// MayServeMetadata reports whether an address is link-local, or is another cloud metadata endpoint.
+func MayServeMetadata(address netip.Addr) bool {
+	class := classify(embeddedIPv4(address.WithZone("")))
+	return class == classMetadata || class == classLinkLocal
+}
+
 // classify returns the class of an address, or "" if it is public.
 func classify(address netip.Addr) string {
 	contains := func(n netip.Prefix) bool { return n.Contains(address) }

@@ -151,10 +151,17 @@ func (s *State) RecordOf(row *model.Audit) []byte {
 func (a *auditLog) AuditBefore() string { return a.audit.previousHash.Hex() }
 
 // AuditedAt reports whether the state holds an audit event of the log entry with this revision and leader time.
-func (a *auditLog) AuditedAt(revision uint64, at int64) bool {
+func (a *auditLog) AuditedAt(revision uint64, at int64) bool { return a.AuditedFor("", revision, at) }
+
+// AuditedFor is AuditedAt for the events of one tenant and of the whole cluster. An empty tenant selects all events.
+func (a *auditLog) AuditedFor(tenant string, revision uint64, at int64) bool {
 	rows := a.audit.events
-	i := sort.Search(len(rows), func(i int) bool { return rows[i].Index >= revision })
-	return i < len(rows) && rows[i].Index == revision && rows[i].At == at
+	for i := sort.Search(len(rows), func(i int) bool { return rows[i].Index >= revision }); i < len(rows) && rows[i].Index == revision; i++ {
+		if tenant == "" || rows[i].Tenant == "" || rows[i].Tenant == tenant {
+			return rows[i].At == at
+		}
+	}
+	return false
 }
 
 // AuditHead returns the sequence number and hash of the newest audit event.

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
@@ -196,6 +197,21 @@ func TestFollow_ResumesWithDifferencesAfterRestart(t *testing.T) {
 			require.Len(t, readUntilNthProgressFrame(t, s.httpClient, host, behind, 1)[0].GetDifference().GetUpserts(), 2, host)
 			require.NotNil(t, readUntilNthProgressFrame(t, s.httpClient, host, missedChange, 1)[0].GetReset_(), host)
 		}
+	})
+}
+
+// Tenants share the epoch and the revisions, so a client with another tenant's cache file names a change that is in the log.
+func TestFollow_ResetsStateOfAnotherTenantAfterRestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := apitest.NewNode(t)
+		n.ProposeAsSystem(t, fsm.CreateTenant{Tenant: "acme"})
+		last := &hoistv1.LastChange{Epoch: apitest.Epoch, Revision: n.Index, ChangedAt: time.Now().UnixMilli()}
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+		s := newMemoryNetwork()
+		defer s.httpClient.CloseIdleConnections()
+		defer s.serverStarter(t, true)("node", n.RestartedCopy(t))()
+		request := &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: last.GetRevision(), LastChange: last}
+		require.NotNil(t, readUntilNthProgressFrame(t, s.httpClient, "node", request, 1)[0].GetReset_())
 	})
 }
 

@@ -243,8 +243,10 @@ func newServer(cfg Config, from source.Source, k auth.TokenSource) (*Server, err
 		Age: func(tenant, environment string) time.Duration {
 			return from.Age(model.Scope{Tenant: tenant, Environment: environment})
 		},
+		LoggedFor: func(tenant string, revision uint64, at int64) bool {
+			return cfg.Store.State().AuditedFor(tenant, revision, at)
+		},
 		Head:            s.head,
-		Logged:          func(revision uint64, at int64) bool { return cfg.Store.State().AuditedAt(revision, at) },
 		Observe:         s.meters,
 		AcceptsContexts: s.acceptsContexts,
 	})

@@ -18,8 +18,8 @@ func (s *scenario) startAndRecordRequest(options object) (*client, *hoistv1.Foll
 	return s.startReadyClient(options), s.proxy.waitForStreamRequestAtIndex(index)
 }
 
-// Tenants share the epoch and the revisions. A server that restarted from a snapshot finds the client's last change in the audit log of
-// all tenants, so it would continue the second file with a difference.
+// Tenants share the epoch and the revisions. The second file meets a server that has restarted from a snapshot, and has only its audit log
+// to verify the client's last change.
 func TestCache_FileOfAnotherTenantIsReplaced(t *testing.T) {
 	forEachInProcessSDKOnOwnServer(t, func(s *scenario) {
 		s.server.runCLI(s.T, "tenant", "create", "acme")

@@ -39,7 +39,7 @@ type Observer interface {
 	Sent(lag uint64)
 }
 
-// Config connects a Hub to its data source. All fields but Head, Logged and AcceptsContexts are required.
+// Config connects a Hub to its data source. All fields but Head, LoggedFor, Logged and AcceptsContexts are required.
 type Config struct {
 	Live    func(tenant, environment string) (*evaluator.Live, bool)
 	Applied func(tenant, environment string) uint64 // the revision up to which Live is complete
@@ -49,7 +49,9 @@ type Config struct {
 	// Head returns a revision at least as high as every revision that the cluster committed before the call. Without it, a subscriber
 	// that is ahead always gets ErrBehind.
 	Head func(ctx context.Context, tenant, environment string) (uint64, error)
-	// Logged reports whether the log is known to have an entry with this revision and leader time.
+	// LoggedFor reports whether the log is known to have an entry of the tenant with this revision and leader time.
+	LoggedFor func(tenant string, revision uint64, at int64) bool
+	// Logged takes the place of a nil LoggedFor, for a log that has only one tenant.
 	Logged func(revision uint64, at int64) bool
 	// AcceptsContexts reports whether subscribers may send sampled contexts.
 	AcceptsContexts func(tenant, environment string) bool

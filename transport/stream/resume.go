@@ -50,7 +50,7 @@ func (h *Hub) resume(ctx context.Context, p feedKey, live *evaluator.Live, r Req
 		return resumption{reset: true, head: head}, nil
 	case r.LastChange == nil && h.abandoned.covers(r.At):
 		return resumption{reset: true}, nil
-	case r.LastChange != nil && !h.inHistory(live.Snapshot(), *r.LastChange, r.At.Revision):
+	case r.LastChange != nil && !h.inHistory(p.tenant, live.Snapshot(), *r.LastChange, r.At.Revision):
 		return resumption{reset: true}, nil
 	case r.At.Epoch != epoch:
 		return resumption{}, nil // the subscriber requests a snapshot
@@ -92,13 +92,13 @@ func (h *Hub) awaitRevision(ctx context.Context, p feedKey, revision uint64) (ui
 }
 
 // inHistory reports whether last was the environment's most recent change at a revision, in the history of s.
-func (h *Hub) inHistory(s *evaluator.Snapshot, last Change, revision uint64) bool {
+func (h *Hub) inHistory(tenant string, s *evaluator.Snapshot, last Change, revision uint64) bool {
 	if changed, changedAt, ok := s.LastChangeAt(revision); ok {
 		return changed == last.Revision && changedAt == last.ChangedAt
 	}
 	// The snapshot does not remember, typically after a restart. The change must be in the log, and no other change may lie between it
 	// and the subscriber's revision.
-	if h.cfg.Logged == nil || !h.cfg.Logged(last.Revision, last.ChangedAt) {
+	if !h.isLogged(tenant, last) {
 		return false
 	}
 	sinceChange, ok := s.Since(last.Revision)
@@ -107,6 +107,13 @@ func (h *Hub) inHistory(s *evaluator.Snapshot, last Change, revision uint64) boo
 	}
 	sinceRevision, ok := s.Since(revision)
 	return ok && size(sinceChange) == size(sinceRevision)
+}
+
+func (h *Hub) isLogged(tenant string, c Change) bool {
+	if h.cfg.LoggedFor != nil {
+		return h.cfg.LoggedFor(tenant, c.Revision, c.ChangedAt)
+	}
+	return h.cfg.Logged != nil && h.cfg.Logged(c.Revision, c.ChangedAt)
 }
 
 // size returns the number of records and removals in a difference.

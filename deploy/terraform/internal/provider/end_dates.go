@@ -63,7 +63,8 @@ func findEndedKeys[T any](
 		if isBeforeExpiry {
 			ended = ended.With(removed)
 		}
-		missing, isBeforeExpiry = missing.Filter(func(key string) bool { return removed[key] == "" }), strings.HasSuffix(verb, ".expire")
+		missing = missing.Filter(func(key string) bool { return removed[key] == "" })
+		isBeforeExpiry = strings.HasSuffix(verb, ".expire") || verb == "schedule.move" // the latter before state version 8
 		return len(missing) > 0
 	})
 	return ended, err
@@ -86,13 +87,20 @@ func hideEndDates[T any](
 
 // keepExpiries returns a planned definition without the ended keys that the plan does not change, and with a removal for each date that
 // the plan no longer declares. It may modify planned.
-func keepExpiries(planned, prior enddate.Item, ended enddate.Dates) enddate.Item {
+func (w *write) keepExpiries(planned, prior enddate.Item) enddate.Item {
+	ended := w.current.ended
 	for key := range ended {
 		if planned.Dates().At(key) != 0 && planned.Dates().At(key) == prior.Dates().At(key) {
 			planned.Dates()[key] = prior.Dates()[key] // another spelling of the same time is no change
 		}
 	}
 	kept := planned.Unedited(prior, ended)
+	for _, key := range planned.Undated(prior.Dates()).Keys() {
+		if ended[key] != "" {
+			w.warnings = append(w.warnings, fmt.Sprintf(
+				"/until: %q has expired, and deleting its date adds it again without an end; if that is not intended, remove the key too", key))
+		}
+	}
 	dates := planned.Dates().Replacing(prior.Dates()).Filter(func(key string) bool { return kept[key] == "" })
 	return setDates(planned.WithoutKeys(kept), dates)
 }

@@ -1,6 +1,7 @@
 package provider_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -47,6 +48,11 @@ resource "hoist_segment" "trial" {
 	w.replaceInConfig("first", "second")
 	w.apply()
 	require.Equal(t, []int{2, 2, 0, 0}, []int{count("2999-"), count("2998-"), count("hooli"), count("initech")})
+
+	const passed = `, initech = "2020-01-01T00:00:00Z"`
+	w.replaceInConfig(passed, "/* cleaned up */")
+	require.Equal(t, 2, strings.Count(fmt.Sprint(w.plan().warnings), `"initech" has expired`))
+	w.replaceInConfig("/* cleaned up */", passed)
 
 	w.replaceInConfig(`acme = "2999-01-01T01:00:00+01:00"`, `hooli = "none"`, "2020-", "2997-")
 	w.apply()

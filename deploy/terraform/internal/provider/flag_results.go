@@ -161,5 +161,5 @@ func keepResults(planned *evaluator.Flag, w *write) (*evaluator.Flag, error) {
 				fmt.Sprintf("/%s: %s, and this change overwrites that", attributeOfPart(part, w.planned), found.describe(part)))
 		}
 	}
-	return keepExpiries(enddate.Of(planned), enddate.Of(prior), w.current.ended).Flag, nil
+	return w.keepExpiries(enddate.Of(planned), enddate.Of(prior)).Flag, nil
 }

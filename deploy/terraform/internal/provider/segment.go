@@ -85,7 +85,7 @@ func putSegment(ctx context.Context, a *api, w *write) error {
 		if err != nil {
 			return err
 		}
-		segment = keepExpiries(enddate.Of(segment), enddate.Of(prior), w.current.ended).Segment
+		segment = w.keepExpiries(enddate.Of(segment), enddate.Of(prior)).Segment
 	}
 	done, err := a.segments.Put(ctx, &hoistv1.PutSegmentRequest{
 		Environment: w.planned.text("environment"),

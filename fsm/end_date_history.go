@@ -110,14 +110,18 @@ func (h *expiryHistory) listedInFiles(kind model.ObjectKind, files fileRecord, e
 	if files.ordinary == nil {
 		return expired.Filter(func(key string) bool { return h.migrated[key] != "" })
 	}
-	if files.ordinary.revision < h.migratedAt { // see everListedInFiles
-		listed = h.ended
-	}
+	listed = h.endedInVersion7()
 	for _, f := range []*fileDefinition{files.ordinary, files.keepDrift} {
 		recorded := decodeDatedItem(kind, f.definition())
 		listed = listed.With(recorded.Listed(expired).Filter(func(key string) bool { return recorded.Dates()[key] != expired[key] }))
 	}
 	return listed
+}
+
+// endedInVersion7 returns the ended keys whose dates were migrated. Files may list them although their record does not; see
+// everListedInFiles.
+func (h *expiryHistory) endedInVersion7() enddate.Dates {
+	return h.ended.Filter(func(key string) bool { return h.ended[key] == h.migrated[key] })
 }
 
 // expiredKeys returns the keys that an expiry removes.

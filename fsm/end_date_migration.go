@@ -78,16 +78,18 @@ func (d *draft) recordMigratedDates(key string) {
 	if len(h.migrated) == 0 && !mayHaveLostDates {
 		return
 	}
-	h.ended = everListedInFiles(history, former.Due(d.state.now))
+	h.ended = d.env.everListedInFiles(key, former.Due(d.state.now))
 	v := *last
 	v.expiries = h
 	d.replaceNewestVersion(model.ObjectFlag, key, &v)
 }
 
 // everListedInFiles returns the expired targets that the files of a flag may still list. State version 7 records what an apply has stored,
-// which lacks the keys that it has left out, so every recorded apply counts. Without any record, all keys do.
-func everListedInFiles(history []*itemVersion, expired enddate.Dates) (listed enddate.Dates) {
-	if len(expired) == 0 || fileRecordOf(history).ordinary == nil {
+// which lacks the keys that it has left out, so every recorded apply counts. If an apply may be missing from the history, all keys do.
+func (d *definitions) everListedInFiles(flag string, expired enddate.Dates) (listed enddate.Dates) {
+	history := d.versions(model.ObjectFlag, flag)
+	it, exists := d.item(model.ObjectFlag, flag)
+	if len(expired) == 0 || fileRecordOf(history).ordinary == nil || !exists || history[0].Revision > it.Created {
 		return expired
 	}
 	for i := range history {

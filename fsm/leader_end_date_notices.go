@@ -7,6 +7,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/canonical"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // This file finds what a write does to end dates, for warnings.
@@ -45,13 +46,13 @@ func (e *Environment) RevivedKeys(put Command, now int64) enddate.Dates {
 
 // revivedKeys is RevivedKeys for any write of a definition. It calls written only if a date of the item has passed.
 func (e *Environment) revivedKeys(kind model.ObjectKind, key string, now int64, written func() enddate.Item) enddate.Dates {
-	stored, exists := e.item(kind, key)
-	if !exists {
-		return nil
+	history := e.versions(kind, key)
+	dates := expiriesOf(history).migrated
+	if kind == model.ObjectFlag && len(dates) == 0 { // the migration may not have run yet
+		dates = e.formerEndDates(key)
 	}
-	dates := expiriesOf(stored.versions).migrated
-	for _, v := range withBase(stored.versions) {
-		if v.delta == nil && canonical.EndDates(v.Record) != nil {
+	for _, v := range withBase(history) {
+		if v.delta == nil && v.Record != nil && canonical.EndDates(v.Record) != nil {
 			dates = dates.With(enddate.InRecord(v.Record))
 		}
 	}
@@ -61,7 +62,7 @@ func (e *Environment) revivedKeys(kind model.ObjectKind, key string, now int64, 
 	if dates = written().Undated(dates); len(dates) == 0 {
 		return nil
 	}
-	return decodeDatedItem(kind, stored.fullVersion().Record).Unlisted(dates)
+	return decodeDatedItem(kind, e.historyOf(kind, key).current).Unlisted(dates)
 }
 
 type noticeFinder struct {
@@ -152,14 +153,20 @@ func (f *noticeFinder) addCopy(kind model.ObjectKind, key string, record []byte)
 	f.add(nodeName(kind, key), dates, removed)
 	written := func() enddate.Item { return decodeDatedItem(kind, record) }
 	n := enddate.Notice{Node: nodeName(kind, key), Revived: f.env.revivedKeys(kind, key, f.now, written)}
-	history := f.env.versions(kind, key)
-	if stored == nil && len(history) > 0 && history[len(history)-1].Revision < expiriesOf(history).migratedAt {
+	if stored == nil && kind == model.ObjectFlag && f.wasDeletedWithEndSchedules(key) {
 		it := written()
 		n.MayLackDates = it.Undated(it.AllKeys()).Keys()
 	}
 	if len(n.Revived)+len(n.MayLackDates) > 0 {
 		f.notices = append(f.notices, n)
 	}
+}
+
+// wasDeletedWithEndSchedules reports whether a missing flag was deleted while end dates were schedules.
+func (f *noticeFinder) wasDeletedWithEndSchedules(flag string) bool {
+	history := f.env.versions(model.ObjectFlag, flag)
+	return len(history) > 0 &&
+		(f.state.version == stateversion.TargetEnds || history[len(history)-1].Revision < expiriesOf(history).migratedAt)
 }
 
 func (f *noticeFinder) add(node string, written, removed enddate.Dates) {

@@ -15,12 +15,6 @@ func (h itemHistory) hasEndDates() bool {
 	return len(expiriesOf(h.versions).ended)+len(h.unmigrated)+len(enddate.InRecord(h.lastDefinition())) > 0
 }
 
-// hasRecordOfVersion7 reports whether the record of a flag with expired keys may lack some that its files list; see everListedInFiles.
-func (h itemHistory) hasRecordOfVersion7() bool {
-	last := fileRecordOf(h.versions).ordinary
-	return len(h.unmigrated) > 0 || last != nil && last.revision < expiriesOf(h.versions).migratedAt
-}
-
 // lastDefinition returns the current definition. For an item that was deleted although its files have it, it returns the deleted one.
 func (h itemHistory) lastDefinition() []byte {
 	if h.current == nil && len(h.versions) > 1 && fileRecordOf(h.versions).ordinary.definition() != nil {
@@ -44,14 +38,13 @@ func (h itemHistory) resolveEndDates(files, record []byte, o drift.Options) date
 	}
 	own, recorded := decodeDatedItem(h.kind, files), decodeDatedItem(h.kind, record)
 	current := decodeDatedItem(h.kind, h.lastDefinition())
-	stored, expired := current.Dates(), expiriesOf(h.versions).ended.With(h.unmigrated)
+	expiries := expiriesOf(h.versions)
+	stored, expired := current.Dates(), expiries.ended.With(h.unmigrated)
 	expired = expired.Filter(func(key string) bool { return stored.At(key) <= o.Now }) // a deleted item can have pending dates
 	var ended enddate.Dates
 	if !o.Force {
 		ended = own.Unedited(cmp.Or(recorded, own.WithDates(nil)), expired)
-		if h.hasRecordOfVersion7() {
-			ended = ended.With(own.Undated(recorded.Unlisted(expired)))
-		}
+		ended = ended.With(own.Undated(recorded.Unlisted(expiries.endedInVersion7().With(h.unmigrated).Due(o.Now))))
 	}
 	revived := current.Unlisted(own.Undated(recorded.Dates().Due(o.Now).With(expired)))
 	undeclared := stored.Filter(func(key string) bool { return o.OmitsEndDates || recorded.Dates()[key] != stored[key] })

@@ -69,7 +69,7 @@ func mergeDefinitions[T any](m *filesMerger, kind model.ObjectKind, files []*T, 
 	for _, definition := range files {
 		h := m.stored.historyOf(kind, keyOf(definition))
 		if m.formerEndDates != nil && kind == model.ObjectFlag {
-			h.unmigrated = everListedInFiles(h.versions, m.formerEndDates(keyOf(definition)).Due(m.Now))
+			h.unmigrated = m.stored.everListedInFiles(keyOf(definition), m.formerEndDates(keyOf(definition)).Due(m.Now))
 		}
 		r := fileRecordOf(h.versions)
 		m.inFiles[h.node] = true

@@ -364,10 +364,20 @@ func TestEndDates_FilesKeepExpiryBeforeMigration(t *testing.T) {
 			for _, description := range []string{"", "edited", "edited"} {
 				apply(description)
 			}
+			for i := range 25 { // more than the history keeps
+				apply(fmt.Sprint("edit ", i))
+			}
+			revived := f.env(dev).RevivedKeys(fsm.PutFlag{Scope: dev, Flag: flag}, time.Now().UnixMilli())
+			require.Equal(t, isServed, len(revived) == 0, "a put warns")
+			stored, _ := f.env(dev).Flag("trial")
+			proposed := stored.Flag()
+			proposed.Description = "proposed"
+			f.apply(fsm.OpenChange{Scope: dev, Title: "files", Files: true, Commands: []fsm.Command{fsm.PutFlag{Scope: dev, Flag: proposed}}})
 			f.applyAsSystem(fsm.RaiseVersion{Version: stateversion.EndDates})
+			f.moveChange(f.admin, f.env(dev).Changes()[0].ID, fsm.ChangeActionApply)
 			f.passHours(1)
 			f.reloadSnapshot()
-			for _, description := range []string{"edited", "migrated", "migrated"} {
+			for _, description := range []string{"proposed", "migrated", "migrated"} {
 				apply(description)
 				require.False(t, f.servesOn(dev, "trial", "hooli"))
 			}

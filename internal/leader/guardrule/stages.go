@@ -150,7 +150,9 @@ func findLastRevert(env *fsm.Environment, g *model.Guard, f lateFailure) (last *
 func clearedGuards(env *fsm.Environment, g *model.Guard) (ids []string) {
 	for _, other := range env.Guards() {
 		hasOutlasted := func(m model.GuardMetric) bool {
-			return !m.State.DryRun && m.Discounted > 0 && m.HealthyAt < other.Ended && m.State.Newest().Verdict == model.VerdictFailed
+			last := m.State.Newest()
+			return !m.State.DryRun && m.Discounted > 0 && m.HealthyAt < other.Ended &&
+				last.At > other.Ended && last.Verdict == model.VerdictFailed
 		}
 		wasRechecked := other.Status == model.GuardReverted && other.Template == g.Template && other.Ended <= g.Recheck.From
 		if wasRechecked && len(other.Definitions) > 0 && slices.ContainsFunc(g.Metrics, hasOutlasted) {
@@ -181,7 +183,13 @@ func awaitsRollouts(env *fsm.Environment, g *model.Guard, f lateFailure, now int
 		if !r.Phase.Live() || r.RaisedAt <= max(g.Started, f.at-f.span) || r.CreatedAt >= f.at {
 			continue
 		}
-		for _, run := range r.OpenRuns() {
+		runs := r.OpenRuns()
+		for i := range r.Runs { // a run fails in one log entry, and its rollout rolls back in a later one
+			if run := &r.Runs[i]; run.Phase == model.RunFailed && run.Attempt == r.Attempt && r.Plan().OnFailure != model.OnPause {
+				runs = append(runs, run)
+			}
+		}
+		for _, run := range runs {
 			for i := range run.Metrics {
 				if m := &run.Metrics[i]; !m.DryRun && f.awaitsMetric(r.Metric(run, m), m, now) {
 					return true

@@ -85,8 +85,8 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 	default:
 		v.Status, v.Reason = result.Status, cmp.Or(otherFailureReason(result), result.Reason)
 		v.Failing = unrefutedFailures(result)
-		if index, reason := findDilutedFailure(result); reason != "" {
-			v.Status, v.Reason, v.Failing = model.GuardInconclusive, reason, []int{index}
+		if reason, failing := doubtShortGuard(result); reason != "" {
+			v.Status, v.Reason, v.Failing = model.GuardInconclusive, reason, failing
 		}
 	}
 	return Decision{Verdict: v}

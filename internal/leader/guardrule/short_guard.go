@@ -2,6 +2,7 @@ package guardrule
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
@@ -35,24 +36,28 @@ func longerWindow(g *model.Guard, m *model.GuardMetric) (w querywindow.Window, i
 	return w, !m.State.DryRun && hasWindow && g.Duration().Of() < w.PresumedLength()
 }
 
-// findDilutedFailure returns a metric of a passed guard that is healthy only because the write fills a small part of its window, and the
-// reason for the result. The reason is "" if there is none. A window that can be shortened needs no such estimate, because the guard has
-// measured the time since the write.
-func findDilutedFailure(result *model.Guard) (index int, reason string) {
+// doubtShortGuard returns why a passed guard is too short for a window that cannot be shortened, or "". failing has the index of a metric
+// that is healthy only because the write fills a small part of its window.
+func doubtShortGuard(result *model.Guard) (reason string, failing []int) {
 	if !HasStages(result) || result.Mitigation || result.Status != model.GuardPassed || result.Recheck.From > 0 {
-		return 0, ""
+		return "", nil
 	}
 	for i := range result.Metrics {
 		m, last := &result.Metrics[i], result.Metrics[i].State.Newest()
 		w, isLonger := longerWindow(result, m)
-		if !isLonger || w.CanShorten() || m.Before == nil || last == nil || !IsNoticeablyWorse(&m.Spec, m.Before, last) {
+		if !isLonger || w.CanShorten() {
 			continue
 		}
-		if sentence.ExceedsLimitIfScaled(&m.Spec, m.Before, last, float64(w.PresumedLength())/float64(result.Duration().Of())) {
-			return i, fmt.Sprintf("metric %s went from %s to %s in %s, and at that rate it will fail once the write fills its %s window",
+		isWorse := m.Before != nil && last != nil && IsNoticeablyWorse(&m.Spec, m.Before, last)
+		if isWorse && sentence.ExceedsLimitIfScaled(&m.Spec, m.Before, last, float64(w.PresumedLength())/float64(result.Duration().Of())) {
+			return fmt.Sprintf("metric %s went from %s to %s in %s, and at that rate it will fail once the write fills its %s window",
 				m.Spec.Name, sentence.FormatResult(m.Before.Value, &m.Spec), sentence.FormatResult(last.Value, &m.Spec),
-				result.Duration(), model.Duration(w.PresumedLength().Milliseconds()))
+				result.Duration(), model.Duration(w.PresumedLength().Milliseconds())), []int{i}
+		}
+		if w.IsPrecomputed && !result.Restarted && time.Duration(result.Until-result.Started)*time.Millisecond < longestScrapeInterval {
+			reason = fmt.Sprintf("metric %s is a recording rule, which may not show the write after %s; guard for at least %s",
+				m.Spec.Name, result.Duration(), model.Duration(w.PresumedLength().Milliseconds()))
 		}
 	}
-	return 0, ""
+	return reason, nil
 }

@@ -25,6 +25,7 @@ var doubtScenarios = []func(*teamRelease){
 	(*teamRelease).repairPartlyWithinTwoScrapes, (*teamRelease).releaseBadWithTooFewErrors, (*teamRelease).releaseUnguardedAfterHealthy,
 	(*teamRelease).releaseWithGuardShorterThanRecordingRule, (*teamRelease).repairJustBeforeOutage,
 	(*teamRelease).stopUnguardedAfterHealthy, (*teamRelease).stopUnguardedDuringSlowFailure,
+	(*teamRelease).rollOutBadAfterHealthy, (*teamRelease).rollOutDuringSlowFailure, (*teamRelease).releaseWithGuardShorterThanScrapes,
 }
 
 // releaseInDoubt returns the scenario of a seed.
@@ -253,5 +254,51 @@ func (r *teamRelease) stopUnguardedDuringSlowFailure() {
 	}
 	if r.advanceTime(r.detectionTime()); r.isServed(slow) {
 		r.reportViolation(badWriteStays, "%s", slow.variant)
+	}
+}
+
+// rollOutNextFlag starts a rollout whose metric is that of the guards.
+func (r *teamRelease) rollOutNextFlag(errors float64) teamWrite {
+	w := teamWrite{flag: r.unused[0], variant: variantName(r.unused[0], 1)}
+	r.unused = r.unused[1:]
+	r.setErrors(w.variant, errors)
+	r.mustRunCommand(r.operator, "rollout", "start", "--flag", w.flag, "--variant", w.variant)
+	return w
+}
+
+func (r *teamRelease) rollOutBadAfterHealthy() {
+	r.startWithPrometheus(rangeQuery)
+	healthy := r.writeNextFlag(0)
+	r.waitBetween(65, 140)
+	bad := r.rollOutNextFlag(0.6)
+	if r.awaitResult(healthy).Status != model.GuardPassed || !r.isServed(healthy) {
+		r.reportViolation(establishedWriteFails, "%s", healthy.variant)
+	}
+	if r.isServed(bad) {
+		r.reportViolation(badWriteStays, "%s", bad.variant)
+	}
+}
+
+func (r *teamRelease) rollOutDuringSlowFailure() {
+	r.startWithPrometheus(rangeQuery)
+	slow := r.writeNextFlag(0)
+	r.waitBetween(65, 140)
+	r.rollOutNextFlag(0)
+	r.setErrors(slow.variant, r.pickBadRatio())
+	r.checkBadWrite(slow, false)
+}
+
+// releaseWithGuardShorterThanScrapes has a guard that may end before its recording rule holds any request after the write.
+func (r *teamRelease) releaseWithGuardShorterThanScrapes() {
+	r.duration, r.failureLimit = 20*time.Second, 0
+	r.startWithPrometheus("job:errors:ratio60s")
+	healthy := r.writeNextFlag(0)
+	r.awaitResult(healthy)
+	r.mustRunCommand(r.operator, "guard", "measure", healthy.guard)
+	if r.awaitResult(healthy).Status != model.GuardPassed {
+		r.reportViolation(healthyWriteFails, "%s", healthy.variant)
+	}
+	if bad := r.writeNextFlag(0.07); r.awaitResult(bad).Status == model.GuardPassed {
+		r.reportViolation(badWritePasses, "%s", bad.variant)
 	}
 }

@@ -49,18 +49,19 @@ func (ft freezeTable) replaces(f, old *model.Frozen) bool {
 
 // frozenError returns the error for a command that a freeze blocks. It names the actor, the reason and the end of the freeze.
 func frozenError(c Command, f *model.Frozen) *model.Error {
-	until, remedy := textf("until it is unfrozen"), f.UnfreezeCommand()
+	until := textf("until it is unfrozen")
 	id := cmp.Or(f.By.ID, f.By.Kind)
 	by := messageText{Current: id, Stored: id}
 	switch {
 	case f.Kind == model.FreezeBudget:
-		until, remedy = textf("until its error budget recovers"), "an admin can delete the budget: "+remedy
+		until = textf("until its error budget recovers")
 		by.Current = "hoist" // the controller's stored ID means nothing to users
 	case f.Until > 0:
 		until = textf("until %s", time.UnixMilli(f.Until).UTC().Format(time.RFC3339))
 	}
 	return withDetail(&model.Error{Kind: model.KindFrozen, Op: c.Verb(), Target: c.target().String(),
-		Hint: "wait, or " + remedy + "; aborting and killing work meanwhile"},
+		Hint: "wait, or " + ifElse(f.Kind == model.FreezeBudget, "an admin can delete the budget: ", "") +
+			f.UnfreezeCommand() + "; aborting and killing work meanwhile"},
 		textf("the %[1]s is frozen by %[3]s %[2]s: %[4]s; aborts and kills still work", f.ScopeText(), until, by, f.Reason))
 }
 

@@ -164,9 +164,14 @@ func (f *noticeFinder) addCopy(kind model.ObjectKind, key string, record []byte)
 
 // wasDeletedWithEndSchedules reports whether a missing flag was deleted while end dates were schedules.
 func (f *noticeFinder) wasDeletedWithEndSchedules(flag string) bool {
+	if f.state.version < stateversion.TargetEnds {
+		return false
+	}
 	history := f.env.versions(model.ObjectFlag, flag)
-	return len(history) > 0 &&
-		(f.state.version == stateversion.TargetEnds || history[len(history)-1].Revision < expiriesOf(history).migratedAt)
+	if f.state.version < stateversion.EndDates {
+		return len(history) > 0
+	}
+	return len(history) > 0 && history[len(history)-1].Revision < expiriesOf(history).migratedAt
 }
 
 func (f *noticeFinder) add(node string, written, removed enddate.Dates) {

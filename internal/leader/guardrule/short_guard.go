@@ -50,9 +50,9 @@ func doubtShortGuard(result *model.Guard) (reason string, failing []int) {
 		}
 		isWorse := m.Before != nil && last != nil && IsNoticeablyWorse(&m.Spec, m.Before, last)
 		if isWorse && sentence.ExceedsLimitIfScaled(&m.Spec, m.Before, last, float64(w.PresumedLength())/float64(result.Duration().Of())) {
-			return fmt.Sprintf("metric %s went from %s to %s in %s, and at that rate it will fail once the write fills its %s window",
+			return fmt.Sprintf("metric %s went from %s to %s, and may fail once the write fills its %s window",
 				m.Spec.Name, sentence.FormatResult(m.Before.Value, &m.Spec), sentence.FormatResult(last.Value, &m.Spec),
-				result.Duration(), model.Duration(w.PresumedLength().Milliseconds())), []int{i}
+				model.Duration(w.PresumedLength().Milliseconds())), []int{i}
 		}
 		if w.IsPrecomputed && !result.Restarted && time.Duration(result.Until-result.Started)*time.Millisecond < longestScrapeInterval {
 			reason = fmt.Sprintf("metric %s is a recording rule, which may not show the write after %s; guard for at least %s",

@@ -150,9 +150,8 @@ func findLastRevert(env *fsm.Environment, g *model.Guard, f lateFailure) (last *
 func clearedGuards(env *fsm.Environment, g *model.Guard) (ids []string) {
 	for _, other := range env.Guards() {
 		hasOutlasted := func(m model.GuardMetric) bool {
-			last := m.State.Newest()
-			return !m.State.DryRun && m.Discounted > 0 && m.HealthyAt < other.Ended &&
-				last.At > other.Ended && last.Verdict == model.VerdictFailed
+			hasFailedAgain := m.Discounted > 0 && m.State.Failed > m.Discounted && m.State.Newest().Verdict == model.VerdictFailed
+			return !m.State.DryRun && hasFailedAgain && m.HealthyAt < other.Ended
 		}
 		wasRechecked := other.Status == model.GuardReverted && other.Template == g.Template && other.Ended <= g.Recheck.From
 		if wasRechecked && len(other.Definitions) > 0 && slices.ContainsFunc(g.Metrics, hasOutlasted) {
@@ -177,10 +176,10 @@ func awaitsGuards(env *fsm.Environment, g *model.Guard, f lateFailure, needsRech
 	})
 }
 
-// awaitsRollouts reports whether a rollout that has reached more users since the write, and within the last window, may yet roll back.
+// awaitsRollouts reports whether a rollout that has reached more users since the write may yet roll back.
 func awaitsRollouts(env *fsm.Environment, g *model.Guard, f lateFailure, now int64) bool {
 	for _, r := range env.LiveRollouts() {
-		if !r.Phase.Live() || r.RaisedAt <= max(g.Started, f.at-f.span) || r.CreatedAt >= f.at {
+		if !r.Phase.Live() || r.RaisedAt <= g.Started || r.CreatedAt >= f.at {
 			continue
 		}
 		runs := r.OpenRuns()

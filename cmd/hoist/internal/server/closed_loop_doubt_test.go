@@ -262,7 +262,10 @@ func (r *teamRelease) rollOutNextFlag(errors float64) teamWrite {
 	w := teamWrite{flag: r.unused[0], variant: variantName(r.unused[0], 1)}
 	r.unused = r.unused[1:]
 	r.setErrors(w.variant, errors)
-	r.mustRunCommand(r.operator, "rollout", "start", "--flag", w.flag, "--variant", w.variant)
+	r.mustRunCommand(r.operator, "rollout", "start", "-f", r.writeFile("plan.yaml", fmt.Sprintf(
+		`{name: release, flag: %s, target: {variant: %s}, steps: [{setWeight: 100}, {hold: %s}], analysis: {background: {metrics: [{name: errors,
+  scope: global, interval: %s, failureCondition: "result[0] > %v", prometheus: {address: "http://metrics.test", query: %q}}]}}}`,
+		w.flag, w.variant, pickOne(r.random, "5m", "{}"), r.interval, loopErrorLimit, rangeQuery)))
 	return w
 }
 
@@ -270,7 +273,9 @@ func (r *teamRelease) rollOutBadAfterHealthy() {
 	r.startWithPrometheus(rangeQuery)
 	healthy := r.writeNextFlag(0)
 	r.waitBetween(65, 140)
-	bad := r.rollOutNextFlag(0.6)
+	bad := r.rollOutNextFlag(0)
+	r.advanceTime(pickOne(r.random, time.Second, 130*time.Second))
+	r.setErrors(bad.variant, 0.6)
 	if r.awaitResult(healthy).Status != model.GuardPassed || !r.isServed(healthy) {
 		r.reportViolation(establishedWriteFails, "%s", healthy.variant)
 	}

@@ -372,7 +372,8 @@ func TestEndDates_FilesKeepExpiryBeforeMigration(t *testing.T) {
 			stored, _ := f.env(dev).Flag("trial")
 			proposed := stored.Flag()
 			proposed.Description = "proposed"
-			f.apply(fsm.OpenChange{Scope: dev, Title: "files", Files: true, Commands: []fsm.Command{fsm.PutFlag{Scope: dev, Flag: proposed}}})
+			put := fsm.PutFlag{Scope: dev, Flag: proposed}
+			f.apply(fsm.OpenChange{Scope: dev, Title: "files", Files: true, Commands: []fsm.Command{put}})
 			f.applyAsSystem(fsm.RaiseVersion{Version: stateversion.EndDates})
 			f.moveChange(f.admin, f.env(dev).Changes()[0].ID, fsm.ChangeActionApply)
 			f.passHours(1)

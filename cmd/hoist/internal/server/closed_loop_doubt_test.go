@@ -263,7 +263,8 @@ func (r *teamRelease) rollOutNextFlag(errors float64) teamWrite {
 	r.unused = r.unused[1:]
 	r.setErrors(w.variant, errors)
 	r.mustRunCommand(r.operator, "rollout", "start", "-f", r.writeFile("plan.yaml", fmt.Sprintf(
-		`{name: release, flag: %s, target: {variant: %s}, steps: [{setWeight: 100}, {hold: %s}], analysis: {background: {metrics: [{name: errors,
+		`{name: release, flag: %s, target: {variant: %s}, steps: [{setWeight: 100}, {hold: %s}],
+  analysis: {background: {metrics: [{name: errors,
   scope: global, interval: %s, failureCondition: "result[0] > %v", prometheus: {address: "http://metrics.test", query: %q}}]}}}`,
 		w.flag, w.variant, pickOne(r.random, "5m", "{}"), r.interval, loopErrorLimit, rangeQuery)))
 	return w

@@ -97,8 +97,8 @@ func (w *write) keepExpiries(planned, prior enddate.Item) enddate.Item {
 	kept := planned.Unedited(prior, ended)
 	for _, key := range planned.Undated(prior.Dates()).Keys() {
 		if ended[key] != "" {
-			w.warnings = append(w.warnings, fmt.Sprintf(
-				"/until: %q has expired, and deleting its date adds it again without an end; if that is not intended, remove the key too", key))
+			w.warnings = append(w.warnings, fmt.Sprintf("/until: %q has expired, and deleting its date adds it again without an end; "+
+				"if that is not intended, remove the key too", key))
 		}
 	}
 	dates := planned.Dates().Replacing(prior.Dates()).Filter(func(key string) bool { return kept[key] == "" })

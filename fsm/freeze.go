@@ -60,8 +60,7 @@ func frozenError(c Command, f *model.Frozen) *model.Error {
 		until = textf("until %s", time.UnixMilli(f.Until).UTC().Format(time.RFC3339))
 	}
 	return withDetail(&model.Error{Kind: model.KindFrozen, Op: c.Verb(), Target: c.target().String(),
-		Hint: "wait, or " + ifElse(f.Kind == model.FreezeBudget, "an admin can delete the budget: ", "") +
-			f.UnfreezeCommand() + "; aborting and killing work meanwhile"},
+		Hint: "wait, or " + f.UnfreezeCommand() + "; aborting and killing work meanwhile"},
 		textf("the %[1]s is frozen by %[3]s %[2]s: %[4]s; aborts and kills still work", f.ScopeText(), until, by, f.Reason))
 }
 

@@ -95,7 +95,7 @@ func TestEnvBudget_FreezesWhenExhausted(t *testing.T) {
 	require.Contains(t, mustRun(t, "env", "budget"), "frozen     environment automatically until the budget recovers")
 	plan := writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n")
 	mustFail(t, failure.ExitConflict, "error budget is spent", "rollout", "start", "-f", plan)
-	mustFail(t, failure.ExitConflict, "an admin can delete the budget: hoist env budget --remove", "rollout", "start", "-f", plan)
+	mustFail(t, failure.ExitConflict, "hoist env budget --remove", "rollout", "start", "-f", plan)
 	require.Contains(t, mustRun(t, "env", "budget", "--remove"), "has no error budget")
 	mustRun(t, "rollout", "start", "-f", plan)
 

@@ -28,7 +28,7 @@ func (b *benchmark) measurePending() ([]row, error) {
 
 // measureEndDates measures only the checkout, because the flag files of the baseline have no end dates.
 func (b *benchmark) measureEndDates() ([]row, error) {
-	return b.compareWrites("10,000 end dates", b.binaries[:1], (*cluster).prepareTrials, measuredWrite{"a kill of a dated flag",
+	return b.compareWrites("10,000 end dates", b.binaries[:1], (*cluster).prepareTrials, measuredWrite{"a dated flag's kill and unkill",
 		func(c *cluster) error {
 			request := object{"environment": probeEnvironment, "key": "flag-0"}
 			_, killErr := c.call("FlagService/Kill", request)

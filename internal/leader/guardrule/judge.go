@@ -85,7 +85,7 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 	default:
 		v.Status, v.Reason = result.Status, cmp.Or(otherFailureReason(result), result.Reason)
 		v.Failing = unrefutedFailures(result)
-		if reason, failing := doubtShortGuard(result); reason != "" {
+		if reason, failing := doubtShortGuard(env, result); reason != "" {
 			v.Status, v.Reason, v.Failing = model.GuardInconclusive, reason, failing
 		}
 	}

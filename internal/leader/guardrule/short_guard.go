@@ -2,8 +2,8 @@ package guardrule
 
 import (
 	"fmt"
-	"time"
 
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
@@ -38,7 +38,7 @@ func longerWindow(g *model.Guard, m *model.GuardMetric) (w querywindow.Window, i
 
 // doubtShortGuard returns why a passed guard is too short for a window that cannot be shortened, or "". failing has the index of a metric
 // that is healthy only because the write fills a small part of its window.
-func doubtShortGuard(result *model.Guard) (reason string, failing []int) {
+func doubtShortGuard(env *fsm.Environment, result *model.Guard) (reason string, failing []int) {
 	if !HasStages(result) || result.Mitigation || result.Status != model.GuardPassed || result.Recheck.From > 0 {
 		return "", nil
 	}
@@ -54,10 +54,24 @@ func doubtShortGuard(result *model.Guard) (reason string, failing []int) {
 				m.Spec.Name, sentence.FormatResult(m.Before.Value, &m.Spec), sentence.FormatResult(last.Value, &m.Spec),
 				model.Duration(w.PresumedLength().Milliseconds())), []int{i}
 		}
-		if w.IsPrecomputed && !result.Restarted && time.Duration(result.Until-result.Started)*time.Millisecond < longestScrapeInterval {
+		if w.IsPrecomputed && result.Until-servedSince(env, result) < longestScrapeInterval.Milliseconds() {
 			reason = fmt.Sprintf("metric %s is a recording rule, which may not show the write after %s; guard for at least %s",
 				m.Spec.Name, result.Duration(), model.Duration(w.PresumedLength().Milliseconds()))
 		}
 	}
 	return reason, nil
+}
+
+// servedSince returns the time from which users got what a guard measures, in unix ms. If the guard runs again, that is the last change of
+// its objects.
+func servedSince(env *fsm.Environment, g *model.Guard) (at int64) {
+	if !g.Restarted {
+		return g.Started
+	}
+	for _, object := range g.Objects {
+		if history := historyOf(env, object); len(history) > 0 {
+			at = max(at, history[0].At)
+		}
+	}
+	return min(at, g.Started)
 }

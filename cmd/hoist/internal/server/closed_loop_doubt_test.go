@@ -296,15 +296,20 @@ func (r *teamRelease) rollOutDuringSlowFailure() {
 
 // releaseWithGuardShorterThanScrapes has a guard that may end before its recording rule holds any request after the write.
 func (r *teamRelease) releaseWithGuardShorterThanScrapes() {
-	r.duration, r.failureLimit = 20*time.Second, 0
+	r.duration, r.failureLimit = pickOne(r.random, 10*time.Second, 20*time.Second), 0
 	r.startWithPrometheus("job:errors:ratio60s")
 	healthy := r.writeNextFlag(0)
 	r.awaitResult(healthy)
+	r.advanceTime(time.Minute - 2*r.duration) // the second measurement then ends a minute after the write
 	r.mustRunCommand(r.operator, "guard", "measure", healthy.guard)
 	if r.awaitResult(healthy).Status != model.GuardPassed {
 		r.reportViolation(healthyWriteFails, "%s", healthy.variant)
 	}
-	if bad := r.writeNextFlag(0.07); r.awaitResult(bad).Status == model.GuardPassed {
+	bad := r.writeNextFlag(0.07)
+	if r.awaitResult(bad).Unverified() {
+		r.mustRunCommand(r.operator, "guard", "measure", bad.guard)
+	}
+	if r.awaitResult(bad).Status == model.GuardPassed {
 		r.reportViolation(badWritePasses, "%s", bad.variant)
 	}
 }

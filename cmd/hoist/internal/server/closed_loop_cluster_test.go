@@ -143,6 +143,9 @@ type simulatedCluster struct {
 	pager    guardPager
 }
 
+// loopStreamAge outlasts every scenario. A stream ends at a time that no seed controls, and reconnecting can exceed loopDelivery.
+const loopStreamAge = 365 * 24 * time.Hour
+
 func startSimulatedCluster(t *testing.T, version int, metricSource *application) *simulatedCluster {
 	store, logger := fsm.NewStore(), slog.New(slog.DiscardHandler)
 	c := &simulatedCluster{t: t, log: &memoryLog{store: store}}
@@ -155,7 +158,7 @@ func startSimulatedCluster(t *testing.T, version int, metricSource *application)
 	intake := &events{store: store, Collector: collector.New(collector.Config{Store: store, Cluster: c.log})}
 	c.api, err = transport.NewCore(transport.Config{
 		Store: store, Node: c.log, Calendars: calendars{}, Plans: simulatedPlans{plans{configured}, sources},
-		Judge: experimentAnalyzer{configured}, Events: intake, Admin: singleServer{}, NoPreview: true,
+		Judge: experimentAnalyzer{configured}, Events: intake, Admin: singleServer{}, NoPreview: true, StreamAge: loopStreamAge,
 	})
 	require.NoError(t, err)
 	var upstream *http.Client
@@ -180,8 +183,9 @@ func startSimulatedCluster(t *testing.T, version int, metricSource *application)
 	require.NoError(t, err)
 	t.Cleanup(func() { replica.Close() })
 	require.NoError(t, replica.Ready(t.Context()))
-	edge, err := transport.NewEdge(
-		transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
+	edge, err := transport.NewEdge(transport.EdgeConfig{
+		Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true, StreamAge: loopStreamAge,
+	})
 	require.NoError(t, err)
 	_, toEdge := c.serveInMemory(edge)
 	c.sdk, err = client.Open(t.Context(), client.Config{

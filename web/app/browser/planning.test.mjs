@@ -515,7 +515,10 @@ test("unkill: an editor proposes it, and the flag stays killed until an operator
 
 test("duplicate: the copy has the targets and is off, and the search finds every mention of a key", async (t) => {
   const page = await open(t, "flag=trial");
+  await page.getByRole("region", { name: "Timeline" }).getByText("Users who match no rule").first().waitFor();
+  await assertAccessible(page);
   await chooseAction(page, "Duplicate");
+  await page.getByRole("dialog").waitFor();
   await assertAccessible(page);
   await button(page.getByRole("dialog"), "Duplicate").click();
   await page.getByRole("heading", { name: "trial-copy" }).waitFor();

@@ -96,7 +96,7 @@ test("timeline: shows a scheduled launch, and View as user evaluates after it", 
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: "pia" });
   const page = await open(t, "?env=dev&flag=dated", { timezoneId: "UTC" }, secret);
   const entries = page.getByRole("region", { name: "Timeline" }).getByRole("listitem");
-  await entries.nth(1).waitFor();
+  await entries.nth(1).getByText("Everyone gets").waitFor(); // the schedule is listed before its result has loaded
   assert.deepEqual(
     (await entries.allInnerTexts()).map((text) => text.replace(/\s+/g, " ")),
     ["Now Everyone gets off.", "1 March 2099, 06:00 UTC Everyone gets on. Targeting is on Pause Cancel"],

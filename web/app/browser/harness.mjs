@@ -15,6 +15,9 @@ export const binary = process.env.HOIST_BINARY ?? "../../bin/hoist";
 /** How long a test waits before it fails. HOIST_TEST_TIMEOUT_MS shortens that while tests are being written. */
 const patienceMs = Number(process.env.HOIST_TEST_TIMEOUT_MS ?? 120_000);
 
+/** HOIST_TEST_LATENCY_MS delays the API requests and scripts of the UI. A test that reads a screen before it has loaded then fails. */
+const latencyMs = Number(process.env.HOIST_TEST_LATENCY_MS ?? 0);
+
 /**
  * findBrowser returns the path of Chromium. It prefers the headless shell, which needs half the CPU time. CHROMIUM overrides the search.
  */
@@ -141,6 +144,9 @@ export async function newContext(browser, { checklist, ...options } = {}) {
     await context.addInitScript('try { localStorage.setItem("hoist-checklist/default", "closed") } catch {}');
   }
   await context.addInitScript(installPollControl);
+  if (latencyMs > 0) {
+    await context.route(/\/hoist\.v1\.|\.js$/, (route) => setTimeout(latencyMs).then(() => route.fallback()));
+  }
   const build = process.env.HOIST_UI_DIR;
   if (build) {
     await context.route(/\/ui\/[^/?]+\.(js|css|woff2)$/, (route) => route.fulfill({ path: join(build, basename(route.request().url())) }));

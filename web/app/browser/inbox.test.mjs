@@ -192,6 +192,7 @@ test("promotion: a flag offers it only where it has a target, and names the next
   const page = await open(t, ann, "env=dev&flag=search");
   await chooseAction(page, "Promote");
   await page.getByText("To reach production, promote again from staging afterwards.").waitFor();
+  await page.getByText("Comparing…").waitFor({ state: "detached" });
   await button(page.getByRole("dialog"), "Propose").click();
   await page
     .getByRole("list", { name: "Pending change requests" })

@@ -278,7 +278,7 @@ testInEachMode(
     await page.getByLabel("Filter by owner").selectOption("pay");
     await page.getByLabel("Select all 1").check();
     await button(page, "Promote").click();
-    await dialog.getByText("refunds").first().waitFor();
+    await dialog.locator("[aria-busy=false] .effect").waitFor();
     await assertAccessible(page);
     await button(dialog, "Promote").click();
     await page.getByText("refunds promoted to staging.").waitFor();

@@ -227,6 +227,7 @@ test("environments: clone with kills, reorder, budget, freeze and delete", async
   await submit("Save");
   const { budget } = await budgetStatus();
   assert.deepEqual([budget.objective, budget.period, budget.address, budget.total], [0.9995, "168h0m0s", receiverUrl, "other[{{window}}]"]);
+  await page.getByText("other[{{window}}]").waitFor(); // only the budget that the screen shows can be removed
   await clickButton("Remove budget");
   await submit("Remove");
 

@@ -120,6 +120,7 @@ type GuardObservation struct {
 	Blocked     bool               `json:"blocked,omitzero"`      // announces Wait
 
 	Postponed []verdict.Postponement `json:"postponed,omitempty"` // the guard continues, because its write may be a repair
+	ExtendTo  int64                  `json:"extendTo,omitzero"`   // the guard continues until this time, in unix ms
 }
 
 // update calls change with a running guard and a clone of its environment, and stores the clone if change returns true.
@@ -162,6 +163,7 @@ func (d guardDraft) storeMeasurements(c Measured) {
 		d.update(x.Scope, x.ID, func(e *Environment, old *storedGuard) bool { return d.storeAlarms(e, old, x) })
 		d.update(x.Scope, x.ID, func(e *Environment, old *storedGuard) bool { return d.startRecheck(e, old, x.Recheck) })
 		d.update(x.Scope, x.ID, func(e *Environment, old *storedGuard) bool { return d.postponeRevert(e, old, x.Postponed) })
+		d.update(x.Scope, x.ID, func(e *Environment, old *storedGuard) bool { return d.extend(e, old, x.ExtendTo) })
 	}
 	var failed []RolloutMeasured
 	for _, x := range c.Guards {

@@ -222,8 +222,7 @@ func (d guardDraft) startRecheck(e *Environment, old *storedGuard, recheck model
 	}
 	g := *old.Guard
 	g.Recheck, g.Failed, g.Reason, g.Metrics = recheck, 0, "", slices.Clone(g.Metrics)
-	g.Until = max(g.Until, recheck.Until, d.state.now+1) // at least one more measurement
-	g.Extension += model.Duration(g.Until - old.Until)
+	extendGuard(&g, max(recheck.Until, d.state.now+1)) // at least one more measurement
 	for i := range g.Metrics {
 		if m := &g.Metrics[i]; !m.State.DryRun && m.State.Newest() != nil {
 			m.Discounted, m.State.ConsecutiveErrors, m.State.Phase = m.State.Failed, 0, model.RunRunning
@@ -244,17 +243,35 @@ func (d guardDraft) postponeRevert(e *Environment, old *storedGuard, list []verd
 		}
 		if m := &g.Metrics[p.Index]; m.RecoverBy == 0 && m.State.Newest() != nil {
 			m.RecoverBy, m.EarlierEdit, m.State.Phase = p.Until, p.Edit, model.RunRunning
-			g.Until, reason = max(g.Until, p.Until), p.Reason
+			extendGuard(&g, p.Until)
+			reason = p.Reason
 		}
 	}
 	if reason == "" {
 		return false
 	}
 	g.Failed, g.Reason = 0, ""
-	g.Extension += model.Duration(g.Until - old.Until)
 	putGuard(d.state, e, old, &storedGuard{Guard: &g, undo: old.undo})
 	d.auditAndNotify(e, &g, eventGuardFail, reason)
 	return true
+}
+
+// extend lets a guard measure until a later time, in unix ms. It reports whether the guard has changed.
+func (d guardDraft) extend(e *Environment, old *storedGuard, until int64) bool {
+	if until <= old.Until {
+		return false
+	}
+	g := *old.Guard
+	extendGuard(&g, until)
+	putGuard(d.state, e, old, &storedGuard{Guard: &g, undo: old.undo})
+	return true
+}
+
+// extendGuard makes a guard end no earlier than a time, in unix ms. Its Duration does not change.
+func extendGuard(g *model.Guard, until int64) {
+	if until > g.Until {
+		g.Until, g.Extension = until, g.Extension+model.Duration(until-g.Until)
+	}
 }
 
 // needsStagedReverts reports whether the command has a field of the gate StagedReverts.
@@ -264,7 +281,8 @@ func (measured Measured) needsStagedReverts() bool {
 	}
 	return slices.ContainsFunc(measured.Guards, func(g RolloutMeasured) bool { return slices.ContainsFunc(g.Metrics, hasRecent) }) ||
 		slices.ContainsFunc(measured.Observations, func(x GuardObservation) bool {
-			return x.Recheck.From > 0 || x.Failure != "" || x.Relapse != "" || x.DataStopped != "" || x.Blocked || len(x.Postponed) > 0
+			return x.Recheck.From > 0 || x.Failure != "" || x.Relapse != "" || x.DataStopped != "" || x.Blocked ||
+				len(x.Postponed) > 0 || x.ExtendTo > 0
 		})
 }
 

@@ -66,6 +66,7 @@ func TestDeliveryCommands_NeedStateVersionOfTheirFields(t *testing.T) {
 			observed(fsm.GuardObservation{Delivery: model.GuardUnchecked}),
 		},
 		7: {observed(fsm.GuardObservation{Lagging: "edge-1"}), observed(fsm.GuardObservation{Wait: "a freeze"})},
+		8: {observed(fsm.GuardObservation{ExtendTo: 1})},
 	} {
 		before, since := nodeOfVersion(t, version-1).store.State(), nodeOfVersion(t, version).store.State()
 		for i, c := range commands {

@@ -42,6 +42,10 @@ func (s *session) reconcileGuards(now time.Time, env *fsm.Environment) time.Time
 		case len(step.Postponed) > 0:
 			next = earliest(next, s.postponeRevert(now, env, g, step.Postponed))
 			continue
+		case step.ExtendTo > 0:
+			next = earliest(next, s.proposeObservations(now, env, []fsm.GuardObservation{{Scope: scopeOfEnvironment(env), ID: g.ID,
+				Revision: g.Exposure.Revision, ExtendTo: step.ExtendTo}}))
+			continue
 		case step.Wait != "" && g.Reason == "", step.Blocked && !g.Blocked:
 			next = earliest(next, s.proposeObservations(now, env, []fsm.GuardObservation{{Scope: scopeOfEnvironment(env), ID: g.ID,
 				Revision: g.Exposure.Revision, Wait: sanitize(step.Wait, maxGuardReason), Blocked: step.Blocked}}))

@@ -120,7 +120,7 @@ type Guard struct {
 
 	MitigatedAt int64        `json:"mitigatedAt,omitzero"` // the last kill, disable, revert or similar action before the write
 	Recheck     GuardRecheck `json:"recheck,omitzero"`     // the last time that another release was reverted in place of the write
-	Extension   Duration     `json:"extension,omitzero"`   // how far rechecks and postponed reverts have moved Until
+	Extension   Duration     `json:"extension,omitzero"`   // how far Until has moved since the start
 	SecondStage bool         `json:"secondStage,omitzero"` // it has failed, but another release may be the cause
 	Concurrent  string       `json:"concurrent,omitempty"` // names the other writes and the rollouts that ran during the guard
 	Relapsed    bool         `json:"relapsed,omitzero"`    // it has reported that a repaired metric fails again

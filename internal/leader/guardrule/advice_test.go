@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // environmentWithWrites returns an environment in which the flag beta was created and changed, and the flag fresh was created and
@@ -93,5 +94,17 @@ func TestShortDurationWarning_CoversRecordingRules(t *testing.T) {
 	for query, warns := range map[string]bool{"job:errors:ratio5m": true, "job:errors:ratio1m": false, "queue_length": false} {
 		g := &model.Guard{Until: 90_000, Metrics: []model.GuardMetric{{Spec: model.Metric{Prometheus: &model.Prometheus{Query: query}}}}}
 		assert.Equal(t, warns, ShortDurationWarning(g) != "", query)
+	}
+}
+
+func TestShortDurationWarning_NamesExtension(t *testing.T) {
+	for query, want := range map[string]string{
+		"job:errors:ratio5m":         "extended to 6m0s",
+		"avg_over_time(errors[1d:])": "extended to 11m0s",
+		"rate(errors[5m])":           "can hide a failure",
+	} {
+		g := &model.Guard{Until: 90_000, Metrics: []model.GuardMetric{{Spec: model.Metric{Prometheus: &model.Prometheus{Query: query}}}}}
+		g.StartVersion = stateversion.StagedReverts
+		assert.Contains(t, ShortDurationWarning(g), want)
 	}
 }

@@ -28,6 +28,7 @@ type Decision struct {
 	Recheck *Recheck       // another release was reverted, and the metric gets time to recover
 
 	Postponed []verdict.Postponement // the write may have repaired an earlier edit, and these metrics get time to recover
+	ExtendTo  int64                  // a metric needs until this time to show the write, in unix ms
 }
 
 // Judge returns the next step of a running guard. now is in unix ms.
@@ -82,10 +83,12 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 		return withRevert(v, env, g, now)
 	case row != NoFailure:
 		v.Status = model.GuardInconclusive
+	case mayPassTooEarly(result) && extendedEnd(g) > g.Until:
+		return Decision{ExtendTo: extendedEnd(g)}
 	default:
 		v.Status, v.Reason = result.Status, cmp.Or(otherFailureReason(result), result.Reason)
 		v.Failing = unrefutedFailures(result)
-		if reason, failing := doubtShortGuard(env, result); reason != "" {
+		if reason, failing := doubtShortGuard(result); reason != "" {
 			v.Status, v.Reason, v.Failing = model.GuardInconclusive, reason, failing
 		}
 	}

@@ -2,8 +2,8 @@ package guardrule
 
 import (
 	"fmt"
+	"time"
 
-	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
@@ -16,12 +16,17 @@ func ShortDurationWarning(g *model.Guard) string {
 	for i := range g.Metrics {
 		m := &g.Metrics[i]
 		if window, isLonger := longerWindow(g, m); isLonger {
+			consequence := "the time before the write can hide a failure"
+			if end := extendedEnd(g); end > g.Until {
+				consequence = "it is extended to " + model.Duration(end-g.Started).String() + " before the write can pass"
+			}
 			return fmt.Sprintf(
-				"the guard of %s is shorter than the %s window of metric %s, so the time before the write can hide a failure; "+
-					"guard for at least %[2]s, or shorten the window in template %[4]q",
+				"the guard of %s is shorter than the %s window of metric %s, so %s; "+
+					"guard for at least %[2]s, or shorten the window in template %[5]q",
 				g.Duration(),
 				model.Duration(window.PresumedLength().Milliseconds()),
 				m.Spec.Name,
+				consequence,
 				g.Template,
 			)
 		}
@@ -36,42 +41,48 @@ func longerWindow(g *model.Guard, m *model.GuardMetric) (w querywindow.Window, i
 	return w, !m.State.DryRun && hasWindow && g.Duration().Of() < w.PresumedLength()
 }
 
+// mayPassTooEarly reports whether a guard would pass, and has to be long enough for that. A recheck has lasted a whole window.
+func mayPassTooEarly(result *model.Guard) bool {
+	return HasStages(result) && !result.Mitigation && result.Status == model.GuardPassed && result.Recheck.From == 0
+}
+
+// maxExtendedGuard is the longest time to which a short guard is extended. It covers a window of ten minutes.
+const maxExtendedGuard = 10*time.Minute + longestScrapeInterval
+
+// extendedEnd returns until when a guard has to run, in unix ms, so that its write fills the windows that cannot be shortened. It
+// returns 0 if there are none.
+func extendedEnd(g *model.Guard) (at int64) {
+	if !HasStages(g) || g.Mitigation {
+		return 0
+	}
+	for i := range g.Metrics {
+		m := &g.Metrics[i]
+		if w := querywindow.Of(g.Args, &m.Spec); w.IsPrecomputed && !w.CanShorten() && !m.State.DryRun && !m.Repaired {
+			at = max(at, g.Started+min(recoverySpan(w), maxExtendedGuard).Milliseconds())
+		}
+	}
+	return at
+}
+
 // doubtShortGuard returns why a passed guard is too short for a window that cannot be shortened, or "". failing has the index of a metric
 // that is healthy only because the write fills a small part of its window.
-func doubtShortGuard(env *fsm.Environment, result *model.Guard) (reason string, failing []int) {
-	if !HasStages(result) || result.Mitigation || result.Status != model.GuardPassed || result.Recheck.From > 0 {
+func doubtShortGuard(result *model.Guard) (reason string, failing []int) {
+	if !mayPassTooEarly(result) {
 		return "", nil
 	}
+	measured := model.Duration(result.Until - result.Started).Of()
 	for i := range result.Metrics {
 		m, last := &result.Metrics[i], result.Metrics[i].State.Newest()
 		w, isLonger := longerWindow(result, m)
-		if !isLonger || w.CanShorten() {
+		if !isLonger || w.CanShorten() || measured >= w.PresumedLength() {
 			continue
 		}
 		isWorse := m.Before != nil && last != nil && IsNoticeablyWorse(&m.Spec, m.Before, last)
-		if isWorse && sentence.ExceedsLimitIfScaled(&m.Spec, m.Before, last, float64(w.PresumedLength())/float64(result.Duration().Of())) {
+		if isWorse && sentence.ExceedsLimitIfScaled(&m.Spec, m.Before, last, float64(w.PresumedLength())/float64(measured)) {
 			return fmt.Sprintf("metric %s went from %s to %s, and may fail once the write fills its %s window",
 				m.Spec.Name, sentence.FormatResult(m.Before.Value, &m.Spec), sentence.FormatResult(last.Value, &m.Spec),
 				model.Duration(w.PresumedLength().Milliseconds())), []int{i}
 		}
-		if w.IsPrecomputed && result.Until-servedSince(env, result) < longestScrapeInterval.Milliseconds() {
-			reason = fmt.Sprintf("metric %s is a recording rule, which may not show the write after %s; guard for at least %s",
-				m.Spec.Name, result.Duration(), model.Duration(w.PresumedLength().Milliseconds()))
-		}
 	}
-	return reason, nil
-}
-
-// servedSince returns the time from which users got what a guard measures, in unix ms. If the guard runs again, that is the last change of
-// its objects.
-func servedSince(env *fsm.Environment, g *model.Guard) (at int64) {
-	if !g.Restarted {
-		return g.Started
-	}
-	for _, object := range g.Objects {
-		if history := historyOf(env, object); len(history) > 0 {
-			at = max(at, history[0].At)
-		}
-	}
-	return min(at, g.Started)
+	return "", nil
 }

@@ -187,7 +187,9 @@ func (*writer) shortGuardWarnings(_ context.Context, w *checkedWrite) problem.Li
 	if g = cmp.Or(g, w.guard.requested); g == nil || guardrule.ShortDurationWarning(g) == "" {
 		return nil
 	}
-	return guardWarnings("", guardrule.ShortDurationWarning(g))
+	started := *g
+	started.StartVersion = w.after.ClusterVersion() // a prototype has none
+	return guardWarnings("", guardrule.ShortDurationWarning(&started))
 }
 
 // guardWarnings returns one warning for each message. id is empty if the guard does not exist yet.

@@ -23,7 +23,7 @@ var doubtScenarios = []func(*teamRelease){
 	(*teamRelease).repairPartlyWithLowTraffic, (*teamRelease).repairUnmeasuredFailurePartly, (*teamRelease).releaseMildlyBadAfterOutage,
 	(*teamRelease).releaseSlowFailureAmongHealthy, (*teamRelease).releaseBadAfterHealthyWithRecordingRule,
 	(*teamRelease).repairPartlyWithinTwoScrapes, (*teamRelease).releaseBadWithTooFewErrors, (*teamRelease).releaseUnguardedAfterHealthy,
-	(*teamRelease).releaseWithGuardShorterThanRecordingRule, (*teamRelease).repairJustBeforeOutage,
+	(*teamRelease).releaseWithGuardShorterThanFixedWindow, (*teamRelease).repairJustBeforeOutage,
 	(*teamRelease).stopUnguardedAfterHealthy, (*teamRelease).stopUnguardedDuringSlowFailure,
 	(*teamRelease).rollOutBadAfterHealthy, (*teamRelease).rollOutDuringSlowFailure, (*teamRelease).releaseWithGuardShorterThanScrapes,
 }
@@ -166,17 +166,22 @@ func (r *teamRelease) releaseBadWithTooFewErrors() {
 	r.checkBadWrite(r.writeNextFlag(0.07), true)
 }
 
-// releaseWithGuardShorterThanRecordingRule raises the errors twice: once within the limit, and once beyond it. Neither write fails the
-// whole window before its guard ends.
-func (r *teamRelease) releaseWithGuardShorterThanRecordingRule() {
+// releaseWithGuardShorterThanFixedWindow raises the errors twice: once within the limit, and once beyond it. Neither write fails the
+// whole window within the duration of its guard.
+func (r *teamRelease) releaseWithGuardShorterThanFixedWindow() {
 	r.duration = 150 * time.Second
-	r.startWithPrometheus("job:errors:ratio600s")
-	r.advanceTime(10 * time.Minute)
+	query, window := "job:errors:ratio600s", 10*time.Minute
+	exceedsExtension := r.random.IntN(2) == 0
+	if exceedsExtension {
+		query, window = "avg_over_time(errors[1800s:])", 30*time.Minute
+	}
+	r.startWithPrometheus(query)
+	r.advanceTime(window)
 	if tolerable := r.writeNextFlag(0.02); r.awaitResult(tolerable).Status != model.GuardPassed {
 		r.reportViolation(needlessAlarm, "%s", tolerable.variant)
 	}
-	r.advanceTime(10 * time.Minute)
-	r.checkBadWrite(r.writeNextFlag(0.08), true)
+	r.advanceTime(window)
+	r.checkBadWrite(r.writeNextFlag(0.08), exceedsExtension)
 }
 
 // repairJustBeforeOutage leaves the repair one healthy scrape interval.
@@ -294,22 +299,13 @@ func (r *teamRelease) rollOutDuringSlowFailure() {
 	r.checkBadWrite(slow, false)
 }
 
-// releaseWithGuardShorterThanScrapes has a guard that may end before its recording rule holds any request after the write.
+// releaseWithGuardShorterThanScrapes has a guard whose duration may be over before its recording rule shows the write.
 func (r *teamRelease) releaseWithGuardShorterThanScrapes() {
-	r.duration, r.failureLimit = pickOne(r.random, 10*time.Second, 20*time.Second), 0
-	r.startWithPrometheus("job:errors:ratio60s")
-	healthy := r.writeNextFlag(0)
-	r.awaitResult(healthy)
-	r.advanceTime(time.Minute - 2*r.duration) // the second measurement then ends a minute after the write
-	r.mustRunCommand(r.operator, "guard", "measure", healthy.guard)
-	if r.awaitResult(healthy).Status != model.GuardPassed {
+	window := pickOne(r.random, time.Minute, 5*time.Minute)
+	r.duration, r.failureLimit = pickOne(r.random, 10*time.Second, window), 0
+	r.startWithPrometheus(fmt.Sprintf("job:errors:ratio%.0fs", window.Seconds()))
+	if healthy := r.writeNextFlag(0); r.awaitResult(healthy).Status != model.GuardPassed {
 		r.reportViolation(healthyWriteFails, "%s", healthy.variant)
 	}
-	bad := r.writeNextFlag(0.07)
-	if r.awaitResult(bad).Unverified() {
-		r.mustRunCommand(r.operator, "guard", "measure", bad.guard)
-	}
-	if r.awaitResult(bad).Status == model.GuardPassed {
-		r.reportViolation(badWritePasses, "%s", bad.variant)
-	}
+	r.checkBadWrite(r.writeNextFlag(0.0505-backgroundErrors), false) // it fails only a window that it fills
 }

@@ -35,16 +35,16 @@ func TestGuard_PostponesRevertOfPossibleRepair(t *testing.T) {
 	}{
 		"the metric keeps failing": {func(*world) {}, 6 * time.Minute, model.GuardReverted},
 		"the data stops":           {func(w *world) { w.setMetricProvider(constantProvider()) }, 6 * time.Minute, model.GuardReverted},
-		"a recovery":               {func(w *world) { w.setMetricProvider(constantProvider(0)) }, time.Minute, model.GuardPassed},
+		"a recovery":               {func(w *world) { w.setMetricProvider(constantProvider(0)) }, 6 * time.Minute, model.GuardPassed},
 		"a recovery after the planned end": {func(w *world) {
 			w.advanceTime(5 * time.Minute)
 			w.setMetricProvider(constantProvider(0))
-		}, 20 * time.Second, model.GuardPassed},
+		}, time.Minute, model.GuardPassed},
 		"a relapse": {func(w *world) {
 			w.setMetricProvider(constantProvider(0))
 			w.advanceTime(20 * time.Second)
 			w.setMetricProvider(constantProvider(0.5))
-		}, time.Minute, model.GuardInconclusive},
+		}, 6 * time.Minute, model.GuardInconclusive},
 		"a recovery under a kill": {func(w *world) {
 			w.mustApply(fsm.Kill{Scope: dev, Key: "f"})
 			w.setMetricProvider(constantProvider(0))

@@ -20,16 +20,12 @@ func GuardConcurrent(g *model.Guard) string {
 	return "Also running: " + g.Concurrent + "."
 }
 
-// GuardRecheck describes the recovery or the data for which a running guard waits, or returns "".
+// GuardRecheck describes the recovery for which a running guard waits, or returns "".
 func GuardRecheck(g *model.Guard) string {
 	for i := range g.Metrics {
 		if m := &g.Metrics[i]; g.Status == model.GuardRunning && m.RecoverBy > 0 && !m.Repaired {
 			return "metric " + m.Spec.Name + " failed, but the cause may be " + m.EarlierEdit + "; this write stays if the metric recovers"
 		}
-	}
-	if g.Status == model.GuardRunning && g.Extension > 0 && g.Recheck.From == 0 && !slices.ContainsFunc(g.Metrics, wasPostponed) {
-		return "a metric needs more time to show the write, so it is measured for " +
-			FormatDuration((g.Duration() + g.Extension).Of()) + " instead of " + FormatDuration(g.Duration().Of())
 	}
 	if g.Status != model.GuardRunning || g.Recheck.From == 0 || g.HealthySince(g.Recheck.From) {
 		return ""
@@ -213,7 +209,7 @@ func GuardFailure(g *model.Guard) string {
 // GuardStarted describes the start of a guard.
 func GuardStarted(g *model.Guard) string {
 	return "The change is reverted if a metric fails within " +
-		FormatDuration(g.Duration().Of()) + " of the write."
+		FormatDuration((g.Duration() + g.Extension).Of()) + " of the write."
 }
 
 // GuardFailed describes a guard whose metric has failed, and whose revert has to wait.

@@ -99,9 +99,13 @@ func TestShortDurationWarning_CoversRecordingRules(t *testing.T) {
 
 func TestShortDurationWarning_NamesExtension(t *testing.T) {
 	for query, want := range map[string]string{
-		"job:errors:ratio5m":         "extended to 6m0s",
-		"avg_over_time(errors[1d:])": "extended to 11m0s",
-		"rate(errors[5m])":           "can hide a failure",
+		"job:errors:ratio5m":                        "extended to 6m0s",
+		"avg_over_time(errors[1d:])":                "extended to 11m0s",
+		"job:errors:ratio1m":                        "extended to 2m0s",
+		"avg_over_time(job:errors:ratio5m[1m])":     "extended to 7m0s",
+		"avg_over_time(job:errors:ratio5m[1m:15s])": "extended to 7m0s",
+		"rate(job:errors:total[5m])":                "can hide a failure",
+		"rate(errors[5m])":                          "can hide a failure",
 	} {
 		g := &model.Guard{Until: 90_000, Metrics: []model.GuardMetric{{Spec: model.Metric{Prometheus: &model.Prometheus{Query: query}}}}}
 		g.StartVersion = stateversion.StagedReverts

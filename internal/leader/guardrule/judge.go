@@ -36,6 +36,9 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 	if v := verdictOnWithdrawnWrite(env, g); v != nil {
 		return Decision{Verdict: v}
 	}
+	if end := earliestEnd(g); end > g.Until && g.Failed == 0 {
+		return Decision{ExtendTo: end}
+	}
 	v := &verdict.Guard{Started: g.Started, Revision: env.Revision()}
 	var row Row
 	var postponed []verdict.Postponement
@@ -83,8 +86,6 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 		return withRevert(v, env, g, now)
 	case row != NoFailure:
 		v.Status = model.GuardInconclusive
-	case mayPassTooEarly(result) && extendedEnd(g) > g.Until:
-		return Decision{ExtendTo: extendedEnd(g)}
 	default:
 		v.Status, v.Reason = result.Status, cmp.Or(otherFailureReason(result), result.Reason)
 		v.Failing = unrefutedFailures(result)

@@ -2,7 +2,6 @@ package guardrule
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
@@ -13,20 +12,19 @@ import (
 
 // ShortDurationWarning returns a warning if a guard is shorter than the window of a deciding metric, and otherwise "".
 func ShortDurationWarning(g *model.Guard) string {
+	if fill := longestFillTime(g); fill > 0 && g.Duration().Of() < fill+longestScrapeInterval {
+		return fmt.Sprintf("the guard of %s is extended to %s, because a recording rule or subquery in template %q needs that time to "+
+			"show the write; guard for at least %[2]s, or use a query with a plain range", g.Duration(), fill+longestScrapeInterval, g.Template)
+	}
 	for i := range g.Metrics {
 		m := &g.Metrics[i]
 		if window, isLonger := longerWindow(g, m); isLonger {
-			consequence := "the time before the write can hide a failure"
-			if end := extendedEnd(g); end > g.Until {
-				consequence = "it is extended to " + model.Duration(end-g.Started).String() + " before the write can pass"
-			}
 			return fmt.Sprintf(
-				"the guard of %s is shorter than the %s window of metric %s, so %s; "+
-					"guard for at least %[2]s, or shorten the window in template %[5]q",
+				"the guard of %s is shorter than the %s window of metric %s, so the time before the write can hide a failure; "+
+					"guard for at least %[2]s, or shorten the window in template %[4]q",
 				g.Duration(),
 				model.Duration(window.PresumedLength().Milliseconds()),
 				m.Spec.Name,
-				consequence,
 				g.Template,
 			)
 		}
@@ -41,33 +39,10 @@ func longerWindow(g *model.Guard, m *model.GuardMetric) (w querywindow.Window, i
 	return w, !m.State.DryRun && hasWindow && g.Duration().Of() < w.PresumedLength()
 }
 
-// mayPassTooEarly reports whether a guard would pass, and has to be long enough for that. A recheck has lasted a whole window.
-func mayPassTooEarly(result *model.Guard) bool {
-	return HasStages(result) && !result.Mitigation && result.Status == model.GuardPassed && result.Recheck.From == 0
-}
-
-// maxExtendedGuard is the longest time to which a short guard is extended. It covers a window of ten minutes.
-const maxExtendedGuard = 10*time.Minute + longestScrapeInterval
-
-// extendedEnd returns until when a guard has to run, in unix ms, so that its write fills the windows that cannot be shortened. It
-// returns 0 if there are none.
-func extendedEnd(g *model.Guard) (at int64) {
-	if !HasStages(g) || g.Mitigation {
-		return 0
-	}
-	for i := range g.Metrics {
-		m := &g.Metrics[i]
-		if w := querywindow.Of(g.Args, &m.Spec); w.IsPrecomputed && !w.CanShorten() && !m.State.DryRun && !m.Repaired {
-			at = max(at, g.Started+min(recoverySpan(w), maxExtendedGuard).Milliseconds())
-		}
-	}
-	return at
-}
-
 // doubtShortGuard returns why a passed guard is too short for a window that cannot be shortened, or "". failing has the index of a metric
 // that is healthy only because the write fills a small part of its window.
 func doubtShortGuard(result *model.Guard) (reason string, failing []int) {
-	if !mayPassTooEarly(result) {
+	if !HasStages(result) || result.Mitigation || result.Status != model.GuardPassed || result.Recheck.From > 0 {
 		return "", nil
 	}
 	measured := model.Duration(result.Until - result.Started).Of()
@@ -84,5 +59,5 @@ func doubtShortGuard(result *model.Guard) (reason string, failing []int) {
 				model.Duration(w.PresumedLength().Milliseconds())), []int{i}
 		}
 	}
-	return "", nil
+	return doubtInterruptedWrite(result), nil
 }

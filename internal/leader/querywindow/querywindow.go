@@ -42,6 +42,15 @@ func (w Window) PresumedLength() time.Duration {
 	return cmp.Or(w.Length, min(w.named, longestNamedWindow), presumedWindow)
 }
 
+// FillTime returns how long after a change a precomputed metric still includes the time before it. It returns 0 for other metrics, and
+// for a range over a recording rule whose name states no window, because that rule may be a plain counter.
+func (w Window) FillTime() time.Duration {
+	if !w.IsPrecomputed || w.CanShorten() && w.named == 0 {
+		return 0
+	}
+	return cmp.Or(w.Length+min(w.named, longestNamedWindow), presumedWindow)
+}
+
 var (
 	promQLRange    = regexp.MustCompile(`\[\s*(\w+)\s*\]`)
 	promQLSubquery = regexp.MustCompile(`\[\s*(\w+)\s*:\s*\w*\s*\]`)
@@ -62,13 +71,13 @@ func Of(planArgs map[string]string, spec *model.Metric) Window {
 		query := args.Replace(spec.Prometheus.Query)
 		ranges := durationPattern{promQLRange, ParsePromQLDuration}
 		length := ranges.shortest(query)
-		if outer := (durationPattern{promQLSubquery, ParsePromQLDuration}).shortest(query); outer > 0 {
-			return Window{Length: length + outer, IsPrecomputed: true}
-		}
 		code := promQLText.ReplaceAllString(query, "")
-		w := Window{Length: length, IsPrecomputed: strings.Contains(code, ":")}
+		named := durationPattern{promQLRuleName, ParsePromQLDuration}.shortest(promQLSubquery.ReplaceAllString(code, ""))
+		if outer := (durationPattern{promQLSubquery, ParsePromQLDuration}).shortest(query); outer > 0 {
+			return Window{Length: length + outer, IsPrecomputed: true, named: named}
+		}
+		w := Window{Length: length, IsPrecomputed: strings.Contains(code, ":"), named: named}
 		w.IsAverage = !promQLCount.MatchString(code) || promQLRatio.MatchString(code)
-		w.named = durationPattern{promQLRuleName, ParsePromQLDuration}.shortest(code)
 		w.Shorten = func(to time.Duration) model.Metric {
 			m, p := *spec, *spec.Prometheus
 			p.Query, m.Prometheus = ranges.replace(query, length, to), &p

@@ -184,12 +184,15 @@ func (*writer) shortGuardWarnings(_ context.Context, w *checkedWrite) problem.Li
 			g, _ = model.NewGuard(template.Key, template.Plan, options.For, 0)
 		}
 	}
-	if g = cmp.Or(g, w.guard.requested); g == nil || guardrule.ShortDurationWarning(g) == "" {
+	if g = cmp.Or(g, w.guard.requested); g == nil {
 		return nil
 	}
 	started := *g
 	started.StartVersion = w.after.ClusterVersion() // a prototype has none
-	return guardWarnings("", guardrule.ShortDurationWarning(&started))
+	if warning := guardrule.ShortDurationWarning(&started); warning != "" {
+		return guardWarnings("", warning)
+	}
+	return nil
 }
 
 // guardWarnings returns one warning for each message. id is empty if the guard does not exist yet.

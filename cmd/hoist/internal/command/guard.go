@@ -164,7 +164,7 @@ func (a *App) AwaitGuard(ctx context.Context, n *remote.Node, id string, revisio
 			}
 			return g, nil
 		case err == nil:
-			if last == nil {
+			if last == nil || g.GetUntil().AsTime().After(last.GetUntil().AsTime()) {
 				a.Notef("guard %s measures template %s until %s …", id, g.GetTemplate(), output.Time(g.GetUntil()))
 			}
 			if g.GetReason() != "" && g.GetReason() != last.GetReason() {

@@ -26,6 +26,8 @@ var doubtScenarios = []func(*teamRelease){
 	(*teamRelease).releaseWithGuardShorterThanFixedWindow, (*teamRelease).repairJustBeforeOutage,
 	(*teamRelease).stopUnguardedAfterHealthy, (*teamRelease).stopUnguardedDuringSlowFailure,
 	(*teamRelease).rollOutBadAfterHealthy, (*teamRelease).rollOutDuringSlowFailure, (*teamRelease).releaseWithGuardShorterThanScrapes,
+	(*teamRelease).repairWithShortGuard, (*teamRelease).releaseBadWithShortGuardAfterOutage, (*teamRelease).killBadWriteDuringShortGuard,
+	(*teamRelease).releaseWithRangeOverRecordingRule,
 }
 
 // releaseInDoubt returns the scenario of a seed.

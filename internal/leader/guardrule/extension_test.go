@@ -1,0 +1,36 @@
+package guardrule
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
+)
+
+func TestEarliestEnd_NeedsUninterruptedWindow(t *testing.T) {
+	const minute = 60_000
+	for name, c := range map[string]struct {
+		duration, until, wantEnd int64 // in minutes
+		exposure                 model.GuardExposure
+		isUnverified             bool
+	}{
+		"uninterrupted":            {1, 1, 6, model.GuardExposure{}, false},
+		"delivered late":           {1, 6, 8, model.GuardExposure{Missed: 2 * minute}, false},
+		"interrupted twice":        {1, 10, 14, model.GuardExposure{Unmasked: 8 * minute, Missed: 2 * minute}, false},
+		"interrupted repeatedly":   {1, 18, 18, model.GuardExposure{Unmasked: 16 * minute, Missed: 4 * minute}, true},
+		"overridden until the end": {1, 6, 6, model.GuardExposure{Mask: "a schedule", Since: 4 * minute}, true},
+		"long, interrupted early":  {7, 7, 10, model.GuardExposure{Unmasked: 4 * minute, Missed: minute}, false},
+		"long, interrupted late":   {15, 15, 15, model.GuardExposure{Unmasked: 14 * minute, Missed: minute}, false},
+	} {
+		g := &model.Guard{
+			StartVersion: stateversion.StagedReverts, Exposure: c.exposure,
+			Until: c.until * minute, Extension: model.Duration(c.until-c.duration) * minute,
+			Metrics: []model.GuardMetric{{Spec: model.Metric{Prometheus: &model.Prometheus{Query: "job:errors:ratio5m"}}}},
+		}
+		g.Until = earliestEnd(g)
+		assert.Equal(t, c.wantEnd*minute, g.Until, name)
+		assert.Equal(t, c.isUnverified, doubtInterruptedWrite(g) != "", name)
+	}
+}

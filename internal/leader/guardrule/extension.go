@@ -23,8 +23,9 @@ func longestFillTime(g *model.Guard) (longest time.Duration) {
 		return 0
 	}
 	for i := range g.Metrics {
-		if m := &g.Metrics[i]; !m.State.DryRun {
-			longest = max(longest, querywindow.Of(g.Args, &m.Spec).FillTime())
+		m := &g.Metrics[i]
+		if w := querywindow.Of(g.Args, &m.Spec); w.IsPrecomputed && !w.CanShorten() && !m.State.DryRun {
+			longest = max(longest, w.PresumedLength())
 		}
 	}
 	return min(longest, maxFillTime)

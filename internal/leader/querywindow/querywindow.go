@@ -42,23 +42,15 @@ func (w Window) PresumedLength() time.Duration {
 	return cmp.Or(w.Length, min(w.named, longestNamedWindow), presumedWindow)
 }
 
-// FillTime returns how long after a change a precomputed metric still includes the time before it. It returns 0 for other metrics, and
-// for a range over a recording rule whose name states no window, because that rule may be a plain counter.
-func (w Window) FillTime() time.Duration {
-	if !w.IsPrecomputed || w.CanShorten() && w.named == 0 {
-		return 0
-	}
-	return cmp.Or(w.Length+min(w.named, longestNamedWindow), presumedWindow)
-}
-
 var (
-	promQLRange    = regexp.MustCompile(`\[\s*(\w+)\s*\]`)
-	promQLSubquery = regexp.MustCompile(`\[\s*(\w+)\s*:\s*\w*\s*\]`)
-	promQLText     = regexp.MustCompile(`"(\\.|[^"\\])*"|'(\\.|[^'\\])*'|#.*`) // strings and comments
-	promQLRuleName = regexp.MustCompile(`:\w*?(\d+[smhd])(?:\b|_)`)
-	promQLCount    = regexp.MustCompile(`\b(increase|delta|changes|resets|(sum|count|min|max)_over_time)\b`)
-	promQLRatio    = regexp.MustCompile(`(?s)\].*/.*\[`)
-	timeOffset     = regexp.MustCompile(`\{\{\s*time\.\w+\s*-\s*([^{}\s]+)\s*\}\}`)
+	promQLRange     = regexp.MustCompile(`\[\s*(\w+)\s*\]`)
+	promQLSubquery  = regexp.MustCompile(`\[\s*(\w+)\s*:\s*\w*\s*\]`)
+	promQLText      = regexp.MustCompile(`"(\\.|[^"\\])*"|'(\\.|[^'\\])*'|#.*`) // strings and comments
+	promQLRuleName  = regexp.MustCompile(`:\w*?(\d+[smhd])(?:\b|_)`)
+	promQLRuleRange = regexp.MustCompile(`:\w*\d[smhd](_\w*)?\s*(\{[^}]*\})?\s*\[`) // a range over a rule that names its window
+	promQLCount     = regexp.MustCompile(`\b(increase|delta|changes|resets|(sum|count|min|max)_over_time)\b`)
+	promQLRatio     = regexp.MustCompile(`(?s)\].*/.*\[`)
+	timeOffset      = regexp.MustCompile(`\{\{\s*time\.\w+\s*-\s*([^{}\s]+)\s*\}\}`)
 )
 
 // Of returns the window of a metric. Of several ranges it takes the shortest, because the longer ones are usually baselines.
@@ -73,8 +65,9 @@ func Of(planArgs map[string]string, spec *model.Metric) Window {
 		length := ranges.shortest(query)
 		code := promQLText.ReplaceAllString(query, "")
 		named := durationPattern{promQLRuleName, ParsePromQLDuration}.shortest(promQLSubquery.ReplaceAllString(code, ""))
-		if outer := (durationPattern{promQLSubquery, ParsePromQLDuration}).shortest(query); outer > 0 {
-			return Window{Length: length + outer, IsPrecomputed: true, named: named}
+		outer := durationPattern{promQLSubquery, ParsePromQLDuration}.shortest(query)
+		if outer > 0 || promQLRuleRange.MatchString(code) {
+			return Window{Length: length + outer + min(named, longestNamedWindow), IsPrecomputed: true}
 		}
 		w := Window{Length: length, IsPrecomputed: strings.Contains(code, ":"), named: named}
 		w.IsAverage = !promQLCount.MatchString(code) || promQLRatio.MatchString(code)

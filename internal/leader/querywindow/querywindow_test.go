@@ -19,7 +19,7 @@ func TestOf_ReadsWindowFromNameOfRecordingRule(t *testing.T) {
 		"job:http_5xx:rate30s_sum":      30 * time.Second,
 		"job:errors:ratio1h":            longestNamedWindow,
 		`job:errors:ratio{host="a:1m"}`: presumedWindow,
-		"rate(job:errors:sum1m[2m])":    2 * time.Minute,
+		"rate(job:errors:sum1m[2m])":    3 * time.Minute,
 	} {
 		assert.Equal(t, want, windowOfQuery(query).PresumedLength(), query)
 	}

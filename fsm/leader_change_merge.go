@@ -93,7 +93,7 @@ func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []stri
 			m.conflicts = append(m.conflicts, x)
 		}
 	}
-	m.conflicts = append(m.conflicts, e.missedEnds(c, m.commands)...)
+	m.conflicts = slices.Concat(m.conflicts, e.missedEnds(c, m.commands), e.revivedEnds(stateVersion, c, m.commands))
 	if len(m.conflicts) > 0 && e.OnlyReducesExposure(m.commands) {
 		m.conflicts = nil
 	}

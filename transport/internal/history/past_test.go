@@ -71,7 +71,7 @@ func TestLoad_ReportsExpiredDefinitions(t *testing.T) {
 	require.Len(t, changed[0].Changes, 5)
 	require.Equal(t, f.revision(), changed[0].Changes[4].Revision)
 	require.False(t, changed[0].ChangedBack)
-	_, err = p.Revert(t.Context(), model.Actor{})
+	_, err = p.Revert(t.Context(), model.Actor{}, nil)
 	require.ErrorContains(t, err, `flag "busy" had then is no longer retained`)
 }
 

@@ -284,7 +284,7 @@ func TestRevert_RestoresRandomHistories(t *testing.T) {
 // revertAndRequireRestored reverts to target, and reports whether nothing was skipped.
 func revertAndRequireRestored(t *testing.T, f *fixture, target servedState) bool {
 	before := f.devEnvironment()
-	plan, err := f.mustLoadPast(Point{Revision: target.revision}).Revert(t.Context(), model.Actor{})
+	plan, err := f.mustLoadPast(Point{Revision: target.revision}).Revert(t.Context(), model.Actor{}, nil)
 	require.NoError(t, err)
 	f.mustApply(plan.Batch)
 	skipped := func(key string) bool {

@@ -27,20 +27,26 @@ type planner struct {
 	*Past
 	scope    model.Scope
 	flags    map[node]*evaluator.Flag // the past definitions of the flags that changed since
+	dated    map[node]DatedFlag       // their end dates in state version 7
 	segments map[node]*evaluator.Segment
 	skipped  map[node]string // objects that keep their current definition, with the reason
 }
 
 // Revert plans the write that restores the flags, segments and file-defined schedules of the point. It never ends a kill, a rollout or an
 // experiment. An object that cannot be restored without doing so is skipped, as are the objects that it needs, and those outside the
-// actor's scope.
-func (p *Past) Revert(ctx context.Context, by model.Actor) (*Plan, error) {
-	r := &planner{Past: p, scope: model.Scope{Tenant: p.env.Tenant(), Environment: p.env.Key()},
+// actor's scope. So is a flag for whose past definition checkFlag returns a conflict. checkFlag may be nil.
+func (p *Past) Revert(ctx context.Context, by model.Actor, checkFlag func(*evaluator.Flag) error) (*Plan, error) {
+	r := &planner{Past: p, scope: model.Scope{Tenant: p.env.Tenant(), Environment: p.env.Key()}, dated: map[node]DatedFlag{},
 		flags: map[node]*evaluator.Flag{}, segments: map[node]*evaluator.Segment{}, skipped: map[node]string{}}
 	if err := r.decode(); err != nil {
 		return nil, err
 	}
 	for n := range p.objects {
+		if f := r.flags[n]; f != nil && checkFlag != nil {
+			if err := checkFlag(f); err != nil && !r.skipRejected(err) {
+				return nil, err
+			}
+		}
 		if r.recreationEndsOverride(n) {
 			r.skipped[n] = "it had another type or kind then, and re-creating it would remove its kill, rollout, experiment or schedule"
 		}
@@ -92,7 +98,8 @@ func (pl *planner) decode() (err error) {
 		case o.record == nil:
 		case n.kind == model.ObjectFlag:
 			if pl.flags[n], err = evaluator.FlagOf(o.record); err == nil {
-				pl.flags[n] = pl.env.WithMigratedDates(pl.flags[n], pl.Revision)
+				pl.dated[n] = WithFormerEnds(pl.log.state, pl.env, pl.env.WithMigratedDates(pl.flags[n], pl.Revision))
+				pl.flags[n] = pl.dated[n].Flag
 			}
 		default:
 			pl.segments[n], err = evaluator.SegmentOf(o.record)
@@ -137,7 +144,7 @@ func (pl *planner) risks() []fsm.UndoRisk {
 
 // commands returns the commands for all objects that are not skipped.
 func (pl *planner) commands() []fsm.Command {
-	var deletions, kills []fsm.Command
+	var deletions, ends, kills []fsm.Command
 	updated, recreated := fsm.Content{StatesSchedules: true}, fsm.Content{}
 	for _, n := range sortedNodes(pl.objects) {
 		if pl.skipped[n] != "" {
@@ -159,6 +166,7 @@ func (pl *planner) commands() []fsm.Command {
 			continue
 		}
 		content.Flags, content.Schedules = append(content.Flags, then), append(content.Schedules, pl.fileSchedules(n)...)
+		ends = append(ends, pl.dated[n].Schedules...)
 		if pl.killsAgain(n) {
 			kills = append(kills, fsm.Kill{
 				Scope:  pl.scope,
@@ -168,7 +176,7 @@ func (pl *planner) commands() []fsm.Command {
 		}
 	}
 	// Deletions come first, because they free keys that differ only in case.
-	return slices.Concat(deletions, fsm.Diff(pl.scope, pl.env, updated, false), fsm.Diff(pl.scope, nil, recreated, false), kills)
+	return slices.Concat(deletions, fsm.Diff(pl.scope, pl.env, updated, false), fsm.Diff(pl.scope, nil, recreated, false), ends, kills)
 }
 
 // fileSchedules returns the file-defined schedules that a flag had at the point, or its current ones if those are unknown.

@@ -96,7 +96,7 @@ func TestRevert_KeepsOverrides(t *testing.T) {
 			f = newFixtureAtStateVersion(t, cmp.Or(c.version, fsm.StateVersion))
 			at := f.mustApply(f.putFlagServingCommand("f", "a", ""))
 			f.mustApply(c.later()...)
-			plan, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{})
+			plan, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{}, nil)
 			require.NoError(t, err)
 			f.mustApply(plan.Batch)
 			for key, want := range c.serves {
@@ -118,7 +118,7 @@ func TestRevert_ReportsEndedOverrides(t *testing.T) {
 	f.mustApply(unkillCommand("killed"), fsm.TransitionRollout{
 		Scope: devScope, ID: id, Move: model.RolloutActionPromoteFull, Reason: "test",
 	})
-	plan, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{})
+	plan, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{}, nil)
 	require.NoError(t, err)
 	f.mustApply(plan.Batch)
 	require.Equal(t, "a", f.devEnvironment().Snapshot().Evaluate("released", userContext(t, "u")).Variant)
@@ -135,7 +135,7 @@ func TestRevert_FailsOnPolicyViolation(t *testing.T) {
 	at := f.mustApply(f.putFlagServingCommand("f", "a", `,"temporary":true,"expires":"2040-01-01"`))
 	f.mustApply(f.putFlagServingCommand("f", "a", `,"temporary":true,"expires":"2040-01-01","owner":"shop"`),
 		fsm.SetPolicy{Scope: devScope, Policy: model.Policy{TemporaryOwner: new(true)}})
-	_, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{})
+	_, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{}, nil)
 	require.ErrorContains(t, err, "owner")
 }
 
@@ -172,7 +172,7 @@ func TestRevert_WarnsAboutLostDependencyOnKilledFlag(t *testing.T) {
 			}
 			at := f.mustApply(f.putFlagServingCommand("f", "a", c.then))
 			f.mustApply(put, f.putFlagServingCommand("f", "a", c.now), killCommand("base"))
-			plan, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{})
+			plan, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{}, nil)
 			require.NoError(t, err)
 			if c.want == "" {
 				require.Len(t, plan.Notes, 1, "only that base stays killed")

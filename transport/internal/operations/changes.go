@@ -40,7 +40,7 @@ func (changes Changes) Move(ctx context.Context, req Request, find ChangeFinder,
 			move.Hash = coverage.Of(state, env, change, time.Now()).ReviewHash()
 		}
 		move.Scope = req.Caller.Scope(env.Key())
-		return move, nil
+		return move, checkRevertKeepsExpiries(state, env, change, move)
 	}))
 	if err != nil {
 		return nil, err

@@ -329,11 +329,15 @@ func TestEndDates_PassedBeforeMigration(t *testing.T) {
 					undated = append(undated, n.MayLackDates...)
 				}
 				require.Equal(t, map[string][]string{"deleted": {"acme", "globex"}, "expired and deleted": {"globex"}}[name], undated)
+				item := operations.ItemRef{Scope: dev, Object: model.ObjectFlag, Key: "trial"}
+				if len(undated) > 0 {
+					confirmed := &writeOptions{ExpectedRevision: new(f.env(dev).History(item.Object, item.Key)[0].Revision)}
+					f.accepted(f.Items.Restore(t.Context(), f.request(f.admin, confirmed), item, old.Revision))
+				}
 				_, err := f.History.Revert(t.Context(), f.request(f.admin), dev, point)
 				require.NoError(t, err)
 				require.Equal(t, c.isServed, f.servesOn(dev, "trial", "acme"), "after the revert")
 				f.reloadSnapshot()
-				item := operations.ItemRef{Scope: dev, Object: model.ObjectFlag, Key: "trial"}
 				restored := f.accepted(f.Items.Restore(t.Context(), f.request(f.admin), item, old.Revision))
 				require.Equal(t, c.isServed, f.servesOn(dev, "trial", "acme"), "after the restore")
 				require.Equal(t, c.isServed, len(linesWith(restored.GetWarnings(), `leaves out "acme"`)) == 0)

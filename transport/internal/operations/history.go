@@ -182,7 +182,8 @@ func (h History) planRevert(
 	out := &hoistv1.DiffRevertResponse{Position: h.Position(state)}
 	var plan *history.Plan
 	err := h.withPast(ctx, state, scope, at, history.Load, func(env *fsm.Environment, past *history.Past) (err error) {
-		if plan, err = past.Revert(ctx, by); err != nil {
+		checkFlag := func(f *evaluator.Flag) error { return h.audit.checkEndDatesKnown(ctx, state, env, f, past.Revision) }
+		if plan, err = past.Revert(ctx, by, checkFlag); err != nil {
 			return err
 		}
 		written := withoutEndedKeys(env, plan.Commands, time.Now().UnixMilli())

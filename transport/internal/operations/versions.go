@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/source"
@@ -15,7 +16,8 @@ import (
 
 // Restore writes an earlier version of an item as a new version. History is append-only, so the replaced version stays in it.
 func (items Items) Restore(ctx context.Context, req Request, item ItemRef, revision uint64) (*hoistv1.Receipt, error) {
-	return items.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+	var leftOut enddate.Dates
+	receipt, err := items.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, err := source.FindEnvironment(state, item.Scope)
 		if err != nil {
 			return nil, err
@@ -25,8 +27,16 @@ func (items Items) Restore(ctx context.Context, req Request, item ItemRef, revis
 				return nil, KeyNotFound("restore", item.Key, env)
 			}
 		}
-		return items.restoreCommand(state, env, fsm.Restore{Scope: item.Scope, Object: item.Object, Key: item.Key, Revision: revision})
+		c, err := items.restoreCommand(state, env, fsm.Restore{Scope: item.Scope, Object: item.Object, Key: item.Key, Revision: revision})
+		if restore, ok := c.(fsm.Restore); ok && err == nil && item.Object == model.ObjectFlag {
+			c, leftOut, err = items.restoreWithFormerEnds(ctx, state, env, restore, expectedRevision(req.Options))
+		}
+		return c, err
 	}))
+	if err == nil && len(leftOut) > 0 {
+		addWarnings(receipt, problem.New(problem.EndDatePassed, "%s", leftOutText("flag/"+item.Key, leftOut)))
+	}
+	return receipt, err
 }
 
 // restoreCommand adds the record to restore if the state no longer keeps that version and the ledger does. Before state version 5, it

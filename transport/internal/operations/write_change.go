@@ -74,6 +74,7 @@ func namedValues(state *fsm.State, cmd fsm.Command, paths []string) (named []str
 	for _, path := range paths {
 		named = append(named, string(t.Object)+"/"+t.Key+"/"+path)
 	}
+	named = append(named, revivedTargetPaths(state, cmd)...)
 	if state.CheckSupported(fsm.OpenChange{Named: named}) != nil {
 		return nil
 	}

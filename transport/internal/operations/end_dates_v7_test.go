@@ -1,0 +1,184 @@
+package operations_test
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/operations"
+)
+
+// upgradeFixture is a cluster at state version 7 in which flag files have given the flag "trial" the targets acme and globex.
+type upgradeFixture struct {
+	*fixture
+	first   uint64 // the revision of that apply
+	version int    // the state version after upgrade
+}
+
+// runAroundActivation runs a test before and after the activation of state version 8, with a fake clock.
+func runAroundActivation(t *testing.T, name string, test func(*testing.T, upgradeFixture)) {
+	for _, version := range []int{stateversion.TargetEnds, stateversion.EndDates} {
+		t.Run(fmt.Sprint(name, " at version ", version), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFixtureAtVersion(t, stateversion.TargetEnds)
+				f.mustApplyFiles(dev, manifestOfFlags(trialFlag(t, `"acme","globex"`)))
+				test(t, upgradeFixture{f, f.state().Index(), version})
+			})
+		})
+	}
+}
+
+func (f upgradeFixture) upgrade() {
+	if f.version > f.state().ClusterVersion() {
+		f.applyAsSystem(fsm.RaiseVersion{Version: f.version})
+	}
+}
+
+func (f upgradeFixture) servedKeys() (keys []string) {
+	for _, key := range []string{"acme", "globex"} {
+		if f.servesOn(dev, "trial", key) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// restore restores the first version. Like the CLI, it expects the flag's current revision by default.
+func (f upgradeFixture) restore(options *writeOptions) (*hoistv1.Receipt, error) {
+	if stored, ok := f.env(dev).Flag("trial"); ok && options.ExpectedRevision == nil {
+		options.ExpectedRevision = new(stored.Revision)
+	}
+	item := operations.ItemRef{Scope: dev, Object: model.ObjectFlag, Key: "trial"}
+	return f.Items.Restore(f.t.Context(), f.request(f.admin, options), item, f.first)
+}
+
+// revert reverts the environment to the first version, and returns the notes and warnings.
+func (f upgradeFixture) revert(options *writeOptions) []string {
+	out, err := f.History.Revert(f.t.Context(), f.request(f.admin, options), dev, fmt.Sprint(f.first))
+	require.NoError(f.t, err)
+	texts := out.GetReceipt().GetWarnings()
+	for _, note := range out.GetNotes() {
+		texts = append(texts, note.GetMessage())
+	}
+	return texts
+}
+
+func (f upgradeFixture) applyRequest() error {
+	apply := fsm.TransitionChange{ID: f.env(dev).Changes()[0].ID, Move: fsm.ChangeActionApply}
+	_, err := f.Changes.Move(f.t.Context(), f.request(f.admin), operations.FindChange, apply)
+	return err
+}
+
+func TestEndDates_UndoKeepsDatesOfVersion7(t *testing.T) {
+	t.Parallel()
+	for name, undo := range map[string]func(upgradeFixture, *writeOptions) []string{
+		"restore": func(f upgradeFixture, o *writeOptions) []string { return f.accepted(f.restore(o)).GetWarnings() },
+		"revert":  upgradeFixture.revert,
+	} {
+		for _, title := range []string{"", "request"} {
+			for state, hours := range map[string]int{"expired": 1, "pending": 2} {
+				runAroundActivation(t, name+" "+title+" "+state, func(t *testing.T, f upgradeFixture) {
+					f.apply(endSchedule(dev, "acme", hours))
+					f.passHours(1)
+					f.mustPut(dev, trialFlag(t, `"hooli"`))
+					f.upgrade()
+					texts := undo(f, &writeOptions{ChangeTitle: title})
+					if title != "" {
+						require.NoError(t, f.applyRequest())
+					}
+					require.Equal(t, state == "pending", f.servesOn(dev, "trial", "acme"))
+					f.passHours(1)
+					require.Equal(t, []string{"globex"}, f.servedKeys())
+					require.Equal(t, state == "expired", len(linesWith(texts, `leaves out "acme"`)) == 1, texts)
+				})
+			}
+		}
+	}
+	runAroundActivation(t, "outdated revision", func(t *testing.T, f upgradeFixture) {
+		f.apply(endSchedule(dev, "acme", 1))
+		f.mustPut(dev, trialFlag(t, `"hooli"`))
+		f.upgrade()
+		_, err := f.restore(&writeOptions{ExpectedRevision: new(f.first)})
+		requireRejected(t, err, model.KindConflict, "revision")
+	})
+}
+
+func TestEndDates_LostWithDeletedFlag(t *testing.T) {
+	t.Parallel()
+	runAroundActivation(t, "had a schedule", func(t *testing.T, f upgradeFixture) {
+		f.apply(endSchedule(dev, "acme", 1))
+		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
+		deletion := f.state().Index()
+		f.passHours(1)
+		f.upgrade()
+		remedy := fmt.Sprintf("--revision %d --if-revision %d", f.first, deletion)
+		texts := f.revert(nil)
+		_, err := f.restore(&writeOptions{ExpectedRevision: new(uint64)})
+		require.Empty(t, f.servedKeys())
+		requireRejected(t, err, model.KindConflict, remedy)
+		require.Len(t, linesWith(texts, remedy), 1)
+		f.accepted(f.restore(&writeOptions{ExpectedRevision: &deletion}))
+		require.Equal(t, []string{"acme", "globex"}, f.servedKeys())
+	})
+	runAroundActivation(t, "had no schedule", func(t *testing.T, f upgradeFixture) {
+		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
+		f.upgrade()
+		f.accepted(f.restore(&writeOptions{DryRun: true}))
+		f.revert(nil)
+		require.Equal(t, []string{"acme", "globex"}, f.servedKeys())
+	})
+}
+
+func TestEndDates_RequestsOfVersion7(t *testing.T) {
+	t.Parallel()
+	put := fsm.PutFlag{Scope: dev, Flag: trialFlag(t, `"acme","globex"`)}
+	open := func(f upgradeFixture, isFromFiles bool, commands ...fsm.Command) { // as the release of that version does
+		f.apply(fsm.OpenChange{Scope: dev, Title: "old", Files: isFromFiles, Commands: commands})
+	}
+	for name, c := range map[string]struct {
+		open     func(upgradeFixture)
+		isServed bool
+	}{
+		"unchanged files": {func(f upgradeFixture) { open(f, true, put) }, false},
+		"restore": {func(f upgradeFixture) {
+			open(f, false, fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "trial", Revision: f.first})
+		}, false},
+		"revert": {func(f upgradeFixture) {
+			open(f, false, put, fsm.Revert{Scope: dev, Base: f.env(dev).DeclaredRevision(), To: f.first})
+		}, false},
+		"edit that adds the key": {func(f upgradeFixture) { open(f, false, put) }, true},
+		"files with the date none": {func(f upgradeFixture) {
+			files := manifestOfFlags(datedFlag(f.t, enddate.Dates{"acme": evaluator.NoEndDate, "globex": ""}))
+			f.mustApplyFiles(dev, files, &writeOptions{ChangeTitle: "permanent"})
+		}, true},
+	} {
+		runAroundActivation(t, name, func(t *testing.T, f upgradeFixture) {
+			f.apply(endSchedule(dev, "acme", 1))
+			f.passHours(1)
+			c.open(f)
+			f.upgrade()
+			err := f.applyRequest()
+			require.Equal(t, c.isServed, f.servesOn(dev, "trial", "acme"), "%v", err)
+			if err != nil {
+				requireRejected(t, err, model.KindConflict, "cancel this request and open a new one")
+			}
+		})
+	}
+	runAroundActivation(t, "files from before the expiry", func(t *testing.T, f upgradeFixture) {
+		f.apply(endSchedule(dev, "acme", 1))
+		open(f, true, fsm.PutFlag{Scope: dev, Flag: trialFlag(t, `"acme","globex","hooli"`)})
+		f.passHours(1)
+		f.upgrade()
+		require.NoError(t, f.applyRequest())
+		require.Equal(t, []string{"globex"}, f.servedKeys())
+		require.True(t, f.servesOn(dev, "trial", "hooli"))
+	})
+}

@@ -48,6 +48,7 @@ var (
 	promQLText      = regexp.MustCompile(`"(\\.|[^"\\])*"|'(\\.|[^'\\])*'|#.*`) // strings and comments
 	promQLRuleName  = regexp.MustCompile(`:\w*?(\d+[smhd])(?:\b|_)`)
 	promQLRuleRange = regexp.MustCompile(`:\w*\d[smhd](_\w*)?\s*(\{[^}]*\})?\s*\[`) // a range over a rule that names its window
+	promQLRuleGauge = regexp.MustCompile(`_over_time\s*\(\s*\w*:`)                  // a range over a rule that is no counter
 	promQLCount     = regexp.MustCompile(`\b(increase|delta|changes|resets|(sum|count|min|max)_over_time)\b`)
 	promQLRatio     = regexp.MustCompile(`(?s)\].*/.*\[`)
 	timeOffset      = regexp.MustCompile(`\{\{\s*time\.\w+\s*-\s*([^{}\s]+)\s*\}\}`)
@@ -66,7 +67,11 @@ func Of(planArgs map[string]string, spec *model.Metric) Window {
 		code := promQLText.ReplaceAllString(query, "")
 		named := durationPattern{promQLRuleName, ParsePromQLDuration}.shortest(promQLSubquery.ReplaceAllString(code, ""))
 		outer := durationPattern{promQLSubquery, ParsePromQLDuration}.shortest(query)
-		if outer > 0 || promQLRuleRange.MatchString(code) {
+		isOverRule := promQLRuleRange.MatchString(code) || promQLRuleGauge.MatchString(code)
+		if isOverRule {
+			named = cmp.Or(named, presumedWindow)
+		}
+		if outer > 0 || isOverRule {
 			return Window{Length: length + outer + min(named, longestNamedWindow), IsPrecomputed: true}
 		}
 		w := Window{Length: length, IsPrecomputed: strings.Contains(code, ":"), named: named}

@@ -82,7 +82,7 @@ func (o *outbox) summaryOf(state *fsm.State, n *fsm.Notification) string {
 	if g, ok := env.Guard(id); ok && kind == string(model.ObjectGuard) {
 		switch {
 		case n.Kind == "guard.started" || n.Kind == "guard.restarted":
-			return sentence.GuardStarted(g)
+			return sentence.GuardStarted(guardrule.Extended(g))
 		case n.Kind == "guard.worsened":
 			return sentence.GuardExcused(g) + nextStepOf(state, env, g)
 		case n.Kind == "guard.already-failing":

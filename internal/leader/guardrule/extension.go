@@ -31,6 +31,14 @@ func longestFillTime(g *model.Guard) (longest time.Duration) {
 	return min(longest, maxFillTime)
 }
 
+// ruleDelay returns how long Prometheus may take to evaluate a rule again. A window of under a minute implies a shorter interval.
+func ruleDelay(window time.Duration) time.Duration {
+	if window < longestScrapeInterval {
+		return window / 2
+	}
+	return longestScrapeInterval
+}
+
 // filledAt returns when a write has filled the windows of its metrics, in unix ms, or 0 if the guard need not wait. If a kill or an
 // override interrupts the write before that, the time counts again from the end of the interruption.
 func filledAt(g *model.Guard) int64 {
@@ -52,8 +60,17 @@ func earliestEnd(g *model.Guard) int64 {
 	if at == 0 {
 		return g.Until
 	}
-	latest := g.Started + maxFillAttempts*(longestFillTime(g)+longestScrapeInterval).Milliseconds()
-	return max(g.Until, min(at+longestScrapeInterval.Milliseconds(), latest))
+	fill := longestFillTime(g)
+	latest := g.Started + maxFillAttempts*(fill+ruleDelay(fill)).Milliseconds()
+	return max(g.Until, min(at+ruleDelay(fill).Milliseconds(), latest))
+}
+
+// Extended returns a copy of a guard with the extension that it needs, which the leader may not have stored yet.
+func Extended(g *model.Guard) *model.Guard {
+	extended := *g
+	extended.Until = earliestEnd(g)
+	extended.Extension += model.Duration(extended.Until - g.Until)
+	return &extended
 }
 
 // doubtInterruptedWrite returns a reason if an interruption kept a write from filling the windows, and otherwise "".

@@ -2,6 +2,7 @@ package guardrule
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
@@ -32,5 +33,31 @@ func TestEarliestEnd_NeedsUninterruptedWindow(t *testing.T) {
 		g.Until = earliestEnd(g)
 		assert.Equal(t, c.wantEnd*minute, g.Until, name)
 		assert.Equal(t, c.isUnverified, doubtInterruptedWrite(g) != "", name)
+	}
+}
+
+func newGuardOfQuery(query string, duration time.Duration) *model.Guard {
+	spec := model.Metric{Name: "errors", FailureCondition: "result[0] > 0.05", Prometheus: &model.Prometheus{Query: query}}
+	return &model.Guard{StartVersion: stateversion.StagedReverts, Until: duration.Milliseconds(), Metrics: []model.GuardMetric{{Spec: spec}}}
+}
+
+func TestShortDurationWarning_AdvisesSufficientDuration(t *testing.T) {
+	for query, want := range map[string]time.Duration{
+		"job:errors:ratio20s": 30 * time.Second, "job:errors:ratio1m": 2 * time.Minute, "avg_over_time(errors[30m:])": 30 * time.Minute,
+	} {
+		advice := "guard for at least " + model.Duration(want.Milliseconds()).String()
+		assert.Contains(t, ShortDurationWarning(newGuardOfQuery(query, 10*time.Second)), advice, query)
+		assert.Empty(t, ShortDurationWarning(newGuardOfQuery(query, want)), query)
+	}
+}
+
+func TestDoubtShortGuard_CountsOnlyServedTime(t *testing.T) {
+	for missed, wantFailing := range map[time.Duration][]int{0: nil, 14 * time.Minute: {0}} {
+		g := newGuardOfQuery("avg_over_time(errors[30m:])", 30*time.Minute)
+		g.Status, g.Exposure.Missed = model.GuardPassed, model.Duration(missed.Milliseconds())
+		g.Metrics[0].Before = &model.Measurement{Verdict: model.VerdictSuccessful, Value: "[0.01]"}
+		g.Metrics[0].State.Add(model.Measurement{Verdict: model.VerdictSuccessful, Value: "[0.04]"})
+		_, failing := doubtShortGuard(g)
+		assert.Equal(t, wantFailing, failing, missed)
 	}
 }

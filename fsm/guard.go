@@ -20,8 +20,9 @@ const maxEndedGuards = 1000
 
 // guardList holds the guards of an environment.
 type guardList struct {
-	guards  lifecycleRegistry[*storedGuard]
-	marking []*model.Guard // the ended guards that hold marks, oldest first; see guard_marks.go
+	guards    lifecycleRegistry[*storedGuard]
+	marking   []*model.Guard // the ended guards that hold marks, oldest first; see guard_marks.go
+	resumable []string       // the sorted IDs of the ended guards that wait for the end of an override; see guard_resume.go
 
 	mitigatedAt int64 // see LastMitigation
 	// volatileMitigatedAt takes its place before state version 8. It is neither saved nor hashed, so apply must not read it.
@@ -88,8 +89,10 @@ func putGuard(s *State, e *Environment, old, g *storedGuard) {
 	s.restSum.add(g.leaf)
 	e.guards.put(g.ID, g, g.Status == model.GuardRunning, g.Revision)
 	e.indexMarks(g.ID, g.Guard)
+	e.indexResumable(g.ID, g.Guard)
 	for _, ended := range e.guards.evictEnded(maxEndedGuards) {
 		e.indexMarks(ended.ID, nil)
+		e.indexResumable(ended.ID, nil)
 		s.restSum.remove(ended.leaf)
 	}
 }
@@ -144,7 +147,9 @@ func (d guardDraft) storeObservations(e *Environment, old *storedGuard, delivery
 	}
 	g := old.ObservedAt(e.revision, e.GuardMask(old.ID), delivery, failingBefore, d.state.now)
 	if g != nil {
-		putGuard(d.state, e, old, &storedGuard{Guard: g, undo: old.undo})
+		observed := &storedGuard{Guard: g, undo: old.undo}
+		g.Overridden = e.overriddenFlags(observed)
+		putGuard(d.state, e, old, observed)
 	}
 	return g != nil
 }

@@ -123,6 +123,9 @@ func (d guardDraft) storeEnded(old *storedGuard, g *model.Guard, undo *guardUndo
 			g.Retained = g.Retained || g.Unverified()
 		}
 	}
+	if mayResume(g) {
+		g.Overridden = d.env.overriddenFlags(&storedGuard{Guard: g, undo: undo})
+	}
 	d.settleMarks(g, undo)
 	if !g.Retained {
 		undo, g.Unmeasured = nil, nil

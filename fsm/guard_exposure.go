@@ -169,10 +169,14 @@ func maskingOverride(same flagComparison, previous, now *evaluator.Flag, overrid
 	withEarlierRules.Rules = previous.Rules
 	for _, x := range overrides {
 		if x.Effect != nil && (!same(withTargetServe(now, previous, x.Seat), now) || hides(previous) || hides(&withEarlierRules)) {
-			return recordf("%s overrode the change of flag %s", strings.Replace(x.Owner, "/", " ", 1), now.Key)
+			return overrideMask(x.Owner, now.Key)
 		}
 	}
 	return ""
+}
+
+func overrideMask(owner, flag string) string {
+	return recordf("%s overrode the change of flag %s", strings.Replace(owner, "/", " ", 1), flag)
 }
 
 // changesResults reports whether the recorded write changed what any evaluation returns.

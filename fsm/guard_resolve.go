@@ -28,6 +28,7 @@ type ResolveGuard struct {
 	model.Scope
 	ID     string `json:"id"`
 	Accept bool   `json:"accept,omitzero"`
+	Resume bool   `json:"resume,omitzero"` // set by the leader when an override of the write has ended; since state version 8
 }
 
 var resolveGuardDescriptor = commandDescriptor{number: 127, decode: decode[ResolveGuard], permissions: verbPermissions{
@@ -41,7 +42,10 @@ func (resolve ResolveGuard) Verb() string {
 }
 
 func (ResolveGuard) descriptor() *commandDescriptor { return &resolveGuardDescriptor }
-func (ResolveGuard) minStateVersion() int           { return stateversion.UnverifiedWrites }
+func (resolve ResolveGuard) minStateVersion() int {
+	return ifElse(resolve.Resume, stateversion.StagedReverts, stateversion.UnverifiedWrites)
+}
+
 func (resolve ResolveGuard) target() model.Target {
 	return resolve.Target(model.ObjectGuard, resolve.ID)
 }
@@ -54,6 +58,8 @@ func (resolve ResolveGuard) apply(d *draft) error {
 		return notFoundError(resolve, "guard not found; hoist guard list shows the IDs")
 	case resolve.Accept:
 		return d.guards().accept(resolve, old)
+	case resolve.Resume:
+		return d.guards().resume(resolve, old)
 	}
 	return d.guards().measureAgain(resolve, old)
 }
@@ -79,15 +85,7 @@ func (d guardDraft) measureAgain(c ResolveGuard, old *storedGuard) error {
 			return reject(textf("%s %s was changed again", m.kind, m.key))
 		}
 	}
-	g, err := d.env.newGuard(c, model.GuardOptions{For: old.Duration(), Template: old.Template}, d.state.now)
-	if err != nil { // the template was deleted, or cannot guard any more
-		g = repeatGuard(old.Guard, d.state.now)
-	}
-	g.ID, g.Revision, g.Actor, g.Comment, g.Change = old.ID, old.Revision, old.Actor, old.Comment, old.Change
-	g.Objects, g.Count, g.ByPolicy, g.StartVersion = old.Objects, old.Count, old.ByPolicy, d.state.version
-	g.Suspect, g.Definitions, g.Exposure.Revision = old.Suspect, old.Written, d.before.revision
-	g.Mitigation, g.Repeated = old.Mitigation, old.Repeated
-	g.Suspect = cmp.Or(g.Suspect, d.suspicionAfterKill(g, old.undo))
+	g := d.nextRun(c, old)
 	keepBaselines(g, old.Guard)
 	next := &storedGuard{Guard: g, undo: old.undo}
 	if endsByVerdict(g) && old.undo.written == nil {
@@ -109,6 +107,20 @@ func (d guardDraft) measureAgain(c ResolveGuard, old *storedGuard) error {
 	d.otherDataChanged = true
 	d.auditAndNotify(d.env, g, verbMeasureGuard, withComment(recordf("measured again after %s", old.Status), d.proposal.Comment))
 	return nil
+}
+
+// nextRun returns an ended guard as it starts again now, without baselines.
+func (d guardDraft) nextRun(c ResolveGuard, old *storedGuard) *model.Guard {
+	g, err := d.env.newGuard(c, model.GuardOptions{For: old.Duration(), Template: old.Template}, d.state.now)
+	if err != nil { // the template was deleted, or cannot guard any more
+		g = repeatGuard(old.Guard, d.state.now)
+	}
+	g.ID, g.Revision, g.Actor, g.Comment, g.Change = old.ID, old.Revision, old.Actor, old.Comment, old.Change
+	g.Objects, g.Count, g.ByPolicy, g.StartVersion = old.Objects, old.Count, old.ByPolicy, d.state.version
+	g.Suspect, g.Definitions, g.Exposure.Revision = old.Suspect, old.Written, d.before.revision
+	g.Mitigation, g.Repeated = old.Mitigation, old.Repeated
+	g.Suspect = cmp.Or(g.Suspect, d.suspicionAfterKill(g, old.undo))
+	return g
 }
 
 // hasOtherResults reports whether a later write has changed an object of a guarded write in a way that a new measurement would include.

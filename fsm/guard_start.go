@@ -235,8 +235,13 @@ func (d guardDraft) describeWrite(g *model.Guard) {
 		return
 	}
 	d.recordRepeatedFailures(g)
-	g.MitigatedAt = d.before.mitigatedAt
 	g.Mitigation = d.isMitigation() && len(g.Repeated) == 0
+	d.describeTimeBefore(g)
+}
+
+// describeTimeBefore adds the last mitigation and the baselines of the proposal to a guard that starts now.
+func (d guardDraft) describeTimeBefore(g *model.Guard) {
+	g.MitigatedAt = d.before.mitigatedAt
 	for i := range g.Metrics {
 		if sample, ok := d.proposal.Baselines[g.Metrics[i].Spec.Name]; ok {
 			sample.At = g.Started - 1
@@ -251,6 +256,7 @@ func (d guardDraft) start(g *storedGuard) {
 		return
 	}
 	g.Unmeasured = d.env.unmeasuredParts(g)
+	g.Overridden = d.env.overriddenFlags(g)
 	d.recordDefinitions(g.Guard)
 	if endsByVerdict(g.Guard) {
 		g.undo = d.env.withWritten(g.undo)

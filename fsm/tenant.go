@@ -430,7 +430,8 @@ func (l tenantList) Moving() (out []*Environment) {
 	for _, t := range l {
 		for _, e := range t.environments {
 			if len(e.rollouts.openIDs) > 0 || len(e.freezes) > 0 || e.budget != nil || e.overrides.Len() > 0 ||
-				len(e.changes.openIDs) > 0 || len(e.guards.openIDs) > 0 || e.defaultGuard() != nil || e.expiries.byNode.Len() > 0 {
+				len(e.changes.openIDs) > 0 || len(e.guards.openIDs) > 0 || len(e.resumable) > 0 || e.defaultGuard() != nil ||
+				e.expiries.byNode.Len() > 0 {
 				out = append(out, e)
 			}
 		}

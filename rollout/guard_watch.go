@@ -49,6 +49,10 @@ type guardWatch struct {
 	nextDelivery time.Time                     // when the next one may start
 	deliveries   map[deliveryKey]delivery
 	reverts      revertDelivery
+
+	resuming        bool      // guards are being resumed
+	nextResume      time.Time // when the next attempt may start
+	resumedRevision uint64    // of the environment, when no guard was left to resume
 }
 
 // deliveryKey identifies the question that a check of the clients answers. A guard asks again when the clients need a later revision.

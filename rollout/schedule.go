@@ -99,22 +99,29 @@ func withOccurrences(c fsm.AdvanceSchedule, now time.Time, run fsm.DueSchedule) 
 
 // proposeWithID is propose with an explicit request ID. An empty ID is generated.
 func (ctl *Controller) proposeWithID(ctx context.Context, id string, term uint64, revision *uint64, c fsm.Command) (fsm.Receipt, error) {
-	command, err := fsm.EncodeCommand(c)
+	p, err := ctl.newProposal(id, term, c)
 	if err != nil {
 		return fsm.Receipt{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
-	defer cancel()
+	p.ExpectedRevision = revision
+	return ctl.submit(ctx, p)
+}
+
+func (ctl *Controller) newProposal(id string, term uint64, c fsm.Command) (*fsm.Proposal, error) {
+	command, err := fsm.EncodeCommand(c)
+	if err != nil {
+		return nil, err
+	}
 	if id == "" {
 		id = fmt.Sprintf("pilot-%d-%d", term, ctl.sent.Add(1)) // unique because each term has one leader
 	}
-	return ctl.Cluster.Propose(ctx, &fsm.Proposal{
-		RequestID:        id,
-		Actor:            systemActor(),
-		ControllerTerm:   term,
-		ExpectedRevision: revision,
-		Command:          command,
-	})
+	return &fsm.Proposal{RequestID: id, Actor: systemActor(), ControllerTerm: term, Command: command}, nil
+}
+
+func (ctl *Controller) submit(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
+	defer cancel()
+	return ctl.Cluster.Propose(ctx, p)
 }
 
 func dueChangeCommand(env *fsm.Environment, c *fsm.Change) fsm.TransitionChange {

@@ -148,7 +148,7 @@ func (s *session) runPass() time.Duration {
 // returns when it is next due. Add new leader-driven behavior here.
 func (s *session) tasks() []func(now time.Time, env *fsm.Environment) time.Time {
 	return []func(time.Time, *fsm.Environment) time.Time{
-		s.reconcileGuards, s.sampleBaselines, s.expireFreezes, s.checkBudget, s.runDueSteps, s.reconcileRollouts,
+		s.reconcileGuards, s.sampleBaselines, s.expireFreezes, s.checkBudget, s.runDueSteps, s.reconcileRollouts, s.resumeGuards,
 	}
 }
 

@@ -131,6 +131,8 @@ type Guard struct {
 	RevertUnverified bool `json:"revertUnverified,omitzero"` // its revert restored definitions that were not measured as healthy
 	// StopCommand has the arguments of hoist that stop an unguarded release, if that is the likelier cause of the failure.
 	StopCommand string `json:"stopCommand,omitempty"`
+	// Overridden has the owners of the overrides that have masked the write during the guard, such as schedule/7, by flag key.
+	Overridden map[string]string `json:"overridden,omitempty"`
 }
 
 // GuardRecheck is the period in which a metric has to recover after the revert of another release.

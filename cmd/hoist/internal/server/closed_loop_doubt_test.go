@@ -27,7 +27,8 @@ var doubtScenarios = []func(*teamRelease){
 	(*teamRelease).stopUnguardedAfterHealthy, (*teamRelease).stopUnguardedDuringSlowFailure,
 	(*teamRelease).rollOutBadAfterHealthy, (*teamRelease).rollOutDuringSlowFailure, (*teamRelease).releaseWithGuardShorterThanScrapes,
 	(*teamRelease).repairWithShortGuard, (*teamRelease).releaseBadWithShortGuardAfterOutage, (*teamRelease).killBadWriteDuringShortGuard,
-	(*teamRelease).releaseWithRangeOverRecordingRule,
+	(*teamRelease).releaseWithRangeOverRecordingRule, (*teamRelease).releaseBadUnderSchedule, (*teamRelease).releaseHealthyUnderSchedule,
+	(*teamRelease).chooseWriteUnderSchedule,
 }
 
 // releaseInDoubt returns the scenario of a seed.

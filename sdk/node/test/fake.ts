@@ -38,6 +38,8 @@ export async function startFake(t: Scope) {
   const calls = { status: 200, batches: [] as RecordEventsRequest[], used: [] as string[], declared: [] };
   /** The requests of ReportUse, including those that failed. */
   const reports: sync.ReportUseRequest[] = [];
+  /** The number of upcoming ReportUse requests that fail with 503. */
+  let reportsToFail = 0;
   function answer(path: string, body: Buffer, response: ServerResponse) {
     if (path.endsWith("/Follow")) {
       response.setHeader("content-type", "application/connect+proto");
@@ -50,6 +52,10 @@ export async function startFake(t: Scope) {
       return response.writeHead(200, { "content-type": "application/proto" }).end(result);
     }
     if (path.endsWith("/ReportUse")) reports.push(fromBinary(sync.ReportUseRequestSchema, body));
+    if (reportsToFail > 0 && path.endsWith("/ReportUse")) {
+      reportsToFail--;
+      return response.writeHead(503, { "content-type": "application/proto" }).end();
+    }
     if (calls.status === 200 && path.endsWith("/ReportUse")) {
       calls.used.push(...reports.at(-1)!.flags);
       const result = toBinary(sync.ReportUseResponseSchema, create(sync.ReportUseResponseSchema, { accepted: true }));
@@ -67,5 +73,6 @@ export async function startFake(t: Scope) {
   t.after(() => server.close().closeAllConnections());
   /** Waits for the next stream that a client opens. */
   const accept = () => until(() => streams.length).then(() => streams.shift()!);
-  return { addr: `127.0.0.1:${(server.address() as AddressInfo).port}`, calls, reports, accept };
+  const failNextReport = () => void reportsToFail++;
+  return { addr: `127.0.0.1:${(server.address() as AddressInfo).port}`, calls, reports, accept, failNextReport };
 }

@@ -24,7 +24,7 @@ export function scratch(): string {
 const root = mkdtempSync(join(tmpdir(), "hoist-node-"));
 process.on("exit", () => rmSync(root, { recursive: true, force: true }));
 
-/** Waits until something is true. */
+/** Polls until a condition is true. The condition must stay true, because a poll can miss a transient state. */
 export async function until(holds: () => unknown): Promise<void> {
   for (const end = Date.now() + 60_000; !(await holds()); await sleep(10)) assert.ok(Date.now() < end, `never true: ${String(holds)}`);
 }

@@ -85,13 +85,11 @@ test("usage: a batch is resent unchanged after a failover", async (t) => {
 
 test("status: a confirmation names only a revision that is served", async (t) => {
   const { fake, stream } = await following(t);
-  await until(() => fake.reports.length === 1);
+  await until(() => fake.reports.length >= 1);
   stream.send(difference(5n, 7n, [record(flag("g"))], true), confirm(7n));
-  await until(() => fake.reports.length === 2);
-  fake.calls.status = 503;
+  await until(() => fake.reports.length >= 2);
+  fake.failNextReport();
   stream.send(difference(5n, 7n, [{ ...record(flag("new")), form: 99 }]));
-  await until(() => fake.reports.length === 3);
-  fake.calls.status = 200;
   await until(() => fake.reports.length >= 4);
   const reported = fake.reports.slice(0, 4).map(({ status }) => `${status?.sequence}:${status?.revision}:${status?.unreadable.join()}`);
   assert.deepEqual(reported, ["1:5:", "2:5:", "3:7:new", "4:7:new"]);

@@ -157,6 +157,7 @@ class Scripted(ThreadingHTTPServer):
         self.reports: list[dict[str, Any]] = []  # the accepted reports
         self.failed_reports: list[dict[str, Any]] = []
         self.report_status = 200
+        self.next_report_statuses: list[int] = []  # each overrides report_status for one request
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
 
     def accept(self) -> Call:
@@ -172,6 +173,8 @@ class _Handler(BaseHTTPRequestHandler):
             self._hand_over(json.loads(body[5:]))
             return
         status = self.server.report_status
+        with suppress(IndexError):
+            status = self.server.next_report_statuses.pop(0)
         (self.server.reports if status == 200 else self.server.failed_reports).append(json.loads(body))
         self.wfile.write(b"HTTP/1.0 %d -\r\nContent-Type: application/json\r\n\r\n%s" % (status, b'{"accepted": true}'))
 

@@ -73,14 +73,13 @@ def test_usage_survives_an_edit_and_has_no_values(scripted: Scripted, connect: C
 
 def test_status_names_only_a_served_revision(scripted: Scripted, connect: Connect) -> None:
     _, stream = following(scripted, connect)
-    until(lambda: len(scripted.reports) == 1)
+    until(lambda: len(scripted.reports) >= 1)
     stream.send(difference(1, 3, record("g", True), more=True), confirm(3))
-    until(lambda: len(scripted.reports) == 2)
-    scripted.report_status = 503
+    until(lambda: len(scripted.reports) >= 2)
+    scripted.next_report_statuses.append(503)
     stream.send(difference(1, 3, {**record("new", True), "form": 99}))
-    until(lambda: scripted.failed_reports)
-    scripted.report_status = 200
-    until(lambda: len(scripted.reports) == 3)
+    until(lambda: len(scripted.reports) >= 3)
+    assert [report["status"]["revision"] for report in scripted.failed_reports] == ["3"]
     assert [(r["status"]["revision"], r["status"]["unreadable"]) for r in scripted.reports] == [("1", []), ("1", []), ("3", ["new"])]
 
 

@@ -135,7 +135,7 @@ def test_stream_reports_unreadable_flag_with_upgrade_hint(
         scripted.accept().send(HEAD, snapshot(1, record("new", 1, novelty=True)))
         first.wait_ready(PATIENCE)
     caplog.clear()
-    flags = connect(scripted.addr, cache_file=tmp_path / "flags")
+    flags = connect(scripted.addr, cache_file=tmp_path / "flags", cache_wait=PATIENCE)  # the end of this wait is logged too
     assert "upgrade" in flags.integer_details("new", 0).error
     assert [message[:16] for message in caplog.messages] == ["cannot read new:"]
 

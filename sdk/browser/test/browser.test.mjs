@@ -70,6 +70,7 @@ async function startLaggingEdge(t) {
   const link = await startLink(hoist.addr);
   const lagging = await hoist.startEdge(link.addr);
   t.after(lagging.stop);
+  t.after(link.stop);
   await until(() => evaluate({}, lagging.addr).then((body) => body.flags));
   link.cut();
   return lagging;

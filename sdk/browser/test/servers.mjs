@@ -49,16 +49,25 @@ export async function startHoist(flags) {
   return { ...server, cli, startEdge };
 }
 
-/** Starts a TCP relay to `target`, which works until `cut` is called. */
+/**
+ * Starts a TCP relay to `target`, which works until `cut` is called. It keeps its port until `stop` is called, so that a client that
+ * reconnects cannot reach the server of another test.
+ */
 export async function startLink(target) {
   const sockets = [];
+  let isCut = false;
   const server = createTcpServer((near) => {
+    if (isCut) return near.destroy();
     const far = connect(new URL(target).port, "127.0.0.1");
     for (const socket of [near, far]) sockets.push(socket.on("error", () => socket.destroy()));
     near.pipe(far).pipe(near);
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
-  return { addr: `http://127.0.0.1:${server.address().port}`, cut: () => (server.close(), sockets.forEach((socket) => socket.destroy())) };
+  function cut() {
+    isCut = true;
+    for (const socket of sockets) socket.destroy();
+  }
+  return { addr: `http://127.0.0.1:${server.address().port}`, cut, stop: () => (cut(), server.close()) };
 }
 
 /**

@@ -132,3 +132,20 @@ func TestFlagKill_NamesAbortedRollout(t *testing.T) {
 		mustRun(t, "flag", "unkill", "beta")
 	}
 }
+
+func TestKill_ListAndGetShowServedVariant(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "theme", "--type", "string", "--variant", "light=a", "--variant", "dark=b",
+		"--off", "light", "--default", "dark", "--enabled")
+	mustRun(t, "flag", "kill", "theme")
+	require.Regexp(t, `killed +light for everyone`, mustRun(t, "flag", "list"))
+	require.Contains(t, mustRun(t, "flag", "get", "theme"), "If the kill has ended: Everyone gets dark.")
+
+	mustRun(t, "flag", "set", "theme", "--off", "dark")
+	require.Regexp(t, `killed +light for everyone`, mustRun(t, "flag", "list"), "the kill defers the edit")
+
+	mustRun(t, "apply", writeTempFile(t, "flags.yaml", "flags: [{key: banner, type: string, variants: {a: a}, default: a}]"))
+	mustRun(t, "flag", "kill", "banner")
+	require.Regexp(t, `killed +The caller's default`, mustRun(t, "flag", "list"))
+}

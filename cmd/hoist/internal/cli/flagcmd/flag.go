@@ -166,8 +166,19 @@ func stateText(s *hoistv1.FlagState) string {
 	return statusOff
 }
 
-// servesText returns the server's phrase for what a flag serves, with the day of a launch in the local time zone.
+// servesText returns the server's phrase for what a flag serves, with the day of a launch in the local time zone. For a killed flag
+// it names the variant instead, because the server's phrase only repeats the state.
 func servesText(s *hoistv1.FlagState) string {
+	if stateText(s) == statusKilled {
+		variant := s.GetFlag().GetOff()
+		if defersEdit(s) {
+			variant = killOf(s).GetServedVariant()
+		}
+		if variant == "" {
+			return "The caller's default"
+		}
+		return variant + " for everyone"
+	}
 	if s.GetServesFrom() != nil {
 		return serving.LaunchPhrase(s.GetServesFrom().AsTime().Local(), time.Now())
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/effect"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -36,5 +37,9 @@ const furtherChanges = "Further changes may follow."
 // upcomingHeading words the time and the cause of a pending change.
 func upcomingHeading(u *hoistv1.UpcomingChange) string {
 	when := output.UpcomingTime(u)
-	return strings.ToUpper(when[:1]) + when[1:] + " (" + output.UpcomingCause(u) + ")"
+	heading := strings.ToUpper(when[:1]) + when[1:]
+	if u.GetCause() == model.OwnerKill && u.GetCondition() != "" { // the condition names the kill
+		return heading
+	}
+	return heading + " (" + output.UpcomingCause(u) + ")"
 }

@@ -193,8 +193,9 @@ func serveCells(f *hoistv1.Flag, serve evaluator.Serve) (results [][]output.Cell
 // variantValue returns the value of a variant. It is empty if the variant's name already states the value.
 func variantValue(f *hoistv1.Flag, key string) output.Cell {
 	for _, v := range f.GetVariants() {
-		if value := output.Literal(v.GetValue()); v.GetKey() == key && (key != "on" || value != "true") &&
-			(key != "off" || value != "false") {
+		value := output.Literal(v.GetValue())
+		isImplied := key == "on" && value == "true" || key == "off" && value == "false"
+		if v.GetKey() == key && !isImplied {
 			return output.Plain.Of(value)
 		}
 	}

@@ -145,7 +145,7 @@ func (ct *changeTransition) checkApproverScope() error {
 			return nil
 		}
 		return ct.newError(model.KindDenied,
-			"the author of this emergency write has permissions outside your scope; ask an unrestricted approver")
+			"the author of this emergency change has permissions outside your scope; ask an unrestricted approver")
 	}
 	subjects := ct.scopeSubjects()
 	if len(subjects) == 0 || slices.ContainsFunc(subjects, a.covers) {

@@ -304,7 +304,7 @@ func TestScope_SignInRolesDoNotMix(t *testing.T) {
 	require.ErrorContains(t, emergency("rank"), "outside your scope (owner:payments)")
 	require.NoError(t, emergency("pay"))
 	review := changeTransition(dev, n.devEnv().Changes()[0].ID, fsm.ChangeActionApprove)
-	n.requireDenied(n.createScopedToken("search", model.RoleApprover, "owner:search"), review)
+	require.Contains(t, n.requireDenied(n.createScopedToken("search", model.RoleApprover, "owner:search"), review), "this emergency change")
 	n.mustApplyAs(n.createScopedToken("payments", model.RoleApprover, "owner:payments"), review)
 	requireSameStateAfterReload(t, n)
 }

@@ -131,7 +131,16 @@ func (g *killGraph) flagMask(m *undoImage, guard *storedGuard, onlyKills bool) s
 		}
 		return recordf("the schedule of flag %s had not begun", m.key)
 	}
-	return cmp.Or(maskingOverride(same, previous, now, overrides), g.ruleMask(same, previous, now))
+	return cmp.Or(maskingOverride(same, previous, now, overrides), g.ruleMask(same, previous, now),
+		maskingSplit(guard, previous, now, overrides))
+}
+
+// maskingSplit returns a reason if an override leaves a changed variant only to the contexts that its split cannot assign.
+func maskingSplit(guard *storedGuard, previous, now *evaluator.Flag, overrides []model.Override) string {
+	if guard.StartVersion < stateversion.StagedReverts {
+		return ""
+	}
+	return maskingOverride(sameAssignedResults, previous, now, overrides)
 }
 
 // reachesKill reports whether an object's current or earlier definition depends on a killed flag.

@@ -118,7 +118,7 @@ func (d guardDraft) nextRun(c ResolveGuard, old *storedGuard) *model.Guard {
 	g.ID, g.Revision, g.Actor, g.Comment, g.Change = old.ID, old.Revision, old.Actor, old.Comment, old.Change
 	g.Objects, g.Count, g.ByPolicy, g.StartVersion = old.Objects, old.Count, old.ByPolicy, d.state.version
 	g.Suspect, g.Definitions, g.Exposure.Revision = old.Suspect, old.Written, d.before.revision
-	g.Mitigation, g.Repeated = old.Mitigation, old.Repeated
+	g.Mitigation, g.Repeated, g.Resumed = old.Mitigation, old.Repeated, old.Resumed || c.Resume
 	g.Suspect = cmp.Or(g.Suspect, d.suspicionAfterKill(g, old.undo))
 	return g
 }

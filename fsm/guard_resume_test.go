@@ -27,6 +27,9 @@ func TestGuard_ResumesOnceAfterSnapshot(t *testing.T) {
 	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
 	assert.Empty(t, n.devEnv().GuardsToResume())
 	n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a"})
+	assert.Empty(t, n.devEnv().GuardsToResume())
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: true})
 	require.NoError(t, n.store.Load(bytes.NewReader(n.saveSnapshot())))
 	require.Equal(t, []string{id}, n.devEnv().GuardsToResume())
 

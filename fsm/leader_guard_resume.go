@@ -26,10 +26,11 @@ func (e *Environment) isReleasedByOverride(g *storedGuard, m *undoImage) bool {
 }
 
 // isWrittenAfterOverride reports whether a flag was written after both the guard and the override had ended. If users get the same
-// results again, the author of that write has chosen them. The revert of a guard is no such choice, and neither is the write that it undid.
+// results again, the author of that write has chosen them. An enable, a disable, a reverted write and its revert are no such choice.
 func (e *Environment) isWrittenAfterOverride(g *storedGuard, m *undoImage) bool {
 	for _, v := range slices.Backward(e.versions(m.kind, m.key)) {
-		if other, ok := e.Guard(model.GuardID(v.Revision)); v.Verb == auditGuardRevert || ok && other.Status == model.GuardReverted {
+		other, isGuarded := e.Guard(model.GuardID(v.Revision))
+		if v.Verb == verbEnable || v.Verb == verbDisable || v.Verb == auditGuardRevert || isGuarded && other.Status == model.GuardReverted {
 			continue
 		}
 		overrides, isKnown := e.OverridesAt(m.key, v.Revision)

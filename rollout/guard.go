@@ -34,7 +34,8 @@ func (s *session) reconcileGuards(now time.Time, env *fsm.Environment) time.Time
 		switch end, step := endOfGuard(env, g, now); {
 		case end != nil && (end.Verdict != nil && end.Verdict.Failed || !s.awaitsDelivery(g)):
 			next = earliest(next, s.endGuard(now, at, *end))
-			env = s.currentEnvironment(env) // a revert can clear the way for that of an earlier write
+			s.guardWatch(env).resumedRevision = 0 // its override may have ended already
+			env = s.currentEnvironment(env)       // a revert can clear the way for that of an earlier write
 			continue
 		case step.Recheck != nil:
 			next = earliest(next, s.startRecheck(now, env, g, step.Recheck))

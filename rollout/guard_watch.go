@@ -41,7 +41,8 @@ type delivery struct {
 
 // guardWatch is the volatile state for the guards of one environment. The fields after mu are also written by queries in flight.
 type guardWatch struct {
-	maskRevision uint64 // of the environment, when the masks were last stored
+	maskRevision    uint64 // of the environment, when the masks were last stored
+	resumedRevision uint64 // of the environment, when no guard was left to resume
 
 	mu           sync.Mutex
 	baselines    map[string]*templateBaselines // by template
@@ -50,9 +51,8 @@ type guardWatch struct {
 	deliveries   map[deliveryKey]delivery
 	reverts      revertDelivery
 
-	resuming        bool      // guards are being resumed
-	nextResume      time.Time // when the next attempt may start
-	resumedRevision uint64    // of the environment, when no guard was left to resume
+	resuming   bool      // guards are being resumed
+	nextResume time.Time // when the next attempt may start
 }
 
 // deliveryKey identifies the question that a check of the clients answers. A guard asks again when the clients need a later revision.

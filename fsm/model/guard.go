@@ -133,6 +133,7 @@ type Guard struct {
 	StopCommand string `json:"stopCommand,omitempty"`
 	// Overridden has the owners of the overrides that have masked the write during the guard, such as schedule/7, by flag key.
 	Overridden map[string]string `json:"overridden,omitempty"`
+	Resumed    bool              `json:"resumed,omitzero"` // it runs again because such an override has ended
 }
 
 // GuardRecheck is the period in which a metric has to recover after the revert of another release.

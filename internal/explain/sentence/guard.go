@@ -208,8 +208,11 @@ func GuardFailure(g *model.Guard) string {
 
 // GuardStarted describes the start of a guard.
 func GuardStarted(g *model.Guard) string {
-	return "The change is reverted if a metric fails within " +
-		FormatDuration((g.Duration() + g.Extension).Of()) + " of the write."
+	duration := FormatDuration((g.Duration() + g.Extension).Of())
+	if g.Resumed {
+		return "The change is no longer overridden, so it is measured again for " + duration + "."
+	}
+	return "The change is reverted if a metric fails within " + duration + " of the write."
 }
 
 // GuardFailed describes a guard whose metric has failed, and whose revert has to wait.

@@ -131,6 +131,7 @@ func factsOf(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) Facts {
 	if f.Fails = counted.HasFailed() || g.HasMissedRecovery(m) || isRecheckInterrupted(g, m); !f.Fails {
 		return f
 	}
+	f.HiddenRepair = !f.Repeats && mayBeHiddenRepair(env, g, m)
 	f.FailsAtEnd = last.At >= g.Until && isFailure(m, last)
 	if hasFailingBaseline(m) {
 		f.ClearlyWorse = last.Verdict == model.VerdictFailed && sentence.WorseBy(&m.Spec, m.Before, last, clearly)

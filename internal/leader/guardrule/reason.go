@@ -63,6 +63,8 @@ func reasonOf(row Row, g *model.Guard, m *model.GuardMetric) string {
 		}
 	case MitigationStays:
 		return reason + "; " + before + ", and a write that turns something off or undoes a change is then not reverted"
+	case HiddenRepairStays:
+		return reason + "; an override had hidden the earlier definitions, which may be worse, so the write was not reverted"
 	case RepairStays:
 		if m.RecoverBy > 0 {
 			return reason + "; it had recovered after the write replaced " + m.EarlierEdit + ", so the write was not reverted"

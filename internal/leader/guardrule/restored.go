@@ -79,7 +79,7 @@ func isRevertVerified(env *fsm.Environment, g *model.Guard, failing []int) bool 
 	lacksHealthyBaseline := func(index int) bool {
 		m := &g.Metrics[index]
 		wasHealthy := m.Before != nil && (m.Before.Verdict == model.VerdictSuccessful || m.Before.Recent == model.VerdictSuccessful)
-		return !wasHealthy || lastUnguardedEdit(env, g, m) > 0
+		return !wasHealthy || g.Resumed || lastUnguardedEdit(env, g, m) > 0
 	}
 	needsBaseline := func(object string) bool { return !restoresKillOrVerifiedRevert(env, g, object) }
 	return !slices.ContainsFunc(failing, lacksHealthyBaseline) || !slices.ContainsFunc(g.Objects, needsBaseline)

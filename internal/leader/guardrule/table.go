@@ -25,6 +25,8 @@ type Facts struct {
 
 	Mitigation bool // the write only reduces exposure, or is an undo or an emergency change that repeats no failure
 	Repeats    bool // the write repeats a failed write, or serves the definition that a kill stopped
+	// HiddenRepair is set if the write may have repaired definitions whose failure an override has hidden from the baseline.
+	HiddenRepair bool
 	// Strict is set if the write has to improve a failing metric. That is so if its guard was requested, if it repeats a part of a failed
 	// write or has replaced one, if the failure may be left from before a kill or a revert, and if the baseline was healthy at first.
 	Strict bool
@@ -38,6 +40,7 @@ const (
 	NoFailure Row = iota
 	MitigationStays
 	RepairStays
+	HiddenRepairStays
 	NewFailure
 	RepeatedFailure
 	WorseFailure
@@ -55,6 +58,8 @@ func Decide(f Facts) Row {
 		return NoFailure
 	case excused:
 		return MitigationStays
+	case f.HiddenRepair && (f.FailsAtEnd || f.Before == Unknown || f.Before == Healthy):
+		return HiddenRepairStays
 	case f.Before == Unknown, f.Before == Healthy:
 		return NewFailure
 	case f.Repeats:

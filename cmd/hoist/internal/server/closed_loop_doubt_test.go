@@ -28,7 +28,7 @@ var doubtScenarios = []func(*teamRelease){
 	(*teamRelease).rollOutBadAfterHealthy, (*teamRelease).rollOutDuringSlowFailure, (*teamRelease).releaseWithGuardShorterThanScrapes,
 	(*teamRelease).repairWithShortGuard, (*teamRelease).releaseBadWithShortGuardAfterOutage, (*teamRelease).killBadWriteDuringShortGuard,
 	(*teamRelease).releaseWithRangeOverRecordingRule, (*teamRelease).releaseBadUnderSchedule, (*teamRelease).releaseHealthyUnderSchedule,
-	(*teamRelease).chooseWriteUnderSchedule,
+	(*teamRelease).chooseWriteUnderSchedule, (*teamRelease).repairUnderSchedule, (*teamRelease).editStableVariantDuringRollout,
 }
 
 // releaseInDoubt returns the scenario of a seed.

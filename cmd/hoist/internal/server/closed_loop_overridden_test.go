@@ -6,12 +6,12 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// This file has the closed-loop releases that users get only when a schedule has ended.
+// This file has the closed-loop releases that users get only when a schedule or a rollout has ended.
 
-// overrideFlag serves another healthy variant of a flag from now until the returned time.
+// overrideFlag serves the off variant of a flag from now until the returned time.
 func (r *teamRelease) overrideFlag(flag string, length time.Duration) time.Time {
 	start := time.Now().Add(time.Second).UTC()
-	r.mustRunCommand(r.operator, "flag", "schedule", "create", flag, "--value", variantName(flag, 2),
+	r.mustRunCommand(r.operator, "flag", "schedule", "create", flag, "--value", "off",
 		"--at", start.Format(time.RFC3339), "--until", start.Add(length).Format(time.RFC3339))
 	r.advanceTime(2 * time.Second)
 	return start.Add(length)
@@ -63,4 +63,39 @@ func (r *teamRelease) chooseWriteUnderSchedule() {
 	if r.advanceTime(2 * r.duration); !r.isServed(chosen) {
 		r.reportViolation(silentRevert, "%s", chosen.variant)
 	}
+}
+
+// repairUnderSchedule has a schedule that hides a broken definition. The repair is partial, or an outage follows it.
+func (r *teamRelease) repairUnderSchedule() {
+	r.startWithPrometheus(rangeQuery)
+	errors := pickOne(r.random, 0, 0.1)
+	if errors > 0 {
+		r.editNextFlag(0.4)
+	} else {
+		r.setErrors(variantName(r.unused[0], 0), 0.4)
+	}
+	r.waitBetween(30, 60)
+	end := r.overrideFlag(r.unused[0], 5*time.Minute)
+	r.waitBetween(0, 120)
+	repair := r.writeNextFlag(errors)
+	r.advanceTime(time.Until(end) + 90*time.Second)
+	r.setOutside(0.3)
+	if r.awaitResult(repair); !r.isServed(repair) {
+		r.reportViolation(repairReverted, "%s", repair.variant)
+	}
+	r.checkBadWrite(repair, true) // the operator is alerted, and can revert it
+}
+
+// editStableVariantDuringRollout breaks the variant that an abort serves again.
+func (r *teamRelease) editStableVariantDuringRollout() {
+	r.startWithPrometheus(rangeQuery)
+	bad := teamWrite{flag: r.rollOutNextFlag(0).flag, variant: "broken"}
+	r.advanceTime(5 * time.Second)
+	r.setErrors(bad.variant, 0.2)
+	r.mustRunCommand(r.ci, "flag", "set", bad.flag, "--variant", variantName(bad.flag, 0)+"=broken", "--guard", "2m")
+	bad.guard = r.environment().Guards()[0].ID
+	r.advanceTime(pickOne(r.random, 116*time.Second, 3*time.Minute))
+	r.mustRunCommand(r.operator, "rollout", "abort", r.environment().LiveRollouts()[0].ID)
+	r.advanceTime(15 * time.Second)
+	r.checkBadWrite(bad, false)
 }

@@ -22,6 +22,15 @@ func sameAssignedResults(a, b *evaluator.Flag) bool {
 	return sameParts(a, b, func(f *evaluator.Flag) *evaluator.Flag { return partsServing(f, model.ServedBy) })
 }
 
+// sameWeightedResults is sameAssignedResults without the variants whose weight is 0.
+func sameWeightedResults(a, b *evaluator.Flag) bool {
+	weighted := func(s evaluator.Serve) []string {
+		weights := weightsOf(s)
+		return slices.DeleteFunc(model.ServedBy(s), func(variant string) bool { return weights[variant] == 0 })
+	}
+	return sameParts(a, b, func(f *evaluator.Flag) *evaluator.Flag { return partsServing(f, weighted) })
+}
+
 // guardComparison returns the comparison for a guard that started in a state version.
 func guardComparison(version int) flagComparison {
 	if version < stateversion.GuardMarks {

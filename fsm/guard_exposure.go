@@ -140,7 +140,7 @@ func maskingSplit(guard *storedGuard, previous, now *evaluator.Flag, overrides [
 	if guard.StartVersion < stateversion.StagedReverts {
 		return ""
 	}
-	return maskingOverride(sameAssignedResults, previous, now, overrides)
+	return maskingOverride(sameWeightedResults, previous, now, overrides)
 }
 
 // reachesKill reports whether an object's current or earlier definition depends on a killed flag.

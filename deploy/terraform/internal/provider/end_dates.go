@@ -4,6 +4,7 @@
 package provider
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"strings"
@@ -103,6 +104,27 @@ func (w *write) keepExpiries(planned, prior enddate.Item) enddate.Item {
 	}
 	dates := planned.Dates().Replacing(prior.Dates()).Filter(func(key string) bool { return kept[key] == "" })
 	return setDates(planned.WithoutKeys(kept), dates)
+}
+
+// isStored reports whether a put would leave the stored definition unchanged, so that it needs neither a write nor an approval. A plan
+// can still show a change, because a refresh hides the results of rollouts, and the dates that a change request has added.
+func (w *write) isStored(planned, stored enddate.Item) bool {
+	planned = planned.Inherit(stored)
+	leftOut := planned.Dates().LeftOut(stored.Dates(), time.Now().UnixMilli())
+	planned = planned.WithoutKeys(leftOut)
+	encode := func(it enddate.Item) []byte {
+		if it.Flag != nil {
+			return mustEncode(flagDocument(inheritBuckets(it.Flag, stored.Flag)))
+		}
+		return merge.SegmentInStoredOrder(it.Segment, stored.Segment).Canonical()
+	}
+	if !bytes.Equal(encode(planned), encode(stored)) {
+		return false
+	}
+	for _, key := range leftOut.Keys() { // in place of the server's warning
+		w.warnings = append(w.warnings, fmt.Sprintf("/until: %q is left out, because its end date has passed", key))
+	}
+	return true
 }
 
 // setDates modifies an item. Unlike Item.WithDates, it keeps the value "none".

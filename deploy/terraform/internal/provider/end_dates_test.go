@@ -9,14 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestEndDates_AreNoDriftAndAreRemovedOnlyIfDeclared(t *testing.T) {
-	w := newWorkspace(t)
-	w.writeConfig(`
-locals {
-  description = "first"
-  keys        = ["acme", "globex", "hooli", "initech"]
-  until       = { acme = "2999-01-01T01:00:00+01:00", initech = "2020-01-01T00:00:00Z" }
-}
+const trialResources = `
 resource "hoist_flag" "trial" {
   environment = "dev"
   key         = "trial"
@@ -33,7 +26,16 @@ resource "hoist_segment" "trial" {
   until       = local.until
   include     = local.keys
 }
-`)
+`
+
+func TestEndDates_AreNoDriftAndAreRemovedOnlyIfDeclared(t *testing.T) {
+	w := newWorkspace(t)
+	w.writeConfig(`
+locals {
+  description = "first"
+  keys        = ["acme", "globex", "hooli", "initech"]
+  until       = { acme = "2999-01-01T01:00:00+01:00", initech = "2020-01-01T00:00:00Z" }
+}` + trialResources)
 	count := func(text string) int {
 		return strings.Count(w.runCLI("export"), text)
 	}
@@ -58,4 +60,36 @@ resource "hoist_segment" "trial" {
 	w.apply()
 	require.Equal(t, []int{0, 2, 2, 2}, []int{count("2999-"), count("2998-"), count("2997-"), count("hooli")})
 	require.Empty(t, w.plan().changes)
+}
+
+func TestEndDates_AppliedRequestNeedsNoSecondOne(t *testing.T) {
+	w := newWorkspace(t)
+	w.runCLI("env", "policy", "dev", "--protected")
+	w.env = []string{"HOIST_CHANGE_TITLE=trial"}
+	approver := w.runCLI("token", "create", "--kind", "admin", "--role", "admin", "--owner", "approver")
+	const dated = `{ acme = "2999-01-01T01:00:00+01:00" }`
+	for _, step := range []struct {
+		until    string
+		mentions int // of acme in each item: as a key, and with a date
+	}{{dated, 2}, {"null", 1}, {dated, 2}, {`{ acme = "none" }`, 1}, {`{ acme = "2020-01-01T00:00:00Z" }`, 0}} {
+		w.writeConfig(`
+locals {
+  description = "first"
+  keys        = ["globex", "acme"]
+  until       = ` + step.until + "\n}" + trialResources)
+		require.Len(t, w.requireApplyFails().errors, 2, step.until)
+		for id := range strings.FieldsSeq(w.runCLI("change", "list", "--open", "-o", "name")) {
+			w.runCLI("change", "approve", id, "--token", approver)
+			w.runCLI("change", "apply", id)
+		}
+		for _, kind := range []string{"flag", "segment"} { // the first requests create the objects
+			w.writeFile(kind+".tf", "import {\n to = hoist_"+kind+".trial\n id = \"dev/trial\"\n}")
+		}
+		w.apply()
+		require.Empty(t, w.plan().changes, step.until)
+		require.Equal(t, 2*step.mentions, strings.Count(w.runCLI("export"), "acme"), step.until)
+	}
+	w.replaceInConfig(`"acme"]`, `"acme", "hooli"]`, "{ acme", `{ hooli = "2020-01-01T00:00:00Z", acme`)
+	require.Equal(t, 2, strings.Count(fmt.Sprint(w.plan().warnings), `"hooli" is left out`))
+	w.apply()
 }

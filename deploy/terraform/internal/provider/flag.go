@@ -179,9 +179,8 @@ func putFlag(ctx context.Context, a *api, w *write) error {
 			return err
 		}
 		stored := w.current.flag.stored
-		dated := enddate.Of(flag).Inherit(enddate.Of(stored)).Flag
-		if bytes.Equal(mustEncode(flagDocument(inheritBuckets(dated, stored))), mustEncode(flagDocument(stored))) {
-			return nil // the configuration has caught up with a rollout, which needs no approval
+		if w.isStored(enddate.Of(flag), enddate.Of(stored)) {
+			return nil
 		}
 		if w.current.flag.killed && !bytes.Equal(servedWhenKilled(flag), servedWhenKilled(stored)) {
 			return killedError(flag.Key, "change what the kill serves")

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -58,8 +59,9 @@ type snapshot struct {
 	definition document // canonical, and with outputs
 	revision   uint64
 	memo
-	flag  *flagSnapshot // only for a flag
-	ended enddate.Dates // the declared keys that have expired; see end_dates.go
+	flag    *flagSnapshot      // only for a flag
+	segment *evaluator.Segment // only for a segment: its stored definition
+	ended   enddate.Dates      // the declared keys that have expired; see end_dates.go
 }
 
 // memo is what a refresh records in Terraform's private state for the plan and the apply that follow.

@@ -72,7 +72,7 @@ func readSegment(ctx context.Context, a *api, declared document) (*snapshot, err
 	}
 	shown := hideEndDates(old, segment, ended, merge.Segment)
 	return &snapshot{definition: segmentFields.decode(shown.Canonical()), revision: state.GetRevision(), ended: ended,
-		memo: memo{Unknown: hasUnknownFields(state.GetSegment())}}, nil
+		segment: segment, memo: memo{Unknown: hasUnknownFields(state.GetSegment())}}, nil
 }
 
 func putSegment(ctx context.Context, a *api, w *write) error {
@@ -86,6 +86,9 @@ func putSegment(ctx context.Context, a *api, w *write) error {
 			return err
 		}
 		segment = w.keepExpiries(enddate.Of(segment), enddate.Of(prior)).Segment
+		if w.isStored(enddate.Of(segment), enddate.Of(w.current.segment)) {
+			return nil
+		}
 	}
 	done, err := a.segments.Put(ctx, &hoistv1.PutSegmentRequest{
 		Environment: w.planned.text("environment"),

@@ -54,7 +54,7 @@ func (d *draft) storeMigration() error {
 	return nil
 }
 
-// flagsWithPossibleEnds returns the sorted keys of the flags that have had overrides or are deleted.
+// flagsWithPossibleEnds returns the sorted keys of the flags that have had overrides or have been deleted.
 func (e *Environment) flagsWithPossibleEnds() (keys []string) {
 	e.overrideHistory.All(func(key string, _ []*overrideSet, _ uint64) bool {
 		keys = append(keys, key)
@@ -65,21 +65,32 @@ func (e *Environment) flagsWithPossibleEnds() (keys []string) {
 			keys = append(keys, key)
 		}
 	}
+	e.itemIndex(model.ObjectFlag).All(func(_ string, it *item, _ uint64) bool {
+		if e.wasDeletedWithTargets(it.Key) {
+			keys = append(keys, it.Key)
+		}
+		return true
+	})
 	slices.Sort(keys)
-	return keys
+	return slices.Compact(keys)
+}
+
+// wasDeletedWithTargets reports whether the history of a flag has a deletion of individual targets, which may have had end dates.
+func (e *Environment) wasDeletedWithTargets(flag string) bool {
+	return slices.ContainsFunc(e.versions(model.ObjectFlag, flag), func(v *itemVersion) bool {
+		return v.Record == nil && enddate.Of(e.flagAsOf(flag, v.Revision-1)).ListsKeys()
+	})
 }
 
 // recordMigratedDates stores the pending and the former dates of a flag in its newest version.
 func (d *draft) recordMigratedDates(key string) {
 	former, history := d.before.formerEndDates(key), d.env.versions(model.ObjectFlag, key)
 	h := &expiryHistory{migrated: former.With(scheduledEnds(d.before.Overrides(key))), migratedAt: d.state.index}
-	last := history[len(history)-1]
-	mayHaveLostDates := last.Record == nil && enddate.Of(d.before.flagAsOf(key, last.Revision-1)).ListsKeys() // a restore then warns
-	if len(h.migrated) == 0 && !mayHaveLostDates {
+	if len(h.migrated) == 0 && !d.before.wasDeletedWithTargets(key) { // a restore of such a flag warns
 		return
 	}
 	h.ended = d.env.everListedInFiles(key, former.Due(d.state.now))
-	v := *last
+	v := *history[len(history)-1]
 	v.expiries = h
 	d.replaceNewestVersion(model.ObjectFlag, key, &v)
 }

@@ -81,11 +81,15 @@ func (f *noticeFinder) addCommands(commands []Command) {
 		case PutSchedule:
 			dates, _ := f.env.endDatesSetBy(c)
 			f.add(nodeOf(c), dates, nil)
+		case Batch:
+			if c.Files {
+				f.addRecreatedFlags(c.Commands)
+			}
 		case Restore:
 			f.addRestore(c)
 		case PutFlag, PutSegment:
 			if it := writtenItem(c); isRevert {
-				f.addCopy(c.target().Object, c.target().Key, it.Canonical())
+				f.addCopy(c.target().Object, c.target().Key, it.Canonical(), latestRevision)
 			} else if len(it.Dates()) > 0 {
 				f.add(nodeOf(c), it.Dates(), nil)
 			}
@@ -106,7 +110,7 @@ func (f *noticeFinder) addUndo(kind model.ObjectKind, key string, record []byte,
 	if record != nil && revision < expiriesOf(f.env.versions(kind, key)).migratedAt {
 		record = f.env.WithMigratedDates(mustDecodeFlag(record), revision).Canonical()
 	}
-	f.addCopy(kind, key, record)
+	f.addCopy(kind, key, record, revision)
 }
 
 func (f *noticeFinder) addAction(move TransitionChange) {
@@ -137,13 +141,14 @@ func (f *noticeFinder) addPromotion(c *Change) {
 	}
 	for _, s := range p.steps {
 		if s.change != ChangeRemoved {
-			f.addCopy(s.kind, s.key, s.source.fullVersion().Record)
+			f.addCopy(s.kind, s.key, s.source.fullVersion().Record, latestRevision)
 		}
 	}
 }
 
-// addCopy adds the notice of a write that copies a record from another version or environment.
-func (f *noticeFinder) addCopy(kind model.ObjectKind, key string, record []byte) {
+// addCopy adds the notice of a write that copies a record from another version or environment. revision is that of the
+// version, or latestRevision.
+func (f *noticeFinder) addCopy(kind model.ObjectKind, key string, record []byte, revision uint64) {
 	stored, _ := f.env.item(kind, key)
 	dates := enddate.InRecord(record)
 	removed := stored.endDates().Filter(func(key string) bool { return dates[key] == "" })
@@ -153,25 +158,49 @@ func (f *noticeFinder) addCopy(kind model.ObjectKind, key string, record []byte)
 	f.add(nodeName(kind, key), dates, removed)
 	written := func() enddate.Item { return decodeDatedItem(kind, record) }
 	n := enddate.Notice{Node: nodeName(kind, key), Revived: f.env.revivedKeys(kind, key, f.now, written)}
-	if stored == nil && kind == model.ObjectFlag && f.wasDeletedWithEndSchedules(key) {
-		it := written()
-		n.MayLackDates = it.Undated(it.AllKeys()).Keys()
+	if kind == model.ObjectFlag {
+		n.MayLackDates = f.targetsWithLostDates(key, revision, written)
 	}
 	if len(n.Revived)+len(n.MayLackDates) > 0 {
 		f.notices = append(f.notices, n)
 	}
 }
 
-// wasDeletedWithEndSchedules reports whether a missing flag was deleted while end dates were schedules.
-func (f *noticeFinder) wasDeletedWithEndSchedules(flag string) bool {
+// addRecreatedFlags adds the notices of flag files that create deleted flags again.
+func (f *noticeFinder) addRecreatedFlags(commands []Command) {
+	for _, c := range commands {
+		if put, ok := c.(PutFlag); ok {
+			keys := f.targetsWithLostDates(put.target().Key, latestRevision, func() enddate.Item { return writtenItem(c) })
+			if len(keys) > 0 {
+				f.notices = append(f.notices, enddate.Notice{Node: nodeOf(c), MayLackDates: keys})
+			}
+		}
+	}
+}
+
+// targetsWithLostDates returns the undated targets that a write adds to a flag that was deleted while end dates were schedules. If the flag
+// exists again, that only concerns a definition whose revision precedes the deletion.
+func (f *noticeFinder) targetsWithLostDates(flag string, revision uint64, written func() enddate.Item) []string {
+	history := f.env.versions(model.ObjectFlag, flag)
+	lostDates := func(v *itemVersion) bool {
+		return v.Record == nil && f.hadEndSchedules(history, v.Revision) && (v.Revision > revision || v == history[len(history)-1])
+	}
+	if !slices.ContainsFunc(history, lostDates) {
+		return nil
+	}
+	it := written()
+	return enddate.Of(f.env.flagAsOf(flag, latestRevision)).Unlisted(it.Undated(it.AllKeys())).Keys()
+}
+
+// hadEndSchedules reports whether the end dates of a flag were schedules at a revision.
+func (f *noticeFinder) hadEndSchedules(history []*itemVersion, revision uint64) bool {
 	if f.state.version < stateversion.TargetEnds {
 		return false
 	}
-	history := f.env.versions(model.ObjectFlag, flag)
 	if f.state.version < stateversion.EndDates {
-		return len(history) > 0
+		return true
 	}
-	return len(history) > 0 && history[len(history)-1].Revision < expiriesOf(history).migratedAt
+	return revision < expiriesOf(history).migratedAt
 }
 
 func (f *noticeFinder) add(node string, written, removed enddate.Dates) {

@@ -36,10 +36,14 @@ func (items Items) restoreWithFormerEnds(
 	if err != nil {
 		return nil, nil, err
 	}
-	if last := versions[0]; last.Record == nil && expected != nil && *expected == last.Revision {
-		*expected = 0 // the caller has confirmed the restore by naming the deletion
+	isConfirmed := expected != nil && *expected == lastDeletion(versions)
+	if isConfirmed && versions[0].Record == nil {
+		*expected = 0
 	} else if err := items.audit.checkEndDatesKnown(ctx, state, env, flag, restore.Revision); err != nil {
-		return nil, nil, err
+		if !isConfirmed {
+			return nil, nil, err
+		}
+		*expected = versions[0].Revision // the flag was created again
 	}
 	dated := history.WithFormerEnds(state, env, flag)
 	if len(dated.LeftOut) > 0 {
@@ -59,12 +63,21 @@ func (items Items) restoreWithFormerEnds(
 	return fsm.Batch{Scope: restore.Scope, Since: env.Revision(), Commands: commands}, dated.LeftOut, err
 }
 
+// lastDeletion returns the revision of the newest deletion, or 0. A caller confirms a restore without dates by expecting that revision.
+func lastDeletion(versions []fsm.Version) uint64 {
+	if at := slices.IndexFunc(versions, func(v fsm.Version) bool { return v.Record == nil }); at >= 0 {
+		return versions[at].Revision
+	}
+	return 0
+}
+
 // checkEndDatesKnown returns a conflict if a flag, given as of a revision, may have been deleted together with its end dates.
 // The audit log shows whether the flag had schedules, but not their actions, keys or times.
 func (l *AuditLog) checkEndDatesKnown(
 	ctx context.Context, state *fsm.State, env *fsm.Environment, flag *evaluator.Flag, revision uint64,
 ) error {
-	if _, exists := env.Flag(flag.Key); exists {
+	deletion := lastDeletion(env.History(model.ObjectFlag, flag.Key))
+	if deletion <= revision {
 		return nil
 	}
 	restore := fsm.Restore{Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()},
@@ -89,7 +102,7 @@ func (l *AuditLog) checkEndDatesKnown(
 	return &model.Error{Kind: model.KindConflict, Op: restore.Verb(), Target: fsm.TargetOf(restore).String(), Detail: fmt.Sprintf(
 		"it was deleted before cluster version 8, together with any end dates of these targets: %s; to restore them without dates, run "+
 			"hoist flag restore %s -e %s --revision %d --if-revision %d, and then remove or date the temporary targets",
-		keysText(keys, nil), flag.Key, env.Key(), revision, env.History(model.ObjectFlag, flag.Key)[0].Revision)}
+		keysText(keys, nil), flag.Key, env.Key(), revision, deletion)}
 }
 
 // revivedTargetPaths returns the formerly dated targets that an apply of flag files adds on purpose, in the format of fsm.Change.Named.

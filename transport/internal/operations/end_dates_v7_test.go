@@ -128,6 +128,35 @@ func TestEndDates_LostWithDeletedFlag(t *testing.T) {
 		f.accepted(f.restore(&writeOptions{ExpectedRevision: &deletion}))
 		require.Equal(t, []string{"acme", "globex"}, f.servedKeys())
 	})
+	runAroundActivation(t, "created again", func(t *testing.T, f upgradeFixture) {
+		f.apply(endSchedule(dev, "acme", 1))
+		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
+		deletion, recreated := f.state().Index(), f
+		recreated.first = f.mustPut(dev, trialFlag(t, `"globex"`)).GetRevision()
+		f.mustPut(dev, trialFlag(t, `"hooli"`))
+		f.upgrade()
+		require.Empty(t, f.accepted(recreated.restore(&writeOptions{})).GetWarnings())
+		f.revert(nil)
+		_, err := f.restore(&writeOptions{})
+		require.Equal(t, []string{"globex"}, f.servedKeys())
+		requireRejected(t, err, model.KindConflict, fmt.Sprint("--if-revision ", deletion))
+		f.accepted(f.restore(&writeOptions{ExpectedRevision: new(deletion)}))
+		require.Equal(t, []string{"acme", "globex"}, f.servedKeys())
+		_, err = recreated.restore(&writeOptions{ExpectedRevision: new(deletion)})
+		requireRejected(t, err, model.KindConflict, "revision")
+	})
+	runAroundActivation(t, "files", func(t *testing.T, f upgradeFixture) {
+		f.apply(endSchedule(dev, "acme", 1))
+		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
+		f.upgrade()
+		warnings := func(keys, title string) []string {
+			applied := f.mustApplyFiles(dev, manifestOfFlags(trialFlag(t, keys)), &writeOptions{ChangeTitle: title})
+			return linesWith(applied.GetReceipt().GetWarnings(), "get no end")
+		}
+		require.Len(t, warnings(`"acme","globex"`, "request"), 1)
+		require.Len(t, warnings(`"acme","globex"`, ""), 1)
+		require.Empty(t, warnings(`"acme","globex","hooli"`, ""))
+	})
 	runAroundActivation(t, "had no schedule", func(t *testing.T, f upgradeFixture) {
 		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
 		f.upgrade()

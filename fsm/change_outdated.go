@@ -97,7 +97,7 @@ func (ie *itemEdit) includeDifference() (keys []string, ok bool) {
 		return slices.Concat(delta.Append, delta.Remove), true
 	}
 	if isExpiry(ie.verb) {
-		return ie.expiredKeys().Keys(), true
+		return ie.removedDatedKeys().Keys(), true
 	}
 	if max(ie.before.newestVersion().maxSize(), len(ie.after.Record)) > maxComparedKeyBytes {
 		return nil, false

@@ -18,8 +18,8 @@ type expiryHistory struct {
 	editRevision uint64
 	editDigest   digest
 
-	// ended has the expired keys that the recorded flag files still listed at the last expiry, without that date. A key that
-	// is listed again is forgotten.
+	// ended has the dates of the removed keys that the recorded flag files still listed at the last removal, without that date. The date
+	// is still pending if a write has removed its key early. A key that is listed again is forgotten.
 	ended enddate.Dates
 
 	// The dates of state version 7, including those of removed keys, and the revision of their migration. Earlier versions lack them.
@@ -89,12 +89,15 @@ func expiriesOf(history []*itemVersion) expiryHistory {
 // nextExpiryHistory returns the expiryHistory of the version that the edit adds to a history.
 func (ie *itemEdit) nextExpiryHistory(history []*itemVersion) *expiryHistory {
 	h := expiriesOf(history)
-	switch h.editRevision, h.editDigest = 0, (digest{}); {
-	case isExpiry(ie.verb):
+	if h.editRevision, h.editDigest = 0, (digest{}); isExpiry(ie.verb) {
 		h.editRevision, _ = ie.before.newestVersion().lastEdit()
-		h.editDigest, h.ended = ie.before.editedDigest(), h.listedInFiles(ie.kind, fileRecordOf(history), h.ended.With(ie.expiredKeys()))
-	case ie.after == nil && len(ie.before.endDates()) > 0: // the dates can pass before files create the item again
-		h.ended = h.listedInFiles(ie.kind, fileRecordOf(history), h.ended.With(ie.before.endDates()))
+		h.editDigest = ie.before.editedDigest()
+	}
+	if removed := ie.removedDatedKeys(); len(removed) > 0 {
+		h.ended = h.listedInFiles(ie.kind, fileRecordOf(history), h.ended.With(removed))
+	}
+	switch {
+	case isExpiry(ie.verb): // it lists no key again
 	case len(h.ended) == 0 && h.migratedAt == 0:
 		return nil
 	case len(h.ended) > 0 && ie.after != nil:
@@ -104,7 +107,7 @@ func (ie *itemEdit) nextExpiryHistory(history []*itemVersion) *expiryHistory {
 	return new(h)
 }
 
-// listedInFiles returns the expired keys that the files list without that date. State version 7 did not record every apply, so the files
+// listedInFiles returns the removed keys that the files list without that date. State version 7 did not record every apply, so the files
 // of an item without a record may list any key whose date was migrated.
 func (h *expiryHistory) listedInFiles(kind model.ObjectKind, files fileRecord, expired enddate.Dates) (listed enddate.Dates) {
 	if files.ordinary == nil {
@@ -124,10 +127,16 @@ func (h *expiryHistory) endedInVersion7() enddate.Dates {
 	return h.ended.Filter(func(key string) bool { return h.ended[key] == h.migrated[key] })
 }
 
-// expiredKeys returns the keys that an expiry removes.
-func (ie *itemEdit) expiredKeys() enddate.Dates {
-	left := enddate.InRecord(ie.after.Record)
-	return ie.before.endDates().Filter(func(key string) bool { return left[key] == "" })
+// removedDatedKeys returns the stored dates of the keys that an expiry, a deletion or another edit removes.
+func (ie *itemEdit) removedDatedKeys() enddate.Dates {
+	if !ie.changesEndDates() {
+		return nil
+	}
+	dates := ie.before.endDates()
+	if ie.after == nil || len(dates) == 0 {
+		return dates
+	}
+	return ie.datedItem().Unlisted(dates)
 }
 
 // addedKeys returns an item that lists at least the keys that the edit adds. It does not decode the long list behind a delta.

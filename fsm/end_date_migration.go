@@ -89,7 +89,7 @@ func (d *draft) recordMigratedDates(key string) {
 	if len(h.migrated) == 0 && !d.before.wasDeletedWithTargets(key) { // a restore of such a flag warns
 		return
 	}
-	h.ended = d.env.everListedInFiles(key, former.Due(d.state.now))
+	h.ended = d.env.everListedInFiles(key, former)
 	v := *history[len(history)-1]
 	v.expiries = h
 	d.replaceNewestVersion(model.ObjectFlag, key, &v)

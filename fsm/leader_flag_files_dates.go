@@ -39,8 +39,9 @@ func (h itemHistory) resolveEndDates(files, record []byte, o drift.Options) date
 	own, recorded := decodeDatedItem(h.kind, files), decodeDatedItem(h.kind, record)
 	current := decodeDatedItem(h.kind, h.lastDefinition())
 	expiries := expiriesOf(h.versions)
-	stored, expired := current.Dates(), expiries.ended.With(h.unmigrated)
-	expired = expired.Filter(func(key string) bool { return stored.At(key) <= o.Now }) // a deleted item can have pending dates
+	expired := expiries.ended.With(h.unmigrated).Due(o.Now)
+	pending := expiries.ended.Filter(func(key string) bool { return expired[key] == "" }) // of the keys that were removed early
+	stored := cmp.Or(recorded, own).Listed(pending).With(current.Dates())
 	var ended enddate.Dates
 	if !o.Force {
 		ended = own.Unedited(cmp.Or(recorded, own.WithDates(nil)), expired)

@@ -33,9 +33,10 @@ type trialWorld struct {
 	object   model.ObjectKind
 	padding  []string // further keys of a segment, which make its edits deltas
 	lists    map[model.Scope]trialList
-	versions []trialVersion  // of dev
-	files    trialList       // as last applied to dev
-	expired  map[string]bool // the keys of files that have expired in dev, at a date that files lacks
+	versions []trialVersion // of dev
+	files    trialList      // as last applied to dev
+	removed  trialList      // the keys of files that were removed in dev while they had a date that files lacks
+	previous trialList      // of dev, at the last call of trackRemovedKeys
 }
 
 type trialVersion struct {
@@ -62,7 +63,7 @@ func TestEndDates_RandomCopies(t *testing.T) {
 
 func newTrialWorld(f *fixture, seed uint64) *trialWorld {
 	w := &trialWorld{fixture: f, random: rand.New(rand.NewPCG(seed, 0)), object: model.ObjectFlag,
-		lists: map[model.Scope]trialList{}, expired: map[string]bool{}}
+		lists: map[model.Scope]trialList{}, removed: trialList{}}
 	if w.random.IntN(2) == 0 {
 		w.object = model.ObjectSegment
 	}
@@ -152,25 +153,27 @@ func (w *trialWorld) check() {
 		require.Equal(w.t, isListed && (date == "" || date > dateIn(hours)), w.willServeOn(scope, "trial", key, hours), "forecast of %s",
 			key)
 	}
-	w.forgetRelistedKeys()
+	w.trackRemovedKeys()
 	w.versions = append(w.versions, trialVersion{w.stored().Revision, w.lists[dev]})
 }
 
-func (w *trialWorld) forgetRelistedKeys() {
-	for key := range w.lists[dev] {
-		delete(w.expired, key)
+func (w *trialWorld) trackRemovedKeys() {
+	for key, date := range w.previous {
+		if declared, isInFiles := w.files[key]; isInFiles && declared != date {
+			w.removed[key] = date
+		}
 	}
+	for key := range w.lists[dev] {
+		delete(w.removed, key)
+	}
+	w.previous = w.lists[dev]
 }
 
 func (w *trialWorld) wait() {
-	w.forgetRelistedKeys()
+	w.trackRemovedKeys()
 	w.passHours(1)
-	for key, date := range w.lists[dev] {
-		if declared, isInFiles := w.files[key]; date == dateIn(0) {
-			w.expired[key] = isInFiles && declared != date
-		}
-	}
 	w.lists[dev], w.lists[staging] = unexpired(w.lists[dev]), unexpired(w.lists[staging])
+	w.trackRemovedKeys()
 }
 
 func (w *trialWorld) putRandomList() {
@@ -264,14 +267,16 @@ func (w *trialWorld) applyEditedFiles()    { w.applyFiles(w.randomList()) }
 func (w *trialWorld) applyUnchangedFiles() { w.applyFiles(w.files) }
 
 func (w *trialWorld) applyFiles(files trialList) {
-	stored := w.lists[dev]
+	stored := w.definition(w.files).Listed(unexpired(w.removed)).With(w.lists[dev])
 	written := files.Filter(func(key string) bool {
 		_, isListed := stored[key]
 		declared, wasInFiles := w.files[key]
-		return isListed || !w.expired[key] || !wasInFiles || declared != files[key]
+		return isListed || w.removed[key] == "" || !wasInFiles || declared != files[key]
 	})
 	undeclared := stored.Filter(func(key string) bool { return w.files[key] != stored[key] })
 	w.applyRecord(dev, w.definition(files).Canonical())
 	require.Empty(w.t, w.applyRecord(dev, w.definition(files).Canonical()).GetChanges(), "the second apply of %v", files)
-	w.lists[dev], w.files = writtenOver(written, undeclared), files
+	w.lists[dev] = writtenOver(written, undeclared)
+	w.trackRemovedKeys()
+	w.files = files
 }

@@ -583,3 +583,31 @@ func TestEndDates_Writes(t *testing.T) {
 		require.Equal(t, datedFlag(t, enddate.Dates{"customer-1": dateIn(1), "customer-2": ""}), f.storedFlag(dev, "trial"))
 	})
 }
+
+func TestEndDates_FilesKeepDateOfRemovedKey(t *testing.T) {
+	t.Parallel()
+	for _, version := range []int{stateversion.TargetEnds, stateversion.EndDates} {
+		for _, hours := range []int{1, 2} {
+			synctest.Test(t, func(t *testing.T) {
+				f, files := newFixtureAtVersion(t, version), trialFlag(t, `"acme","globex"`)
+				f.mustApplyFiles(dev, manifestOfFlags(files))
+				f.apply(endSchedule(dev, "acme", 2))
+				f.mustPut(dev, trialFlag(t, `"hooli"`))
+				upgradeFixture{fixture: f, version: stateversion.EndDates}.upgrade()
+				f.passHours(hours)
+				f.reloadSnapshot()
+				f.applyKeepingDrift(manifestOfFlags(files))
+				require.False(t, f.servesOn(dev, "trial", "acme"), "the removal is drift")
+				f.mustApplyFiles(dev, manifestOfFlags(files))
+				require.Equal(t, hours == 1, f.servesOn(dev, "trial", "acme"))
+				f.passHours(1)
+				f.mustApplyFiles(dev, manifestOfFlags(files))
+				require.False(t, f.servesOn(dev, "trial", "acme"))
+				require.True(t, f.servesOn(dev, "trial", "globex"))
+				files.Until = enddate.Dates{"acme": evaluator.NoEndDate}
+				f.mustApplyFiles(dev, manifestOfFlags(files))
+				require.True(t, f.servesOn(dev, "trial", "acme"))
+			})
+		}
+	}
+}

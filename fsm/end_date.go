@@ -212,7 +212,7 @@ func (it *item) endDates() enddate.Dates { return enddate.InRecord(it.datedRecor
 // and then gets the off variant. The dates of removed targets do not matter.
 func datesOnlyMoveUsersOff(stateVersion int, before, after *evaluator.Flag, overrides []model.Override) bool {
 	was, is, it := enddate.Dates(before.Until), enddate.Dates(after.Until), enddate.Of(after)
-	changed := it.Listed(was.With(is).Filter(func(key string) bool { return was.At(key) != is.At(key) }))
+	changed := changedEndDates(before, after)
 	for key, variant := range it.Listings(changed) {
 		isLater := is.At(key) == 0 || was.At(key) != 0 && is.At(key) > was.At(key)
 		if isLater || hasOffValue(after, variant) {
@@ -220,4 +220,24 @@ func datesOnlyMoveUsersOff(stateVersion int, before, after *evaluator.Flag, over
 		}
 	}
 	return len(changed) == 0 || onlyMovesUsersOff(stateVersion, after, it.WithoutKeys(changed).Flag, overrides)
+}
+
+// changedEndDates returns the targets of after whose dates are set, changed or removed.
+func changedEndDates(before, after *evaluator.Flag) enddate.Dates {
+	was, is := enddate.Dates(before.Until), enddate.Dates(after.Until)
+	return enddate.Of(after).Listed(was.With(is).Filter(func(key string) bool { return was.At(key) != is.At(key) }))
+}
+
+// withEndDateRemedy adds to the error for an emergency change that its end dates are the reason, if it would be accepted without them.
+func (d *draft) withEndDateRemedy(t *itemEdit, detail messageText) messageText {
+	if !t.editsExistingFlag() {
+		return detail
+	}
+	before, after := t.before.Flag(), t.datedItem()
+	keys := changedEndDates(before, after.Flag).Keys()
+	if len(keys) == 0 || !onlyMovesUsersOff(d.state.version, before, after.WithDates(after.Listed(before.Until)).Flag, t.overrides) {
+		return detail
+	}
+	return textf("%s; this write changes the end date of %q, and a changed date can expose a user later: "+
+		"leave all end dates as they are (omit --until), and change them in a change request", detail, keys[0])
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -117,6 +118,13 @@ func onlyMovesUsersOff(stateVersion int, before, after *evaluator.Flag, override
 	if slices.ContainsFunc(after.Rules, func(r evaluator.Rule) bool { return r.Disabled && !hasRule(before, r) }) {
 		return false
 	}
+	isOverridden := slices.ContainsFunc(overrides, func(x model.Override) bool {
+		return x.Owner != model.OwnerKill && x.Seat != model.TargetEnabled && !endsTarget(x.Schedule)
+	})
+	if !isOverridden {
+		moved := targetsMovedOff(stateVersion, before, after)
+		before, after = enddate.Of(before).WithoutKeys(moved).Flag, enddate.Of(after).WithoutKeys(moved).Flag
+	}
 	if !datesOnlyMoveUsersOff(stateVersion, before, after, overrides) {
 		return false
 	}
@@ -126,10 +134,44 @@ func onlyMovesUsersOff(stateVersion int, before, after *evaluator.Flag, override
 	if !bytes.Equal(rest.Canonical(), after.Canonical()) || (before.Default == nil) != (after.Default == nil) {
 		return false
 	}
-	c := exposureComparison{version: stateVersion, after: after, isOverridden: slices.ContainsFunc(overrides, func(x model.Override) bool {
-		return x.Owner != model.OwnerKill && x.Seat != model.TargetEnabled && !endsTarget(x.Schedule)
-	})}
+	c := exposureComparison{version: stateVersion, after: after, isOverridden: isOverridden}
 	return c.rulesMoveOff(before.Rules) && (after.Default == nil || c.serveMovesOff(*before.Default, *after.Default, len(after.Rules)))
+}
+
+// targetsMovedOff returns the targets of other variants that after lists under the off variant, ahead of all ordinary rules, and with the
+// same end date or none. They get the off variant for as long as before would have listed them.
+func targetsMovedOff(stateVersion int, before, after *evaluator.Flag) enddate.Dates {
+	if stateVersion < stateversion.SingleExposureRule {
+		return nil
+	}
+	coerces := false
+	for _, r := range slices.Concat(before.Rules, after.Rules) {
+		if r.IsTargetList() && !matchesExactKeys(r.If[0]) {
+			return nil
+		}
+		coerces = coerces || r.IsTargetList() && r.If[0].Coerce
+	}
+	leading := &evaluator.Flag{}
+	for _, r := range after.Rules {
+		missesNumericKeys := r.IsTargetList() && r.Then.Variant == after.Off && coerces && !r.If[0].Coerce
+		if !r.IsTargetList() || r.Disabled || missesNumericKeys {
+			break
+		}
+		leading.Rules = append(leading.Rules, r)
+	}
+	old, dates := enddate.Of(before.WithoutDisabledRules()), enddate.Dates(after.Until)
+	keys := old.AllKeys()
+	was, is := old.Listings(keys), enddate.Of(leading).Listings(keys)
+	return keys.Filter(func(key string) bool {
+		isMoved := is[key] != "" && is[key] == after.Off && was[key] != after.Off
+		return isMoved && (dates.At(key) == 0 || dates.At(key) == enddate.Dates(before.Until).At(key))
+	})
+}
+
+// matchesExactKeys reports whether the clause of a target list has only strings, and no option other than coerce.
+func matchesExactKeys(c evaluator.Clause) bool {
+	return c.Equal(evaluator.Clause{Attribute: c.Attribute, Operator: c.Operator, Values: c.Values, Coerce: c.Coerce}) &&
+		!slices.ContainsFunc(c.Values, func(v evaluator.Value) bool { return v.Kind() != evaluator.KindString })
 }
 
 // hasRule reports whether a flag has the rule, enabled or disabled.

@@ -143,7 +143,7 @@ func (d *draft) withConfigRemedy(t *itemEdit, detail messageText) messageText {
 func (d policyDraft) reduceOnlyError(c Command) error {
 	only := textf("an emergency change can only reduce exposure: disable a flag, or move users to its off variant")
 	if len(d.edits) == 1 && d.edits[0].kind == model.ObjectFlag {
-		only = d.withConfigRemedy(d.edits[0], only)
+		only = d.withEndDateRemedy(d.edits[0], d.withConfigRemedy(d.edits[0], only))
 	}
 	if d.proposal.Actor.Kind == model.ActorBreakGlass {
 		return deniedError(c.Verb(), c.target(), textf("%s; anything else needs a change request", only))

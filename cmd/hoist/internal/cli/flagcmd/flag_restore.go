@@ -174,7 +174,7 @@ func fetchRestoreVersions(
 func restoreFlag(
 	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, key string, current, target *hoistv1.Version,
 ) error {
-	if err := showRestoreDiff(a, current, target, "flag"); err != nil {
+	if err := showRestoreDiff(a, current, withScheduledEnds(target, fetchRecentVersions(ctx, n, key)), "flag"); err != nil {
 		return err
 	}
 	pastTense := fmt.Sprintf("restored as of revision %d", target.GetRevision())

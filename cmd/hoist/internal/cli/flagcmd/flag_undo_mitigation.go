@@ -31,7 +31,8 @@ func checkUndoIsIntended(
 	anyway := fmt.Sprintf("hoist flag undo %s --if-revision %d%s", key, last.GetRevision(), options)
 	isKill := last.GetVerb() == (fsm.Kill{}).Verb()
 	switch {
-	case followsFromEndDate(last.GetVerb()):
+	case followsFromEndDate(last.GetVerb()),
+		last.GetVerb() == verbScheduleRun && scheduledExpiries(fetchRecentVersions(ctx, n, key))[last.GetRevision()] != nil:
 		return failure.New(revertEditCommand(ctx, n, key, options)+", to revert the last edit; or hoist flag target, to add a key again",
 			"the last change of flag %s was %s at %s, which follows from an end date and cannot be undone; nothing was written",
 			key, last.GetVerb(), at)
@@ -67,7 +68,13 @@ func checkUndoIsIntended(
 
 // followsFromEndDate reports whether a verb is that of an expiry, or of the migration of end dates.
 func followsFromEndDate(verb string) bool {
-	return verb == fsm.ExpireKeys{}.Verb() || verb == "flag.migrate"
+	return verb == fsm.ExpireKeys{}.Verb() || verb == verbMigrateFlag
+}
+
+// fetchRecentVersions returns the newest versions of a flag. It returns none after an error, because they only improve a message.
+func fetchRecentVersions(ctx context.Context, n *remote.Node, key string) []*hoistv1.Version {
+	history, _ := n.Flags.History(ctx, &hoistv1.HistoryRequest{Environment: n.Environment, Key: key, Limit: 20})
+	return history.GetVersions()
 }
 
 // warnOfOtherOperatorsKill warns a script that its undo ends a kill that the caller did not make.
@@ -85,8 +92,11 @@ func warnOfOtherOperatorsKill(ctx context.Context, a *command.App, n *remote.Nod
 // revertEditCommand returns the command that reverts the last edit of a flag that is still in effect. If the history does not show that
 // edit, the result names the commands that find it.
 func revertEditCommand(ctx context.Context, n *remote.Node, key, options string) string {
-	history, _ := n.Flags.History(ctx, &hoistv1.HistoryRequest{Environment: n.Environment, Key: key, Limit: 20}) // advice is optional
-	edits := slices.DeleteFunc(history.GetVersions(), func(v *hoistv1.Version) bool { return followsFromEndDate(v.GetVerb()) })
+	versions := fetchRecentVersions(ctx, n, key)
+	expiries := scheduledExpiries(versions)
+	edits := slices.DeleteFunc(versions, func(v *hoistv1.Version) bool {
+		return followsFromEndDate(v.GetVerb()) || expiries[v.GetRevision()] != nil
+	})
 	if earlier := versionBeforeLastEdit(edits); len(earlier.GetRecord()) > 0 {
 		return fmt.Sprintf("hoist flag restore %s --revision %d%s", key, earlier.GetRevision(), options)
 	}

@@ -46,7 +46,8 @@ func walkHistory[T any](
 	}
 }
 
-// findEndedKeys returns the declared keys that the stored object lacks because of an end date.
+// findEndedKeys returns the declared keys that the stored object lacks because of an end date. That includes a key that was removed before
+// an undeclared date, because adding it as declared would make it permanent.
 func findEndedKeys[T any](
 	ctx context.Context, history historyCall, object document, revision uint64, declared, stored *T,
 ) (enddate.Dates, error) {
@@ -61,9 +62,8 @@ func findEndedKeys[T any](
 	isBeforeExpiry := false
 	err := walkHistory(ctx, history, object, revision, func(definition *T, verb string) bool {
 		removed := enddate.Of(definition).Listed(missing)
-		if isBeforeExpiry {
-			ended = ended.With(removed)
-		}
+		dates := enddate.Of(definition).Dates()
+		ended = ended.With(removed.Filter(func(key string) bool { return isBeforeExpiry || dates[key] != "" && own.Dates()[key] == "" }))
 		missing = missing.Filter(func(key string) bool { return removed[key] == "" })
 		isBeforeExpiry = strings.HasSuffix(verb, ".expire") || verb == "schedule.move" // the latter before state version 8
 		return len(missing) > 0

@@ -93,3 +93,26 @@ locals {
 	require.Equal(t, 2, strings.Count(fmt.Sprint(w.plan().warnings), `"hooli" is left out`))
 	w.apply()
 }
+
+func TestEndDates_EarlyRemovalDoesNotMakeKeyPermanent(t *testing.T) {
+	w := newWorkspace(t)
+	w.writeConfig(`
+locals {
+  description = "first"
+  keys        = ["initech", "acme", "globex"]
+  until       = null
+}` + trialResources)
+	w.apply()
+	w.runCLI("flag", "target", "trial", "on", "acme", "--until", "14d")
+	w.runCLI("segment", "add", "trial", "acme", "--until", "14d")
+	w.runCLI("flag", "target", "trial", "on", "acme", "globex", "--remove")
+	w.runCLI("segment", "remove", "trial", "acme", "globex")
+	w.apply()
+	require.NotContains(t, w.runCLI("export"), "acme")
+	require.Equal(t, 2, strings.Count(w.runCLI("export"), "globex"), "the removal of an undated key is drift")
+	require.Empty(t, w.plan().changes)
+
+	w.replaceInConfig("null", `{ acme = "none" }`)
+	w.apply()
+	require.Equal(t, 2, strings.Count(w.runCLI("export"), "acme"))
+}

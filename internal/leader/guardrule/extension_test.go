@@ -38,7 +38,9 @@ func TestEarliestEnd_NeedsUninterruptedWindow(t *testing.T) {
 
 func newGuardOfQuery(query string, duration time.Duration) *model.Guard {
 	spec := model.Metric{Name: "errors", FailureCondition: "result[0] > 0.05", Prometheus: &model.Prometheus{Query: query}}
-	return &model.Guard{StartVersion: stateversion.StagedReverts, Until: duration.Milliseconds(), Metrics: []model.GuardMetric{{Spec: spec}}}
+	return &model.Guard{
+		StartVersion: stateversion.StagedReverts, Until: duration.Milliseconds(), Metrics: []model.GuardMetric{{Spec: spec}},
+	}
 }
 
 func TestShortDurationWarning_AdvisesSufficientDuration(t *testing.T) {

@@ -21,8 +21,8 @@ func ShortDurationWarning(g *model.Guard) string {
 	for i := range g.Metrics {
 		m := &g.Metrics[i]
 		if window, isLonger := longerWindow(g, m, duration.Of()); isLonger {
-			return fmt.Sprintf("the guard of %s%s is shorter than the %s window of metric %s, so the time before the write can hide a failure; "+
-				"guard for at least %[3]s, or shorten the window in template %[5]q",
+			return fmt.Sprintf("the guard of %s%s is shorter than the %s window of metric %s, so the time before the write can "+
+				"hide a failure; guard for at least %[3]s, or shorten the window in template %[5]q",
 				g.Duration(), extension, model.Duration(window.PresumedLength().Milliseconds()), m.Spec.Name, g.Template)
 		}
 	}

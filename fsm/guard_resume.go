@@ -27,6 +27,9 @@ func (e *Environment) overriddenFlags(g *storedGuard) map[string]string {
 			continue
 		}
 		mask := graph.flagMask(m, g, false)
+		if _, isListed := owners[m.key]; !isListed && g.Resumed && (mask != "" || e.laterWriteMask(m, g) != "") {
+			owners[m.key] = "" // a kill or a disable has interrupted the resumed guard, so the write is still unmeasured
+		}
 		for _, x := range e.Overrides(m.key) {
 			if mask == overrideMask(x.Owner, m.key) {
 				owners[m.key] = x.Owner

@@ -11,9 +11,9 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func TestGuard_ResumesOnceAfterSnapshot(t *testing.T) {
+func TestGuard_ResumesUntilWriteIsMeasured(t *testing.T) {
 	n := nodeWithGuardTemplateAndFlagsAB(t)
-	n.mustApply(putSplitOfFlagA(t, "r", "on", 10))
+	n.passGuard(n.applyWithOneMinuteGuard(putSplitOfFlagA(t, "r", "on", 10)))
 	schedule := n.createSchedule(model.Schedule{
 		Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(10), End: instantAfterMinutes(20),
 	})
@@ -36,6 +36,13 @@ func TestGuard_ResumesOnceAfterSnapshot(t *testing.T) {
 	resume := fsm.ResolveGuard{Scope: dev, ID: id, Resume: true}
 	require.NoError(t, n.applyAsController(resume))
 	assert.ErrorContains(t, n.applyAsController(resume), "does not wait")
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a"})
+	n.observeGuard(fsm.GuardObservation{ID: id})
+	require.Equal(t, model.GuardInconclusive, n.passGuard(id).Status)
+	assert.Empty(t, n.devEnv().GuardsToResume())
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: true})
+	require.Equal(t, []string{id}, n.devEnv().GuardsToResume())
+	require.NoError(t, n.applyAsController(resume))
 	assert.Equal(t, model.GuardReverted, n.failGuard(id).Status)
 	assert.Equal(t, before, n.devEnv().DeclaredHash())
 	assert.Empty(t, n.devEnv().GuardsToResume())

@@ -18,7 +18,8 @@ func (e *Environment) GuardsToResume() (ids []string) {
 
 // isReleasedByOverride reports whether users get the write to a flag because an override has ended.
 func (e *Environment) isReleasedByOverride(g *storedGuard, m *undoImage) bool {
-	if _, exists := e.item(m.kind, m.key); !exists || m.kind != model.ObjectFlag || g.Overridden[m.key] == "" {
+	_, wasOverridden := g.Overridden[m.key]
+	if _, exists := e.item(m.kind, m.key); !exists || m.kind != model.ObjectFlag || !wasOverridden {
 		return false
 	}
 	return !e.isWrittenAfterOverride(g, m) && e.killGraph(nil).flagMask(m, g, false) == "" &&

@@ -96,6 +96,8 @@ func (o *outbox) summaryOf(state *fsm.State, n *fsm.Notification) string {
 			return sentence.GuardFailed(g) + nextStepOf(state, env, g)
 		case data.Status == model.GuardAccepted:
 			return sentence.GuardAccepted(g)
+		case g.Resumed && g.Status == model.GuardRunning:
+			return "The guard had no result. " + sentence.GuardStarted(guardrule.Extended(g))
 		case data.Status != g.Status: // it was measured again or accepted since; the field why still has the reason
 			return ""
 		}

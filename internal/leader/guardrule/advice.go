@@ -13,7 +13,8 @@ import (
 // NextCommand returns the one command that resolves an ended guard or an alarm, and its purpose. Both are empty if none is needed.
 func NextCommand(state *fsm.State, env *fsm.Environment, g *model.Guard) (purpose, command string) {
 	measure := "hoist guard measure " + g.ID + " --wait"
-	failsAgain := g.Relapsed || slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool { return m.BrieflyHealthy })
+	failsAgain := g.Relapsed || g.Resumed && g.Status == model.GuardInconclusive ||
+		slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool { return m.BrieflyHealthy })
 	switch {
 	case failsAgain && (g.Status == model.GuardRunning || g.FailingAndLive() && !IsOutdated(env, g)):
 		purpose, command = undoCommand(state, env, g)

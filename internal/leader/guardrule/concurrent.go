@@ -42,12 +42,16 @@ func (e edit) isUnguardedRelease(env *fsm.Environment) bool {
 	if strings.HasPrefix(e.Verb, "rollout.") || slices.ContainsFunc(env.Guards(), isOfGuard) {
 		return false
 	}
-	kind, key, _ := strings.Cut(e.object, "/")
-	if kind == string(model.ObjectFlag) && e.isCreation && e.Record != nil {
+	if strings.HasPrefix(e.object, string(model.ObjectFlag)+"/") && e.isCreation && e.Record != nil {
 		if f, err := evaluator.FlagOf(e.Record); err == nil && f.Kind != evaluator.KindConfig && !f.Enabled {
 			return false
 		}
 	}
+	return e.changesResults(env)
+}
+
+func (e edit) changesResults(env *fsm.Environment) bool {
+	kind, key, _ := strings.Cut(e.object, "/")
 	return env.EffectAt(e.Revision).Changes(model.ObjectKind(kind), key)
 }
 

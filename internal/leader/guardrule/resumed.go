@@ -20,13 +20,20 @@ func mayBeHiddenRepair(env *fsm.Environment, g *model.Guard, m *model.GuardMetri
 	return g.Resumed && (isEstablished(g, m) || slices.ContainsFunc(g.Objects, isDoubtful))
 }
 
-// replacesDoubtfulEdit reports whether a write has replaced a recent edit of an object that had no guard, or was failing and still live.
+// replacesDoubtfulEdit reports whether the results that a write has replaced came from a recent edit that no guard has verified.
 func replacesDoubtfulEdit(env *fsm.Environment, g *model.Guard, object string) bool {
-	edits := editsSince(env, object, 0)
-	at := slices.IndexFunc(edits, func(e edit) bool { return e.Revision < g.Revision })
-	if at < 1 || edits[at].isCreation || edits[at-1].At-edits[at].At > longestRepairTime.Milliseconds() {
-		return false
+	var writtenAt int64
+	for _, e := range editsSince(env, object, 0) {
+		switch earlier, isGuarded := env.Guard(model.GuardID(e.Revision)); {
+		case e.Revision >= g.Revision:
+			writtenAt = e.At
+		case e.isCreation || writtenAt-e.At > longestRepairTime.Milliseconds():
+			return false
+		case e.isUnguardedRelease(env):
+			return true
+		case isGuarded && earlier.Status != model.GuardReverted && e.changesResults(env):
+			return !earlier.Settled()
+		}
 	}
-	earlier, isGuarded := env.Guard(model.GuardID(edits[at].Revision))
-	return isGuarded && earlier.FailingAndLive() || edits[at].isUnguardedRelease(env)
+	return false
 }

@@ -77,6 +77,12 @@ func (r *teamRelease) repairUnderSchedule() {
 	r.waitBetween(30, 60)
 	end := r.overrideFlag(r.unused[0], 5*time.Minute)
 	r.waitBetween(0, 120)
+	switch flag := r.unused[0]; r.random.IntN(3) {
+	case 0:
+		r.mustRunCommand(r.operator, "flag", "set", flag, "--description", "incident", "--guard", "off")
+	case 1: // an earlier attempt
+		r.mustRunCommand(r.operator, "flag", "set", flag, "--default", variantName(flag, 0), "--guard", "2m")
+	}
 	repair := r.writeNextFlag(errors)
 	r.advanceTime(time.Until(end) + 90*time.Second)
 	r.setOutside(0.3)

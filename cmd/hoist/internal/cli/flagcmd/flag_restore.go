@@ -174,7 +174,11 @@ func fetchRestoreVersions(
 func restoreFlag(
 	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, key string, current, target *hoistv1.Version,
 ) error {
-	if err := showRestoreDiff(a, current, withScheduledEnds(target, fetchRecentVersions(ctx, n, key)), "flag"); err != nil {
+	versions, err := fetchRecentVersions(ctx, n, key)
+	if err != nil {
+		return err
+	}
+	if err := showRestoreDiff(a, current, withScheduledEnds(target, versions), "flag"); err != nil {
 		return err
 	}
 	pastTense := fmt.Sprintf("restored as of revision %d", target.GetRevision())

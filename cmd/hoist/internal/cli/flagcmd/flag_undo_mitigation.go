@@ -30,9 +30,16 @@ func checkUndoIsIntended(
 	options := " -e " + n.Environment + a.Target.Options
 	anyway := fmt.Sprintf("hoist flag undo %s --if-revision %d%s", key, last.GetRevision(), options)
 	isKill := last.GetVerb() == (fsm.Kill{}).Verb()
+	isExpiry := followsFromEndDate(last.GetVerb())
+	if last.GetVerb() == verbScheduleRun {
+		versions, err := fetchRecentVersions(ctx, n, key)
+		if err != nil {
+			return err
+		}
+		isExpiry = scheduledExpiries(versions)[last.GetRevision()] != nil
+	}
 	switch {
-	case followsFromEndDate(last.GetVerb()),
-		last.GetVerb() == verbScheduleRun && scheduledExpiries(fetchRecentVersions(ctx, n, key))[last.GetRevision()] != nil:
+	case isExpiry:
 		return failure.New(revertEditCommand(ctx, n, key, options)+", to revert the last edit; or hoist flag target, to add a key again",
 			"the last change of flag %s was %s at %s, which follows from an end date and cannot be undone; nothing was written",
 			key, last.GetVerb(), at)
@@ -71,10 +78,10 @@ func followsFromEndDate(verb string) bool {
 	return verb == fsm.ExpireKeys{}.Verb() || verb == verbMigrateFlag
 }
 
-// fetchRecentVersions returns the newest versions of a flag. It returns none after an error, because they only improve a message.
-func fetchRecentVersions(ctx context.Context, n *remote.Node, key string) []*hoistv1.Version {
-	history, _ := n.Flags.History(ctx, &hoistv1.HistoryRequest{Environment: n.Environment, Key: key, Limit: 20})
-	return history.GetVersions()
+// fetchRecentVersions returns the newest versions of a flag.
+func fetchRecentVersions(ctx context.Context, n *remote.Node, key string) ([]*hoistv1.Version, error) {
+	history, err := n.Flags.History(ctx, &hoistv1.HistoryRequest{Environment: n.Environment, Key: key, Limit: 20})
+	return history.GetVersions(), err
 }
 
 // warnOfOtherOperatorsKill warns a script that its undo ends a kill that the caller did not make.
@@ -89,15 +96,15 @@ func warnOfOtherOperatorsKill(ctx context.Context, a *command.App, n *remote.Nod
 	return err
 }
 
-// revertEditCommand returns the command that reverts the last edit of a flag that is still in effect. If the history does not show that
-// edit, the result names the commands that find it.
+// revertEditCommand returns the command that reverts the last edit of a flag that is still in effect. If the history is unavailable or
+// lacks that edit, the result names the commands that find it.
 func revertEditCommand(ctx context.Context, n *remote.Node, key, options string) string {
-	versions := fetchRecentVersions(ctx, n, key)
+	versions, err := fetchRecentVersions(ctx, n, key)
 	expiries := scheduledExpiries(versions)
 	edits := slices.DeleteFunc(versions, func(v *hoistv1.Version) bool {
 		return followsFromEndDate(v.GetVerb()) || expiries[v.GetRevision()] != nil
 	})
-	if earlier := versionBeforeLastEdit(edits); len(earlier.GetRecord()) > 0 {
+	if earlier := versionBeforeLastEdit(edits); err == nil && len(earlier.GetRecord()) > 0 {
 		return fmt.Sprintf("hoist flag restore %s --revision %d%s", key, earlier.GetRevision(), options)
 	}
 	return fmt.Sprintf("hoist flag history %s%s and hoist flag restore", key, options)

@@ -248,7 +248,7 @@ func (pr *proposer) applyLocally(ctx context.Context, l *leadership, p *fsm.Prop
 		last = pr.appendAndWait(ctx, validated.Encode(), level)
 		return last.err
 	})
-	if !errors.Is(last.err, err) { // a value is invalid
+	if !errors.Is(last.err, err) { // a check has rejected the proposal
 		return attempt{err: err}
 	}
 	return last

@@ -202,6 +202,9 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 	}
 	_, err := s.RequestedGuard(m.command, nil)
 	add(err)
+	if revival := s.CheckRevivals(TransitionChange{Scope: scopeOf(m.command), ID: c.ID, Move: ChangeActionApply}); revival != nil {
+		add(revival)
+	}
 	found := e.conflicts(s.version, c)
 	for _, x := range found[:min(len(found), maxConflictBlockers)] {
 		remedy := "cancel the request and open a new one, or replace its content"

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 	"github.com/hoistflags/hoist/internal/replay/message"
 )
 
@@ -301,6 +302,8 @@ type itemEdit struct {
 	killLifted      bool               // the command has ended the kill on purpose; see protectKills
 	completed       *evaluator.Flag    // the definition after the last completion of a rollout or an experiment, if there was one
 	earlierEdits    []definitionChange // the other edits before that completion
+
+	leftOut enddate.Dates // see leaveOutEndedKeys
 
 	switched         bool     // a SetEnabled has run
 	endedOccurrences []string // owners of the schedules whose occurrences that has ended

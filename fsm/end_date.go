@@ -178,7 +178,9 @@ func (ie *itemEdit) leaveOutEndedKeys(now int64) {
 	}
 	dates := enddate.InRecord(ie.after.Record)
 	removals := dates.Filter(func(key string) bool { return dates[key] == evaluator.NoEndDate })
-	if ended := dates.LeftOut(ie.before.endDates(), now); len(ended)+len(removals) > 0 {
+	stopped := scheduledEnds(selectOverrides(ie.overrides, isStoppedEnd)) // a guard restores them together with their keys
+	if ended := dates.LeftOut(ie.before.endDates(), now).LeftOut(stopped, now); len(ended)+len(removals) > 0 {
+		ie.leftOut = ie.leftOut.With(ended)
 		ie.removeKeys(ended)
 	}
 }

@@ -12,6 +12,9 @@ import (
 // An item can have more expiries than its history has versions. Each version therefore carries what requests and flag files need to know
 // about the earlier ones.
 
+// maxUnversionedDates limits the dates that writes add to expiryHistory.unversioned.
+const maxUnversionedDates = 1000
+
 // expiryHistory is immutable. A version without relevant expiries has none.
 type expiryHistory struct {
 	// The last version that was not an expiry. Both are zero unless this version is an expiry.
@@ -21,6 +24,9 @@ type expiryHistory struct {
 	// ended has the dates of the removed keys that the recorded flag files still listed at the last removal, without that date. The date
 	// is still pending if a write has removed its key early. A key that is listed again is forgotten.
 	ended enddate.Dates
+
+	// unversioned has the latest dates of removed keys that no version shows; see UnversionedEndDates. It forgets keys like ended.
+	unversioned enddate.Dates
 
 	// The dates of state version 7, including those of removed keys, and the revision of their migration. Earlier versions lack them.
 	migrated   enddate.Dates
@@ -93,16 +99,21 @@ func (ie *itemEdit) nextExpiryHistory(history []*itemVersion) *expiryHistory {
 		h.editRevision, _ = ie.before.newestVersion().lastEdit()
 		h.editDigest = ie.before.editedDigest()
 	}
-	if removed := ie.removedDatedKeys(); len(removed) > 0 {
+	removed := ie.removedDatedKeys()
+	if len(ie.leftOut) > 0 && ie.before != nil {
+		backdated := decodeDatedItem(ie.kind, ie.before.fullVersion().Record).Listed(ie.leftOut)
+		removed, h.unversioned = removed.With(backdated), h.unversioned.With(backdated).Latest(maxUnversionedDates)
+	}
+	if len(removed) > 0 {
 		h.ended = h.listedInFiles(ie.kind, fileRecordOf(history), h.ended.With(removed))
 	}
 	switch {
 	case isExpiry(ie.verb): // it lists no key again
-	case len(h.ended) == 0 && h.migratedAt == 0:
+	case len(h.ended)+len(h.unversioned) == 0 && h.migratedAt == 0:
 		return nil
-	case len(h.ended) > 0 && ie.after != nil:
-		relisted := ie.addedKeys().Listings(h.ended)
-		h.ended = h.ended.Filter(func(key string) bool { return relisted[key] == "" })
+	case len(h.ended)+len(h.unversioned) > 0 && ie.after != nil:
+		added := ie.addedKeys()
+		h.ended, h.unversioned = added.Unlisted(h.ended), added.Unlisted(h.unversioned)
 	}
 	return new(h)
 }
@@ -153,7 +164,7 @@ func (h *expiryHistory) encode() []byte {
 		return nil
 	}
 	b := appendBytes(binary.AppendUvarint(nil, h.editRevision), h.editDigest[:])
-	for _, dates := range []enddate.Dates{h.ended, h.migrated} {
+	for _, dates := range []enddate.Dates{h.ended, h.unversioned, h.migrated} {
 		b = binary.AppendUvarint(b, uint64(len(dates)))
 		for _, key := range dates.Keys() {
 			b = appendString(appendString(b, key), dates[key])
@@ -167,9 +178,9 @@ func readExpiryHistory(outer *recordReader) *expiryHistory {
 	if len(r.Rest) == 0 {
 		return nil
 	}
-	h := &expiryHistory{editRevision: r.Uvarint(), ended: enddate.Dates{}, migrated: enddate.Dates{}}
+	h := &expiryHistory{editRevision: r.Uvarint(), ended: enddate.Dates{}, unversioned: enddate.Dates{}, migrated: enddate.Dates{}}
 	copy(h.editDigest[:], r.Bytes())
-	for _, dates := range []enddate.Dates{h.ended, h.migrated} {
+	for _, dates := range []enddate.Dates{h.ended, h.unversioned, h.migrated} {
 		for left := r.Uvarint(); left > 0 && !r.Failed; left-- {
 			key := r.Text()
 			dates[key] = r.Text()

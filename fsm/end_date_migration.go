@@ -75,10 +75,12 @@ func (e *Environment) flagsWithPossibleEnds() (keys []string) {
 	return slices.Compact(keys)
 }
 
-// wasDeletedWithTargets reports whether the history of a flag has a deletion of individual targets, which may have had end dates.
+// wasDeletedWithTargets reports whether the history of a flag has a deletion after individual targets, which may have had end dates.
 func (e *Environment) wasDeletedWithTargets(flag string) bool {
-	return slices.ContainsFunc(e.versions(model.ObjectFlag, flag), func(v *itemVersion) bool {
-		return v.Record == nil && enddate.Of(e.flagAsOf(flag, v.Revision-1)).ListsKeys()
+	history := e.versions(model.ObjectFlag, flag)
+	hasTargets := func(v *itemVersion) bool { return decodeDatedItem(model.ObjectFlag, v.Record).ListsKeys() }
+	return slices.ContainsFunc(history, func(v *itemVersion) bool {
+		return v.Record == nil && slices.ContainsFunc(historyUpTo(history, v.Revision), hasTargets)
 	})
 }
 
@@ -86,10 +88,10 @@ func (e *Environment) wasDeletedWithTargets(flag string) bool {
 func (d *draft) recordMigratedDates(key string) {
 	former, history := d.before.formerEndDates(key), d.env.versions(model.ObjectFlag, key)
 	h := &expiryHistory{migrated: former.With(scheduledEnds(d.before.Overrides(key))), migratedAt: d.state.index}
-	if len(h.migrated) == 0 && !d.before.wasDeletedWithTargets(key) { // a restore of such a flag warns
+	if len(h.migrated) == 0 && !d.before.wasDeletedWithTargets(key) { // see Revivals
 		return
 	}
-	h.ended = d.env.everListedInFiles(key, former)
+	h.ended, h.unversioned = d.env.everListedInFiles(key, former), former
 	v := *history[len(history)-1]
 	v.expiries = h
 	d.replaceNewestVersion(model.ObjectFlag, key, &v)

@@ -25,6 +25,7 @@ func (s *State) withMerge(e *Environment, c *Change) *Change {
 	own := *c
 	own.merge = e.mergeCommands(s.version, c, nil)
 	m, size := own.merge, 0
+	m.conflicts = append(m.conflicts, s.revivalConflicts(e, &own)...)
 	m.conflictsWithSchedule = func(x *model.Schedule) bool { return own.setsScheduledPart(e, x) }
 	for i, command := range m.commands {
 		if !m.nodes[nodeOf(command)] || !isPut(command) {
@@ -93,7 +94,7 @@ func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []stri
 			m.conflicts = append(m.conflicts, x)
 		}
 	}
-	m.conflicts = slices.Concat(m.conflicts, e.missedEnds(c, m.commands), e.revivedEnds(stateVersion, c, m.commands))
+	m.conflicts = append(m.conflicts, e.missedEnds(c, m.commands)...)
 	if len(m.conflicts) > 0 && e.OnlyReducesExposure(m.commands) {
 		m.conflicts = nil
 	}

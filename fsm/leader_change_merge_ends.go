@@ -2,14 +2,10 @@ package fsm
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
-	"github.com/hoistflags/hoist/internal/replay/enddate"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // The end of a trial changes nothing if it runs before the trial has started, so no history shows it. This file still makes the start
@@ -59,44 +55,4 @@ func (e *Environment) reversesEnd(command Command, end *Change) bool {
 		})
 	}
 	return false
-}
-
-// revivedEnds returns a conflict for each merged command that would make a removed target permanent, although its author did not choose
-// that. In state version 7, a restore and an apply of unchanged files did so.
-func (e *Environment) revivedEnds(stateVersion int, c *Change, commands []Command) (found []conflict) {
-	for i, command := range commands {
-		keys := e.revivedByCommand(stateVersion, c, command)
-		if len(keys) == 0 {
-			continue
-		}
-		for _, other := range commands {
-			if dates, ok := e.endDatesSetBy(other); ok && nodeOf(other) == nodeOf(command) {
-				keys = keys.Filter(func(key string) bool { return dates[key] == "" })
-			}
-		}
-		named := c.namedPaths(nodeOf(command))
-		if keys = keys.Filter(func(key string) bool { return !slices.Contains(named, merge.TargetPath(key)) }); len(keys) > 0 {
-			first := keys.Keys()[0]
-			found = append(found, conflict{command: i,
-				summary: textf("the request adds %q (%s) to flag %q again without its end date", first, keys[first], command.target().Key)})
-		}
-	}
-	return found
-}
-
-// revivedByCommand returns the removed targets with dates of state version 7 that a restore or a put from flag files adds again.
-func (e *Environment) revivedByCommand(stateVersion int, c *Change, command Command) enddate.Dates {
-	key := command.target().Key
-	if stateVersion >= stateversion.EndDates {
-		if !isPut(command) || c.Base >= expiriesOf(e.versions(model.ObjectFlag, key)).migratedAt { // apply adds the dates to a restore
-			return nil
-		}
-	}
-	if restore, ok := command.(Restore); ok && restore.Object == model.ObjectFlag {
-		return e.revivedKeys(restore.Object, key, math.MaxInt64, func() enddate.Item { return writtenItem(restore.write(e, nil)) })
-	}
-	if !c.Files || command.Verb() != verbPutFlag {
-		return nil
-	}
-	return e.everListedInFiles(key, e.RevivedKeys(command, math.MaxInt64))
 }

@@ -56,13 +56,25 @@ func (e *Environment) revivedKeys(kind model.ObjectKind, key string, now int64, 
 			dates = dates.With(enddate.InRecord(v.Record))
 		}
 	}
-	if dates = dates.Due(now); len(dates) == 0 {
+	if dates = dates.With(expiriesOf(history).unversioned).Due(now); len(dates) == 0 {
 		return nil
 	}
 	if dates = written().Undated(dates); len(dates) == 0 {
 		return nil
 	}
 	return decodeDatedItem(kind, e.historyOf(kind, key).current).Unlisted(dates)
+}
+
+// UnversionedEndDates returns the end dates of an item's removed keys that none of its versions shows. Such a date had passed when it was
+// written, or was a schedule of state version 7. The result must not be modified.
+func (s *State) UnversionedEndDates(e *Environment, kind model.ObjectKind, key string) enddate.Dates {
+	if s.version >= stateversion.EndDates {
+		return expiriesOf(e.versions(kind, key)).unversioned
+	}
+	if kind != model.ObjectFlag {
+		return nil
+	}
+	return e.formerEndDates(key)
 }
 
 type noticeFinder struct {
@@ -81,15 +93,11 @@ func (f *noticeFinder) addCommands(commands []Command) {
 		case PutSchedule:
 			dates, _ := f.env.endDatesSetBy(c)
 			f.add(nodeOf(c), dates, nil)
-		case Batch:
-			if c.Files {
-				f.addRecreatedFlags(c.Commands)
-			}
 		case Restore:
 			f.addRestore(c)
 		case PutFlag, PutSegment:
 			if it := writtenItem(c); isRevert {
-				f.addCopy(c.target().Object, c.target().Key, it.Canonical(), latestRevision)
+				f.addCopy(c.target().Object, c.target().Key, it.Canonical())
 			} else if len(it.Dates()) > 0 {
 				f.add(nodeOf(c), it.Dates(), nil)
 			}
@@ -110,7 +118,7 @@ func (f *noticeFinder) addUndo(kind model.ObjectKind, key string, record []byte,
 	if record != nil && revision < expiriesOf(f.env.versions(kind, key)).migratedAt {
 		record = f.env.WithMigratedDates(mustDecodeFlag(record), revision).Canonical()
 	}
-	f.addCopy(kind, key, record, revision)
+	f.addCopy(kind, key, record)
 }
 
 func (f *noticeFinder) addAction(move TransitionChange) {
@@ -141,14 +149,13 @@ func (f *noticeFinder) addPromotion(c *Change) {
 	}
 	for _, s := range p.steps {
 		if s.change != ChangeRemoved {
-			f.addCopy(s.kind, s.key, s.source.fullVersion().Record, latestRevision)
+			f.addCopy(s.kind, s.key, s.source.fullVersion().Record)
 		}
 	}
 }
 
-// addCopy adds the notice of a write that copies a record from another version or environment. revision is that of the
-// version, or latestRevision.
-func (f *noticeFinder) addCopy(kind model.ObjectKind, key string, record []byte, revision uint64) {
+// addCopy adds the notice of a write that copies a record from another version or environment.
+func (f *noticeFinder) addCopy(kind model.ObjectKind, key string, record []byte) {
 	stored, _ := f.env.item(kind, key)
 	dates := enddate.InRecord(record)
 	removed := stored.endDates().Filter(func(key string) bool { return dates[key] == "" })
@@ -157,50 +164,9 @@ func (f *noticeFinder) addCopy(kind model.ObjectKind, key string, record []byte,
 	}
 	f.add(nodeName(kind, key), dates, removed)
 	written := func() enddate.Item { return decodeDatedItem(kind, record) }
-	n := enddate.Notice{Node: nodeName(kind, key), Revived: f.env.revivedKeys(kind, key, f.now, written)}
-	if kind == model.ObjectFlag {
-		n.MayLackDates = f.targetsWithLostDates(key, revision, written)
+	if revived := f.env.revivedKeys(kind, key, f.now, written); len(revived) > 0 {
+		f.notices = append(f.notices, enddate.Notice{Node: nodeName(kind, key), Revived: revived})
 	}
-	if len(n.Revived)+len(n.MayLackDates) > 0 {
-		f.notices = append(f.notices, n)
-	}
-}
-
-// addRecreatedFlags adds the notices of flag files that create deleted flags again.
-func (f *noticeFinder) addRecreatedFlags(commands []Command) {
-	for _, c := range commands {
-		if put, ok := c.(PutFlag); ok {
-			keys := f.targetsWithLostDates(put.target().Key, latestRevision, func() enddate.Item { return writtenItem(c) })
-			if len(keys) > 0 {
-				f.notices = append(f.notices, enddate.Notice{Node: nodeOf(c), MayLackDates: keys})
-			}
-		}
-	}
-}
-
-// targetsWithLostDates returns the undated targets that a write adds to a flag that was deleted while end dates were schedules. If the flag
-// exists again, that only concerns a definition whose revision precedes the deletion.
-func (f *noticeFinder) targetsWithLostDates(flag string, revision uint64, written func() enddate.Item) []string {
-	history := f.env.versions(model.ObjectFlag, flag)
-	lostDates := func(v *itemVersion) bool {
-		return v.Record == nil && f.hadEndSchedules(history, v.Revision) && (v.Revision > revision || v == history[len(history)-1])
-	}
-	if !slices.ContainsFunc(history, lostDates) {
-		return nil
-	}
-	it := written()
-	return enddate.Of(f.env.flagAsOf(flag, latestRevision)).Unlisted(it.Undated(it.AllKeys())).Keys()
-}
-
-// hadEndSchedules reports whether the end dates of a flag were schedules at a revision.
-func (f *noticeFinder) hadEndSchedules(history []*itemVersion, revision uint64) bool {
-	if f.state.version < stateversion.TargetEnds {
-		return false
-	}
-	if f.state.version < stateversion.EndDates {
-		return true
-	}
-	return revision < expiriesOf(history).migratedAt
 }
 
 func (f *noticeFinder) add(node string, written, removed enddate.Dates) {

@@ -161,7 +161,7 @@ func (h itemHistory) keptWrites(record, files, result []byte) (writes []drift.Wr
 // writeOf returns a write with those of the differences that concern its parts.
 func (h itemHistory) writeOf(writer attribution, differences []merge.Difference) drift.Write {
 	w, own := h.writeAt(writer.index), merge.NewPathSet(writer.parts)
-	w.EndsTarget = isExpiry(w.Verb) || w.Verb == verbAdvanceSchedule && strings.HasPrefix(writer.parts[0].Path, merge.TargetPath(""))
+	w.EndsTarget = isExpiry(w.Verb) || w.Verb == verbAdvanceSchedule && strings.HasPrefix(writer.parts[0].Path, merge.AllTargets)
 	for _, d := range differences {
 		if d.Path != "" && own.Overlaps(d) {
 			w.Values = append(w.Values, drift.Value{Label: d.Label, Before: d.Before, After: d.After})

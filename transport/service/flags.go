@@ -211,6 +211,9 @@ func itemHistory(
 		return nil, operations.KeyNotFound("read history", r.GetKey(), env)
 	}
 	out := &hoistv1.HistoryResponse{Position: s.position(state)}
+	if !operations.OmitsEndDates(ctx) {
+		out.RemovedUntil = state.UnversionedEndDates(env, object, r.GetKey())
+	}
 	for i, effect := range operations.VersionEffects(state, env, object, r.GetKey(), versions) {
 		out.Versions = append(out.Versions, wire.EncodeVersion(versions[i]))
 		out.Versions[i].Effect = effect

@@ -71,10 +71,14 @@ func Submit(ctx context.Context, current func() *fsm.State, p *fsm.Proposal, sub
 	own := *p
 	for attempt := 1; ; attempt++ {
 		state, now := current(), time.UnixMilli(cmp.Or(p.At, time.Now().UnixMilli()))
-		if own.Verdict = VerdictOf(state, p.Command, now); own.Verdict != nil {
+		var err error
+		if own.Command, err = withoutRevival(state, p.Command); err != nil {
+			return err
+		}
+		if own.Verdict = VerdictOf(state, own.Command, now); own.Verdict != nil {
 			addPlanVerdict(ctx, state, &own, now)
 		}
-		err := state.SubmitValidated(&own, valueschema.Compiler(ctx), submit)
+		err = state.SubmitValidated(&own, valueschema.Compiler(ctx), submit)
 		if !errors.Is(err, verdict.ErrOutdated) || attempt == maxAttempts || ctx.Err() != nil {
 			return err
 		}

@@ -19,7 +19,10 @@ const (
 )
 
 // TargetPath returns the path of the variant with which a user is individually targeted.
-func TargetPath(user string) string { return "targets/" + escape(user) }
+func TargetPath(user string) string { return AllTargets + escape(user) }
+
+// AllTargets is the prefix of the paths of individual targets. It is not the path of a value, so naming it does not affect a merge.
+const AllTargets = "targets/"
 
 // RulePath returns the path of a rule. Its parts are "/description", "/disabled", "/if" and "/then".
 func RulePath(id string) string { return "rules/" + id }

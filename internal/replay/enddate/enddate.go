@@ -3,6 +3,7 @@
 package enddate
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -55,6 +56,19 @@ func (d Dates) First() (first int64) {
 		}
 	}
 	return first
+}
+
+// Latest returns at most count dates, and omits the earliest ones.
+func (d Dates) Latest(count int) Dates {
+	if len(d) <= count {
+		return d
+	}
+	keys, kept := d.Keys(), Dates{}
+	slices.SortStableFunc(keys, func(a, b string) int { return cmp.Compare(d.At(b), d.At(a)) })
+	for _, key := range keys[:count] {
+		kept[key] = d[key]
+	}
+	return kept
 }
 
 // Keys returns the keys, sorted.

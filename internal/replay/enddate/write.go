@@ -88,9 +88,6 @@ type Notice struct {
 	LeftOut Dates  // the keys that it leaves out, because their dates have passed
 	Removed Dates  // the stored dates that a copied or restored definition lacks, although it lists their keys
 	Revived Dates  // the past dates of the expired keys that such a definition lists without a date
-
-	// MayLackDates has the undated targets of a flag that was deleted while end dates were schedules, which were deleted with it.
-	MayLackDates []string
 }
 
 // Expiry is the next removal of keys from one flag or segment.

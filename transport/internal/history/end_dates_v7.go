@@ -35,10 +35,16 @@ func WithFormerEnds(state *fsm.State, env *fsm.Environment, flag *evaluator.Flag
 		}
 	}
 	out.Flag = enddate.Of(flag).WithoutKeys(out.LeftOut, controlledRules...).Flag
-	for _, key := range enddate.Of(out.Flag).Listed(dates).Keys() {
-		out.Schedules = append(out.Schedules, fsm.PutSchedule{Scope: scope, Schedule: &model.Schedule{
-			Flag: flag.Key, Action: model.ActionRemoveTarget, TargetingKey: key, Start: model.Instant(dates.At(key)), Land: true,
+	out.Schedules = EndSchedules(scope, flag.Key, enddate.Of(out.Flag).Listed(dates))
+	return out
+}
+
+// EndSchedules returns the commands that set end dates in state version 7.
+func EndSchedules(scope model.Scope, flag string, dates enddate.Dates) (commands []fsm.Command) {
+	for _, key := range dates.Keys() {
+		commands = append(commands, fsm.PutSchedule{Scope: scope, Schedule: &model.Schedule{
+			Flag: flag, Action: model.ActionRemoveTarget, TargetingKey: key, Start: model.Instant(dates.At(key)), Land: true,
 		}})
 	}
-	return out
+	return commands
 }

@@ -40,7 +40,7 @@ func (changes Changes) Move(ctx context.Context, req Request, find ChangeFinder,
 			move.Hash = coverage.Of(state, env, change, time.Now()).ReviewHash()
 		}
 		move.Scope = req.Caller.Scope(env.Key())
-		return move, checkRevertKeepsExpiries(state, env, change, move)
+		return move, nil
 	}))
 	if err != nil {
 		return nil, err

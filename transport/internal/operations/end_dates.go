@@ -112,8 +112,8 @@ func withoutEndedKeys(env *fsm.Environment, commands []fsm.Command, now int64) (
 	return written
 }
 
-// omitsEndDates reports whether a call comes from a client that does not know end dates. Its exports lack them, so its files remove none.
-func omitsEndDates(ctx context.Context) bool {
+// OmitsEndDates reports whether a call comes from a client that does not know end dates. Its exports lack them, so its files remove none.
+func OmitsEndDates(ctx context.Context) bool {
 	call, ok := connect.CallInfoForHandlerContext(ctx)
 	return ok && !knownfields.Has(call.RequestHeader(), knownfields.EndDates)
 }
@@ -129,21 +129,16 @@ func endDateWarnings(state *fsm.State, c fsm.Command, startAt string) (warnings 
 		if len(n.Revived) > 0 {
 			warnings = append(warnings, problem.New(problem.EndDateRemoved, "%s", revivedText(n.Node, n.Revived)))
 		}
-		if len(n.MayLackDates) > 0 {
-			warnings = append(warnings, problem.New(problem.EndDateRemoved,
-				"%s was deleted before cluster version 8, together with any pending end dates, so these targets get no end: %s; "+
-					"set their dates with --until", nodeText(n.Node), keysText(n.MayLackDates, nil)))
-		}
 		if len(n.Removed) > 0 {
 			warnings = append(warnings, problem.New(problem.EndDateRemoved,
 				"%s loses the end date of %s, because the copied version has none; set the date again with --until",
-				nodeText(n.Node), datedKeysText(n.Removed)))
+				nodeText(n.Node), n.Removed.Text()))
 		}
 	}
 	if more := len(notices) - maxItems; more > 0 {
 		warnings = append(warnings, problem.New(problem.EndDatePassed, "%d more items lose expired keys or end dates", more))
 	}
-	return warnings
+	return append(warnings, forcedRevivalWarnings(state, c)...)
 }
 
 // revivedKeyWarnings names the expired keys that a put adds again without a date. The server cannot distinguish a caller who wants that
@@ -159,24 +154,10 @@ func revivedKeyWarnings(state *fsm.State, scope model.Scope, put fsm.Command) pr
 
 func revivedText(node string, dates enddate.Dates) string {
 	return fmt.Sprintf("%s gets back a key that has expired, now without an end date: %s; if that is not intended, remove the key",
-		nodeText(node), datedKeysText(dates))
+		nodeText(node), dates.Text())
 }
 
 func leftOutText(node string, dates enddate.Dates) string {
 	return fmt.Sprintf("%s leaves out %s, whose end date is before this write; to add a key again, give it a later date or none",
-		nodeText(node), datedKeysText(dates))
-}
-
-func datedKeysText(dates enddate.Dates) string { return keysText(dates.Keys(), dates) }
-
-// keysText lists the first keys, each with its date if it has one.
-func keysText(keys []string, dates enddate.Dates) string {
-	const maxKeys = 5
-	texts := make([]string, len(keys))
-	for i, key := range keys {
-		if texts[i] = fmt.Sprintf("%.80q", key); dates[key] != "" {
-			texts[i] += " (" + dates[key] + ")"
-		}
-	}
-	return joinFirst(texts, maxKeys)
+		nodeText(node), dates.Text())
 }

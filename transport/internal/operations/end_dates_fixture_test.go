@@ -38,7 +38,7 @@ func (f *fixture) passHours(hours int) {
 			for _, s := range steps {
 				if s.Schedule != nil {
 					f.applyAsSystem(fsm.AdvanceSchedule{Scope: scope, Flag: s.Schedule.Flag, ID: s.Schedule.Schedule.ID})
-				} else {
+				} else if s.Expiry != "" {
 					require.True(f.t, f.applyAsSystem(fsm.ExpireKeys{Scope: scope, Node: s.Expiry}).Changed)
 				}
 			}

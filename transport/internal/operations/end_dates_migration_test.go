@@ -3,6 +3,7 @@ package operations_test
 import (
 	"fmt"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -87,13 +88,8 @@ func TestEndDates_PassedBeforeMigration(t *testing.T) {
 				c.since(f)
 				f.passHours(1)
 				f.applyAsSystem(fsm.RaiseVersion{Version: stateversion.EndDates})
-				var undated []string
-				for _, n := range f.state().EndDateNotices(fsm.Restore{Scope: dev, Object: "flag", Key: "trial", Revision: old.Revision}, 0) {
-					undated = append(undated, n.MayLackDates...)
-				}
-				require.Equal(t, map[string][]string{"deleted": {"acme", "globex"}, "expired and deleted": {"globex"}}[name], undated)
 				item := operations.ItemRef{Scope: dev, Object: model.ObjectFlag, Key: "trial"}
-				if len(undated) > 0 {
+				if strings.HasSuffix(name, "deleted") {
 					confirmed := &writeOptions{ExpectedRevision: new(f.env(dev).History(item.Object, item.Key)[0].Revision)}
 					f.accepted(f.Items.Restore(t.Context(), f.request(f.admin, confirmed), item, old.Revision))
 				}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -133,13 +134,20 @@ func unexpired(list trialList) trialList {
 	return list.Filter(func(key string) bool { return list[key] == "" || list[key] > dateIn(0) })
 }
 
-// writtenOver returns the result of writing a list over the stored dates.
+// writtenOver returns a written list with the stored dates that it omits.
 func writtenOver(list, stored trialList) trialList {
 	result := trialList{}
 	for key, date := range list {
 		result[key] = strings.TrimPrefix(cmp.Or(date, stored[key]), evaluator.NoEndDate)
 	}
-	return unexpired(result)
+	return result
+}
+
+// store records a write to dev. A listed key that gets a past date counts as having expired then.
+func (w *trialWorld) store(written trialList) {
+	w.trackRemovedKeys()
+	w.previous = w.previous.With(w.definition(w.previous).Listed(written.Due(time.Now().UnixMilli())))
+	w.lists[dev] = unexpired(written)
 }
 
 func (w *trialWorld) check() {
@@ -179,7 +187,7 @@ func (w *trialWorld) wait() {
 func (w *trialWorld) putRandomList() {
 	list := w.randomList()
 	w.put(dev, list, nil)
-	w.lists[dev] = writtenOver(list, w.lists[dev])
+	w.store(writtenOver(list, w.lists[dev]))
 }
 
 func (w *trialWorld) addKey(key, date string, options *writeOptions) *hoistv1.Receipt {
@@ -193,7 +201,7 @@ func (w *trialWorld) addKey(key, date string, options *writeOptions) *hoistv1.Re
 func (w *trialWorld) editOneKey() {
 	key, date := w.randomKey(), w.randomDate()
 	w.addKey(key, date, nil)
-	w.lists[dev] = writtenOver(w.lists[dev].With(trialList{key: date}), w.lists[dev])
+	w.store(writtenOver(w.lists[dev].With(trialList{key: date}), w.lists[dev]))
 }
 
 func (w *trialWorld) scheduleEnd() {
@@ -207,7 +215,7 @@ func (w *trialWorld) scheduleEnd() {
 func (w *trialWorld) restore() {
 	v := w.versions[max(len(w.versions)-1-w.random.IntN(5), 0)]
 	w.accepted(w.Items.Restore(w.t.Context(), w.request(w.admin), w.item(dev), v.revision))
-	w.lists[dev] = unexpired(v.list)
+	w.store(v.list)
 }
 
 func (w *trialWorld) revertEnvironment() {
@@ -216,7 +224,7 @@ func (w *trialWorld) revertEnvironment() {
 	w.wait()
 	_, err := w.History.Revert(w.t.Context(), w.request(w.admin), dev, point)
 	require.NoError(w.t, err)
-	w.lists[dev] = unexpired(list)
+	w.store(list)
 }
 
 // revertByGuard removes all keys, and fails the guard of that write an hour later.
@@ -226,7 +234,7 @@ func (w *trialWorld) revertByGuard() {
 		w.lists[dev] = nil
 		w.wait()
 		w.failGuard(w.t, id)
-		w.lists[dev] = unexpired(list)
+		w.store(list)
 	}
 }
 
@@ -253,7 +261,7 @@ func (w *trialWorld) addByRequest() {
 	}
 	w.wait()
 	w.moveChange(w.admin, id, fsm.ChangeActionApply)
-	w.lists[dev] = unexpired(w.lists[dev].With(trialList{key: date}))
+	w.store(w.lists[dev].With(trialList{key: date}))
 }
 
 // export empties the item in staging, and fills it from the record of dev.
@@ -276,7 +284,7 @@ func (w *trialWorld) applyFiles(files trialList) {
 	undeclared := stored.Filter(func(key string) bool { return w.files[key] != stored[key] })
 	w.applyRecord(dev, w.definition(files).Canonical())
 	require.Empty(w.t, w.applyRecord(dev, w.definition(files).Canonical()).GetChanges(), "the second apply of %v", files)
-	w.lists[dev] = writtenOver(written, undeclared)
+	w.lists[dev] = unexpired(writtenOver(written, undeclared))
 	w.trackRemovedKeys()
 	w.files = files
 }

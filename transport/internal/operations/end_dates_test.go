@@ -291,3 +291,33 @@ func TestEndDates_FilesKeepDateOfRemovedKey(t *testing.T) {
 		}
 	}
 }
+
+func TestEndDates_FilesKeepRemovalByPastDate(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(*trialWorld){
+		"direct": func(w *trialWorld) { w.addKey("acme", dateIn(-1), nil) },
+		"earlier than the stored date": func(w *trialWorld) {
+			w.addKey("acme", dateIn(1), nil)
+			w.addKey("acme", dateIn(-1), nil)
+		},
+		"late request": func(w *trialWorld) {
+			id := w.addKey("acme", dateIn(1), &writeOptions{ChangeTitle: "end"}).GetChangeId()
+			w.passHours(2)
+			w.moveChange(w.admin, id, fsm.ChangeActionApply)
+		},
+	} {
+		for seed := range uint64(8) { // flags, and short and long segments
+			runWithFakeClock(t, fmt.Sprint(name, " ", seed), func(t *testing.T, f *fixture) {
+				w := newTrialWorld(f, seed)
+				w.applyFiles(trialList{"acme": "", "globex": ""})
+				end(w)
+				w.reloadSnapshot()
+				w.applyUnchangedFiles()
+				require.False(t, w.servesOn(dev, "trial", "acme"))
+				require.True(t, w.servesOn(dev, "trial", "globex"))
+				w.applyFiles(trialList{"acme": evaluator.NoEndDate})
+				require.True(t, w.servesOn(dev, "trial", "acme"))
+			})
+		}
+	}
+}

@@ -3,9 +3,7 @@ package operations
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
@@ -14,10 +12,11 @@ import (
 	"github.com/hoistflags/hoist/internal/replay/enddate"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/transport/internal/history"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
-// In state version 7, an end date was a schedule, which no version of its flag holds. This file keeps restores, reverts and change requests
-// from making such a target permanent.
+// In state version 7, an end date was a schedule, which no version of its flag holds. This file acts on fsm.State.Revivals for a new
+// write: it adds the dates that are known, and rejects the write if a date is unknown.
 
 // restoreWithFormerEnds returns the command that restores a flag with the end dates of state version 7, and the keys that it leaves out.
 // expected is the write's expected revision, or nil. It is updated to fit the returned command.
@@ -36,14 +35,15 @@ func (items Items) restoreWithFormerEnds(
 	if err != nil {
 		return nil, nil, err
 	}
-	isConfirmed := expected != nil && *expected == lastDeletion(versions)
-	if isConfirmed && versions[0].Record == nil {
+	switch isConfirmed := expected != nil && *expected > 0 && *expected == lastDeletion(versions); {
+	case isConfirmed && versions[0].Record == nil:
 		*expected = 0
-	} else if err := items.audit.checkEndDatesKnown(ctx, state, env, flag, restore.Revision); err != nil {
-		if !isConfirmed {
+	case isConfirmed && slices.ContainsFunc(state.Revivals(restore), hasUnknownDates):
+		*expected = versions[0].Revision // the flag was created again
+	default:
+		if err := items.audit.checkEndDatesKnown(ctx, state, env, flag, restore.Revision); err != nil {
 			return nil, nil, err
 		}
-		*expected = versions[0].Revision // the flag was created again
 	}
 	dated := history.WithFormerEnds(state, env, flag)
 	if len(dated.LeftOut) > 0 {
@@ -71,74 +71,95 @@ func lastDeletion(versions []fsm.Version) uint64 {
 	return 0
 }
 
+func hasUnknownDates(r enddate.Revival) bool { return len(r.Unknown) > 0 }
+
+// revival returns the revival of a write to one flag. If the state's audit events leave dates unknown, it also reads and returns the
+// flag's archived events.
+func (l *AuditLog) revival(
+	ctx context.Context, state *fsm.State, write fsm.Command,
+) (r enddate.Revival, events []model.Written, err error) {
+	found, t := state.Revivals(write), fsm.TargetOf(write)
+	if slices.ContainsFunc(found, hasUnknownDates) {
+		filter := model.AuditFilter{Tenant: t.Tenant, Environment: t.Environment, Target: "flag/" + found[0].Flag}
+		events, err = l.NewestEvents(ctx, state, filter, 0, maxScannedEvents)
+		found = state.Revivals(write, events...)
+	}
+	if len(found) > 0 {
+		r = found[0]
+	}
+	return r, events, err
+}
+
 // checkEndDatesKnown returns a conflict if a flag, given as of a revision, may have been deleted together with its end dates.
-// The audit log shows whether the flag had schedules, but not their actions, keys or times.
 func (l *AuditLog) checkEndDatesKnown(
 	ctx context.Context, state *fsm.State, env *fsm.Environment, flag *evaluator.Flag, revision uint64,
 ) error {
-	deletion := lastDeletion(env.History(model.ObjectFlag, flag.Key))
-	if deletion <= revision {
+	if lastDeletion(env.History(model.ObjectFlag, flag.Key)) <= revision {
 		return nil
 	}
 	restore := fsm.Restore{Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()},
 		Object: model.ObjectFlag, Key: flag.Key, Revision: revision, Record: string(flag.Canonical())}
-	var keys []string
-	for _, n := range state.EndDateNotices(restore, math.MaxInt64) {
-		keys = append(keys, slices.DeleteFunc(n.MayLackDates, func(key string) bool { return n.Revived[key] != "" })...)
-	}
-	if len(keys) == 0 {
-		return nil
-	}
-	filter := model.AuditFilter{Tenant: env.Tenant(), Environment: env.Key(), Target: targetNode(restore)}
-	events, err := l.NewestEvents(ctx, state, filter, 0, maxScannedEvents)
-	hasCreation := len(events) > 0 && events[len(events)-1].Before == ""
-	hadSchedule := slices.ContainsFunc(events, func(e model.Written) bool { return strings.HasPrefix(e.Verb, "schedule.") })
-	if err != nil || hasCreation && !hadSchedule {
+	r, events, err := l.revival(ctx, state, restore)
+	if err != nil || !hasUnknownDates(r) {
 		return err
 	}
 	if at := slices.IndexFunc(events, func(e model.Written) bool { return e.Index <= revision && e.Before != e.After }); at >= 0 {
 		revision = events[at].Index // the point of a revert need not be a version
 	}
-	return &model.Error{Kind: model.KindConflict, Op: restore.Verb(), Target: fsm.TargetOf(restore).String(), Detail: fmt.Sprintf(
-		"it was deleted before cluster version 8, together with any end dates of these targets: %s; to restore them without dates, run "+
-			"hoist flag restore %s -e %s --revision %d --if-revision %d, and then remove or date the temporary targets",
-		keysText(keys, nil), flag.Key, env.Key(), revision, deletion)}
+	return revivalError(restore, r, fmt.Sprintf("to restore them without dates, run hoist flag restore %s -e %s --revision %d "+
+		"--if-revision %d, and then remove or date the temporary targets",
+		flag.Key, env.Key(), revision, lastDeletion(env.History(model.ObjectFlag, flag.Key))))
 }
 
-// revivedTargetPaths returns the formerly dated targets that an apply of flag files adds on purpose, in the format of fsm.Change.Named.
-// Naming them distinguishes its request from that of an earlier release, which added such keys from unchanged files.
+// keepFormerEnds adds to a plan the schedules of the targets that the files add again before their dates. The merge has already left out
+// those whose dates have passed.
+func (m Manifests) keepFormerEnds(ctx context.Context, p *filesPlan, files fsm.Content) error {
+	for _, c := range p.commands {
+		r, _, err := m.audit.revival(ctx, p.state, fsm.Batch{Scope: p.scope, Files: true, Commands: []fsm.Command{c}})
+		if err != nil {
+			return err
+		}
+		if r.IsEmpty() {
+			continue
+		}
+		declared := files.Flags[slices.IndexFunc(files.Flags, func(f *evaluator.Flag) bool { return f.Key == r.Flag })].Until
+		if r = r.Filter(func(key string) bool { return declared[key] == "" }); hasUnknownDates(r) && !p.options.Force {
+			return revivalError(c, r, "in the flag files, remove the temporary targets and give the others the date none, or apply with --force")
+		}
+		if p.state.ClusterVersion() < stateversion.EndDates {
+			pending := r.Dates.Filter(func(key string) bool { return r.Dates.At(key) > p.options.Now })
+			p.commands = append(p.commands, history.EndSchedules(p.scope, r.Flag, pending)...)
+		}
+	}
+	return nil
+}
+
+func revivalError(c fsm.Command, r enddate.Revival, remedy string) error {
+	return &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: fsm.TargetOf(c).String(), Detail: fmt.Sprintf("%s; %s", r, remedy)}
+}
+
+// revivedTargetPaths names the revivals of a new write, in the format of fsm.Change.Named. They have passed the checks above, which
+// distinguishes its change request from a request of the release that lacks them.
 func revivedTargetPaths(state *fsm.State, cmd fsm.Command) (named []string) {
 	if state.ClusterVersion() >= stateversion.EndDates {
 		return nil
 	}
-	batch, _ := cmd.(fsm.Batch)
-	if env, ok := state.Environment(batch.Tenant, batch.Environment); ok && batch.Files {
-		for _, c := range batch.Commands {
-			for _, key := range env.RevivedKeys(c, math.MaxInt64).Keys() {
-				named = append(named, targetNode(c)+"/"+merge.TargetPath(key))
-			}
-		}
+	for _, r := range state.Revivals(cmd) {
+		named = append(named, "flag/"+r.Flag+"/"+merge.AllTargets)
 	}
 	return named
 }
 
-// checkRevertKeepsExpiries returns a conflict if an action advances the request for an environment revert that would add an expired key.
-// Such a request is not merged, so the leader's verdict cannot reject it.
-func checkRevertKeepsExpiries(state *fsm.State, env *fsm.Environment, change *fsm.Change, action fsm.TransitionChange) error {
-	if state.ClusterVersion() >= stateversion.EndDates {
+// forcedRevivalWarnings names the targets that a forced rollback makes permanent. Those whose dates have passed have a notice instead.
+func forcedRevivalWarnings(state *fsm.State, c fsm.Command) (warnings problem.List) {
+	if action, ok := c.(fsm.TransitionChange); !ok || !action.Force {
 		return nil
 	}
-	advancing := []fsm.ChangeAction{fsm.ChangeActionApprove, fsm.ChangeActionSchedule, fsm.ChangeActionApply}
-	isRevert := func(c fsm.Command) bool { return c.Verb() == fsm.Revert{}.Verb() }
-	if !change.Open() || !slices.Contains(advancing, action.Move) || !slices.ContainsFunc(change.Commands(), isRevert) {
-		return nil
-	}
-	for _, c := range change.Commands() {
-		if keys := env.RevivedKeys(c, currentTime(state).UnixMilli()); len(keys) > 0 {
-			return &model.Error{Kind: model.KindConflict, Op: action.Verb(), Target: fsm.TargetOf(action).String(), Detail: fmt.Sprintf(
-				"the request adds %s to %s again without its end date; cancel this request and open a new one",
-				datedKeysText(keys), nodeText(targetNode(c)))}
+	for _, r := range state.Revivals(c) {
+		passed := r.Dates.Due(currentTime(state).UnixMilli())
+		if r = r.Filter(func(key string) bool { return passed[key] == "" }); !r.IsEmpty() {
+			warnings = append(warnings, problem.New(problem.EndDateRemoved, "%s; remove them, or set their dates again", r))
 		}
 	}
-	return nil
+	return warnings.Limit(maxFlagWarnings, "%d more flags get targets without their end dates")
 }

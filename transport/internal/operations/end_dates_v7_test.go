@@ -72,9 +72,7 @@ func (f upgradeFixture) revert(options *writeOptions) []string {
 }
 
 func (f upgradeFixture) applyRequest() error {
-	apply := fsm.TransitionChange{ID: f.env(dev).Changes()[0].ID, Move: fsm.ChangeActionApply}
-	_, err := f.Changes.Move(f.t.Context(), f.request(f.admin), operations.FindChange, apply)
-	return err
+	return f.tryAction(fsm.TransitionChange{ID: f.env(dev).Changes()[0].ID, Move: fsm.ChangeActionApply})
 }
 
 func TestEndDates_UndoKeepsDatesOfVersion7(t *testing.T) {
@@ -82,6 +80,12 @@ func TestEndDates_UndoKeepsDatesOfVersion7(t *testing.T) {
 	for name, undo := range map[string]func(upgradeFixture, *writeOptions) []string{
 		"restore": func(f upgradeFixture, o *writeOptions) []string { return f.accepted(f.restore(o)).GetWarnings() },
 		"revert":  upgradeFixture.revert,
+		"files": func(f upgradeFixture, o *writeOptions) (texts []string) {
+			for _, w := range f.mustApplyFiles(dev, manifestOfFlags(trialFlag(f.t, `"acme","globex"`)), o).GetWarnings() {
+				texts = append(texts, w.GetMessage())
+			}
+			return texts
+		},
 	} {
 		for _, title := range []string{"", "request"} {
 			for state, hours := range map[string]int{"expired": 1, "pending": 2} {
@@ -145,69 +149,31 @@ func TestEndDates_LostWithDeletedFlag(t *testing.T) {
 		_, err = recreated.restore(&writeOptions{ExpectedRevision: new(deletion)})
 		requireRejected(t, err, model.KindConflict, "revision")
 	})
-	runAroundActivation(t, "files", func(t *testing.T, f upgradeFixture) {
-		f.apply(endSchedule(dev, "acme", 1))
-		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
-		f.upgrade()
-		warnings := func(keys, title string) []string {
-			applied := f.mustApplyFiles(dev, manifestOfFlags(trialFlag(t, keys)), &writeOptions{ChangeTitle: title})
-			return linesWith(applied.GetReceipt().GetWarnings(), "get no end")
-		}
-		require.Len(t, warnings(`"acme","globex"`, "request"), 1)
-		require.Len(t, warnings(`"acme","globex"`, ""), 1)
-		require.Empty(t, warnings(`"acme","globex","hooli"`, ""))
-	})
+	for _, isRecreated := range []bool{false, true} {
+		runAroundActivation(t, fmt.Sprint("files ", isRecreated), func(t *testing.T, f upgradeFixture) {
+			f.apply(endSchedule(dev, "acme", 1))
+			f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
+			if isRecreated {
+				f.mustPut(dev, datedFlag(t, nil))
+			}
+			f.upgrade()
+			unchanged := &hoistv1.ApplyRequest{Environment: dev.Environment, Manifest: manifestOfFlags(trialFlag(t, `"acme","globex"`))}
+			_, err := f.Manifests.Apply(t.Context(), f.request(f.admin), unchanged)
+			require.Empty(t, f.servedKeys())
+			requireRejected(t, err, model.KindConflict, "the date none")
+			f.mustApplyFiles(dev, manifestOfFlags(datedFlag(t, enddate.Dates{"globex": evaluator.NoEndDate, "hooli": ""})))
+			require.Equal(t, []string{"globex"}, f.servedKeys())
+			unchanged.Manifest, unchanged.Force = manifestOfFlags(trialFlag(t, `"acme","globex"`)), true
+			_, err = f.Manifests.Apply(t.Context(), f.request(f.admin), unchanged)
+			require.NoError(t, err)
+			require.Equal(t, []string{"acme", "globex"}, f.servedKeys())
+		})
+	}
 	runAroundActivation(t, "had no schedule", func(t *testing.T, f upgradeFixture) {
 		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
 		f.upgrade()
 		f.accepted(f.restore(&writeOptions{DryRun: true}))
 		f.revert(nil)
 		require.Equal(t, []string{"acme", "globex"}, f.servedKeys())
-	})
-}
-
-func TestEndDates_RequestsOfVersion7(t *testing.T) {
-	t.Parallel()
-	put := fsm.PutFlag{Scope: dev, Flag: trialFlag(t, `"acme","globex"`)}
-	open := func(f upgradeFixture, isFromFiles bool, commands ...fsm.Command) { // as the release of that version does
-		f.apply(fsm.OpenChange{Scope: dev, Title: "old", Files: isFromFiles, Commands: commands})
-	}
-	for name, c := range map[string]struct {
-		open     func(upgradeFixture)
-		isServed bool
-	}{
-		"unchanged files": {func(f upgradeFixture) { open(f, true, put) }, false},
-		"restore": {func(f upgradeFixture) {
-			open(f, false, fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "trial", Revision: f.first})
-		}, false},
-		"revert": {func(f upgradeFixture) {
-			open(f, false, put, fsm.Revert{Scope: dev, Base: f.env(dev).DeclaredRevision(), To: f.first})
-		}, false},
-		"edit that adds the key": {func(f upgradeFixture) { open(f, false, put) }, true},
-		"files with the date none": {func(f upgradeFixture) {
-			files := manifestOfFlags(datedFlag(f.t, enddate.Dates{"acme": evaluator.NoEndDate, "globex": ""}))
-			f.mustApplyFiles(dev, files, &writeOptions{ChangeTitle: "permanent"})
-		}, true},
-	} {
-		runAroundActivation(t, name, func(t *testing.T, f upgradeFixture) {
-			f.apply(endSchedule(dev, "acme", 1))
-			f.passHours(1)
-			c.open(f)
-			f.upgrade()
-			err := f.applyRequest()
-			require.Equal(t, c.isServed, f.servesOn(dev, "trial", "acme"), "%v", err)
-			if err != nil {
-				requireRejected(t, err, model.KindConflict, "cancel this request and open a new one")
-			}
-		})
-	}
-	runAroundActivation(t, "files from before the expiry", func(t *testing.T, f upgradeFixture) {
-		f.apply(endSchedule(dev, "acme", 1))
-		open(f, true, fsm.PutFlag{Scope: dev, Flag: trialFlag(t, `"acme","globex","hooli"`)})
-		f.passHours(1)
-		f.upgrade()
-		require.NoError(t, f.applyRequest())
-		require.Equal(t, []string{"globex"}, f.servedKeys())
-		require.True(t, f.servesOn(dev, "trial", "hooli"))
 	})
 }

@@ -19,7 +19,10 @@ import (
 )
 
 // Manifests holds the operations on manifests.
-type Manifests struct{ *writer }
+type Manifests struct {
+	*writer
+	audit *AuditLog
+}
 
 // Apply reconciles an environment with a manifest, and records what the manifest specifies. The response names the drift that is kept or
 // overwritten; see "Flag files" in fsm/DESIGN.md.

@@ -41,7 +41,7 @@ func (m Manifests) planFiles(
 	}
 	apply, _ := r.(*hoistv1.ApplyRequest)
 	p.options = drift.Options{Actor: caller.Actor, Prune: r.GetPrune(), Force: r.GetForce(),
-		Now: currentTime(state).UnixMilli(), OmitsEndDates: omitsEndDates(ctx),
+		Now: currentTime(state).UnixMilli(), OmitsEndDates: OmitsEndDates(ctx),
 		Applier: drift.Applier{Source: r.GetSource(), KeepsDrift: r.GetKeepDrift(), IsOneTime: apply.GetOneTime()}}
 	if err := p.checkOptions(files); err != nil {
 		return p, err
@@ -55,6 +55,9 @@ func (m Manifests) planFiles(
 		return isRetained[recordNode(c)]
 	})
 	p.commands, p.unpruned = limitPruning(state, p.env, caller.Actor, p.commands)
+	if err := m.keepFormerEnds(ctx, &p, files); err != nil {
+		return p, err
+	}
 	p.isWritten = map[string]bool{}
 	for _, c := range p.commands {
 		p.isWritten[recordNode(c)] = true

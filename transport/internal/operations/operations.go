@@ -88,7 +88,7 @@ func New(cfg Config) *Operations {
 		Guards:       Guards{w},
 		History:      History{w, audit},
 		Items:        Items{w, audit},
-		Manifests:    Manifests{w},
+		Manifests:    Manifests{w, audit},
 		Members:      Members{w, audit, cfg.SignOn},
 		Rollouts:     Rollouts{w, cfg.RolloutLedger},
 		Routes:       Routes{w},

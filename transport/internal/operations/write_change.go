@@ -31,6 +31,10 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 	env, held, ok := state.Change(req.Caller.Tenant, id)
 	if ok && !req.Options.GetReplaceChange() && held.Kind == fsm.ChangeEdit && held.Open() &&
 		req.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) == nil {
+		edit := fsm.TransitionChange{Scope: req.Caller.Scope(env.Key()), ID: id, Move: fsm.ChangeActionEdit}
+		if conflict := state.CheckRevivals(edit); conflict != nil { // the extended request would count as an ordinary edit
+			return nil, conflict
+		}
 		extended, more := *held, cmd
 		if _, isBatch := cmd.(fsm.Batch); !isBatch && len(named) > 0 { // naming a value again resolves its conflict
 			more = fsm.EditChange{Scope: req.Caller.Scope(fsm.TargetOf(cmd).Environment), Commands: []fsm.Command{cmd}, Named: named}

@@ -59,8 +59,15 @@ func findEndedKeys[T any](
 	if len(missing) == 0 {
 		return ended, nil
 	}
+	newest, err := history(ctx,
+		&hoistv1.HistoryRequest{Environment: object.text("environment"), Key: object.text("key"), Limit: 1, Read: linearizable()})
+	if err != nil {
+		return nil, err
+	}
+	removedUntil := enddate.Dates(newest.GetRemovedUntil()).Filter(func(key string) bool { return missing[key] != "" })
+	ended = ended.With(removedUntil.Due(time.Now().UnixMilli())).With(own.Undated(removedUntil))
 	isBeforeExpiry := false
-	err := walkHistory(ctx, history, object, revision, func(definition *T, verb string) bool {
+	err = walkHistory(ctx, history, object, revision, func(definition *T, verb string) bool {
 		removed := enddate.Of(definition).Listed(missing)
 		dates := enddate.Of(definition).Dates()
 		ended = ended.With(removed.Filter(func(key string) bool { return isBeforeExpiry || dates[key] != "" && own.Dates()[key] == "" }))

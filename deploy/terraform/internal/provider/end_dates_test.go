@@ -99,7 +99,7 @@ func TestEndDates_EarlyRemovalDoesNotMakeKeyPermanent(t *testing.T) {
 	w.writeConfig(`
 locals {
   description = "first"
-  keys        = ["initech", "acme", "globex"]
+  keys        = ["initech", "acme", "globex", "hooli"]
   until       = null
 }` + trialResources)
 	w.apply()
@@ -107,8 +107,10 @@ locals {
 	w.runCLI("segment", "add", "trial", "acme", "--until", "14d")
 	w.runCLI("flag", "target", "trial", "on", "acme", "globex", "--remove")
 	w.runCLI("segment", "remove", "trial", "acme", "globex")
+	w.runCLI("flag", "target", "trial", "on", "hooli", "--until", "2020-01-01T00:00Z")
+	w.runCLI("segment", "add", "trial", "hooli", "--until", "2020-01-01T00:00Z")
 	w.apply()
-	require.NotContains(t, w.runCLI("export"), "acme")
+	require.NotRegexp(t, "acme|hooli", w.runCLI("export"))
 	require.Equal(t, 2, strings.Count(w.runCLI("export"), "globex"), "the removal of an undated key is drift")
 	require.Empty(t, w.plan().changes)
 

@@ -2974,9 +2974,12 @@ func (x *HistoryRequest) GetRead() *ReadOptions {
 }
 
 type HistoryResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Versions      []*Version             `protobuf:"bytes,1,rep,name=versions,proto3" json:"versions,omitempty"`
-	Position      *Position              `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Versions []*Version             `protobuf:"bytes,1,rep,name=versions,proto3" json:"versions,omitempty"`
+	// End dates of removed keys that no version shows, in RFC 3339: the date had passed when it was written, or was set before cluster
+	// version 8. It is only sent to a client that declares the field until.
+	RemovedUntil  map[string]string `protobuf:"bytes,2,rep,name=removed_until,json=removedUntil,proto3" json:"removed_until,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Position      *Position         `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3014,6 +3017,13 @@ func (*HistoryResponse) Descriptor() ([]byte, []int) {
 func (x *HistoryResponse) GetVersions() []*Version {
 	if x != nil {
 		return x.Versions
+	}
+	return nil
+}
+
+func (x *HistoryResponse) GetRemovedUntil() map[string]string {
+	if x != nil {
+		return x.RemovedUntil
 	}
 	return nil
 }
@@ -3358,10 +3368,14 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x16\n" +
 	"\x06before\x18\x03 \x01(\x04R\x06before\x12\x14\n" +
 	"\x05limit\x18\x04 \x01(\x05R\x05limit\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"p\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\x83\x02\n" +
 	"\x0fHistoryResponse\x12-\n" +
-	"\bversions\x18\x01 \x03(\v2\x11.hoist.v1.VersionR\bversions\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\x8e\x01\n" +
+	"\bversions\x18\x01 \x03(\v2\x11.hoist.v1.VersionR\bversions\x12P\n" +
+	"\rremoved_until\x18\x02 \x03(\v2+.hoist.v1.HistoryResponse.RemovedUntilEntryR\fremovedUntil\x12.\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\x1a?\n" +
+	"\x11RemovedUntilEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8e\x01\n" +
 	"\x0eRestoreRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
@@ -3395,7 +3409,7 @@ func file_hoist_v1_flag_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_flag_proto_rawDescData
 }
 
-var file_hoist_v1_flag_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_hoist_v1_flag_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_hoist_v1_flag_proto_goTypes = []any{
 	(*Flag)(nil),                  // 0: hoist.v1.Flag
 	(*Variant)(nil),               // 1: hoist.v1.Variant
@@ -3437,116 +3451,118 @@ var file_hoist_v1_flag_proto_goTypes = []any{
 	nil,                           // 37: hoist.v1.Flag.AnnotationsEntry
 	nil,                           // 38: hoist.v1.Flag.MetadataEntry
 	nil,                           // 39: hoist.v1.Flag.UntilEntry
-	(*structpb.Value)(nil),        // 40: google.protobuf.Value
-	(*timestamppb.Timestamp)(nil), // 41: google.protobuf.Timestamp
-	(*Problem)(nil),               // 42: hoist.v1.Problem
-	(*Actor)(nil),                 // 43: hoist.v1.Actor
-	(*ChangeOrigin)(nil),          // 44: hoist.v1.ChangeOrigin
-	(*Effect)(nil),                // 45: hoist.v1.Effect
-	(*ReadOptions)(nil),           // 46: hoist.v1.ReadOptions
-	(*Position)(nil),              // 47: hoist.v1.Position
-	(*WriteOptions)(nil),          // 48: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 49: hoist.v1.Receipt
+	nil,                           // 40: hoist.v1.HistoryResponse.RemovedUntilEntry
+	(*structpb.Value)(nil),        // 41: google.protobuf.Value
+	(*timestamppb.Timestamp)(nil), // 42: google.protobuf.Timestamp
+	(*Problem)(nil),               // 43: hoist.v1.Problem
+	(*Actor)(nil),                 // 44: hoist.v1.Actor
+	(*ChangeOrigin)(nil),          // 45: hoist.v1.ChangeOrigin
+	(*Effect)(nil),                // 46: hoist.v1.Effect
+	(*ReadOptions)(nil),           // 47: hoist.v1.ReadOptions
+	(*Position)(nil),              // 48: hoist.v1.Position
+	(*WriteOptions)(nil),          // 49: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 50: hoist.v1.Receipt
 }
 var file_hoist_v1_flag_proto_depIdxs = []int32{
 	37, // 0: hoist.v1.Flag.annotations:type_name -> hoist.v1.Flag.AnnotationsEntry
 	38, // 1: hoist.v1.Flag.metadata:type_name -> hoist.v1.Flag.MetadataEntry
-	40, // 2: hoist.v1.Flag.value:type_name -> google.protobuf.Value
+	41, // 2: hoist.v1.Flag.value:type_name -> google.protobuf.Value
 	1,  // 3: hoist.v1.Flag.variants:type_name -> hoist.v1.Variant
 	2,  // 4: hoist.v1.Flag.prerequisites:type_name -> hoist.v1.Prerequisite
 	3,  // 5: hoist.v1.Flag.rules:type_name -> hoist.v1.Rule
 	4,  // 6: hoist.v1.Flag.default:type_name -> hoist.v1.Serve
-	40, // 7: hoist.v1.Flag.schema:type_name -> google.protobuf.Value
+	41, // 7: hoist.v1.Flag.schema:type_name -> google.protobuf.Value
 	39, // 8: hoist.v1.Flag.until:type_name -> hoist.v1.Flag.UntilEntry
-	40, // 9: hoist.v1.Variant.value:type_name -> google.protobuf.Value
+	41, // 9: hoist.v1.Variant.value:type_name -> google.protobuf.Value
 	8,  // 10: hoist.v1.Rule.if:type_name -> hoist.v1.Clause
 	4,  // 11: hoist.v1.Rule.then:type_name -> hoist.v1.Serve
 	5,  // 12: hoist.v1.Serve.split:type_name -> hoist.v1.Split
 	6,  // 13: hoist.v1.Split.weights:type_name -> hoist.v1.Weight
 	7,  // 14: hoist.v1.Split.ranges:type_name -> hoist.v1.Range
-	40, // 15: hoist.v1.Clause.values:type_name -> google.protobuf.Value
+	41, // 15: hoist.v1.Clause.values:type_name -> google.protobuf.Value
 	8,  // 16: hoist.v1.Clause.clauses:type_name -> hoist.v1.Clause
 	0,  // 17: hoist.v1.FlagState.flag:type_name -> hoist.v1.Flag
-	41, // 18: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
+	42, // 18: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
 	12, // 19: hoist.v1.FlagState.exposures:type_name -> hoist.v1.Exposure
-	42, // 20: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
-	43, // 21: hoist.v1.FlagState.updated_by:type_name -> hoist.v1.Actor
-	44, // 22: hoist.v1.FlagState.origin:type_name -> hoist.v1.ChangeOrigin
-	41, // 23: hoist.v1.FlagState.serves_from:type_name -> google.protobuf.Timestamp
+	43, // 20: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
+	44, // 21: hoist.v1.FlagState.updated_by:type_name -> hoist.v1.Actor
+	45, // 22: hoist.v1.FlagState.origin:type_name -> hoist.v1.ChangeOrigin
+	42, // 23: hoist.v1.FlagState.serves_from:type_name -> google.protobuf.Timestamp
 	11, // 24: hoist.v1.FlagTimeline.upcoming:type_name -> hoist.v1.UpcomingChange
-	41, // 25: hoist.v1.UpcomingChange.at:type_name -> google.protobuf.Timestamp
-	41, // 26: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
-	43, // 27: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
-	41, // 28: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
-	43, // 29: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
-	44, // 30: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
-	45, // 31: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
+	42, // 25: hoist.v1.UpcomingChange.at:type_name -> google.protobuf.Timestamp
+	42, // 26: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
+	44, // 27: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
+	42, // 28: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
+	44, // 29: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
+	45, // 30: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
+	46, // 31: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
 	0,  // 32: hoist.v1.MergeFlagRequest.base:type_name -> hoist.v1.Flag
 	0,  // 33: hoist.v1.MergeFlagRequest.edited:type_name -> hoist.v1.Flag
 	0,  // 34: hoist.v1.MergeFlagRequest.stored:type_name -> hoist.v1.Flag
 	0,  // 35: hoist.v1.MergeFlagResponse.flag:type_name -> hoist.v1.Flag
 	16, // 36: hoist.v1.MergeFlagResponse.conflicts:type_name -> hoist.v1.MergeConflict
-	46, // 37: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
+	47, // 37: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
 	9,  // 38: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
-	47, // 39: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
-	46, // 40: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
+	48, // 39: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
+	47, // 40: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
 	9,  // 41: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
 	10, // 42: hoist.v1.GetFlagResponse.timeline:type_name -> hoist.v1.FlagTimeline
-	47, // 43: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
+	48, // 43: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
 	0,  // 44: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
 	22, // 45: hoist.v1.PutFlagRequest.target_ends:type_name -> hoist.v1.TargetEnd
-	48, // 46: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	41, // 47: hoist.v1.TargetEnd.at:type_name -> google.protobuf.Timestamp
-	48, // 48: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
-	48, // 49: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
-	48, // 50: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
-	48, // 51: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
-	48, // 52: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
-	48, // 53: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	49, // 46: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	42, // 47: hoist.v1.TargetEnd.at:type_name -> google.protobuf.Timestamp
+	49, // 48: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
+	49, // 49: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
+	49, // 50: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
+	49, // 51: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
+	49, // 52: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
+	49, // 53: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
 	9,  // 54: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
-	49, // 55: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
-	46, // 56: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
+	50, // 55: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
+	47, // 56: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
 	32, // 57: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
-	47, // 58: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
-	41, // 59: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
+	48, // 58: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
+	42, // 59: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
 	33, // 60: hoist.v1.StaleFlag.constant:type_name -> hoist.v1.ConstantResult
-	40, // 61: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
-	46, // 62: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	41, // 61: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
+	47, // 62: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
 	13, // 63: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
-	47, // 64: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
-	48, // 65: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
-	40, // 66: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
-	30, // 67: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
-	17, // 68: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
-	19, // 69: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
-	21, // 70: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
-	23, // 71: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
-	24, // 72: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
-	25, // 73: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
-	26, // 74: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
-	27, // 75: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
-	28, // 76: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
-	34, // 77: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
-	36, // 78: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
-	14, // 79: hoist.v1.FlagService.Merge:input_type -> hoist.v1.MergeFlagRequest
-	31, // 80: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
-	18, // 81: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
-	20, // 82: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
-	29, // 83: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
-	29, // 84: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
-	29, // 85: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
-	29, // 86: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
-	29, // 87: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
-	29, // 88: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
-	29, // 89: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
-	35, // 90: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
-	29, // 91: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
-	15, // 92: hoist.v1.FlagService.Merge:output_type -> hoist.v1.MergeFlagResponse
-	80, // [80:93] is the sub-list for method output_type
-	67, // [67:80] is the sub-list for method input_type
-	67, // [67:67] is the sub-list for extension type_name
-	67, // [67:67] is the sub-list for extension extendee
-	0,  // [0:67] is the sub-list for field type_name
+	40, // 64: hoist.v1.HistoryResponse.removed_until:type_name -> hoist.v1.HistoryResponse.RemovedUntilEntry
+	48, // 65: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
+	49, // 66: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
+	41, // 67: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
+	30, // 68: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
+	17, // 69: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
+	19, // 70: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
+	21, // 71: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
+	23, // 72: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
+	24, // 73: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
+	25, // 74: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
+	26, // 75: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
+	27, // 76: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
+	28, // 77: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
+	34, // 78: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
+	36, // 79: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
+	14, // 80: hoist.v1.FlagService.Merge:input_type -> hoist.v1.MergeFlagRequest
+	31, // 81: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
+	18, // 82: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
+	20, // 83: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
+	29, // 84: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
+	29, // 85: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
+	29, // 86: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
+	29, // 87: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
+	29, // 88: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
+	29, // 89: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
+	29, // 90: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
+	35, // 91: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
+	29, // 92: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
+	15, // 93: hoist.v1.FlagService.Merge:output_type -> hoist.v1.MergeFlagResponse
+	81, // [81:94] is the sub-list for method output_type
+	68, // [68:81] is the sub-list for method input_type
+	68, // [68:68] is the sub-list for extension type_name
+	68, // [68:68] is the sub-list for extension extendee
+	0,  // [0:68] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_flag_proto_init() }
@@ -3563,7 +3579,7 @@ func file_hoist_v1_flag_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_flag_proto_rawDesc), len(file_hoist_v1_flag_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   40,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,229 @@
+package fsm
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
+)
+
+// In state version 7, an end date was a schedule, so a copy of a definition from that time lacks it. This file finds the targets that such
+// a copy would make permanent. See "End dates" in DESIGN.md. Apply must never reach it.
+
+// Revivals returns the targets that a restore, a revert, flag files, a promotion or its rollback would make permanent. For an action on a
+// change request, it checks the request's content. archived may have audit events that the state no longer keeps.
+func (s *State) Revivals(c Command, archived ...model.Written) []enddate.Revival {
+	e, ok := s.Environment(c.target().Tenant, c.target().Environment)
+	if !ok {
+		return nil
+	}
+	f := &revivalFinder{state: s, env: e, archived: archived}
+	switch c := c.(type) {
+	case TransitionChange:
+		if change, ok := e.Change(c.ID); ok && change.isAdvancedBy(c.Move) {
+			return f.ofChange(s.withMerge(e, change))
+		}
+	case Batch:
+		return f.ofCommands(c.Commands, c.Files)
+	case Restore:
+		return f.ofCommands([]Command{c}, false)
+	}
+	return nil
+}
+
+// CheckRevivals returns a conflict if an action would make a target permanent, and no verdict can prevent that. A forced rollback passes.
+func (s *State) CheckRevivals(action TransitionChange) *model.Error {
+	e, c, ok := s.Change(action.Tenant, action.ID)
+	if !ok || c.merges() && action.Move != ChangeActionEdit || action.Move == ChangeActionRollback && action.Force {
+		return nil
+	}
+	found := s.Revivals(action)
+	if len(found) == 0 {
+		return nil
+	}
+	if promotion, ok := e.Change(c.Reverts); ok {
+		c = promotion
+	}
+	remedy := "cancel this request and open a new one"
+	if c.Status == ChangeCompleted {
+		remedy = fmt.Sprintf("run hoist env revert %s --at %d, which keeps end dates but also reverts all later writes, "+
+			"or run hoist promotion rollback %s --force and then remove these targets", e.key, c.Executed-1, c.ID)
+	} else if c.Kind == ChangePromotion {
+		remedy = fmt.Sprintf("run hoist cluster finalize, or add the target with its date in %s, and then promote again", e.key)
+	}
+	return &model.Error{Kind: model.KindConflict, Op: action.Verb(), Target: action.target().String(),
+		Detail: fmt.Sprintf("%s; %s", found[0], remedy)}
+}
+
+// isAdvancedBy reports whether an action writes the content of the request, or is a step towards that.
+func (c *Change) isAdvancedBy(action ChangeAction) bool {
+	if action == ChangeActionRollback {
+		return c.Status == ChangeCompleted && c.detail != nil
+	}
+	return c.Open() &&
+		slices.Contains([]ChangeAction{ChangeActionEdit, ChangeActionApprove, ChangeActionSchedule, ChangeActionApply, ChangeActionDue}, action)
+}
+
+// revivalConflicts returns the revivals of a merged request as conflicts for its verdict.
+func (s *State) revivalConflicts(e *Environment, c *Change) (found []conflict) {
+	for _, r := range (&revivalFinder{state: s, env: e}).ofChange(c) {
+		at := slices.IndexFunc(c.Commands(), func(command Command) bool { return nodeOf(command) == nodeName(model.ObjectFlag, r.Flag) })
+		found = append(found, conflict{command: at, summary: verbatim(r.String())})
+	}
+	return found
+}
+
+type revivalFinder struct {
+	state    *State
+	env      *Environment
+	archived []model.Written
+}
+
+// ofChange omits the targets that the request names, because its author has chosen them. merge.AllTargets names all targets of a flag.
+func (f *revivalFinder) ofChange(c *Change) (found []enddate.Revival) {
+	switch {
+	case c.Status == ChangeCompleted || c.Reverts != "":
+		found = f.ofRollback(c)
+	case c.Kind == ChangePromotion:
+		found = f.ofPromotion(c)
+	default:
+		for _, r := range f.ofCommands(c.Commands(), c.Files) {
+			named := c.namedPaths(nodeName(model.ObjectFlag, r.Flag))
+			if f.hadEndSchedules(r.Flag, c.Base) && !slices.Contains(named, merge.AllTargets) {
+				found = append(found, r.Filter(func(key string) bool { return !slices.Contains(named, merge.TargetPath(key)) }))
+			}
+		}
+		if len(found) > 0 && f.env.OnlyReducesExposure(c.Commands()) {
+			return nil
+		}
+	}
+	return slices.DeleteFunc(found, enddate.Revival.IsEmpty)
+}
+
+func (f *revivalFinder) ofRollback(c *Change) (found []enddate.Revival) {
+	for _, m := range c.detail.images {
+		if m.kind == model.ObjectFlag && m.before != nil {
+			found = append(found, f.ofUndo(m.flag()))
+		}
+	}
+	return found
+}
+
+func (f *revivalFinder) ofPromotion(c *Change) (found []enddate.Revival) {
+	if f.state.version >= stateversion.EndDates {
+		return nil
+	}
+	p, ok := planPromotion(f.state, f.env, c)
+	if !ok {
+		return nil
+	}
+	for _, step := range p.steps {
+		if dates := scheduledEnds(p.source.Overrides(step.key)); step.kind == model.ObjectFlag && len(dates) > 0 {
+			stored := enddate.Of(f.env.flagAsOf(step.key, latestRevision))
+			found = append(found, enddate.Revival{Flag: step.key, Dates: stored.Unlisted(dates)})
+		}
+	}
+	return found
+}
+
+// ofCommands omits the targets for which the commands create a schedule.
+func (f *revivalFinder) ofCommands(commands []Command, isFromFiles bool) (found []enddate.Revival) {
+	isRevert := slices.ContainsFunc(commands, func(c Command) bool { return c.Verb() == verbRevert })
+	scheduled := map[string]enddate.Dates{}
+	for _, c := range commands {
+		if restore, ok := c.(Restore); ok && restore.Object == model.ObjectFlag {
+			if put, ok := restore.write(f.env, nil).(PutFlag); ok {
+				found = append(found, f.ofUndo(put.Flag))
+			}
+		} else if put, ok := c.(PutFlag); ok && isRevert {
+			found = append(found, f.ofUndo(put.Flag))
+		} else if ok && isFromFiles {
+			found = append(found, f.ofFiles(put.Flag))
+		} else if dates, ok := f.env.endDatesSetBy(c); ok {
+			scheduled[c.target().Key] = scheduled[c.target().Key].With(dates)
+		}
+	}
+	for i, r := range found {
+		found[i] = r.Filter(func(key string) bool { return scheduled[r.Flag][key] == "" })
+	}
+	return slices.DeleteFunc(found, enddate.Revival.IsEmpty)
+}
+
+func (f *revivalFinder) ofUndo(flag *evaluator.Flag) enddate.Revival {
+	r := f.ofDefinition(flag)
+	if f.state.version >= stateversion.EndDates {
+		r.Dates = nil // see restoreMigratedDates
+	}
+	return r
+}
+
+// ofFiles omits the targets that are new in the files.
+func (f *revivalFinder) ofFiles(flag *evaluator.Flag) enddate.Revival {
+	r := f.ofDefinition(flag)
+	r.Dates = f.env.everListedInFiles(flag.Key, r.Dates)
+	added := unlistedInAll(historyUpTo(f.env.versions(model.ObjectFlag, flag.Key), r.Deletion), r.Unknown)
+	return r.Filter(func(key string) bool { return added[key] == "" })
+}
+
+func (f *revivalFinder) ofDefinition(flag *evaluator.Flag) enddate.Revival {
+	it, history := enddate.Of(flag), f.env.versions(model.ObjectFlag, flag.Key)
+	if !it.ListsKeys() || !f.hadEndSchedules(flag.Key, 0) {
+		return enddate.Revival{}
+	}
+	r := enddate.Revival{Flag: flag.Key, Dates: f.env.RevivedKeys(PutFlag{Flag: flag}, math.MaxInt64)}
+	for i, v := range slices.Backward(history) {
+		if v.Record == nil && f.hadEndSchedules(flag.Key, v.Revision) {
+			unknown := unlistedInAll(history[i:], it.Undated(it.AllKeys())).Filter(func(key string) bool { return r.Dates[key] == "" })
+			if len(unknown) > 0 && f.mayHaveHadSchedule(flag.Key, v.Revision) {
+				r.Unknown, r.Deletion = unknown, v.Revision
+			}
+			break
+		}
+	}
+	return r
+}
+
+// unlistedInAll returns the keys that none of some versions of a flag lists.
+func unlistedInAll(versions []*itemVersion, keys enddate.Dates) enddate.Dates {
+	for i := 0; i < len(versions) && len(keys) > 0; i++ {
+		keys = decodeDatedItem(model.ObjectFlag, versions[i].Record).Unlisted(keys)
+	}
+	return keys
+}
+
+// hadEndSchedules reports whether the end dates of a flag were schedules at a revision.
+func (f *revivalFinder) hadEndSchedules(flag string, revision uint64) bool {
+	if f.state.version < stateversion.TargetEnds {
+		return false
+	}
+	if f.state.version < stateversion.EndDates {
+		return true
+	}
+	return revision < expiriesOf(f.env.versions(model.ObjectFlag, flag)).migratedAt
+}
+
+// mayHaveHadSchedule reports whether the audit events before a revision show a schedule of a flag, or lack the flag's creation. They do not
+// show the action, the key or the time of a schedule.
+func (f *revivalFinder) mayHaveHadSchedule(flag string, revision uint64) bool {
+	filter := model.AuditFilter{Tenant: f.env.tenant, Environment: f.env.key, Target: nodeName(model.ObjectFlag, flag)}
+	events := slices.Clip(f.state.Audit(0, math.MaxInt))
+	for _, w := range f.archived {
+		events = append(events, w.Audit)
+	}
+	hasCreation := false
+	for i := range events {
+		if event := &events[i]; event.Index < revision && filter.Matches(event) {
+			if strings.HasPrefix(event.Verb, "schedule.") {
+				return true
+			}
+			hasCreation = hasCreation || event.Before == "" && event.After != ""
+		}
+	}
+	return !hasCreation
+}

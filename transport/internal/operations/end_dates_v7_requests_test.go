@@ -1,0 +1,169 @@
+package operations_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/transport/internal/operations"
+)
+
+// openOldRequest opens a request that writes the first version again, as the release of state version 7 does.
+func (f upgradeFixture) openOldRequest(kind string) string {
+	put := fsm.PutFlag{Scope: dev, Flag: trialFlag(f.t, `"acme","globex"`)}
+	f.apply(fsm.OpenChange{Scope: dev, Title: "old", Files: kind == "files", Commands: map[string][]fsm.Command{
+		"edit":    {put},
+		"files":   {put},
+		"restore": {fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "trial", Revision: f.first}},
+		"revert":  {put, fsm.Revert{Scope: dev, Base: f.env(dev).DeclaredRevision(), To: f.first}},
+	}[kind]})
+	return f.env(dev).Changes()[0].ID
+}
+
+// applyUnchecked applies a command without the checks of today's leader.
+func (f upgradeFixture) applyUnchecked(c fsm.Command) {
+	command, err := fsm.EncodeCommand(c)
+	require.NoError(f.t, err)
+	p := fsm.Proposal{RequestID: "unchecked", Actor: f.admin.Actor, At: time.Now().UnixMilli(), Command: command}
+	f.node.index++
+	require.NoError(f.t, f.node.store.Apply([]fsm.Entry{{Index: f.node.index, Term: 1, Data: p.Encode()}})[0].Err)
+}
+
+func (f upgradeFixture) tryAction(action fsm.TransitionChange) error {
+	_, err := f.Changes.Move(f.t.Context(), f.request(f.admin), operations.FindChange, action)
+	return err
+}
+
+func TestEndDates_OldRequestMakesNoTrialPermanent(t *testing.T) {
+	t.Parallel()
+	removals := map[string]func(upgradeFixture){
+		"expired":       func(f upgradeFixture) { f.passHours(2); f.mustPut(dev, trialFlag(f.t, `"globex"`)) },
+		"removed early": func(f upgradeFixture) { f.mustPut(dev, trialFlag(f.t, `"globex"`)) },
+		"deleted":       func(f upgradeFixture) { f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"}) },
+		"created again": func(f upgradeFixture) {
+			f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
+			f.mustPut(dev, trialFlag(f.t, `"globex"`))
+		},
+	}
+	runs := map[string]func(f upgradeFixture, id string) error{
+		"applied": func(f upgradeFixture, _ string) error { f.upgrade(); return f.applyRequest() },
+		"extended": func(f upgradeFixture, id string) error {
+			f.upgrade()
+			if _, err := f.tryPut(dev, booleanFlag(f.t, "other"), &writeOptions{ChangeId: id}); err != nil {
+				return err
+			}
+			return f.applyRequest()
+		},
+		"scheduled": func(f upgradeFixture, id string) error {
+			f.applyUnchecked(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: enddate.Parse(dateIn(1))})
+			f.upgrade()
+			blockers := f.state().Blockers(f.env(dev), f.storedChange(id), f.admin.Actor)
+			f.passHours(1)
+			f.applyAsSystem(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionDue})
+			require.False(f.t, f.storedChange(id).Open())
+			require.Equal(f.t, len(blockers) == 0, f.storedChange(id).Status == fsm.ChangeApplied)
+			return nil
+		},
+	}
+	for _, kind := range []string{"edit", "files", "restore", "revert"} {
+		for removal, remove := range removals {
+			for name, run := range runs {
+				for _, isDated := range []bool{true, false} {
+					runAroundActivation(t, fmt.Sprint(kind, " ", removal, " ", name, " ", isDated), func(t *testing.T, f upgradeFixture) {
+						if isDated {
+							f.apply(endSchedule(dev, "acme", 2))
+						}
+						remove(f)
+						err := run(f, f.openOldRequest(kind))
+						f.passHours(2)
+						require.Equal(t, !isDated || kind == "edit", f.servesOn(dev, "trial", "acme"), "%v", err)
+						if err != nil {
+							requireRejected(t, err, model.KindConflict, "cancel this request and open a new one")
+						}
+					})
+				}
+			}
+		}
+	}
+}
+
+func TestEndDates_RequestsOfVersion7(t *testing.T) {
+	t.Parallel()
+	runAroundActivation(t, "files with the date none", func(t *testing.T, f upgradeFixture) {
+		f.apply(endSchedule(dev, "acme", 1))
+		f.passHours(1)
+		files := manifestOfFlags(datedFlag(t, enddate.Dates{"acme": evaluator.NoEndDate, "globex": ""}))
+		f.mustApplyFiles(dev, files, &writeOptions{ChangeTitle: "permanent"})
+		f.upgrade()
+		require.NoError(t, f.applyRequest())
+		require.Equal(t, []string{"acme", "globex"}, f.servedKeys())
+	})
+	runAroundActivation(t, "confirmed restore", func(t *testing.T, f upgradeFixture) {
+		f.apply(endSchedule(dev, "acme", 1))
+		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
+		f.accepted(f.restore(&writeOptions{ChangeTitle: "restore", ExpectedRevision: new(f.state().Index())}))
+		f.upgrade()
+		require.NoError(t, f.applyRequest())
+		require.Equal(t, []string{"acme", "globex"}, f.servedKeys())
+	})
+	runAroundActivation(t, "files from before the expiry", func(t *testing.T, f upgradeFixture) {
+		f.apply(endSchedule(dev, "acme", 1))
+		put := fsm.PutFlag{Scope: dev, Flag: trialFlag(t, `"acme","globex","hooli"`)}
+		f.apply(fsm.OpenChange{Scope: dev, Title: "old", Files: true, Commands: []fsm.Command{put}})
+		f.passHours(1)
+		f.upgrade()
+		require.NoError(t, f.applyRequest())
+		require.Equal(t, []string{"globex"}, f.servedKeys())
+		require.True(t, f.servesOn(dev, "trial", "hooli"))
+	})
+}
+
+func TestEndDates_PromotionsOfVersion7(t *testing.T) {
+	t.Parallel()
+	noApprovals := fsm.SetPolicy{Scope: staging, Policy: model.Policy{RequiredApprovals: new(0)}}
+	runAroundActivation(t, "copy", func(t *testing.T, f upgradeFixture) {
+		f.apply(noApprovals)
+		f.apply(endSchedule(dev, "acme", 1))
+		f.upgrade()
+		err := f.tryAction(fsm.TransitionChange{ID: f.promoteAll(dev, staging), Move: fsm.ChangeActionApply})
+		if f.version < stateversion.EndDates {
+			requireRejected(t, err, model.KindConflict, "add the target with its date in staging")
+			f.mustPut(staging, trialFlag(t, `"acme"`))
+			f.apply(endSchedule(staging, "acme", 1))
+			f.moveChange(f.admin, f.promoteAll(dev, staging), fsm.ChangeActionApply)
+		}
+		f.passHours(1)
+		require.False(t, f.servesOn(staging, "trial", "acme"))
+		require.True(t, f.servesOn(staging, "trial", "globex"))
+	})
+	for _, hours := range []int{1, 2} {
+		runAroundActivation(t, fmt.Sprint("rollback ", hours), func(t *testing.T, f upgradeFixture) {
+			f.apply(noApprovals)
+			f.mustPut(staging, trialFlag(t, `"hooli","initech"`))
+			f.apply(endSchedule(staging, "hooli", hours))
+			id := f.promoteAll(dev, staging)
+			point := fmt.Sprint(f.moveChange(f.admin, id, fsm.ChangeActionApply).GetRevision() - 1)
+			f.passHours(1)
+			f.upgrade()
+			err := f.tryAction(fsm.TransitionChange{ID: id, Move: fsm.ChangeActionRollback})
+			if f.version < stateversion.EndDates {
+				requireRejected(t, err, model.KindConflict, "hoist env revert staging --at "+point)
+				forced := f.accepted(f.Changes.Move(t.Context(), f.request(f.admin, &writeOptions{DryRun: true}), operations.FindChange,
+					fsm.TransitionChange{ID: id, Move: fsm.ChangeActionRollback, Force: true}))
+				require.Len(t, linesWith(forced.GetWarnings(), "hooli"), 1)
+				_, err = f.History.Revert(t.Context(), f.request(f.admin), staging, point)
+			}
+			require.NoError(t, err)
+			f.passHours(1)
+			require.False(t, f.servesOn(staging, "trial", "hooli"))
+			require.True(t, f.servesOn(staging, "trial", "initech"))
+		})
+	}
+}

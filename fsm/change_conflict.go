@@ -19,7 +19,8 @@ type conflict struct {
 	summary  messageText
 	values   func() messageText // the summary with both definitions, which may be large; nil for objects without versions
 
-	isOneValue bool // a command that sets one value again resolves it; only a merge sets this
+	isOneValue  bool // a command that sets one value again resolves it; only a merge sets this
+	isInContent bool // no later write has caused it
 }
 
 func killReason(reason string) messageText {
@@ -65,6 +66,7 @@ func (e *Environment) isConflictFreeKill(stateVersion int, change *Change) bool 
 
 // laterWrites returns a conflict for each write to an object of the request that the request has not accepted.
 func (e *Environment) laterWrites(stateVersion int, change *Change) (found []conflict) {
+	revertIndex := slices.IndexFunc(change.Commands(), isRevert)
 	for i, inner := range change.Commands() {
 		t := inner.target()
 		if k := e.killedAfter(t.Key, change.Base); k != nil && inner.Verb() == verbUnkill {
@@ -93,7 +95,8 @@ func (e *Environment) laterWrites(stateVersion int, change *Change) (found []con
 					t.Key, string(x.Progress.State), x.Revision)})
 		}
 		versions, base := e.versions(t.Object, t.Key), change.baseOf(nodeName(t.Object, t.Key))
-		if !isEditedAfter(versions, base, inner) {
+		isUndo := change.Reverts != "" || i < revertIndex // it gets the migrated end dates when it is applied
+		if !isEditedAfter(versions, base, inner) || isUndo && isPut(inner) && lastAuthoredRevision(versions) <= base {
 			if revision := e.switchedAfter(t.Key, base); revision > 0 && t.Object == model.ObjectFlag {
 				found = append(found, conflict{command: i, revision: revision,
 					summary: textf("flag %q was switched against its schedule at revision %d", t.Key, revision)})
@@ -217,6 +220,9 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 			}
 		}
 		blocker := m.newError(model.KindConflict, "%s, after the request was made; %s", x.summary, remedy)
+		if x.isInContent {
+			blocker = m.newError(model.KindConflict, "%s; %s", x.summary, remedy)
+		}
 		if blocker.Hint = remedy; x.revision > 0 { // otherwise no write to an object has caused it
 			blocker.Target = c.Commands()[x.command].target().String()
 		}

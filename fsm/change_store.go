@@ -128,8 +128,10 @@ func (ct *changeTransition) canMerge(commands []Command) bool {
 	if ct.draft.state.version < stateversion.MergedEdits {
 		return false
 	}
-	return ct.change.Reverts == "" && !slices.ContainsFunc(commands, func(c Command) bool { _, isRevert := c.(Revert); return isRevert })
+	return ct.change.Reverts == "" && !slices.ContainsFunc(commands, isRevert)
 }
+
+func isRevert(c Command) bool { return c.Verb() == verbRevert }
 
 // onlySegmentWrites reports whether every command replaces a segment or edits its members.
 func onlySegmentWrites(commands []Command) bool {

@@ -201,7 +201,10 @@ func (it *item) datedRecord() []byte {
 	if it == nil {
 		return nil
 	}
-	v := it.newestVersion()
+	return it.newestVersion().datedRecord()
+}
+
+func (v *itemVersion) datedRecord() []byte {
 	for v.delta != nil {
 		v = v.delta.previous
 	}

@@ -25,7 +25,7 @@ type expiryHistory struct {
 	// is still pending if a write has removed its key early. A key that is listed again is forgotten.
 	ended enddate.Dates
 
-	// unversioned has the latest dates of removed keys that no version shows; see UnversionedEndDates. It forgets keys like ended.
+	// unversioned has the latest dates of removed keys that their last versions lack; see UnversionedEndDates. It forgets keys like ended.
 	unversioned enddate.Dates
 
 	// The dates of state version 7, including those of removed keys, and the revision of their migration. Earlier versions lack them.
@@ -50,6 +50,12 @@ func (it *item) editedDigest() digest {
 	return it.digest()
 }
 
+// isUneditedSince reports whether only expiries and the migration of end dates have changed the item since it had a digest.
+func (it *item) isUneditedSince(earlier digest) bool {
+	authored := historyUpTo(it.versions, lastAuthoredRevision(it.versions))
+	return it.editedDigest() == earlier || len(authored) > 0 && authored[len(authored)-1].digest == earlier
+}
+
 // inputDigest identifies the last edit of an item without building the full record of a long list, unless the list has dates.
 func (it *item) inputDigest() digest {
 	if v := it.newestVersion(); v.delta != nil && len(it.endDates()) == 0 {
@@ -59,8 +65,8 @@ func (it *item) inputDigest() digest {
 }
 
 // isEditedAfter reports whether a history has a write after a revision with which a command can conflict. Expiries count only for a
-// command that adds keys without a date, and could therefore bring one back for ever. The migration of end dates counts only for a command
-// that replaces the definition, and would therefore drop them.
+// command that adds keys without a date, and could therefore bring one back for ever. The migration of end dates counts only for a put,
+// which would drop them.
 func isEditedAfter(history []*itemVersion, revision uint64, c Command) bool {
 	if len(history) == 0 {
 		return false
@@ -68,7 +74,7 @@ func isEditedAfter(history []*itemVersion, revision uint64, c Command) bool {
 	if edit, ok := c.(EditMembers); ok && edit.Until == "" && len(edit.Add) > 0 {
 		return history[len(history)-1].Revision > revision
 	}
-	if isPut(c) || c.Verb() == verbRestoreFlag {
+	if isPut(c) {
 		edited, _ := history[len(history)-1].lastEdit()
 		return edited > revision
 	}
@@ -99,12 +105,11 @@ func (ie *itemEdit) nextExpiryHistory(history []*itemVersion) *expiryHistory {
 		h.editRevision, _ = ie.before.newestVersion().lastEdit()
 		h.editDigest = ie.before.editedDigest()
 	}
-	removed := ie.removedDatedKeys()
-	if len(ie.leftOut) > 0 && ie.before != nil {
-		backdated := decodeDatedItem(ie.kind, ie.before.fullVersion().Record).Listed(ie.leftOut)
-		removed, h.unversioned = removed.With(backdated), h.unversioned.With(backdated).Latest(maxUnversionedDates)
+	unversioned := ie.unversionedDates(history)
+	if len(unversioned) > 0 {
+		h.unversioned = h.unversioned.With(unversioned).Latest(maxUnversionedDates)
 	}
-	if len(removed) > 0 {
+	if removed := ie.removedDatedKeys().Filter(func(key string) bool { return unversioned[key] == "" }); len(removed) > 0 {
 		h.ended = h.listedInFiles(ie.kind, fileRecordOf(history), h.ended.With(removed))
 	}
 	switch {
@@ -116,6 +121,31 @@ func (ie *itemEdit) nextExpiryHistory(history []*itemVersion) *expiryHistory {
 		h.ended, h.unversioned = added.Unlisted(h.ended), added.Unlisted(h.unversioned)
 	}
 	return new(h)
+}
+
+// unversionedDates returns the dates of the keys that the edit removes by giving them a past date, or by undoing their return.
+func (ie *itemEdit) unversionedDates(history []*itemVersion) (dates enddate.Dates) {
+	if ie.isRestored() {
+		for i := range history {
+			h := expiriesOf(history[:i+1])
+			dates = dates.With(expiredIn(history[max(i-1, 0) : i+1])).With(h.ended).With(h.unversioned)
+		}
+	}
+	if len(dates)+len(ie.leftOut) == 0 || ie.before == nil || ie.after == nil {
+		return nil
+	}
+	return decodeDatedItem(ie.kind, ie.before.fullVersion().Record).Listed(ie.datedItem().Unlisted(dates.With(ie.leftOut)))
+}
+
+// expiredIn returns the dates that the expiries of a history have removed. The first version has no predecessor, so it does not count.
+func expiredIn(history []*itemVersion) (expired enddate.Dates) {
+	for i := 1; i < len(history); i++ {
+		if isExpiry(history[i].Verb) {
+			left := enddate.InRecord(history[i].datedRecord())
+			expired = expired.With(enddate.InRecord(history[i-1].datedRecord()).Filter(func(key string) bool { return left[key] == "" }))
+		}
+	}
+	return expired
 }
 
 // listedInFiles returns the removed keys that the files list without that date. State version 7 did not record every apply, so the files

@@ -108,5 +108,5 @@ func (v *EnvironmentView) DatedRecord(node string) (record []byte, hasExpired bo
 	if version == nil {
 		return nil, false
 	}
-	return withBase([]*itemVersion{version})[0].Record, isExpiry(version.Verb)
+	return version.datedRecord(), isExpiry(version.Verb)
 }

@@ -49,9 +49,7 @@ func (d guardDraft) newUndo() *guardUndo {
 	var images []undoImage
 	overrides := map[string]overrideUndo{}
 	for _, t := range d.changedEdits {
-		deletedEnds := selectOverrides(t.oldOverrides, func(x model.Override) bool {
-			return d.schedules().describesEndDate(x.Schedule) && isPendingEnd(x) && !slices.ContainsFunc(t.overrides, ownedBy(x.Owner))
-		})
+		deletedEnds := d.schedules().deletedEnds(t)
 		if d.changesOverridesRevertibly(t) || len(t.endedOccurrences) > 0 || len(deletedEnds) > 0 && t.before != t.after {
 			undo := overrideUndo{
 				DeletedEnds: deletedEnds,

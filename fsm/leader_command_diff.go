@@ -104,7 +104,7 @@ func (restore Restore) diff(env *Environment, d *CommandDiff) {
 	case PutSegment:
 		after.Segments = []*evaluator.Segment{put.Segment}
 	case PutFlag:
-		after.Flags = []*evaluator.Flag{put.Flag}
+		after.Flags = []*evaluator.Flag{env.WithMigratedDates(put.Flag, restore.Revision)}
 	}
 	d.put(after)
 }

@@ -65,8 +65,8 @@ func (e *Environment) revivedKeys(kind model.ObjectKind, key string, now int64, 
 	return decodeDatedItem(kind, e.historyOf(kind, key).current).Unlisted(dates)
 }
 
-// UnversionedEndDates returns the end dates of an item's removed keys that none of its versions shows. Such a date had passed when it was
-// written, or was a schedule of state version 7. The result must not be modified.
+// UnversionedEndDates returns the end dates of an item's removed keys that the last version with the key lacks. Such a date had passed
+// when it was written, preceded an undone return of its key, or was a schedule of state version 7. The result must not be modified.
 func (s *State) UnversionedEndDates(e *Environment, kind model.ObjectKind, key string) enddate.Dates {
 	if s.version >= stateversion.EndDates {
 		return expiriesOf(e.versions(kind, key)).unversioned
@@ -85,7 +85,7 @@ type noticeFinder struct {
 }
 
 func (f *noticeFinder) addCommands(commands []Command) {
-	isRevert := slices.ContainsFunc(commands, func(c Command) bool { return c.Verb() == verbRevert })
+	hasRevert := slices.ContainsFunc(commands, isRevert)
 	for _, c := range commands {
 		switch c := c.(type) {
 		case EditMembers:
@@ -96,7 +96,7 @@ func (f *noticeFinder) addCommands(commands []Command) {
 		case Restore:
 			f.addRestore(c)
 		case PutFlag, PutSegment:
-			if it := writtenItem(c); isRevert {
+			if it := writtenItem(c); hasRevert {
 				f.addCopy(c.target().Object, c.target().Key, it.Canonical())
 			} else if len(it.Dates()) > 0 {
 				f.add(nodeOf(c), it.Dates(), nil)
@@ -130,7 +130,7 @@ func (f *noticeFinder) addAction(move TransitionChange) {
 	switch f.now = max(f.now, change.StartTime()); {
 	case change.detail != nil && (move.Move == ChangeActionRollback || change.Reverts != ""):
 		for _, m := range change.detail.images {
-			f.addUndo(m.kind, m.key, m.record(), cmp.Or(m.origin, &definitionOrigin{revision: latestRevision}).revision)
+			f.addUndo(m.kind, m.key, m.record(), cmp.Or(m.origin, &definitionOrigin{}).revision)
 		}
 	case change.Kind != ChangePromotion:
 		if f.addCommands(change.Commands()); len(f.notices) > 0 { // a later write may have postponed those dates

@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/internal/definitions/revival"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
@@ -18,7 +19,7 @@ import (
 
 // Revivals returns the targets that a restore, a revert, flag files, a promotion or its rollback would make permanent. For an action on a
 // change request, it checks the request's content. archived may have audit events that the state no longer keeps.
-func (s *State) Revivals(c Command, archived ...model.Written) []enddate.Revival {
+func (s *State) Revivals(c Command, archived ...model.Written) []revival.Targets {
 	e, ok := s.Environment(c.target().Tenant, c.target().Environment)
 	if !ok {
 		return nil
@@ -27,6 +28,7 @@ func (s *State) Revivals(c Command, archived ...model.Written) []enddate.Revival
 	switch c := c.(type) {
 	case TransitionChange:
 		if change, ok := e.Change(c.ID); ok && change.isAdvancedBy(c.Move) {
+			f.isExtended = c.Move == ChangeActionEdit
 			return f.ofChange(s.withMerge(e, change))
 		}
 	case Batch:
@@ -54,11 +56,14 @@ func (s *State) CheckRevivals(action TransitionChange) *model.Error {
 	if c.Status == ChangeCompleted {
 		remedy = fmt.Sprintf("run hoist env revert %s --at %d, which keeps end dates but also reverts all later writes, "+
 			"or run hoist promotion rollback %s --force and then remove these targets", e.key, c.Executed-1, c.ID)
+		if len(found[0].Unknown) == 0 {
+			remedy = "run hoist cluster finalize and repeat the action, or " + remedy
+		}
 	} else if c.Kind == ChangePromotion {
-		remedy = fmt.Sprintf("run hoist cluster finalize, or add the target with its date in %s, and then promote again", e.key)
+		remedy = fmt.Sprintf("run hoist cluster finalize, or add the target with its date in %s in the web UI, and promote again", e.key)
 	}
 	return &model.Error{Kind: model.KindConflict, Op: action.Verb(), Target: action.target().String(),
-		Detail: fmt.Sprintf("%s; %s", found[0], remedy)}
+		Detail: found[0].Summary() + "; " + remedy}
 }
 
 // isAdvancedBy reports whether an action writes the content of the request, or is a step towards that.
@@ -66,15 +71,15 @@ func (c *Change) isAdvancedBy(action ChangeAction) bool {
 	if action == ChangeActionRollback {
 		return c.Status == ChangeCompleted && c.detail != nil
 	}
-	return c.Open() &&
-		slices.Contains([]ChangeAction{ChangeActionEdit, ChangeActionApprove, ChangeActionSchedule, ChangeActionApply, ChangeActionDue}, action)
+	steps := []ChangeAction{ChangeActionEdit, ChangeActionApprove, ChangeActionSchedule, ChangeActionApply, ChangeActionDue}
+	return c.Open() && slices.Contains(steps, action)
 }
 
 // revivalConflicts returns the revivals of a merged request as conflicts for its verdict.
 func (s *State) revivalConflicts(e *Environment, c *Change) (found []conflict) {
 	for _, r := range (&revivalFinder{state: s, env: e}).ofChange(c) {
 		at := slices.IndexFunc(c.Commands(), func(command Command) bool { return nodeOf(command) == nodeName(model.ObjectFlag, r.Flag) })
-		found = append(found, conflict{command: at, summary: verbatim(r.String())})
+		found = append(found, conflict{command: at, summary: verbatim(r.Summary()), isInContent: true})
 	}
 	return found
 }
@@ -83,10 +88,12 @@ type revivalFinder struct {
 	state    *State
 	env      *Environment
 	archived []model.Written
+
+	isExtended bool // a write is being added to the request
 }
 
 // ofChange omits the targets that the request names, because its author has chosen them. merge.AllTargets names all targets of a flag.
-func (f *revivalFinder) ofChange(c *Change) (found []enddate.Revival) {
+func (f *revivalFinder) ofChange(c *Change) (found []revival.Targets) {
 	switch {
 	case c.Status == ChangeCompleted || c.Reverts != "":
 		found = f.ofRollback(c)
@@ -103,10 +110,10 @@ func (f *revivalFinder) ofChange(c *Change) (found []enddate.Revival) {
 			return nil
 		}
 	}
-	return slices.DeleteFunc(found, enddate.Revival.IsEmpty)
+	return slices.DeleteFunc(found, revival.Targets.IsEmpty)
 }
 
-func (f *revivalFinder) ofRollback(c *Change) (found []enddate.Revival) {
+func (f *revivalFinder) ofRollback(c *Change) (found []revival.Targets) {
 	for _, m := range c.detail.images {
 		if m.kind == model.ObjectFlag && m.before != nil {
 			found = append(found, f.ofUndo(m.flag()))
@@ -115,7 +122,7 @@ func (f *revivalFinder) ofRollback(c *Change) (found []enddate.Revival) {
 	return found
 }
 
-func (f *revivalFinder) ofPromotion(c *Change) (found []enddate.Revival) {
+func (f *revivalFinder) ofPromotion(c *Change) (found []revival.Targets) {
 	if f.state.version >= stateversion.EndDates {
 		return nil
 	}
@@ -124,25 +131,27 @@ func (f *revivalFinder) ofPromotion(c *Change) (found []enddate.Revival) {
 		return nil
 	}
 	for _, step := range p.steps {
-		if dates := scheduledEnds(p.source.Overrides(step.key)); step.kind == model.ObjectFlag && len(dates) > 0 {
-			stored := enddate.Of(f.env.flagAsOf(step.key, latestRevision))
-			found = append(found, enddate.Revival{Flag: step.key, Dates: stored.Unlisted(dates)})
+		dates := scheduledEnds(p.source.Overrides(step.key))
+		if step.kind == model.ObjectFlag && step.source != nil && len(dates) > 0 {
+			source, stored := enddate.Of(step.source.Flag()), enddate.Of(f.env.flagAsOf(step.key, latestRevision))
+			kept := source.Unedited(stored, dates).With(scheduledEnds(f.env.Overrides(step.key)))
+			found = append(found, revival.Targets{Flag: step.key, Dates: dates.Filter(func(key string) bool { return kept[key] == "" })})
 		}
 	}
 	return found
 }
 
 // ofCommands omits the targets for which the commands create a schedule.
-func (f *revivalFinder) ofCommands(commands []Command, isFromFiles bool) (found []enddate.Revival) {
-	isRevert := slices.ContainsFunc(commands, func(c Command) bool { return c.Verb() == verbRevert })
+func (f *revivalFinder) ofCommands(commands []Command, isFromFiles bool) (found []revival.Targets) {
+	revertIndex := slices.IndexFunc(commands, isRevert)
 	scheduled := map[string]enddate.Dates{}
-	for _, c := range commands {
+	for i, c := range commands {
 		if restore, ok := c.(Restore); ok && restore.Object == model.ObjectFlag {
 			if put, ok := restore.write(f.env, nil).(PutFlag); ok {
 				found = append(found, f.ofUndo(put.Flag))
 			}
-		} else if put, ok := c.(PutFlag); ok && isRevert {
-			found = append(found, f.ofUndo(put.Flag))
+		} else if put, ok := c.(PutFlag); ok && revertIndex >= 0 {
+			found = append(found, f.ofRevert(put.Flag, i > revertIndex))
 		} else if ok && isFromFiles {
 			found = append(found, f.ofFiles(put.Flag))
 		} else if dates, ok := f.env.endDatesSetBy(c); ok {
@@ -152,10 +161,10 @@ func (f *revivalFinder) ofCommands(commands []Command, isFromFiles bool) (found 
 	for i, r := range found {
 		found[i] = r.Filter(func(key string) bool { return scheduled[r.Flag][key] == "" })
 	}
-	return slices.DeleteFunc(found, enddate.Revival.IsEmpty)
+	return slices.DeleteFunc(found, revival.Targets.IsEmpty)
 }
 
-func (f *revivalFinder) ofUndo(flag *evaluator.Flag) enddate.Revival {
+func (f *revivalFinder) ofUndo(flag *evaluator.Flag) revival.Targets {
 	r := f.ofDefinition(flag)
 	if f.state.version >= stateversion.EndDates {
 		r.Dates = nil // see restoreMigratedDates
@@ -163,20 +172,29 @@ func (f *revivalFinder) ofUndo(flag *evaluator.Flag) enddate.Revival {
 	return r
 }
 
+// ofRevert is ofUndo for a put in the request of a revert. A put that was added later runs after the revert, so it gets no migrated dates.
+func (f *revivalFinder) ofRevert(flag *evaluator.Flag, isAdded bool) revival.Targets {
+	r := f.ofUndo(flag)
+	if isAdded || f.isExtended {
+		r.Dates = r.Dates.With(f.env.WithMigratedDates(flag, 0).Until)
+	}
+	return r
+}
+
 // ofFiles omits the targets that are new in the files.
-func (f *revivalFinder) ofFiles(flag *evaluator.Flag) enddate.Revival {
+func (f *revivalFinder) ofFiles(flag *evaluator.Flag) revival.Targets {
 	r := f.ofDefinition(flag)
 	r.Dates = f.env.everListedInFiles(flag.Key, r.Dates)
 	added := unlistedInAll(historyUpTo(f.env.versions(model.ObjectFlag, flag.Key), r.Deletion), r.Unknown)
 	return r.Filter(func(key string) bool { return added[key] == "" })
 }
 
-func (f *revivalFinder) ofDefinition(flag *evaluator.Flag) enddate.Revival {
+func (f *revivalFinder) ofDefinition(flag *evaluator.Flag) revival.Targets {
 	it, history := enddate.Of(flag), f.env.versions(model.ObjectFlag, flag.Key)
 	if !it.ListsKeys() || !f.hadEndSchedules(flag.Key, 0) {
-		return enddate.Revival{}
+		return revival.Targets{}
 	}
-	r := enddate.Revival{Flag: flag.Key, Dates: f.env.RevivedKeys(PutFlag{Flag: flag}, math.MaxInt64)}
+	r := revival.Targets{Flag: flag.Key, Dates: f.env.RevivedKeys(PutFlag{Flag: flag}, math.MaxInt64)}
 	for i, v := range slices.Backward(history) {
 		if v.Record == nil && f.hadEndSchedules(flag.Key, v.Revision) {
 			unknown := unlistedInAll(history[i:], it.Undated(it.AllKeys())).Filter(func(key string) bool { return r.Dates[key] == "" })

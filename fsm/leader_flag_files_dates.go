@@ -12,7 +12,8 @@ import (
 
 // hasEndDates reports whether the item has dates, or has had some that still matter to its files.
 func (h itemHistory) hasEndDates() bool {
-	return len(expiriesOf(h.versions).ended)+len(h.unmigrated)+len(enddate.InRecord(h.lastDefinition())) > 0
+	expiries := expiriesOf(h.versions)
+	return len(expiries.ended)+len(expiries.unversioned)+len(h.unmigrated)+len(enddate.InRecord(h.lastDefinition())) > 0
 }
 
 // lastDefinition returns the current definition. For an item that was deleted although its files have it, it returns the deleted one.
@@ -39,12 +40,14 @@ func (h itemHistory) resolveEndDates(files, record []byte, o drift.Options) date
 	own, recorded := decodeDatedItem(h.kind, files), decodeDatedItem(h.kind, record)
 	current := decodeDatedItem(h.kind, h.lastDefinition())
 	expiries := expiriesOf(h.versions)
+	unversioned := own.Unedited(recorded.WithDates(nil), expiries.unversioned) // a date in the files takes precedence
+	expiries.ended = expiries.ended.With(unversioned)
 	expired := expiries.ended.With(h.unmigrated).Due(o.Now)
 	pending := expiries.ended.Filter(func(key string) bool { return expired[key] == "" }) // of the keys that were removed early
 	stored := cmp.Or(recorded, own).Listed(pending).With(current.Dates())
 	var ended enddate.Dates
 	if !o.Force {
-		ended = own.Unedited(cmp.Or(recorded, own.WithDates(nil)), expired)
+		ended = own.Unedited(cmp.Or(recorded, own.WithDates(nil)), expired).With(unversioned.Due(o.Now))
 		ended = ended.With(own.Undated(recorded.Unlisted(expiries.endedInVersion7().With(h.unmigrated).Due(o.Now))))
 	}
 	revived := current.Unlisted(own.Undated(recorded.Dates().Due(o.Now).With(expired)))

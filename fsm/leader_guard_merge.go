@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/internal/replay/enddate"
 	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
@@ -82,7 +83,7 @@ func (l *guardList) failedDuring(g *storedGuard) []*storedGuard {
 // reverseObject applies the reverse edits of g and of the failed guards to one object of g.
 func (e *Environment) reverseObject(g *storedGuard, index int, failed []*storedGuard) (*reversal, error) {
 	m := &g.undo.images[index]
-	r := &reversal{undoImage: m, node: nodeName(m.kind, m.key), present: e.currentRecord(m), written: g.undo.written.images[index].record(),
+	r := &reversal{undoImage: m, node: nodeName(m.kind, m.key), present: e.currentRecord(m), written: e.writtenRecord(g, index),
 		earlier: [][]byte{m.record()}}
 	reverted, left, err := reverseEdit(m.kind, m.record(), r.written, r.present)
 	if r.reverted = reverted; left != "" {
@@ -94,13 +95,31 @@ func (e *Environment) reverseObject(g *storedGuard, index int, failed []*storedG
 		}
 		at := slices.IndexFunc(other.undo.images, func(x undoImage) bool { return x.kind == m.kind && x.key == m.key })
 		before := other.undo.images[at].record()
-		r.reverted, _, err = reverseEdit(m.kind, before, other.undo.written.images[at].record(), r.reverted)
+		r.reverted, _, err = reverseEdit(m.kind, before, e.writtenRecord(other, at), r.reverted)
 		r.earlier = append(r.earlier, before)
 	}
 	if earlier := e.failedMeanwhile(g, m); earlier != nil && len(r.earlier) == 1 && r.isExact() && !e.hasDefinition(m) {
 		return r, fmt.Errorf("its earlier definition has failed guard %s", earlier.ID)
 	}
 	return r, err
+}
+
+// writtenRecord returns what the write of g has made of one object. If the write edited a key that has expired since, that expiry is a
+// part of the write, and not a later change.
+func (e *Environment) writtenRecord(g *storedGuard, index int) []byte {
+	m, record := &g.undo.images[index], g.undo.written.images[index].record()
+	dates, history := enddate.InRecord(record), e.versions(m.kind, m.key)
+	if len(dates) == 0 || len(history) == 0 {
+		return record
+	}
+	expired := expiredIn(history)
+	if edited, _ := history[len(history)-1].lastEdit(); edited == g.Revision { // there may be more expiries than the history keeps
+		expired = dates
+	}
+	written := decodeDatedItem(m.kind, record)
+	unedited := written.Unedited(decodeDatedItem(m.kind, m.record()), dates)
+	expired = dates.Filter(func(key string) bool { return expired[key] == dates[key] && unedited[key] == "" })
+	return written.WithoutKeys(decodeDatedItem(m.kind, e.currentRecord(m)).Unlisted(expired)).Canonical()
 }
 
 // reverseEdit returns the present record without the edit from before to written. left describes a later change that keeps a part of that

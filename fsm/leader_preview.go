@@ -104,7 +104,7 @@ func (s *State) previewEnvironment(e *Environment, by model.Actor, write func(*d
 			t.recorder().addVersion(edit)
 		case edit.after != nil:
 			version := edit.editedVersion()
-			version.Verb = edit.verb
+			version.Verb, version.At, version.expiries = edit.verb, s.now, edit.nextExpiryHistory(e.versions(edit.kind, edit.key))
 			edit.after.setVersions([]*itemVersion{version})
 		}
 	}

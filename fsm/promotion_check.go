@@ -216,7 +216,7 @@ func (e *Environment) Drift(c *Change) (items []ChangeItem, kept bool) {
 	}
 	for i := range c.detail.images {
 		m := &c.detail.images[i]
-		if it, ok := e.item(m.kind, m.key); digestAt(e, m.kind, m.key) == m.after || ok && it.editedDigest() == m.after {
+		if it, ok := e.item(m.kind, m.key); digestAt(e, m.kind, m.key) == m.after || ok && it.isUneditedSince(m.after) {
 			continue
 		}
 		item := ChangeItem{Key: m.key, Kind: m.itemKind(e), Change: ChangeModified, Before: e.recordOf(m)}

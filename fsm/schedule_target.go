@@ -119,7 +119,30 @@ func (d scheduleDraft) storeDerivedEnd(t *itemEdit, id string) {
 
 // endsOfExclusions returns the derived schedules of the targets that get the off value, which a kill suspends.
 func (d scheduleDraft) endsOfExclusions(t *itemEdit) []model.Override {
-	f, dates := t.flagDefinition(), enddate.Dates{}
+	return d.derivedEnds(t, exclusionDates(t.flagDefinition()))
+}
+
+// deletedEnds returns the schedules of the end dates that an edit deletes. They include the derived schedules of the off targets that it
+// changes, which a later kill would have suspended.
+func (d scheduleDraft) deletedEnds(t *itemEdit) []model.Override {
+	deleted := selectOverrides(t.oldOverrides, func(x model.Override) bool {
+		return d.describesEndDate(x.Schedule) && isPendingEnd(x) && !slices.ContainsFunc(t.overrides, ownedBy(x.Owner))
+	})
+	if t.kind != model.ObjectFlag || len(t.before.endDates()) == 0 {
+		return deleted
+	}
+	before := t.before.Flag()
+	dates := withoutScheduledEnds(exclusionDates(before), t.oldOverrides)
+	if t.after != nil {
+		unedited := t.datedItem().Unedited(enddate.Of(before), dates)
+		dates = dates.Filter(func(key string) bool { return unedited[key] == "" })
+	}
+	return append(deleted, deriveEndSchedules(t.key, dates, t.before.newestVersion().Version)...)
+}
+
+// exclusionDates returns the dates of the targets that get the off value.
+func exclusionDates(f *evaluator.Flag) enddate.Dates {
+	dates := enddate.Dates{}
 	isOffList := func(r evaluator.Rule) bool { return r.IsTargetList() && hasOffValue(f, r.Then.Variant) }
 	if len(f.Until) == 0 || !slices.ContainsFunc(f.Rules, isOffList) {
 		return nil
@@ -129,7 +152,7 @@ func (d scheduleDraft) endsOfExclusions(t *itemEdit) []model.Override {
 			dates[key] = f.Until[key]
 		}
 	}
-	return d.derivedEnds(t, dates)
+	return dates
 }
 
 // setEndDates writes the dates of schedules to the definition, as far as their keys are targets.

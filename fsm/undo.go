@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -51,9 +52,7 @@ func (d *draft) restoreImage(t *itemEdit, m *undoImage, verb string) {
 		}
 	}
 	d.markRestored(t, m.origin)
-	if m.origin != nil {
-		d.restoreMigratedDates(t, m.origin.revision)
-	}
+	d.restoreMigratedDates(t, cmp.Or(m.origin, &definitionOrigin{}).revision)
 }
 
 // markRestored records that the current definition of an item edit is an earlier one.

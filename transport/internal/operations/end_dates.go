@@ -10,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/definitions/revival"
 	"github.com/hoistflags/hoist/internal/format/knownfields"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
 	"github.com/hoistflags/hoist/transport/internal/problem"
@@ -132,7 +133,7 @@ func endDateWarnings(state *fsm.State, c fsm.Command, startAt string) (warnings 
 		if len(n.Removed) > 0 {
 			warnings = append(warnings, problem.New(problem.EndDateRemoved,
 				"%s loses the end date of %s, because the copied version has none; set the date again with --until",
-				nodeText(n.Node), n.Removed.Text()))
+				nodeText(n.Node), revival.KeysText(n.Removed)))
 		}
 	}
 	if more := len(notices) - maxItems; more > 0 {
@@ -154,10 +155,10 @@ func revivedKeyWarnings(state *fsm.State, scope model.Scope, put fsm.Command) pr
 
 func revivedText(node string, dates enddate.Dates) string {
 	return fmt.Sprintf("%s gets back a key that has expired, now without an end date: %s; if that is not intended, remove the key",
-		nodeText(node), dates.Text())
+		nodeText(node), revival.KeysText(dates))
 }
 
 func leftOutText(node string, dates enddate.Dates) string {
 	return fmt.Sprintf("%s leaves out %s, whose end date is before this write; to add a key again, give it a later date or none",
-		nodeText(node), dates.Text())
+		nodeText(node), revival.KeysText(dates))
 }

@@ -143,11 +143,17 @@ func writtenOver(list, stored trialList) trialList {
 	return result
 }
 
-// store records a write to dev. A listed key that gets a past date counts as having expired then.
+// store records a write to dev. The cluster must remember the past date that it gives to a listed key.
 func (w *trialWorld) store(written trialList) {
-	w.trackRemovedKeys()
-	w.previous = w.previous.With(w.definition(w.previous).Listed(written.Due(time.Now().UnixMilli())))
+	for key, date := range w.definition(w.lists[dev]).Listed(written.Due(time.Now().UnixMilli())) {
+		require.Equal(w.t, date, w.unversionedDates()[key], key)
+	}
 	w.lists[dev] = unexpired(written)
+}
+
+// unversionedDates is not modelled, because what an undo adds to it depends on the length of the history.
+func (w *trialWorld) unversionedDates() trialList {
+	return w.state().UnversionedEndDates(w.env(dev), w.object, "trial")
 }
 
 func (w *trialWorld) check() {
@@ -171,7 +177,7 @@ func (w *trialWorld) trackRemovedKeys() {
 			w.removed[key] = date
 		}
 	}
-	for key := range w.lists[dev] {
+	for key := range w.lists[dev].With(w.unversionedDates()) {
 		delete(w.removed, key)
 	}
 	w.previous = w.lists[dev]
@@ -275,11 +281,12 @@ func (w *trialWorld) applyEditedFiles()    { w.applyFiles(w.randomList()) }
 func (w *trialWorld) applyUnchangedFiles() { w.applyFiles(w.files) }
 
 func (w *trialWorld) applyFiles(files trialList) {
-	stored := w.definition(w.files).Listed(unexpired(w.removed)).With(w.lists[dev])
+	former := w.definition(w.files).Listed(w.definition(files).Undated(w.unversionedDates()))
+	stored := w.definition(w.files).Listed(unexpired(w.removed.With(former))).With(w.lists[dev])
 	written := files.Filter(func(key string) bool {
 		_, isListed := stored[key]
 		declared, wasInFiles := w.files[key]
-		return isListed || w.removed[key] == "" || !wasInFiles || declared != files[key]
+		return isListed || former[key] == "" && (w.removed[key] == "" || !wasInFiles || declared != files[key])
 	})
 	undeclared := stored.Filter(func(key string) bool { return w.files[key] != stored[key] })
 	w.applyRecord(dev, w.definition(files).Canonical())

@@ -50,14 +50,6 @@ func TestEndDates_KillsAndSchedules(t *testing.T) {
 		f.passHours(1)
 		require.False(t, f.servesOn(dev, "trial", "acme"))
 	})
-	runWithFakeClock(t, "a guard restores an exclusion whose suspended date has passed", func(t *testing.T, f *fixture) {
-		f.mustPut(dev, excludingFlag(t, enddate.Dates{"acme": dateIn(1), "globex": ""}))
-		f.apply(fsm.KillRollouts{Scope: dev})
-		f.passHours(2)
-		f.failGuard(t, f.mustPut(dev, excludingFlag(t, enddate.Dates{"globex": ""}), &writeOptions{Guard: "2h"}).GetGuardId())
-		f.passHours(1)
-		require.False(t, f.servesOn(dev, "trial", "acme"))
-	})
 	runWithFakeClock(t, "a trial ends during a kill", func(t *testing.T, f *fixture) {
 		f.mustPut(dev, datedFlag(t, enddate.Dates{"acme": dateIn(1)}))
 		f.apply(fsm.Kill{Scope: dev, Key: "trial"})

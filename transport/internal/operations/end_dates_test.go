@@ -300,6 +300,11 @@ func TestEndDates_FilesKeepRemovalByPastDate(t *testing.T) {
 			w.addKey("acme", dateIn(1), nil)
 			w.addKey("acme", dateIn(-1), nil)
 		},
+		"request": func(w *trialWorld) {
+			opened := w.addKey("acme", dateIn(-1), &writeOptions{ChangeTitle: "end"})
+			require.Empty(w.t, linesWith(opened.GetWarnings(), "overwrites this write"))
+			w.moveChange(w.admin, opened.GetChangeId(), fsm.ChangeActionApply)
+		},
 		"late request": func(w *trialWorld) {
 			id := w.addKey("acme", dateIn(1), &writeOptions{ChangeTitle: "end"}).GetChangeId()
 			w.passHours(2)

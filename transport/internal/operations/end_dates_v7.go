@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/internal/definitions/revival"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/transport/internal/history"
@@ -71,13 +72,13 @@ func lastDeletion(versions []fsm.Version) uint64 {
 	return 0
 }
 
-func hasUnknownDates(r enddate.Revival) bool { return len(r.Unknown) > 0 }
+func hasUnknownDates(r revival.Targets) bool { return len(r.Unknown) > 0 }
 
-// revival returns the revival of a write to one flag. If the state's audit events leave dates unknown, it also reads and returns the
+// findRevival returns the revival of a write to one flag. If the state's audit events leave dates unknown, it also reads and returns the
 // flag's archived events.
-func (l *AuditLog) revival(
+func (l *AuditLog) findRevival(
 	ctx context.Context, state *fsm.State, write fsm.Command,
-) (r enddate.Revival, events []model.Written, err error) {
+) (r revival.Targets, events []model.Written, err error) {
 	found, t := state.Revivals(write), fsm.TargetOf(write)
 	if slices.ContainsFunc(found, hasUnknownDates) {
 		filter := model.AuditFilter{Tenant: t.Tenant, Environment: t.Environment, Target: "flag/" + found[0].Flag}
@@ -99,7 +100,7 @@ func (l *AuditLog) checkEndDatesKnown(
 	}
 	restore := fsm.Restore{Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()},
 		Object: model.ObjectFlag, Key: flag.Key, Revision: revision, Record: string(flag.Canonical())}
-	r, events, err := l.revival(ctx, state, restore)
+	r, events, err := l.findRevival(ctx, state, restore)
 	if err != nil || !hasUnknownDates(r) {
 		return err
 	}
@@ -115,7 +116,7 @@ func (l *AuditLog) checkEndDatesKnown(
 // those whose dates have passed.
 func (m Manifests) keepFormerEnds(ctx context.Context, p *filesPlan, files fsm.Content) error {
 	for _, c := range p.commands {
-		r, _, err := m.audit.revival(ctx, p.state, fsm.Batch{Scope: p.scope, Files: true, Commands: []fsm.Command{c}})
+		r, _, err := m.audit.findRevival(ctx, p.state, fsm.Batch{Scope: p.scope, Files: true, Commands: []fsm.Command{c}})
 		if err != nil {
 			return err
 		}
@@ -124,7 +125,8 @@ func (m Manifests) keepFormerEnds(ctx context.Context, p *filesPlan, files fsm.C
 		}
 		declared := files.Flags[slices.IndexFunc(files.Flags, func(f *evaluator.Flag) bool { return f.Key == r.Flag })].Until
 		if r = r.Filter(func(key string) bool { return declared[key] == "" }); hasUnknownDates(r) && !p.options.Force {
-			return revivalError(c, r, "in the flag files, remove the temporary targets and give the others the date none, or apply with --force")
+			return revivalError(c, r,
+				"in the flag files, remove the temporary targets and give the others the date none, or apply with --force")
 		}
 		if p.state.ClusterVersion() < stateversion.EndDates {
 			pending := r.Dates.Filter(func(key string) bool { return r.Dates.At(key) > p.options.Now })
@@ -134,8 +136,30 @@ func (m Manifests) keepFormerEnds(ctx context.Context, p *filesPlan, files fsm.C
 	return nil
 }
 
-func revivalError(c fsm.Command, r enddate.Revival, remedy string) error {
-	return &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: fsm.TargetOf(c).String(), Detail: fmt.Sprintf("%s; %s", r, remedy)}
+// checkingRecreation returns the builder of a put. If the put creates a deleted flag again, as Terraform does with an unchanged
+// configuration, the builder rejects the flag's former targets whose dates are unknown.
+func (items Items) checkingRecreation(ctx context.Context, put fsm.PutFlag, builder commandBuilder) commandBuilder {
+	env, ok := items.store.State().Environment(put.Tenant, put.Environment)
+	if !ok {
+		return builder
+	}
+	if _, exists := env.Flag(put.Flag.Key); exists || len(env.History(model.ObjectFlag, put.Flag.Key)) == 0 || fsm.Check(put) != nil {
+		return builder
+	}
+	return computedCommand(func(state *fsm.State) (fsm.Command, error) {
+		r, _, err := items.audit.findRevival(ctx, state, fsm.Batch{Scope: put.Scope, Files: true, Commands: []fsm.Command{put}})
+		if err != nil {
+			return nil, err
+		}
+		if hasUnknownDates(r) {
+			return nil, revivalError(put, r, "create the flag without them, and then add the targets that you need")
+		}
+		return builder.build(state)
+	})
+}
+
+func revivalError(c fsm.Command, r revival.Targets, remedy string) error {
+	return &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: fsm.TargetOf(c).String(), Detail: r.Summary() + "; " + remedy}
 }
 
 // revivedTargetPaths names the revivals of a new write, in the format of fsm.Change.Named. They have passed the checks above, which
@@ -158,7 +182,7 @@ func forcedRevivalWarnings(state *fsm.State, c fsm.Command) (warnings problem.Li
 	for _, r := range state.Revivals(c) {
 		passed := r.Dates.Due(currentTime(state).UnixMilli())
 		if r = r.Filter(func(key string) bool { return passed[key] == "" }); !r.IsEmpty() {
-			warnings = append(warnings, problem.New(problem.EndDateRemoved, "%s; remove them, or set their dates again", r))
+			warnings = append(warnings, problem.New(problem.EndDateRemoved, "%s; remove them, or set their dates again", r.Summary()))
 		}
 	}
 	return warnings.Limit(maxFlagWarnings, "%d more flags get targets without their end dates")

@@ -136,7 +136,7 @@ func TestEndDates_LostWithDeletedFlag(t *testing.T) {
 		f.apply(endSchedule(dev, "acme", 1))
 		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
 		deletion, recreated := f.state().Index(), f
-		recreated.first = f.mustPut(dev, trialFlag(t, `"globex"`)).GetRevision()
+		recreated.first = f.apply(fsm.PutFlag{Scope: dev, Flag: trialFlag(t, `"globex"`)}).Revision
 		f.mustPut(dev, trialFlag(t, `"hooli"`))
 		f.upgrade()
 		require.Empty(t, f.accepted(recreated.restore(&writeOptions{})).GetWarnings())
@@ -169,6 +169,16 @@ func TestEndDates_LostWithDeletedFlag(t *testing.T) {
 			require.Equal(t, []string{"acme", "globex"}, f.servedKeys())
 		})
 	}
+	runAroundActivation(t, "put", func(t *testing.T, f upgradeFixture) {
+		f.apply(endSchedule(dev, "acme", 1))
+		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
+		f.upgrade()
+		_, err := f.tryPut(dev, trialFlag(t, `"acme","globex"`))
+		requireRejected(t, err, model.KindConflict, "create the flag without them")
+		f.mustPut(dev, trialFlag(t, `"hooli"`))
+		f.mustPut(dev, trialFlag(t, `"globex"`))
+		require.Equal(t, []string{"globex"}, f.servedKeys())
+	})
 	runAroundActivation(t, "had no schedule", func(t *testing.T, f upgradeFixture) {
 		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
 		f.upgrade()

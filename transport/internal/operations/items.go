@@ -71,6 +71,9 @@ func (items Items) PutFlag(ctx context.Context, req Request, scope model.Scope, 
 	}
 	put := fsm.PutFlag{Scope: scope, Flag: flag}
 	builder := resolvingEndDates(req, put, putBuilder(req, ItemRef{scope, model.ObjectFlag, flag.Key, KindOf(flag)}, put))
+	if req.Options.GetChangeId() == "" || req.Options.GetReplaceChange() { // asChange checks the request that a put extends
+		builder = items.checkingRecreation(ctx, put, builder)
+	}
 	if !req.KnowsDisabledRules && len(flag.Rules) > 0 {
 		builder = keepingRulesDisabled(put, builder)
 	}

@@ -2976,8 +2976,8 @@ func (x *HistoryRequest) GetRead() *ReadOptions {
 type HistoryResponse struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Versions []*Version             `protobuf:"bytes,1,rep,name=versions,proto3" json:"versions,omitempty"`
-	// End dates of removed keys that no version shows, in RFC 3339: the date had passed when it was written, or was set before cluster
-	// version 8. It is only sent to a client that declares the field until.
+	// End dates of removed keys that the last version with the key lacks, in RFC 3339, such as a date that had passed when it was written.
+	// They are only sent to a client that declares the field until.
 	RemovedUntil  map[string]string `protobuf:"bytes,2,rep,name=removed_until,json=removedUntil,proto3" json:"removed_until,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Position      *Position         `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields

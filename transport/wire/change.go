@@ -15,7 +15,7 @@ func EncodeChange(env *fsm.Environment, c *fsm.Change, detail bool) *hoistv1.Cha
 		Id: c.ID, Kind: string(c.Kind), Status: string(c.Status), Environment: env.Key(), Title: c.Title, Notes: c.Notes,
 		Author: EncodeActor(c.Author), Approvals: encodeApprovals(c.Approvals), RequiredApprovals: int32(c.Required),
 		BaseRevision: c.Base, DiffHash: c.Hash, CreatedAt: millis(c.CreatedAt), ScheduledAt: optionalMillis(c.NotBefore), Timezone: c.Zone,
-		ExecutedAt: optionalMillis(c.ExecutedAt), ExecutedRevision: c.Executed, Cause: fsm.Reword(c.Cause), CorrelationId: c.Correlation,
+		ExecutedAt: optionalMillis(c.ExecutedAt), ExecutedRevision: c.Executed, Cause: causeOfChange(c), CorrelationId: c.Correlation,
 		Revision: c.Revision, Allowed: c.ActionNames(), Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers,
 		StartAt: optionalMillis(c.StartAt), RevertedPromotionId: c.Reverts, WrittenFlags: writtenFlags(c),
 	}
@@ -37,7 +37,7 @@ func EncodePromotion(state *fsm.State, env *fsm.Environment, c *fsm.Change, deta
 		RequiredApprovals: int32(c.Required), ScheduledAt: optionalMillis(c.NotBefore), Timezone: c.Zone, CreatedBy: EncodeActor(c.Author),
 		CreatedAt: millis(c.CreatedAt), ExecutedAt: optionalMillis(c.ExecutedAt),
 		ExecutedRevision: c.Executed, CorrelationId: c.Correlation,
-		Revision: c.Revision, Stale: state.Stale(env, c), Cause: fsm.Reword(c.Cause),
+		Revision: c.Revision, Stale: state.Stale(env, c), Cause: causeOfChange(c),
 		Allowed: c.ActionNames(), RollbackRequests: encodeApprovals(c.Undo),
 		Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers, StartAt: optionalMillis(c.StartAt), RollbackChangeId: c.RevertedBy,
 		KeepSegments: p.KeepSegments, ReplaceSegments: p.ReplaceSegments, WrittenFlags: writtenFlags(c),
@@ -108,4 +108,14 @@ func StepTexts(p *model.Plan) (texts []string) {
 		texts = append(texts, stepText(&step))
 	}
 	return texts
+}
+
+// causeOfChange returns why a change request or promotion has failed, was rejected, or was cancelled by the cluster.
+func causeOfChange(c *fsm.Change) string {
+	if n := len(c.Events); c.Cause == "" && n > 0 {
+		if last := c.Events[n-1]; last.Move == fsm.ChangeActionCancel && last.Actor.Kind == model.ActorSystem {
+			return fsm.Reword(last.Comment)
+		}
+	}
+	return fsm.Reword(c.Cause)
 }

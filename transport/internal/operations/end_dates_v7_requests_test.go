@@ -2,6 +2,7 @@ package operations_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/internal/replay/enddate"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/wire"
 )
 
 // openOldRequest opens a request that writes the first version again, as the release of state version 7 does.
@@ -49,7 +51,7 @@ func TestEndDates_OldRequestMakesNoTrialPermanent(t *testing.T) {
 		"deleted":       func(f upgradeFixture) { f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"}) },
 		"created again": func(f upgradeFixture) {
 			f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
-			f.mustPut(dev, trialFlag(f.t, `"globex"`))
+			f.putFlags(dev, trialFlag(f.t, `"globex"`))
 		},
 	}
 	runs := map[string]func(f upgradeFixture, id string) error{
@@ -57,6 +59,13 @@ func TestEndDates_OldRequestMakesNoTrialPermanent(t *testing.T) {
 		"extended": func(f upgradeFixture, id string) error {
 			f.upgrade()
 			if _, err := f.tryPut(dev, booleanFlag(f.t, "other"), &writeOptions{ChangeId: id}); err != nil {
+				return err
+			}
+			return f.applyRequest()
+		},
+		"extended in the same flag": func(f upgradeFixture, id string) error {
+			f.upgrade()
+			if _, err := f.tryPut(dev, trialFlag(f.t, `"acme","globex","hooli"`), &writeOptions{ChangeId: id}); err != nil {
 				return err
 			}
 			return f.applyRequest()
@@ -69,6 +78,8 @@ func TestEndDates_OldRequestMakesNoTrialPermanent(t *testing.T) {
 			f.applyAsSystem(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionDue})
 			require.False(f.t, f.storedChange(id).Open())
 			require.Equal(f.t, len(blockers) == 0, f.storedChange(id).Status == fsm.ChangeApplied)
+			cause := wire.EncodeChange(f.env(dev), f.storedChange(id), false).GetCause()
+			require.Equal(f.t, len(blockers) > 0, strings.Contains(cause, "acme"))
 			return nil
 		},
 	}
@@ -105,6 +116,27 @@ func TestEndDates_RequestsOfVersion7(t *testing.T) {
 		require.NoError(t, f.applyRequest())
 		require.Equal(t, []string{"acme", "globex"}, f.servedKeys())
 	})
+	runAroundActivation(t, "extended restore", func(t *testing.T, f upgradeFixture) {
+		f.apply(endSchedule(dev, "acme", 1))
+		f.mustPut(dev, trialFlag(t, `"globex"`))
+		f.upgrade()
+		id := f.accepted(f.restore(&writeOptions{ChangeTitle: "restore"})).GetChangeId()
+		f.mustPut(dev, trialFlag(t, `"acme","globex","hooli"`), &writeOptions{ChangeId: id})
+		require.NoError(t, f.applyRequest())
+		f.passHours(1)
+		require.Equal(t, []string{"globex"}, f.servedKeys())
+	})
+	for _, kind := range []string{"restore", "revert"} {
+		runAroundActivation(t, kind+" of another key", func(t *testing.T, f upgradeFixture) {
+			f.apply(endSchedule(dev, "acme", 1))
+			f.mustPut(dev, trialFlag(t, `"acme"`))
+			f.openOldRequest(kind)
+			f.upgrade()
+			require.NoError(t, f.applyRequest())
+			f.passHours(1)
+			require.Equal(t, []string{"globex"}, f.servedKeys())
+		})
+	}
 	runAroundActivation(t, "confirmed restore", func(t *testing.T, f upgradeFixture) {
 		f.apply(endSchedule(dev, "acme", 1))
 		f.apply(fsm.DeleteFlag{Scope: dev, Key: "trial"})
@@ -130,6 +162,7 @@ func TestEndDates_PromotionsOfVersion7(t *testing.T) {
 	noApprovals := fsm.SetPolicy{Scope: staging, Policy: model.Policy{RequiredApprovals: new(0)}}
 	runAroundActivation(t, "copy", func(t *testing.T, f upgradeFixture) {
 		f.apply(noApprovals)
+		f.mustPut(staging, excludingFlag(t, enddate.Dates{"acme": ""}))
 		f.apply(endSchedule(dev, "acme", 1))
 		f.upgrade()
 		err := f.tryAction(fsm.TransitionChange{ID: f.promoteAll(dev, staging), Move: fsm.ChangeActionApply})
@@ -142,6 +175,18 @@ func TestEndDates_PromotionsOfVersion7(t *testing.T) {
 		f.passHours(1)
 		require.False(t, f.servesOn(staging, "trial", "acme"))
 		require.True(t, f.servesOn(staging, "trial", "globex"))
+	})
+	runAroundActivation(t, "rollback of another key", func(t *testing.T, f upgradeFixture) {
+		f.apply(noApprovals)
+		f.mustPut(staging, trialFlag(t, `"acme"`))
+		f.apply(endSchedule(staging, "acme", 1))
+		id := f.promoteAll(dev, staging)
+		f.moveChange(f.admin, id, fsm.ChangeActionApply)
+		f.upgrade()
+		f.moveChange(f.admin, id, fsm.ChangeActionRollback)
+		require.True(t, f.servesOn(staging, "trial", "acme"))
+		f.passHours(1)
+		require.Empty(t, f.storedFlag(staging, "trial").Rules)
 	})
 	for _, hours := range []int{1, 2} {
 		runAroundActivation(t, fmt.Sprint("rollback ", hours), func(t *testing.T, f upgradeFixture) {

@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/internal/definitions/revival"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -21,7 +23,7 @@ import (
 // historyCall is the History procedure of flags or segments.
 type historyCall func(context.Context, *hoistv1.HistoryRequest) (*hoistv1.HistoryResponse, error)
 
-// walkHistory passes the versions of an object to visit, from a revision back to its creation, until visit returns false.
+// walkHistory passes the versions of an object to visit, from a revision backwards, until visit returns false. A deletion is nil.
 func walkHistory[T any](
 	ctx context.Context, history historyCall, object document, revision uint64, visit func(definition *T, verb string) bool,
 ) error {
@@ -32,12 +34,11 @@ func walkHistory[T any](
 			return err
 		}
 		for _, version := range page.GetVersions() {
-			if len(version.GetRecord()) == 0 { // a deletion
-				return nil
-			}
-			definition := new(T)
-			if err := json.Unmarshal(version.GetRecord(), definition); err != nil { // ignores the fields of a newer server
-				return fmt.Errorf("cannot read revision %d of %s: %w", version.GetRevision(), r.GetKey(), err)
+			var definition *T
+			if record := version.GetRecord(); len(record) > 0 {
+				if err := json.Unmarshal(record, &definition); err != nil { // ignores the fields of a newer server
+					return fmt.Errorf("cannot read revision %d of %s: %w", version.GetRevision(), r.GetKey(), err)
+				}
 			}
 			if r.Before = version.GetRevision(); !visit(definition, version.GetVerb()) {
 				return nil
@@ -65,17 +66,32 @@ func findEndedKeys[T any](
 		return nil, err
 	}
 	removedUntil := enddate.Dates(newest.GetRemovedUntil()).Filter(func(key string) bool { return missing[key] != "" })
-	ended = ended.With(removedUntil.Due(time.Now().UnixMilli())).With(own.Undated(removedUntil))
 	isBeforeExpiry := false
 	err = walkHistory(ctx, history, object, revision, func(definition *T, verb string) bool {
 		removed := enddate.Of(definition).Listed(missing)
 		dates := enddate.Of(definition).Dates()
+		removed = removed.With(dates.Filter(func(key string) bool { return removed[key] != "" }))
 		ended = ended.With(removed.Filter(func(key string) bool { return isBeforeExpiry || dates[key] != "" && own.Dates()[key] == "" }))
 		missing = missing.Filter(func(key string) bool { return removed[key] == "" })
 		isBeforeExpiry = strings.HasSuffix(verb, ".expire") || verb == "schedule.move" // the latter before state version 8
 		return len(missing) > 0
 	})
-	return ended, err
+	return ended.With(own.Undated(removedUntil)), err
+}
+
+// withFormerDates prepares the creation of an object. If the object existed before, its undated keys get the dates that they last had,
+// and those whose dates have passed are left out.
+func withFormerDates[T any](ctx context.Context, history historyCall, w *write, planned *T) (*T, error) {
+	ended, err := findEndedKeys(ctx, history, w.planned, math.MaxInt64, planned, nil)
+	own := enddate.Of(planned)
+	if ended = own.Undated(ended); err != nil || len(ended) == 0 {
+		return planned, ignoreNotFound(err)
+	}
+	w.warnings = append(w.warnings, "/until: these keys keep their end dates from before the deletion, and are left out after them: "+
+		revival.KeysText(ended)+"; to make a key permanent, give it the date none")
+	pending := ended.Filter(func(key string) bool { return ended.At(key) > time.Now().UnixMilli() })
+	rest := own.WithoutKeys(ended.Filter(func(key string) bool { return pending[key] == "" }))
+	return enddate.Definition[T](rest.WithUntil(own.Dates().With(pending))), nil
 }
 
 // hideEndDates returns the stored definition with the ended keys as they are declared, and without the undeclared dates.

@@ -109,6 +109,8 @@ locals {
 	w.runCLI("segment", "remove", "trial", "acme", "globex")
 	w.runCLI("flag", "target", "trial", "on", "hooli", "--until", "2020-01-01T00:00Z")
 	w.runCLI("segment", "add", "trial", "hooli", "--until", "2020-01-01T00:00Z")
+	w.runCLI("flag", "target", "trial", "on", "hooli", "--until", "none")
+	w.runCLI("flag", "undo", "trial")
 	w.apply()
 	require.NotRegexp(t, "acme|hooli", w.runCLI("export"))
 	require.Equal(t, 2, strings.Count(w.runCLI("export"), "globex"), "the removal of an undated key is drift")
@@ -117,4 +119,27 @@ locals {
 	w.replaceInConfig("null", `{ acme = "none" }`)
 	w.apply()
 	require.Equal(t, 2, strings.Count(w.runCLI("export"), "acme"))
+}
+
+func TestEndDates_RecreationKeepsUndeclaredDates(t *testing.T) {
+	w := newWorkspace(t)
+	w.writeConfig(`
+locals {
+  description = "first"
+  keys        = ["acme", "globex", "hooli"]
+  until       = null
+}` + trialResources)
+	w.apply()
+	for _, add := range [][]string{{"flag", "target", "trial", "on"}, {"segment", "add", "trial"}} {
+		w.runCLI(append(add, "acme", "--until", "2998-01-01T00:00Z")...)
+		w.runCLI(append(add, "hooli", "--until", "5s")...)
+	}
+	require.Eventually(t, func() bool { return !strings.Contains(w.runCLI("export"), "hooli") }, time.Minute, 200*time.Millisecond)
+	w.runCLI("flag", "delete", "trial")
+	w.runCLI("segment", "delete", "trial")
+	w.apply()
+	exported := w.runCLI("export")
+	require.Equal(t, []int{2, 2}, []int{strings.Count(exported, "2998-"), strings.Count(exported, "globex")})
+	require.NotContains(t, exported, "hooli")
+	require.Empty(t, w.plan().changes)
 }

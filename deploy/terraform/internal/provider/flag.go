@@ -185,6 +185,8 @@ func putFlag(ctx context.Context, a *api, w *write) error {
 		if w.current.flag.killed && !bytes.Equal(servedWhenKilled(flag), servedWhenKilled(stored)) {
 			return killedError(flag.Key, "change what the kill serves")
 		}
+	} else if flag, err = withFormerDates(ctx, a.flags.History, w, flag); err != nil {
+		return err
 	}
 	done, err := a.flags.Put(ctx, &hoistv1.PutFlagRequest{
 		Environment: w.planned.text("environment"),

@@ -126,6 +126,9 @@ func findWriters(ctx context.Context, a *api, declared document, s *snapshot, pa
 		return verbs, nil
 	}
 	return verbs, walkHistory(ctx, a.flags.History, declared, s.revision, func(flag *evaluator.Flag, verb string) bool {
+		if flag == nil {
+			return false
+		}
 		parts = slices.DeleteFunc(parts, func(part string) bool { return partText(flag, part) != partText(s.flag.stored, part) })
 		for _, part := range parts {
 			verbs[part] = verb

@@ -89,6 +89,8 @@ func putSegment(ctx context.Context, a *api, w *write) error {
 		if w.isStored(enddate.Of(segment), enddate.Of(w.current.segment)) {
 			return nil
 		}
+	} else if segment, err = withFormerDates(ctx, a.segments.History, w, segment); err != nil {
+		return err
 	}
 	done, err := a.segments.Put(ctx, &hoistv1.PutSegmentRequest{
 		Environment: w.planned.text("environment"),

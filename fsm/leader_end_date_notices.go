@@ -85,7 +85,7 @@ type noticeFinder struct {
 }
 
 func (f *noticeFinder) addCommands(commands []Command) {
-	hasRevert := slices.ContainsFunc(commands, isRevert)
+	revertIndex := slices.IndexFunc(commands, isRevert)
 	for _, c := range commands {
 		switch c := c.(type) {
 		case EditMembers:
@@ -96,8 +96,9 @@ func (f *noticeFinder) addCommands(commands []Command) {
 		case Restore:
 			f.addRestore(c)
 		case PutFlag, PutSegment:
-			if it := writtenItem(c); hasRevert {
-				f.addCopy(c.target().Object, c.target().Key, it.Canonical())
+			if it := writtenItem(c); revertIndex >= 0 {
+				revert, _ := commands[revertIndex].(Revert)
+				f.addUndo(c.target().Object, c.target().Key, it.Canonical(), revert.To)
 			} else if len(it.Dates()) > 0 {
 				f.add(nodeOf(c), it.Dates(), nil)
 			}

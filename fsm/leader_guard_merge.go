@@ -105,7 +105,7 @@ func (e *Environment) reverseObject(g *storedGuard, index int, failed []*storedG
 }
 
 // writtenRecord returns what the write of g has made of one object. If the write edited a key that has expired since, that expiry is a
-// part of the write, and not a later change.
+// part of the write, unless a later write has edited the key too.
 func (e *Environment) writtenRecord(g *storedGuard, index int) []byte {
 	m, record := &g.undo.images[index], g.undo.written.images[index].record()
 	dates, history := enddate.InRecord(record), e.versions(m.kind, m.key)
@@ -119,6 +119,12 @@ func (e *Environment) writtenRecord(g *storedGuard, index int) []byte {
 	written := decodeDatedItem(m.kind, record)
 	unedited := written.Unedited(decodeDatedItem(m.kind, m.record()), dates)
 	expired = dates.Filter(func(key string) bool { return expired[key] == dates[key] && unedited[key] == "" })
+	for _, v := range history[len(historyUpTo(history, g.Revision)):] {
+		if len(expired) > 0 {
+			later := decodeDatedItem(m.kind, v.fullVersion().Record)
+			expired = later.Unlisted(expired).With(later.Unedited(written, expired))
+		}
+	}
 	return written.WithoutKeys(decodeDatedItem(m.kind, e.currentRecord(m)).Unlisted(expired)).Canonical()
 }
 

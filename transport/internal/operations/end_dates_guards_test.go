@@ -66,6 +66,20 @@ func TestEndDates_GuardRestoresExclusion(t *testing.T) {
 	}
 }
 
+func TestEndDates_GuardKeepsLaterMoveOfExpiredKey(t *testing.T) {
+	t.Parallel()
+	runWithFakeClock(t, "to off", func(t *testing.T, f *fixture) {
+		f.mustPut(dev, datedFlag(t, enddate.Dates{"acme": ""}))
+		id := f.mustPut(dev, datedFlag(t, enddate.Dates{"acme": dateIn(1)}), &writeOptions{Guard: "2h"}).GetGuardId()
+		blocked := excludingFlag(t, enddate.Dates{"acme": ""})
+		blocked.Default.Variant = "off"
+		f.mustPut(dev, blocked)
+		f.passHours(1)
+		f.failGuard(t, id)
+		require.False(t, f.servesOn(dev, "trial", "acme"))
+	})
+}
+
 func TestEndDates_FilesKeepExpiryAfterUndoneExtension(t *testing.T) {
 	t.Parallel()
 	for _, date := range []string{evaluator.NoEndDate, "2090-01-01T00:00:00Z"} {

@@ -130,9 +130,9 @@ func TestEndDates_RequestsOfVersion7(t *testing.T) {
 		runAroundActivation(t, kind+" of another key", func(t *testing.T, f upgradeFixture) {
 			f.apply(endSchedule(dev, "acme", 1))
 			f.mustPut(dev, trialFlag(t, `"acme"`))
-			f.openOldRequest(kind)
+			id := f.openOldRequest(kind)
 			f.upgrade()
-			require.NoError(t, f.applyRequest())
+			require.Empty(t, linesWith(f.moveChange(f.admin, id, fsm.ChangeActionApply).GetWarnings(), "end date"))
 			f.passHours(1)
 			require.Equal(t, []string{"globex"}, f.servedKeys())
 		})

@@ -51,6 +51,8 @@ func (r *objectResource) Update(ctx context.Context, req resource.UpdateRequest,
 	w := &write{prior: prior, planned: planned, seen: readMemo(ctx, req.Private, &resp.Diagnostics)}
 	if r.apply(ctx, w, &resp.Diagnostics) {
 		resp.State.Raw = tftypes.NewValue(req.Plan.Raw.Type(), r.withOutputs(state, w))
+		w.seen.Imported = false
+		resp.Diagnostics.Append(resp.Private.SetKey(ctx, memoKey, mustEncode(w.seen))...)
 	}
 }
 

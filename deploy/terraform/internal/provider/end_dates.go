@@ -79,15 +79,19 @@ func findEndedKeys[T any](
 	return ended.With(own.Undated(removedUntil)), err
 }
 
-// withFormerDates prepares the creation of an object. If the object existed before, its undated keys get the dates that they last had,
-// and those whose dates have passed are left out.
-func withFormerDates[T any](ctx context.Context, history historyCall, w *write, planned *T) (*T, error) {
-	ended, err := findEndedKeys(ctx, history, w.planned, math.MaxInt64, planned, nil)
+// withFormerDates prepares a creation, or the first update after an import, for which the state cannot show whether a key is new in the
+// configuration. The undated keys that it adds get the dates that they last had, and those whose dates have passed are left out. stored is
+// nil for a creation.
+func withFormerDates[T any](ctx context.Context, history historyCall, w *write, planned, stored *T) (*T, error) {
+	if stored != nil && !w.seen.Imported {
+		return planned, nil
+	}
+	ended, err := findEndedKeys(ctx, history, w.planned, math.MaxInt64, planned, stored)
 	own := enddate.Of(planned)
 	if ended = own.Undated(ended); err != nil || len(ended) == 0 {
 		return planned, ignoreNotFound(err)
 	}
-	w.warnings = append(w.warnings, "/until: these keys keep their end dates from before the deletion, and are left out after them: "+
+	w.warnings = append(w.warnings, "/until: these keys keep their former end dates, and are left out after them: "+
 		revival.KeysText(ended)+"; to make a key permanent, give it the date none")
 	pending := ended.Filter(func(key string) bool { return ended.At(key) > time.Now().UnixMilli() })
 	rest := own.WithoutKeys(ended.Filter(func(key string) bool { return pending[key] == "" }))

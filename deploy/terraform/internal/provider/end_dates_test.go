@@ -142,4 +142,18 @@ locals {
 	require.Equal(t, []int{2, 2}, []int{strings.Count(exported, "2998-"), strings.Count(exported, "globex")})
 	require.NotContains(t, exported, "hooli")
 	require.Empty(t, w.plan().changes)
+
+	w.writeFile("terraform.tfstate", "")
+	for _, kind := range []string{"flag", "segment"} {
+		w.writeFile(kind+".tf", "import {\n to = hoist_"+kind+".trial\n id = \"dev/trial\"\n}")
+	}
+	w.apply()
+	require.NotContains(t, w.runCLI("export"), "hooli", "after an import")
+	require.Empty(t, w.plan().changes)
+
+	w.replaceInConfig(`, "hooli"`, "/* removed */")
+	w.apply()
+	w.replaceInConfig("/* removed */", `, "hooli"`)
+	w.apply()
+	require.Equal(t, 2, strings.Count(w.runCLI("export"), "hooli"), "added on purpose")
 }

@@ -179,13 +179,16 @@ func putFlag(ctx context.Context, a *api, w *write) error {
 			return err
 		}
 		stored := w.current.flag.stored
+		if flag, err = withFormerDates(ctx, a.flags.History, w, flag, stored); err != nil {
+			return err
+		}
 		if w.isStored(enddate.Of(flag), enddate.Of(stored)) {
 			return nil
 		}
 		if w.current.flag.killed && !bytes.Equal(servedWhenKilled(flag), servedWhenKilled(stored)) {
 			return killedError(flag.Key, "change what the kill serves")
 		}
-	} else if flag, err = withFormerDates(ctx, a.flags.History, w, flag); err != nil {
+	} else if flag, err = withFormerDates(ctx, a.flags.History, w, flag, nil); err != nil {
 		return err
 	}
 	done, err := a.flags.Put(ctx, &hoistv1.PutFlagRequest{

@@ -70,6 +70,8 @@ type memo struct {
 	Unknown bool `json:"unknown,omitzero"`
 	// Results holds the results of rollouts that the state does not show, by the part of the flag. See flag_results.go.
 	Results map[string]result `json:"results,omitempty"`
+	// Imported is set from an import until the first update. The state then shows the server's object, and not an earlier configuration.
+	Imported bool `json:"imported,omitzero"`
 }
 
 // write is one attempt to create, update or delete an object.

@@ -125,6 +125,7 @@ func (r *objectResource) Read(ctx context.Context, req resource.ReadRequest, res
 		state[f.name] = f.fromJSON(current.definition[f.name])
 	}
 	resp.State.Raw = tftypes.NewValue(req.State.Raw.Type(), state)
+	current.Imported = readMemo(ctx, req.Private, &resp.Diagnostics).Imported
 	resp.Diagnostics.Append(resp.Private.SetKey(ctx, memoKey, mustEncode(current.memo))...)
 	if current.Unknown {
 		resp.Diagnostics.AddWarning("The server is newer than the provider", unknownFieldsText(r.label(prior)))
@@ -173,4 +174,5 @@ func (r *objectResource) ImportState(ctx context.Context, req resource.ImportSta
 	for i, name := range r.identity {
 		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root(name), parts[i])...)
 	}
+	resp.Diagnostics.Append(resp.Private.SetKey(ctx, memoKey, mustEncode(memo{Imported: true}))...)
 }

@@ -86,10 +86,13 @@ func putSegment(ctx context.Context, a *api, w *write) error {
 			return err
 		}
 		segment = w.keepExpiries(enddate.Of(segment), enddate.Of(prior)).Segment
+		if segment, err = withFormerDates(ctx, a.segments.History, w, segment, w.current.segment); err != nil {
+			return err
+		}
 		if w.isStored(enddate.Of(segment), enddate.Of(w.current.segment)) {
 			return nil
 		}
-	} else if segment, err = withFormerDates(ctx, a.segments.History, w, segment); err != nil {
+	} else if segment, err = withFormerDates(ctx, a.segments.History, w, segment, nil); err != nil {
 		return err
 	}
 	done, err := a.segments.Put(ctx, &hoistv1.PutSegmentRequest{

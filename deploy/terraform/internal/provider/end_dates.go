@@ -79,14 +79,18 @@ func findEndedKeys[T any](
 	return ended.With(own.Undated(removedUntil)), err
 }
 
-// withFormerDates prepares a creation, or the first update after an import, for which the state cannot show whether a key is new in the
-// configuration. The undated keys that it adds get the dates that they last had, and those whose dates have passed are left out. stored is
-// nil for a creation.
+// withFormerDates handles the undated keys that a plan adds although they may not be new in the configuration: in a creation, after an
+// import, or after a refresh has dropped them. They get the dates that they last had, and those whose dates have passed are left out.
+// stored is nil for a creation.
 func withFormerDates[T any](ctx context.Context, history historyCall, w *write, planned, stored *T) (*T, error) {
-	if stored != nil && !w.seen.Imported {
+	isOrdinaryUpdate := stored != nil && !w.seen.Imported
+	if isOrdinaryUpdate && len(w.seen.Dropped) == 0 {
 		return planned, nil
 	}
 	ended, err := findEndedKeys(ctx, history, w.planned, math.MaxInt64, planned, stored)
+	if isOrdinaryUpdate {
+		ended = ended.Due(time.Now().UnixMilli()).Filter(func(key string) bool { return w.seen.Dropped[key] != "" })
+	}
 	own := enddate.Of(planned)
 	if ended = own.Undated(ended); err != nil || len(ended) == 0 {
 		return planned, ignoreNotFound(err)
@@ -129,7 +133,7 @@ func (w *write) keepExpiries(planned, prior enddate.Item) enddate.Item {
 				"if that is not intended, remove the key too", key))
 		}
 	}
-	dates := planned.Dates().Replacing(prior.Dates()).Filter(func(key string) bool { return kept[key] == "" })
+	dates := planned.Dates().Replacing(prior.Listed(prior.Dates())).Filter(func(key string) bool { return kept[key] == "" })
 	return setDates(planned.WithoutKeys(kept), dates)
 }
 

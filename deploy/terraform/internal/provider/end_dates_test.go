@@ -116,6 +116,14 @@ locals {
 	require.Equal(t, 2, strings.Count(w.runCLI("export"), "globex"), "the removal of an undated key is drift")
 	require.Empty(t, w.plan().changes)
 
+	w.replaceInConfig("null", `{ hooli = "none" }`)
+	w.apply()
+	w.runCLI("flag", "undo", "trial")
+	w.replaceInConfig(`{ hooli = "none" }`, "null")
+	w.apply()
+	require.Equal(t, 1, strings.Count(w.runCLI("export"), "hooli"), "only the segment, whose write was not undone")
+	require.Empty(t, w.plan().changes)
+
 	w.replaceInConfig("null", `{ acme = "none" }`)
 	w.apply()
 	require.Equal(t, 2, strings.Count(w.runCLI("export"), "acme"))

@@ -115,7 +115,8 @@ func hideResults(ctx context.Context, a *api, declared document, s *snapshot) er
 	if s.ended, err = findEndedKeys(ctx, a.flags.History, declared, s.revision, old, stored); err != nil {
 		return err
 	}
-	s.definition = flagDocument(hideEndDates(old, shown, s.ended, merge.Flag).Flag)
+	refreshed := hideEndDates(old, shown, s.ended, merge.Flag)
+	s.definition, s.Dropped = flagDocument(refreshed.Flag), refreshed.Unlisted(old.Until)
 	return nil
 }
 

@@ -72,6 +72,8 @@ type memo struct {
 	Results map[string]result `json:"results,omitempty"`
 	// Imported is set from an import until the first update. The state then shows the server's object, and not an earlier configuration.
 	Imported bool `json:"imported,omitzero"`
+	// Dropped has the keys with an entry in until that the refresh has removed from the state.
+	Dropped enddate.Dates `json:"dropped,omitempty"`
 }
 
 // write is one attempt to create, update or delete an object.

@@ -72,7 +72,7 @@ func readSegment(ctx context.Context, a *api, declared document) (*snapshot, err
 	}
 	shown := hideEndDates(old, segment, ended, merge.Segment)
 	return &snapshot{definition: segmentFields.decode(shown.Canonical()), revision: state.GetRevision(), ended: ended,
-		segment: segment, memo: memo{Unknown: hasUnknownFields(state.GetSegment())}}, nil
+		segment: segment, memo: memo{Unknown: hasUnknownFields(state.GetSegment()), Dropped: shown.Unlisted(old.Until)}}, nil
 }
 
 func putSegment(ctx context.Context, a *api, w *write) error {

@@ -19,21 +19,21 @@ type Targets struct {
 }
 
 // Filter returns the revival of the keys that keep selects.
-func (r Targets) Filter(keep func(key string) bool) Targets {
-	r.Dates, r.Unknown = r.Dates.Filter(keep), r.Unknown.Filter(keep)
-	return r
+func (t Targets) Filter(keep func(key string) bool) Targets {
+	t.Dates, t.Unknown = t.Dates.Filter(keep), t.Unknown.Filter(keep)
+	return t
 }
 
 // IsEmpty reports whether the revival has no targets.
-func (r Targets) IsEmpty() bool { return len(r.Dates)+len(r.Unknown) == 0 }
+func (t Targets) IsEmpty() bool { return len(t.Dates)+len(t.Unknown) == 0 }
 
 // Summary describes the revival in one clause.
-func (r Targets) Summary() string {
-	if len(r.Unknown) > 0 {
+func (t Targets) Summary() string {
+	if len(t.Unknown) > 0 {
 		return fmt.Sprintf("flag %q was deleted before cluster version 8, together with any end dates of these targets: %s",
-			r.Flag, KeysText(r.Unknown))
+			t.Flag, KeysText(t.Unknown))
 	}
-	return fmt.Sprintf("flag %q gets these targets without their end dates: %s", r.Flag, KeysText(r.Dates))
+	return fmt.Sprintf("flag %q gets these targets without their end dates: %s", t.Flag, KeysText(t.Dates))
 }
 
 // KeysText lists the first keys for a message, each with its date if it has one.

@@ -125,6 +125,8 @@ var transitionRolloutDescriptor = commandDescriptor{number: 19, decode: decode[T
 	rolloutActionVerb(model.RolloutActionContinue): {Reach: model.ReachSystem},
 	rolloutActionVerb(model.RolloutActionComplete): {Reach: model.ReachSystem},
 	rolloutActionVerb(model.RolloutActionStall):    {Reach: model.ReachSystem},
+	rolloutActionVerb(model.RolloutActionWarn):     {Reach: model.ReachSystem},
+	rolloutActionVerb(model.RolloutActionAlarm):    {Reach: model.ReachSystem},
 }}
 
 func (TransitionRollout) descriptor() *commandDescriptor { return &transitionRolloutDescriptor }
@@ -142,6 +144,13 @@ func (transition TransitionRollout) apply(d *draft) error {
 
 // Verb returns the name of the command in audit events and permissions.
 func (transition TransitionRollout) Verb() string { return rolloutActionVerb(transition.Move) }
+
+func (transition TransitionRollout) minStateVersion() int {
+	if transition.Move == model.RolloutActionWarn || transition.Move == model.RolloutActionAlarm {
+		return stateversion.RolloutAlarms
+	}
+	return OldestStateVersion
+}
 
 func rolloutActionVerb(m model.RolloutAction) string { return "rollout." + string(m) }
 

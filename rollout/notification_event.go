@@ -42,7 +42,7 @@ const (
 )
 
 var severities = map[string]Severity{
-	"flag.killed": Critical, "rollout.aborted": Critical, "rollout.rolled_back": Critical,
+	"flag.killed": Critical, "rollout.aborted": Critical, "rollout.rolled_back": Critical, "rollout.alarm": Critical,
 	"promotion.rolled_back": Critical, "change.rolled_back": Critical,
 	"change.overridden": Critical, "environment.changed_in_emergency": Critical, eventGuardrailFailed: Critical,
 	"guard.failed": Critical, "guard.conflict": Critical, "guard.worsened": Critical,
@@ -50,7 +50,7 @@ var severities = map[string]Severity{
 	"guard.reverted": Warning, "guard.already-failing": Warning, "guard.no-data": Warning, "guard.inconclusive": Warning,
 	"flag.deleted": Warning, "segment.deleted": Warning, "environment.deleted": Warning, "tenant.deleted": Warning,
 	"rollout.paused": Warning, "rollout.inconclusive": Warning, "rollout.no-data": Warning,
-	"rollout.stalled": Warning, "rollout.frozen": Warning,
+	"rollout.stalled": Warning, "rollout.frozen": Warning, "rollout.warning": Warning,
 	"rollout.overridden": Warning, "environment.reverted": Warning, "change.failed": Warning, "promotion.failed": Warning,
 	"change.approvals_reset": Warning, "promotion.approvals_reset": Warning, "change.blocked": Warning, "promotion.blocked": Warning,
 	"change.weakened": Warning, "promotion.weakened": Warning,
@@ -100,6 +100,7 @@ var rolloutEventTypes = []string{
 	fsm.NotificationStarted, fsm.NotificationInconclusive, fsm.NotificationNoData, fsm.NotificationFrozen, fsm.NotificationOverridden,
 	"rollout.step", "rollout.holding", "rollout.paused", "rollout.resumed", "rollout.approved", "rollout.aborted", "rollout.rolled_back",
 	"rollout.completed", "rollout.superseded", "rollout.stalled", "rollout.caught_up", "rollout.dismissed", "rollout.kill-all",
+	"rollout.warning", "rollout.alarm",
 }
 
 // eventTypes returns all event types. Most are derived from audit verbs.

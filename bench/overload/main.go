@@ -60,7 +60,7 @@ func main() {
 	}
 	b := &benchmark{}
 	flag.StringVar(&b.binaries[0], "hoist", "../bin/hoist", "the checkout's binary")
-	baseline := flag.String("baseline", "d43736f3", "the release to compare with")
+	baseline := flag.String("baseline", "987a1923", "the release to compare with")
 	rows := flag.String("rows", "", "some of "+strings.Join(names, ",")+" (default: all)")
 	flag.IntVar(&b.rounds, "rounds", 5, "rounds of each throughput row; a failover row has twice as many, plus one")
 	flag.IntVar(&b.loops, "loops", 32, "busy loops of the row busy")

@@ -3,6 +3,8 @@ package model
 import (
 	"cmp"
 	"strings"
+
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // MetricProvider describes the provider of one metric, with the metric's settings for it. Arguments are not yet substituted.
@@ -89,6 +91,12 @@ var metricProviders = []providerDescriptor{
 		isSet:    func(m *Metric) bool { return m.Outcomes != nil },
 		describe: func(*Metric) MetricProvider { return MetricProvider{OwnVerdict: true} },
 		validate: (*planChecker).checkOutcomes,
+	},
+	{
+		name: "requests", minStateVersion: stateversion.RequestMetrics,
+		isSet:    func(m *Metric) bool { return m.Requests != nil },
+		describe: func(*Metric) MetricProvider { return MetricProvider{OwnVerdict: true} },
+		validate: (*planChecker).checkRequests,
 	},
 }
 

@@ -237,7 +237,7 @@ const (
 type Metric struct {
 	// Name of the metric, which must be unique in its `metrics` list.
 	Name string `json:"name"`
-	// Time between measurements. Default: a single measurement.
+	// Time between measurements. Default: a single measurement, or 10s for `requests` in the background analysis.
 	Interval     Duration `json:"interval,omitzero"`
 	InitialDelay Duration `json:"initialDelay,omitzero"` // Delay before the first measurement.
 	// Number of measurements to take. The default is 1 without `interval`, and unlimited with it.
@@ -271,7 +271,8 @@ type Metric struct {
 	GuardStable bool `json:"guardStable,omitzero"`
 	// Unit in which values are displayed, such as ms. With the unit `ratio`, 0.02 is displayed as 2 %.
 	Unit string `json:"unit,omitempty"`
-	// Measures the result of a Prometheus query. A metric has exactly one of `prometheus`, `web`, `burnRate`, `outcomes` and `traffic`.
+	// Measures the result of a Prometheus query. A metric has exactly one of `prometheus`, `web`, `burnRate`, `outcomes`, `traffic` and
+	// `requests`.
 	Prometheus *Prometheus `json:"prometheus,omitzero"`
 	// Measures a value in the response to an HTTP request.
 	Web *Web `json:"web,omitzero"`
@@ -281,6 +282,8 @@ type Metric struct {
 	Outcomes *Outcomes `json:"outcomes,omitzero"`
 	// Measures the fraction of a variant's requests that failed, as counted by the proxies that split the traffic.
 	Traffic *Traffic `json:"traffic,omitzero"`
+	// Compares the failed, hanging and slow requests of the new and of the old variant, as counted by the middleware of the SDKs.
+	Requests *Requests `json:"requests,omitzero"`
 }
 
 // The values of Metric.NoData.

@@ -142,8 +142,8 @@ func (c *planChecker) checkEarlyPromote() {
 		c.add("/earlyPromote", "plan.early", "there is no analysis.background whose success could cut a hold short")
 		return
 	}
-	for i := range b.Metrics {
-		if m := &b.Metrics[i]; !c.plan.DryRun(m.Name) && m.ConsecutiveSuccessLimit == 0 && m.Total() == 0 {
+	for i, m := range b.metricsWithDefaults() {
+		if !c.plan.DryRun(m.Name) && m.ConsecutiveSuccessLimit == 0 && m.Total() == 0 {
 			c.add(fmt.Sprintf("/analysis/background/metrics/%d", i), "plan.early",
 				"earlyPromote needs metrics that can finish: set consecutiveSuccessLimit or count")
 		}
@@ -286,7 +286,7 @@ func (c *planChecker) checkAnalyses() {
 			c.add("/analysis/background/startingStep", "plan.step",
 				"step %d does not exist: they count from 0 to %d", b.StartingStep, len(p.ExpandedSteps())-1)
 		}
-		c.checkMetrics("/analysis/background/metrics", b.Metrics)
+		c.checkMetrics("/analysis/background/metrics", b.metricsWithDefaults())
 	}
 	metrics := p.Metrics()
 	if len(metrics) > MaxMetrics {

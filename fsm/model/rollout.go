@@ -66,6 +66,8 @@ type planRecord struct {
 	steps  []Step
 	record []byte
 	digest Digest
+
+	countsRequests bool // the plan has a requests metric
 }
 
 // Phase is the lifecycle state of a rollout. A live rollout alternates between the first three phases as its steps require. After an abort
@@ -152,6 +154,8 @@ const (
 	EventStalled    = "stalled"
 	EventCatchUp    = "caught_up" // a freeze ended and the timers were adjusted
 	EventDismissed  = "dismissed"
+	EventWarning    = "warning"
+	EventAlarm      = "alarm"
 )
 
 const (
@@ -265,7 +269,7 @@ func NewRollout(p *Plan, place, stable string) *Rollout {
 
 func newPlanRecord(p *Plan) *planRecord {
 	record := MustEncode(p)
-	return &planRecord{plan: p, steps: p.ExpandedSteps(), record: record, digest: DigestOf(record)}
+	return &planRecord{plan: p, steps: p.ExpandedSteps(), record: record, digest: DigestOf(record), countsRequests: p.countsRequests()}
 }
 
 // Note appends an event to the history and extends the hash chain.

@@ -21,6 +21,8 @@ const (
 	RolloutActionContinue RolloutAction = "continue" // resume because data is available again
 	RolloutActionComplete RolloutAction = "land"     // write the candidate into the flag and end
 	RolloutActionStall    RolloutAction = "stall"    // record that the progress deadline passed
+	RolloutActionWarn     RolloutAction = "warn"     // record why a metric cannot pass, and notify; since state version 9
+	RolloutActionAlarm    RolloutAction = "alarm"    // likewise, with a critical notification
 )
 
 // Text returns the display name of the action. The log, the API and metrics use the stored name.
@@ -34,7 +36,8 @@ func (a RolloutAction) Text() string {
 // ByController reports whether the action is reserved for the controller.
 func (a RolloutAction) ByController() bool {
 	switch a {
-	case RolloutActionAdvance, RolloutActionRollback, RolloutActionHold, RolloutActionContinue, RolloutActionComplete, RolloutActionStall:
+	case RolloutActionAdvance, RolloutActionRollback, RolloutActionHold, RolloutActionContinue, RolloutActionComplete, RolloutActionStall,
+		RolloutActionWarn, RolloutActionAlarm:
 		return true
 	}
 	return false

@@ -39,7 +39,7 @@ func (t ActionTable) Allows(m RolloutAction) bool {
 		return t.allowedInPhase(m)
 	}
 	switch r := t.Rollout; m {
-	case RolloutActionPause:
+	case RolloutActionPause, RolloutActionWarn, RolloutActionAlarm:
 		return r.Phase.Live()
 	case RolloutActionResume:
 		return r.Phase == PhasePaused && slices.ContainsFunc(r.waits(), Wait.resumable)

@@ -95,7 +95,22 @@ func (r *Rollout) UnreachableReason(from *evaluator.Snapshot, version int) strin
 // Label returns the label of the rollout's evaluation results. If the rollout compares outcomes, the label starts with OwnerExperiment,
 // which makes SDKs report exposures. SDKs suppress repeated exposures by label, so it then ends with the attempt and the number of weight
 // steps so far, as in experiment/rollout/checkout-42/1/2. A rollout that started before VersionExposureLabels has no such suffix.
+//
+// With a requests metric, the label of a live rollout ends with the attempt, the step that last set a weight or a ring, and the suffix that
+// makes SDKs count requests, as in rollout/checkout-42/1.2+requests.
 func (r *Rollout) Label() string {
+	if r.plan == nil || !r.plan.countsRequests || !r.Phase.Live() {
+		return r.exposureLabel()
+	}
+	step := min(r.Step, len(r.plan.steps)-1)
+	for step > 0 && r.plan.steps[step].SetWeight == nil && r.plan.steps[step].SetRing == "" {
+		step--
+	}
+	return fmt.Sprintf("%s/%d.%d+requests", r.exposureLabel(), r.Attempt, step)
+}
+
+// exposureLabel returns the label without the part for a requests metric.
+func (r *Rollout) exposureLabel() string {
 	switch {
 	case len(r.Compared) == 0:
 		return r.Owner()
@@ -107,10 +122,9 @@ func (r *Rollout) Label() string {
 
 // BaseLabel returns the label of an evaluation result without the attempt and the weight step of a rollout. It does not allocate.
 func BaseLabel(label string) string {
-	const prefix = OwnerExperiment + OwnerRollout
-	if rest, ok := strings.CutPrefix(label, prefix); ok {
+	if rest, ok := strings.CutPrefix(strings.TrimPrefix(label, OwnerExperiment), OwnerRollout); ok {
 		id, _, _ := strings.Cut(rest, "/")
-		return label[:len(prefix)+len(id)]
+		return label[:len(label)-len(rest)+len(id)]
 	}
 	return label
 }

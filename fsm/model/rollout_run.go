@@ -118,7 +118,7 @@ func (m *MetricState) Newest() *Measurement {
 func (r *Rollout) Metric(run *Run, m *MetricState) *Metric {
 	var list []Metric
 	if run.Kind == RunBackground {
-		list = r.plan.plan.Analysis.Background.Metrics
+		list = r.plan.plan.Analysis.Background.metricsWithDefaults()
 	} else {
 		list = r.plan.steps[run.Step].Analysis.Metrics
 	}

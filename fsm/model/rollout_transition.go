@@ -147,6 +147,10 @@ func (t *Transition) Execute(c ActionRequest) error {
 		t.endUnreachableWait()
 	case RolloutActionStall:
 		t.Rollout.Stalled, t.Event.Kind = true, EventStalled
+	case RolloutActionWarn:
+		t.Event.Kind = EventWarning
+	case RolloutActionAlarm:
+		t.Event.Kind = EventAlarm
 	case RolloutActionRetry:
 		return t.retry()
 	}

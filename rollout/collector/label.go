@@ -32,6 +32,7 @@ func (s *subject) ageOf(label string) labelAge {
 		return labelWithoutSuffix
 	}
 	attemptText, roundText, _ := strings.Cut(label[len(s.label)+1:], "/")
+	roundText, _, _ = strings.Cut(roundText, "/") // the rest is for a requests metric
 	attempt, attemptErr := strconv.Atoi(attemptText)
 	round, roundErr := strconv.Atoi(roundText)
 	switch {

@@ -62,6 +62,8 @@ func Event(r *model.Rollout, e *model.Event) string {
 			reason = model.ReasonGate
 		}
 		return describePause(reason, list)
+	case model.RolloutActionWarn, model.RolloutActionAlarm:
+		return e.Why
 	case model.RolloutActionSupersede:
 		return who + " replaced the rollout with a newer one."
 	case model.RolloutActionDismiss:

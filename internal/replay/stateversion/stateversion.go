@@ -150,3 +150,11 @@ const (
 
 	EndDates = 8 // the end dates of targets and of a segment's keys are part of the definition
 )
+
+// State version 9.
+const (
+	StableReferences = 9 // a rollout stores each metric's last stable result from below 100 %
+
+	RequestMetrics = 9 // the metric "requests", and the label under which SDKs count requests
+	RolloutAlarms  = 9 // the actions "warn" and "alarm"
+)

@@ -120,8 +120,10 @@ type ClusterStatusResponse struct {
 	// The trigger, edge, server and break-glass tokens of all tenants that expire soon or have expired in the last 30 days, and are
 	// neither revoked nor replaced. At most 200.
 	ExpiringTokens []*ExpiringToken `protobuf:"bytes,80,rep,name=expiring_tokens,json=expiringTokens,proto3" json:"expiring_tokens,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The cluster time minus the median of the wall clocks of the voters, in milliseconds; 0 without a leader.
+	ClusterTimeOffsetMs int64 `protobuf:"varint,31,opt,name=cluster_time_offset_ms,json=clusterTimeOffsetMs,proto3" json:"cluster_time_offset_ms,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *ClusterStatusResponse) Reset() {
@@ -383,6 +385,13 @@ func (x *ClusterStatusResponse) GetExpiringTokens() []*ExpiringToken {
 		return x.ExpiringTokens
 	}
 	return nil
+}
+
+func (x *ClusterStatusResponse) GetClusterTimeOffsetMs() int64 {
+	if x != nil {
+		return x.ClusterTimeOffsetMs
+	}
+	return 0
 }
 
 // ExpiringToken is a token that is due for renewal.
@@ -1581,7 +1590,7 @@ var File_hoist_v1_cluster_proto protoreflect.FileDescriptor
 const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"\x16hoist/v1/cluster.proto\x12\bhoist.v1\x1a\x15hoist/v1/common.proto\"\x16\n" +
-	"\x14ClusterStatusRequest\"\x96\t\n" +
+	"\x14ClusterStatusRequest\"\xcb\t\n" +
 	"\x15ClusterStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
@@ -1618,7 +1627,8 @@ const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\x05setup\x183 \x01(\v2\x15.hoist.v1.ServerSetupR\x05setup\x12%\n" +
 	"\x0esnapshot_error\x18F \x01(\tR\rsnapshotError\x12/\n" +
 	"\x13unloadable_snapshot\x18G \x01(\tR\x12unloadableSnapshot\x12@\n" +
-	"\x0fexpiring_tokens\x18P \x03(\v2\x17.hoist.v1.ExpiringTokenR\x0eexpiringTokens\"~\n" +
+	"\x0fexpiring_tokens\x18P \x03(\v2\x17.hoist.v1.ExpiringTokenR\x0eexpiringTokens\x123\n" +
+	"\x16cluster_time_offset_ms\x18\x1f \x01(\x03R\x13clusterTimeOffsetMs\"~\n" +
 	"\rExpiringToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +

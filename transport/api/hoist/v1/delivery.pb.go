@@ -54,9 +54,11 @@ type Client struct {
 	// The age of the oldest change that the client has not confirmed.
 	LagMs int64 `protobuf:"varint,17,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
 	// Milliseconds since the client was last heard from.
-	HeardMs       int64 `protobuf:"varint,18,opt,name=heard_ms,json=heardMs,proto3" json:"heard_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	HeardMs int64 `protobuf:"varint,18,opt,name=heard_ms,json=heardMs,proto3" json:"heard_ms,omitempty"`
+	// The application counts failed and slow requests for the rollout metric `requests`.
+	CountsRequests bool `protobuf:"varint,19,opt,name=counts_requests,json=countsRequests,proto3" json:"counts_requests,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Client) Reset() {
@@ -213,6 +215,13 @@ func (x *Client) GetHeardMs() int64 {
 		return x.HeardMs
 	}
 	return 0
+}
+
+func (x *Client) GetCountsRequests() bool {
+	if x != nil {
+		return x.CountsRequests
+	}
+	return false
 }
 
 // ClientCounts is the number of clients in each state.
@@ -582,7 +591,7 @@ var File_hoist_v1_delivery_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_delivery_proto_rawDesc = "" +
 	"\n" +
-	"\x17hoist/v1/delivery.proto\x12\bhoist.v1\x1a\x15hoist/v1/common.proto\"\x80\x04\n" +
+	"\x17hoist/v1/delivery.proto\x12\bhoist.v1\x1a\x15hoist/v1/common.proto\"\xa9\x04\n" +
 	"\x06Client\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x16\n" +
@@ -604,7 +613,8 @@ const file_hoist_v1_delivery_proto_rawDesc = "" +
 	"\x05epoch\x18\x0f \x01(\tR\x05epoch\x12\x1a\n" +
 	"\brevision\x18\x10 \x01(\x04R\brevision\x12\x15\n" +
 	"\x06lag_ms\x18\x11 \x01(\x03R\x05lagMs\x12\x19\n" +
-	"\bheard_ms\x18\x12 \x01(\x03R\aheardMs\"|\n" +
+	"\bheard_ms\x18\x12 \x01(\x03R\aheardMs\x12'\n" +
+	"\x0fcounts_requests\x18\x13 \x01(\bR\x0ecountsRequests\"|\n" +
 	"\fClientCounts\x12\x18\n" +
 	"\acurrent\x18\x01 \x01(\rR\acurrent\x12\x18\n" +
 	"\alagging\x18\x02 \x01(\rR\alagging\x12\x16\n" +

@@ -2143,11 +2143,11 @@ func (x *StartRolloutRequest) GetWrite() *WriteOptions {
 // TemplateStart selects a plan template and what to roll out with it.
 type TemplateStart struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty for the environment's default template.
+	// Empty for the environment's default template, or for the built-in plan if it has none.
 	Template string `protobuf:"bytes,1,opt,name=template,proto3" json:"template,omitempty"`
 	// Key of the flag or config.
 	Flag string `protobuf:"bytes,2,opt,name=flag,proto3" json:"flag,omitempty"`
-	// For a flag: the variant to roll out.
+	// For a flag: the variant to roll out. Empty for the flag's only variant besides its off variant.
 	Variant string `protobuf:"bytes,3,opt,name=variant,proto3" json:"variant,omitempty"`
 	// For a config: the value to roll out.
 	Value *structpb.Value `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
@@ -2157,7 +2157,13 @@ type TemplateStart struct {
 	// it or an argument needs a change request.
 	By string `protobuf:"bytes,6,opt,name=by,proto3" json:"by,omitempty"`
 	// Other values for the template's analysis.args.
-	Args          map[string]string `protobuf:"bytes,7,rep,name=args,proto3" json:"args,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Args map[string]string `protobuf:"bytes,7,rep,name=args,proto3" json:"args,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// For the built-in plan: its percentages, instead of 10, 25, 50 and 100.
+	Steps []float64 `protobuf:"fixed64,8,rep,packed,name=steps,proto3" json:"steps,omitempty"`
+	// For the built-in plan: how long each percentage is held, instead of "5m".
+	Hold string `protobuf:"bytes,9,opt,name=hold,proto3" json:"hold,omitempty"`
+	// For the built-in plan: advance by time alone, without the metric `requests`.
+	NoAnalysis    bool `protobuf:"varint,10,opt,name=no_analysis,json=noAnalysis,proto3" json:"no_analysis,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2239,6 +2245,27 @@ func (x *TemplateStart) GetArgs() map[string]string {
 		return x.Args
 	}
 	return nil
+}
+
+func (x *TemplateStart) GetSteps() []float64 {
+	if x != nil {
+		return x.Steps
+	}
+	return nil
+}
+
+func (x *TemplateStart) GetHold() string {
+	if x != nil {
+		return x.Hold
+	}
+	return ""
+}
+
+func (x *TemplateStart) GetNoAnalysis() bool {
+	if x != nil {
+		return x.NoAnalysis
+	}
+	return false
 }
 
 // RolloutProbe is the result of running one query of a plan in a dry run.
@@ -3837,7 +3864,7 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\tsupersede\x18\x03 \x01(\bR\tsupersede\x12<\n" +
 	"\rfrom_template\x18\x04 \x01(\v2\x17.hoist.v1.TemplateStartR\ffromTemplate\x12\x16\n" +
 	"\x06enable\x18\x05 \x01(\bR\x06enable\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xa3\x02\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xee\x02\n" +
 	"\rTemplateStart\x12\x1a\n" +
 	"\btemplate\x18\x01 \x01(\tR\btemplate\x12\x12\n" +
 	"\x04flag\x18\x02 \x01(\tR\x04flag\x12\x18\n" +
@@ -3845,7 +3872,12 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\x05value\x18\x04 \x01(\v2\x16.google.protobuf.ValueR\x05value\x12\x1a\n" +
 	"\bcontrols\x18\x05 \x01(\tR\bcontrols\x12\x0e\n" +
 	"\x02by\x18\x06 \x01(\tR\x02by\x125\n" +
-	"\x04args\x18\a \x03(\v2!.hoist.v1.TemplateStart.ArgsEntryR\x04args\x1a7\n" +
+	"\x04args\x18\a \x03(\v2!.hoist.v1.TemplateStart.ArgsEntryR\x04args\x12\x14\n" +
+	"\x05steps\x18\b \x03(\x01R\x05steps\x12\x12\n" +
+	"\x04hold\x18\t \x01(\tR\x04hold\x12\x1f\n" +
+	"\vno_analysis\x18\n" +
+	" \x01(\bR\n" +
+	"noAnalysis\x1a7\n" +
 	"\tArgsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x85\x02\n" +

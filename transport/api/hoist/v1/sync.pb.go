@@ -88,8 +88,11 @@ type ReportUseRequest struct {
 	Downstream []*ClientStatus `protobuf:"bytes,6,rep,name=downstream,proto3" json:"downstream,omitempty"`
 	// From an edge: it has more clients than it can track, so `downstream` is not complete.
 	DownstreamIncomplete bool `protobuf:"varint,7,opt,name=downstream_incomplete,json=downstreamIncomplete,proto3" json:"downstream_incomplete,omitempty"`
-	unknownFields        protoimpl.UnknownFields
-	sizeCache            protoimpl.SizeCache
+	// The requests that were counted since the previous report, at most 200 entries. They are sent once and never retried. If they are
+	// invalid, the call fails with INVALID_ARGUMENT after the other fields were processed.
+	Requests      []*RequestCounts `protobuf:"bytes,8,rep,name=requests,proto3" json:"requests,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReportUseRequest) Reset() {
@@ -171,6 +174,176 @@ func (x *ReportUseRequest) GetDownstreamIncomplete() bool {
 	return false
 }
 
+func (x *ReportUseRequest) GetRequests() []*RequestCounts {
+	if x != nil {
+		return x.Requests
+	}
+	return nil
+}
+
+// RequestCounts holds the requests of one application that got one variant from a rollout. See sdk/spec/requests.md.
+type RequestCounts struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As ClientInfo.application.
+	Application string `protobuf:"bytes,1,opt,name=application,proto3" json:"application,omitempty"`
+	Flag        string `protobuf:"bytes,2,opt,name=flag,proto3" json:"flag,omitempty"`
+	// The label of the evaluation result, which ends with "+requests".
+	Label   string `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"`
+	Variant string `protobuf:"bytes,4,opt,name=variant,proto3" json:"variant,omitempty"`
+	// At most 16. Groups without counts are omitted.
+	Groups []*RequestGroup `protobuf:"bytes,5,rep,name=groups,proto3" json:"groups,omitempty"`
+	// Requests that are in no group, because their context had no key and they got the stable variant.
+	WithoutKey    uint32 `protobuf:"varint,6,opt,name=without_key,json=withoutKey,proto3" json:"without_key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RequestCounts) Reset() {
+	*x = RequestCounts{}
+	mi := &file_hoist_v1_sync_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RequestCounts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RequestCounts) ProtoMessage() {}
+
+func (x *RequestCounts) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_sync_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RequestCounts.ProtoReflect.Descriptor instead.
+func (*RequestCounts) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *RequestCounts) GetApplication() string {
+	if x != nil {
+		return x.Application
+	}
+	return ""
+}
+
+func (x *RequestCounts) GetFlag() string {
+	if x != nil {
+		return x.Flag
+	}
+	return ""
+}
+
+func (x *RequestCounts) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *RequestCounts) GetVariant() string {
+	if x != nil {
+		return x.Variant
+	}
+	return ""
+}
+
+func (x *RequestCounts) GetGroups() []*RequestGroup {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *RequestCounts) GetWithoutKey() uint32 {
+	if x != nil {
+		return x.WithoutKey
+	}
+	return 0
+}
+
+// RequestGroup holds the requests of a sixteenth of the users. Each request is either in `durations` or in `hanging`.
+type RequestGroup struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// From 0 to 15.
+	Group uint32 `protobuf:"varint,1,opt,name=group,proto3" json:"group,omitempty"`
+	// Requests by the time until their response, in 12 buckets: up to 25 ms, up to 50 ms, and so on up to 25.6 s, and longer. Trailing
+	// zeros may be omitted.
+	Durations []uint32 `protobuf:"varint,2,rep,packed,name=durations,proto3" json:"durations,omitempty"`
+	// Requests that had no response after 30 s.
+	Hanging uint32 `protobuf:"varint,3,opt,name=hanging,proto3" json:"hanging,omitempty"`
+	// Requests that failed. An earlier report may have counted the request itself.
+	Failed        uint32 `protobuf:"varint,4,opt,name=failed,proto3" json:"failed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RequestGroup) Reset() {
+	*x = RequestGroup{}
+	mi := &file_hoist_v1_sync_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RequestGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RequestGroup) ProtoMessage() {}
+
+func (x *RequestGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_sync_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RequestGroup.ProtoReflect.Descriptor instead.
+func (*RequestGroup) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *RequestGroup) GetGroup() uint32 {
+	if x != nil {
+		return x.Group
+	}
+	return 0
+}
+
+func (x *RequestGroup) GetDurations() []uint32 {
+	if x != nil {
+		return x.Durations
+	}
+	return nil
+}
+
+func (x *RequestGroup) GetHanging() uint32 {
+	if x != nil {
+		return x.Hanging
+	}
+	return 0
+}
+
+func (x *RequestGroup) GetFailed() uint32 {
+	if x != nil {
+		return x.Failed
+	}
+	return 0
+}
+
 type ReportUseResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The receiver processed `status`, `usage` and `downstream`. Earlier releases ignore them and leave this false, and a load balancer
@@ -182,7 +355,7 @@ type ReportUseResponse struct {
 
 func (x *ReportUseResponse) Reset() {
 	*x = ReportUseResponse{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[1]
+	mi := &file_hoist_v1_sync_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -194,7 +367,7 @@ func (x *ReportUseResponse) String() string {
 func (*ReportUseResponse) ProtoMessage() {}
 
 func (x *ReportUseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[1]
+	mi := &file_hoist_v1_sync_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -207,7 +380,7 @@ func (x *ReportUseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportUseResponse.ProtoReflect.Descriptor instead.
 func (*ReportUseResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{1}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ReportUseResponse) GetAccepted() bool {
@@ -235,7 +408,7 @@ type ClientInfo struct {
 
 func (x *ClientInfo) Reset() {
 	*x = ClientInfo{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[2]
+	mi := &file_hoist_v1_sync_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -247,7 +420,7 @@ func (x *ClientInfo) String() string {
 func (*ClientInfo) ProtoMessage() {}
 
 func (x *ClientInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[2]
+	mi := &file_hoist_v1_sync_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -260,7 +433,7 @@ func (x *ClientInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientInfo.ProtoReflect.Descriptor instead.
 func (*ClientInfo) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{2}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ClientInfo) GetSession() string {
@@ -325,6 +498,8 @@ type ClientStatus struct {
 	Closing bool `protobuf:"varint,8,opt,name=closing,proto3" json:"closing,omitempty"`
 	// As FollowRequest.last_change, at `revision`. It shows whether the revision belongs to the server's history.
 	LastChange *LastChange `protobuf:"bytes,16,opt,name=last_change,json=lastChange,proto3" json:"last_change,omitempty"`
+	// The application has the middleware or uses the wrapper that counts requests.
+	CountsRequests bool `protobuf:"varint,20,opt,name=counts_requests,json=countsRequests,proto3" json:"counts_requests,omitempty"`
 	// Milliseconds since the client was last heard from.
 	AgeMs int64 `protobuf:"varint,9,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
 	// The instance of the edge to which the client is connected.
@@ -343,14 +518,18 @@ type ClientStatus struct {
 	// The client authenticated with an edge token.
 	EdgeToken bool `protobuf:"varint,18,opt,name=edge_token,json=edgeToken,proto3" json:"edge_token,omitempty"`
 	// The client, or an edge on the way to it, authenticated with a scoped token; see SnapshotPart.changed_at.
-	ScopedToken   bool `protobuf:"varint,19,opt,name=scoped_token,json=scopedToken,proto3" json:"scoped_token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ScopedToken bool `protobuf:"varint,19,opt,name=scoped_token,json=scopedToken,proto3" json:"scoped_token,omitempty"`
+	// Milliseconds since the client was first heard from.
+	KnownMs int64 `protobuf:"varint,21,opt,name=known_ms,json=knownMs,proto3" json:"known_ms,omitempty"`
+	// Milliseconds since the client's last stream ended, at least 1; 0 if it has a stream, or never had one.
+	DisconnectedMs int64 `protobuf:"varint,22,opt,name=disconnected_ms,json=disconnectedMs,proto3" json:"disconnected_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ClientStatus) Reset() {
 	*x = ClientStatus{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[3]
+	mi := &file_hoist_v1_sync_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -362,7 +541,7 @@ func (x *ClientStatus) String() string {
 func (*ClientStatus) ProtoMessage() {}
 
 func (x *ClientStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[3]
+	mi := &file_hoist_v1_sync_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -375,7 +554,7 @@ func (x *ClientStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientStatus.ProtoReflect.Descriptor instead.
 func (*ClientStatus) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{3}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ClientStatus) GetClient() *ClientInfo {
@@ -439,6 +618,13 @@ func (x *ClientStatus) GetLastChange() *LastChange {
 		return x.LastChange
 	}
 	return nil
+}
+
+func (x *ClientStatus) GetCountsRequests() bool {
+	if x != nil {
+		return x.CountsRequests
+	}
+	return false
 }
 
 func (x *ClientStatus) GetAgeMs() int64 {
@@ -511,6 +697,20 @@ func (x *ClientStatus) GetScopedToken() bool {
 	return false
 }
 
+func (x *ClientStatus) GetKnownMs() int64 {
+	if x != nil {
+		return x.KnownMs
+	}
+	return 0
+}
+
+func (x *ClientStatus) GetDisconnectedMs() int64 {
+	if x != nil {
+		return x.DisconnectedMs
+	}
+	return 0
+}
+
 // UsageBatch holds the evaluations since the session's previous batch.
 //
 // A session has at most one batch outstanding. It sends that batch, with the same content, until a response is `accepted` or the error
@@ -534,7 +734,7 @@ type UsageBatch struct {
 
 func (x *UsageBatch) Reset() {
 	*x = UsageBatch{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[4]
+	mi := &file_hoist_v1_sync_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -546,7 +746,7 @@ func (x *UsageBatch) String() string {
 func (*UsageBatch) ProtoMessage() {}
 
 func (x *UsageBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[4]
+	mi := &file_hoist_v1_sync_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -559,7 +759,7 @@ func (x *UsageBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageBatch.ProtoReflect.Descriptor instead.
 func (*UsageBatch) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{4}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *UsageBatch) GetId() *UsageBatchId {
@@ -610,7 +810,7 @@ type UsageBatchId struct {
 
 func (x *UsageBatchId) Reset() {
 	*x = UsageBatchId{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[5]
+	mi := &file_hoist_v1_sync_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -622,7 +822,7 @@ func (x *UsageBatchId) String() string {
 func (*UsageBatchId) ProtoMessage() {}
 
 func (x *UsageBatchId) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[5]
+	mi := &file_hoist_v1_sync_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -635,7 +835,7 @@ func (x *UsageBatchId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageBatchId.ProtoReflect.Descriptor instead.
 func (*UsageBatchId) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *UsageBatchId) GetSession() string {
@@ -678,7 +878,7 @@ type ApplicationUsage struct {
 
 func (x *ApplicationUsage) Reset() {
 	*x = ApplicationUsage{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[6]
+	mi := &file_hoist_v1_sync_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -690,7 +890,7 @@ func (x *ApplicationUsage) String() string {
 func (*ApplicationUsage) ProtoMessage() {}
 
 func (x *ApplicationUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[6]
+	mi := &file_hoist_v1_sync_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -703,7 +903,7 @@ func (x *ApplicationUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplicationUsage.ProtoReflect.Descriptor instead.
 func (*ApplicationUsage) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ApplicationUsage) GetApplication() string {
@@ -777,7 +977,7 @@ type VariantCount struct {
 
 func (x *VariantCount) Reset() {
 	*x = VariantCount{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[7]
+	mi := &file_hoist_v1_sync_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -789,7 +989,7 @@ func (x *VariantCount) String() string {
 func (*VariantCount) ProtoMessage() {}
 
 func (x *VariantCount) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[7]
+	mi := &file_hoist_v1_sync_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -802,7 +1002,7 @@ func (x *VariantCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VariantCount.ProtoReflect.Descriptor instead.
 func (*VariantCount) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *VariantCount) GetFlag() string {
@@ -837,7 +1037,7 @@ type UnknownKeyCount struct {
 
 func (x *UnknownKeyCount) Reset() {
 	*x = UnknownKeyCount{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[8]
+	mi := &file_hoist_v1_sync_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -849,7 +1049,7 @@ func (x *UnknownKeyCount) String() string {
 func (*UnknownKeyCount) ProtoMessage() {}
 
 func (x *UnknownKeyCount) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[8]
+	mi := &file_hoist_v1_sync_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -862,7 +1062,7 @@ func (x *UnknownKeyCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnknownKeyCount.ProtoReflect.Descriptor instead.
 func (*UnknownKeyCount) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *UnknownKeyCount) GetKey() string {
@@ -891,7 +1091,7 @@ type ContextAttribute struct {
 
 func (x *ContextAttribute) Reset() {
 	*x = ContextAttribute{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[9]
+	mi := &file_hoist_v1_sync_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -903,7 +1103,7 @@ func (x *ContextAttribute) String() string {
 func (*ContextAttribute) ProtoMessage() {}
 
 func (x *ContextAttribute) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[9]
+	mi := &file_hoist_v1_sync_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -916,7 +1116,7 @@ func (x *ContextAttribute) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ContextAttribute.ProtoReflect.Descriptor instead.
 func (*ContextAttribute) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ContextAttribute) GetName() string {
@@ -974,7 +1174,7 @@ type FollowRequest struct {
 
 func (x *FollowRequest) Reset() {
 	*x = FollowRequest{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[10]
+	mi := &file_hoist_v1_sync_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -986,7 +1186,7 @@ func (x *FollowRequest) String() string {
 func (*FollowRequest) ProtoMessage() {}
 
 func (x *FollowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[10]
+	mi := &file_hoist_v1_sync_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -999,7 +1199,7 @@ func (x *FollowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRequest.ProtoReflect.Descriptor instead.
 func (*FollowRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *FollowRequest) GetEnvironment() string {
@@ -1101,7 +1301,7 @@ type LastChange struct {
 
 func (x *LastChange) Reset() {
 	*x = LastChange{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[11]
+	mi := &file_hoist_v1_sync_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1113,7 +1313,7 @@ func (x *LastChange) String() string {
 func (*LastChange) ProtoMessage() {}
 
 func (x *LastChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[11]
+	mi := &file_hoist_v1_sync_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1126,7 +1326,7 @@ func (x *LastChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastChange.ProtoReflect.Descriptor instead.
 func (*LastChange) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *LastChange) GetEpoch() string {
@@ -1167,7 +1367,7 @@ type FollowResponse struct {
 
 func (x *FollowResponse) Reset() {
 	*x = FollowResponse{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[12]
+	mi := &file_hoist_v1_sync_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1179,7 +1379,7 @@ func (x *FollowResponse) String() string {
 func (*FollowResponse) ProtoMessage() {}
 
 func (x *FollowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[12]
+	mi := &file_hoist_v1_sync_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1192,7 +1392,7 @@ func (x *FollowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowResponse.ProtoReflect.Descriptor instead.
 func (*FollowResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{12}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *FollowResponse) GetFrame() isFollowResponse_Frame {
@@ -1319,7 +1519,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[13]
+	mi := &file_hoist_v1_sync_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1331,7 +1531,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[13]
+	mi := &file_hoist_v1_sync_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1344,7 +1544,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{13}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Record) GetKind() RecordKind {
@@ -1407,7 +1607,7 @@ type Removal struct {
 
 func (x *Removal) Reset() {
 	*x = Removal{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[14]
+	mi := &file_hoist_v1_sync_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1419,7 +1619,7 @@ func (x *Removal) String() string {
 func (*Removal) ProtoMessage() {}
 
 func (x *Removal) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[14]
+	mi := &file_hoist_v1_sync_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1432,7 +1632,7 @@ func (x *Removal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Removal.ProtoReflect.Descriptor instead.
 func (*Removal) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{14}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Removal) GetKind() RecordKind {
@@ -1475,7 +1675,7 @@ type SnapshotPart struct {
 
 func (x *SnapshotPart) Reset() {
 	*x = SnapshotPart{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[15]
+	mi := &file_hoist_v1_sync_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1487,7 +1687,7 @@ func (x *SnapshotPart) String() string {
 func (*SnapshotPart) ProtoMessage() {}
 
 func (x *SnapshotPart) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[15]
+	mi := &file_hoist_v1_sync_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1500,7 +1700,7 @@ func (x *SnapshotPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotPart.ProtoReflect.Descriptor instead.
 func (*SnapshotPart) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{15}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SnapshotPart) GetEpoch() string {
@@ -1603,7 +1803,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[16]
+	mi := &file_hoist_v1_sync_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1615,7 +1815,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[16]
+	mi := &file_hoist_v1_sync_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1628,7 +1828,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{16}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Difference) GetEpoch() string {
@@ -1734,7 +1934,7 @@ type MemberEdit struct {
 
 func (x *MemberEdit) Reset() {
 	*x = MemberEdit{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[17]
+	mi := &file_hoist_v1_sync_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1746,7 +1946,7 @@ func (x *MemberEdit) String() string {
 func (*MemberEdit) ProtoMessage() {}
 
 func (x *MemberEdit) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[17]
+	mi := &file_hoist_v1_sync_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1759,7 +1959,7 @@ func (x *MemberEdit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberEdit.ProtoReflect.Descriptor instead.
 func (*MemberEdit) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{17}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *MemberEdit) GetSegment() string {
@@ -1816,7 +2016,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[18]
+	mi := &file_hoist_v1_sync_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1828,7 +2028,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[18]
+	mi := &file_hoist_v1_sync_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1841,7 +2041,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{18}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Progress) GetEpoch() string {
@@ -1898,7 +2098,7 @@ type ConfirmRequest struct {
 
 func (x *ConfirmRequest) Reset() {
 	*x = ConfirmRequest{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[19]
+	mi := &file_hoist_v1_sync_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1910,7 +2110,7 @@ func (x *ConfirmRequest) String() string {
 func (*ConfirmRequest) ProtoMessage() {}
 
 func (x *ConfirmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[19]
+	mi := &file_hoist_v1_sync_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1923,7 +2123,7 @@ func (x *ConfirmRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{19}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ConfirmRequest) GetRevision() uint64 {
@@ -1946,7 +2146,7 @@ type Reset struct {
 
 func (x *Reset) Reset() {
 	*x = Reset{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[20]
+	mi := &file_hoist_v1_sync_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1958,7 +2158,7 @@ func (x *Reset) String() string {
 func (*Reset) ProtoMessage() {}
 
 func (x *Reset) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[20]
+	mi := &file_hoist_v1_sync_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1971,7 +2171,7 @@ func (x *Reset) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reset.ProtoReflect.Descriptor instead.
 func (*Reset) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{20}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Reset) GetHeadRevision() uint64 {
@@ -1993,7 +2193,7 @@ type GoAway struct {
 
 func (x *GoAway) Reset() {
 	*x = GoAway{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[21]
+	mi := &file_hoist_v1_sync_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2005,7 +2205,7 @@ func (x *GoAway) String() string {
 func (*GoAway) ProtoMessage() {}
 
 func (x *GoAway) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[21]
+	mi := &file_hoist_v1_sync_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2018,7 +2218,7 @@ func (x *GoAway) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GoAway.ProtoReflect.Descriptor instead.
 func (*GoAway) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{21}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GoAway) GetReason() string {
@@ -2039,7 +2239,7 @@ var File_hoist_v1_sync_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\n" +
-	"\x13hoist/v1/sync.proto\x12\bhoist.v1\"\xa9\x02\n" +
+	"\x13hoist/v1/sync.proto\x12\bhoist.v1\"\xde\x02\n" +
 	"\x10ReportUseRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x14\n" +
 	"\x05flags\x18\x02 \x03(\tR\x05flags\x12\x14\n" +
@@ -2049,7 +2249,21 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\n" +
 	"downstream\x18\x06 \x03(\v2\x16.hoist.v1.ClientStatusR\n" +
 	"downstream\x123\n" +
-	"\x15downstream_incomplete\x18\a \x01(\bR\x14downstreamIncomplete\"/\n" +
+	"\x15downstream_incomplete\x18\a \x01(\bR\x14downstreamIncomplete\x123\n" +
+	"\brequests\x18\b \x03(\v2\x17.hoist.v1.RequestCountsR\brequests\"\xc6\x01\n" +
+	"\rRequestCounts\x12 \n" +
+	"\vapplication\x18\x01 \x01(\tR\vapplication\x12\x12\n" +
+	"\x04flag\x18\x02 \x01(\tR\x04flag\x12\x14\n" +
+	"\x05label\x18\x03 \x01(\tR\x05label\x12\x18\n" +
+	"\avariant\x18\x04 \x01(\tR\avariant\x12.\n" +
+	"\x06groups\x18\x05 \x03(\v2\x16.hoist.v1.RequestGroupR\x06groups\x12\x1f\n" +
+	"\vwithout_key\x18\x06 \x01(\rR\n" +
+	"withoutKey\"t\n" +
+	"\fRequestGroup\x12\x14\n" +
+	"\x05group\x18\x01 \x01(\rR\x05group\x12\x1c\n" +
+	"\tdurations\x18\x02 \x03(\rR\tdurations\x12\x18\n" +
+	"\ahanging\x18\x03 \x01(\rR\ahanging\x12\x16\n" +
+	"\x06failed\x18\x04 \x01(\rR\x06failed\"/\n" +
 	"\x11ReportUseResponse\x12\x1a\n" +
 	"\baccepted\x18\x01 \x01(\bR\baccepted\"\xc8\x01\n" +
 	"\n" +
@@ -2060,7 +2274,7 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\binstance\x18\x04 \x01(\tR\binstance\x12\x10\n" +
 	"\x03sdk\x18\x05 \x01(\tR\x03sdk\x12\x1f\n" +
 	"\vsdk_version\x18\x06 \x01(\tR\n" +
-	"sdkVersion\"\xe6\x04\n" +
+	"sdkVersion\"\xd3\x05\n" +
 	"\fClientStatus\x12,\n" +
 	"\x06client\x18\x01 \x01(\v2\x14.hoist.v1.ClientInfoR\x06client\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12\x14\n" +
@@ -2073,7 +2287,8 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\x10unreadable_count\x18\a \x01(\rR\x0funreadableCount\x12\x18\n" +
 	"\aclosing\x18\b \x01(\bR\aclosing\x125\n" +
 	"\vlast_change\x18\x10 \x01(\v2\x14.hoist.v1.LastChangeR\n" +
-	"lastChange\x12\x15\n" +
+	"lastChange\x12'\n" +
+	"\x0fcounts_requests\x18\x14 \x01(\bR\x0ecountsRequests\x12\x15\n" +
 	"\x06age_ms\x18\t \x01(\x03R\x05ageMs\x12\x10\n" +
 	"\x03via\x18\n" +
 	" \x01(\tR\x03via\x12\x1a\n" +
@@ -2086,7 +2301,9 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\vconnections\x18\x11 \x01(\rR\vconnections\x12\x1d\n" +
 	"\n" +
 	"edge_token\x18\x12 \x01(\bR\tedgeToken\x12!\n" +
-	"\fscoped_token\x18\x13 \x01(\bR\vscopedToken\"\xd5\x01\n" +
+	"\fscoped_token\x18\x13 \x01(\bR\vscopedToken\x12\x19\n" +
+	"\bknown_ms\x18\x15 \x01(\x03R\aknownMs\x12'\n" +
+	"\x0fdisconnected_ms\x18\x16 \x01(\x03R\x0edisconnectedMs\"\xd5\x01\n" +
 	"\n" +
 	"UsageBatch\x12&\n" +
 	"\x02id\x18\x01 \x01(\v2\x16.hoist.v1.UsageBatchIdR\x02id\x12\x14\n" +
@@ -2235,67 +2452,71 @@ func file_hoist_v1_sync_proto_rawDescGZIP() []byte {
 }
 
 var file_hoist_v1_sync_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_hoist_v1_sync_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_hoist_v1_sync_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_hoist_v1_sync_proto_goTypes = []any{
 	(RecordKind)(0),           // 0: hoist.v1.RecordKind
 	(*ReportUseRequest)(nil),  // 1: hoist.v1.ReportUseRequest
-	(*ReportUseResponse)(nil), // 2: hoist.v1.ReportUseResponse
-	(*ClientInfo)(nil),        // 3: hoist.v1.ClientInfo
-	(*ClientStatus)(nil),      // 4: hoist.v1.ClientStatus
-	(*UsageBatch)(nil),        // 5: hoist.v1.UsageBatch
-	(*UsageBatchId)(nil),      // 6: hoist.v1.UsageBatchId
-	(*ApplicationUsage)(nil),  // 7: hoist.v1.ApplicationUsage
-	(*VariantCount)(nil),      // 8: hoist.v1.VariantCount
-	(*UnknownKeyCount)(nil),   // 9: hoist.v1.UnknownKeyCount
-	(*ContextAttribute)(nil),  // 10: hoist.v1.ContextAttribute
-	(*FollowRequest)(nil),     // 11: hoist.v1.FollowRequest
-	(*LastChange)(nil),        // 12: hoist.v1.LastChange
-	(*FollowResponse)(nil),    // 13: hoist.v1.FollowResponse
-	(*Record)(nil),            // 14: hoist.v1.Record
-	(*Removal)(nil),           // 15: hoist.v1.Removal
-	(*SnapshotPart)(nil),      // 16: hoist.v1.SnapshotPart
-	(*Difference)(nil),        // 17: hoist.v1.Difference
-	(*MemberEdit)(nil),        // 18: hoist.v1.MemberEdit
-	(*Progress)(nil),          // 19: hoist.v1.Progress
-	(*ConfirmRequest)(nil),    // 20: hoist.v1.ConfirmRequest
-	(*Reset)(nil),             // 21: hoist.v1.Reset
-	(*GoAway)(nil),            // 22: hoist.v1.GoAway
+	(*RequestCounts)(nil),     // 2: hoist.v1.RequestCounts
+	(*RequestGroup)(nil),      // 3: hoist.v1.RequestGroup
+	(*ReportUseResponse)(nil), // 4: hoist.v1.ReportUseResponse
+	(*ClientInfo)(nil),        // 5: hoist.v1.ClientInfo
+	(*ClientStatus)(nil),      // 6: hoist.v1.ClientStatus
+	(*UsageBatch)(nil),        // 7: hoist.v1.UsageBatch
+	(*UsageBatchId)(nil),      // 8: hoist.v1.UsageBatchId
+	(*ApplicationUsage)(nil),  // 9: hoist.v1.ApplicationUsage
+	(*VariantCount)(nil),      // 10: hoist.v1.VariantCount
+	(*UnknownKeyCount)(nil),   // 11: hoist.v1.UnknownKeyCount
+	(*ContextAttribute)(nil),  // 12: hoist.v1.ContextAttribute
+	(*FollowRequest)(nil),     // 13: hoist.v1.FollowRequest
+	(*LastChange)(nil),        // 14: hoist.v1.LastChange
+	(*FollowResponse)(nil),    // 15: hoist.v1.FollowResponse
+	(*Record)(nil),            // 16: hoist.v1.Record
+	(*Removal)(nil),           // 17: hoist.v1.Removal
+	(*SnapshotPart)(nil),      // 18: hoist.v1.SnapshotPart
+	(*Difference)(nil),        // 19: hoist.v1.Difference
+	(*MemberEdit)(nil),        // 20: hoist.v1.MemberEdit
+	(*Progress)(nil),          // 21: hoist.v1.Progress
+	(*ConfirmRequest)(nil),    // 22: hoist.v1.ConfirmRequest
+	(*Reset)(nil),             // 23: hoist.v1.Reset
+	(*GoAway)(nil),            // 24: hoist.v1.GoAway
 }
 var file_hoist_v1_sync_proto_depIdxs = []int32{
-	4,  // 0: hoist.v1.ReportUseRequest.status:type_name -> hoist.v1.ClientStatus
-	5,  // 1: hoist.v1.ReportUseRequest.usage:type_name -> hoist.v1.UsageBatch
-	4,  // 2: hoist.v1.ReportUseRequest.downstream:type_name -> hoist.v1.ClientStatus
-	3,  // 3: hoist.v1.ClientStatus.client:type_name -> hoist.v1.ClientInfo
-	12, // 4: hoist.v1.ClientStatus.last_change:type_name -> hoist.v1.LastChange
-	6,  // 5: hoist.v1.UsageBatch.id:type_name -> hoist.v1.UsageBatchId
-	7,  // 6: hoist.v1.UsageBatch.applications:type_name -> hoist.v1.ApplicationUsage
-	6,  // 7: hoist.v1.UsageBatch.includes:type_name -> hoist.v1.UsageBatchId
-	8,  // 8: hoist.v1.ApplicationUsage.counts:type_name -> hoist.v1.VariantCount
-	9,  // 9: hoist.v1.ApplicationUsage.unknown_keys:type_name -> hoist.v1.UnknownKeyCount
-	10, // 10: hoist.v1.ApplicationUsage.attributes:type_name -> hoist.v1.ContextAttribute
-	12, // 11: hoist.v1.FollowRequest.last_change:type_name -> hoist.v1.LastChange
-	3,  // 12: hoist.v1.FollowRequest.client:type_name -> hoist.v1.ClientInfo
-	16, // 13: hoist.v1.FollowResponse.snapshot:type_name -> hoist.v1.SnapshotPart
-	17, // 14: hoist.v1.FollowResponse.difference:type_name -> hoist.v1.Difference
-	19, // 15: hoist.v1.FollowResponse.progress:type_name -> hoist.v1.Progress
-	22, // 16: hoist.v1.FollowResponse.go_away:type_name -> hoist.v1.GoAway
-	21, // 17: hoist.v1.FollowResponse.reset:type_name -> hoist.v1.Reset
-	20, // 18: hoist.v1.FollowResponse.confirm:type_name -> hoist.v1.ConfirmRequest
-	0,  // 19: hoist.v1.Record.kind:type_name -> hoist.v1.RecordKind
-	0,  // 20: hoist.v1.Removal.kind:type_name -> hoist.v1.RecordKind
-	14, // 21: hoist.v1.SnapshotPart.records:type_name -> hoist.v1.Record
-	14, // 22: hoist.v1.Difference.upserts:type_name -> hoist.v1.Record
-	15, // 23: hoist.v1.Difference.removals:type_name -> hoist.v1.Removal
-	18, // 24: hoist.v1.Difference.member_edits:type_name -> hoist.v1.MemberEdit
-	11, // 25: hoist.v1.SyncService.Follow:input_type -> hoist.v1.FollowRequest
-	1,  // 26: hoist.v1.SyncService.ReportUse:input_type -> hoist.v1.ReportUseRequest
-	13, // 27: hoist.v1.SyncService.Follow:output_type -> hoist.v1.FollowResponse
-	2,  // 28: hoist.v1.SyncService.ReportUse:output_type -> hoist.v1.ReportUseResponse
-	27, // [27:29] is the sub-list for method output_type
-	25, // [25:27] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	6,  // 0: hoist.v1.ReportUseRequest.status:type_name -> hoist.v1.ClientStatus
+	7,  // 1: hoist.v1.ReportUseRequest.usage:type_name -> hoist.v1.UsageBatch
+	6,  // 2: hoist.v1.ReportUseRequest.downstream:type_name -> hoist.v1.ClientStatus
+	2,  // 3: hoist.v1.ReportUseRequest.requests:type_name -> hoist.v1.RequestCounts
+	3,  // 4: hoist.v1.RequestCounts.groups:type_name -> hoist.v1.RequestGroup
+	5,  // 5: hoist.v1.ClientStatus.client:type_name -> hoist.v1.ClientInfo
+	14, // 6: hoist.v1.ClientStatus.last_change:type_name -> hoist.v1.LastChange
+	8,  // 7: hoist.v1.UsageBatch.id:type_name -> hoist.v1.UsageBatchId
+	9,  // 8: hoist.v1.UsageBatch.applications:type_name -> hoist.v1.ApplicationUsage
+	8,  // 9: hoist.v1.UsageBatch.includes:type_name -> hoist.v1.UsageBatchId
+	10, // 10: hoist.v1.ApplicationUsage.counts:type_name -> hoist.v1.VariantCount
+	11, // 11: hoist.v1.ApplicationUsage.unknown_keys:type_name -> hoist.v1.UnknownKeyCount
+	12, // 12: hoist.v1.ApplicationUsage.attributes:type_name -> hoist.v1.ContextAttribute
+	14, // 13: hoist.v1.FollowRequest.last_change:type_name -> hoist.v1.LastChange
+	5,  // 14: hoist.v1.FollowRequest.client:type_name -> hoist.v1.ClientInfo
+	18, // 15: hoist.v1.FollowResponse.snapshot:type_name -> hoist.v1.SnapshotPart
+	19, // 16: hoist.v1.FollowResponse.difference:type_name -> hoist.v1.Difference
+	21, // 17: hoist.v1.FollowResponse.progress:type_name -> hoist.v1.Progress
+	24, // 18: hoist.v1.FollowResponse.go_away:type_name -> hoist.v1.GoAway
+	23, // 19: hoist.v1.FollowResponse.reset:type_name -> hoist.v1.Reset
+	22, // 20: hoist.v1.FollowResponse.confirm:type_name -> hoist.v1.ConfirmRequest
+	0,  // 21: hoist.v1.Record.kind:type_name -> hoist.v1.RecordKind
+	0,  // 22: hoist.v1.Removal.kind:type_name -> hoist.v1.RecordKind
+	16, // 23: hoist.v1.SnapshotPart.records:type_name -> hoist.v1.Record
+	16, // 24: hoist.v1.Difference.upserts:type_name -> hoist.v1.Record
+	17, // 25: hoist.v1.Difference.removals:type_name -> hoist.v1.Removal
+	20, // 26: hoist.v1.Difference.member_edits:type_name -> hoist.v1.MemberEdit
+	13, // 27: hoist.v1.SyncService.Follow:input_type -> hoist.v1.FollowRequest
+	1,  // 28: hoist.v1.SyncService.ReportUse:input_type -> hoist.v1.ReportUseRequest
+	15, // 29: hoist.v1.SyncService.Follow:output_type -> hoist.v1.FollowResponse
+	4,  // 30: hoist.v1.SyncService.ReportUse:output_type -> hoist.v1.ReportUseResponse
+	29, // [29:31] is the sub-list for method output_type
+	27, // [27:29] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_sync_proto_init() }
@@ -2303,7 +2524,7 @@ func file_hoist_v1_sync_proto_init() {
 	if File_hoist_v1_sync_proto != nil {
 		return
 	}
-	file_hoist_v1_sync_proto_msgTypes[12].OneofWrappers = []any{
+	file_hoist_v1_sync_proto_msgTypes[14].OneofWrappers = []any{
 		(*FollowResponse_Snapshot)(nil),
 		(*FollowResponse_Difference)(nil),
 		(*FollowResponse_Progress)(nil),
@@ -2317,7 +2538,7 @@ func file_hoist_v1_sync_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_sync_proto_rawDesc), len(file_hoist_v1_sync_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   22,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

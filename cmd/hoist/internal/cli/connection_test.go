@@ -54,9 +54,11 @@ func TestWrite_AppliedOnceAfterBrokenConnection(t *testing.T) {
 	require.Equal(t, 2, strings.Count(mustRun(t, "flag", "history", "once"), "\n"), "a header and one version")
 }
 
-func TestRead_ReportsBrokenConnection(t *testing.T) {
+func TestRead_RetriesAndReportsBrokenConnection(t *testing.T) {
 	server := startProxyDroppingNthResponse(t, startDevServer(t), "/List", 1)
-	mustFail(t, failure.ExitUnavailable, "broke before the response", "flag", "list", "--addr", server.URL)
+	mustRun(t, "flag", "list", "--addr", server.URL)
+	broken := startMockServer(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	mustFail(t, failure.ExitUnavailable, "broke before the response", "flag", "list", "--addr", broken)
 }
 
 func TestRolloutWatch_Reconnects(t *testing.T) {

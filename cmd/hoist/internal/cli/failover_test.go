@@ -252,3 +252,36 @@ func TestSavedToken_NeedsEveryAddressOfAList(t *testing.T) {
 	require.NoError(t, remote.ForgetSession(hoisttest.Variables(t), "https://a.test,https://b.test", "secret"))
 	require.Empty(t, remote.SavedToken(hoisttest.Variables(t), "https://b.test"))
 }
+
+// The proxy applies the first write, and never responds to it.
+func TestSingleAddress_HedgesKillAndDisableWithOneRequestID(t *testing.T) {
+	target, err := url.Parse(startDevServer(t))
+	require.NoError(t, err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	for _, verb := range []string{"kill", "disable"} {
+		mustRun(t, "flag", "create", verb, "--enabled", "--addr", target.String())
+		var hung atomic.Bool
+		applied := make(chan struct{})
+		balancer := startMockServer(t, func(w http.ResponseWriter, r *http.Request) {
+			if hung.Swap(true) {
+				<-applied
+				proxy.ServeHTTP(w, r)
+				return
+			}
+			proxy.ServeHTTP(httptest.NewRecorder(), r)
+			close(applied)
+			<-r.Context().Done()
+		})
+		require.Contains(t, mustRun(t, "flag", verb, verb, "-o", "json", "--addr", balancer), `"replayed": true`)
+	}
+}
+
+func TestAddressList_SkipsAndNamesServerThatRejectsToken(t *testing.T) {
+	node, rebuilt := startDevServer(t, shopExampleDir), startRejectingServer(t, "AUTH_TOKEN")
+	for _, verb := range []string{"get", "kill"} {
+		got := runHoist(t, "flag", verb, "gift-cards", "--addr", rebuilt+","+node)
+		require.Zero(t, got.Code, got.Stderr)
+		require.Contains(t, got.Stderr, "warning: skipped a server at "+rebuilt)
+	}
+	require.NotContains(t, mustFail(t, failure.ExitDenied, "--token", "flag", "list", "--addr", rebuilt).Stderr, "warning")
+}

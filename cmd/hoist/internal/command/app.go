@@ -1,4 +1,4 @@
-// Package command provides what all commands share: output streams, the server connection, and the options and retries of writes.
+// Package command provides what all commands share: output streams, the server connection, and the options of writes.
 //
 // A read command is built as follows. Scoped adds the connection options, and Printing adds the output options:
 //
@@ -20,6 +20,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -186,6 +187,12 @@ func (a *App) Connect() (*remote.Node, error) {
 	a.Target.Timeout, a.Target.OnStale = a.Timeout, a.warnStale
 	target := a.Target
 	target.OnCall = func() func() { return a.Progress("waiting for the server") }
+	var warned sync.Once
+	target.OnTokenRejected = func(addr string, err error) {
+		warned.Do(func() {
+			a.Notef("warning: skipped a server at %s, which rejected the token: %s", addr, failure.From(err).Message)
+		})
+	}
 	return remote.Dial(target)
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/internal/format/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -76,7 +77,7 @@ func confirmRemoval[T writeResponse](
 	tried, err := call(trying, dryRun.options())
 	warnings, codes := output.Warnings(tried.GetReceipt(), a.ScopedOptions()), output.WarningCodes(tried.GetReceipt())
 	if err != nil {
-		if ctx.Err() != nil || trying.Err() == nil && !worthRetrying(err) {
+		if ctx.Err() != nil || trying.Err() == nil && !remote.IsTemporary(err) {
 			return false, nil // the write reports the same error
 		}
 		warnings = []string{phrase.UsageUnknown + ", because the check failed: " + failure.From(err).Message} // the write may still succeed

@@ -10,9 +10,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -91,12 +89,5 @@ func SendAwaitingLeader[T writeResponse](
 ) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
-	options := (&Writing{}).options()
-	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 500*time.Millisecond) {
-		done, err := call(ctx, options)
-		if err == nil || failure.From(err).Code != failure.ExitUnavailable && !worthRetrying(err) ||
-			!timing.SleepUntil(ctx, time.Now().Add(pause)) {
-			return done, err
-		}
-	}
+	return call(remote.WithRetries(ctx, remote.Retries{AwaitCluster: true}), (&Writing{}).options())
 }

@@ -1,4 +1,4 @@
-// This file implements what all write commands share: their options, retries with one request ID, and the result line.
+// This file implements what all write commands share: their options, the request ID, and the result line.
 
 package command
 
@@ -160,9 +160,9 @@ func (w *Writing) RequireRevision(revision uint64) {
 }
 
 // options returns the options of one write, with a new request ID. Retries must reuse the result, because the state machine deduplicates
-// writes by request ID.
+// writes by request ID. The ID is random, because the cluster rejects one that contains the time of a wrong clock.
 func (w *Writing) options() *hoistv1.WriteOptions {
-	o := &hoistv1.WriteOptions{RequestId: fsm.NewRequestID(time.Now().UnixMilli(), uuid.New()), Comment: w.Comment, DryRun: w.DryRun,
+	o := &hoistv1.WriteOptions{RequestId: uuid.NewString(), Comment: w.Comment, DryRun: w.DryRun,
 		ChangeTitle: w.Change, ChangeId: w.EditChange, ReplaceChange: w.ReplaceChange,
 		StartAt: string(w.startAt), Guard: w.guard.duration, GuardTemplate: w.guard.template}
 	if w.Conditional {
@@ -186,9 +186,6 @@ type writeResponse interface {
 
 // Send performs one write. It retries until the timeout during a leader change, and when the outcome is unknown, for example after a broken
 // connection. All attempts use the same request ID, so the write is applied once.
-//
-// If an attempt may have been committed, Send returns that attempt's error instead of a later "no leader", which would wrongly imply that
-// nothing was written.
 func Send[T writeResponse](
 	ctx context.Context, a *App, w *Writing, call func(context.Context, *hoistv1.WriteOptions) (T, error),
 ) (T, error) {
@@ -203,52 +200,41 @@ func Send[T writeResponse](
 	options := w.options()
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
-	pause := 50 * time.Millisecond
-	var unknown error // error of an attempt that may have been committed
-	for announced := false; ; pause = min(2*pause, time.Second) {
-		done, err := call(ctx, options)
-		if len(options.GetNamedPaths()) > 0 && err != nil && strings.Contains(err.Error(), unknownNamedPaths) {
-			options.NamedPaths = nil // an older server merges no requests, so it has no use for them
-			done, err = call(ctx, options)
-		}
-		if client.Info(err).GetCode() == "UNKNOWN_OUTCOME" || failure.IsConnectionLost(err) {
-			unknown = err
-		}
-		if unknown != nil && connect.CodeOf(err) == connect.CodeUnauthenticated {
-			return none, unknown // the earlier attempt may have revoked this token
-		}
-		if unknown != nil && err != nil && (notWritten(err) || ctx.Err() != nil) {
-			err = unknown // this attempt was not written, but the earlier one may have been
-		}
-		w.Written = w.Written || err == nil && !w.DryRun
-		if err == nil && !w.Quiet {
-			if !w.EffectShown && a.Output != "json" && a.Output != "yaml" {
-				a.NoteEffect(done.GetReceipt())
-			}
-			codes := output.WarningCodes(done.GetReceipt())
-			for i, warning := range output.Warnings(done.GetReceipt(), a.optionsForResponse(done)) {
-				isIntended := confirmed && needsConfirmation(codes[i]) || w.RemovesRules && codes[i] == phrase.CodeRemoved ||
-					(w.ChoosesVariant || w.startAt.isSet()) && codes[i] == "lint.unserved"
-				if !isIntended && !slices.Contains(w.ShownWarnings, warning) {
-					a.Notef("warning: %s", warning)
-				}
-			}
-		}
-		if err == nil || !worthRetrying(err) {
-			return done, suggestEmergencyChange(ctx, w, call, err)
-		}
-		if !announced {
-			cause := "no server can accept the write yet"
-			if errors.Is(err, workload.ErrSignIn) {
-				cause = failure.From(err).Message
-			}
-			a.Notef("%s; retrying for up to %s …", cause, a.Timeout)
-			announced = true
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return none, err
+	retrying := remote.WithRetries(ctx, remote.Retries{OnWait: a.noteRetries})
+	done, err := call(retrying, options)
+	if len(options.GetNamedPaths()) > 0 && err != nil && strings.Contains(err.Error(), unknownNamedPaths) {
+		options.NamedPaths = nil // an older server merges no requests, so it has no use for them
+		done, err = call(retrying, options)
+	}
+	if err != nil {
+		return done, suggestEmergencyChange(ctx, w, call, err)
+	}
+	w.Written = w.Written || !w.DryRun
+	if !w.Quiet {
+		a.noteReceipt(w, done, confirmed)
+	}
+	return done, nil
+}
+
+func (a *App) noteRetries(err error) {
+	cause := "no server can accept the write yet"
+	if errors.Is(err, workload.ErrSignIn) {
+		cause = failure.From(err).Message
+	}
+	a.Notef("%s; retrying for up to %s …", cause, a.Timeout)
+}
+
+// noteReceipt prints the effect and the warnings of a write. confirmed reports whether the operator has confirmed a removal.
+func (a *App) noteReceipt(w *Writing, done writeResponse, confirmed bool) {
+	if !w.EffectShown && a.Output != "json" && a.Output != "yaml" {
+		a.NoteEffect(done.GetReceipt())
+	}
+	codes := output.WarningCodes(done.GetReceipt())
+	for i, warning := range output.Warnings(done.GetReceipt(), a.optionsForResponse(done)) {
+		isIntended := confirmed && needsConfirmation(codes[i]) || w.RemovesRules && codes[i] == phrase.CodeRemoved ||
+			(w.ChoosesVariant || w.startAt.isSet()) && codes[i] == "lint.unserved"
+		if !isIntended && !slices.Contains(w.ShownWarnings, warning) {
+			a.Notef("warning: %s", warning)
 		}
 	}
 }
@@ -292,25 +278,6 @@ func Write[T writeResponse](
 		return err
 	}
 	return a.Report(ctx, n, w, done, what)
-}
-
-// notWritten reports whether this attempt certainly added nothing to the log. Earlier attempts may have.
-func notWritten(err error) bool {
-	switch client.Info(err).GetCode() {
-	case "NO_QUORUM", "NOT_LEADER", "NOT_READY", "OVERLOADED":
-		return true
-	}
-	return failure.IsConnectionRefused(err)
-}
-
-// worthRetrying reports whether the same write may succeed shortly. NO_QUORUM is excluded: package remote has already tried every server
-// that it can reach, so a majority is probably down.
-func worthRetrying(err error) bool {
-	switch client.Info(err).GetCode() {
-	case "UNKNOWN_OUTCOME", "NOT_LEADER", "NOT_READY", "OVERLOADED":
-		return connect.CodeOf(err) != connect.CodeDeadlineExceeded
-	}
-	return failure.IsConnectionLost(err)
 }
 
 // Report prints the result of a write: one line in table output, or else the API's response. With --wait it first waits for all servers.

@@ -5,8 +5,11 @@ package remote
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
+	"reflect"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,7 +21,6 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
-	"github.com/hoistflags/hoist/transport/client"
 )
 
 // StaleAfter is the age above which a server's data is stale. /readyz?current uses the same limit.
@@ -50,6 +52,7 @@ type calls struct {
 	onStale      func(addr string, age time.Duration)
 	onCall       func() (done func())
 	linearizable atomic.Bool // see Target.Linearizable
+	afterKill    atomic.Bool // the last write was a kill or a disable
 	warned       atomic.Bool // onStale was called, and no current response has arrived since
 }
 
@@ -63,36 +66,62 @@ func (c *calls) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 		if c.onCall != nil {
 			defer c.onCall()()
 		}
-		kind, next := kindOf(request), next
-		if len(c.pool.servers) == 1 && (kind == idempotentWrite || kind == readCall && c.linearizable.Load()) {
-			next = c.pool.withReconnects(next)
+		policy, next := c.policyOf(request), next
+		if policy.hedged {
+			next = withRequestCopies(next)
 		}
-		if kind == readCall {
-			return c.read(ctx, next, request)
+		if policy.kind == readCall {
+			return c.read(ctx, policy, next, request)
 		}
-		var response connect.AnyResponse
-		err := c.pool.try(ctx, kind, func(ctx context.Context) (err error) {
-			response, err = next(ctx, request)
+		var response atomic.Pointer[connect.AnyResponse]
+		err := c.pool.try(ctx, policy, func(ctx context.Context) error {
+			got, err := next(ctx, request)
+			if err == nil {
+				response.CompareAndSwap(nil, &got)
+			}
 			return err
 		})
 		if err != nil && outcomeUnreported(err) {
-			return nil, failure.UnknownOutcome(err, kind == idempotentWrite)
+			return nil, failure.UnknownOutcome(err, policy.kind == idempotentWrite)
 		}
 		if err != nil {
 			return nil, err
 		}
 		c.linearizable.Store(false) // the write is done: losing the quorum now must not make the command fail
-		return response, nil
+		c.afterKill.Store(policy.hedged)
+		return *response.Load(), nil
 	}
 }
 
-// outcomeUnreported reports whether a write may have reached a server, and ended before any server reported its outcome.
-func outcomeUnreported(err error) bool {
-	if client.Info(err) != nil || failure.HasNetworkOp(err, "dial") {
-		return false
+// policyOf hedges kills and disables, and the reads that report their result. Other calls may be slow because they are large, and a
+// second copy would make them slower.
+func (c *calls) policyOf(request connect.AnyRequest) callPolicy {
+	kind := kindOf(request)
+	if kind == readCall {
+		return callPolicy{kind: kind, needsLeader: c.linearizable.Load(), hedged: c.afterKill.Load()}
 	}
-	code := connect.CodeOf(err)
-	return code == connect.CodeDeadlineExceeded || code == connect.CodeCanceled || mayHaveCommitted(err)
+	return callPolicy{kind: kind, needsLeader: kind == idempotentWrite, hedged: kind == idempotentWrite && isKillOrDisable(request.Any())}
+}
+
+func isKillOrDisable(message any) bool {
+	switch m := message.(type) {
+	case *hoistv1.KillRequest, *hoistv1.KillRolloutsRequest:
+		return true
+	case *hoistv1.SetEnabledRequest:
+		return !m.GetEnabled()
+	}
+	return false
+}
+
+// withRequestCopies makes a call safe for concurrent use. Connect modifies a request and its headers while it sends the message.
+func withRequestCopies(call connect.UnaryFunc) connect.UnaryFunc {
+	return func(ctx context.Context, request connect.AnyRequest) (connect.AnyResponse, error) {
+		value := reflect.New(reflect.TypeOf(request).Elem()) // a connect.Request of the same message type
+		value.Elem().FieldByName("Msg").Set(reflect.ValueOf(request.Any()))
+		copied := value.Interface().(connect.AnyRequest)
+		maps.Copy(copied.Header(), request.Header().Clone())
+		return call(ctx, copied)
+	}
 }
 
 // readResult is one server's result for a read.
@@ -105,17 +134,20 @@ type readResult struct {
 
 // read returns the result of the first server that is current. If all reachable servers are stale, it returns the newest result
 // and warns.
-func (c *calls) read(ctx context.Context, next connect.UnaryFunc, request connect.AnyRequest) (connect.AnyResponse, error) {
+func (c *calls) read(ctx context.Context, policy callPolicy, next connect.UnaryFunc, request connect.AnyRequest) (connect.AnyResponse, error) {
 	if c.linearizable.Load() {
 		requireLinearizable(request.Any())
 	}
 	var best *readResult
-	err := c.pool.try(ctx, readCall, func(ctx context.Context) error {
+	var mu sync.Mutex // guards best while attempts run
+	err := c.pool.try(ctx, policy, func(ctx context.Context) error {
 		response, err := next(ctx, request)
-		if err != nil && (unavailable(err) || !connect.IsWireError(err)) {
+		if err != nil && (dependsOnServer(err) || !connect.IsWireError(err)) {
 			return err
 		}
 		got := readResult{response, err, ctx.Value(attempt{}).(attempt).index, resultAge(response, err)}
+		mu.Lock()
+		defer mu.Unlock()
 		if best == nil || got.age < best.age {
 			best = &got
 		}

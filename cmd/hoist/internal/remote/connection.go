@@ -51,6 +51,8 @@ type Target struct {
 	Linearizable bool
 	// OnStale is called when a read is served from data older than StaleAfter; nil: the caller checks the age itself.
 	OnStale func(addr string, age time.Duration)
+	// OnTokenRejected is called if a server has rejected the token, and the call has another result. It may be nil.
+	OnTokenRejected func(addr string, err error)
 	// OnCall is called when a unary call starts, and its result when the call ends. It may be nil.
 	OnCall func() (done func())
 }
@@ -204,7 +206,7 @@ func Dial(w Target) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	pool := &pool{servers: servers, timeout: w.Timeout, next: &http.Transport{
+	pool := &pool{servers: servers, timeout: w.Timeout, onTokenRejected: w.OnTokenRejected, next: &http.Transport{
 		TLSClientConfig:     trusted,
 		Proxy:               http.ProxyFromEnvironment,
 		DialContext:         (&net.Dialer{Timeout: 3 * time.Second}).DialContext,
@@ -289,7 +291,7 @@ func (n *Node) do(ctx context.Context, method, path, body string) (response *htt
 	if method == http.MethodGet {
 		kind = readCall
 	}
-	err = n.pool.try(ctx, kind, func(ctx context.Context) error {
+	err = n.pool.try(ctx, callPolicy{kind: kind}, func(ctx context.Context) error {
 		request, err := http.NewRequestWithContext(ctx, method, n.Base+path, strings.NewReader(body))
 		if err != nil {
 			return fmt.Errorf("requesting %s: %w", path, err)

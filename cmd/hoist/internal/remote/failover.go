@@ -3,9 +3,7 @@
 package remote
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -15,10 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
-	"github.com/hoistflags/hoist/transport/client"
 )
 
 // pool holds the servers of a Node. Requests go to the current server until it fails, so a command reads its own writes.
@@ -29,6 +24,8 @@ type pool struct {
 	current atomic.Int32 // index into servers
 	timeout time.Duration
 	next    http.RoundTripper
+
+	onTokenRejected func(addr string, err error) // see Target.OnTokenRejected
 }
 
 // attempt tells RoundTrip where to send a request. It travels in the request's context, with its zero value as the key.
@@ -44,98 +41,8 @@ func (p *pool) skip(index int) {
 	p.current.CompareAndSwap(int32(index), int32((index+1)%len(p.servers)))
 }
 
-// errStale makes try continue with the next server although the call succeeded.
-var errStale = errors.New("the server is stale")
-
-// try runs call on one server after another, at most once each, until one returns a result that the others would not improve on.
-//
-// If a failed call may have taken effect, it is repeated only if it is idempotent. For a write, such a failure is returned in
-// preference to later ones, which would wrongly say that nothing was written.
-func (p *pool) try(ctx context.Context, kind callKind, call func(context.Context) error) error {
-	first := int(p.current.Load())
-	var uncertain, rejected error
-	var unreachable []error
-	for i := range p.servers {
-		index := (first + i) % len(p.servers)
-		err := call(context.WithValue(ctx, attempt{}, attempt{index: index, last: i == len(p.servers)-1}))
-		if err == nil {
-			return nil
-		}
-		err = failure.Unreachable(p.servers[index].addr, err)
-		if !unavailable(err) {
-			if uncertain != nil && (ctx.Err() != nil || connect.CodeOf(err) == connect.CodeUnauthenticated) {
-				return uncertain // the write may have revoked its own token
-			}
-			return err
-		}
-		p.skip(index)
-		switch {
-		case kind != readCall && mayHaveCommitted(err):
-			uncertain = err
-		case client.Info(err) != nil || errors.Is(err, errStale):
-			rejected = err
-		default:
-			unreachable = append(unreachable, err)
-		}
-		if ctx.Err() != nil || uncertain != nil && kind == unrepeatableCall {
-			break
-		}
-	}
-	return cmp.Or(uncertain, rejected, joinUnreachable(unreachable))
-}
-
-// maxConnections limits the connections on which one call tries a single address.
-const maxConnections = 8
-
-// withReconnects repeats a call on a new connection while its server cannot reach a leader. A single address may be a load balancer,
-// whose other servers can. It starts no attempt that the deadline would interrupt, because the outcome of that attempt would be unknown.
-func (p *pool) withReconnects(call connect.UnaryFunc) connect.UnaryFunc {
-	return func(ctx context.Context, request connect.AnyRequest) (connect.AnyResponse, error) {
-		for connections := 1; ; connections++ {
-			began := time.Now()
-			response, err := call(ctx, request)
-			if code := client.Info(err).GetCode(); code != "NO_QUORUM" && code != "NOT_LEADER" && code != "NOT_READY" {
-				return response, err
-			}
-			(&http.Client{Transport: p.next}).CloseIdleConnections() // they may lead to the same server
-			if deadline, ok := ctx.Deadline(); connections == maxConnections || ok && time.Until(deadline) < 2*time.Since(began) {
-				return response, err
-			}
-		}
-	}
-}
-
-// unavailable reports whether another server may succeed where this one failed.
-func unavailable(err error) bool {
-	switch client.Info(err).GetCode() {
-	case "NO_QUORUM", "NOT_LEADER", "NOT_READY", "OVERLOADED", "UNKNOWN_OUTCOME", "BEHIND":
-		return true
-	case "":
-		f, explained := errors.AsType[*failure.Error](err) // a connection or TLS error
-		return explained && f.Cause != nil || errors.Is(err, errStale) || connect.CodeOf(err) == connect.CodeUnavailable
-	}
-	return false
-}
-
-// mayHaveCommitted reports whether a write that failed with an unavailable error may have been committed.
-func mayHaveCommitted(err error) bool {
-	code := client.Info(err).GetCode()
-	gateway := code == "" && !connect.IsWireError(err) && connect.CodeOf(err) == connect.CodeUnavailable &&
-		!failure.IsConnectionRefused(err)
-	return code == "UNKNOWN_OUTCOME" || code == "BEHIND" || failure.IsConnectionLost(err) || gateway
-}
-
-// joinUnreachable combines the connection errors of all servers into one, with the exit code and the hint of the first.
-func joinUnreachable(errs []error) error {
-	if len(errs) < 2 {
-		return cmp.Or(errs...)
-	}
-	joined := *failure.From(errs[0])
-	for _, err := range errs[1:] {
-		joined.Message += "; " + failure.From(err).Message
-	}
-	return &joined
-}
+// closeIdleConnections makes the next request open a new connection, which a load balancer may assign to another server.
+func (p *pool) closeIdleConnections() { (&http.Client{Transport: p.next}).CloseIdleConnections() }
 
 // RoundTrip implements http.RoundTripper.
 func (p *pool) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -156,7 +63,7 @@ func (p *pool) RoundTrip(r *http.Request) (*http.Response, error) {
 		r.Host = r.URL.Host
 	}
 	send := p.next.RoundTrip
-	if len(p.servers) > 1 && !at.last {
+	if len(p.servers) > 1 && !at.last { // behind a single address, the probe could reach another server
 		send = func(r *http.Request) (*http.Response, error) { return p.sendWhileAlive(r, to) }
 	}
 	response, err := send(r)
@@ -260,9 +167,12 @@ func (n *Node) Pinned() (*Node, error) {
 }
 
 // NextServer makes later requests go to the next server of the list. Unary calls fail over automatically; callers of streams use it.
-func (n *Node) NextServer() { n.pool.skip(int(n.pool.current.Load())) }
+func (n *Node) NextServer() {
+	n.pool.skip(int(n.pool.current.Load()))
+	n.pool.closeIdleConnections()
+}
 
 // OnAnyServer runs a read that uses a stream, and repeats it on the next server while servers are unavailable.
 func (n *Node) OnAnyServer(ctx context.Context, read func(context.Context) error) error {
-	return n.pool.try(ctx, readCall, read)
+	return n.pool.try(ctx, callPolicy{kind: readCall}, read)
 }

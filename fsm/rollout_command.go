@@ -230,6 +230,11 @@ func (Measured) spansEnvironments() bool        { return true }
 func (measured Measured) apply(d *draft) error  { return d.rollouts().storeMeasurements(measured) }
 
 func (measured Measured) minStateVersion() int {
+	for _, x := range slices.Concat(measured.Rollouts, measured.Guards) {
+		if slices.ContainsFunc(x.Metrics, func(m model.MetricMeasured) bool { return m.Reference != "" }) {
+			return stateversion.StableReferences
+		}
+	}
 	if measured.needsStagedReverts() {
 		return stateversion.StagedReverts
 	}
@@ -253,6 +258,10 @@ func (measured Measured) minStateVersion() int {
 func (measured Measured) check() evaluator.Problems {
 	for i, x := range measured.Rollouts {
 		for j, m := range x.Metrics {
+			if len(m.Reference) > model.MaxReference {
+				return problem(fmt.Sprintf("/rollouts/%d/metrics/%d/reference", i, j), "measured.raw",
+					textf("at most %d bytes of a response are kept", model.MaxReference))
+			}
 			names := []string{"raw", "stableRaw"}
 			for k, raw := range []*model.RawResponse{m.Raw, m.StableRaw} {
 				if raw != nil && len(raw.Bytes) > model.MaxRawResponse {

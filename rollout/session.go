@@ -14,6 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // session is the controller's volatile state for one term and epoch: cached decisions, queries in flight and uncommitted measurements.
@@ -397,7 +398,7 @@ func (p *pendingMeasurement) size() int {
 			n += 40 + len(raw.Bytes)*4/3
 		}
 	}
-	return n
+	return n + 2*len(p.measured.Reference) // its quotes are escaped
 }
 
 // commitEntry proposes one log entry of measurements, grouped by rollout or guard. They stay pending unless it is committed.
@@ -405,6 +406,9 @@ func (s *session) commitEntry(batch []pendingMeasurement) bool {
 	var c fsm.Measured
 	where := map[objectKey]int{}
 	for _, a := range batch {
+		if s.controller.Store.State().ClusterVersion() < stateversion.StableReferences {
+			a.measured.Reference = ""
+		}
 		list := &c.Rollouts
 		if a.run == guardRun {
 			list = &c.Guards

@@ -52,6 +52,8 @@ type Rollout struct {
 
 	Series []MetricSeries `json:"series,omitempty"` // of the current attempt; since state version 8
 
+	References []MetricReference `json:"references,omitempty"` // of the current attempt; since state version 9
+
 	Comparison // empty unless the plan has an outcomes metric
 
 	plan           *planRecord

@@ -326,6 +326,8 @@ type MetricMeasured struct {
 	Baseline *Measurement `json:"baseline,omitzero"` // a failure that replaces GuardMetric.Before; since state version 8
 
 	BrieflyHealthy bool `json:"brieflyHealthy,omitzero"` // sets GuardMetric.BrieflyHealthy; since state version 8
+
+	Reference string `json:"reference,omitempty"` // replaces Rollout.Reference unless it is empty; since state version 9
 }
 
 // RawResponse is a provider's raw response, possibly truncated.
@@ -387,6 +389,9 @@ func (r *Rollout) addMeasurements(list []MetricMeasured, now int64, version int)
 			Raw:         x.Raw,
 			StableRaw:   x.StableRaw,
 		})
+		if version >= stateversion.StableReferences {
+			r.setReference(m.Name, x.Reference)
+		}
 		if version >= stateversion.MetricSeries {
 			r.addToSeries(&taken[len(taken)-1])
 		}

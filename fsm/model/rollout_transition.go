@@ -348,7 +348,7 @@ func (t *Transition) retry() error {
 	// The stable variant may have changed since the rollout started.
 	t.Rollout.Stable = stable
 	t.Rollout.Attempt++
-	t.Rollout.Series = nil
+	t.Rollout.Series, t.Rollout.References = nil, nil
 	if t.context.Version >= stateversion.RetriedBy {
 		t.Rollout.RetriedBy = t.context.Actor
 	}

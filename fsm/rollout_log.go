@@ -2,8 +2,12 @@ package fsm
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // RolloutLog is the log of all rollout events and measurements. It is a hash chain like the audit log, with RolloutRecords as records. The
@@ -115,7 +119,7 @@ func (t rolloutTable) recordEvent(e *Environment, r *model.Rollout, event model.
 	r.Note(event)
 	event.Seq = r.Events
 	t.logEvent(e, r, &event)
-	t.notify(e, r, notificationKind(&event), event)
+	t.notify(e, r, notificationKind(r, &event), event)
 }
 
 // notify enqueues a notification for each receiver in the rollout's plan.
@@ -130,7 +134,7 @@ func (t rolloutTable) notify(e *Environment, r *model.Rollout, kind string, even
 func (e *Environment) NotificationsOf(r *model.Rollout, revision uint64) (list []Notification) {
 	for _, event := range r.History() {
 		if event.Revision == revision {
-			n := rolloutNotificationOf(e, r, notificationKind(&event), &event)
+			n := rolloutNotificationOf(e, r, notificationKind(r, &event), &event)
 			n.At, n.Revision = event.At, revision
 			list = append(list, n)
 		}
@@ -171,7 +175,7 @@ func rolloutNotificationOf(e *Environment, r *model.Rollout, kind string, event 
 
 // notificationKind returns the notification kind of an event. The first matching case wins, so a completion is reported as such regardless
 // of the action that caused it.
-func notificationKind(e *model.Event) string {
+func notificationKind(r *model.Rollout, e *model.Event) string {
 	about := cmp.Or(e.Added, e.Pause)
 	switch {
 	case e.Kind == model.EventCompleted:
@@ -179,12 +183,24 @@ func notificationKind(e *model.Event) string {
 		return NotificationStarted
 	case e.Override:
 		return NotificationOverridden
+	case e.Kind == model.EventPaused && about == model.ReasonInconclusive && hasWorsenedMetric(r, e):
+		return "rollout." + model.EventAlarm
 	case e.Kind == model.EventPaused && (about == model.ReasonInconclusive || about == model.ReasonStableUnhealthy):
 		return NotificationInconclusive
 	case e.Kind == model.EventPaused && (about == model.ReasonNoData || about == model.ReasonNoDataTimeout):
 		return NotificationNoData
 	}
 	return "rollout." + e.Kind
+}
+
+// hasWorsenedMetric reports whether an outcomes metric in the evidence of an event has become much worse at 100 %.
+func hasWorsenedMetric(r *model.Rollout, e *model.Event) bool {
+	if r.StartVersion < stateversion.RolloutAlarms {
+		return false
+	}
+	return slices.ContainsFunc(e.Evidence, func(x model.Evidence) bool {
+		return !x.DryRun && x.Newest() != nil && strings.HasPrefix(x.Newest().Detail, rolloutrule.WorsenedPrefix)
+	})
 }
 
 // notifyFrozen notifies the receivers of each live rollout about a freeze. It is not a rollout event, so it has no event number.

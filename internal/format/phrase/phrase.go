@@ -29,6 +29,16 @@ const (
 	RepeatWithRequestID = "; repeat it with the same request id to find out"
 	// SourceError precedes the error that a metric provider returned with a successful status, in the detail of a measurement.
 	SourceError = "the source reports an error"
+	// SourceUnavailable starts the detail of a measurement during an outage of Prometheus. Replay reads it in stored measurements.
+	SourceUnavailable = "the source is unavailable: "
+	// UsersNeeded precedes the minimum number of users, in the detail of an outcomes measurement that has too few.
+	UsersNeeded = "were counted since the weight changed; a verdict needs"
+	// NotChecked starts the detail of a measurement that lets a rollout continue, although nothing was compared with its value.
+	NotChecked = "not checked: "
+	// WithoutData starts the detail of a verdict that the noData setting of a metric has assigned. Guards read it in stored measurements.
+	WithoutData = "without data"
+	// PathIgnored is part of the detail of a measurement whose conditions were applied to plain text, although the metric has a jsonPath.
+	PathIgnored = "the response is not JSON, so jsonPath was ignored"
 	// WaitingUntil starts the detail of a measurement that is undecided because of a wait that hoist imposes. A semicolon ends that part.
 	WaitingUntil = "waiting until "
 	// FlagSubject precedes the quoted key at the start of a flag's sentence, in the summary of an effect. Released CLIs read it.

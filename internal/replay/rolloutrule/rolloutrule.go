@@ -17,3 +17,6 @@ const (
 	Complete        = "D10" // the last step is done
 	Advance         = "D11" // the step is done, and another step remains
 )
+
+// WorsenedPrefix starts the detail of an outcomes measurement at 100 % that is much worse than the stable variant was at a lower weight.
+const WorsenedPrefix = "much worse than the last stable result: "

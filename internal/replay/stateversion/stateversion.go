@@ -154,6 +154,7 @@ const (
 // State version 9.
 const (
 	StableReferences = 9 // a rollout stores each metric's last stable result from below 100 %
+	DelayedWindows   = 9 // a hold lasts until the window of a query with an offset has reached its end
 
 	RequestMetrics = 9 // the metric "requests", and the label under which SDKs count requests
 	RolloutAlarms  = 9 // the actions "warn" and "alarm"

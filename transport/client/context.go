@@ -9,23 +9,41 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// ContextFrom returns the context with the given attributes. The user's ID is the attribute "targetingKey".
+// ContextFrom returns the context with the given attributes. The user's ID is the attribute "targetingKey". An integer or a UUID is
+// read as its text there.
 //
 // A value is converted as encoding/json would encode it: nil is an absent attribute, a time.Time is an RFC 3339 string, a slice is a
 // list, and a map or struct is an object. Integers are never rounded. Convert once per request, and reuse the result for every flag.
 func ContextFrom(attributes map[string]any) (*evaluator.Context, error) {
 	converted := make([]evaluator.Attribute, 0, len(attributes))
-	key, _ := attributes["targetingKey"].(string)
+	var key string
 	for name, v := range attributes {
 		value, err := valueOf(v)
 		if err != nil {
 			return nil, fmt.Errorf("attribute %q: %w", name, err)
+		}
+		if name == "targetingKey" {
+			key = targetingKeyOf(value)
 		}
 		if name != "targetingKey" || key == "" {
 			converted = append(converted, evaluator.Attribute{Name: name, Value: value})
 		}
 	}
 	return evaluator.NewContext(key, converted...), nil
+}
+
+// targetingKeyOf returns a string as it is, the digits of an integer, and otherwise "".
+func targetingKeyOf(v evaluator.Value) string {
+	switch v.Kind() {
+	case evaluator.KindString:
+		return v.AsString()
+	case evaluator.KindBool:
+		return ""
+	}
+	if digits, ok := v.Key(); ok {
+		return digits
+	}
+	return ""
 }
 
 // valueOf converts one attribute value. Common types bypass encoding/json, which is much slower.

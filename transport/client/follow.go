@@ -35,7 +35,8 @@ func (r *Replica) run(ctx context.Context) {
 			}
 			continue
 		}
-		if err != nil && ctx.Err() == nil {
+		unconfirmed := errors.Is(err, errUnconfirmed)
+		if err != nil && !unconfirmed && ctx.Err() == nil {
 			pause = Backoff(failures)
 			if r.start.awaitingFirstResponse() && failures < len(r.nodes)-1 {
 				pause = 0 // try every address before the cache wait ends
@@ -56,9 +57,19 @@ func (r *Replica) run(ctx context.Context) {
 		case <-r.reconnect:
 		case <-ctx.Done():
 		}
+		if unconfirmed {
+			r.closeIdleConnections() // a load balancer can choose another server only for a new connection
+		}
 		if !polled || err != nil || r.Position().Age() > idleTimeout { // a poll ends without a reason to leave its server
 			node = (node + 1) % len(r.nodes)
 		}
+	}
+}
+
+// closeIdleConnections makes the next request open a new connection, if the HTTP client supports that.
+func (r *Replica) closeIdleConnections() {
+	if pool, ok := r.httpClient.(interface{ CloseIdleConnections() }); ok {
+		pool.CloseIdleConnections()
 	}
 }
 
@@ -134,8 +145,8 @@ func Backoff(failures int) time.Duration {
 	return rand.N(limit)
 }
 
-// follow reads one stream until it ends. A nil error means that the server sent a go-away or that another server should be tried; pause is
-// then the delay before the next stream. A timer cancels an idle stream, because a half-open connection can persist for hours. timeout
+// follow reads one stream until it ends. A nil error means that the server sent a go-away. Then, and with errUnconfirmed, pause is
+// the delay before the next stream. A timer cancels an idle stream, because a half-open connection can persist for hours. timeout
 // applies to the first frame, and unless the request is a poll, to every frame up to the first progress mark.
 func (r *Replica) follow(ctx context.Context, node *Services, timeout time.Duration) (progressed bool, pause time.Duration, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -151,9 +162,7 @@ func (r *Replica) follow(ctx context.Context, node *Services, timeout time.Durat
 		if !errors.Is(context.Cause(ctx), errIdle) {
 			return err
 		}
-		if r.ownedClient != nil {
-			r.ownedClient.CloseIdleConnections() // they may be half-open too, and the next stream would use one
-		}
+		r.closeIdleConnections() // they may be half-open too, and the next stream would use one
 		if !firstMark.IsZero() {
 			return fmt.Errorf("no data received for %s", timeout)
 		}
@@ -202,8 +211,8 @@ func (r *Replica) follow(ctx context.Context, node *Services, timeout time.Durat
 		}
 		progressed = progressed || r.Status().Connected // the backoff resets only after a stream has published data
 		// The server responds, but has had no leader contact for a long time.
-		if len(r.nodes) > 1 && time.Since(began) > maxBackoff && r.Position().Age() > idleTimeout {
-			return progressed, rand.N(initialBackoff), nil // it may be partitioned, so try another
+		if time.Since(began) > maxBackoff && r.Position().Age() > idleTimeout {
+			return progressed, rand.N(initialBackoff), errUnconfirmed // it may be partitioned, so try another
 		}
 	}
 	if errors.Is(context.Cause(ctx), errReconnect) {
@@ -213,8 +222,9 @@ func (r *Replica) follow(ctx context.Context, node *Services, timeout time.Durat
 }
 
 var (
-	errIdle  = errors.New("silent")
-	errEnded = errors.New("the stream ended without a go-away")
+	errIdle        = errors.New("silent")
+	errUnconfirmed = errors.New("the server has not confirmed the flags as current")
+	errEnded       = errors.New("the stream ended without a go-away")
 )
 
 // applyFrame applies one frame and publishes the result, unless it is older than the served state in the same history. covered is the

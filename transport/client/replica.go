@@ -59,8 +59,9 @@ type Replica struct {
 	stop        context.CancelFunc
 	done        chan struct{}                 // closes when all goroutines have ended
 	state       atomic.Pointer[statusVersion] // position and connection state, replaced atomically
-	ownedClient *http.Client                  // closed by Close; nil if the caller supplied the HTTP client
-	unread      atomic.Pointer[[]string]      // see Unreadable; nil if all flags are readable
+	httpClient  connect.HTTPClient
+	ownedClient *http.Client             // closed by Close; nil if the caller supplied the HTTP client
+	unread      atomic.Pointer[[]string] // see Unreadable; nil if all flags are readable
 
 	// Owned by the stream goroutine.
 	needsSnapshot bool // the next stream must start with a snapshot
@@ -108,6 +109,7 @@ func OpenReplica(cfg ReplicaConfig) (*Replica, error) {
 		}
 		cfg.HTTPClient = r.ownedClient
 	}
+	r.httpClient = cfg.HTTPClient
 	for _, address := range cfg.Addresses {
 		node, err := OpenServices(ServicesConfig{
 			Address: address, HTTPClient: withoutTimeout(cfg.HTTPClient), Token: cfg.Token,

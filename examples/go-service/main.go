@@ -53,13 +53,13 @@ func run(ctx context.Context) error {
 		}
 	}()
 	web := &http.Server{Addr: cmp.Or(os.Getenv("LISTEN"), "127.0.0.1:8080"), ReadHeaderTimeout: time.Second}
-	web.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	web.Handler = flags.Middleware(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user := cmp.Or(r.URL.Query().Get("user"), "ann")
 		visitor := evaluator.NewContext(user, evaluator.Attribute{Name: "email", Value: evaluator.String(user + "@shop.example")})
-		d := flags.BoolDetails("new-checkout", false, visitor)
+		d := flags.WithContext(r.Context()).BoolDetails("new-checkout", false, visitor)
 		fmt.Fprintf(w, "%s: new checkout is %t (%s, revision %d, %s old)\n", visitor.TargetingKey,
 			d.Value, d.Reason, d.Revision, d.Age.Round(time.Second))
-	})
+	}))
 	go func() {
 		<-ctx.Done()
 		_ = web.Close()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/transport/internal/counter"
+	"github.com/hoistflags/hoist/transport/internal/report"
 )
 
 // Servers send a progress mark every 2 s. The default tolerates several lost marks, even behind a chain of edges. Below the minimum,
@@ -71,8 +72,9 @@ type Config struct {
 	// SampleContexts adds up to 100 evaluated contexts, with their values, to each usage report. Servers keep them in memory for an hour,
 	// for the impact preview.
 	SampleContexts bool
-	// NoUseReport disables all reporting, including SampleContexts. By default, the client reports about every 25 s its identity, the
-	// revision that it serves, evaluation counts, unknown keys, and the names and types of context attributes, but not their values.
+	// NoUseReport disables all reporting, including SampleContexts and request counts. By default, the client reports about every 25 s
+	// its identity, the revision that it serves, evaluation counts, unknown keys, and the names and types of context attributes, but not
+	// their values.
 	NoUseReport bool
 	HTTPClient  connect.HTTPClient // nil: the client creates its own
 	Logger      *slog.Logger       // nil: only warnings, through slog.Default
@@ -80,6 +82,12 @@ type Config struct {
 
 // Client evaluates the flags of one environment in memory. It is safe for concurrent use.
 type Client struct {
+	*clientState
+	request *counter.Request // set only in a result of WithContext
+}
+
+// clientState is what a Client shares with the results of its WithContext.
+type clientState struct {
 	live          *evaluator.Live // the flags at the served revision
 	evaluated     *evaluator.Live // what getters evaluate: live, and any early kills
 	replica       *Replica        // nil if the client is offline, or the caller of Serving updates live
@@ -87,6 +95,7 @@ type Client struct {
 	warnings      *warnings
 	use           *Use             // nil if usage is not reported
 	counter       *counter.Counter // nil if usage is not reported
+	reports       *report.Reporter // nil if usage is not reported
 	events        *Reporter        // nil if experiment events are not sent
 	staleAfter    time.Duration    // 0: never stale
 	whenStale     Staleness
@@ -129,12 +138,12 @@ func Open(ctx context.Context, cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("Config.Addr %q: %w", cfg.Addr, err)
 	}
-	c := &Client{
+	c := &Client{clientState: &clientState{
 		live: replica.Live(), evaluated: replica.LiveWithEarlyKills(), replica: replica,
-		use: replica.Use(), counter: replica.Reports().Counter(), events: replica.Events(),
+		use: replica.Use(), counter: replica.Reports().Counter(), reports: replica.Reports(), events: replica.Events(),
 		staleAfter: cmp.Or(cfg.StaleAfter, defaultStaleAfter), whenStale: cfg.WhenStale,
 		hooks: cfg.Hooks, warnings: newWarnings(cfg.Logger),
-	}
+	}}
 	if cfg.StartEmpty {
 		return c, nil
 	}
@@ -147,7 +156,7 @@ func Open(ctx context.Context, cfg Config) (*Client, error) {
 // Serving returns a client that evaluates against live, which the caller keeps up to date. Its data is never stale. It is intended for test
 // doubles.
 func Serving(live *evaluator.Live, hooks ...func(Exposure)) *Client {
-	return &Client{live: live, evaluated: live, hooks: hooks}
+	return &Client{clientState: &clientState{live: live, evaluated: live, hooks: hooks}}
 }
 
 // Ready waits for a server's flags, or falls back to the cache file: see Config.CacheWait. When ctx ends first it also falls back, and

@@ -1,6 +1,15 @@
 package client
 
-import "github.com/hoistflags/hoist/transport/internal/counter"
+import (
+	"github.com/hoistflags/hoist/transport/internal/counter"
+	"github.com/hoistflags/hoist/transport/internal/report"
+)
+
+// CountRequests makes a client from Serving count its requests, and returns their counter.
+func (c *Client) CountRequests() *counter.RequestCounter {
+	c.reports = report.New(report.Config{})
+	return c.reports.Requests()
+}
 
 // CountInto makes a client from Serving count its evaluations, as a client from Open does.
 func (c *Client) CountInto(counts *counter.Counter) *Client {

@@ -166,6 +166,9 @@ func get[T any](c *Client, key string, otherwise T, about *evaluator.Context, re
 		}
 	} else if evaluated { // after an error the user got the caller's default, not a variant
 		c.events.Exposed(flag, r, about)
+		if c.request != nil {
+			c.assignRequest(s, flag, r, about)
+		}
 	}
 	for _, hook := range c.hooks {
 		e := Exposure{

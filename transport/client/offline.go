@@ -29,10 +29,10 @@ func openOffline(cfg Config) (*Client, error) {
 		return nil, fmt.Errorf("cannot use the offline file %s: %w", cfg.OfflineFile, err)
 	}
 	live := evaluator.NewLive(snapshot)
-	return &Client{
+	return &Client{clientState: &clientState{
 		live: live, evaluated: live, exportedAt: exportedAt, staleAfter: cfg.StaleAfter, whenStale: cfg.WhenStale, hooks: cfg.Hooks,
 		warnings: newWarnings(cfg.Logger),
-	}, nil
+	}}, nil
 }
 
 // readOfflineFile compiles every definition of the file. Unlike a stream, the file has no last known state to fall back to, so one

@@ -34,7 +34,8 @@ func (c *Client) Track(event string, about *evaluator.Context, value float64) {
 }
 
 // Flush sends the pending exposures, outcomes and evaluation counts, and returns once a server has accepted them. Call it before a
-// process is frozen, such as at the end of a serverless invocation. After a transient error they stay pending.
+// process is frozen, such as at the end of a serverless invocation. After a transient error they stay pending. Flush also sends
+// the request counts, which are never retried.
 func (c *Client) Flush(ctx context.Context) error {
 	if c.replica == nil {
 		return nil

@@ -59,7 +59,7 @@ func TestReporter_ReportsADroppedExposureAtTheNextEvaluation(t *testing.T) {
 func TestTrack_WarnsAfterClose(t *testing.T) {
 	var log strings.Builder
 	reporter, _ := newTestReporter(t)
-	c := &Client{events: reporter, warnings: newWarnings(slog.New(slog.NewTextHandler(&log, nil)))}
+	c := &Client{clientState: &clientState{events: reporter, warnings: newWarnings(slog.New(slog.NewTextHandler(&log, nil)))}}
 	c.closed.Store(true)
 	c.Track("purchase", evaluator.NewContext("ann"), 1)
 	require.Contains(t, log.String(), errClosed.Error())

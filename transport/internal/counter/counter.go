@@ -1,4 +1,5 @@
-// Package counter counts flag evaluations for usage reports, in the Go SDK and on servers and edges.
+// Package counter counts flag evaluations for usage reports, in the Go SDK and on servers and edges. It also counts the Go SDK's
+// requests for rollouts; see Request.
 //
 // Counting a flag and variant that was counted recently takes no lock and does not allocate. Each count has one slot per processor, so
 // that cores do not share a cache line. Memory is bounded whatever keys and attributes the caller passes.

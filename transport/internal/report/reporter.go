@@ -1,7 +1,7 @@
 // Package report sends a subscriber's status and usage to its upstream with SyncService.ReportUse. The Go SDK and edges share it.
 //
-// Two goroutines send. One sends the periodic reports, which carry usage. The other sends only status, so that a slow or rejected usage
-// report never delays the confirmation of a revision.
+// Usage, status and request counts each have their own goroutine, so that a slow or rejected usage report never delays the confirmation
+// of a revision or the verdict on a rollout.
 package report
 
 import (
@@ -61,6 +61,11 @@ type Reporter struct {
 	client  *hoistv1.ClientInfo
 	counter counter.Counter
 
+	requests         counter.RequestCounter
+	countsRequests   atomic.Bool   // see ClientStatus.counts_requests
+	requestsRejected atomic.Bool   // a rejection of request counts has been logged
+	sendingRequests  chan struct{} // a lock, so that Flush also waits for counts in flight
+
 	marked          atomic.Bool // a progress mark has arrived, so the next two fields are known
 	acceptsReports  atomic.Bool
 	acceptsContexts atomic.Bool
@@ -86,6 +91,8 @@ func New(cfg Config) *Reporter {
 		statusDue: make(chan struct{}, 1),
 		flushes:   make(chan flush),
 		stopped:   make(chan struct{}),
+
+		sendingRequests: make(chan struct{}, 1),
 	}
 	if cfg.SampleContexts {
 		r.counter.SampleContexts()
@@ -158,6 +165,7 @@ func (r *Reporter) Run(ctx context.Context) {
 	sending, abort := context.WithCancel(context.WithoutCancel(ctx))
 	defer abort()
 	context.AfterFunc(ctx, func() { time.AfterFunc(closeTimeout, abort) })
+	wg.Go(func() { r.runRequests(ctx, sending) })
 	interval := sdkInterval
 	if r.cfg.Identity.Edge {
 		interval = edgeInterval
@@ -199,11 +207,15 @@ type flush struct {
 	done chan<- error
 }
 
-// Flush sends the pending usage now. It does nothing before the first progress mark, or after Run has begun its final report.
+// Flush sends the pending usage and request counts now, and returns the error of the usage report. It does nothing before the first
+// progress mark, and sends no usage after Run has begun its final report.
 func (r *Reporter) Flush(ctx context.Context) error {
 	if r == nil || !r.marked.Load() {
 		return nil
 	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { r.sendRequests(ctx) })
 	done := make(chan error, 1)
 	select {
 	case r.flushes <- flush{ctx, done}:

@@ -1,0 +1,259 @@
+package client_test
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/client"
+	"github.com/hoistflags/hoist/transport/internal/counter"
+)
+
+const countedLabel = "rollout/r/1+requests"
+
+// canaryClient has the flag canary, which serves on to every context with a key.
+type canaryClient struct {
+	*client.Client
+	live   *evaluator.Live
+	counts *counter.RequestCounter
+}
+
+func newCanaryClient(t testing.TB, label string) *canaryClient {
+	c := &canaryClient{live: evaluator.NewLive(evaluator.EmptySnapshot("epoch"))}
+	c.Client = client.Serving(c.live).CountInto(&counter.Counter{})
+	c.counts = c.CountRequests()
+	c.setLabel(t, label)
+	return c
+}
+
+func (c *canaryClient) setLabel(t testing.TB, label string) {
+	f, err := evaluator.DecodeFlag(fmt.Appendf(nil, `{"key":"canary","type":"boolean","enabled":true,
+		"variants":[{"key":"on","value":true},{"key":"off","value":false}],
+		"default":{"label":%q,"split":{"missing":"off","weights":[{"variant":"on","weight":100000},{"variant":"off","weight":0}]}}}`, label))
+	require.NoError(t, err)
+	compiled, err := evaluator.Compile(f)
+	require.NoError(t, err)
+	s := c.live.Snapshot()
+	c.live.Publish(s.With(evaluator.Changes{Revision: s.Revision() + 1, Flags: []*evaluator.Compiled{compiled}}))
+}
+
+func (c *canaryClient) evaluateIn(ctx context.Context) bool {
+	return c.WithContext(ctx).Bool("canary", false, proPlanUser)
+}
+
+// evaluatingBefore returns a handler with the middleware that evaluates the flag and then calls respond.
+func (c *canaryClient) evaluatingBefore(respond http.HandlerFunc) http.Handler {
+	return c.Middleware(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		c.evaluateIn(r.Context())
+		respond(w, r)
+	}))
+}
+
+// takeCounts returns the duration buckets of each group, and a word for each hanging and each failed request.
+func (c *canaryClient) takeCounts() (text string) {
+	for _, entry := range c.counts.Take("shop") {
+		for _, g := range entry.GetGroups() {
+			text += fmt.Sprint(g.GetDurations()) + strings.Repeat(" hanging", int(g.GetHanging()))
+			text += strings.Repeat(" failed", int(g.GetFailed()))
+		}
+	}
+	return text
+}
+
+func serveOnce(ctx context.Context, handler http.Handler) *httptest.ResponseRecorder {
+	response := httptest.NewRecorder()
+	handler.ServeHTTP(response, httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil))
+	return response
+}
+
+func TestMiddleware_CountsResults(t *testing.T) {
+	respondAfter := func(delay time.Duration, statuses ...int) http.HandlerFunc {
+		return func(w http.ResponseWriter, _ *http.Request) {
+			for _, status := range statuses {
+				time.Sleep(delay)
+				w.WriteHeader(status)
+			}
+		}
+	}
+	for name, tc := range map[string]struct {
+		respond http.HandlerFunc
+		want    string
+	}{
+		"no response":        {respondAfter(0), "[1]"},
+		"client error":       {respondAfter(0, 499), "[1]"},
+		"server error":       {respondAfter(0, 500), "[1] failed"},
+		"superfluous status": {respondAfter(20*time.Millisecond, 200, 500), "[1]"},
+		"early hints":        {respondAfter(20*time.Millisecond, 103, 503), "[0 1] failed"},
+		"at a boundary":      {respondAfter(100*time.Millisecond, 200), "[0 0 1]"},
+		"above a boundary":   {respondAfter(101*time.Millisecond, 200), "[0 0 0 1]"},
+		"last bucket":        {respondAfter(29*time.Second, 200), "[0 0 0 0 0 0 0 0 0 0 0 1]"},
+		"hanging":            {respondAfter(31*time.Second, 504), "[] hanging failed"},
+		"marked as failed":   {func(_ http.ResponseWriter, r *http.Request) { client.FailRequest(r.Context()) }, "[1] failed"},
+		"stream": {func(w http.ResponseWriter, _ *http.Request) {
+			w.(http.Flusher).Flush()
+			time.Sleep(40 * time.Second)
+		}, "[1]"},
+		"copy that fails": {func(w http.ResponseWriter, _ *http.Request) {
+			_, err := io.Copy(w, iotest.ErrReader(io.ErrUnexpectedEOF))
+			http.Error(w, err.Error(), http.StatusBadGateway)
+		}, "[1] failed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCanaryClient(t, countedLabel)
+				response := serveOnce(t.Context(), c.Middleware(c.evaluatingBefore(tc.respond)))
+				require.Equal(t, tc.want, c.takeCounts())
+				require.Equal(t, serveOnce(t.Context(), tc.respond), response)
+			})
+		})
+	}
+}
+
+func TestMiddleware_FailsPanicUnlessAbandoned(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCanaryClient(t, countedLabel)
+		ctx, abandon := context.WithCancel(t.Context())
+		panicking := c.evaluatingBefore(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+		require.PanicsWithValue(t, http.ErrAbortHandler, func() { serveOnce(ctx, panicking) })
+		require.Equal(t, "[1] failed", c.takeCounts())
+
+		abandon()
+		require.Panics(t, func() { serveOnce(ctx, panicking) })
+		serveOnce(ctx, c.evaluatingBefore(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
+		require.Equal(t, "[2]", c.takeCounts())
+	})
+}
+
+func TestMiddleware_OnlyCallsHandlerWithoutCountedLabel(t *testing.T) {
+	c := newCanaryClient(t, "rollout/r")
+	var original bool
+	handler := c.evaluatingBefore(func(w http.ResponseWriter, _ *http.Request) { _, original = w.(*httptest.ResponseRecorder) })
+	for _, label := range []string{"rollout/r", countedLabel, "rollout/r"} {
+		c.setLabel(t, label)
+		serveOnce(t.Context(), handler)
+		require.Equal(t, label != countedLabel, original)
+		require.Equal(t, label != countedLabel, c.takeCounts() == "")
+	}
+}
+
+func TestMiddleware_KeepsRouteForOuterMiddleware(t *testing.T) {
+	mux, r := http.NewServeMux(), httptest.NewRequest(http.MethodGet, "/items/1", nil)
+	mux.HandleFunc("/items/{id}", http.NotFound)
+	newCanaryClient(t, countedLabel).Middleware(mux).ServeHTTP(httptest.NewRecorder(), r)
+	require.Equal(t, "/items/{id}", r.Pattern)
+}
+
+func TestMiddleware_StreamsAndHijacks(t *testing.T) {
+	server := httptest.NewServer(newCanaryClient(t, countedLabel).evaluatingBefore(func(w http.ResponseWriter, r *http.Request) {
+		assert.NoError(t, http.NewResponseController(w).SetWriteDeadline(time.Time{}))
+		if r.URL.Path == "/stream" {
+			io.WriteString(w, "first\n")
+			w.(http.Flusher).Flush()
+			<-r.Context().Done()
+		} else if conn, _, err := w.(http.Hijacker).Hijack(); assert.NoError(t, err) {
+			io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\nfirst\n")
+			conn.Close()
+		}
+	}))
+	defer server.Close()
+	for _, path := range []string{"/stream", "/hijack"} {
+		response, err := server.Client().Get(server.URL + path)
+		require.NoError(t, err)
+		line, err := bufio.NewReader(response.Body).ReadString('\n')
+		response.Body.Close()
+		require.NoError(t, err)
+		require.Equal(t, "first\n", line)
+	}
+}
+
+func TestCountRequest_CountsHangingJobOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, failure := newCanaryClient(t, countedLabel), errors.New("failed")
+		require.Same(t, failure, c.CountRequest(t.Context(), func(ctx context.Context) error {
+			c.evaluateIn(ctx)
+			time.Sleep(29 * time.Second)
+			require.Empty(t, c.takeCounts())
+			time.Sleep(2 * time.Second)
+			require.Equal(t, "[] hanging", c.takeCounts())
+			c.evaluateIn(ctx)
+			client.FailRequest(ctx)
+			return failure
+		}))
+		require.Equal(t, "[] failed", c.takeCounts())
+	})
+}
+
+func TestCountRequest_IsSeparateFromEnclosingRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCanaryClient(t, countedLabel)
+		handler := c.evaluatingBefore(func(_ http.ResponseWriter, r *http.Request) {
+			c.CountRequest(r.Context(), func(ctx context.Context) error { c.evaluateIn(ctx); return io.EOF })
+		})
+		serveOnce(t.Context(), handler)
+		require.Equal(t, "[2] failed", c.takeCounts())
+
+		serveOnce(t.Context(), handler)
+		time.Sleep(31 * time.Second)
+		require.Empty(t, c.takeCounts(), "old counts are dropped")
+	})
+}
+
+func TestWithContext_DoesNotAllocateOutsideRequest(t *testing.T) {
+	c, ctx := newCanaryClient(t, countedLabel), t.Context()
+	require.Zero(t, testing.AllocsPerRun(100, func() { c.evaluateIn(ctx) }))
+	require.Empty(t, c.takeCounts())
+}
+
+// BenchmarkMiddleware reports the throughput of an HTTP server with the middleware, relative to the same server without it. The client
+// pipelines its requests, so nearly all the time is the server's. Short rounds alternate, and the median ratio is reported.
+func BenchmarkMiddleware(b *testing.B) {
+	const perRound = 50
+	for name, label := range map[string]string{"no-rollout": "", "rollout": countedLabel} {
+		b.Run(name, func(b *testing.B) {
+			c, mux := newCanaryClient(b, label), http.NewServeMux()
+			respond := func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok!") }
+			mux.Handle("/a", c.evaluatingBefore(respond))
+			mux.HandleFunc("/b", func(w http.ResponseWriter, r *http.Request) {
+				c.Bool("canary", false, proPlanUser)
+				respond(w, r)
+			})
+			server := httptest.NewServer(mux)
+			defer server.Close()
+			conn, err := net.Dial("tcp", server.Listener.Addr().String())
+			require.NoError(b, err)
+			defer conn.Close()
+			responses := bufio.NewReader(conn)
+			round := func(path string) float64 {
+				start := time.Now()
+				io.WriteString(conn, strings.Repeat("GET "+path+" HTTP/1.1\r\nHost: shop\r\n\r\n", perRound))
+				for range perRound {
+					if _, err := responses.ReadSlice('!'); err != nil {
+						b.Fatal(err)
+					}
+				}
+				return float64(time.Since(start))
+			}
+			var ratios []float64
+			for b.Loop() {
+				ratios = append(ratios, round("/b")/round("/a"))
+			}
+			slices.Sort(ratios)
+			b.ReportMetric(ratios[len(ratios)/2], "relative-throughput")
+		})
+	}
+}

@@ -3,6 +3,7 @@ package openfeature
 import (
 	"context"
 	"errors"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,16 +17,21 @@ import (
 // startWait limits initialization if its context has no deadline, which is the OpenFeature SDK's default.
 const startWait = 10 * time.Second
 
+// flushWait limits the shutdown of a provider that does not own its client.
+const flushWait = 2 * time.Second
+
 // Provider evaluates flags of one environment. The SDK starts and stops it; it may be started again afterwards.
 type Provider struct {
 	cfg    client.Config
-	wait   time.Duration // startWait; shorter in tests
+	shared *client.Client // from NewProviderWithClient; nil if the provider opens its own
+	wait   time.Duration  // startWait; shorter in tests
 	events chan openfeature.Event
 	client atomic.Pointer[client.Client] // nil before the start and after the stop
 
-	mu      sync.Mutex  // guards the fields below, and serializes start and shutdown
-	started chan<- bool // receives the outcome of the last start
-	stop    func()      // stops the event goroutine of the last start
+	mu            sync.Mutex  // guards the fields below, and serializes start and shutdown
+	started       chan<- bool // receives the outcome of the last start
+	stop          func()      // stops the event goroutine of the last start
+	hasMiddleware bool
 }
 
 var (
@@ -38,6 +44,37 @@ var (
 // NewProvider returns a provider that has not started.
 func NewProvider(cfg client.Config) *Provider {
 	return &Provider{cfg: cfg, wait: startWait, events: make(chan openfeature.Event, 16)}
+}
+
+// NewProviderWithClient returns a provider for an existing client, such as that of hoisttest. Its shutdown flushes the client and leaves
+// it running; the caller closes it.
+func NewProviderWithClient(c *client.Client) *Provider {
+	p := NewProvider(client.Config{})
+	p.shared = c
+	return p
+}
+
+// Middleware is client.Client.Middleware for the provider's client. Evaluations belong to the request whose context they get. It may be
+// called before the provider has started.
+func (p *Provider) Middleware(next http.Handler) http.Handler {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.hasMiddleware = true
+	p.announceMiddleware()
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if c := p.client.Load(); c != nil {
+			c.Middleware(next).ServeHTTP(w, r)
+		} else {
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
+// announceMiddleware makes the client report that it counts requests, before the first request arrives. The caller holds p.mu.
+func (p *Provider) announceMiddleware() {
+	if c := p.client.Load(); c != nil && p.hasMiddleware {
+		c.Middleware(http.NotFoundHandler())
+	}
 }
 
 // Metadata names the provider.
@@ -84,10 +121,12 @@ func (p *Provider) start() (c *client.Client, started chan<- bool, err error) {
 	if c := p.client.Load(); c != nil {
 		return c, p.started, nil
 	}
-	cfg := p.cfg
-	cfg.StartEmpty = true // InitWithContext waits
-	if c, err = client.Open(context.Background(), cfg); err != nil {
-		return nil, nil, err
+	if c = p.shared; c == nil {
+		cfg := p.cfg
+		cfg.StartEmpty = true // InitWithContext waits
+		if c, err = client.Open(context.Background(), cfg); err != nil {
+			return nil, nil, err
+		}
 	}
 	lifetime, cancel := context.WithCancel(context.Background())
 	ready := make(chan bool, 1)
@@ -100,6 +139,7 @@ func (p *Provider) start() (c *client.Client, started chan<- bool, err error) {
 		}
 	})
 	p.client.Store(c)
+	p.announceMiddleware()
 	p.started, p.stop = ready, func() { cancel(); running.Wait() }
 	return c, ready, nil
 }
@@ -118,8 +158,9 @@ func (p *Provider) WaitCurrent(ctx context.Context) error {
 	return c.WaitCurrent(ctx)
 }
 
-// ShutdownWithContext ends the subscription and saves the cache file. It takes at most 5 s.
-func (p *Provider) ShutdownWithContext(context.Context) error {
+// ShutdownWithContext ends the subscription and saves the cache file, or only flushes the client of NewProviderWithClient. It takes at
+// most 5 s.
+func (p *Provider) ShutdownWithContext(ctx context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := p.client.Swap(nil)
@@ -127,7 +168,12 @@ func (p *Provider) ShutdownWithContext(context.Context) error {
 		return nil
 	}
 	p.stop()
-	return c.Close()
+	if p.shared == nil {
+		return c.Close()
+	}
+	ctx, cancel := context.WithTimeout(ctx, flushWait)
+	defer cancel()
+	return c.Flush(ctx)
 }
 
 // forwardEvents forwards client events to the SDK until ctx ends. If first is true, it skips an initial READY, which the SDK emits itself.
@@ -166,37 +212,37 @@ func eventType(kind client.EventKind) openfeature.EventType {
 
 // BooleanEvaluation implements openfeature.FeatureProvider.
 func (p *Provider) BooleanEvaluation(
-	_ context.Context, flag string, otherwise bool, about openfeature.FlattenedContext,
+	ctx context.Context, flag string, otherwise bool, about openfeature.FlattenedContext,
 ) openfeature.BoolResolutionDetail {
-	return resolve(p, flag, otherwise, about, (*client.Client).BoolDetails)
+	return resolve(ctx, p, flag, otherwise, about, (*client.Client).BoolDetails)
 }
 
 // StringEvaluation implements openfeature.FeatureProvider.
 func (p *Provider) StringEvaluation(
-	_ context.Context, flag, otherwise string, about openfeature.FlattenedContext,
+	ctx context.Context, flag, otherwise string, about openfeature.FlattenedContext,
 ) openfeature.StringResolutionDetail {
-	return resolve(p, flag, otherwise, about, (*client.Client).StringDetails)
+	return resolve(ctx, p, flag, otherwise, about, (*client.Client).StringDetails)
 }
 
 // FloatEvaluation implements openfeature.FeatureProvider.
 func (p *Provider) FloatEvaluation(
-	_ context.Context, flag string, otherwise float64, about openfeature.FlattenedContext,
+	ctx context.Context, flag string, otherwise float64, about openfeature.FlattenedContext,
 ) openfeature.FloatResolutionDetail {
-	return resolve(p, flag, otherwise, about, (*client.Client).FloatDetails)
+	return resolve(ctx, p, flag, otherwise, about, (*client.Client).FloatDetails)
 }
 
 // IntEvaluation implements openfeature.FeatureProvider.
 func (p *Provider) IntEvaluation(
-	_ context.Context, flag string, otherwise int64, about openfeature.FlattenedContext,
+	ctx context.Context, flag string, otherwise int64, about openfeature.FlattenedContext,
 ) openfeature.IntResolutionDetail {
-	return resolve(p, flag, otherwise, about, (*client.Client).IntDetails)
+	return resolve(ctx, p, flag, otherwise, about, (*client.Client).IntDetails)
 }
 
 // ObjectEvaluation implements openfeature.FeatureProvider. Objects are map[string]any.
 func (p *Provider) ObjectEvaluation(
-	_ context.Context, flag string, otherwise any, about openfeature.FlattenedContext,
+	ctx context.Context, flag string, otherwise any, about openfeature.FlattenedContext,
 ) openfeature.InterfaceResolutionDetail {
-	d := resolve(p, flag, evaluator.Value{}, about, (*client.Client).ObjectDetails)
+	d := resolve(ctx, p, flag, evaluator.Value{}, about, (*client.Client).ObjectDetails)
 	out := openfeature.InterfaceResolutionDetail{Value: otherwise, ProviderResolutionDetail: d.ProviderResolutionDetail}
 	if d.Value.Kind() == evaluator.KindObject {
 		out.Value = toNative(d.Value)
@@ -220,7 +266,7 @@ func (p *Provider) Track(_ context.Context, event string, about openfeature.Eval
 }
 
 // resolve evaluates a flag with the client and converts the result for OpenFeature. It implements all typed evaluation methods.
-func resolve[T any](p *Provider, flag string, otherwise T, about openfeature.FlattenedContext,
+func resolve[T any](ctx context.Context, p *Provider, flag string, otherwise T, about openfeature.FlattenedContext,
 	evaluate func(*client.Client, string, T, *evaluator.Context) client.Details[T]) openfeature.GenericResolutionDetail[T] {
 	out := openfeature.GenericResolutionDetail[T]{Value: otherwise}
 	c := p.client.Load()
@@ -234,7 +280,7 @@ func resolve[T any](p *Provider, flag string, otherwise T, about openfeature.Fla
 		out.Reason, out.ResolutionError = openfeature.ErrorReason, openfeature.NewInvalidContextResolutionError(err.Error())
 		return out
 	}
-	d := evaluate(c, flag, otherwise, evalContext)
+	d := evaluate(c.WithContext(ctx), flag, otherwise, evalContext)
 	out.Value, out.Variant, out.Reason = d.Value, d.Variant, openfeature.Reason(d.Reason)
 	if d.ErrorCode != "" {
 		out.ResolutionError = resolutionError(d.ErrorCode, d.Detail)

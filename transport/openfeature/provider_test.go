@@ -1,6 +1,7 @@
 package openfeature
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -20,11 +21,15 @@ import (
 	"github.com/hoistflags/hoist/transport/client"
 )
 
-// fakeServer is a server without flags that can be down.
+// fakeServer is a server that can be down.
 type fakeServer struct {
 	t      *testing.T
 	down   atomic.Bool
 	events atomic.Pointer[hoistv1.RecordEventsRequest] // the last reported batch
+
+	records        []*hoistv1.Record
+	requests       atomic.Pointer[hoistv1.RequestCounts] // the last reported entry
+	countsRequests atomic.Bool                           // a status had the field
 }
 
 func (s *fakeServer) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -37,6 +42,9 @@ func (s *fakeServer) RoundTrip(r *http.Request) (*http.Response, error) {
 		s.events.Store(batch)
 		return &http.Response{StatusCode: http.StatusOK, Header: http.Header{"Content-Type": {"application/proto"}}, Body: http.NoBody}, nil
 	}
+	if strings.HasSuffix(r.URL.Path, "/ReportUse") {
+		return s.acceptReport(r)
+	}
 	if s.down.Load() || !strings.HasSuffix(r.URL.Path, "/Follow") {
 		return nil, errors.New("down")
 	}
@@ -44,7 +52,7 @@ func (s *fakeServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	go func() {
 		defer writer.Close()
 		m := &hoistv1.FollowResponse{
-			Frame: &hoistv1.FollowResponse_Snapshot{Snapshot: &hoistv1.SnapshotPart{Epoch: "e", Revision: 1, Last: true}},
+			Frame: &hoistv1.FollowResponse_Snapshot{Snapshot: &hoistv1.SnapshotPart{Epoch: "e", Revision: 1, Last: true, Records: s.records}},
 		}
 		for r.Context().Err() == nil {
 			data, err := proto.Marshal(m)
@@ -57,10 +65,27 @@ func (s *fakeServer) RoundTrip(r *http.Request) (*http.Response, error) {
 			if m.GetProgress() != nil {
 				time.Sleep(2 * time.Second)
 			}
-			m = &hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Progress{Progress: &hoistv1.Progress{Epoch: "e", Revision: 1}}}
+			m = &hoistv1.FollowResponse{
+				Frame: &hoistv1.FollowResponse_Progress{Progress: &hoistv1.Progress{Epoch: "e", Revision: 1, AcceptsReports: true}},
+			}
 		}
 	}()
 	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{"Content-Type": {"application/connect+proto"}}, Body: reader}, nil
+}
+
+func (s *fakeServer) acceptReport(r *http.Request) (*http.Response, error) {
+	body, err := io.ReadAll(r.Body)
+	report := &hoistv1.ReportUseRequest{}
+	if err := errors.Join(err, proto.Unmarshal(body, report)); err != nil {
+		return nil, err
+	}
+	s.countsRequests.CompareAndSwap(false, report.GetStatus().GetCountsRequests())
+	for _, entry := range report.GetRequests() {
+		s.requests.Store(entry)
+	}
+	body, err = proto.Marshal(&hoistv1.ReportUseResponse{Accepted: true})
+	header := http.Header{"Content-Type": {"application/proto"}}
+	return &http.Response{StatusCode: http.StatusOK, Header: header, Body: io.NopCloser(bytes.NewReader(body))}, err
 }
 
 func (s *fakeServer) newProvider(cfg client.Config) *Provider {

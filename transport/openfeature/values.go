@@ -16,7 +16,7 @@ func toNative(v evaluator.Value) any {
 	case evaluator.KindNumber:
 		return v.AsNumber()
 	case evaluator.KindObject:
-		fields := v.Members() //nolint:staticcheck // the release that go.mod requires has only the released name
+		fields := v.Fields()
 		out := make(map[string]any, len(fields))
 		for _, m := range fields {
 			out[m.Name] = toNative(m.Value)

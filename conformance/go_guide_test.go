@@ -34,6 +34,37 @@ func main() {
 }
 `
 
+// goRequestsProgram surrounds the guide's examples of the middleware, the wrapper and the log line.
+const goRequestsProgram = `package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/client"
+)
+
+func sendReceipt(on bool) error { log.Print("receipt ", on); return nil }
+
+func main() {
+	ctx, mux, visitor := context.Background(), http.NewServeMux(), evaluator.NewContext("user-1")
+	flags, err := client.Open(ctx, client.Config{Addr: os.Getenv("HOIST_ADDR"), Token: os.Getenv("HOIST_TOKEN")})
+	if err != nil {
+		log.Fatal(err)
+	}
+%s
+	response := httptest.NewRecorder()
+	server.Handler.ServeHTTP(response, httptest.NewRequest("GET", "/checkout", nil))
+	log.Print(response.Body, err)
+}
+`
+
 // The examples of the Go guide run as printed, apart from the timeout of the start.
 func TestGoGuide_ExamplesRunAsPrinted(t *testing.T) {
 	skipUnlessInstalled(t, "go")
@@ -54,7 +85,9 @@ func TestGoGuide_ExamplesRunAsPrinted(t *testing.T) {
 		return string(output)
 	}
 	require.Regexp(t, "the new checkout\n.* 20 results", run(strings.Replace(blocks[0][1], "time.Second", "time.Minute", 1), running.url))
-	require.Contains(t, run(fmt.Sprintf(goProviderProgram, blocks[1][1], blocks[2][1]), running.url), " true\n")
+	require.Contains(t, run(fmt.Sprintf(goProviderProgram, blocks[5][1], blocks[6][1]), running.url), " true\n")
+	require.Regexp(t, "(?s)receipt true.*variant=on.*the new checkout",
+		run(fmt.Sprintf(goRequestsProgram, blocks[1][1]+blocks[2][1]+blocks[3][1]), running.url))
 
 	down := httptest.NewServer(http.NotFoundHandler())
 	defer down.Close()

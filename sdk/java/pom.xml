@@ -29,6 +29,8 @@
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>17</maven.compiler.release>
     <hoist.target>${project.basedir}/target</hoist.target>
+    <!-- Tests start faster without the optimizing compiler, which benchmarks enable with 4. -->
+    <hoist.tier>1</hoist.tier>
   </properties>
 
   <dependencies>
@@ -49,6 +51,26 @@
       <artifactId>sdk</artifactId>
       <version>1.22.0</version>
       <optional>true</optional>
+    </dependency>
+    <!-- Only HoistFilter uses these two. -->
+    <dependency>
+      <groupId>jakarta.servlet</groupId>
+      <artifactId>jakarta.servlet-api</artifactId>
+      <version>6.0.0</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>jakarta.annotation</groupId>
+      <artifactId>jakarta.annotation-api</artifactId>
+      <version>2.1.1</version>
+      <scope>provided</scope>
+    </dependency>
+
+    <dependency>
+      <groupId>org.apache.tomcat.embed</groupId>
+      <artifactId>tomcat-embed-core</artifactId>
+      <version>10.1.48</version>
+      <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
@@ -99,7 +121,7 @@
         <version>3.5.3</version>
         <configuration>
           <argLine>
-            -XX:TieredStopAtLevel=1 -XX:+UseSerialGC
+            -XX:TieredStopAtLevel=${hoist.tier} -XX:+UseSerialGC
             -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 -Djdk.net.hosts.file=src/test/resources/hosts
           </argLine>
           <systemPropertyVariables>

@@ -2,6 +2,7 @@ package example;
 
 import com.github.hoistflags.HoistClient;
 import com.github.hoistflags.HoistException;
+import com.github.hoistflags.HoistFilter;
 import com.github.hoistflags.Options;
 import java.nio.file.Path;
 import org.slf4j.LoggerFactory;
@@ -42,5 +43,11 @@ public class ShopApplication {
           .warn("starting with default flags: {}", e.getMessage());
     }
     return flags;
+  }
+
+  /** Counts failed and slow requests by variant, for rollouts. */
+  @Bean
+  HoistFilter flagsFilter(HoistClient flags) {
+    return new HoistFilter(flags);
   }
 }

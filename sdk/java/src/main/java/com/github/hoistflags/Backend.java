@@ -16,6 +16,9 @@ interface Backend extends Exposures {
   /** Records an outcome. Throws IllegalStateException if that is no longer possible. */
   default void track(String event, Context context, double value) {}
 
+  /** Reports to the server that the application counts requests. */
+  default void announceRequestCounting() {}
+
   /** Completes the start with the cache file, if there is one. */
   default void fallBack(String reason) {}
 

@@ -27,7 +27,7 @@ public final class Context {
   /** The warnings about values that were omitted. */
   final List<String> problems;
 
-  /** The targeting key is not a string, so every evaluation fails. */
+  /** The targeting key is not a string, an integer or a UUID, so every evaluation fails. */
   final boolean invalid;
 
   /** Copies from {@link #root}, which save two dependent loads in a lookup of the targeting key. */
@@ -62,7 +62,7 @@ public final class Context {
 
   /**
    * Returns a context with a copy of these attributes. The entry "targetingKey", if present, must
-   * be a string.
+   * be a string, or an integer or UUID, which is read as its text.
    */
   public static Context from(Map<String, ?> attributes) {
     return new Builder().setAll(attributes).build();
@@ -119,6 +119,9 @@ public final class Context {
      */
     public Builder set(String name, Object value) {
       Value converted = name == null ? null : converter.convert(name, value);
+      if (converted != null && name.equals(Selector.TARGETING_KEY)) {
+        converted = converted.asTargetingKey();
+      }
       int index = 0;
       while (index < size && !names[index].equals(name)) {
         index++;

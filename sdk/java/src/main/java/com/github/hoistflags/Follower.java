@@ -198,11 +198,9 @@ final class Follower {
             confirm(stream);
           }
         }
-        // The server responds but has long been without a leader. Another may be more current.
-        if (mark
-            && servers.size() > 1
-            && now - began > LONGEST_PAUSE_MS
-            && replica.ageMs() > SILENCE_MS) {
+        // The server responds but has long been without a leader. A new connection may
+        // reach another server, also behind the same address.
+        if (mark && now - began > LONGEST_PAUSE_MS && replica.ageMs() > SILENCE_MS) {
           return Clock.jitter(FIRST_PAUSE_MS);
         }
       }

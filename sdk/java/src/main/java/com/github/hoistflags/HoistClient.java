@@ -8,6 +8,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -31,7 +34,8 @@ public final class HoistClient implements AutoCloseable {
   private static final Result UNREADABLE =
       Result.failure(ErrorCode.FLAG_NOT_FOUND, "this release of the SDK cannot read it; upgrade");
   private static final Result INVALID_KEY =
-      Result.failure(ErrorCode.INVALID_CONTEXT, "targetingKey must be a string");
+      Result.failure(
+          ErrorCode.INVALID_CONTEXT, "targetingKey must be a string, an integer or a UUID");
   private static final Exposures NO_EXPOSURES = (flag, result, context) -> {};
 
   private final Options options;
@@ -281,6 +285,100 @@ public final class HoistClient implements AutoCloseable {
     }
   }
 
+  /** A job with a result, for {@link #countRequest(Job)}. */
+  @FunctionalInterface
+  public interface Job<T, E extends Throwable> {
+    T run() throws E;
+  }
+
+  /** A job without a result, for {@link #countRequest(VoidJob)}. */
+  @FunctionalInterface
+  public interface VoidJob<E extends Throwable> {
+    void run() throws E;
+  }
+
+  /**
+   * Runs a job on this thread as one request, and returns its result. It is {@link HoistFilter} for
+   * workers and for frameworks without servlets. The job has failed if it throws, unless it was
+   * interrupted or cancelled. If it returns a {@link CompletionStage}, the request ends with that
+   * stage.
+   */
+  public <T, E extends Throwable> T countRequest(Job<T, E> job) throws E {
+    announceRequestCounting();
+    Request request = new Request();
+    Request outer = Request.swap(request);
+    try {
+      T result = job.run();
+      if (result instanceof CompletionStage<?> stage) {
+        stage.whenComplete((value, thrown) -> endJob(request, thrown));
+      } else {
+        request.end();
+      }
+      return result;
+    } catch (Throwable e) {
+      endJob(request, e);
+      throw e;
+    } finally {
+      Request.swap(outer);
+    }
+  }
+
+  /** Like {@link #countRequest(Job)}, for a job without a result. */
+  public <E extends Throwable> void countRequest(VoidJob<E> job) throws E {
+    this.<Void, E>countRequest(
+        () -> {
+          job.run();
+          return null;
+        });
+  }
+
+  /**
+   * Marks this thread's request as failed, such as one that reports an error with status 200.
+   * Outside a request it does nothing.
+   */
+  public void failRequest() {
+    Request request = Request.current();
+    if (request != null) {
+      request.fail();
+    }
+  }
+
+  /**
+   * Returns a task that belongs to this thread's request, on whichever thread it runs. In Spring,
+   * use it as a TaskDecorator.
+   */
+  public Runnable bindRequest(Runnable task) {
+    Request request = Request.current();
+    if (request == null) {
+      return task;
+    }
+    return () -> {
+      Request outer = Request.swap(request);
+      try {
+        task.run();
+      } finally {
+        Request.swap(outer);
+      }
+    };
+  }
+
+  void announceRequestCounting() {
+    backend.announceRequestCounting();
+  }
+
+  boolean needsRequestCounts() {
+    return counter != null && replica.evaluated.environment().hasCountedSplits;
+  }
+
+  private static void endJob(Request request, Throwable thrown) {
+    Throwable cause = thrown instanceof CompletionException ? thrown.getCause() : thrown;
+    if (thrown != null
+        && !(cause instanceof InterruptedException || cause instanceof CancellationException)) {
+      request.fail();
+    }
+    request.end();
+  }
+
   /**
    * Adds a listener. It first receives recent warnings and the current state. Listeners run in
    * order on one background thread.
@@ -300,8 +398,8 @@ public final class HoistClient implements AutoCloseable {
   }
 
   /**
-   * Sends pending events and usage now, and reports whether a server accepted the events within the
-   * timeout.
+   * Sends pending events, usage and request counts now, and reports whether a server accepted the
+   * events within the timeout.
    */
   public boolean flush(Duration timeout) {
     try {
@@ -397,7 +495,7 @@ public final class HoistClient implements AutoCloseable {
     if (result.value != null && !type.test(result.value)) {
       return fail(flag, key, type.mismatch(result.value), context);
     }
-    if (result.exposure != null) {
+    if (result.recorded) {
       backend.record(flag, result, context.root);
     }
     if (counter != null) {

@@ -49,4 +49,13 @@ final class ServerError extends IOException {
   static String permanentCode(Throwable failure) {
     return failure instanceof ServerError error && PERMANENT.contains(error.code) ? error.code : "";
   }
+
+  /**
+   * Reports whether a failed report needs a warning. Outages and invalid tokens also break the
+   * stream, and are logged there.
+   */
+  static boolean rejectsReport(Throwable failure) {
+    String code = permanentCode(failure);
+    return !code.isEmpty() && !code.equals("unauthenticated");
+  }
 }

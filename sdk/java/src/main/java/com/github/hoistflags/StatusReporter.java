@@ -39,6 +39,7 @@ final class StatusReporter {
   /** The revision that was served when a report last became due. */
   private long reported;
 
+  private boolean countsRequests;
   private boolean due;
   private boolean closing;
 
@@ -94,8 +95,20 @@ final class StatusReporter {
       wanted = Math.max(wanted, confirm.revision());
       report = true;
     }
-    if (report && serverAcceptsReports() && !closing) {
-      reported = revision;
+    if (report) {
+      reportSoon();
+    }
+  }
+
+  /** Makes this and every later status report that the application counts requests. */
+  synchronized void announceRequestCounting() {
+    countsRequests = true;
+    reportSoon();
+  }
+
+  private void reportSoon() {
+    if (serverAcceptsReports() && !closing) {
+      reported = replica.copy.revision();
       due = true;
       notifyAll();
       if (sending == null) {
@@ -117,7 +130,8 @@ final class StatusReporter {
         .texts(6, unreadable.stream().limit(MAX_UNREADABLE).toList())
         .number(7, unreadable.size())
         .bool(8, closing)
-        .message(16, lastChange(copy));
+        .message(16, lastChange(copy))
+        .bool(20, countsRequests);
   }
 
   /** Stops sending, and makes every later status announce the exit. */

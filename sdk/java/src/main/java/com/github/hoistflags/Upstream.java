@@ -35,9 +35,12 @@ final class Upstream implements Backend {
   private final Follower follower;
   private final Tracker tracker;
 
-  // Both are null if reporting is turned off.
+  // These three are null if reporting is turned off.
   private final StatusReporter status;
   private final UsageReporter usage;
+  private final RequestReporter requests;
+
+  private final AtomicBoolean countsRequests = new AtomicBoolean();
 
   /** Null without a cache file. */
   private final CacheFile cache;
@@ -63,6 +66,7 @@ final class Upstream implements Backend {
     http = new Http(options.sslContext);
     follower = new Follower(Server.all(options, http), replica, events, workers, status);
     usage = counter == null ? null : new UsageReporter(counter, status, follower, events);
+    requests = counter == null ? null : new RequestReporter(status, this::server, events);
     tracker = new Tracker(replica, events, this::server, options.exposureAttributes);
     cache = options.cacheFile == null ? null : new CacheFile(options, replica, events);
     restored = cache != null && cache.restore();
@@ -72,6 +76,7 @@ final class Upstream implements Backend {
     workers.start(tracker::run);
     if (usage != null) {
       workers.start(usage::run);
+      workers.start(requests::run);
     }
     if (cache != null) {
       Duration cacheWait =
@@ -94,8 +99,18 @@ final class Upstream implements Backend {
 
   @Override
   public void record(Flag flag, Result result, Value context) {
-    if (!closed) {
+    if (result.exposure != null && !closed) {
       tracker.expose(flag, result, context);
+    }
+    if (requests != null) {
+      requests.counter.assign(flag, result, context);
+    }
+  }
+
+  @Override
+  public void announceRequestCounting() {
+    if (status != null && !countsRequests.get() && !countsRequests.getAndSet(true)) {
+      status.announceRequestCounting();
     }
   }
 
@@ -139,7 +154,8 @@ final class Upstream implements Backend {
     runAll(
         timeoutMs,
         () -> accepted.set(tracker.send()),
-        usage == null ? null : () -> usage.send(server(), false));
+        usage == null ? null : () -> usage.send(server(), false),
+        requests == null ? null : requests::send);
     return accepted.get();
   }
 
@@ -190,7 +206,11 @@ final class Upstream implements Backend {
         status.close();
       }
       Future<?> saving = cache == null ? null : workers.start(() -> cache.save(1000));
-      runAll(CLOSE_TIMEOUT_MS, tracker::send, usage == null ? null : usage::sendLast);
+      runAll(
+          CLOSE_TIMEOUT_MS,
+          tracker::send,
+          usage == null ? null : usage::sendLast,
+          requests == null ? null : requests::send);
       if (saving != null && !Clock.await(saving, saveDeadline - Clock.now())) {
         events.warn(
             "cache close",

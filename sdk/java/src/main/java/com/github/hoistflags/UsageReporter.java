@@ -96,8 +96,7 @@ final class UsageReporter {
       }
       return true;
     } catch (IOException e) {
-      // Outages and invalid tokens also break the stream, and are reported there.
-      if (!Set.of("", "unauthenticated").contains(ServerError.permanentCode(e))) {
+      if (ServerError.rejectsReport(e)) {
         events.warn("usage", "cannot report flag usage: " + e.getMessage());
       }
       return false;

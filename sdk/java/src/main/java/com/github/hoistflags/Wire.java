@@ -158,6 +158,12 @@ final class Wire {
       return this;
     }
 
+    Writer numbers(int field, int[] values) {
+      Writer packed = new Writer();
+      Arrays.stream(values).forEach(packed::writeVarint);
+      return message(field, packed);
+    }
+
     Writer bool(int field, boolean value) {
       return number(field, value ? 1 : 0);
     }

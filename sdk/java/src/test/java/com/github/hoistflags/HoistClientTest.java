@@ -154,7 +154,7 @@ class HoistClientTest {
     assertNull(client.getString("button", null, null));
     assertEquals(
         ErrorCode.INVALID_CONTEXT,
-        client.getIntDetails("limit", 8, Context.from(Map.of("targetingKey", 1))).errorCode());
+        client.getIntDetails("limit", 8, Context.from(Map.of("targetingKey", 1.5))).errorCode());
     client.track(null, null, Double.NaN);
     assertEquals(Arrays.asList(7, null, 8), seen);
     assertEquals(1, log.lines.stream().filter(line -> line.contains("a hook failed")).count());

@@ -34,6 +34,9 @@ public final class Environment {
   /** The slots of {@link FlagIndex}. Callers must not modify them. */
   public final Flag[] index;
 
+  /** Whether a flag has a split for which requests are counted. */
+  public final boolean hasCountedSplits;
+
   private final HashMap<String, Flag> flags;
   private final HashMap<String, Segment> segments;
 
@@ -46,6 +49,7 @@ public final class Environment {
   private Environment(Builder builder) {
     flags = builder.flags;
     index = FlagIndex.build(flags.values());
+    hasCountedSplits = flags.values().stream().anyMatch(flag -> !flag.countedSplits.isEmpty());
     segments = builder.segments;
     unreadable = Collections.unmodifiableMap(builder.unreadable);
   }

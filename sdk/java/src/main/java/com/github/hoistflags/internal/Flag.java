@@ -7,6 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /** A compiled flag or config, or the {@link #deferred} form of one. */
 public final class Flag {
@@ -52,6 +53,9 @@ public final class Flag {
 
   /** The splits that belong to experiments. */
   public final List<Splitter> experiments;
+
+  /** The splits for which requests are counted. */
+  public final List<Splitter> countedSplits;
 
   /**
    * The flags and segments that it names. They are resolved during evaluation, so their changes
@@ -118,15 +122,8 @@ public final class Flag {
     RuleTable first = selfContained && tables.length > 0 ? tables[0] : null;
     keyLists = first != null && first.selector.isTargetingKey() ? first.lists : null;
     keyResults = keyLists == null ? null : resultsOf(first);
-    experiments =
-        Arrays.stream(steps)
-            .map(Step::split)
-            .filter(
-                split ->
-                    split != null
-                        && split.label != null
-                        && split.label.startsWith(Result.EXPERIMENT))
-            .toList();
+    experiments = splitsWithLabel(label -> label.startsWith(Result.EXPERIMENT));
+    countedSplits = splitsWithLabel(label -> label.endsWith(Result.COUNTED));
   }
 
   private Flag(Flag checked) {
@@ -138,6 +135,7 @@ public final class Flag {
     metadata = Map.of();
     clientVisible = false;
     experiments = List.of();
+    countedSplits = List.of();
     constant = null;
     steps = null;
     tables = null;
@@ -150,7 +148,11 @@ public final class Flag {
    * large flag, or one that is needed without its key, is returned as it is.
    */
   Flag deferred() {
-    boolean keep = record.length() > MAX_DEFERRED_LENGTH || clientVisible || !experiments.isEmpty();
+    boolean keep =
+        record.length() > MAX_DEFERRED_LENGTH
+            || clientVisible
+            || !experiments.isEmpty()
+            || !countedSplits.isEmpty();
     return keep ? this : new Flag(this);
   }
 
@@ -181,6 +183,16 @@ public final class Flag {
     return keyLists == null || tail == 0
         ? null
         : keyResults[keyLists.firstContaining(head, tail) - StringLists.NONE];
+  }
+
+  private List<Splitter> splitsWithLabel(Predicate<String> matches) {
+    List<Splitter> splits = new ArrayList<>();
+    for (Step step : steps) {
+      if (step.split != null && step.split.label != null && matches.test(step.split.label)) {
+        splits.add(step.split);
+      }
+    }
+    return List.copyOf(splits);
   }
 
   private Result[] resultsOf(RuleTable first) {

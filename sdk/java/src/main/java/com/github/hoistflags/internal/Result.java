@@ -11,6 +11,9 @@ public final class Result {
   /** The label prefix of results that an experiment decided. */
   public static final String EXPERIMENT = "experiment/";
 
+  /** The label suffix of results for which requests are counted. */
+  static final String COUNTED = "+requests";
+
   /** The result for a flag that does not exist. */
   public static final Result NOT_FOUND = failure(ErrorCode.FLAG_NOT_FOUND, "flag not found");
 
@@ -26,6 +29,9 @@ public final class Result {
 
   /** Identifies the experiment and variant if an experiment decided; otherwise null. */
   public final String exposure;
+
+  /** Whether the result goes to {@link Exposures}: it has an exposure or a counted label. */
+  public final boolean recorded;
 
   /** The flag that owns the variant; null if there is no variant. */
   final Flag flag;
@@ -49,6 +55,7 @@ public final class Result {
     errorCode = null;
     errorMessage = null;
     exposure = label != null && label.startsWith(EXPERIMENT) ? label + " " + variant : null;
+    recorded = exposure != null || (label != null && label.endsWith(COUNTED));
   }
 
   private Result(Reason reason, Object value, ErrorCode errorCode, String errorMessage) {
@@ -61,6 +68,7 @@ public final class Result {
     ruleId = null;
     label = null;
     exposure = null;
+    recorded = false;
   }
 
   /** Returns a result without a variant. */

@@ -63,7 +63,7 @@ final class Scope {
     Result result = flag.constant != null ? flag.constant : flag.decide(context, this);
     flagDepth--;
     segmentDepth = outerSegmentDepth;
-    if (result.exposure != null) {
+    if (result.recorded) {
       exposed.add(result);
     }
     return result;

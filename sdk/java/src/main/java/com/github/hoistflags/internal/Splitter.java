@@ -7,10 +7,17 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BiFunction;
 
 /** A compiled split. */
 public final class Splitter {
+  /** Requests are counted in this many groups of users. */
+  public static final int GROUPS = 16;
+
+  public static final int NO_GROUP = -1;
+
+  private static final Bucketing GROUPING = Bucketing.compile("", "requests");
   private static final Set<String> FIELDS =
       Set.of("by", "salt", "hash", "missing", "weights", "ranges");
   private static final Result NO_KEY =
@@ -33,6 +40,9 @@ public final class Splitter {
   private final Result[] results;
   private final Result withoutKey;
 
+  /** The variant of the first weight, which is the candidate of a rollout. */
+  private final String candidate;
+
   private record Range(long end, String variant) {}
 
   /** {@code ruleId} is null for the default of the flag. */
@@ -50,6 +60,8 @@ public final class Splitter {
         Bucketing.compile(
             split.text("hash"),
             split.text("salt", flag + "/" + (ruleId == null ? "default" : ruleId)));
+    List<Fields> weights = split.objects("weights");
+    candidate = weights.isEmpty() ? "" : weights.get(0).text("variant");
     List<Range> ranges = layout(split);
     ends = ranges.stream().mapToLong(Range::end).toArray();
     results =
@@ -104,6 +116,16 @@ public final class Splitter {
   /** Returns the ID under which experiments count a context, or null. */
   public String keyOf(Value context) {
     return selector.findKey(context);
+  }
+
+  /** Returns the group for the requests of a context that got a variant, or NO_GROUP. */
+  public int groupOf(Value context, String variant) {
+    Value value = selector.find(context);
+    long position = value == null ? Bucketing.NO_KEY : GROUPING.position(value);
+    if (position != Bucketing.NO_KEY) {
+      return (int) (position >>> 28);
+    }
+    return variant.equals(candidate) ? ThreadLocalRandom.current().nextInt(GROUPS) : NO_GROUP;
   }
 
   /**

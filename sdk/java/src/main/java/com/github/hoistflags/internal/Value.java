@@ -218,6 +218,11 @@ public final class Value {
     return isSafeInteger() ? asString().text : null;
   }
 
+  /** Returns an integer as the string of its digits, and any other value as it is. */
+  public Value asTargetingKey() {
+    return kind == Kind.LONG_INTEGER || isSafeInteger() ? string(key()) : this;
+  }
+
   /** Returns a scalar as a string, or null for any other value. */
   public String scalarText() {
     return text != null || kind == Kind.NUMBER ? asString().text : null;

@@ -23,11 +23,16 @@ import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 
 /** The test service of sdk/spec/contract.md. Apart from its JSON, it uses only the public API. */
 public final class ContractService {
   private HoistClient client;
   private TestFlags testFlags;
+  private final Map<String, Job> jobs = new HashMap<>();
+
+  private record Job(
+      CompletableFuture<String> outcome, CompletableFuture<Map<String, ?>> response) {}
 
   private ContractService() {}
 
@@ -51,7 +56,7 @@ public final class ContractService {
   }
 
   private Map<String, ?> handle(Fields request) {
-    Context context = request.has("context") ? Context.from(request.object("context").map()) : null;
+    Context context = contextOf(request);
     switch (request.text("op")) {
       case "start" -> start(request.object("options"));
       case "ready" -> client.waitReady();
@@ -62,6 +67,12 @@ public final class ContractService {
         HoistProvider provider = new HoistProvider(client);
         provider.initialize(null);
         provider.shutdown();
+      }
+      case "beginRequest" -> beginRequest(request);
+      case "endRequest" -> {
+        Job job = jobs.remove(request.text("id"));
+        job.outcome.complete(request.text("outcome"));
+        return job.response.join();
       }
       case "close" -> client.close();
       case "evaluate" -> {
@@ -89,6 +100,46 @@ public final class ContractService {
       default -> throw new IllegalArgumentException("unknown op " + request.text("op"));
     }
     return Map.of();
+  }
+
+  private static Context contextOf(Fields request) {
+    return request.has("context") ? Context.from(request.object("context").map()) : null;
+  }
+
+  private void beginRequest(Fields request) {
+    Job job = new Job(new CompletableFuture<>(), new CompletableFuture<>());
+    jobs.put(request.text("id"), job);
+    CompletableFuture<Void> evaluated = new CompletableFuture<>();
+    Runnable counted =
+        () -> {
+          try {
+            String value = client.countRequest(() -> runJob(request, evaluated, job));
+            job.response.complete(Map.of("value", value));
+          } catch (IOException e) {
+            job.response.complete(Map.of("error", e.getMessage()));
+          }
+        };
+    new Thread(counted).start();
+    evaluated.join();
+  }
+
+  private String runJob(Fields request, CompletableFuture<Void> evaluated, Job job)
+      throws IOException {
+    for (Fields evaluation : request.objects("evaluations")) {
+      if (evaluation.has("flag")) {
+        evaluate(evaluation, contextOf(evaluation));
+      } else {
+        client.clientFlags(contextOf(evaluation));
+      }
+    }
+    evaluated.complete(null);
+    String outcome = job.outcome.join();
+    if (outcome.equals("throw")) {
+      throw new IOException("job failed");
+    } else if (outcome.equals("fail")) {
+      client.failRequest();
+    }
+    return "done";
   }
 
   private void start(Fields given) {

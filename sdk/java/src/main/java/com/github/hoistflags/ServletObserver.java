@@ -1,0 +1,135 @@
+package com.github.hoistflags;
+
+import jakarta.servlet.AsyncContext;
+import jakarta.servlet.AsyncEvent;
+import jakarta.servlet.AsyncListener;
+import jakarta.servlet.ServletRequest;
+import jakarta.servlet.ServletRequestWrapper;
+import jakarta.servlet.ServletResponse;
+import jakarta.servlet.ServletResponseWrapper;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletRequestWrapper;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/** Derives the result of a {@link Request} from the events of a servlet container. */
+final class ServletObserver implements AsyncListener {
+  /** The exceptions with which Tomcat, Jetty and Spring report that the caller has gone. */
+  private static final Set<String> DISCONNECTS =
+      Set.of("ClientAbortException", "EofException", "AsyncRequestNotUsableException");
+
+  private static final int MAX_CAUSES = 20;
+
+  final Request request = new Request();
+
+  private final HttpServletResponse response;
+  private volatile boolean responded;
+  private volatile boolean abandoned;
+  private volatile boolean async;
+
+  ServletObserver(HttpServletResponse response) {
+    this.response = response;
+  }
+
+  /**
+   * Returns a request that registers this listener when it becomes asynchronous. After the chain
+   * returns, that can be too late.
+   */
+  HttpServletRequest wrap(HttpServletRequest original) {
+    return new HttpServletRequestWrapper(original) {
+      /** Uses the container's request and response, as specified, but observes the response. */
+      @Override
+      public AsyncContext startAsync() {
+        ServletRequest in = original;
+        while (in instanceof ServletRequestWrapper wrapper) {
+          in = wrapper.getRequest();
+        }
+        ServletResponse out = response;
+        while (out instanceof ServletResponseWrapper wrapper) {
+          out = wrapper.getResponse();
+        }
+        return startAsync(
+            in, new ObservedResponse((HttpServletResponse) out, ServletObserver.this));
+      }
+
+      @Override
+      public AsyncContext startAsync(ServletRequest in, ServletResponse out) {
+        AsyncContext context = super.startAsync(in, out);
+        if (!async) {
+          async = true;
+          context.addListener(ServletObserver.this);
+        }
+        return context;
+      }
+    };
+  }
+
+  /** Must follow each call that can commit the response. */
+  void recordOutput() {
+    if (!responded && response.isCommitted()) {
+      recordStatus();
+    }
+  }
+
+  void recordDisconnect() {
+    abandoned = true;
+  }
+
+  void recordException(Throwable thrown) {
+    if (Stream.iterate(thrown, Objects::nonNull, Throwable::getCause)
+        .limit(MAX_CAUSES)
+        .anyMatch(cause -> DISCONNECTS.contains(cause.getClass().getSimpleName()))) {
+      recordDisconnect();
+    } else if (!abandoned) {
+      request.fail();
+    }
+  }
+
+  void endUnlessAsync() {
+    if (!async) {
+      end();
+    }
+  }
+
+  @Override
+  public void onComplete(AsyncEvent event) {
+    end();
+  }
+
+  @Override
+  public void onError(AsyncEvent event) {
+    if (responded && event.getThrowable() instanceof IOException) {
+      recordDisconnect(); // A stream has lost its connection.
+    } else {
+      recordException(event.getThrowable());
+    }
+  }
+
+  @Override
+  public void onTimeout(AsyncEvent event) {
+    // The status decides, because a long poll or a stream normally ends with a timeout.
+  }
+
+  @Override
+  public void onStartAsync(AsyncEvent event) {
+    event.getAsyncContext().addListener(this); // Each cycle starts without listeners.
+  }
+
+  private void end() {
+    if (!responded) {
+      recordStatus();
+    }
+    request.end();
+  }
+
+  private void recordStatus() {
+    responded = true;
+    request.respond();
+    if (response.getStatus() / 100 == 5 && !abandoned) {
+      request.fail();
+    }
+  }
+}

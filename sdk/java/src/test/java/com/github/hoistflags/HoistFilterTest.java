@@ -1,0 +1,206 @@
+package com.github.hoistflags;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.github.hoistflags.openfeature.HoistProvider;
+import dev.openfeature.sdk.ImmutableContext;
+import jakarta.servlet.AsyncContext;
+import jakarta.servlet.DispatcherType;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
+import org.apache.catalina.startup.Tomcat;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Tests the filter in Tomcat, where each request passes it twice, and the wrapper for jobs. */
+@Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class HoistFilterTest {
+  private static Canary canary;
+  private static Tomcat tomcat;
+  private static volatile Canary.Handler handler;
+
+  @BeforeAll
+  static void startServer(@TempDir Path folder) throws Exception {
+    canary = new Canary();
+    tomcat = canary.serve(folder, (in, out) -> handler.handle(in, out), "/*", "/a");
+  }
+
+  @AfterAll
+  static void stopServer() throws Exception {
+    tomcat.stop();
+    tomcat.destroy();
+    canary.client.close();
+  }
+
+  private static Socket send(Canary.Handler next) throws IOException {
+    handler = next;
+    Socket socket = new Socket("127.0.0.1", tomcat.getConnector().getLocalPort());
+    socket.getOutputStream().write("GET /a HTTP/1.0\r\n\r\n".getBytes(StandardCharsets.UTF_8));
+    return socket;
+  }
+
+  private static Canary.Handler evaluatingBefore(Canary.Handler next) {
+    return (in, out) -> {
+      canary.evaluate();
+      next.handle(in, out);
+    };
+  }
+
+  private static String fetch(Canary.Handler next) throws IOException {
+    try (Socket socket = send(next)) {
+      return new String(socket.getInputStream().readAllBytes(), StandardCharsets.ISO_8859_1)
+          .replaceFirst("Date: .*", "")
+          .replaceFirst("(?s)<!doctype.*", "")
+          .replaceFirst("Content-Length: \\d{3,}", "");
+    }
+  }
+
+  private static String awaitCounts() throws InterruptedException {
+    String counts;
+    while ((counts = canary.takeCounts()).isEmpty()) {
+      Thread.sleep(5);
+    }
+    return counts;
+  }
+
+  /**
+   * Also checks that the response is the same without a rollout, apart from the stack trace in an
+   * error page.
+   */
+  private static void assertCounts(String expected, Canary.Handler next) throws Exception {
+    canary.setLabel("rollout/r");
+    String plain = fetch(evaluatingBefore(next));
+    assertEquals("", canary.takeCounts());
+    canary.setLabel(Canary.COUNTED_LABEL);
+    assertEquals(plain, fetch(evaluatingBefore(next)));
+    assertEquals(expected, awaitCounts());
+  }
+
+  @Test
+  void doFilter_countsResults() throws Exception {
+    assertCounts("timed", (in, out) -> out.getWriter().println("größer"));
+    assertCounts("timed", (in, out) -> out.getOutputStream().println("ok"));
+    assertCounts("timed", (in, out) -> out.sendError(404));
+    assertCounts("timed failed", (in, out) -> out.sendError(503));
+    assertCounts("timed failed", (in, out) -> out.setStatus(500));
+    assertCounts("timed failed", (in, out) -> canary.client.failRequest());
+    assertCounts(
+        "timed failed",
+        (in, out) -> {
+          throw new IOException("the database is down");
+        });
+    assertCounts(
+        "timed failed",
+        (in, out) -> {
+          out.flushBuffer();
+          throw new IllegalStateException("late");
+        });
+  }
+
+  @Test
+  void doFilter_countsAsyncResults() throws Exception {
+    assertCounts("timed", (in, out) -> in.startAsync().complete());
+    assertCounts("timed failed", (in, out) -> in.startAsync().setTimeout(1));
+    assertCounts(
+        "timed failed",
+        (in, out) -> {
+          if (in.getDispatcherType() == DispatcherType.ASYNC) {
+            throw new IOException("the database is down");
+          }
+          in.startAsync(in, out).dispatch();
+        });
+  }
+
+  @Test
+  void bindRequest_countsEvaluationOnAnotherThread() throws Exception {
+    fetch(
+        (in, out) -> {
+          AsyncContext async = in.startAsync();
+          async.start(
+              canary.client.bindRequest(
+                  () -> {
+                    out.setStatus(canary.evaluate() ? 500 : 200);
+                    async.complete();
+                  }));
+        });
+    assertEquals("timed failed", awaitCounts());
+  }
+
+  @Test
+  void doFilter_distinguishesStreamFromHangingRequest() throws Exception {
+    for (boolean streams : new boolean[] {true, false}) {
+      CompletableFuture<AsyncContext> started = new CompletableFuture<>();
+      try (Socket socket = send(evaluatingBefore((in, out) -> started.complete(in.startAsync())))) {
+        HttpServletResponse response = (HttpServletResponse) started.get().getResponse();
+        response.getWriter().print("first");
+        if (streams) {
+          response.getWriter().flush();
+          assertEquals('H', socket.getInputStream().read());
+        }
+        canary.counter.countOverdue(Clock.now() + Request.HANGING_AFTER_MS);
+        assertEquals(streams ? "timed" : "hanging", canary.takeCounts());
+        response.setStatus(504);
+        started.get().complete();
+        socket.getInputStream().readAllBytes();
+        assertEquals(streams ? "" : "failed", canary.takeCounts());
+      }
+    }
+    assertTrue(canary.counter.running.isEmpty());
+  }
+
+  @Test
+  void doFilter_doesNotFailAbandonedRequest() throws Exception {
+    Canary.Handler endless =
+        (in, out) -> {
+          while (true) {
+            out.getOutputStream().write(new byte[8192]);
+          }
+        };
+    try (Socket socket = send(evaluatingBefore(endless))) {
+      assertEquals('H', socket.getInputStream().read());
+    }
+    assertEquals("timed", awaitCounts());
+  }
+
+  @Test
+  void countRequest_endsWithItsStage() {
+    CompletableFuture<String> stage = new CompletableFuture<>();
+    assertSame(stage, canary.client.countRequest(() -> canary.evaluate() ? stage : null));
+    assertEquals("", canary.takeCounts());
+    stage.completeExceptionally(new IOException("failed"));
+    assertEquals("timed failed", canary.takeCounts());
+  }
+
+  @Test
+  void countRequest_doesNotFailInterruptedJob() {
+    HoistClient.VoidJob<InterruptedException> job =
+        () -> {
+          canary.evaluate();
+          throw new InterruptedException();
+        };
+    assertThrows(InterruptedException.class, () -> canary.client.countRequest(job));
+    assertEquals("timed", canary.takeCounts());
+  }
+
+  @Test
+  void countRequest_nestsAndCountsThroughOpenFeature() {
+    HoistProvider provider = new HoistProvider(canary.client);
+    canary.client.countRequest(
+        () -> {
+          canary.client.countRequest(canary::evaluate);
+          provider.getBooleanEvaluation("canary", false, new ImmutableContext("ann"));
+          canary.client.failRequest();
+        });
+    assertEquals("timed timed failed", canary.takeCounts());
+  }
+}

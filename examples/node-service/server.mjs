@@ -8,15 +8,17 @@ import { createServer } from 'node:http';
 import { OpenFeature, ProviderEvents } from '@openfeature/server-sdk';
 import { HoistProvider } from 'hoistflags/openfeature';
 
-await OpenFeature.setProviderAndWait(new HoistProvider({
+const provider = new HoistProvider({
   addr: process.env.HOIST_ADDR ?? '127.0.0.1:7700',
   token: process.env.HOIST_TOKEN,
   cacheFile: process.env.HOIST_CACHE, // for a start during an outage
-})).catch((error) => console.warn(`starting with default flags: ${error.message}`));
+});
+await OpenFeature.setProviderAndWait(provider).catch((error) => console.warn(`starting with default flags: ${error.message}`));
 const flags = OpenFeature.getClient();
 flags.addHandler(ProviderEvents.ConfigurationChanged, (event) => console.log('changed:', event?.flagsChanged));
 
-const server = createServer(async (request, response) => {
+/** @type {import('node:http').RequestListener} */
+const handle = async (request, response) => {
   const user = new URLSearchParams(request.url?.split('?')[1]).get('user') ?? 'ann';
   if (request.method === 'POST') {
     flags.track('purchase', { targetingKey: user }, { value: 20 });
@@ -26,7 +28,9 @@ const server = createServer(async (request, response) => {
   const d = await flags.getBooleanDetails('new-checkout', false, { targetingKey: user, email: `${user}@shop.example` });
   response.setHeader('content-type', 'text/plain; charset=utf-8');
   response.end(`${user}: new checkout is ${d.value} (${d.reason}, variant ${d.variant})\n`);
-});
+};
+const count = provider.middleware(); // lets a rollout compare the requests of its variants
+const server = createServer((request, response) => count(request, response, () => handle(request, response)));
 server.listen(Number(process.env.PORT ?? 8081), '127.0.0.1', () => {
   const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
   console.log(`listening on 127.0.0.1:${port}`);

@@ -6,6 +6,7 @@ import { NO_METADATA, NOT_FOUND } from "./evaluator/flag.js";
 import { failure, messageOf, success, type Result } from "./evaluator/result.js";
 import { runToEnd } from "./evaluator/steps.js";
 import type { ClientEvent, EventKind } from "./events.js";
+import { createMiddleware, type Middleware } from "./middleware.js";
 import { BuildUpstream, inNextBuild, inNextServer } from "./next-host.js";
 import { Offline } from "./offline.js";
 import { checkOptions, isOffline, type Details, type OfflineOptions, type Options } from "./options.js";
@@ -179,6 +180,27 @@ export class Client {
       const message = `the event ${quoted(event)} is not reported: ${messageOf(error)}`;
       this.#source.events.warn(message, message, { limited: true });
     }
+  }
+
+  /**
+   * Returns a middleware that counts failed and slow requests by the variants that they got, so that a rollout can compare them. Add it
+   * before the routes: `app.use(flags.middleware())`. While no rollout compares requests, it only calls the handler.
+   */
+  middleware(): Middleware {
+    return createMiddleware(this.#source.requests);
+  }
+
+  /** Runs a job as one request, which fails if the job throws or rejects. Returns its result, or for an async job a promise of it. */
+  countRequest<T>(job: () => T): T {
+    if (typeof job !== "function")
+      throw new TypeError("hoist: invalid job: expected a function, as in countRequest(() => handle(message))");
+    const { requests } = this.#source;
+    return requests ? requests.runJob(job) : job();
+  }
+
+  /** Marks the current request as failed, such as one that reports an error with status 200. Outside a request, it does nothing. */
+  failRequest(): void {
+    this.#source.requests?.current.getStore()?.fail();
   }
 
   /** Adds a listener for one kind of event, and returns a function that removes it. Events that still apply are replayed first. */

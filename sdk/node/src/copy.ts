@@ -10,6 +10,8 @@ import { isSwitchedOff, mayBeSwitchedOff } from "./kills.js";
 
 /** The label prefix of results that an experiment decided. */
 export const EXPERIMENT = "experiment/";
+/** The label suffix of results under which requests are counted. */
+export const COUNTED = "+requests";
 
 /** The flags of one change that are not checked yet. */
 interface Layer {
@@ -30,6 +32,8 @@ interface Selection {
 
 const CLIENT_VISIBLE: Selection = { hint: "clientVisible", matches: (flag) => flag.clientVisible };
 const IN_EXPERIMENT: Selection = { hint: "experiment", matches: (flag) => flag.splits(EXPERIMENT).length > 0 };
+const COUNTS_REQUESTS: Selection = { hint: COUNTED, matches: (flag) => flag.splits("").some(({ label }) => label?.endsWith(COUNTED)) };
+const SELECTIONS = [CLIENT_VISIBLE, IN_EXPERIMENT, COUNTS_REQUESTS];
 
 /**
  * A local copy of an environment at one revision.
@@ -50,6 +54,8 @@ export class Copy extends Environment {
   readonly #layers: Layer[] = [];
   /** The flags whose entry in `flags` is a kill that overtook a change, each with the revision that includes the kill. */
   readonly #earlyKills = new Map<string, number>();
+  /** Undefined after a change. */
+  #hasCountedLabel: boolean | undefined;
 
   constructor(
     /** Changes when the cluster is restored from a backup. Empty before the first snapshot. */
@@ -76,6 +82,11 @@ export class Copy extends Environment {
     return newest;
   }
 
+  /** Whether a rollout compares requests. */
+  get hasCountedLabel(): boolean {
+    return (this.#hasCountedLabel ??= this.#select(COUNTS_REQUESTS).length > 0);
+  }
+
   override flag(key: string): Flag | undefined {
     return this.flags.get(key) ?? this.#load(key);
   }
@@ -95,6 +106,7 @@ export class Copy extends Environment {
    * keeps its version from this copy, or from `fallback`.
    */
   apply({ flags, segments, flagSize }: Batch, fallback?: Copy): string[] {
+    this.#hasCountedLabel = undefined;
     const changed = [...segments].flatMap(([name, segment]) => (this.#applySegment(name, segment, fallback) ? [name] : []));
     const layer: Layer = { records: flags, replaced: [], fallback, searched: new Set() };
     for (const key of (this.flags.size < flags.size ? this.flags : flags).keys()) {
@@ -122,6 +134,7 @@ export class Copy extends Environment {
     for (const [key, killRevision] of this.#earlyKills) {
       if (killRevision > this.revision) continue;
       const kill = this.flags.get(key);
+      this.#hasCountedLabel = undefined;
       this.#earlyKills.delete(key);
       this.flags.delete(key);
       if (this.flag(key)?.record !== kill?.record) changed.push(key);
@@ -263,7 +276,7 @@ export class Copy extends Environment {
     if (!found) return undefined;
     this.link(key, flag?.references ?? []);
     if (this.#earlyKills.has(key)) return flag;
-    if (flag && (flag.record.length > STEP_SIZE || CLIENT_VISIBLE.matches(flag) || IN_EXPERIMENT.matches(flag))) this.flags.set(key, flag);
+    if (flag && (flag.record.length > STEP_SIZE || SELECTIONS.some(({ matches }) => matches(flag)))) this.flags.set(key, flag);
     else this.flags.delete(key);
     return flag;
   }

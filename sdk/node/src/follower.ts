@@ -142,6 +142,7 @@ export class Follower {
     const reporting = this.status && { reportsUse: true, client: this.status.client };
     const request = { ...this.replica.begin(), ...reporting, form: SCHEMA_VERSION, memberEdits: true, poll };
     this.status?.begin();
+    if (!poll || this.#failures > 0) this.server.closeIdleConnections();
     const backlog = new Backlog((error) => stream.abort(error));
     try {
       for await (const { frame } of this.server.stream(SyncService.method.follow, request, stream.signal)) {
@@ -157,9 +158,9 @@ export class Follower {
         if (backlog.size > 0) this.replica.overtake();
         if (backlog.size > MAX_BACKLOG) await backlog.done;
         cancelAlarm = giveUpAfter(poll || firstMarkAt ? SILENCE_MS : FIRST_FRAME_MS);
-        // The server responds but has been without a leader for a long time. Another server may be more current.
+        // The server responds but has been without a leader for a long time. Another server may be more current, also at this address.
         const cutOff = frame.case === "progress" && performance.now() - began > LONGEST_PAUSE_MS && this.replica.ageMs > SILENCE_MS;
-        if (cutOff && backlog.size === 0 && this.servers.length > 1) return backoff(0);
+        if (cutOff && backlog.size === 0) return backoff(0);
       }
       throw new Error("the stream ended unexpectedly");
     } catch (error) {

@@ -3,4 +3,5 @@ export { Client, type Status } from "./client.js";
 export type { ClientFlag, ClientFlags } from "./client-flags.js";
 export type { Context, ErrorCode, JsonObject, JsonValue, Reason, Value } from "./evaluator/index.js";
 export type { ClientEvent, EventKind } from "./events.js";
+export type { Middleware } from "./middleware.js";
 export type { Details, Exposure, Logger, OfflineOptions, Options } from "./options.js";

@@ -10,6 +10,7 @@ import type {
 } from "@openfeature/server-sdk";
 import { Client } from "./client.js";
 import type { ClientEvent, EventKind } from "./events.js";
+import type { Middleware } from "./middleware.js";
 import { checkOptions, type Details, type OfflineOptions, type Options } from "./options.js";
 
 const STATES = [
@@ -26,6 +27,9 @@ export class HoistProvider implements Provider {
   readonly #from: Options | OfflineOptions | Client;
   #client: Client | undefined;
   #subscriptions: (() => void)[] = [];
+  #usesMiddleware = false;
+  /** The middleware of the running client. */
+  #middleware: Middleware | undefined;
 
   /** Accepts options, or an existing client that the caller closes, such as `Flags` from hoisttest. */
   constructor(from: Options | OfflineOptions | Client) {
@@ -37,6 +41,7 @@ export class HoistProvider implements Provider {
   async initialize(): Promise<void> {
     if (this.#client) return this.#client.ready();
     const client = (this.#client = isClient(this.#from) ? this.#from : new Client(this.#from));
+    if (this.#usesMiddleware) this.#middleware = client.middleware();
     this.#subscriptions.push(
       client.on("CHANGED", ({ flags }) => this.events.emit(ProviderEvents.ConfigurationChanged, { flagsChanged: [...flags] })),
     );
@@ -57,10 +62,27 @@ export class HoistProvider implements Provider {
     await this.#client.waitCurrent(timeoutMs);
   }
 
+  /** `Client.middleware`. It counts requests whenever the provider is running. */
+  middleware(): Middleware {
+    this.#usesMiddleware = true;
+    this.#middleware = this.#client?.middleware();
+    return (request, response, next) => (this.#middleware ? this.#middleware(request, response, next) : next());
+  }
+
+  /** `Client.countRequest`. */
+  countRequest<T>(job: () => T): T {
+    return this.#client ? this.#client.countRequest(job) : job();
+  }
+
+  /** `Client.failRequest`. */
+  failRequest(): void {
+    this.#client?.failRequest();
+  }
+
   /** Closes the provider's own client. A client that it was given only sends its pending reports, and keeps running. */
   async onClose(): Promise<void> {
     const client = this.#client;
-    this.#client = undefined;
+    this.#client = this.#middleware = undefined;
     for (const unsubscribe of this.#subscriptions.splice(0)) unsubscribe();
     await (client === this.#from ? client.flush() : client?.close());
   }

@@ -4,7 +4,7 @@ import type { Context, Result } from "./evaluator/index.js";
 /** The options of a client. Only `addr` is required. */
 export interface Options {
   /** Servers or edges, such as `http://127.0.0.1:7700`: an array, or a comma-separated string. */
-  addr: string | readonly string[];
+  addr: string | readonly string[] | undefined;
   /** A token from `hoist token create --kind server`. */
   token?: string | undefined;
   /** Default: the token's tenant. */

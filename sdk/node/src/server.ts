@@ -5,6 +5,7 @@ import type { Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import { closeIdleConnections, trackConnection } from "./connections.js";
 import type { Options } from "./options.js";
 
 /** Each stream message is prefixed by one byte of flags and a four-byte length. */
@@ -14,6 +15,8 @@ const END_OF_STREAM = 2;
 const MAX_MESSAGE_BYTES = 16 << 20;
 /** Decoding a larger message takes milliseconds, so the application runs before the message is handled. */
 const LARGE_MESSAGE_BYTES = 32 << 10;
+/** An older connection is not reused, so that reports and polls leave a server that a load balancer has taken out of service. */
+const MAX_CONNECTION_AGE_MS = 15_000;
 
 /** Connect's error codes for HTTP responses without a Connect error, such as those of a proxy. */
 const CODES_OF_STATUS: Record<number, string> = { 400: "internal", 401: "unauthenticated", 403: "permission_denied", 404: "unimplemented" };
@@ -68,6 +71,15 @@ export class Server {
     if (environment?.trim()) this.#headers["x-hoist-environment"] = environment.trim();
   }
 
+  /** Closes the pooled connections of at least this age, so that a load balancer chooses a server again. */
+  closeIdleConnections(ageMs = 0): void {
+    closeIdleConnections(this.#agent ?? this.#protocol.globalAgent, this.address, ageMs);
+  }
+
+  get #protocol(): typeof http | typeof https {
+    return this.address.startsWith("https:") ? https : http;
+  }
+
   /** Calls a unary method. */
   async call<I extends DescMessage, O extends DescMessage>(
     method: Method<I, O>,
@@ -110,9 +122,10 @@ export class Server {
     const url = `${this.address}/${method.parent.typeName}/${method.name}`;
     const headers = { ...this.#headers, "content-type": type, "connect-protocol-version": "1" };
     const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
-      const { request } = url.startsWith("https:") ? https : http;
       signal.throwIfAborted();
-      const sent = request(url, { method: "POST", headers, agent: this.#agent }, resolve).on("error", reject);
+      this.closeIdleConnections(MAX_CONNECTION_AGE_MS);
+      const sent = this.#protocol.request(url, { method: "POST", headers, agent: this.#agent }, resolve).on("error", reject);
+      sent.on("socket", (socket) => trackConnection(socket, this.address));
       // The option `signal` would destroy the socket with an error. If the response is complete by then, Node has no listener for that
       // error, and the process crashes.
       const abort = () => {

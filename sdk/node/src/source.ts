@@ -4,6 +4,7 @@ import type { LabelledPrerequisite } from "./evaluator/evaluation.js";
 import type { Flag } from "./evaluator/flag.js";
 import type { Result } from "./evaluator/result.js";
 import type { Events } from "./events.js";
+import type { RequestCounter } from "./requests.js";
 
 /** The backend that supplies a client's flags and receives its reports: servers, or a test double. */
 export interface Source {
@@ -17,13 +18,15 @@ export interface Source {
   readonly error: Error | undefined;
   /** Resolves when the start is complete, or the source is closed. */
   readonly started: Promise<void>;
+  /** Undefined if the source sends no reports. */
+  readonly requests?: RequestCounter | undefined;
   /** Completes the start with the cache file, if there is one. */
   fallBack(): void;
   /** Returns whether a server confirmed in time that the copy is current. */
   waitCurrent(timeoutMs: number): Promise<boolean>;
   /** Counts a call of a getter. `variant` is empty if none was served. Never throws. */
   count(key: string, variant: string, context: Context | undefined): void;
-  /** Records the exposures of an evaluation. */
+  /** Records the exposures of an evaluation, and attributes it to the current request. */
   evaluated(flag: Flag, result: Result, context: Context | undefined, prerequisites?: LabelledPrerequisite[]): void;
   /** Records an outcome. */
   track(event: string, context: Context, value: number): void;

@@ -15,6 +15,8 @@ const FIRST_PAUSE_MS = 200;
 export class StatusReporter {
   /** What the server accepts, as of its last progress mark; undefined before the first. */
   accepts: { acceptsReports: boolean; acceptsContexts: boolean } | undefined;
+  /** Whether the application has created the middleware or called the wrapper. */
+  countsRequests = false;
   #sequence = 0n;
   /** Whether a progress mark of the open stream was served. */
   #marked = false;
@@ -58,8 +60,19 @@ export class StatusReporter {
       this.#wanted = Math.max(this.#wanted, Number(frame.value.revision));
       due = true;
     }
-    if (!due || !this.accepts?.acceptsReports || this.#closed) return;
-    this.#reported = revision;
+    if (due) this.#schedule();
+  }
+
+  /** Sets `countsRequests` and reports it at once, because the start of a rollout depends on it. */
+  announceRequests(): void {
+    if (this.countsRequests) return;
+    this.countsRequests = true;
+    if (this.#marked) this.#schedule();
+  }
+
+  #schedule(): void {
+    if (!this.accepts?.acceptsReports || this.#closed) return;
+    this.#reported = this.replica.copy.revision;
     this.#due = true;
     if (this.#backingOff) this.#abort();
     if (!this.#sending) void this.#send((this.#sending = new AbortController()).signal);
@@ -78,6 +91,7 @@ export class StatusReporter {
       unreadable: [...unreadable].sort().slice(0, MAX_UNREADABLE),
       unreadableCount: unreadable.size,
       closing: this.#closed,
+      countsRequests: this.countsRequests,
     });
   }
 

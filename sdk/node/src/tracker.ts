@@ -3,7 +3,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { timestampNow, type Timestamp } from "@bufbuild/protobuf/wkt";
 import type { DeclaredAttributes, RecordEventsRequestSchema, RecordEventsResponse } from "./api/hoist/v1/event_pb.js";
 import { EXPERIMENT } from "./copy.js";
-import { isScalar, selector, type Context } from "./evaluator/context.js";
+import { isScalar, selector, targetingKeyOf, type Context } from "./evaluator/context.js";
 import type { Flag } from "./evaluator/flag.js";
 import type { Result } from "./evaluator/result.js";
 import type { Splitter } from "./evaluator/split.js";
@@ -63,7 +63,8 @@ export class Tracker {
       const splits = copy.experimentSplits();
       this.#units = { version, splits: new Map(splits.map((split) => [split.by, split])) };
     }
-    const units: Record<string, string> = context.targetingKey ? { targetingKey: context.targetingKey } : {};
+    const targetingKey = targetingKeyOf(context);
+    const units: Record<string, string> = targetingKey ? { targetingKey } : {};
     for (const [name, split] of this.#units.splits) {
       const key = split.keyOf(context);
       if (key !== undefined) units[name] = key;

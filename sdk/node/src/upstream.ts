@@ -11,7 +11,8 @@ import { Follower } from "./follower.js";
 import { identify } from "./identity.js";
 import type { Options } from "./options.js";
 import { Replica } from "./replica.js";
-import { Server } from "./server.js";
+import { RequestCounter } from "./requests.js";
+import { Server, ServerError } from "./server.js";
 import type { Source } from "./source.js";
 import { DEFAULT_CACHE_WAIT_MS, Start } from "./start.js";
 import { StatusReporter } from "./status.js";
@@ -22,6 +23,7 @@ import { Usage } from "./usage.js";
 const SEND_EVERY_MS = 1000;
 /** Servers consider a client gone after 60 s, so one report may be lost. */
 const REPORT_EVERY_MS = 25_000;
+const REQUESTS_EVERY_MS = 5000;
 const CALL_TIMEOUT_MS = 10_000;
 /** The timeout for the final reports. */
 const CLOSE_TIMEOUT_MS = 2000;
@@ -30,6 +32,7 @@ const CLOSE_TIMEOUT_MS = 2000;
 export class Upstream implements Source {
   readonly events: Events;
   readonly started: Promise<void>;
+  readonly requests: RequestCounter | undefined;
   readonly #replica: Replica;
   readonly #follower: Follower;
   /** Set only if there is a cache file. */
@@ -44,6 +47,8 @@ export class Upstream implements Source {
   /** Aborts the requests of that final run. */
   readonly #closed = new AbortController();
   readonly #done: Promise<void>;
+  /** Resolves when the request counts in flight have been sent. */
+  #requestsSent: Promise<void> = Promise.resolve();
 
   constructor(options: Options) {
     const { reportUse = true, sampleContexts = false, cacheFile, cacheWaitMs = DEFAULT_CACHE_WAIT_MS } = options;
@@ -80,6 +85,8 @@ export class Upstream implements Source {
         sampleContexts,
       ));
 
+    this.requests = status && new RequestCounter(status, () => replica.copy.hasCountedLabel && !closing.aborted);
+
     const following = follower.run(closing);
     const jobs = [
       following,
@@ -89,7 +96,15 @@ export class Upstream implements Source {
         () => tracker.send(),
       ),
     ];
-    if (usage) jobs.push(this.#reportUsage(usage));
+    if (usage)
+      jobs.push(
+        this.#reportUsage(usage),
+        repeat(
+          () => REQUESTS_EVERY_MS,
+          closing,
+          () => this.#reportRequests(),
+        ),
+      );
     if (cache && start) {
       const save = async () => {
         if (closing.aborted) await following; // it applies the frames that have arrived, whose kills may be served already
@@ -135,9 +150,14 @@ export class Upstream implements Source {
   }
 
   evaluated(flag: Flag, result: Result, context: Context | undefined, prerequisites?: LabelledPrerequisite[]): void {
-    if (!context || result.errorCode !== undefined) return;
-    if (result.label !== undefined) this.#tracker.exposed(flag, result, context);
-    if (prerequisites) for (const other of prerequisites) this.#tracker.exposed(other.flag, other.result, context);
+    if (result.errorCode !== undefined) return;
+    if (result.label !== undefined) this.#recordLabelled(flag, result, context);
+    if (prerequisites) for (const other of prerequisites) this.#recordLabelled(other.flag, other.result, context);
+  }
+
+  #recordLabelled(flag: Flag, result: Result, context: Context | undefined): void {
+    if (context) this.#tracker.exposed(flag, result, context);
+    this.requests?.evaluated(flag, result, context);
   }
 
   track(event: string, context: Context, value: number): void {
@@ -146,7 +166,7 @@ export class Upstream implements Source {
   }
 
   async flush(): Promise<boolean> {
-    const [taken] = await Promise.all([this.#tracker.send(), this.#usage?.send(this.#follower.server, false)]);
+    const [taken] = await Promise.all([this.#tracker.send(), this.#usage?.send(this.#follower.server, false), this.#reportRequests()]);
     return taken;
   }
 
@@ -159,6 +179,20 @@ export class Upstream implements Source {
     await this.#done;
     clearTimeout(timer);
     this.#closed.abort();
+  }
+
+  /** Sends the request counts once. A lost report costs both variants alike. */
+  async #reportRequests(): Promise<void> {
+    const { server } = this.#follower;
+    const calls = (this.requests?.take() ?? []).map((requests) =>
+      within(REQUESTS_EVERY_MS, this.#closed.signal, (signal) => server.call(SyncService.method.reportUse, { requests }, signal)).catch(
+        (error: unknown) => {
+          // An outage also breaks the stream, and is reported there.
+          if (error instanceof ServerError && error.permanent) this.events.warn("requests", `cannot report requests: ${error.message}`);
+        },
+      ),
+    );
+    await (this.#requestsSent = Promise.all([this.#requestsSent, ...calls]).then(() => {}));
   }
 
   /** Sends the periodic reports, and the final one when the client closes. */

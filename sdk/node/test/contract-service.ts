@@ -14,9 +14,14 @@ interface Request {
   event: string;
   value: number;
   timeoutMs: number;
+  id: string;
+  evaluations?: Request[];
+  outcome: "ok" | "throw" | "fail";
 }
 
 let client: Client | undefined;
+/** The open jobs by ID. Each function ends its job, and returns the wrapper's result. */
+const jobs = new Map<string, (outcome: Request["outcome"]) => Promise<string>>();
 
 const print = (line: object) => process.stdout.write(JSON.stringify(line) + "\n");
 
@@ -31,6 +36,21 @@ function parse(line: string): Request {
 function start({ whenStale, testFile, ...options }: Request["options"]): void {
   client = testFile ? new Flags().load(testFile) : new Client({ ...options, whenStale: whenStale === "serve" ? "stale" : whenStale });
   for (const event of ["READY", "STALE", "CHANGED", "ERROR"] as const) client.on(event, ({ flags }) => print({ event, flags }));
+}
+
+function beginRequest(flags: Client, { id, evaluations }: Request): void {
+  let end: (outcome: Request["outcome"]) => void;
+  const result = flags.countRequest(async () => {
+    for (const { flag, type, default: otherwise, context } of evaluations ?? []) {
+      if (flag) flags[`${type}Details`](flag, otherwise, context);
+      else flags.clientFlags(context);
+    }
+    const outcome = await new Promise((resolve) => (end = resolve));
+    if (outcome === "throw") throw new Error("job failed");
+    if (outcome === "fail") flags.failRequest();
+    return "done";
+  });
+  jobs.set(id, (outcome) => (end(outcome), result));
 }
 
 async function handle(request: Request): Promise<object | void> {
@@ -54,6 +74,10 @@ async function handle(request: Request): Promise<object | void> {
       return client.waitCurrent(request.timeoutMs);
     case "track":
       return client.track(request.event, request.context, request.value);
+    case "beginRequest":
+      return beginRequest(client, request);
+    case "endRequest":
+      return { value: await jobs.get(request.id)!(request.outcome) };
     case "flush":
       return { accepted: await client.flush() };
     case "set":

@@ -54,7 +54,7 @@ test("package: works outside the checkout", async (t) => {
   const example = join(cwd, "server.mjs");
   copyFileSync(join(repository, "examples/node-service/server.mjs"), example);
   const commonjs = join(cwd, "provider.cts");
-  writeFileSync(commonjs, 'import { HoistProvider } from "hoistflags/openfeature"; new HoistProvider({ addr: "" });');
+  writeFileSync(commonjs, 'import { HoistProvider } from "hoistflags/openfeature"; new HoistProvider({ addr: process.env.HOIST_ADDR });');
   const options = "--noEmit --checkJs --strict --skipLibCheck --module node16 --types node";
   run(resolve("node_modules/.bin/tsc"), ...options.split(" "), example, commonjs);
   const service = await serve(t, [example], env, process.execPath);

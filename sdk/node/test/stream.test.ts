@@ -295,3 +295,14 @@ test("stream: waits for the time in Retry-After", async (t) => {
   await fake.accept();
   assert.ok(performance.now() - began > 900);
 });
+
+test("stream: leaves a cut-off server behind one address, on a new connection", async (t) => {
+  const { client, fake, stream } = await following(t);
+  const clock = performance.now.bind(performance);
+  t.mock.method(performance, "now", () => clock() + 31_000);
+  client.track("purchase", { targetingKey: "ann" });
+  await client.flush(); // leaves a connection in the pool
+  stream.send(progress(BigInt(client.status().revision), 31_000n));
+  assert.equal((await fake.accept()).response.socket!.bytesWritten, 0);
+  assert.ok(client.status().connected);
+});

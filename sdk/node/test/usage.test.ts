@@ -157,3 +157,22 @@ test("identity: options override variables, and invalid names are rejected", () 
   assert.throws(() => new Client({ addr: "x://", application: "a\x1b[2J" }), /application must be one line/);
   assert.match(readFileSync(new URL("../../package.json", import.meta.url), "utf8"), new RegExp(`"version": "${VERSION}"`));
 });
+
+test("client: reads an integer targetingKey as its digits", async (t) => {
+  const { client, fake, stream } = await following(t, { sampleContexts: true }, accepting(5n, true));
+  const keys = [0, -7, 2n ** 53n + 1n];
+  const values = keys.map(String);
+  stream.send(difference(5n, 6n, [record(flag("f", { attribute: "targetingKey", operator: "in", values }))]));
+  await until(() => client.status().revision === 6);
+  for (const targetingKey of keys) {
+    assert.ok(client.boolean("f", false, { targetingKey }));
+    client.track("purchase", { targetingKey });
+  }
+  await client.flush();
+  assert.deepEqual(
+    fake.calls.batches.flatMap(({ outcomes }) => outcomes.map(({ units }) => units.targetingKey)),
+    values,
+  );
+  const { attributes, sampledContexts } = fake.reports.find(({ usage }) => usage)!.usage!.applications[0]!;
+  assert.deepEqual([attributes[0]!.types, Buffer.from(sampledContexts[0]!).toString()], [["string"], '{"targetingKey":"0"}']);
+});

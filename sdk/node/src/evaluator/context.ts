@@ -2,7 +2,7 @@ import { reject, type Scalar } from "./definition.js";
 import { failure, type Result } from "./result.js";
 
 /** An evaluation context: `targetingKey` and other attributes. It is evaluated as a server would evaluate its `JSON.stringify` output. */
-export type Context = { readonly targetingKey?: string | null | undefined } & {
+export type Context = { readonly targetingKey?: string | number | bigint | null | undefined } & {
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- with unknown, values of an interface type would not fit
   readonly [attribute: string]: any;
 };
@@ -17,21 +17,21 @@ export const TARGETING_KEY = "targetingKey";
 const ID_LIMIT = 10n ** 20n;
 
 const NO_OBJECT = failure("INVALID_CONTEXT", 'the context must be a plain object such as { targetingKey: "user-1" }');
-const NO_STRING = failure("INVALID_CONTEXT", "targetingKey must be a string");
+const INVALID_KEY = failure("INVALID_CONTEXT", "targetingKey must be a string, a safe integer or a bigint");
 
 /** Returns the error for a context of the wrong type. A Map or an unawaited promise would otherwise look like an empty context. */
 export function checkContext(context: Context): Result | undefined {
   if (typeof context !== "object") return NO_OBJECT;
   const key: unknown = context.targetingKey;
   if (typeof key === "string") return undefined;
-  if (key !== undefined && key !== null) return NO_STRING;
+  if (key !== undefined && key !== null) return typeof key === "bigint" || Number.isSafeInteger(key) ? undefined : INVALID_KEY;
   return Object.prototype.toString.call(context) === "[object Object]" ? undefined : NO_OBJECT;
 }
 
 /** Compiles the name of an attribute or, with a leading slash, a JSON pointer. */
 export function selector(reference: string | undefined): Selector {
   if (!reference) reject("a clause needs an attribute");
-  if (reference === TARGETING_KEY) return findKey;
+  if (reference === TARGETING_KEY || reference === `/${TARGETING_KEY}`) return targetingKeyOf;
   if (!reference.startsWith("/")) return (context) => member(context, reference);
   const steps = reference
     .slice(1)
@@ -44,7 +44,10 @@ export function selector(reference: string | undefined): Selector {
   };
 }
 
-const findKey: Selector = (context) => context.targetingKey ?? undefined;
+/** Returns the targeting key of a valid context. An integer is read as its digits. */
+export function targetingKeyOf({ targetingKey }: Context): string | undefined {
+  return typeof targetingKey === "string" ? targetingKey : targetingKey?.toString();
+}
 
 /** Whether JSON would write the value as an object. */
 export function isObject(value: unknown): value is Context {

@@ -21,6 +21,8 @@ export class Splitter {
   readonly by: string;
   /** The label of the rollout or experiment that owns the split. */
   readonly label: string | undefined;
+  /** The variant of the first weight, which is the candidate of a rollout. */
+  readonly firstVariant: string | undefined;
   private readonly find: Selector;
   private readonly hash: Bucketing;
   private readonly pieces: { to: number; result: Result | undefined }[];
@@ -30,6 +32,7 @@ export class Splitter {
     checkSplit(split);
     this.by = split.by || TARGETING_KEY;
     this.label = label;
+    this.firstVariant = split.weights?.[0]?.variant;
     this.find = selector(this.by);
     this.hash = bucketing(split.hash, split.salt || `${flag}/${ruleId ?? "default"}`);
     this.pieces = layout(split).map(({ variant, to }) => ({ to, result: variant ? resultOf("SPLIT", variant) : undefined }));

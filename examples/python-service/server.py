@@ -24,6 +24,7 @@ except NotReadyError as error:
 flags.subscribe(lambda event: print(event.kind, *event.flags, event.error, flush=True))
 
 
+@flags.wsgi_middleware  # lets a rollout compare the requests of its variants
 def app(request: dict[str, Any], start_response: Callable[..., object]) -> list[bytes]:
     """The shop, as a WSGI application."""
     user = parse_qs(request.get("QUERY_STRING", "")).get("user", ["ann"])[0]

@@ -18,6 +18,14 @@ def evaluate(_: int) -> bool:
     return flags.boolean("payments-v2", False)
 
 
+def start_consumer() -> None:
+    def consume() -> None:
+        threading.main_thread().join()
+        evaluate(0)
+
+    threading.Thread(target=consume).start()
+
+
 def main(ending: str) -> None:
     suspended = 0
     if ending.startswith("pool"):
@@ -26,6 +34,11 @@ def main(ending: str) -> None:
             if "join" in ending:
                 pool.close()
                 pool.join()
+    elif ending.startswith("thread"):
+        process = multiprocessing.get_context("spawn").Process if "spawn" in ending else multiprocessing.get_context("fork").Process
+        worker = process(target=start_consumer)
+        worker.start()
+        worker.join()
     elif ending == "subprocess":
         subprocess.run(["true"], preexec_fn=lambda: os._exit(threading.active_count() - 1), check=True)
     elif child := os.fork():

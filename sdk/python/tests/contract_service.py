@@ -4,6 +4,8 @@ import json
 import os
 import re
 import sys
+from collections.abc import Generator
+from contextvars import Context
 from importlib import import_module
 from typing import Any
 
@@ -32,6 +34,22 @@ def start(options: dict[str, Any]) -> Client:
     return client
 
 
+def run_job(client: Client, evaluations: list[dict[str, Any]]) -> Generator[str, str, None]:
+    """Evaluate inside a request, wait for its outcome, and yield its result."""
+    with client.count_request():
+        for evaluation in evaluations:
+            handle(client, {**evaluation, "op": "evaluate" if evaluation.get("flag") else "clientFlags"})
+        outcome = yield "evaluated"
+        if outcome == "throw":
+            raise ValueError("job failed")
+        if outcome == "fail":
+            client.fail_request()
+    yield "done"
+
+
+jobs: dict[str, tuple[Context, Generator[str, str, None]]] = {}  # by ID; each has its own context, like a task
+
+
 def handle(client: Client, request: dict[str, Any]) -> dict[str, Any]:
     context = request.get("context")
     match request["op"]:
@@ -50,6 +68,12 @@ def handle(client: Client, request: dict[str, Any]) -> dict[str, Any]:
             client.wait_current(request["timeoutMs"] / 1000)
         case "track":
             client.track(request["event"], request["context"], request["value"])
+        case "beginRequest":
+            task, job = jobs[request["id"]] = Context(), run_job(client, request.get("evaluations") or [])
+            task.run(next, job)
+        case "endRequest":
+            task, job = jobs.pop(request["id"])
+            return {"value": task.run(job.send, request["outcome"])}
         case "flush":
             return {"accepted": client.flush()}
         case "set" if isinstance(client, Flags):

@@ -15,8 +15,9 @@ def main(addr: str, token: str, gate: str, *users: str) -> None:
             values = {user: [flags.string("button", "", c), flags.string("audience", "", c)] for user, c in contexts.items()}
             print(json.dumps(values), flush=True)
 
-        flags.wait_ready(60)
-        print_values()
+        with flags.count_request():  # adds a field to every status
+            flags.wait_ready(60)
+            print_values()
         for user in users:
             flags.track("purchase", {"targetingKey": user}, 1)
         flags.flush(60)

@@ -156,6 +156,7 @@ class Scripted(ThreadingHTTPServer):
         self.streams: queue.Queue[Call] = queue.Queue()
         self.reports: list[dict[str, Any]] = []  # the accepted reports
         self.failed_reports: list[dict[str, Any]] = []
+        self.first_frames = b""  # sent on every stream, before the test accepts it
         self.report_status = 200
         self.next_report_statuses: list[int] = []  # each overrides report_status for one request
         threading.Thread(target=self.serve_forever, args=(0.01,), daemon=True).start()
@@ -185,5 +186,6 @@ class _Handler(BaseHTTPRequestHandler):
         call = Call(self.path, dict(self.headers), request)
         self.server.streams.put(call)
         with suppress(OSError, queue.Empty):  # the client disconnected or the test ended
+            self.wfile.write(self.server.first_frames)
             while piece := call.answer.get(timeout=PATIENCE):
                 self.wfile.write(piece)

@@ -147,6 +147,16 @@ def test_stream_abandons_leaderless_server(scripted: Scripted, connect: Connect,
     assert (paths, flags.status.error) == ({"/a/hoist.v1.SyncService/Follow", "/b/hoist.v1.SyncService/Follow"}, "")
 
 
+def test_stream_abandons_leaderless_server_behind_one_address(
+    scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hoistflags._follower.LONGEST_PAUSE", 0)
+    flags = connect(scripted.addr)
+    scripted.accept().send(HEAD, snapshot(1, record("f", True), age=100))
+    scripted.accept()
+    assert (flags.boolean("f", False), flags.status.error) == (True, "")
+
+
 def test_stream_go_away_is_not_an_error(scripted: Scripted, connect: Connect) -> None:
     flags = connect(scripted.addr, tenant="t", environment="staging")
     scripted.accept().send(HEAD, snapshot(4), envelope({"goAway": {"retryWithinMs": "1"}}))

@@ -55,7 +55,8 @@ def start_children(hoist: Hoist, ending: str) -> Popen[str]:
 
 def test_fork_ended_children_block_no_wait(hoist: Hoist) -> None:
     counted = 0
-    for ending, count in {"pool-join": 6, "pool-spawn-join": 6, "close": 1, "flush": 1, "subprocess": 0, "exit": 0, "pool": None}.items():
+    workers = {"pool-join": 6, "pool-spawn-join": 6, "thread": 1, "thread-spawn": 1}
+    for ending, count in {**workers, "close": 1, "flush": 1, "subprocess": 0, "exit": 0, "pool": None}.items():
         with start_children(hoist, ending) as parent:
             hoist.run(f"flag create after-{ending} --wait-for clients --timeout 40s")
             log = parent.communicate(timeout=PATIENCE)[1]

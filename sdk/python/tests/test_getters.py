@@ -84,7 +84,8 @@ def test_lower_matches_go_for_every_character() -> None:
     [
         ("f", "user-1", "INVALID_CONTEXT", "must be a mapping"),
         ("f", [], "INVALID_CONTEXT", "not list"),
-        ("f", {"targetingKey": 7}, "INVALID_CONTEXT", "targetingKey must be a str"),
+        ("f", {"targetingKey": True}, "INVALID_CONTEXT", "targetingKey must be a str"),
+        ("f", {"targetingKey": 7.5}, "INVALID_CONTEXT", "targetingKey must be a str"),
         ("f", {"targeting_key": "ann"}, "TARGETING_KEY_MISSING", "needs 'targetingKey'"),
         ("f", None, "TARGETING_KEY_MISSING", "needs 'targetingKey'"),
         ("f", Broken(targetingKey="ann"), "INVALID_CONTEXT", "no database"),

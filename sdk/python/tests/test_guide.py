@@ -7,14 +7,19 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 from support import PATIENCE, ROOT, Hoist, Scripted, fetch
 
-DJANGO_STAND_IN = """
-def get_asgi_application():
-    async def view(scope, receive, send):
-        await send({"type": "http.response.start", "status": 200})
-        await send({"type": "http.response.body", "body": b"%d" % features.flags.boolean("payments-v2", False)})
-    return view
+DJANGO_PROJECT = """
+from django.conf import settings
+from django.core.asgi import get_asgi_application
+from django.core.wsgi import get_wsgi_application
+from django.http import HttpResponse
+from django.urls import path
+
+settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["127.0.0.1"])
+urlpatterns = [path("", lambda _: HttpResponse(b"%d" % features.flags.boolean("payments-v2", False)))]
+application = get_wsgi_application()
 """
 
 
@@ -32,7 +37,7 @@ def run(code: str, folder: Path, addr: str, token: str) -> str:
 
 def test_guide_examples_run_with_and_without_a_server(hoist: Hoist, scripted: Scripted) -> None:
     hoist.run("segment add beta-testers user-1")
-    for addr, timeout, want in [(hoist.addr, PATIENCE, "True\n"), (scripted.addr, 0, "False\n")]:
+    for addr, timeout, want in [(hoist.addr, PATIENCE, "the new checkout\nTrue\n"), (scripted.addr, 0, "False\n")]:
         code = examples("Evaluating a flag", timeout)[0] + examples("OpenFeature")[0]
         assert run(f"{code}print(on)", hoist.home, addr, hoist.token) == want
     hoist.run("export --format sdk -f flags.json --from", ROOT / "examples/shop")
@@ -40,18 +45,19 @@ def test_guide_examples_run_with_and_without_a_server(hoist: Hoist, scripted: Sc
     assert run(code, hoist.home, "", "") == "True\n"
 
 
-def test_guide_lifespan_closes_the_client_under_uvicorn(hoist: Hoist) -> None:
-    features, asgi = examples("Django")
+@pytest.mark.parametrize(("server", "bind"), [("gunicorn", "--bind=fd://"), ("uvicorn", "--fd=")])
+def test_guide_django_closes_the_client_at_sigterm(hoist: Hoist, server: str, bind: str) -> None:
+    features, wsgi, asgi = examples("Django")
     (hoist.home / "shop").mkdir()
     (hoist.home / "shop/features.py").write_text(features)
-    (hoist.home / "shop/asgi.py").write_text(DJANGO_STAND_IN + asgi)
-    environment = os.environ | {"HOIST_ADDR": hoist.addr, "HOIST_TOKEN": hoist.token}
+    (hoist.home / "shop/main.py").write_text(DJANGO_PROJECT + (wsgi if server == "gunicorn" else asgi))
+    environment = os.environ | {"HOIST_ADDR": hoist.addr, "HOIST_TOKEN": hoist.token, "HOME": str(hoist.home)}
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        command = [sys.executable, "-m", "uvicorn", f"--fd={listener.fileno()}", "shop.asgi:application"]
-        with subprocess.Popen(command, cwd=hoist.home, env=environment, pass_fds=[listener.fileno()]) as uvicorn:
+        command = [sys.executable, "-m", server, f"{bind}{listener.fileno()}", "shop.main:application"]
+        with subprocess.Popen(command, cwd=hoist.home, env=environment, pass_fds=[listener.fileno()]) as process:
             try:
                 assert fetch(f"http://127.0.0.1:{listener.getsockname()[1]}") == "1"
             finally:
-                uvicorn.terminate()
+                process.terminate()
     assert "payments-v2: 1 evaluation" in hoist.run("flag usage payments-v2")
-    assert "uvicorn on" not in hoist.run("clients")
+    assert f"{server} on" not in hoist.run("clients")

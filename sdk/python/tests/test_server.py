@@ -5,6 +5,7 @@ import json
 import ssl
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from uuid import UUID
 
 import pytest
 from support import PATIENCE, STAFF, Connect, Heard, Hoist, until
@@ -27,6 +28,18 @@ def test_client_kill_reaches_threads_and_lists_affected_flags(hoist: Hoist, conn
     hoist.run("flag delete gift-cards")
     assert heard.next("CHANGED").flags == ("gift-cards",)
     assert flags.boolean_details("gift-cards", True).error_code == "FLAG_NOT_FOUND"
+
+
+def test_client_reads_an_integer_or_uuid_key_as_its_text(hoist: Hoist, connect: Connect) -> None:
+    keys = [0, 42, 2**53 + 1, UUID(int=7)]
+    hoist.run(f"segment add beta-testers {' '.join(map(str, keys))}")
+    flags = connect(hoist.addr, token=hoist.token)
+    flags.wait_ready(PATIENCE)
+    for key in keys:
+        user = {"targetingKey": key}
+        assert flags.boolean("new-checkout", False, user)
+        assert flags.boolean_details("new-checkout", False, user).reason == "TARGETING_MATCH"
+        assert user["targetingKey"] is key
 
 
 def test_asyncio(hoist: Hoist) -> None:

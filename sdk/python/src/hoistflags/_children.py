@@ -1,6 +1,7 @@
 """Lets a parent report the exit of a forked child that ran no exit handler, as after os._exit or Pool.terminate.
 
 A server cannot tell such an exit from a lost connection, so it would keep waiting for the child. The parent has proof: the process is gone.
+The parent does not report a child that died with unreported requests, because the server must see that as a crash.
 """
 
 import mmap
@@ -15,7 +16,7 @@ _START_WAIT = 60.0  # seconds; a record that no child has written by then belong
 class ProcessRecord:
     """Memory that a child writes and its parent reads. Unlike a pipe, it survives a child that closes all its files."""
 
-    _HAS_COUNTS, _PID, _SESSION = 0, slice(4, 8), slice(8, 40)
+    _HAS_COUNTS, _HAS_REQUESTS, _PID, _SESSION = 0, 1, slice(4, 8), slice(8, 40)
 
     def __init__(self) -> None:
         self._memory = mmap.mmap(-1, self._SESSION.stop)
@@ -27,13 +28,22 @@ class ProcessRecord:
 
     @property
     def session(self) -> str:
-        """The session under which servers may list the child. It is empty once the child has reported its exit."""
+        """The session under which servers may list the child. It is empty once the child has reported its exit, or crashed."""
         return self._memory[self._SESSION].decode().rstrip("\0")
 
     @property
     def has_counts(self) -> bool:
         """Whether the child has evaluated a flag since its last report."""
         return bool(self._memory[self._HAS_COUNTS])
+
+    @property
+    def has_requests(self) -> bool:
+        """Whether the child has running or unreported requests that a rollout compares."""
+        return bool(self._memory[self._HAS_REQUESTS])
+
+    def set_has_requests(self, value: bool) -> None:
+        """Record whether the calling process has such requests."""
+        self._memory[self._HAS_REQUESTS] = value
 
     def set_session(self, session: str) -> None:
         """Record the calling process and its session."""

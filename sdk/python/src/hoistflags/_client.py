@@ -6,12 +6,13 @@ import math
 import os
 import ssl
 import sys
+import threading
 import time
 from collections.abc import AsyncGenerator, Callable, Iterable
-from contextlib import aclosing, suppress
+from contextlib import AbstractContextManager, aclosing, nullcontext, suppress
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ._attributes import check_attribute_names
 from ._background import Stop, spawn
@@ -25,10 +26,12 @@ from ._getters import ContextLike, Getters, Hook, WhenStale, context_of, context
 from ._identity import identify
 from ._json import Fields
 from ._live import Event, Live, Status, log
+from ._middleware import ASGIApp, ASGIRequest, Job, WSGIApp, WSGIRequest, is_second_pass
 from ._offline import read_offline_file
 from ._pacing import paced
 from ._publisher import Publisher
 from ._reporter import Reporter
+from ._requests import RequestCounter
 from ._start import DEFAULT_CACHE_WAIT, Start
 from ._status import Session
 from ._usage import Usage
@@ -38,6 +41,7 @@ if TYPE_CHECKING:
 
 _LEAST_STALE_AFTER = 5  # servers send a progress mark every 2 s; a lower limit would mark healthy data as stale
 _CLOSE_WAIT = 5
+_CLOSER = "hoist-closer"  # the name of the threads that wait for the end of a worker
 
 
 class NotReadyError(TimeoutError):
@@ -65,7 +69,7 @@ class _Threads:
         self.reporter = Reporter(
             live, self.follower, Usage(session, source.sample_contexts) if session else None, source.exposure_attributes
         )
-        self._live, self._stopped = live, Stop()
+        self._live, self._session, self._stopped = live, session, Stop()
         spawn("follower", self.follower.run)
         spawn("compiler", self._publisher.run)
         self._writers = [spawn("reporter", partial(self.reporter.run, self._stopped))]
@@ -73,6 +77,16 @@ class _Threads:
             self._writers.append(spawn("cache", partial(source.cache.run, self._stopped)))
         if source.start and live.starting:
             spawn("start", partial(source.start.run, self._stopped))
+
+    def count_requests(self) -> None:
+        """Start to report requests, at the first call."""
+        if not self._session or not (requests := self.reporter.requests):
+            return
+        with requests.lock:
+            started, self._session.counts_requests = self._session.counts_requests, True
+        if not started:
+            self._writers.append(spawn("requests", partial(requests.run, self._stopped)))
+            self.follower.report_status()
 
     def stop(self, deadline: float) -> None:
         self.follower.stop()  # not joined: it may be connecting, and has nothing to flush
@@ -175,6 +189,7 @@ class Client(Getters):
         self._threads: _Threads | None = None
         self._session: Session | None = None
         self._record: ProcessRecord | None = None  # set in a forked child
+        self._counts_requests = False
         self._subscriptions: set[Subscription] = set()
 
     @property
@@ -287,12 +302,61 @@ class Client(Getters):
             raise ValueError("the client is closed")
         reporter.track(event, context, value)
 
+    def wsgi_middleware(self, app: WSGIApp) -> WSGIApp:
+        """Return a WSGI application that counts failed and slow requests by the variants that they got, so that a rollout can compare them.
+
+        While no rollout compares requests, it only calls app.
+        """
+        self._announce_requests()
+        live = self._live
+
+        def application(environ: Any, start_response: Any) -> Iterable[bytes]:
+            if live.state.snapshot.counted and (counter := self._request_counter()) and not is_second_pass(counter):
+                return WSGIRequest(counter).serve(app, environ, start_response)
+            return app(environ, start_response)
+
+        return application
+
+    def asgi_middleware(self, app: ASGIApp) -> ASGIApp:
+        """Like wsgi_middleware, for ASGI. In FastAPI and Starlette, write app.add_middleware(flags.asgi_middleware)."""
+        self._announce_requests()
+        live = self._live
+
+        async def application(scope: Any, receive: Any, send: Any) -> None:
+            counter = self._request_counter() if live.state.snapshot.counted and scope["type"] in ("http", "websocket") else None
+            if counter and not is_second_pass(counter):
+                await ASGIRequest(counter).serve(app, scope, receive, send)
+            else:
+                await app(scope, receive, send)
+
+        return application
+
+    def count_request(self) -> AbstractContextManager[None]:
+        """Count a with block as one request, which fails if the block raises. It also works in a coroutine."""
+        self._announce_requests()
+        return Job(counter) if self._live.state.snapshot.counted and (counter := self._request_counter()) else nullcontext()
+
+    def fail_request(self) -> None:
+        """Mark the current request as failed, such as one that reports an error with status 200. Outside a request, it does nothing."""
+        if (counter := self._request_counter()) and (request := counter.current.get()):
+            request.fail()
+
+    def _request_counter(self) -> RequestCounter | None:
+        return reporter.requests if (reporter := self._reporter) else None
+
+    def _announce_requests(self) -> None:
+        self._counts_requests = True
+        if threads := self._threads:
+            threads.count_requests()
+
     def flush(self, timeout: float = 5) -> bool:
         """Send pending events and usage now, and return whether a server accepted the events. Use it in processes that skip atexit."""
         if not (reporter := self._reporter):
             return True
         deadline = time.monotonic() + timeout
         accepted = reporter.flush(timeout)
+        if reporter.requests:
+            reporter.requests.send(deadline - time.monotonic())
         reporter.send_usage(deadline - time.monotonic(), always=False)
         return accepted
 
@@ -323,14 +387,21 @@ class Client(Getters):
     def __enter__(self) -> "Self":
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, kind: object = None, error: object = None, *_: object) -> None:
+        self._record_exit(error)
         self.close()
 
     async def __aenter__(self) -> "Self":
         return self
 
-    async def __aexit__(self, *_: object) -> None:
+    async def __aexit__(self, kind: object = None, error: object = None, *_: object) -> None:
+        self._record_exit(error)
         await self.aclose()
+
+    def _record_exit(self, error: object) -> None:
+        """Withhold the closing status after an exception, so that the server sees a crash. SystemExit and Ctrl-C are orderly."""
+        if self._session and isinstance(error, Exception):
+            self._session.crashed = True
 
     def _start(self) -> None:
         self._live.closed = self._warn_when_stale = False
@@ -339,6 +410,8 @@ class Client(Getters):
                 self._session = Session(self._live, identity, self._session, self._record)
             self._threads = _Threads(self._live, self._source, self._session)
             self._reporter = self._threads.reporter
+            if self._counts_requests:
+                self._threads.count_requests()
             _running.add(self)
             if "multiprocessing.util" in sys.modules:
                 _close_with_worker(self)
@@ -373,16 +446,41 @@ def _addresses(addr: object) -> list[str]:
 _running: set[Client] = set()
 
 
-@atexit.register
-def _close_all() -> None:
+def _close_all(error: BaseException | None) -> None:
     for client in _running.copy():
+        client._record_exit(error)
         client.close()
+
+
+@atexit.register
+def _close_at_exit() -> None:
+    interactive = hasattr(sys, "ps1")  # a shell survives its exceptions
+    _close_all(None if interactive else getattr(sys, "last_value", None))
+
+
+def _close_after_threads() -> None:
+    """Close all clients after the application's threads. A multiprocessing worker may run its finalizers before it waits for them."""
+    error = sys.exc_info()[1]
+
+    def find_threads() -> list[threading.Thread]:
+        own = (threading.current_thread(), threading.main_thread())
+        return [t for t in threading.enumerate() if not t.daemon and t.is_alive() and t not in own and t.name != _CLOSER]
+
+    def close() -> None:
+        while threads := find_threads():
+            threads[0].join()
+        _close_all(error)
+
+    if find_threads():  # waiting here would deadlock: thread pools are stopped only after the finalizers
+        threading.Thread(target=close, name=_CLOSER, daemon=False).start()
+    else:
+        close()
 
 
 def _close_with_worker(_: Client) -> None:
     """Close all clients when this multiprocessing worker exits. A forked worker skips the atexit handlers."""
     if sys.modules["multiprocessing"].parent_process():
-        sys.modules["multiprocessing.util"].Finalize(None, _close_all, exitpriority=0)
+        sys.modules["multiprocessing.util"].Finalize(None, _close_after_threads, exitpriority=0)
 
 
 def _prepare_fork() -> None:

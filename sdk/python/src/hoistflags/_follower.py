@@ -46,6 +46,7 @@ class Follower:
         self._confirmed: Stream | None = None  # the open stream, once it has delivered a progress mark
         self._superseded: Stream | None = None  # a stream that request_confirmation interrupted
         self._stream: Stream | None = None
+        self._confirmer: Confirmer | None = None
         self._stopped = Stop()
         self._publishing = threading.RLock()  # nothing is published once stop has returned
         self._failures = self._refusals = 0
@@ -97,6 +98,11 @@ class Follower:
             self._supersede()
             return self._requests
 
+    def report_status(self) -> None:
+        """Send the status now. Without an open stream, the next stream sends it."""
+        if self._confirmer:
+            self._confirmer.report_now()
+
     def _supersede(self) -> None:
         """End the open stream if a request came after it. It has delivered a mark, so frequent calls cannot starve confirmations."""
         if self._confirmed and self._requests > self._covered:
@@ -127,7 +133,7 @@ class Follower:
             request["poll"] = True
         hurried = not poll or self._live.received.connected or self._failures < len(self._servers) - 1
         self._stream = Stream(self.upstream(), "SyncService/Follow", request, FIRST_ANSWER if hurried else SILENCE)
-        confirmer = self._session and Confirmer(self._live, self._session, self.upstream())
+        confirmer = self._confirmer = Confirmer(self._live, self._session, self.upstream()) if self._session else None
         messages = self._stream.messages(lambda: SILENCE if poll or self._first_mark < math.inf else FIRST_ANSWER)
         with closing(self._stream), closing(messages), closing(confirmer) if confirmer else nullcontext():
             if self._stopped.is_set():  # stop was called while there was no stream to interrupt
@@ -145,8 +151,8 @@ class Follower:
                 served_now = self._take(frame, began if poll else time.monotonic())  # a poll may have waited in a buffer
                 if confirmer:
                     confirmer.observe(frame, served_now, self._live.received.revision)
-                if len(self._servers) > 1 and time.monotonic() - began > LONGEST_PAUSE and self._live.received.age > SILENCE:
-                    return backoff(0)  # the server responds but has lost its leader; another may be more current
+                if "progress" in frame and time.monotonic() - began > LONGEST_PAUSE and self._live.received.age > SILENCE:
+                    return backoff(0)  # the server responds but has lost its leader; another may be more current, also at this address
         raise ConnectionError("the stream ended without a go-away")
 
     def _diagnose(self, error: Exception) -> Exception:

@@ -5,7 +5,9 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from numbers import Number
+from operator import index
 from typing import Any, ClassVar, Generic, Literal, Protocol, TypeAlias, TypeVar
+from uuid import UUID
 
 from . import _json
 from ._evaluator import NO_METADATA, TARGETING_KEY, Context, ErrorCode, Evaluation, Flag, Reason, Result, as_mapping
@@ -53,7 +55,7 @@ class Details(Generic[T_co]):
 class Exposure(Details[object]):
     """One evaluation with its context, as passed to hooks."""
 
-    context: Context  # the caller's mapping, not a copy; or the fields of its dataclass or model
+    context: Context  # the caller's mapping, copied only to convert its key; or the fields of its dataclass or model
 
 
 Hook: TypeAlias = Callable[[Exposure], object]
@@ -71,13 +73,21 @@ _CLOSED = "the client is closed but still in use, so its flags are stale and no 
 
 
 def context_of(given: Any) -> Context:
-    """Return the fields of a dataclass or model, whose targeting key may be called targeting_key. Return anything else as it is."""
-    if type(given) is dict:
+    """Return the fields of a dataclass or model, whose targeting key may be called targeting_key. Return anything else as it is.
+
+    A targeting key that is an integer or a UUID is replaced by its text, in a copy.
+    """
+    if given is None:
+        return {}
+    if type(given) is dict and type(given.get(TARGETING_KEY, "")) is str:
         return given
-    with suppress(Exception):  # a property failed; context_problem then reports the object
+    with suppress(Exception):  # a property failed, or the key is not an integer; context_problem then reports that
         if not isinstance(given, Mapping) and (members := as_mapping(given)) is not None:
-            return {TARGETING_KEY if name == "targeting_key" else name: value for name, value in members.items()}
-    return {} if given is None else given
+            given = {TARGETING_KEY if name == "targeting_key" else name: value for name, value in members.items()}
+        if isinstance(given, Mapping) and (key := given.get(TARGETING_KEY)) is not None and not isinstance(key, (str, bool)):
+            return {**given, TARGETING_KEY: str(key if isinstance(key, UUID) else index(key))}
+    context: Context = given
+    return context
 
 
 def context_problem(context: object) -> str:
@@ -85,7 +95,9 @@ def context_problem(context: object) -> str:
     if type(context) is not dict and not isinstance(context, Mapping):
         return f"the context must be a mapping such as {{'targetingKey': 'user-1'}}, not {type(context).__name__}"
     key = context.get(TARGETING_KEY)
-    return "" if key is None or isinstance(key, str) else f"targetingKey must be a str, not {type(key).__name__}; pass str(...) of it"
+    if key is None or isinstance(key, str):
+        return ""
+    return f"targetingKey must be a str, an int or a UUID, not {type(key).__name__}; pass str(...) of it"
 
 
 def is_plain_function(value: object) -> bool:
@@ -216,7 +228,8 @@ class Getters:
             return self._details(kind, key, default, context).value
         if type(default) is not kind or kind is dict:
             self._check_default(kind, key, default)
-        value = self._evaluate_safely(self._live.state, kind, key, context if type(context) is dict else context_of(context)).value
+        about = context if type(context) is dict and type(context.get(TARGETING_KEY, "")) is str else context_of(context)
+        value = self._evaluate_safely(self._live.state, kind, key, about).value
         return value if isinstance(value, kind) else default
 
     def _details(self, kind: type[K], key: str, default: T, context: ContextLike | None) -> Details[K | T]:
@@ -289,7 +302,7 @@ class Getters:
         flag = record.compiled or record.load()
         if flag is None or flag.archived:
             return _NOT_FOUND if flag and record.readable is not False else _UNREADABLE
-        if problem := context_problem(context):
+        if (type(context) is not dict or type(context.get(TARGETING_KEY, "")) is not str) and (problem := context_problem(context)):
             return _error("INVALID_CONTEXT", problem)
         evaluation = None
         result = flag.constant or (evaluation := Evaluation(snapshot, context)).flag(flag)

@@ -15,6 +15,7 @@ from ._evaluator import EXPERIMENT, TARGETING_KEY, Context, Flag, Result, Select
 from ._follower import Follower
 from ._json import Fields, each, get
 from ._live import Live, log
+from ._requests import RequestCounter
 from ._usage import Usage
 
 _SEND_EVERY = 1.0  # seconds, like all times here
@@ -40,6 +41,7 @@ class Reporter:
 
     def __init__(self, live: Live, follower: Follower, usage: Usage | None, attributes: tuple[str, ...]) -> None:
         self.counter = usage.counter if usage else None
+        self.requests = RequestCounter(live, follower, usage.session) if usage else None
         self._live, self._follower, self._usage = live, follower, usage
         self._attributes = attributes  # the context attributes that exposures may carry
         self._queue: deque[_Pending] = deque()
@@ -49,7 +51,9 @@ class Reporter:
         self._sending = threading.Lock()  # preserves order, so that an exposure is sent before its outcomes
 
     def exposed(self, flag: Flag, result: Result, context: Context) -> None:
-        """Queue an exposure if an experiment decided the variant."""
+        """Queue an exposure if an experiment decided the variant, and attribute the evaluation to the current request."""
+        if self.requests and (request := self.requests.current.get()):
+            request.assign(flag, result, context)
         if not (result.label or "").startswith(EXPERIMENT):
             return
         for name, key in _ids((split.by for split in flag.splits() if split.label == result.label), context).items():
@@ -160,7 +164,9 @@ class Reporter:
         if not self._usage:
             return
         session, deadline = self._usage.session, time.monotonic() + _LAST_WAIT
-        session.closing = True
+        session.closing = not session.crashed
+        if session.crashed and session.record:
+            session.record.set_session("")
         for server in self._follower.failover_order():
             if self._usage.send(server, deadline - time.monotonic(), always=True):
                 if session.record and session.accepts_reports is not None:

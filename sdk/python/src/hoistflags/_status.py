@@ -36,6 +36,8 @@ class Session:
         self.accepts_reports: bool | None = previous.accepts_reports if previous else None
         self.accepts_contexts: bool = previous.accepts_contexts if previous else False
         self.closing = False  # every later status announces the exit
+        self.crashed = False  # an exception ends the process, so it must not announce its exit
+        self.counts_requests = False
         self._live, self._sequence = live, 0
         self._lock = threading.Lock()  # a higher sequence never has an older position
 
@@ -61,13 +63,14 @@ class Session:
             "unreadable": sorted(last.unreadable)[:_MAX_UNREADABLE],
             "unreadableCount": len(last.unreadable),
             "closing": closing,
+            **({"countsRequests": True} if self.counts_requests else {}),
         }
 
     def report_ended_children(self, server: Server, timeout: float) -> None:
         """Send the closing status of each child that has ended without sending it. The next call retries after a failure."""
         deadline = time.monotonic() + timeout
         for child in self.children.find_ended():
-            if child.session and self.accepts_reports is not False:
+            if child.session and not child.has_requests and self.accepts_reports is not False:
                 if child.has_counts:
                     self._live.warn("child", _UNCLOSED_CHILD)
                 status = {"client": {**self.client, "session": child.session}, "sequence": _LAST_SEQUENCE, "closing": True}
@@ -101,6 +104,10 @@ class Confirmer:
             self._reported = revision
             self._due.set()
             self._thread = self._thread or spawn("status", self._run)
+
+    def report_now(self) -> None:
+        """Send the status again. Before the stream's first report, this has no effect."""
+        self._due.set()
 
     def close(self) -> None:
         """End the thread."""

@@ -43,6 +43,7 @@ _SERVE = {"variant", "split", "label"}
 _SPLIT = {"by", "salt", "hash", "missing", "weights", "ranges"}
 
 EXPERIMENT = "experiment/"  # the label prefix of results that an experiment decided
+COUNTED = "+requests"  # the label suffix of results under which requests are counted
 NO_METADATA: Mapping[str, Scalar] = MappingProxyType({})
 
 
@@ -87,12 +88,14 @@ class _Variants:
 class Split:
     """Assigns users to variants by the hash of an attribute."""
 
-    __slots__ = ("_hash", "_missing", "_results", "_starts", "by", "label")
+    __slots__ = ("_hash", "_missing", "_results", "_starts", "by", "first_variant", "label")
 
     def __init__(self, fields: Fields, variants: _Variants, rule_id: str, label: str) -> None:
         only(fields, _SPLIT)
         self.by, self.label = selector(get(fields, "by", str) or TARGETING_KEY), label
         self._hash = salted(get(fields, "hash", str), get(fields, "salt", str) or f"{variants.flag_key}/{rule_id or 'default'}")
+        weights = each(fields, "weights", dict)
+        self.first_variant = get(weights[0], "variant", str) if weights else ""  # the candidate of a rollout
         missing = get(fields, "missing", str)
         self._missing = variants.result(missing, "TARGETING_MATCH" if rule_id else "DEFAULT", rule_id, label) if missing else None
         pieces = _pieces(fields)
@@ -185,6 +188,13 @@ class Flag:
 
     def _references(self) -> tuple[str, ...]:
         return *(key for key, _ in self.prerequisites), *references(clause for clauses, _ in self.rules for clause in clauses)
+
+    def find_split(self, label: str) -> Split | None:
+        """Return the first split with this label."""
+        for _, serve in self.rules:
+            if serve.label == label and isinstance(serve, Split):
+                return serve
+        return self.default if self.default.label == label and isinstance(self.default, Split) else None
 
     def splits(self) -> list[Split]:
         """Return the splits of its rules and of its default."""

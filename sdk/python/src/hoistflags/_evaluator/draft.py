@@ -5,7 +5,7 @@ from typing import TypeAlias
 
 from .._pacing import paced
 from .clauses import segment_name
-from .definitions import EXPERIMENT, Flag, Segment
+from .definitions import COUNTED, EXPERIMENT, Flag, Segment
 from .records import Item, Record
 from .snapshot import Backlog, Snapshot
 
@@ -18,6 +18,7 @@ SMALL = 32 << 10
 # Servers send canonical JSON, so a body without one of these strings does not have the feature.
 _VISIBLE = b'"clientVisible"'
 _EXPERIMENT = f'"{EXPERIMENT}'.encode()
+_COUNTED = f'{COUNTED}"'.encode()
 _BACKSLASH = ord("\\")
 
 
@@ -37,7 +38,7 @@ class Draft:
         self._backlogs = tuple(backlog for backlog in base.backlogs if not backlog.checked)  # before unreadable, so no result is lost
         kept = Snapshot() if complete else base
         self._flags, self._segments = kept.flags.copy(), kept.segments.copy()
-        self._visible, self._experiments = kept.visible.copy(), kept.experiments.copy()
+        self._visible, self._experiments, self._counted = kept.visible.copy(), kept.experiments.copy(), kept.counted.copy()
         self._unreadable = set(kept.unreadable)
         self._backlog = Backlog([], [])
         self._size = self._eager_size = 0  # bytes in the backlog
@@ -51,6 +52,10 @@ class Draft:
                 self._visible[key] = None
             if key in self._base.experiments or (body is not None and _EXPERIMENT in body):
                 self._experiments[key] = None
+            if body is not None and _COUNTED in body:
+                self._counted[key] = None
+            elif self._counted:  # the label of an earlier version is of no use to the rollout
+                self._counted.pop(key, None)
             eager = (visible and self._compile_visible) or (body is not None and _is_expensive(body))
             self._flags[key] = self._version(Flag, key, body, self._base.flags.get(key), eager)
         elif kind is Segment:
@@ -91,6 +96,8 @@ class Draft:
             self._visible[item.key] = None
         if _EXPERIMENT in item.record:
             self._experiments[item.key] = None
+        if _COUNTED in item.record:
+            self._counted[item.key] = None
 
     def put_unreadable(self, name: str) -> None:
         """Record that the newest version of a definition is unreadable. The version that was added, if any, is the last readable one."""
@@ -104,7 +111,7 @@ class Draft:
         """Remove a definition, if it exists."""
         self._unreadable.discard(_name(kind, key))
         if kind is Flag:
-            for keyed in (self._flags, self._visible, self._experiments):
+            for keyed in (self._flags, self._visible, self._experiments, self._counted):
                 keyed.pop(key, None)
         elif kind is Segment:
             self._segments.pop(key, None)
@@ -112,7 +119,9 @@ class Draft:
     def finish(self, epoch: str, revision: int, changed_at: int = 0) -> Snapshot:
         """Return the snapshot. The draft must not be used afterwards."""
         backlog = self._backlog
-        new = Snapshot(epoch, revision, changed_at, self._flags, self._segments, self._visible, self._experiments, backlogs=(backlog,))
+        new = Snapshot(
+            epoch, revision, changed_at, self._flags, self._segments, self._visible, self._experiments, self._counted, backlogs=(backlog,)
+        )
         for _ in paced(new.check() if self._size <= SMALL else new.prepare() if self._eager_size <= SMALL else ()):
             pass
         backlogs = self._backlogs if backlog.checked else (*self._backlogs, backlog)

@@ -38,6 +38,7 @@ class Snapshot:
     segments: dict[str, Record[Segment]] = field(default_factory=dict)
     visible: dict[str, None] = field(default_factory=dict)  # the keys of flags that may be client-visible
     experiments: dict[str, None] = field(default_factory=dict)  # the keys of flags that may have an experiment
+    counted: dict[str, None] = field(default_factory=dict)  # the keys of flags that may have a counted label
     known_unreadable: frozenset[str] = frozenset()  # without those that the backlogs find
     backlogs: tuple[Backlog, ...] = ()
 

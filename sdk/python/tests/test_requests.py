@@ -1,0 +1,229 @@
+"""Request counts, in real frameworks and servers, and the closing status by which a server tells an exit from a crash."""
+
+import asyncio
+import io
+import os
+import socket
+import subprocess
+import sys
+import time
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
+from http.client import HTTPException
+from pathlib import Path
+from typing import Any
+from urllib.error import HTTPError
+from wsgiref.util import FileWrapper
+
+import pytest
+from support import HEAD, PATIENCE, STAFF, Connect, Hoist, Scripted, difference, envelope, fetch, record, until
+
+from hoistflags import Client
+from hoistflags.hoisttest import Flags
+
+SPLIT = {"missing": "off", "weights": [{"variant": "on", "weight": 100_000}]}
+VARIANTS = [{"key": "on", "value": True}, {"key": "off", "value": False}]
+
+
+def rollout_frames(label: str) -> bytes:
+    flag = record("f", True, variants=VARIANTS, default={"label": label, "split": SPLIT})
+    position = {"epoch": "e", "revision": "1"}
+    frames = [{"snapshot": {**position, "last": True, "records": [flag]}}, {"progress": {**position, "acceptsReports": True}}]
+    return HEAD + b"".join(map(envelope, frames))
+
+
+@pytest.fixture
+def server(scripted: Scripted) -> Scripted:
+    """Serves a rollout to every client."""
+    scripted.first_frames = rollout_frames("rollout/f+requests")
+    return scripted
+
+
+@pytest.fixture
+def flags(server: Scripted, connect: Connect) -> Client:
+    client = connect(server.addr)
+    client.wait_ready(PATIENCE)
+    return client
+
+
+@pytest.fixture
+def skipped(monkeypatch: pytest.MonkeyPatch) -> list[float]:
+    """The seconds by which the clock of requests is advanced."""
+    seconds: list[float] = []
+    monkeypatch.setattr("hoistflags._requests.monotonic", lambda: time.monotonic() + sum(seconds))
+    return seconds
+
+
+def take_totals(server: Scripted, flags: Client | None = None) -> dict[str, int]:
+    """Remove the reported counts, and return their totals. A request is slow here if it took over 12.8 s."""
+    if flags:
+        flags.flush(PATIENCE)
+    totals: Counter[str] = Counter()
+    for entry in (entry for report in server.reports for entry in report.pop("requests", [])):
+        totals.update(without_key=entry["withoutKey"])
+        for group in entry["groups"]:
+            durations = group["durations"]
+            totals.update(prompt=sum(durations[:10]), slow=sum(durations[10:]), hanging=group["hanging"], failed=group["failed"])
+    return dict(+totals)
+
+
+def count_crashes(server: Scripted) -> int:
+    """Return how many sessions subscribed, and have no closing status."""
+    closed = {report["status"]["client"]["session"] for report in server.reports if report.get("status", {}).get("closing")}
+    return len({call.request["client"]["session"] for call in server.streams.queue} - closed)
+
+
+@contextmanager
+def serve(server: Scripted, command: str, home: Path) -> Iterator[str]:
+    """Run a web server, and stop it with SIGTERM."""
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        bind = "--bind=fd://" if command.startswith("gunicorn") else "--fd="
+        arguments = [sys.executable, "-m", *command.split(), f"{bind}{listener.fileno()}"]
+        environment = os.environ | {"HOIST_ADDR": server.addr, "HOME": str(home)}
+        with subprocess.Popen(arguments, cwd=Path(__file__).parent, env=environment, pass_fds=[listener.fileno()]) as process:
+            try:
+                yield f"http://127.0.0.1:{listener.getsockname()[1]}"
+            finally:
+                process.terminate()
+
+
+def get(url: str) -> str:
+    try:
+        return fetch(url)
+    except HTTPError as error:
+        with error:
+            return str(error.code)
+    except (HTTPException, ConnectionError):
+        return "broken"
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "gunicorn --max-requests=4 web_apps:django()",
+        "gunicorn --max-requests=2 --preload web_apps:django()",
+        "gunicorn --threads=2 web_apps:flask()",
+        "gunicorn --worker-class=gevent web_apps:flask()",
+        "uvicorn --factory web_apps:fastapi",
+    ],
+)
+def test_middleware_counts_in_frameworks_and_every_worker_closes(server: Scripted, command: str, tmp_path: Path) -> None:
+    want = {"ok": "True", "openfeature": "True", "raise": "500", "mark": "True", "stream/ok": "streamed True", "stream/raise": "broken"}
+    if "fastapi" in command:
+        want |= {"async/ok": "True", "async/raise": "500"}
+    with serve(server, command, tmp_path) as url:
+        assert {path: get(f"{url}/{path}") for path in want} == want
+    assert take_totals(server) == {"prompt": len(want), "failed": len(want) // 2}
+    assert count_crashes(server) == 0
+
+
+def test_middleware_reports_a_worker_timeout_and_the_master_hides_no_crash(server: Scripted, tmp_path: Path) -> None:
+    with serve(server, "gunicorn --preload web_apps:django()", tmp_path) as url:
+        until(lambda: server.streams.qsize() >= 2)
+        assert get(f"{url}/SIGKILL") == "broken"
+        assert get(f"{url}/SIGABRT") == "500"  # the signal of gunicorn's timeout, which raises SystemExit
+        assert get(f"{url}/ok") == "True"
+    assert (take_totals(server), count_crashes(server)) == ({"prompt": 2, "failed": 1}, 1)
+
+
+@pytest.mark.parametrize(("ending", "crashes"), [("sys.exit()", 0), ("raise KeyboardInterrupt", 0), ("1 / 0", 1), ("with flags: 1 / 0", 1)])
+def test_exit_sends_no_closing_status_after_an_exception(server: Scripted, ending: str, crashes: int) -> None:
+    start = f"import sys, hoistflags; flags = hoistflags.Client({server.addr!r}); flags.wait_current(60)"
+    code = f"{start}\nwith flags.count_request(): flags.boolean('f', False, {STAFF})\n{ending}"
+    subprocess.run([sys.executable, "-c", code], timeout=PATIENCE, check=False)
+    assert (take_totals(server), count_crashes(server)) == ({"prompt": 1}, crashes)
+
+
+def test_wsgi_middleware_returns_lists_and_files_unchanged(server: Scripted, flags: Client, skipped: list[float]) -> None:
+    def app(environ: Any, start_response: Any) -> Any:
+        start_response("200 OK", [])
+        flags.boolean("f", False, STAFF)
+        skipped.append(13)
+        return environ["body"]
+
+    twice = flags.wsgi_middleware(flags.wsgi_middleware(app))
+    for body in ([b"text"], FileWrapper(io.BytesIO())):
+        assert twice({"body": body, "wsgi.file_wrapper": FileWrapper}, lambda *_: print) is body
+        assert take_totals(server, flags) == {"slow": 1}
+
+
+def test_wsgi_middleware_closes_an_abandoned_stream(server: Scripted, flags: Client, skipped: list[float]) -> None:
+    def app(_: Any, start_response: Any) -> Iterator[bytes]:
+        start_response("200 OK", [])
+        try:
+            yield b"%d" % flags.boolean("f", False, STAFF)
+        finally:
+            skipped.append(13)
+
+    body: Any = flags.wsgi_middleware(app)({}, lambda *_: print)
+    assert (next(body), skipped) == (b"1", [])
+    body.close()
+    assert (take_totals(server, flags), skipped) == ({"prompt": 1}, [13])
+
+
+def test_wsgi_middleware_only_calls_the_application_after_the_rollout(server: Scripted, flags: Client) -> None:
+    server.accept().send(difference(1, 2, record("f", True)))
+    until(lambda: flags.status.revision == 2)
+    body = iter([b"text"])
+    for client in (flags, Flags()):
+        assert client.wsgi_middleware(lambda *_: body)({}, print) is body
+    until(lambda: any(report.get("status", {}).get("countsRequests") for report in server.reports))
+
+
+@pytest.mark.parametrize(
+    ("steps", "want"),
+    [
+        ("wait receive raise", {"slow": 1}),
+        ("wait cancel", {"slow": 1}),
+        ("", {"prompt": 1, "failed": 1}),
+        ("websocket.accept wait receive raise", {"prompt": 1}),
+        ("http.response.start wait http.response.body receive raise", {"prompt": 1, "failed": 1}),
+    ],
+    ids=["abandoned", "cancelled", "no response", "WebSocket", "background task"],
+)
+def test_asgi_middleware_endings(server: Scripted, flags: Client, skipped: list[float], steps: str, want: dict[str, int]) -> None:
+    kind = "websocket" if "websocket" in steps else "http"
+
+    async def app(_: Any, receive: Any, send: Any) -> None:
+        flags.boolean("f", False, STAFF)
+        for step in steps.split():
+            if step in ("raise", "cancel"):
+                raise RuntimeError if step == "raise" else asyncio.CancelledError
+            if step == "wait":
+                skipped.append(13)
+            else:
+                await (receive() if step == "receive" else send({"type": step}))
+
+    async def disconnect(*_: object) -> object:
+        return {"type": f"{kind}.disconnect"}
+
+    request: Any = flags.asgi_middleware(app)({"type": kind}, disconnect, disconnect)
+    with pytest.raises((RuntimeError, asyncio.CancelledError)) if steps else nullcontext():
+        asyncio.run(request)
+    assert take_totals(server, flags) == want
+
+
+def test_count_request_nested_hanging_and_keyless_jobs(server: Scripted, flags: Client, skipped: list[float]) -> None:
+    with flags.count_request():
+        flags.boolean("f", False)
+        with flags.count_request():
+            flags.boolean("f", False)
+        assert take_totals(server, flags) == {"without_key": 1}
+        flags.boolean("f", False, STAFF)
+        with flags.count_request():
+            flags.boolean("f", False, STAFF)  # too old by the next report
+        skipped.append(31)
+        assert take_totals(server, flags) == {"hanging": 1}
+        flags.fail_request()
+        flags.fail_request()
+    assert take_totals(server, flags) == {"failed": 1}
+
+
+def test_count_request_status_is_accepted_by_a_server(hoist: Hoist, connect: Connect, caplog: pytest.LogCaptureFixture) -> None:
+    flags = connect(hoist.addr, token=hoist.token)
+    with flags.count_request():
+        flags.wait_current(PATIENCE)
+    hoist.run("flag kill new-checkout --wait-for clients")
+    flags.close()
+    assert not caplog.messages

@@ -408,6 +408,13 @@ bench-python: build bin/bench-python ## Measure the Python SDK beside those of L
 bench-node: build package-node bench/node/node_modules/.package-lock.json ## Time the Node SDK beside those of LaunchDarkly, Unleash and GrowthBook
 	cd bench/node && export HOIST_BINARY=$(abspath $(BIN)) && node evaluate.mjs && node follow.mjs
 
+.PHONY: bench-middleware-node bench-middleware-python
+bench-middleware-node: $(NODE_BUILD) ## Measure the cost of counting requests in Express
+	@node bench/node/middleware.mjs
+
+bench-middleware-python: $(PYTHON_TOOLS) ## Measure the cost of counting requests in Django, Flask and FastAPI
+	@PYTHONPATH=$(CURDIR)/sdk/python/src:$(CURDIR)/sdk/python/tests:$(CURDIR)/bench/python $(PYTHON_TOOLS)/bin/python -m middleware
+
 GROWTHBOOK_GIT ?= https://github.com/growthbook/growthbook-sdk-java
 GROWTHBOOK_JAVA = bin/growthbook-java-0.10.10
 $(GROWTHBOOK_JAVA):

@@ -243,7 +243,7 @@ func TestConvert_ReplacesPodTemplateHash(t *testing.T) {
 	plan, notes, err = convertCanaryWithSampleTemplates(t, steps,
 		func(in *argo.Input) { in.Args = map[string]string{"hash": "{{args.cohort}}"} })
 	require.NoError(t, err)
-	require.Equal(t, model.NoDataEvaluate, plan.Analysis.Background.Metrics[0].NoData, "the caller says what selects the cohort")
+	require.Equal(t, model.NoDataWait, plan.Analysis.Background.Metrics[0].NoData, "a query can select pods without a hash")
 	require.NotContains(t, notes, "hash")
 }
 

@@ -19,7 +19,7 @@ func (c *converter) template(spec field, arguments []field, whole string) (out [
 	spec.checkFields([]string{"args", "metrics", "templates", "dryRun", "measurementRetention"}, nil)
 	args, hashes := c.arguments(arguments, whole)
 	for _, m := range spec.get("metrics").items() {
-		out = append(out, c.metric(m, args, hashes))
+		out = append(out, c.metric(m, args))
 	}
 	for _, name := range slices.Sorted(maps.Keys(args)) {
 		switch used := usesArgument(whole, name); {
@@ -108,7 +108,7 @@ func (c *converter) fieldRef(path string) string {
 }
 
 // metric converts one metric. An entry of Input.Providers may replace its provider and other fields.
-func (c *converter) metric(f field, args, hashes map[string]string) model.Metric {
+func (c *converter) metric(f field, args map[string]string) model.Metric {
 	f.checkFields([]string{"name", "interval", "initialDelay", "count", "successCondition", "failureCondition", "failureLimit",
 		"inconclusiveLimit", "consecutiveErrorLimit", "consecutiveSuccessLimit", "provider"}, nil)
 	m := model.Metric{
@@ -126,10 +126,8 @@ func (c *converter) metric(f field, args, hashes map[string]string) model.Metric
 		n := c.number(limit, args)
 		m.ConsecutiveErrorLimit = &n
 	}
-	provider := joinScalars(f.get("provider").node)
 	if ours, ok := c.in.Providers[m.Name]; ok {
 		c.overrideMetric(f, &m, ours, args)
-		provider = string(manifest.Text(ours))
 	} else {
 		c.provider(f.get("provider"), &m, args)
 	}
@@ -137,16 +135,9 @@ func (c *converter) metric(f field, args, hashes map[string]string) model.Metric
 		f.reject("metric %s has no condition, so its results cannot be evaluated; --provider %s=FILE can add one", m.Name, m.Name)
 	}
 	if m.NoData == "" && regexp.MustCompile(`isNaN|isNil|default|len\(result\)`).MatchString(m.SuccessCondition+m.FailureCondition) {
-		m.NoData = model.NoDataEvaluate
-		for name := range hashes {
-			if usesArgument(provider, name) { // the label may not contain the variant yet, and an empty result must not pass
-				m.NoData = model.NoDataWait
-				c.note(
-					"metric %s evaluated empty results in Argo; it now waits for data, because its query selected pods (noData: evaluate restores that)",
-					m.Name,
-				)
-			}
-		}
+		m.NoData = model.NoDataWait
+		c.note("metric %s evaluated empty results in Argo; it now waits for data, because a query that selects the canary's pods "+
+			"finds nothing (noData: evaluate restores that)", m.Name)
 	}
 	c.setScope(&m)
 	return m

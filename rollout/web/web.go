@@ -118,14 +118,18 @@ func newRequest(ctx context.Context, q rollout.Query) (*http.Request, error) {
 // response pass if it merely does not match a failureCondition, so that a maintenance page would advance the rollout.
 func checkPlainText(q rollout.Query, raw []byte) (note string, err error) {
 	whole, _ := rollout.Select("", q.JSONPath) // an invalid path selects nothing
-	expectsJSON := whole == nil
+	expectsJSON, isEmpty := whole == nil, len(bytes.TrimSpace(raw)) == 0
 	switch {
-	case q.FailureOnly && len(bytes.TrimSpace(raw)) == 0:
+	case expectsJSON && isEmpty:
+		return "", errors.New("the response is empty, but the metric has a jsonPath")
+	case expectsJSON && (strings.HasPrefix(http.DetectContentType(raw), "text/html") || bytes.Contains(raw, []byte("<html"))):
+		return "", errors.New("the response is an HTML page, not JSON; check the URL and its credentials")
+	case q.FailureOnly && isEmpty:
 		return "", errors.New("the response is empty, and the metric has no successCondition that could accept it")
 	case q.FailureOnly && expectsJSON:
 		return "", errors.New("the response is not JSON, but the metric has a jsonPath; remove it to evaluate plain text")
 	case expectsJSON:
-		return "the response is not JSON, so jsonPath was ignored", nil
+		return phrase.PathIgnored, nil
 	}
 	return "", nil
 }

@@ -59,6 +59,8 @@ func TestQuery_PlainText(t *testing.T) {
 		{body: "status: up", path: "$.status", want: "status: up", note: "the response is not JSON, so jsonPath was ignored"},
 		{body: "<html>", path: "$.down", failureOnly: true, err: "not JSON"},
 		{body: `{"down": tr`, path: "$.down", failureOnly: true, err: "not JSON"},
+		{body: "<!DOCTYPE html><p>Sign in", path: "$.status", err: "HTML"},
+		{body: " ", path: "$.status", err: "empty"},
 		{body: "\n", failureOnly: true, err: "empty"},
 	} {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, c.body) }))

@@ -7,11 +7,12 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
 )
 
 // WithoutData starts the detail of a verdict that the noData setting of a metric has assigned.
-const WithoutData = "without data"
+const WithoutData = phrase.WithoutData
 
 // Alarms describes the new signs of harm for which a running guard does not revert its write, so that an operator has to decide: a metric
 // that keeps failing, that fails again after a repair, or that has lost its data. A write that only turns something off or undoes a change

@@ -9,8 +9,8 @@ import (
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
 )
 
-// A recording rule or a subquery shows the whole effect of a write only when the write has filled its window. A guard that is too short
-// for that is extended.
+// A recording rule, a subquery or a query with an offset shows the whole effect of a write only when the write has filled its window. A
+// guard that is too short for that is extended.
 
 const (
 	maxFillTime     = 10 * time.Minute // the longest window for which a guard is extended

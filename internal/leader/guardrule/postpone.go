@@ -52,12 +52,13 @@ func postponementOf(env *fsm.Environment, g *model.Guard, index int, now int64) 
 	p = verdict.Postponement{Index: index, Until: g.Started + span.Milliseconds()}
 
 	mayBeRepair := HasStages(g) && g.Suspect == "" && m.RecoverBy == 0
-	hasOwnData := m.Spec.Prometheus == nil || window.CanShorten() || now >= p.Until || m.HealthyAfter.Of() >= longestScrapeInterval
+	lag := longestScrapeInterval + window.Delay
+	hasOwnData := m.Spec.Prometheus == nil && window.Delay == 0 || window.CanShorten() || now >= p.Until || m.HealthyAfter.Of() >= lag
 	if !mayBeRepair || hasOwnData {
 		return p, false
 	}
 	if m.Before == nil || sentence.WorseBy(&m.Spec, m.Before, last, clearly) {
-		span = longestScrapeInterval // most errors of an older edit were in the baseline already, so the rest cannot double it
+		span = lag // most errors of an older edit were in the baseline already, so the rest cannot double it
 	}
 	for _, e := range editsBefore(env, g, span) {
 		// A series with a plain name may be a gauge without any window. That is too little reason to extend a short guard, or to delay the

@@ -29,8 +29,8 @@ func ShortDurationWarning(g *model.Guard) string {
 	if extension == "" {
 		return ""
 	}
-	return fmt.Sprintf("the guard of %s is extended to %s, because a recording rule or subquery in template %q needs that time to "+
-		"show the write; guard for at least %[2]s, or use a query with a plain range", g.Duration(), duration, g.Template)
+	return fmt.Sprintf("the guard of %s is extended to %s, because a recording rule, subquery or offset in template %q needs that time "+
+		"to show the write; guard for at least %[2]s, or use a query with a plain range", g.Duration(), duration, g.Template)
 }
 
 // longerWindow returns the window of a deciding metric, and reports whether it is longer than a duration.
@@ -52,6 +52,9 @@ func doubtShortGuard(result *model.Guard) (reason string, failing []int) {
 		w, isLonger := longerWindow(result, m, served)
 		if !isLonger || w.CanShorten() || result.Recheck.From > 0 {
 			continue
+		}
+		if served <= w.Delay {
+			return fmt.Sprintf("the data of metric %s ends before the write", m.Spec.Name), nil
 		}
 		isWorse := m.Before != nil && last != nil && IsNoticeablyWorse(&m.Spec, m.Before, last)
 		if isWorse && sentence.ExceedsLimitIfScaled(&m.Spec, m.Before, last, float64(w.PresumedLength())/float64(served)) {

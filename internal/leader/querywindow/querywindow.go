@@ -4,7 +4,9 @@ package querywindow
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -25,7 +27,11 @@ type Window struct {
 	Length  time.Duration                       // 0 if the metric does not state it
 	Shorten func(to time.Duration) model.Metric // returns the metric with a shorter window; nil if that is impossible
 
-	// IsPrecomputed is set for a subquery, and for a series with a colon in its name, which Prometheus reserves for recording rules.
+	// Delay is how long ago the window ends, as with a PromQL offset. Length includes it, and such a window cannot be shortened.
+	Delay time.Duration
+
+	// IsPrecomputed is set for a subquery, for a window with a Delay, and for a series with a colon in its name, which Prometheus reserves
+	// for recording rules.
 	IsPrecomputed bool
 	// IsAverage is set for a Prometheus query whose value does not grow with its window, such as a ratio or a rate. Its results for
 	// windows of different lengths can be compared. Any other metric may be a count.
@@ -42,15 +48,19 @@ func (w Window) PresumedLength() time.Duration {
 	return cmp.Or(w.Length, min(w.named, longestNamedWindow), presumedWindow)
 }
 
+// textPattern matches the strings and comments of PromQL.
+const textPattern = `"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|\x60[^\x60]*\x60|#.*`
+
 var (
-	promQLRange     = regexp.MustCompile(`\[\s*(\w+)\s*\]`)
+	promQLRange     = regexp.MustCompile(textPattern + `|\[\s*([\w.]+)\s*\]`)
 	promQLSubquery  = regexp.MustCompile(`\[\s*(\w+)\s*:\s*\w*\s*\]`)
-	promQLText      = regexp.MustCompile(`"(\\.|[^"\\])*"|'(\\.|[^'\\])*'|#.*`) // strings and comments
+	promQLText      = regexp.MustCompile(textPattern)
 	promQLRuleName  = regexp.MustCompile(`:\w*?(\d+[smhd])(?:\b|_)`)
 	promQLRuleRange = regexp.MustCompile(`:\w*\d[smhd](_\w*)?\s*(\{[^}]*\})?\s*\[`) // a range over a rule that names its window
 	promQLRuleGauge = regexp.MustCompile(`_over_time\s*\(\s*\w*:`)                  // a range over a rule that is no counter
 	promQLCount     = regexp.MustCompile(`\b(increase|delta|changes|resets|(sum|count|min|max)_over_time)\b`)
 	promQLRatio     = regexp.MustCompile(`(?s)\].*/.*\[`)
+	timeNow         = regexp.MustCompile(`\{\{\s*time\.\w+\s*(-\s*0[a-z]*\s*)?\}\}`)
 	timeOffset      = regexp.MustCompile(`\{\{\s*time\.\w+\s*-\s*([^{}\s]+)\s*\}\}`)
 )
 
@@ -71,8 +81,11 @@ func Of(planArgs map[string]string, spec *model.Metric) Window {
 		if isOverRule {
 			named = cmp.Or(named, presumedWindow)
 		}
-		if outer > 0 || isOverRule {
-			return Window{Length: length + outer + min(named, longestNamedWindow), IsPrecomputed: true}
+		if delay, _ := scanSelectors(code); outer > 0 || isOverRule || delay > 0 {
+			if length += outer + min(named, longestNamedWindow); strings.Contains(code, ":") {
+				length = cmp.Or(length, presumedWindow)
+			}
+			return Window{Length: length + delay, Delay: delay, IsPrecomputed: true}
 		}
 		w := Window{Length: length, IsPrecomputed: strings.Contains(code, ":"), named: named}
 		w.IsAverage = !promQLCount.MatchString(code) || promQLRatio.MatchString(code)
@@ -86,6 +99,9 @@ func Of(planArgs map[string]string, spec *model.Metric) Window {
 		url, path, body := args.Replace(spec.Web.URL), args.Replace(spec.Web.Path), args.Replace(spec.Web.Body)
 		offsets := durationPattern{timeOffset, duration.Parse}
 		length := offsets.shortest(url + path + body)
+		if start := offsets.shortestAbove(url+path+body, length); start > 0 && !timeNow.MatchString(url+path+body) {
+			return Window{Length: start, Delay: length, IsPrecomputed: true}
+		}
 		return Window{Length: length, Shorten: func(to time.Duration) model.Metric {
 			m, w := *spec, *spec.Web
 			w.URL, w.Path, w.Body = offsets.replace(url, length, to), offsets.replace(path, length, to), offsets.replace(body, length, to)
@@ -103,9 +119,11 @@ type durationPattern struct {
 }
 
 // shortest returns the shortest positive duration, or 0. It skips matches that are no duration, such as a class in a regular expression.
-func (p durationPattern) shortest(query string) (shortest time.Duration) {
+func (p durationPattern) shortest(query string) time.Duration { return p.shortestAbove(query, 0) }
+
+func (p durationPattern) shortestAbove(query string, limit time.Duration) (shortest time.Duration) {
 	for _, match := range p.pattern.FindAllStringSubmatch(query, -1) {
-		if d, err := p.parse(match[1]); err == nil && d > 0 {
+		if d, err := p.parse(match[1]); err == nil && d > limit {
 			shortest = min(d, cmp.Or(shortest, d))
 		}
 	}
@@ -123,8 +141,11 @@ func (p durationPattern) replace(query string, from, to time.Duration) string {
 	})
 }
 
-// ParsePromQLDuration parses a duration of PromQL, such as 5m or 1d.
+// ParsePromQLDuration parses a duration of PromQL, such as 5m, 1d, or 300 for that many seconds.
 func ParsePromQLDuration(text string) (time.Duration, error) {
+	if seconds, err := strconv.ParseFloat(text, 64); err == nil && seconds >= 0 && seconds < math.MaxInt32 {
+		return time.Duration(seconds * float64(time.Second)), nil
+	}
 	d, err := prometheus.ParseDuration(text)
 	return time.Duration(d), err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -103,12 +104,23 @@ func (q *burnQuerier) firstBurningTier(ctx context.Context, tiers []burnTier) (f
 	return found, strings.Join(all, "; "), nil
 }
 
+// applicableTiers returns the tiers for a rollout, which is nil for a guard. A ticket tier applies once the attempt is as old as its short
+// window. Before that, all windows hold the same few requests, and chance exceeds such a low rate.
+func applicableTiers(r *model.Rollout) []burnTier {
+	return slices.DeleteFunc(burnTiers(month), func(tier burnTier) bool {
+		return r != nil && !tier.page && time.Since(time.UnixMilli(attemptStart(r))) < tier.span/shortWindowDivisor
+	})
+}
+
+// shortWindowDivisor is the ratio of the long window of every tier to its short window.
+const shortWindowDivisor = 12
+
 // measureBurnRate measures a burnRate metric. A page tier fails the metric, and a ticket tier is inconclusive.
 func (s Sources) measureBurnRate(
-	ctx context.Context, args *strings.Replacer, m *model.Metric, maxWindow time.Duration, measured *model.MetricMeasured,
+	ctx context.Context, in queryScope, m *model.Metric, maxWindow time.Duration, measured *model.MetricMeasured,
 ) {
-	r := &burnQuerier{sources: s, args: args, gate: *m.BurnRate, maxWindow: maxWindow, cache: map[string]float64{}}
-	tier, summary, err := r.firstBurningTier(ctx, burnTiers(month))
+	r := &burnQuerier{sources: s, args: in.args, gate: *m.BurnRate, maxWindow: maxWindow, cache: map[string]float64{}}
+	tier, summary, err := r.firstBurningTier(ctx, applicableTiers(in.rollout))
 	measured.Query, measured.Raw = r.query, model.NewRawResponse(r.raw)
 	out := &measured.Measurement
 	out.Verdict, out.Value = model.VerdictSuccessful, summary

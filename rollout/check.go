@@ -113,6 +113,7 @@ func Warnings(p *model.Plan) (out []string) {
 		}
 	}
 	out = append(out, endlessAnalysisWarnings(p)...)
+	out = append(out, missingStableWarnings(p)...)
 	for _, m := range p.Metrics() {
 		for _, condition := range []string{m.SuccessCondition, m.FailureCondition} {
 			if m.Prometheus != nil && !returnsScalar(m.Prometheus.Query) && requiresScalar(condition) {

@@ -21,6 +21,8 @@ type missingValues struct {
 	assume *bool  // the result of every comparison with NaN or null; nil: the language's own
 	first  string // describes the first such operand; empty: there was none
 
+	hasUndefined bool // an operand was NaN or null
+
 	sources   map[ast.Node]string // the text of each node before it was instrumented
 	checked   []string            // the text of the operands that the condition tests itself, as with isNaN
 	undefined []bool              // by instrumented operator or call: whether its current operands include NaN or null
@@ -101,7 +103,7 @@ func (mv *missingValues) operand(args ...any) (any, error) {
 		mv.first = args[1].(string) + " " + kind
 	}
 	if kind != "" && kind != isInfinite { // an infinity still has an order, so it can exceed a limit
-		mv.undefined[args[0].(int)] = true
+		mv.undefined[args[0].(int)], mv.hasUndefined = true, true
 	}
 	return args[2], nil
 }

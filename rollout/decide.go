@@ -119,7 +119,7 @@ func (dec *decider) collectConditions() {
 	r := dec.r
 	for _, run := range r.OpenRuns() {
 		for i := range run.Metrics {
-			if last := run.Metrics[i].Newest(); last != nil && last.Verdict == model.VerdictError || isThrottled(last) {
+			if last := run.Metrics[i].Newest(); last != nil && last.Verdict == model.VerdictError || isSourceUnavailable(last) {
 				dec.addCondition(ProviderDown, "%s: %s", run.Metrics[i].Name, last.Detail)
 			}
 		}
@@ -362,7 +362,7 @@ func (dec *decider) awaitsScrapes(spec *model.Metric, m *model.MetricState, wait
 	if dec.gates.Version < stateversion.ScrapeGrace {
 		return false
 	}
-	hasOtherCause := isThrottled(m.Newest()) || strings.HasPrefix(m.Newest().Detail, partialResponsePrefix)
+	hasOtherCause := isSourceUnavailable(m.Newest()) || strings.HasPrefix(m.Newest().Detail, partialResponsePrefix)
 	window := querywindow.Of(dec.r.Plan().Analysis.Args, spec)
 	return (spec.Prometheus != nil || window.Length > 0) && m.NoData == m.Total() && !hasOtherCause &&
 		waited < min(window.PresumedLength()+rollbackDelay, maxScrapeGrace)
@@ -514,12 +514,20 @@ func (dec *decider) staleMetrics() (names []string) {
 			m := &run.Metrics[i]
 			due, open := Due(dec.r, run, m)
 			if last := m.Newest(); open && !m.DryRun && last != nil &&
-				(last.Verdict == model.VerdictError || due.UnixMilli() < dec.r.HoldEnd) {
+				(last.Verdict == model.VerdictError || due.Add(-dec.dataDelay(run, m)).UnixMilli() < dec.r.HoldEnd) {
 				names = append(names, m.Name)
 			}
 		}
 	}
 	return names
+}
+
+// dataDelay returns by how much the data of a measurement precedes its query.
+func (dec *decider) dataDelay(run *model.Run, m *model.MetricState) time.Duration {
+	if dec.gates.Version < stateversion.DelayedWindows {
+		return 0
+	}
+	return querywindow.Of(dec.r.Plan().Analysis.Args, dec.r.Metric(run, m)).Delay
 }
 
 // advance implements D10 and D11: it completes the rollout after its last step, and otherwise starts the next step.
@@ -578,7 +586,7 @@ func Due(r *model.Rollout, run *model.Run, m *model.MetricState) (time.Time, boo
 	switch {
 	case last == nil:
 		return time.UnixMilli(run.Started).Add(spec.InitialDelay.Of()), true
-	case last.Verdict == model.VerdictError, spec.Interval == 0, isThrottled(last):
+	case last.Verdict == model.VerdictError, spec.Interval == 0, isSourceUnavailable(last):
 		return time.UnixMilli(last.At).Add(errorRetry), true
 	}
 	return time.UnixMilli(last.At).Add(spec.Interval.Of()), true

@@ -34,8 +34,8 @@ type guardQuery struct {
 
 func (s Sources) newGuardQuery(ctx context.Context, environment string, g *model.Guard, index int) guardQuery {
 	args, m := querywindow.NewArgumentReplacer(map[string]string{"environment": environment}, g.Args), &g.Metrics[index]
-	query := func(spec *model.Metric, maxBurnWindow time.Duration, into *model.MetricMeasured) {
-		s.queryMetric(ctx, spec, args, args, maxBurnWindow, into)
+	query := func(spec *model.Metric, shortenedTo time.Duration, into *model.MetricMeasured) {
+		s.queryMetric(ctx, queryScope{args: args, stableArgs: args, metric: &m.Spec}, spec, shortenedTo, into)
 	}
 	q := guardQuery{guard: g, index: index, metric: m, window: querywindow.Of(g.Args, &m.Spec), query: query}
 	if m.Spec.Prometheus != nil && q.window.CanShorten() {

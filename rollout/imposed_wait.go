@@ -2,7 +2,6 @@ package rollout
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -23,12 +22,27 @@ func imposedWaitOf(r, predecessor *model.Rollout, spec *model.Metric) imposedWai
 		return outcomesWait(r, spec)
 	}
 	previous, ok := previousAttemptOf(r, predecessor, spec)
-	if !ok || !awaitsWindow(r, spec) {
+	wait, until := delayedDataWait(r, spec), previous.end.Add(querywindow.Of(r.Plan().Analysis.Args, spec).Length)
+	if !ok || !awaitsWindow(r, spec) || until.Before(wait.until) {
+		return wait
+	}
+	return imposedWait{until, previous.name + " to leave the query window of " + spec.Name}
+}
+
+// delayedDataWait returns the wait for a window that ends in the past to reach the last raise.
+func delayedDataWait(r *model.Rollout, spec *model.Metric) imposedWait {
+	delay := querywindow.Of(r.Plan().Analysis.Args, spec).Delay
+	if delay == 0 || r.RaisedAt == 0 {
 		return imposedWait{}
 	}
-	return imposedWait{
-		previous.end.Add(querywindow.Of(r.Plan().Analysis.Args, spec).Length),
-		previous.name + " to leave the query window of " + spec.Name,
+	return imposedWait{time.UnixMilli(r.RaisedAt).Add(delay), "the query window of " + spec.Name + " to reach this step"}
+}
+
+// withholdEarlySuccess makes a success undecided while all its data precedes the last raise.
+func withholdEarlySuccess(r *model.Rollout, spec *model.Metric, now time.Time, m *model.Measurement) {
+	if m.Verdict == model.VerdictSuccessful && now.Before(delayedDataWait(r, spec).until) {
+		m.Verdict = model.VerdictUndecided
+		announceWait(r, nil, spec, now, m)
 	}
 }
 
@@ -39,7 +53,7 @@ func awaitsWindow(r *model.Rollout, spec *model.Metric) bool {
 
 // outcomesWait returns the wait for the users of the current weight to be counted.
 func outcomesWait(r *model.Rollout, spec *model.Metric) imposedWait {
-	at := slices.IndexFunc(r.Compared, func(m model.MetricOutcomes) bool { return m.Metric.Key == spec.Outcomes.Metric })
+	at := comparedIndex(r, spec)
 	if at < 0 || len(r.Rounds) == 0 {
 		return imposedWait{}
 	}

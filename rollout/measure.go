@@ -42,7 +42,8 @@ type Query struct {
 	Body        string // of that request
 	ContentType string // of Body
 
-	At time.Time // Prometheus only: the time at which to evaluate the query; zero for now
+	At          time.Time // Prometheus only: the time at which to evaluate the query; zero for now
+	ExactRanges bool      // Prometheus only: samples from before a range must not affect the result
 }
 
 // Response is a provider's response.
@@ -84,7 +85,10 @@ func (s Sources) measureAfter(
 	ctx context.Context, environment string, r, predecessor *model.Rollout, run *model.Run, m *model.MetricState,
 ) model.MetricMeasured {
 	out := model.MetricMeasured{Run: run.ID, Index: m.Index}
-	s.measureMetric(ctx, environment, r, predecessor, r.Metric(run, m), &out)
+	spec, began := r.Metric(run, m), time.Now()
+	s.measureMetric(ctx, environment, r, predecessor, spec, &out)
+	withholdEarlySuccess(r, spec, began, &out.Measurement)
+	waitOutOutage(spec, &out.Measurement)
 	countThrottlingOnce(m, &out.Measurement)
 	return out
 }
@@ -94,12 +98,12 @@ func (s Sources) measureMetric(
 	ctx context.Context, environment string, r, predecessor *model.Rollout, spec *model.Metric, out *model.MetricMeasured,
 ) {
 	now := time.Now()
-	query := func(m *model.Metric, maxBurnWindow time.Duration, into *model.MetricMeasured) {
-		s.queryMetric(ctx, m, argumentReplacer(environment, r, r.Candidate), argumentReplacer(environment, r, r.Stable), maxBurnWindow,
-			into)
+	in := queryScope{argumentReplacer(environment, r, r.Candidate), argumentReplacer(environment, r, r.Stable), r, spec}
+	query := func(m *model.Metric, shortenedTo time.Duration, into *model.MetricMeasured) {
+		s.queryMetric(ctx, in, m, shortenedTo, into)
 	}
 	if spec.Outcomes != nil {
-		out.Measurement = measureOutcomes(r, spec, now)
+		out.Measurement, out.Reference = measureOutcomes(r, spec, now), outcomesReference(r, spec)
 	} else {
 		query(spec, 0, out)
 		excludePreviousAttempt(r, predecessor, spec, now, query, out)
@@ -107,23 +111,36 @@ func (s Sources) measureMetric(
 	announceWait(r, predecessor, spec, now, &out.Measurement)
 }
 
-// queryMetric measures a metric at its provider, with the arguments of the candidate cohort and, if needed, those of the stable cohort.
-func (s Sources) queryMetric(
-	ctx context.Context, spec *model.Metric, args, stableArgs *strings.Replacer, maxBurnWindow time.Duration, out *model.MetricMeasured,
-) {
+// queryScope is what a measurement applies to.
+type queryScope struct {
+	args, stableArgs *strings.Replacer // of the candidate cohort and of the stable cohort
+	rollout          *model.Rollout    // nil for a guard
+	metric           *model.Metric     // as the plan or the guard defines it
+}
+
+// queryMetric is the metricQuery of a scope. It queries the stable cohort only if the metric needs it.
+func (s Sources) queryMetric(ctx context.Context, in queryScope, spec *model.Metric, shortenedTo time.Duration, out *model.MetricMeasured) {
+	if source := s.source("prometheus"); shortenedTo > 0 && source != nil {
+		s.Prometheus = exactRangeSource{source}
+	}
 	if spec.BurnRate != nil {
-		s.measureBurnRate(ctx, args, spec, maxBurnWindow, out)
+		s.measureBurnRate(ctx, in, spec, shortenedTo, out)
 		return
 	}
-	candidate := s.query(ctx, args, spec)
+	candidate := s.query(ctx, in.args, spec)
 	out.Query = candidate.text
 	var stable queryResult
 	if spec.GuardStable || comparesStable(spec) {
-		stable = s.query(ctx, stableArgs, spec)
+		stable = s.query(ctx, in.stableArgs, spec)
 	}
-	out.Measurement = evaluateMetric(spec, candidate, stable)
+	whole := *in.metric // a stable reference belongs to the query with the whole window
+	whole.NoData = spec.NoData
+	out.Measurement, out.Reference = evaluateAtWeight(in.rollout, &whole, candidate, stable)
 	ignoreUnsentQuery(spec, &out.Measurement)
-	out.Raw, out.StableRaw = model.NewRawResponse(candidate.Raw), model.NewRawResponse(stable.Raw)
+	out.Raw = model.NewRawResponse(candidate.Raw)
+	if !usedEarlierStable(&out.Measurement) { // otherwise replay reads the stored values
+		out.StableRaw = model.NewRawResponse(stable.Raw)
+	}
 }
 
 // queryResult is the response to one query, or its error.
@@ -133,7 +150,8 @@ type queryResult struct {
 	Response
 	err error
 
-	plainText bool // replay only: the recorded response of a web metric is not JSON
+	keys      []string // the result of seriesKeys, if there is no raw response
+	plainText bool     // replay only: the recorded response of a web metric is not JSON
 }
 
 // query substitutes the arguments and queries the metric's provider within the metric's timeout.
@@ -176,10 +194,11 @@ func argumentReplacer(environment string, r *model.Rollout, cohort string) *stri
 	return querywindow.NewArgumentReplacer(values, r.Plan().Analysis.Args)
 }
 
+var stableVariable = regexp.MustCompile(`\bstable\b`)
+
 // comparesStable reports whether a condition of the metric uses the variable stable.
 func comparesStable(m *model.Metric) bool {
-	named := regexp.MustCompile(`\bstable\b`)
-	return named.MatchString(m.SuccessCondition) || named.MatchString(m.FailureCondition)
+	return stableVariable.MatchString(m.SuccessCondition) || stableVariable.MatchString(m.FailureCondition)
 }
 
 // partialResponsePrefix starts the detail of a measurement that would have succeeded with a complete response. Replay recognizes stored
@@ -188,7 +207,21 @@ const partialResponsePrefix = "the answer is partial: "
 
 // evaluateMetric turns query results into a measurement. Missing data is a success only if the metric's noData setting specifies it.
 func evaluateMetric(m *model.Metric, candidate, stable queryResult) model.Measurement {
-	return evaluateMetricWith(checkedConditions, m, candidate, stable)
+	hasSeveralSeries := len(candidate.series()) > 1 || len(stable.series()) > 1
+	if hasSeveralSeries && candidate.err == nil && !isEmptyResult(candidate.series()) && checksEachSeries(m) {
+		return evaluateEachSeries(m, candidate, stable)
+	}
+	return evaluateResults(m, candidate, stable)
+}
+
+// evaluateResults applies the conditions once. Missing stable data does not hide a failure that is independent of it.
+func evaluateResults(m *model.Metric, candidate, stable queryResult) model.Measurement {
+	out := evaluateMetricWith(checkedConditions, m, candidate, stable)
+	lacksStable := comparesStable(m) && (stable.err != nil || isEmptyResult(stable.Value))
+	if lacksStable && candidate.err == nil && !isEmptyResult(candidate.Value) && failsWithAnyStable(m, candidate.Value) {
+		out.Verdict, out.Value, out.Detail = model.VerdictFailed, formatValue(candidate.Value), "it fails whatever the stable value is"
+	}
+	return out
 }
 
 // conditionRule returns the verdict on a response that is not empty. missing describes a value that is needed for a verdict and was not
@@ -196,11 +229,7 @@ func evaluateMetric(m *model.Metric, candidate, stable queryResult) model.Measur
 type conditionRule func(m *model.Metric, value, stable any) (v model.Verdict, why, missing string)
 
 func evaluateMetricWith(rule conditionRule, m *model.Metric, candidate, stable queryResult) model.Measurement {
-	out := model.Measurement{Value: formatValue(candidate.Value)}
-	if candidate.Raw != nil {
-		digest := sha256.Sum256(candidate.Raw)
-		out.Digest = hex.EncodeToString(digest[:])
-	}
+	out := model.Measurement{Value: formatValue(candidate.Value), Digest: responseDigest(candidate.Raw)}
 	if stable.queried && stable.err == nil {
 		out.Stable = formatValue(stable.Value)
 	}
@@ -219,23 +248,16 @@ func evaluateMetricWith(rule conditionRule, m *model.Metric, candidate, stable q
 			out.Verdict, out.StableUnhealthy, out.Detail = model.VerdictInconclusive, true, "the stable cohort fails as well"
 		}
 	}
-	return applyWarnings(m, out, cmp.Or(candidate.Partial, stable.Partial), cmp.Or(candidate.Note, firstSeriesNote(m, candidate.Value)))
+	return applyWarnings(m, out, cmp.Or(candidate.Partial, stable.Partial), candidate.Note)
 }
 
-// orderingFunctions matches the PromQL functions that sort series, which makes result[0] well defined.
-var orderingFunctions = regexp.MustCompile(`\b(sort|sort_desc|sort_by_label|sort_by_label_desc|topk|bottomk)\b`)
-
-// firstSeriesNote returns a warning if the conditions read only the first of several series, whose order Prometheus does not define.
-func firstSeriesNote(m *model.Metric, value any) string {
-	list, _ := value.([]float64)
-	conditions := m.SuccessCondition + " " + m.FailureCondition
-	if len(list) < 2 || m.Prometheus == nil || !strings.Contains(conditions, "result[0]") ||
-		orderingFunctions.MatchString(m.Prometheus.Query) ||
-		regexp.MustCompile(`\bresult\b`).MatchString(strings.ReplaceAll(conditions, "result[0]", "")) {
+// responseDigest returns the SHA-256 of a raw response in hex, or "" for nil.
+func responseDigest(raw []byte) string {
+	if raw == nil {
 		return ""
 	}
-	return fmt.Sprintf(
-		"only the first of %d series was evaluated; aggregate them, for example with sum, or test each: any(result, # > 0.05)", len(list))
+	digest := sha256.Sum256(raw)
+	return hex.EncodeToString(digest[:])
 }
 
 // applyWarnings adds a provider's warnings and notes to a measurement. A partial response can fail a metric but cannot pass it, because the

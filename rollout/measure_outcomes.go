@@ -64,6 +64,9 @@ func measureOutcomes(r *model.Rollout, spec *model.Metric, now time.Time) model.
 	if w.Verdict == experiment.Harmless {
 		out.Verdict = model.VerdictSuccessful
 	}
+	if w.Alone {
+		compareWithLastStable(r, spec, now, &out)
+	}
 	return out
 }
 
@@ -86,7 +89,7 @@ func usersOverdue(r *model.Rollout, spec *model.Metric, now time.Time) bool {
 	if exposed[1] >= sequential.MinUsers && (exposed[0] >= sequential.MinUsers || r.Weight == model.All) {
 		return false // their windows have yet to end
 	}
-	at := slices.IndexFunc(r.Compared, func(m model.MetricOutcomes) bool { return m.Metric.Key == spec.Outcomes.Metric })
+	at := comparedIndex(r, spec)
 	wait := firstResultAfter(&r.Compared[at].Metric)
 	if in := r.Intake; reportsReturningUsersLate(r) &&
 		in != nil && len(in.Exposed) == 2 && in.Exposed[0]+in.Exposed[1] > exposed[0]+exposed[1] {

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -22,14 +23,20 @@ type previousAttempt struct {
 	end  time.Time // when its candidate was last served
 }
 
-// predecessorOf returns the other rollout of r's flag that was stopped last before r's current attempt began, or nil.
-func predecessorOf(r *model.Rollout, all []*model.Rollout) (latest *model.Rollout) {
+// attemptStart returns when the current attempt began, in Unix milliseconds.
+func attemptStart(r *model.Rollout) int64 {
 	began := r.CreatedAt
 	for _, e := range r.History() {
 		if e.Move == model.RolloutActionRetry {
 			began = e.At
 		}
 	}
+	return began
+}
+
+// predecessorOf returns the other rollout of r's flag that was stopped last before r's current attempt began, or nil.
+func predecessorOf(r *model.Rollout, all []*model.Rollout) (latest *model.Rollout) {
+	began := attemptStart(r)
 	for _, other := range all {
 		if other.Flag == r.Flag && !other.Phase.Live() && other.Phase != model.PhaseCompleted && other.EndedAt <= began &&
 			(latest == nil || other.EndedAt > latest.EndedAt) {
@@ -63,8 +70,16 @@ func usesArgument(spec *model.Metric, name string) bool {
 	return strings.Contains(p.Address+p.Query+p.Body+strings.Join(p.Templates, " "), "args."+name)
 }
 
-// metricQuery measures a metric. maxBurnWindow limits the windows of a burn rate, unless it is 0.
-type metricQuery func(m *model.Metric, maxBurnWindow time.Duration, into *model.MetricMeasured)
+// metricQuery measures a metric. shortenedTo is 0 for the whole window. Otherwise it also limits the windows of a burn rate.
+type metricQuery func(m *model.Metric, shortenedTo time.Duration, into *model.MetricMeasured)
+
+// exactRangeSource sends the queries of a shortened window, whose purpose is to exclude earlier samples.
+type exactRangeSource struct{ source Source }
+
+func (e exactRangeSource) Query(ctx context.Context, q Query) (Response, error) {
+	q.ExactRanges = true
+	return e.source.Query(ctx, q)
+}
 
 // excludePreviousAttempt corrects a bad measurement whose window reaches into the previous attempt.
 func excludePreviousAttempt(
@@ -104,7 +119,7 @@ func excludeEarlier(
 	m := &out.Measurement
 	if age >= time.Second && w.CanShorten() {
 		own := queryRecent(w, age, query)
-		own.Run, own.Index, recent = out.Run, out.Index, own.Measurement
+		own.Run, own.Index, own.Reference, recent = out.Run, out.Index, out.Reference, own.Measurement
 		switch v := recent.Verdict; {
 		case v == m.Verdict, v == model.VerdictInconclusive, v == model.VerdictSuccessful && spec.BurnRate != nil:
 			*out = own

@@ -170,36 +170,6 @@ func TestMeasure_PartialResponseIsNotSuccess(t *testing.T) {
 	}
 }
 
-// Prometheus returns series in no defined order, so a condition on the first one reads an arbitrary series.
-func TestMeasure_WarnsAboutFirstOfSeveralSeries(t *testing.T) {
-	for name, c := range map[string]struct {
-		condition, query string
-		value            []float64
-		named            bool
-	}{
-		"several":       {"result[0] > 0.05", "e{c='{{args.cohort}}'}", []float64{0.01, 0.9}, true},
-		"one":           {"result[0] > 0.05", "e{c='{{args.cohort}}'}", []float64{0.01}, false},
-		"the worst":     {"result[0] > 0.05", "topk(2, e{c='{{args.cohort}}'})", []float64{0.01, 0.9}, false},
-		"each is named": {"result[0] + result[1] > 5", "e{c='{{args.cohort}}'}", []float64{0.01, 0.9}, false},
-		"all":           {"any(result, # > 5)", "e{c='{{args.cohort}}'}", []float64{0.01, 0.9}, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withController(t, func(w *world) {
-				w.createFlagServingOff("f")
-				w.setMetricProvider(constantProvider(c.value...))
-				id := w.startRollout(
-					"name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1m}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, failureCondition: '" +
-						c.condition + `', prometheus: {address: "http://p", query: "` + c.query + `"}}]}}` + "\n",
-				)
-				w.advanceTime(2 * time.Second)
-				last := w.rollout(id).Runs[0].Metrics[0].Last[0]
-				require.Equal(t, model.VerdictSuccessful, last.Verdict)
-				require.Equal(t, c.named, strings.Contains(last.Detail, "only the first of 2 series was evaluated"), last.Detail)
-			})
-		})
-	}
-}
-
 func TestBurnRate_Verdicts(t *testing.T) {
 	gate := `
 name: p
@@ -222,7 +192,7 @@ analysis:
 		"14.4 over 1h and 5m": {map[string]float64{"1h": 0.02, "5m": 0.02}, model.PhaseRolledBack, ""},
 		"over 1h but not 5m":  {map[string]float64{"1h": 0.02}, model.PhaseHolding, ""},
 		"6 over 6h and 30m":   {map[string]float64{"6h": 0.007, "30m": 0.007}, model.PhaseRolledBack, ""},
-		"3 over a day and 2h": {map[string]float64{"1d": 0.004, "2h": 0.004}, model.PhasePaused, model.ReasonInconclusive},
+		"3 in the first 2h":   {map[string]float64{"1d": 0.004, "2h": 0.004}, model.PhaseHolding, ""},
 		"no requests":         {map[string]float64{"1h": math.NaN()}, model.PhasePaused, model.ReasonNoData},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -17,6 +17,10 @@ func reevaluate(recorded model.Verdict, m *model.Metric, candidate, stable query
 	if current.Verdict == recorded {
 		return current
 	}
+	// Releases up to 987a192 evaluated only the first series, and nothing without a stable result.
+	if legacy := evaluateMetricWith(checkedConditions, m, candidate, stable); legacy.Verdict == recorded {
+		return legacy
+	}
 	candidate, stable = rejectPlainText(candidate), rejectPlainText(stable)
 	for _, rule := range []conditionRule{checkedConditions, legacyConditions} {
 		if legacy := evaluateMetricWith(rule, m, candidate, stable); legacy.Verdict == recorded {
@@ -27,7 +31,7 @@ func reevaluate(recorded model.Verdict, m *model.Metric, candidate, stable query
 }
 
 // rejectPlainText turns a plain-text response into an error. Releases up to 5d88b90 always did, and the web provider still does for some
-// metrics without a successCondition.
+// responses.
 func rejectPlainText(r queryResult) queryResult {
 	if r.plainText {
 		return queryResult{queried: true, err: errors.New("the response is not JSON")}

@@ -291,7 +291,8 @@ func (s *session) startQuery(q metricKey, metric *model.Metric, raisedAt int64, 
 			return
 		}
 		if s.controller.Meters != nil {
-			s.controller.Meters.Queried(metric.Provider().Name, measured.Measurement.Verdict == model.VerdictError)
+			m := &measured.Measurement
+			s.controller.Meters.Queried(metric.Provider().Name, m.Verdict == model.VerdictError || isOutage(m))
 		}
 		expires := s.controller.Cluster.Now().Add(cmp.Or(metric.Interval.Of(), errorRetry))
 		select {

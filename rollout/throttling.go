@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/rollout/internal/outage"
 )
 
 // throttledPrefix starts the detail of a measurement that the source rejected because of a rate limit. A new leader and replay recognize
@@ -16,6 +18,9 @@ const throttledPrefix = "throttled: "
 func errorDetail(context string, err error) string {
 	if busy, ok := errors.AsType[*RetryAfterError](err); ok {
 		return clip(fmt.Sprintf("%s%sno query is sent for %s, because %v", throttledPrefix, context, busy.For, busy.Err))
+	}
+	if errors.As(err, new(outage.Error)) {
+		context = phrase.SourceUnavailable + context
 	}
 	return clip(context + err.Error())
 }
@@ -37,6 +42,22 @@ func countThrottlingOnce(state *model.MetricState, m *model.Measurement) {
 // reports every rejection as an ordinary error, so such a measurement sent no query.
 func ignoreUnsentQuery(spec *model.Metric, m *model.Measurement) {
 	if isThrottled(m) && spec.Web != nil && spec.Web.Source == "" {
+		m.Verdict = model.VerdictNoData
+	}
+}
+
+// isOutage reports whether a measurement, which may be nil, was taken while Prometheus was down.
+func isOutage(m *model.Measurement) bool {
+	return m != nil && strings.HasPrefix(m.Detail, phrase.SourceUnavailable)
+}
+
+// isSourceUnavailable reports whether the source of a measurement, which may be nil, was down or throttling.
+func isSourceUnavailable(m *model.Measurement) bool { return isOutage(m) || isThrottled(m) }
+
+// waitOutOutage turns an outage into missing data, which no noData setting can pass. It stays an error if the metric specifies a limit
+// for errors, or fails without data.
+func waitOutOutage(spec *model.Metric, m *model.Measurement) {
+	if isOutage(m) && spec.ConsecutiveErrorLimit == nil && spec.NoData != model.NoDataFail {
 		m.Verdict = model.VerdictNoData
 	}
 }

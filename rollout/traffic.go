@@ -33,8 +33,7 @@ func (s *session) measure(q metricKey, r, predecessor *model.Rollout, run *model
 	ctx, cancel := context.WithTimeout(s.ctx, 2*every.Of()+edgeSubscriptionDelay)
 	defer cancel()
 	for {
-		var early bool
-		if out.Measurement, early = s.measureTraffic(q.objectKey, r, spec); !early {
+		if early := s.measureTraffic(q.objectKey, r, spec, &out); !early {
 			return out
 		}
 		select {
@@ -46,7 +45,7 @@ func (s *session) measure(q metricKey, r, predecessor *model.Rollout, run *model
 }
 
 // measureTraffic evaluates the current proxy counts. early reports that later counts may allow a verdict.
-func (s *session) measureTraffic(at objectKey, r *model.Rollout, spec *model.Metric) (m model.Measurement, early bool) {
+func (s *session) measureTraffic(at objectKey, r *model.Rollout, spec *model.Metric, out *model.MetricMeasured) (early bool) {
 	state, now := s.controller.Store.State(), s.controller.Cluster.Now()
 	read := func(variant string) queryResult {
 		response, err := errorRate(state, at, r, spec.Traffic, variant, now)
@@ -56,8 +55,8 @@ func (s *session) measureTraffic(at objectKey, r *model.Rollout, spec *model.Met
 	if spec.GuardStable || comparesStable(spec) {
 		stable = read(r.Stable)
 	}
-	m = evaluateMetric(spec, candidate, stable)
-	return m, m.Verdict == model.VerdictNoData || candidate.err == nil && candidate.Value == nil
+	out.Measurement, out.Reference = evaluateAtWeight(r, spec, candidate, stable)
+	return out.Measurement.Verdict == model.VerdictNoData || candidate.err == nil && candidate.Value == nil
 }
 
 // errorRate returns a variant's error rate over all proxies of a route. The result is partial if a proxy's counts are stale or incomplete.

@@ -92,6 +92,7 @@ func (v *Verifier) read(spec *model.Metric, raw *model.RawResponse) queryResult 
 	if !more {
 		response.Value = value
 	}
+	response.Raw = raw.Bytes // it has the labels of the series
 	return queryResult{queried: true, Response: response, err: err, plainText: spec.Web != nil && !json.Valid(raw.Bytes)}
 }
 

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/internal/outage"
 )
 
 // provider is one entry of the metrics_file. Secret files are read for every request, so that they can be rotated without a restart.
@@ -185,10 +186,14 @@ func (p *provider) send(r *http.Request, target *url.URL, next http.RoundTripper
 	if err == nil {
 		return response, nil
 	}
+	isNetworkFailure := outage.IsNetworkFailure(err)
 	if r.URL.Scheme == model.SourceScheme {
 		err = hideAddress(err, target.Hostname())
 	}
-	return nil, sent.redactError(err)
+	if err = sent.redactError(err); isNetworkFailure {
+		err = outage.NetworkError{Message: err.Error()}
+	}
+	return nil, err
 }
 
 // exchange authenticates and sends the request. After a 401 it retries once with new credentials, if the rejected ones were cached.

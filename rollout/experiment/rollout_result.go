@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/rollout/internal/sequential"
 )
@@ -137,7 +138,13 @@ func (rr *RolloutResult) compare(r *model.Rollout, metric int, stable, candidate
 	}
 	if rr.Alone || !rr.Enough {
 		rr.Words = rr.withoutComparison(&m.Metric, stable, candidate)
-	} else if rr.Words = ratioText(result.Ratio(), test.Confidence()); rr.Verdict == Undecided {
+		return
+	}
+	if rr.Words = ratioText(result.Ratio(), test.Confidence()); !result.Significant && rr.Words != tooFewEvents {
+		rr.Words = fmt.Sprintf("%s against %s, no significant difference %s",
+			percent(rr.Candidate), percent(rr.Stable), confidenceText(test.Confidence()))
+	}
+	if rr.Verdict == Undecided {
 		rr.Words += "; not decided yet"
 	}
 }
@@ -182,8 +189,8 @@ func (rr *RolloutResult) withoutComparison(m *model.OutcomeMetric, stable, candi
 			Span(countingDelay(m)))
 	}
 	return fmt.Sprintf(
-		"%d users of the candidate and %d of the stable variant were counted since the weight changed; a verdict needs %d each",
-		candidate.People, stable.People, minUsersPerArm)
+		"%d users of the candidate and %d of the stable variant %s %d each",
+		candidate.People, stable.People, phrase.UsersNeeded, minUsersPerArm)
 }
 
 // ratioText describes the ratio of the candidate's rate to the stable variant's.

@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	outcome "github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout"
 )
 
 // Increase returns how much both counters grew between two times, by variant. Consecutive intervals count every request exactly once.
@@ -38,7 +39,8 @@ func (s *Source) byVariant(
 ) (map[string]int64, error) {
 	label, series, _ := counter.Parts() // the syntax was validated when the metric was stored
 	_, all, _ := c.Total.Parts()
-	value, warnings, _, err := s.instantQuery(ctx, c.Endpoint(), growthQuery(label, series, all, until.Sub(from)), until)
+	query := rollout.Query{Address: c.Endpoint(), Text: growthQuery(label, series, all, until.Sub(from)), At: until}
+	value, warnings, _, err := s.instantQuery(ctx, query)
 	if err != nil {
 		return nil, err
 	}

@@ -16,20 +16,26 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
-	"time"
+	"sync"
 
 	"github.com/prometheus/client_golang/api"
 	apiv1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/prometheus/common/model"
 
+	"github.com/hoistflags/hoist/internal/leader/querywindow"
 	"github.com/hoistflags/hoist/rollout"
+	"github.com/hoistflags/hoist/rollout/internal/outage"
 	"github.com/hoistflags/hoist/rollout/internal/rejection"
 )
 
 // Source is a rollout.Source, safe for concurrent use.
-type Source struct{ next http.RoundTripper }
+type Source struct {
+	next   http.RoundTripper
+	strict sync.Map // the addresses that reject unknown parameters
+}
 
 // New returns a source that sends its requests through next. A query's context is its only timeout.
 func New(next http.RoundTripper) *Source {
@@ -51,7 +57,7 @@ func (n noRedirects) RoundTrip(r *http.Request) (*http.Response, error) {
 // Query returns the current value: []float64 for a vector, float64 for a scalar. It sends no timestamp, so that Prometheus uses its own
 // clock, which also timestamps its samples.
 func (s *Source) Query(ctx context.Context, q rollout.Query) (rollout.Response, error) {
-	value, warnings, infos, err := s.instantQuery(ctx, q.Address, q.Text, q.At)
+	value, warnings, infos, err := s.instantQuery(ctx, q)
 	if err != nil {
 		return rollout.Response{}, err
 	}
@@ -67,47 +73,54 @@ func (s *Source) Query(ctx context.Context, q rollout.Query) (rollout.Response, 
 }
 
 // instantQuery sends one instant query. The warnings indicate missing data, and the infos do not.
-func (s *Source) instantQuery(
-	ctx context.Context, address, query string, at time.Time,
-) (value model.Value, warnings, infos []string, err error) {
-	client, err := api.NewClient(api.Config{Address: address, RoundTripper: s.next})
+func (s *Source) instantQuery(ctx context.Context, q rollout.Query) (value model.Value, warnings, infos []string, err error) {
+	plain, err := api.NewClient(api.Config{Address: q.Address, RoundTripper: s.next})
 	if err != nil {
-		return nil, nil, nil, fmt.Errorf("prometheus %s: %w", address, err)
+		return nil, nil, nil, fmt.Errorf("prometheus %s: %w", q.Address, err)
 	}
-	detector := &partialDetector{Client: client}
-	value, warnings, infos, err = apiv1.NewAPI(detector).Query(ctx, query, at)
+	client := &queryClient{Client: plain}
+	value, warnings, infos, err = s.send(ctx, client, q)
 	if rejected, ok := errors.AsType[*apiv1.Error](err); ok && strings.TrimSpace(rejected.Detail) != "" { // its message omits the body
 		err = fmt.Errorf("%w: %s", err, rejection.Explanation([]byte(rejected.Detail)))
 	}
 	if vector, _ := value.(model.Vector); err == nil && (value == nil || slices.Contains(vector, nil)) {
 		err = errors.New("the response has no query result; check that the address is that of a Prometheus API")
 	}
+	if err != nil && client.isDown {
+		err = outage.Error{Err: err}
+	}
 	if err != nil {
-		return nil, nil, nil, fmt.Errorf("prometheus %s: %w", address, err)
+		return nil, nil, nil, fmt.Errorf("prometheus %s: %w", q.Address, err)
 	}
 	warnings, notes := splitWarnings(warnings)
 	infos = append(infos, notes...)
-	if detector.partial {
+	if client.isPartial {
 		warnings = append(warnings, "isPartial: some storage nodes did not respond")
 	}
 	return value, warnings, infos, nil
 }
 
-// partialDetector reads the field isPartial, which VictoriaMetrics sets if some storage nodes did not respond. The Prometheus API client
-// ignores that field.
-type partialDetector struct {
-	api.Client
-	partial bool
-}
-
-// Do implements api.Client.
-func (d *partialDetector) Do(ctx context.Context, r *http.Request) (*http.Response, []byte, error) {
-	response, body, err := d.Client.Do(ctx, r)
-	var extra struct {
-		IsPartial bool `json:"isPartial"`
+// send sends a query, with the parameters that make VictoriaMetrics evaluate it as Prometheus does.
+func (s *Source) send(ctx context.Context, client *queryClient, q rollout.Query) (value model.Value, warnings, infos []string, err error) {
+	queries := apiv1.NewAPI(client)
+	if _, isStrict := s.strict.Load(q.Address); !isStrict {
+		client.parameters = url.Values{"nocache": {"1"}} // otherwise VictoriaMetrics evaluates the query 30 s in the past
 	}
-	d.partial = err == nil && json.Unmarshal(body, &extra) == nil && extra.IsPartial
-	return response, body, err
+	value, warnings, infos, err = queries.Query(ctx, q.Text, q.At)
+	switch {
+	case client.parameters == nil:
+	case client.status == http.StatusBadRequest && !client.isVictoriaMetrics: // Google Cloud rejects unknown parameters
+		client.parameters = nil
+		if value, warnings, infos, err = queries.Query(ctx, q.Text, q.At); err == nil {
+			s.strict.Store(q.Address, true)
+		}
+	case err == nil && client.isVictoriaMetrics && q.ExactRanges && querywindow.HasOnlyRanges(q.Text):
+		// VictoriaMetrics widens a short range, and adds the last sample before it. max_lookback prevents both, except in increase. It
+		// would also make a selector without a range empty.
+		client.parameters.Set("max_lookback", "1ms")
+		return queries.Query(ctx, querywindow.IncreaseAsRate(q.Text), q.At)
+	}
+	return value, warnings, infos, err
 }
 
 // valueOf converts a result to the plain numbers that conditions see. The labels of a vector are dropped.

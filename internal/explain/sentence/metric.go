@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 )
 
 // metric is a deciding metric with its state. Dry-run metrics are never described.
@@ -80,6 +81,11 @@ func (ms metrics) describe() string {
 		}
 		return "The query of " + m.Name + " failed."
 	case model.VerdictInconclusive:
+		if x := m.newest(); strings.HasPrefix(x.Detail, rolloutrule.WorsenedPrefix) {
+			return fmt.Sprintf("%s is much worse at 100 %% than the stable variant was before: %s, against %s. "+
+				"All users still get the new variant. Abort the rollout, or promote it to accept that.",
+				m.Name, FormatResult(x.Value, m.spec), FormatResult(x.Stable, m.spec))
+		}
 		if m.spec.Outcomes != nil && m.newest().Verdict == model.VerdictInconclusive {
 			return m.Name + " failed the sample ratio check (SRM), so its result cannot be trusted."
 		}
@@ -108,7 +114,14 @@ func (ms metrics) withoutData() (names, explanations string) {
 		if m.verdict() != model.VerdictNoData {
 			continue
 		}
-		silent = append(silent, m.Name)
+		switch detail := m.newest().Detail; {
+		case strings.HasPrefix(detail, phrase.SourceUnavailable):
+			silent = append(silent, m.Name+" (its source is unavailable)")
+		case strings.Contains(detail, phrase.UsersNeeded):
+			silent = append(silent, m.Name+" (too few users)")
+		default:
+			silent = append(silent, m.Name)
+		}
 		if detail := m.newest().Detail; m.spec.Outcomes != nil && detail != "" {
 			explanations = join(explanations, "“"+detail+"”")
 		}

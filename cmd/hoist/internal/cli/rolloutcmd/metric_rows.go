@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -42,7 +43,14 @@ func readMetric(m *hoistv1.RolloutMetric) metricReading {
 		}
 		switch model.Verdict(newest.GetVerdict()) {
 		case model.VerdictSuccessful:
-			r.symbol, r.detail = output.Passed, ""
+			switch {
+			case strings.HasPrefix(r.detail, phrase.NotChecked), strings.HasPrefix(r.detail, phrase.WithoutData):
+				r.value = strings.TrimSpace(r.value + " not checked")
+			case strings.Contains(r.detail, phrase.PathIgnored):
+				r.symbol = output.Attention
+			default:
+				r.symbol, r.detail = output.Passed, ""
+			}
 		case model.VerdictFailed:
 			r.symbol = output.Failed
 		case model.VerdictError:

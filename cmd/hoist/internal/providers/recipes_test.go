@@ -114,7 +114,7 @@ func TestRecipes_DecideRollouts(t *testing.T) {
 	const basic = "Basic aG9pc3Q6dGhlLXNlY3JldA=="
 	prometheus, influxDB := startPrometheus(t), startInfluxDB(t)
 	recipes := map[string]recipe{
-		"Metric sources": {nil, []string{"^POST /api/v1/query ", "variant%3D%22new%22"}, prometheus, "parse error"},
+		"Metric sources": {nil, []string{"^POST /api/v1/query[?]nocache=1 ", "variant%3D%22new%22"}, prometheus, "parse error"},
 		"Datadog": {nil, []string{
 			"^POST /api/v2/query/scalar ", `Dd-Api-Key:\[the-secret\]`, `Dd-Application-Key:\[the-secret\]`, `shop.errors\{variant:new\}`,
 		},
@@ -123,9 +123,9 @@ func TestRecipes_DecideRollouts(t *testing.T) {
 			nil, []string{"^POST /graphql ", `Api-Key:\[the-secret\]`, `Content-Type:\[application/json\]`, "variant = 'new'"},
 			mockNewRelic, "NRQL Syntax Error",
 		},
-		"Mimir": {nil, []string{"^POST /prometheus/api/v1/query ", `X-Scope-Orgid:\[shop\]`, basic}, prometheus, "parse error"},
+		"Mimir": {nil, []string{"^POST /prometheus/api/v1/query[?]nocache=1 ", `X-Scope-Orgid:\[shop\]`, basic}, prometheus, "parse error"},
 		"Amazon Managed Service for Prometheus": {nil, []string{
-			"^POST /workspaces/ws-[^/]+/api/v1/query ", `AWS4-HMAC-SHA256 Credential=AKID/\d+/eu-west-1/aps/aws4_request`,
+			"^POST /workspaces/ws-[^/]+/api/v1/query[?]nocache=1 ", `AWS4-HMAC-SHA256 Credential=AKID/\d+/eu-west-1/aps/aws4_request`,
 		},
 			prometheus, "parse error"},
 		"InfluxDB": {nil, []string{`^GET /query\?db=shop&q=SELECT%20\S*'new'\S*%3E`, basic}, influxDB, "database not found"},

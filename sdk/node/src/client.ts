@@ -1,5 +1,5 @@
 import { forClient, type ClientFlags } from "./client-flags.js";
-import { checkContext, type Context } from "./evaluator/context.js";
+import { checkContext, withStringKey, type Context, type StringKeyContext } from "./evaluator/context.js";
 import type { FlagDefinition, JsonObject } from "./evaluator/definition.js";
 import type { LabelledPrerequisite } from "./evaluator/evaluation.js";
 import { NO_METADATA, NOT_FOUND } from "./evaluator/flag.js";
@@ -175,7 +175,7 @@ export class Client {
       if (!Number.isFinite(value)) throw new TypeError("the value must be a finite number");
       const wrong = context ? checkContext(context)?.errorMessage : "the user's context is required";
       if (wrong) throw new TypeError(wrong);
-      this.#source.track(event, context, value);
+      this.#source.track(event, withStringKey(context), value);
     } catch (error) {
       const message = `the event ${quoted(event)} is not reported: ${messageOf(error)}`;
       this.#source.events.warn(message, message, { limited: true });
@@ -260,7 +260,7 @@ export class Client {
     if (result !== NOT_READY) this.#source.count(key, result.variant ?? "", context);
     if (result.errorCode !== undefined) this.#report(key, result);
     if (this.#hooks) {
-      const exposure = { ...result, key, context, revision: this.#source.copy.changed };
+      const exposure = { ...result, key, context: contextForHooks(context), revision: this.#source.copy.changed };
       for (const hook of this.#hooks) this.#source.events.call("a hook", hook, exposure);
     }
     return result;
@@ -309,6 +309,14 @@ function sourceOf(options: Options | OfflineOptions): Source {
   if (inNextBuild()) return new BuildUpstream(options);
   const connect = () => new Upstream(options);
   return process.env.NODE_ENV === "development" ? shareSource(options, connect) : connect();
+}
+
+function contextForHooks(context: Context | undefined): StringKeyContext | undefined {
+  try {
+    return context && withStringKey(context);
+  } catch {
+    return context as StringKeyContext; // a getter of the context threw, and an evaluation must not
+  }
 }
 
 /** Formats a name for a message. JavaScript callers may pass a value of any type. */

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { ApplicationUsageSchema, type ApplicationUsage } from "./api/hoist/v1/sync_pb.js";
-import { checkContext, plain, TARGETING_KEY, targetingKeyOf, typeName, type Context } from "./evaluator/context.js";
+import { checkContext, plain, TARGETING_KEY, targetingKeyOf, typeName, withStringKey, type Context } from "./evaluator/context.js";
 
 // The limits are those of ApplicationUsage in sync.proto.
 const MAX_VARIANTS = 100_000;
@@ -111,7 +111,7 @@ export class Counter {
     try {
       const key = targetingKeyOf(context);
       if (key && this.#contexts.has(key)) return;
-      if (key && key !== context.targetingKey) context = { ...context, targetingKey: key };
+      context = withStringKey(context);
       const text = JSON.stringify(context, (_, value: unknown) => (typeof value === "bigint" ? sampledInteger(value) : value));
       if (Buffer.byteLength(text) > MAX_CONTEXT_BYTES) this.#attempts -= 100;
       else if (text !== "{}") this.#contexts.set(key || text, new TextEncoder().encode(text));

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { Client } from "./client.js";
 import { Copy } from "./copy.js";
 import { SEGMENT } from "./evaluator/clause.js";
-import { isObject, isScalar, type Context } from "./evaluator/context.js";
+import { isObject, isScalar, type StringKeyContext as Context } from "./evaluator/context.js";
 import type { FlagDefinition, SegmentDefinition, Value } from "./evaluator/definition.js";
 import { checkFlag } from "./evaluator/flag.js";
 import { messageOf } from "./evaluator/result.js";

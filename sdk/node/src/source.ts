@@ -1,5 +1,5 @@
 import type { Copy } from "./copy.js";
-import type { Context } from "./evaluator/context.js";
+import type { Context, StringKeyContext } from "./evaluator/context.js";
 import type { LabelledPrerequisite } from "./evaluator/evaluation.js";
 import type { Flag } from "./evaluator/flag.js";
 import type { Result } from "./evaluator/result.js";
@@ -29,7 +29,7 @@ export interface Source {
   /** Records the exposures of an evaluation, and attributes it to the current request. */
   evaluated(flag: Flag, result: Result, context: Context | undefined, prerequisites?: LabelledPrerequisite[]): void;
   /** Records an outcome. */
-  track(event: string, context: Context, value: number): void;
+  track(event: string, context: StringKeyContext, value: number): void;
   /** Sends pending reports, and returns whether a server accepted the events. */
   flush(): Promise<boolean>;
   close(): Promise<void>;

@@ -3,7 +3,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { timestampNow, type Timestamp } from "@bufbuild/protobuf/wkt";
 import type { DeclaredAttributes, RecordEventsRequestSchema, RecordEventsResponse } from "./api/hoist/v1/event_pb.js";
 import { EXPERIMENT } from "./copy.js";
-import { isScalar, selector, targetingKeyOf, type Context } from "./evaluator/context.js";
+import { isScalar, selector, type Context, type StringKeyContext } from "./evaluator/context.js";
 import type { Flag } from "./evaluator/flag.js";
 import type { Result } from "./evaluator/result.js";
 import type { Splitter } from "./evaluator/split.js";
@@ -57,14 +57,13 @@ export class Tracker {
   }
 
   /** Queues an outcome. */
-  track(event: string, context: Context, value: number): void {
+  track(event: string, context: StringKeyContext, value: number): void {
     const { copy, version } = this.replica;
     if (this.#units.version !== version) {
       const splits = copy.experimentSplits();
       this.#units = { version, splits: new Map(splits.map((split) => [split.by, split])) };
     }
-    const targetingKey = targetingKeyOf(context);
-    const units: Record<string, string> = targetingKey ? { targetingKey } : {};
+    const units: Record<string, string> = context.targetingKey ? { targetingKey: context.targetingKey } : {};
     for (const [name, split] of this.#units.splits) {
       const key = split.keyOf(context);
       if (key !== undefined) units[name] = key;

@@ -2,7 +2,7 @@ import { EventService } from "./api/hoist/v1/event_pb.js";
 import { SyncService } from "./api/hoist/v1/sync_pb.js";
 import { Cache } from "./cache.js";
 import type { Copy } from "./copy.js";
-import type { Context } from "./evaluator/context.js";
+import type { Context, StringKeyContext } from "./evaluator/context.js";
 import type { LabelledPrerequisite } from "./evaluator/evaluation.js";
 import type { Flag } from "./evaluator/flag.js";
 import type { Result } from "./evaluator/result.js";
@@ -160,7 +160,7 @@ export class Upstream implements Source {
     this.requests?.evaluated(flag, result, context);
   }
 
-  track(event: string, context: Context, value: number): void {
+  track(event: string, context: StringKeyContext, value: number): void {
     if (this.#closing.signal.aborted) throw new Error("the client is closed");
     this.#tracker.track(event, context, value);
   }

@@ -159,7 +159,9 @@ test("identity: options override variables, and invalid names are rejected", () 
 });
 
 test("client: reads an integer targetingKey as its digits", async (t) => {
-  const { client, fake, stream } = await following(t, { sampleContexts: true }, accepting(5n, true));
+  const hooked: string[] = [];
+  const hooks: Options["hooks"] = [({ context }) => hooked.push(context?.targetingKey ?? "")];
+  const { client, fake, stream } = await following(t, { sampleContexts: true, hooks }, accepting(5n, true));
   const keys = [0, -7, 2n ** 53n + 1n];
   const values = keys.map(String);
   stream.send(difference(5n, 6n, [record(flag("f", { attribute: "targetingKey", operator: "in", values }))]));
@@ -173,6 +175,7 @@ test("client: reads an integer targetingKey as its digits", async (t) => {
     fake.calls.batches.flatMap(({ outcomes }) => outcomes.map(({ units }) => units.targetingKey)),
     values,
   );
+  assert.deepEqual(hooked, values);
   const { attributes, sampledContexts } = fake.reports.find(({ usage }) => usage)!.usage!.applications[0]!;
   assert.deepEqual([attributes[0]!.types, Buffer.from(sampledContexts[0]!).toString()], [["string"], '{"targetingKey":"0"}']);
 });

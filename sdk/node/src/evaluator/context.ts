@@ -7,6 +7,9 @@ export type Context = { readonly targetingKey?: string | number | bigint | null 
   readonly [attribute: string]: any;
 };
 
+/** A context whose key is a string. The package exports it as `Context`, and the wider type that getters accept as `ContextLike`. */
+export type StringKeyContext = Context & { readonly targetingKey?: string | null | undefined };
+
 /** Finds one attribute; undefined where it is absent or null. */
 export type Selector = (context: Context) => unknown;
 
@@ -24,7 +27,7 @@ export function checkContext(context: Context): Result | undefined {
   if (typeof context !== "object") return NO_OBJECT;
   const key: unknown = context.targetingKey;
   if (typeof key === "string") return undefined;
-  if (key !== undefined && key !== null) return typeof key === "bigint" || Number.isSafeInteger(key) ? undefined : INVALID_KEY;
+  if (key !== undefined && key !== null) return isInteger(key) ? undefined : INVALID_KEY;
   return Object.prototype.toString.call(context) === "[object Object]" ? undefined : NO_OBJECT;
 }
 
@@ -47,6 +50,15 @@ export function selector(reference: string | undefined): Selector {
 /** Returns the targeting key of a valid context. An integer is read as its digits. */
 export function targetingKeyOf({ targetingKey }: Context): string | undefined {
   return typeof targetingKey === "string" ? targetingKey : targetingKey?.toString();
+}
+
+/** Returns the context, or a copy in which an integer targeting key is replaced by its digits. */
+export function withStringKey(context: Context): StringKeyContext {
+  return (isInteger(context.targetingKey) ? { ...context, targetingKey: targetingKeyOf(context) } : context) as StringKeyContext;
+}
+
+function isInteger(value: unknown): boolean {
+  return typeof value === "bigint" || Number.isSafeInteger(value);
 }
 
 /** Whether JSON would write the value as an object. */

@@ -64,6 +64,7 @@ func (hd *Handler) serveBulk(w http.ResponseWriter, r *http.Request, v caller) {
 		hd.rejectRequest(w, scope, "", err)
 		return
 	}
+	hd.compress(w, r, scope, j)
 	if t, ok := w.(bodyTaker); ok { // avoid copying a large body
 		hd.setJSONHeaders(w.Header(), scope, j.out)
 		j.out = t.Take(j.out)

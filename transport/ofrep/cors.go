@@ -7,16 +7,14 @@ import (
 	"github.com/hoistflags/hoist/transport/auth"
 )
 
-// Preflight handles a CORS preflight request. It does not authenticate, because browsers send no credentials with it.
+// Preflight handles a CORS preflight request. It does not authenticate, because browsers send no credentials with it. It allows
+// every header, such as those that tracing libraries add, because the origin and the token decide access.
 func (hd *Handler) Preflight(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	h["Vary"] = hd.fixed.origin
+	h.Set("Vary", "Origin, Access-Control-Request-Headers")
 	if hd.allowOrigin(h, r) {
 		h.Set("Access-Control-Allow-Methods", "POST, GET, OPTIONS")
-		h.Set(
-			"Access-Control-Allow-Headers",
-			"Content-Type, Authorization, X-API-Key, If-None-Match, Last-Event-ID, Cache-Control, Hoist-Min-Revision, X-Hoist-Environment, X-Tenant-ID",
-		)
+		h["Access-Control-Allow-Headers"] = r.Header["Access-Control-Request-Headers"]
 		h.Set("Access-Control-Max-Age", "600")
 	}
 	w.WriteHeader(http.StatusNoContent)

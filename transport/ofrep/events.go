@@ -24,6 +24,10 @@ const commentEvery = 15 * time.Second
 // current. Their clients may then find a current server; those that reconnect here are kept.
 const disconnectAfter = time.Minute
 
+// repeatBounds delimits the intervals after a change in each of which a rate-limited stream repeats its event. All clients refetch at
+// the first event, the rate limit rejects some of them, and OFREP does not oblige a provider to retry.
+var repeatBounds = [...]time.Duration{time.Second, 5 * time.Second, 20 * time.Second, 80 * time.Second}
+
 // serveEvents serves the event stream. It sends one event with the latest position whenever the scope changes, so missed events coalesce.
 //
 // A browser's EventSource reconnects when a stream ends, but gives up permanently on any status other than 200. A temporary error is
@@ -54,6 +58,7 @@ func (hd *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
 		out:      paced,
 		env:      v.env,
 		client:   v.client,
+		limited:  v.token != nil && v.token.Rate != nil,
 		notified: hd.Meters.Notified.Observe,
 		polls:    hd.Places.Others[v.env.Scope] != nil,
 		cutOff:   func() bool { return hd.Places.Source.Age(v.env.Scope) > disconnectAfter },
@@ -124,8 +129,10 @@ func (hd *Handler) openStream(w *limit.Writer, scope model.Scope, retry int) {
 // eventStream is one open stream.
 type eventStream struct {
 	out      *limit.Writer
-	client   bool // restricted to client-visible flags
-	polls    bool // federated sources emit no changes, so each keep-alive is a refetch event
+	client   bool        // restricted to client-visible flags
+	polls    bool        // federated sources emit no changes, so each keep-alive is a refetch event
+	limited  bool        // the token has a rate limit
+	repeats  []time.Time // when to send the last event again, in ascending order
 	buffer   []byte
 	env      *source.ServedEnvironment
 	sent     *contentVersion // the version that the client has
@@ -139,12 +146,16 @@ func (s *eventStream) run(ctx context.Context, live *evaluator.Live, start strin
 	snapshot := live.Snapshot()
 	// The flags changed since the response that provided the stream URL, or while the client was disconnected.
 	if s.begin(snapshot, start) {
-		s.notify(snapshot)
+		s.notifyChange(snapshot)
 	}
 	// A stream that is opened during a partition stays open, because its client found no better server.
 	partitioned := s.cutOff()
 	for due := time.Now().Add(commentEvery); !s.out.Failed.Load(); {
-		quiet, cancel := context.WithDeadline(ctx, due)
+		wake := due
+		if len(s.repeats) > 0 && s.repeats[0].Before(due) {
+			wake = s.repeats[0]
+		}
+		quiet, cancel := context.WithDeadline(ctx, wake)
 		next, err := live.Wait(quiet, snapshot)
 		cancel()
 		if ctx.Err() != nil {
@@ -160,7 +171,11 @@ func (s *eventStream) run(ctx context.Context, live *evaluator.Live, start strin
 			if snapshot.Epoch() == s.sent.epoch && snapshot.Branch() == s.sent.branch {
 				s.notified(time.Since(time.UnixMilli(snapshot.ChangedAt())).Seconds())
 			}
+			s.notifyChange(snapshot)
+		case len(s.repeats) > 0 && !now.Before(s.repeats[0]):
+			s.repeats = s.repeats[1:]
 			s.notify(snapshot)
+			continue // a repeat must not postpone the check for a partition
 		case !now.Before(due): // changes invisible to this client must not postpone the keep-alive
 			was := partitioned
 			if partitioned = s.cutOff(); partitioned && !was {
@@ -183,6 +198,19 @@ func (s *eventStream) run(ctx context.Context, live *evaluator.Live, start strin
 func (s *eventStream) begin(snapshot *evaluator.Snapshot, start string) (missed bool) {
 	s.sent = versionOf(s.env, snapshot, s.client)
 	return start != "" && start != s.sent.id
+}
+
+// notifyChange sends the event for a change, and schedules its repeats instead of those of the previous change.
+func (s *eventStream) notifyChange(snapshot *evaluator.Snapshot) {
+	s.notify(snapshot)
+	if !s.limited {
+		return
+	}
+	now := time.Now()
+	s.repeats = make([]time.Time, len(repeatBounds)-1)
+	for i := range s.repeats {
+		s.repeats[i] = now.Add(repeatBounds[i] + rand.N(repeatBounds[i+1]-repeatBounds[i]))
+	}
 }
 
 // notify sends an event with the latest position. Clients return the id as Last-Event-ID when they reconnect, and the etag as

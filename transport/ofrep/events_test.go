@@ -274,3 +274,43 @@ func TestOFREPEvents_HiddenChangesDoNotSuppressHeartbeats(t *testing.T) {
 		}
 	})
 }
+
+func TestOFREPEvents_RepeatsChangesOnlyWithRateLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := apitest.NewGoldenNode(t)
+		limited := apitest.ServerGrant()
+		limited.Rate = 10
+		tokens := []string{n.CreateToken(t, "free", apitest.ServerGrant()), n.CreateToken(t, "limited", limited)}
+		web, _, stop := apitest.StartInMemoryServer(t, n, apitest.WithAuth)
+		defer stop()
+		enabled := true
+		// eventTimes changes a flag, and returns the seconds after which a new stream gets its events.
+		eventTimes := func(token string, connected bool) (seconds []float64) {
+			uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, "", apitest.BearerHeader(token)...))
+			enabled = !enabled
+			change := fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: enabled}
+			if !connected {
+				n.Write(t, change)
+			}
+			s := apitest.OpenEventStream(t, web, uri).ReadPreamble()
+			defer s.Close()
+			if connected {
+				synctest.Wait()
+				n.Write(t, change)
+			}
+			for began := time.Now(); time.Since(began) < 5*time.Minute; {
+				if s.ReadBlock()[0] != ":" {
+					seconds = append(seconds, time.Since(began).Seconds())
+				}
+			}
+			return seconds
+		}
+		require.Equal(t, []float64{0}, eventTimes(tokens[0], true))
+		connected, reconnected := eventTimes(tokens[1], true), eventTimes(tokens[1], false)
+		require.NotEqual(t, connected, reconnected, "each stream has its own moments")
+		for _, at := range [][]float64{connected, reconnected} {
+			require.Len(t, at, 4)
+			require.IsNonDecreasing(t, []float64{at[0], 0, 1, at[1], 5, at[2], 20, at[3], 80})
+		}
+	})
+}

@@ -29,6 +29,7 @@ func (hd *Handler) serveFederatedSingle(
 		status = http.StatusNotFound
 	}
 	j.out = appendFederatedResult(j.out[:0], &a)
+	hd.compress(w, r, v.scope, j)
 	hd.writeJSON(w, v.scope, status, j.out)
 }
 
@@ -66,6 +67,7 @@ func (hd *Handler) serveFederatedBulk(
 		w.WriteHeader(http.StatusNotModified)
 		return
 	}
+	hd.compress(w, r, v.scope, j)
 	hd.writeJSON(w, v.scope, http.StatusOK, j.out)
 }
 

@@ -54,7 +54,7 @@ type Config struct {
 
 // fixedHeaders holds header values that all responses share. net/http only reads them.
 type fixedHeaders struct {
-	json, noStore, origin, nosniff, expose, bearer []string
+	json, noStore, origin, nosniff, expose, bearer, gzip, originAndEncoding []string
 }
 
 // stamp caches the header values for one applied revision.
@@ -69,7 +69,7 @@ type job struct {
 	body    []byte // the decompressed request body
 	context evaluator.Context
 	out     []byte // the response body
-	scratch []byte // the hash input for the ETag
+	scratch []byte // the hash input for the ETag, and then the compressed body
 	gzip    gzipBody
 }
 
@@ -87,6 +87,7 @@ func New(cfg Config) *Handler {
 	o := &Handler{Config: cfg, fixed: fixedHeaders{
 		json: []string{"application/json"}, noStore: []string{"no-store"}, origin: []string{"Origin"},
 		nosniff: []string{"nosniff"}, bearer: []string{"Bearer"},
+		gzip: []string{"gzip"}, originAndEncoding: []string{"Origin, Accept-Encoding"},
 		expose: []string{"ETag, Retry-After, Hoist-Epoch, Hoist-Revision, Hoist-Age-Ms"},
 	}}
 	for i := range o.ages {

@@ -54,6 +54,7 @@ func (hd *Handler) serveSingle(w http.ResponseWriter, r *http.Request, v caller,
 		return
 	}
 	j.out = appendEvaluation(j.out[:0], flag, &result, revision)
+	hd.compress(w, r, scope, j)
 	hd.writeJSON(w, scope, http.StatusOK, j.out)
 }
 

@@ -140,7 +140,9 @@ func TestOFREP_AllowsListedOrigins(t *testing.T) {
 		"https://app.example.com.evil.example": false,
 		"http://localhost.evil.example:80":     false, "http://127.0.0.1:5173": false, "null": false,
 	} {
-		a := apitest.Do(t, "OPTIONS", url, "", "Origin", origin, "Access-Control-Request-Method", "POST")
+		a := apitest.Do(t, "OPTIONS", url, "", "Origin", origin, "Access-Control-Request-Method", "POST",
+			"Access-Control-Request-Headers", "authorization,traceparent")
+		require.Equal(t, allowed, a.Header.Get("Access-Control-Allow-Headers") == "authorization,traceparent", origin)
 		require.Equal(t, http.StatusNoContent, a.Status)
 		expected := ""
 		if allowed {
@@ -148,7 +150,7 @@ func TestOFREP_AllowsListedOrigins(t *testing.T) {
 		}
 		require.Equal(t, expected, a.Header.Get("Access-Control-Allow-Origin"), origin)
 		require.Equal(t, allowed, a.Header.Get("Access-Control-Allow-Methods") != "", origin)
-		require.Equal(t, "Origin", a.Header.Get("Vary"))
+		require.Equal(t, "Origin, Access-Control-Request-Headers", a.Header.Get("Vary"))
 		require.Empty(t, a.Header.Get("Access-Control-Allow-Credentials"))
 		require.Equal(t, expected, apitest.Post(t, url, apitest.OFREPRequestBody, append(apitest.BearerHeader(cli), "Origin", origin)...).
 			Header.Get("Access-Control-Allow-Origin"))

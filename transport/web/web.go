@@ -10,10 +10,10 @@ import (
 	"io/fs"
 	"net/http"
 	"path"
-	"strconv"
 	"strings"
 	"sync"
 
+	"github.com/hoistflags/hoist/transport/internal/negotiate"
 	ui "github.com/hoistflags/hoist/web"
 )
 
@@ -47,16 +47,6 @@ func compress(name string, content []byte) []byte {
 	return packed.Bytes()
 }
 
-func acceptsGzip(r *http.Request) bool {
-	for offer := range strings.SplitSeq(strings.ReplaceAll(r.Header.Get("Accept-Encoding"), " ", ""), ",") {
-		if coding, weight, weighted := strings.Cut(offer, ";q="); coding == "gzip" {
-			q, err := strconv.ParseFloat(weight, 64)
-			return !weighted || err == nil && q > 0
-		}
-	}
-	return false
-}
-
 // Handler serves the web UI under /ui/.
 func Handler() http.Handler {
 	files, err := fs.Sub(ui.Files, "dist")
@@ -80,7 +70,7 @@ func Handler() http.Handler {
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Referrer-Policy", "no-referrer") // URLs contain flag keys
 		h.Add("Vary", "Accept-Encoding")
-		if acceptsGzip(r) {
+		if negotiate.AcceptsGzip(r) {
 			content = compress(name, content)
 			h.Set("Content-Encoding", "gzip")
 		}

@@ -151,7 +151,6 @@ func NewCore(cfg Config) (*Server, error) {
 	}
 	s.openUsage()
 	s.openTokenUse()
-	s.cfg.Memory = cmp.Or(cfg.Memory, limit.NewMemory())
 	all := service.New(service.Config{
 		Previews:      s.previews,
 		Usage:         s.usage.counts,
@@ -200,6 +199,7 @@ func newServer(cfg Config, from source.Source, k auth.TokenSource) (*Server, err
 	if cfg.Registry == nil {
 		cfg.Registry = prometheus.NewRegistry()
 	}
+	cfg.Memory = cmp.Or(cfg.Memory, limit.NewMemory())
 	if cfg.MaxStreams == 0 {
 		cfg.MaxStreams = 20_000
 	}

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
+	"time"
 
 	"github.com/hoistflags/hoist/internal/format/phrase"
 )
@@ -16,9 +17,11 @@ const (
 	SmallRequest = 4 << 20
 	// heapPercent is the usable percentage of Go's memory limit. The rest is for garbage and the runtime.
 	heapPercent = 80
+	// recountEvery limits the garbage collections that rejected streams cause.
+	recountEvery = 5 * time.Second
 )
 
-// Memory provides admission control for large requests, based on the memory that the server has free. It is safe for concurrent use.
+// Memory provides admission control for large requests and streams, based on the memory that the server has free. It is safe for concurrent use.
 type Memory struct {
 	budget int64                  // total budget in bytes; 0: no limit
 	held   func(exact bool) int64 // measures the memory in use
@@ -27,6 +30,9 @@ type Memory struct {
 	claimed int64 // bytes reserved by all requests
 	base    int64 // estimated bytes in use outside reservations
 	ended   int64 // bytes released since the last exact measurement
+
+	opening     int64     // bytes reserved by streams that have not sent their first message
+	recountedAt time.Time // when a stream last caused an exact measurement
 }
 
 // NewMemory derives its budget from Go's current memory limit. Without a limit it admits all requests.
@@ -53,6 +59,30 @@ func (m *Memory) Limited() bool { return m.budget > 0 }
 
 // Held runs a garbage collection and returns the bytes in use.
 func (m *Memory) Held() int64 { return m.held(true) }
+
+// ReserveStream reserves memory for a new stream, and reports whether the budget holds it. The caller calls release after the first
+// message, from when on the stream counts as part of the heap. Further calls of release have no effect. A nil Memory has no limit.
+func (m *Memory) ReserveStream(bytes int64) (release func(), ok bool) {
+	if m == nil || !m.Limited() {
+		return func() {}, true
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	available := m.budget - m.claimed - m.opening - bytes
+	held := m.held(false)
+	if held > available && time.Since(m.recountedAt) >= recountEvery { // streams may have ended since the last collection
+		held, m.recountedAt = m.held(true), time.Now()
+	}
+	if held > available {
+		return nil, false
+	}
+	m.opening += bytes
+	return sync.OnceFunc(func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.opening -= bytes
+	}), true
+}
 
 // Claim is the memory reservation of one request.
 type Claim struct {

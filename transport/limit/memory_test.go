@@ -2,6 +2,8 @@ package limit
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -37,4 +39,28 @@ func TestMemory_AdmitsLargeRequestsWithinBudget(t *testing.T) {
 	require.NoError(t, m.Claim().Need(SmallRequest), "a full server takes small writes")
 	require.ErrorContains(t, m.Claim().Need(5*mib), "has 0 MiB to spare")
 	require.NoError(t, (&Memory{}).Claim().Need(1<<50), "without a limit")
+}
+
+func TestMemory_AdmitsStreamsWithinBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var live, counted, collections int64 = 50, 50, 0
+		m := &Memory{budget: 100, held: func(exact bool) int64 {
+			if exact {
+				counted = live
+				collections++
+			}
+			return counted
+		}}
+		admits := func() bool { _, ok := m.ReserveStream(30); return ok }
+		release, ok := m.ReserveStream(30)
+		require.True(t, ok)
+		require.False(t, admits(), "the first stream is still opening")
+		release()
+		release()
+		live, counted = 50, 80 // streams have ended since the last collection
+		require.False(t, admits())
+		require.EqualValues(t, 1, collections)
+		time.Sleep(recountEvery)
+		require.True(t, admits())
+	})
 }

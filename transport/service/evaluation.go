@@ -30,7 +30,7 @@ type EvaluationService struct {
 	Streams  *limit.Streams
 	Previews Semaphore     // limits concurrent previews, which are expensive
 	Peers    peers.Cluster // provides the recent contexts of all servers
-	Memory   *limit.Memory // admits forecasts; nil: no limit
+	Memory   *limit.Memory // admits forecasts and watches; nil: no limit
 }
 
 // evaluationInput holds the caller's view, the environment and the context of an evaluation.

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -22,20 +23,24 @@ const watchIdle = 15 * time.Second
 // maxWatched is the maximum number of keys in one watch.
 const maxWatched = 1000
 
-// sentResult is the last result that was sent for one flag.
-type sentResult struct {
+// The estimated memory of a stream while it sends its first message.
+const (
+	watchBytes        = 64 << 10
+	watchBytesPerFlag = 600
+)
+
+// shownResult is what a client receives about one flag.
+type shownResult struct {
 	result   evaluator.Result
 	metadata []evaluator.Attribute
 }
 
-// watch is the state of one Watch stream. It remembers the results sent, because most changes to a flag do not affect a given context.
+// watch is the state of one Watch stream. Most changes to a flag do not affect a given context, so it evaluates a changed flag in the
+// previous snapshot too. All streams share that snapshot, whereas stored results would take memory for each stream and flag.
 type watch struct {
 	evaluationInput
-	keys     []string // nil: all flags
-	sent     map[string]sentResult
-	epoch    string // epoch of sent; a different epoch invalidates all results
-	branch   uint64 // branch of sent; a different branch does too
-	revision uint64 // revision of the snapshot that sent reflects
+	keys     []string            // distinct; nil: all flags
+	previous *evaluator.Snapshot // has the results that the client has; nil before the first message
 }
 
 // Watch sends the results for one context, first all of them and then those that change. It compares snapshots, so changes in quick
@@ -69,7 +74,14 @@ func (s EvaluationService) Watch(ctx context.Context, r *hoistv1.WatchRequest, o
 	defer leave()
 	ctx, cancel := s.Streams.Bound(ctx)
 	defer cancel()
-	w := &watch{evaluationInput: input, keys: r.GetKeys()}
+	w := &watch{evaluationInput: input, keys: distinctKeys(r.GetKeys())}
+	flags := cmp.Or(len(w.keys), input.environment.Live.Snapshot().Len())
+	release, ok := s.Memory.ReserveStream(watchBytes + int64(flags)*watchBytesPerFlag)
+	if !ok {
+		return &model.Error{Kind: model.KindOverloaded, Op: "open stream", Target: "watch",
+			Detail: "this server has too little free memory for another stream; retry later or on another server, or raise its memory limit"}
+	}
+	defer release()
 	idle := time.Now()
 	for {
 		snapshot, at := s.Places.Snapshot(input.environment)
@@ -82,9 +94,10 @@ func (s EvaluationService) Watch(ctx context.Context, r *hoistv1.WatchRequest, o
 			if err := out.Send(m); err != nil {
 				return apierror.SlowConsumer(ctx, err)
 			}
+			release()
 			idle = now.Add(watchIdle)
 		}
-		if err := w.waitForChange(ctx, snapshot, idle); err != nil {
+		if err := w.waitForChange(ctx, idle); err != nil {
 			if s.Streams.Planned(ctx) {
 				return nil
 			}
@@ -93,17 +106,27 @@ func (s EvaluationService) Watch(ctx context.Context, r *hoistv1.WatchRequest, o
 	}
 }
 
+// distinctKeys removes repeated keys in place, and keeps the order.
+func distinctKeys(keys []string) []string {
+	seen := make(map[string]bool, len(keys))
+	return slices.DeleteFunc(keys, func(key string) bool {
+		repeated := seen[key]
+		seen[key] = true
+		return repeated
+	})
+}
+
 // isEmptyUpdate reports whether a message contains no changes.
 func isEmptyUpdate(m *hoistv1.WatchResponse) bool {
 	return !m.GetReset_() && len(m.GetEvaluations())+len(m.GetRemoved()) == 0
 }
 
 // waitForChange blocks until a watched flag may have changed or the idle deadline passes.
-func (w *watch) waitForChange(ctx context.Context, seen *evaluator.Snapshot, idle time.Time) error {
+func (w *watch) waitForChange(ctx context.Context, idle time.Time) error {
 	quiet, cancel := context.WithDeadline(ctx, idle)
 	defer cancel()
 	for {
-		next, err := w.environment.Live.Wait(quiet, seen)
+		next, err := w.environment.Live.Wait(quiet, w.previous)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -111,87 +134,79 @@ func (w *watch) waitForChange(ctx context.Context, seen *evaluator.Snapshot, idl
 			return nil
 		}
 		// No watched flag has changed, so the sent results are valid for this snapshot too.
-		seen, w.revision = next, next.Revision()
+		w.previous = next
 	}
 }
 
-// isAffected reports whether a watched flag or one of its dependencies changed after the last message.
+// isAffected reports whether a watched flag or one of its dependencies may have changed after the last message.
 func (w *watch) isAffected(s *evaluator.Snapshot) bool {
-	if w.otherHistory(s) {
-		return true
+	return w.keys == nil || !s.SameHistory(w.previous) || slices.ContainsFunc(w.keys, func(key string) bool {
+		return w.mayDiffer(s, w.findVisible(w.previous, key), w.findVisible(s, key))
+	})
+}
+
+// mayDiffer reports whether a flag's result in s may differ from its previous result. An absent or hidden flag is nil.
+func (w *watch) mayDiffer(s *evaluator.Snapshot, before, now *evaluator.Compiled) bool {
+	return before != now || now != nil && s.ClosureRevision(now.Key()) > w.previous.Revision()
+}
+
+// findVisible returns a flag of s, or nil if it does not exist or is not visible to the caller.
+func (w *watch) findVisible(s *evaluator.Snapshot, key string) *evaluator.Compiled {
+	if flag, _, ok := s.Flag(key); ok && w.Sees(flag) {
+		return flag
 	}
+	return nil
+}
+
+// eachWatched calls visit for each watched flag of s that is visible to the caller.
+func (w *watch) eachWatched(s *evaluator.Snapshot, visit func(*evaluator.Compiled)) {
 	if w.keys == nil {
-		return s.Revision() > w.revision
-	}
-	for _, key := range w.keys {
-		_, known := w.sent[key]
-		if absent := w.isHidden(s, key); absent == known || !absent && s.ClosureRevision(key) > w.revision {
-			return true
-		}
-	}
-	return false
-}
-
-// otherHistory reports whether the revisions of s are unrelated to those that were sent.
-func (w *watch) otherHistory(s *evaluator.Snapshot) bool {
-	return s.Epoch() != w.epoch || s.Branch() != w.branch
-}
-
-// isHidden reports whether the flag does not exist or is not visible to the caller.
-func (w *watch) isHidden(s *evaluator.Snapshot, key string) bool {
-	flag, _, ok := s.Flag(key)
-	return !ok || !w.Sees(flag)
-}
-
-// diff evaluates the flags that may have changed and returns the differences from the results sent.
-func (w *watch) diff(s *evaluator.Snapshot) *hoistv1.WatchResponse {
-	m := &hoistv1.WatchResponse{}
-	if w.otherHistory(s) {
-		// After a restore all sent results are invalid. The client discards them and receives all flags again.
-		m.Reset_, w.epoch, w.branch, w.revision, w.sent = true, s.Epoch(), s.Branch(), 0, map[string]sentResult{}
-	}
-	if w.keys != nil {
-		for _, key := range w.keys {
-			if flag, _, ok := s.Flag(key); ok && w.Sees(flag) {
-				w.updateFlag(s, flag, m)
-			}
-		}
-	} else if m.Reset_ || s.Revision() > w.revision {
 		for _, flag := range s.Flags() {
 			if w.servesFromSnapshot(flag) {
-				w.updateFlag(s, flag, m)
+				visit(flag)
 			}
 		}
 	}
-	for key := range w.sent {
-		if w.isHidden(s, key) {
-			delete(w.sent, key)
-			m.Removed = append(m.Removed, key)
+	for _, key := range w.keys {
+		if flag := w.findVisible(s, key); flag != nil {
+			visit(flag)
 		}
 	}
-	w.revision = s.Revision()
+}
+
+// diff returns the differences between the results of s and the previous results, and makes s the previous snapshot.
+func (w *watch) diff(s *evaluator.Snapshot) *hoistv1.WatchResponse {
+	// After a restore all sent results are invalid. The client discards them and receives all flags again.
+	m := &hoistv1.WatchResponse{Reset_: w.previous == nil || !s.SameHistory(w.previous)}
+	if m.Reset_ {
+		w.eachWatched(s, func(flag *evaluator.Compiled) { w.addIfChanged(m, s, nil, flag) })
+	} else if s != w.previous {
+		w.eachWatched(s, func(flag *evaluator.Compiled) { w.addIfChanged(m, s, w.findVisible(w.previous, flag.Key()), flag) })
+		w.eachWatched(w.previous, func(flag *evaluator.Compiled) {
+			if w.findVisible(s, flag.Key()) == nil {
+				m.Removed = append(m.Removed, flag.Key())
+			}
+		})
+	}
+	w.previous = s
 	return m
 }
 
-// updateFlag evaluates a flag if it or its dependencies changed, and adds the result to m if it differs from the last one.
-func (w *watch) updateFlag(s *evaluator.Snapshot, flag *evaluator.Compiled, m *hoistv1.WatchResponse) {
-	last, known := w.sent[flag.Key()]
-	if known && s.ClosureRevision(flag.Key()) <= w.revision {
+// addIfChanged adds the result of a flag to m, unless the client has that result. before is nil if the client does not know the flag.
+func (w *watch) addIfChanged(m *hoistv1.WatchResponse, s *evaluator.Snapshot, before, flag *evaluator.Compiled) {
+	if !w.mayDiffer(s, before, flag) {
 		return
 	}
 	result := s.EvaluateCompiled(flag, &w.context)
 	w.environment.Count(metrics.Watch, flag.Key(), &result)
-	result = w.Shown(result)
-	now := sentResult{result, flag.Metadata()}
-	if known && last.equal(now) {
-		return
+	now := shownResult{w.Shown(result), flag.Metadata()}
+	if before == nil || !now.equal(shownResult{w.Shown(w.previous.EvaluateCompiled(before, &w.context)), before.Metadata()}) {
+		m.Evaluations = append(m.Evaluations, operations.EvaluationMessage(flag, now.result))
 	}
-	w.sent[flag.Key()] = now
-	m.Evaluations = append(m.Evaluations, operations.EvaluationMessage(flag, result))
 }
 
 // equal compares all fields that the client receives.
-func (r sentResult) equal(b sentResult) bool {
+func (r shownResult) equal(b shownResult) bool {
 	x, y := r.result, b.result
 	return x.HasValue == y.HasValue && x.Variant == y.Variant && x.Reason == y.Reason && x.RuleID == y.RuleID &&
 		x.Label == y.Label && x.ErrorCode == y.ErrorCode && x.Detail == y.Detail && x.Value.Equal(y.Value) &&

@@ -2,10 +2,12 @@ package service_test
 
 import (
 	"context"
+	"runtime/debug"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"connectrpc.com/connect"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/types/known/structpb"
 
@@ -15,6 +17,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
+	"github.com/hoistflags/hoist/transport/limit"
 )
 
 func TestWatch_SendsOnlyChangedResults(t *testing.T) {
@@ -82,4 +85,56 @@ func TestStreams_ReserveCapacityForServerTokens(t *testing.T) {
 		apitest.OpenEventStream(t, web, apitest.StreamURI(t, apitest.EvaluateBulk(t, web, "", apitest.BearerHeader(backend)...))).
 			ReadPreamble().Close()
 	})
+}
+
+func TestWatch_FollowsDependenciesAndVisibility(t *testing.T) {
+	for name, keys := range map[string][]string{"all flags": nil, "a repeated key": {"child", "child"}} {
+		t.Run(name, func(t *testing.T) {
+			n := apitest.NewGoldenNode(t)
+			n.PutFlagJSON(t, apitest.BoolFlagServing("parent", "on"))
+			child := n.Flag(t, "parent")
+			child.Key, child.Off, child.ClientVisible = "child", "off", true
+			child.Prerequisites = []evaluator.Prerequisite{{Flag: "parent", Variants: []string{"on"}}}
+			n.PutFlag(t, child)
+			web, _ := apitest.StartServer(t, n, apitest.WithAuth)
+			ctx, call := connect.NewClientContext(t.Context())
+			call.RequestHeader().Set("Authorization", "Bearer "+n.CreateToken(t, "page", apitest.ClientGrant()))
+			stream, err := hoistv1connect.NewEvaluationServiceClient(web.Client(), web.URL).Watch(ctx, &hoistv1.WatchRequest{Keys: keys})
+			require.NoError(t, err)
+			next := func() (changes []string) {
+				for len(changes) == 0 {
+					require.True(t, stream.Receive(), stream.Err())
+					changes = stream.Msg().GetRemoved()
+					for _, e := range stream.Msg().GetEvaluations() {
+						changes = append(changes, e.GetKey()+"="+e.GetVariant())
+					}
+				}
+				return changes
+			}
+			setVisible := func(visible bool) {
+				flag := n.Flag(t, "child")
+				flag.ClientVisible = visible
+				n.PutFlag(t, flag)
+			}
+			require.Contains(t, next(), "child=on")
+			n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "parent", Enabled: false})
+			require.Equal(t, []string{"child=off"}, next())
+			setVisible(false)
+			require.Equal(t, []string{"child"}, next())
+			setVisible(true)
+			require.Equal(t, []string{"child=off"}, next())
+		})
+	}
+}
+
+func TestWatch_RejectsStreamBeyondMemoryBudget(t *testing.T) {
+	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t), func(cfg *transport.Config) {
+		defer debug.SetMemoryLimit(debug.SetMemoryLimit(64 << 10))
+		cfg.Memory = limit.NewMemory()
+	})
+	stream, err := hoistv1connect.NewEvaluationServiceClient(web.Client(), web.URL).Watch(t.Context(), &hoistv1.WatchRequest{})
+	require.NoError(t, err)
+	defer stream.Close()
+	require.False(t, stream.Receive())
+	require.ErrorContains(t, stream.Err(), "too little free memory")
 }

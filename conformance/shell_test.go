@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -35,18 +36,34 @@ var (
 	jobNoticePattern  = regexp.MustCompile(`(?m)^bash: line \d+: +\d+ (Killed|Terminated).*\n`)
 )
 
-func startReaderShell(t *testing.T) *readerShell {
+// shellKind describes how to start a shell, and how to list the process IDs of its jobs.
+type shellKind struct {
+	program string
+	options []string
+	jobIDs  string
+}
+
+var (
+	bashShell = shellKind{"bash", nil, "$(jobs -p)"}
+	// Unlike a script, an interactive zsh with default options expands history and has no comments.
+	interactiveZsh = shellKind{"zsh", []string{"-f", "-i"}, "${${jobstates##*:}%=*}"}
+)
+
+func startReaderShell(t *testing.T) *readerShell { return startShell(t, bashShell) }
+
+func startShell(t *testing.T, kind shellKind) *readerShell {
 	s := &readerShell{t: t, dir: t.TempDir(), ports: map[string]string{}}
 	root, err := filepath.Abs("..")
 	require.NoError(t, err)
 	binary, err := hoistBinary()
 	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Minute)
-	shell := exec.CommandContext(ctx, "bash")
+	shell := exec.CommandContext(ctx, kind.program, kind.options...)
 	shell.Dir = s.dir
 	shell.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "HOIST_") }),
 		"XDG_CONFIG_HOME="+s.dir, "TMPDIR="+s.dir, "TZ=UTC", "MAKEFLAGS=", "REAL_CLONE="+root, "REAL_HOIST="+binary)
-	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	// In a session of its own, an interactive shell cannot take over the terminal of the test.
+	shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	shell.Cancel = func() error { return syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) } // with its background processes
 	s.input, err = shell.StdinPipe()
 	require.NoError(t, err)
@@ -55,7 +72,7 @@ func startReaderShell(t *testing.T) *readerShell {
 	s.exitCodes = bufio.NewScanner(stdout)
 	require.NoError(t, shell.Start())
 	t.Cleanup(func() {
-		s.run("kill -9 $(jobs -p); wait") // they must not write while the folder is removed
+		s.run("kill -9 " + kind.jobIDs + "; wait") // they must not write while the folder is removed
 		cancel()
 		shell.Wait()
 	})
@@ -120,6 +137,18 @@ func (s *readerShell) check(step doctest.Step) {
 	}
 	s.t.Logf("$ %s\n%s", step.Command, output)
 	require.True(s.t, step.Matches(code, output), "the last command exited with %s, and the page has:\n%s", code, step.Output)
+	if strings.HasPrefix(step.Command, "kill -9 ") { // a failover example has the same output if the first server survives
+		require.Eventually(s.t, func() bool { return !s.isListening("7810") }, time.Minute, 20*time.Millisecond, "node-1 still runs")
+	}
+}
+
+// isListening reports whether a process accepts connections on a port of the manual.
+func (s *readerShell) isListening(printedPort string) bool {
+	conn, err := net.Dial("tcp", "127.0.0.1:"+s.freePort(printedPort))
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
 }
 
 var pagePartPattern = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```|`((?:bin/hoist|hoist|make) [^`]+)`")

@@ -13,13 +13,24 @@ import (
 
 // The development server of the README keeps running, as it does for a reader who continues in a second terminal.
 func TestWalkthrough_ReadmeThenTutorial(t *testing.T) {
-	skipUnlessInstalled(t, "python3", "curl")
 	t.Parallel()
-	s := startReaderShell(t)
-	readme, dev, address := s.readPage("README.md"), "make build && bin/hoist dev examples/shop", "127.0.0.1:"+s.freePort("7700")
-	require.Contains(t, readme, dev)
-	s.follow(strings.Replace(readme, dev, dev+" --http "+address+" &\nbin/hoist health --wait --timeout 1m --addr "+address, 1), true)
-	s.follow(s.readPage("docs/getting-started.md"), false)
+	for _, kind := range []shellKind{bashShell, interactiveZsh} {
+		t.Run(kind.program, func(t *testing.T) {
+			skipUnlessInstalled(t, kind.program, "python3", "curl")
+			t.Parallel()
+			first, second := startShell(t, kind), startShell(t, kind)
+			const dev = "make build && bin/hoist dev examples/shop"
+			readme, address := second.readPage("README.md"), "127.0.0.1:"+second.freePort("7700")
+			require.Contains(t, readme, "\n"+dev+"\n")
+			first.mustRun(dev + " --http " + address + " &\nbin/hoist health --wait --timeout 1m --addr " + address)
+			second.follow(strings.Replace(readme, dev, "true", 1), true)
+			for _, port := range []string{"7810", "7820", "7830", "7880"} {
+				require.False(t, second.isListening(port), "the cleanup left a process on port %s", port)
+			}
+			require.NoDirExists(t, second.dir+"/hoist-data/example")
+			second.follow(second.readPage("docs/getting-started.md"), false)
+		})
+	}
 }
 
 func TestWalkthrough_APIGuide(t *testing.T) {

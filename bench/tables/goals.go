@@ -124,7 +124,7 @@ func replaceGoals(page []byte, groups []goalGroup, measured string, rows []goalR
 			command = "hoist bench " + strings.Join(g.args, " ")
 		}
 		if g.name == measured {
-			fmt.Fprintf(&commands, "%s    # %s: %s\n", command, g.name, measuredOn())
+			fmt.Fprintf(&commands, "- %s (%s): `%s`\n", g.name, measuredOn(), command)
 			for _, row := range rows {
 				table.WriteString(row.markdown(g.name))
 			}
@@ -133,10 +133,10 @@ func replaceGoals(page []byte, groups []goalGroup, measured string, rows []goalR
 		for line := range strings.Lines(old) {
 			if strings.HasPrefix(line, "| "+g.name+" |") {
 				table.WriteString(line)
-			} else if strings.Contains(line, "    # "+g.name+": ") {
+			} else if strings.HasPrefix(line, "- "+g.name+" (") {
 				commands.WriteString(line)
 			}
 		}
 	}
-	return replace(page, "baselines", goalsHeader+table.String()+"\n```sh\n"+commands.String()+"```\n")
+	return replace(page, "baselines", goalsHeader+table.String()+"\n"+commands.String())
 }

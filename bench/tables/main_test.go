@@ -74,12 +74,12 @@ func TestWriteSection_DividesVerdictsBetweenPages(t *testing.T) {
 func TestGoals_ReplacesOnlyMeasuredGroup(t *testing.T) {
 	groups := []goalGroup{{name: "a", args: []string{"x"}}, {name: "a-b", args: []string{"y", "--z"}}}
 	page := "| a | outside |\n<!-- begin baselines -->\n" + goalsHeader +
-		"| a-b | kept |\n| a | old |\n| removed | old |\nkept    # a-b: then\nold    # a: then\n<!-- end baselines -->\n"
+		"| a-b | kept |\n| a | old |\n| removed | old |\n- a-b (then): `kept`\n- a (then): `old`\n<!-- end baselines -->\n"
 	got, err := replaceGoals([]byte(page), groups, "a", []goalRow{
 		{"slow", "3 s", "2 s", 1.5, atMost(1.25, "%.2f ×")}, {"fast", "3", "2", 1.5, atLeast(1.5, "%.1f")}})
 	want := "| a | outside |\n<!-- begin baselines -->\n" + goalsHeader + "| a | slow | 3 s | 2 s | 1.50 × |\n" +
-		"| a | fast | 3 | 2 | 1.5 |\n| a-b | kept |\n\n```sh\nhoist bench x    # a: " + measuredOn() +
-		"\nkept    # a-b: then\n```\n<!-- end baselines -->\n"
+		"| a | fast | 3 | 2 | 1.5 |\n| a-b | kept |\n\n- a (" + measuredOn() +
+		"): `hoist bench x`\n- a-b (then): `kept`\n<!-- end baselines -->\n"
 	if err != nil || string(got) != want {
 		t.Fatalf("%v, got\n%s", err, got)
 	}

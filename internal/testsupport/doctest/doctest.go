@@ -19,7 +19,6 @@ var (
 	exampleBlockPattern = regexp.MustCompile("(?ms)^<!-- setup: (.*?) -->|^```(\\w*)\n(.*?)^```")
 	fileCommentPattern  = regexp.MustCompile(`^(?:#|//) (\w[\w./-]*\.\w+)\n`) // not hidden paths, such as a CI workflow
 	promptLinePattern   = regexp.MustCompile(`(?m)^\$ ((?:.*\\\n)*.*)\n`)
-	exitCommentPattern  = regexp.MustCompile(`# exits with (\d+).*$`)
 
 	// variableTextPattern matches what differs between runs: revisions, times, IDs, ports and durations.
 	variableTextPattern = regexp.MustCompile(
@@ -48,11 +47,8 @@ func Parse(page string) (steps []Step) {
 
 // Matches reports whether an exit code and output are those that the page shows.
 func (s Step) Matches(code, output string) bool {
-	if want := exitCommentPattern.FindStringSubmatch(s.Command); want != nil {
-		if code != want[1] {
-			return false
-		}
-	} else if fails := strings.Contains("\n"+s.Output, "\nhoist: "); fails == (code == "0") {
+	fails := strings.Contains("\n"+s.Output, "\nhoist: ") && !strings.HasSuffix(s.Command, `; echo "exit code $?"`)
+	if fails == (code == "0") {
 		return false
 	}
 	normalize := func(text string) string {

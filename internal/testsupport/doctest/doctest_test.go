@@ -8,7 +8,7 @@ import (
 
 func TestStep_MatchesOnlyDocumentedOutput(t *testing.T) {
 	steps := Parse(
-		"```console\n# needs: a proxy\n$ skipped\n```\n```console\n$ one \\\n  two\nflag a  killed at revision 4\n...\nend\n$ diff  # exits with 8\n```\n",
+		"```console\n# needs: a proxy\n$ skipped\n```\n```console\n$ one \\\n  two\nflag a  killed at revision 4\n...\nend\n$ diff; echo \"exit code $?\"\nhoist: differs\nexit code 8\n```\n",
 	)
 	require.Len(t, steps, 2)
 	require.Equal(t, "one \\\n  two", steps[0].Command)
@@ -17,6 +17,6 @@ func TestStep_MatchesOnlyDocumentedOutput(t *testing.T) {
 	require.False(t, steps[0].Matches("0", "flag a killed at revision 4\nend\nmore\n"))
 	require.False(t, steps[0].Matches("1", "flag a killed at revision 4\nend\n"))
 	require.True(t, Step{Output: `{"a":1,"b":2,...}`}.Matches("0", `{"a":1, "b":2, "c":3}`))
-	require.True(t, steps[1].Matches("8", "anything"))
-	require.False(t, steps[1].Matches("0", ""))
+	require.True(t, steps[1].Matches("0", "hoist: differs\nexit code 8\n"))
+	require.False(t, steps[1].Matches("0", "hoist: differs\nexit code 1\n"))
 }

@@ -284,7 +284,7 @@ testInEachMode(
     };
     await click(page.getByRole("link", { name: "Roll out" }));
     await click(page.getByLabel("Quick"));
-    await page.getByRole("checkbox", { name: "Watch error-rate" }).waitFor();
+    await click(page.getByRole("checkbox", { name: "Watch error-rate" }));
     await click(page.getByRole("button", { name: mode.label("Start now") }));
     await page.waitForURL(/rollout=|review=/);
     await applyRequestAndReturn();

@@ -127,10 +127,19 @@ test("rollout: from the form to a rollback that is explained in a sentence", asy
   }
 });
 
+test("start form: preselects the flag's own metric, and shows the query of another flag's", async (t) => {
+  const page = await open(t, "start=tracked");
+  await page.getByRole("row", { name: "Watch ok" }).getByText('ok{v="{{args.cohort}}"}').waitFor();
+  assert.equal(await field(page, "Watch ok").isChecked(), false);
+  await assertAccessible(page);
+  await navigateTo(page, "env=dev&start=checkout");
+  await page.getByText("From an earlier rollout of this flag").waitFor();
+  assert.equal(await field(page, "Watch ok").isChecked(), true);
+});
+
 test("start form: an event metric, rings, and a later start", async (t) => {
   const page = await open(t, "start=tracked");
   await page.getByRole("row", { name: "Watch ok" }).getByText("99.5 %").waitFor();
-  await field(page, "Watch ok").uncheck();
   await button(page, "Add event metric").click();
   await typeInto(field(page, "Event"), "crash");
   const { plan } = await startRollout(page);
@@ -144,6 +153,7 @@ test("start form: an event metric, rings, and a later start", async (t) => {
   await navigateTo(page, "env=dev&start=ringed");
   await page.getByLabel("Rings").check();
   await field(page, "Segment of step 1").selectOption("staff");
+  await field(page, "Watch crash").check();
   await page.locator("#blocker", { hasText: "cannot be used with rings" }).waitFor();
   await field(page, "Watch crash").uncheck();
   await field(page, "Later").check();

@@ -15,25 +15,24 @@ export interface KnownMetric {
   title?: string;
   /** Where it is defined, such as "From the template standard". */
   origin: string;
-  /** One of the latest rollouts has it, so a new plan starts with it. */
-  isRecent?: boolean;
+  /** The default template or a rollout of the same flag has it, so a new plan starts with it. Any other may measure something else. */
+  isPreselected?: boolean;
   /** The last value of an event metric among the users of the same flag. hoist counts events only during a rollout or an experiment. */
   last?: { value: string; where: string };
 }
 
-const recentRollouts = 5;
-
 /** A list of rollouts has no plans, so each costs a request. */
 const maxPlans = 20;
 
-/** loadPlans returns the latest rollouts, and the earlier ones that have further metrics or belong to the flag, newest first. */
+/** loadPlans returns the rollouts of the flag, and then the other rollouts that have further metrics, each newest first. */
 async function loadPlans(environment: string, flagKey?: string): Promise<RolloutJson[]> {
   const { rollouts = [] } = await api.read("RolloutService/List", { environment });
   const names = new Set<string | undefined>();
-  const wanted = rollouts.filter(({ flag, metrics = [] }, i) => {
+  const own = rollouts.filter((r) => r.flag === flagKey).slice(0, maxPlans / 2);
+  const wanted = [...own, ...rollouts.filter((r) => r.flag !== flagKey)].filter(({ flag, metrics = [] }) => {
     const before = names.size;
     metrics.forEach((m) => names.add(m.name));
-    return i < recentRollouts || names.size > before || flag === flagKey;
+    return names.size > before || flag === flagKey;
   });
   const load = async ({ id }: RolloutJson) => (await api.read("RolloutService/Get", { environment, id })).rollout ?? {};
   return Promise.all(wanted.slice(0, maxPlans).map(load));
@@ -54,7 +53,7 @@ function lastValue(key: string, experiments: ExperimentJson[], rollouts: Rollout
   return [...inExperiments, ...inRollouts].sort((a, b) => Date.parse(b.at ?? "") - Date.parse(a.at ?? ""))[0];
 }
 
-/** loadKnownMetrics returns one metric for each name. A template's definition takes precedence over that of a single rollout. */
+/** loadKnownMetrics returns one metric for each name. Of several definitions, it takes that of the first source below. */
 export async function loadKnownMetrics(
   environment: string,
   templates: TemplateJson[],
@@ -65,22 +64,23 @@ export async function loadKnownMetrics(
     loadPlans(environment, flagKey),
     api.read("ExperimentService/List", { environment }),
   ]);
-  const recent = rollouts.slice(0, recentRollouts).flatMap((r) => reusableMetrics(r.plan).map((m) => m.name));
-  const planned = [
-    ...templates.flatMap((t) => reusableMetrics(t.plan).map((metric) => ({ metric, origin: "From a template" }))),
-    ...rollouts.flatMap((r) => reusableMetrics(r.plan).map((metric) => ({ metric, origin: `From the rollout of ${r.flag}` }))),
-  ].filter(({ metric }, i, all) => all.findIndex((other) => other.metric.name === metric.name) === i);
-  const taken = new Set(planned.map(({ metric }) => metric.name));
   const isOfFlag = ({ flag }: { flag?: string }) => flag === flagKey;
+  const sources = [
+    ...rollouts.filter(isOfFlag).map(({ plan }) => ({ plan, origin: "From an earlier rollout of this flag", isPreselected: true })),
+    ...templates.filter((t) => t.default).map(({ plan }) => ({ plan, origin: "From the default template", isPreselected: true })),
+    ...templates.map(({ plan, key }) => ({ plan, origin: `From the template ${key}`, isPreselected: false })),
+    ...rollouts.map(({ plan, flag }) => ({ plan, origin: `From the rollout of ${flag}`, isPreselected: false })),
+  ];
+  const planned = sources
+    .flatMap(({ plan, ...source }) => reusableMetrics(plan).map((metric) => ({ metric, ...source })))
+    .filter(({ metric }, i, all) => all.findIndex((other) => other.metric.name === metric.name) === i);
+  const taken = new Set(planned.map(({ metric }) => metric.name));
   const events = outcomes.filter(canGuardRollout).map(({ key = "", ...m }) => ({
-    metric:
-      planned.find((p) => p.metric.outcomes?.metric === key)?.metric ?? metricOf({ ...newMetricForm("outcomes"), outcome: key }, taken),
+    metric: metricOf({ ...newMetricForm("outcomes"), outcome: key }, taken),
+    ...planned.find((p) => p.metric.outcomes?.metric === key),
     title: displayName({ key, ...m }),
     origin: `Needs ${m.event} events from this flag's users. Each step lasts at least ${duration(m.window ?? "")}.`,
     last: lastValue(key, experiments.filter(isOfFlag), rollouts.filter(isOfFlag)),
   }));
-  return [...planned.filter((p) => !p.metric.outcomes), ...events].map((known) => ({
-    ...known,
-    isRecent: recent.includes(known.metric.name),
-  }));
+  return [...planned.filter((p) => !p.metric.outcomes), ...events];
 }

@@ -58,17 +58,16 @@ export interface QueryRunner {
 }
 
 /**
- * queryRunner runs queries through a dry run of a start. No user has the new variant yet, so it also measures the stable one. Where a
- * rollout needs approval, the server runs only the queries of templates and earlier rollouts.
+ * queryRunner runs queries through a dry run of a start, which also measures the stable variant. Where a rollout needs approval,
+ * the server runs only the queries of templates and earlier rollouts.
  */
 export function queryRunner(environment: string, target: Target, args: Record<string, string>, enable: boolean): QueryRunner {
   const policy = environments.value.find((e) => e.key === environment)?.policy;
   const run = async (metric: PlanMetric) => {
-    const metrics = [{ ...metric, guardStable: !metric.scope }];
     const plan = planFor(
       {
         generate: { linear: { step: Math.max(1, Number(policy?.maxStep || 100)) }, hold: "1h" },
-        analysis: { args, background: { startingStep: 1, metrics } },
+        analysis: { args, background: { startingStep: 1, metrics: [metric] } },
       },
       target,
     );

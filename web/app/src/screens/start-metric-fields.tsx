@@ -7,6 +7,9 @@ import { canGuardRollout, hasLimit, isQuery, metricErrors, type MetricForm, with
 import { displayName } from "../results";
 import type { Catalog } from "./start-data";
 
+const exampleSeries = 'flag_request_seconds_count{flag="{{args.flag}}", variant="{{args.cohort}}"';
+const exampleQuery = `(sum(increase(${exampleSeries}, code=~"5.."}[5m])) or vector(0)) / (sum(increase(${exampleSeries}}[5m])) >= 100)`;
+
 const units: [string, string][] = [
   ["", "None"],
   ["ratio", "% (the query returns 0 to 1)"],
@@ -135,7 +138,7 @@ export function MetricFields({ form, catalog, change, showMissing, children }: P
       {form.provider === "prometheus" &&
         text("query", "Query", {
           rows: 2,
-          placeholder: 'For example, sum(rate(errors_total{variant="{{args.cohort}}"}[5m]))',
+          placeholder: `For example, ${exampleQuery}`,
           hint: cohortHint,
         })}
       {web &&

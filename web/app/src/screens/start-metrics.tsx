@@ -13,6 +13,7 @@ import {
   metricFormOf,
   metricOf,
   newMetricForm,
+  type PlanMetric,
   type Provider,
   queryErrors,
 } from "../plan-metric";
@@ -125,6 +126,13 @@ const LastValue = ({ of }: { of: KnownMetric["last"] }) =>
     <span class="muted">Not measured for this flag yet</span>
   );
 
+/** Query shows what a metric measures, because its name does not reveal the flag or service that it selects. */
+function Query({ of: { prometheus, web, burnRate, traffic } }: { of: PlanMetric }) {
+  const parts = [prometheus?.query, web?.source, web?.url, web?.path, web?.body, burnRate?.bad, traffic && `route ${traffic.route}`];
+  const text = parts.filter(Boolean).join(" ");
+  return text ? <code class="metric-origin metric-query">{text}</code> : null;
+}
+
 interface TableProps {
   known?: KnownMetric[];
   forms: MetricForm[];
@@ -164,6 +172,7 @@ export function MetricTable({ forms, known = [], change, runner }: TableProps) {
                   <span>
                     {knownOf(form)?.title ?? form.name}
                     <span class="metric-origin">{knownOf(form)?.origin}</span>
+                    {!knownOf(form)?.isPreselected && form.base && <Query of={form.base} />}
                   </span>
                 </label>
               ) : (

@@ -181,7 +181,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
       ? inputOf(change)
       : {
           controls: "",
-          custom: newPlanForm(catalog.known.filter((k) => k.isRecent).map((k) => k.metric)),
+          custom: newPlanForm(catalog.known.filter((k) => k.isPreselected).map((k) => k.metric)),
           chosen: templates
             .filter((t) => t.default)
             .map(selection)

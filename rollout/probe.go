@@ -2,14 +2,18 @@ package rollout
 
 import (
 	"context"
+	"strings"
 	"sync"
 
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
 // Probe measures each metric once, concurrently, and returns the results in order. r supplies the arguments of the queries, and need not be
-// stored. Probe sends exactly the requests that the controller would send for one measurement, so the caller must have checked that r may
-// start. Every metric must have a provider with an address; see Metric.Provider.
+// stored. Probe sends the requests that the controller would send for one measurement, so the caller must have checked that r may start.
+// Every metric must have a provider with an address; see Metric.Provider.
+//
+// The candidate usually has no data before the start, so a query that selects a variant is also sent for the stable variant.
+// Measurement.Stable is empty unless that variant has data.
 //
 // Missing data has the verdict VerdictNoData whatever the metric's noData setting, unless its conditions evaluate it. The results omit the
 // raw responses.
@@ -24,12 +28,37 @@ func (s Sources) Probe(ctx context.Context, environment string, r *model.Rollout
 			}
 			s.measureMetric(ctx, environment, r, nil, &spec, out)
 			out.Index, out.Raw, out.StableRaw = i, nil, nil
-			// A gate without a condition only needs a response.
-			if spec.BurnRate == nil && spec.SuccessCondition+spec.FailureCondition == "" && out.Measurement.Verdict == model.VerdictNoData {
-				out.Measurement.Verdict, out.Measurement.Detail = model.VerdictSuccessful, ""
+			hasCondition := spec.BurnRate != nil || spec.SuccessCondition+spec.FailureCondition != ""
+			switch m := &out.Measurement; {
+			case !hasCondition && m.Verdict == model.VerdictNoData: // a gate without a condition only needs a response
+				m.Verdict, m.Detail = model.VerdictSuccessful, ""
+			case hasCondition && (m.Verdict == model.VerdictNoData || m.Verdict != model.VerdictError && m.Stable == ""):
+				s.probeStable(ctx, environment, r, spec, m)
 			}
 		})
 	}
 	all.Wait()
 	return results
+}
+
+// probeStable measures the stable variant as if it were the candidate, and adds the result to the candidate's measurement.
+func (s Sources) probeStable(ctx context.Context, environment string, r *model.Rollout, spec model.Metric, into *model.Measurement) {
+	into.Stable = ""
+	// A web request that names only the candidate may act on it, for example by starting a smoke test.
+	provider := string(model.MustEncode([]any{spec.Prometheus, spec.Web, spec.BurnRate}))
+	if !strings.Contains(provider, "args.cohort") && (spec.Web != nil || !strings.Contains(provider, "args.candidate")) {
+		return
+	}
+	trial := *r
+	trial.Candidate, spec.GuardStable = r.Stable, false
+	var measured model.MetricMeasured
+	s.measureMetric(ctx, environment, &trial, nil, &spec, &measured)
+	switch stable := measured.Measurement; {
+	case stable.Verdict == model.VerdictError:
+		into.Detail = strings.TrimPrefix(into.Detail+"; the query of the stable variant failed: "+stable.Detail, "; ")
+	case stable.Verdict != model.VerdictNoData:
+		into.Stable, into.StableUnhealthy = stable.Value, stable.Verdict == model.VerdictFailed && !comparesStable(&spec)
+	case into.Verdict == model.VerdictNoData && into.Detail == stable.Detail:
+		into.Detail += ", also for the stable variant " + r.Stable
+	}
 }

@@ -23,9 +23,9 @@ func (s *probedSource) Query(_ context.Context, q rollout.Query) (rollout.Respon
 	defer s.mu.Unlock()
 	s.queried = append(s.queried, q.Address)
 	switch q.Address {
-	case "http://down/on":
+	case "http://down/on", "http://broken/off":
 		return rollout.Response{}, errors.New("connection refused")
-	case "http://empty/on", "http://status/on":
+	case "http://typo/on", "http://typo/off", "http://broken/on", "http://empty/on", "http://status/on":
 		return rollout.Response{}, nil
 	}
 	return rollout.Response{Value: 0.2, Raw: []byte(`{"value":0.2,"other":"field"}`)}, nil
@@ -50,5 +50,27 @@ func TestSources_Probe(t *testing.T) {
 		model.VerdictSuccessful, model.VerdictSuccessful}, verdicts)
 	require.Equal(t, "0.2", results[0].Measurement.Value)
 	require.ElementsMatch(t, []string{"http://good/on", "http://bad/on", "http://down/on", "http://empty/on", "http://status/on",
-		"http://both/on", "http://both/off"}, source.queried, "the stable cohort is queried only where the rollout would query it")
+		"http://both/on", "http://both/off", "http://good/off", "http://bad/off", "http://empty/off"}, source.queried)
+}
+
+func TestSources_ProbeMeasuresStableVariant(t *testing.T) {
+	r := model.NewRollout(&model.Plan{Flag: "f", Target: model.PlanTarget{Variant: "on"}}, model.TargetDefault, "off")
+	for _, c := range []struct {
+		url, condition, stable, detail string
+		unhealthy                      bool
+	}{
+		{"empty/{{args.cohort}}", "result > 0.5", "0.2", "no value$", false},
+		{"empty/{{args.cohort}}", "result > 0.1", "0.2", "no value$", true},
+		{"empty/{{args.cohort}}", "result >= stable", "0.2", "no value$", false},
+		{"empty/{{args.candidate}}", "result > 0.5", "", "no value$", false},
+		{"typo/{{args.cohort}}", "result > 0.5", "", "also for the stable variant off$", false},
+		{"broken/{{args.cohort}}", "result > 0.5", "", "stable variant failed: connection refused$", false},
+	} {
+		metrics := []*model.Metric{{FailureCondition: c.condition, Web: &model.Web{URL: "http://" + c.url}}}
+		got := rollout.Sources{Web: &probedSource{}}.Probe(t.Context(), "dev", r, metrics)[0].Measurement
+		require.Equal(t, model.VerdictNoData, got.Verdict, c)
+		require.Equal(t, c.stable, got.Stable, c)
+		require.Equal(t, c.unhealthy, got.StableUnhealthy, c)
+		require.Regexp(t, c.detail, got.Detail, c)
+	}
 }

@@ -56,24 +56,33 @@ func (rollouts Rollouts) addProbes(ctx context.Context, req Request, c rolloutSt
 			StableResult: measurement.EncodeResult(metrics[i], m.Stable),
 		}
 		out.Probes = append(out.Probes, probe)
-		switch m.Verdict {
-		case model.VerdictSuccessful:
-		case model.VerdictError:
-			out.Warnings = append(out.Warnings,
-				fmt.Sprintf("%s cannot be measured (a dry run waits at most %s): %s", names[i], probeTimeout, m.Detail))
-		case model.VerdictNoData:
-			if strings.Contains(m.Detail, phrase.SourceError) {
-				out.Warnings = append(out.Warnings, fmt.Sprintf("%s has no data: %s", names[i], m.Detail))
-				continue
-			}
-			out.Warnings = append(out.Warnings,
-				fmt.Sprintf("%s has no data: %s; check the query, unless it selects users of %s and there are none yet",
-					names[i], m.Detail, r.Candidate))
-		default:
-			out.Warnings = append(out.Warnings,
-				fmt.Sprintf("%s does not pass now: its value is %s", names[i], sentence.FormatResult(m.Value, metrics[i])))
+		if warning := probeWarning(metrics[i], m); warning != "" {
+			out.Warnings = append(out.Warnings, names[i]+" "+warning)
 		}
 	}
+}
+
+// probeWarning returns the warning that follows the name of a metric in a dry run, or "". A candidate without data is expected if the
+// stable variant has data.
+func probeWarning(spec *model.Metric, m model.Measurement) string {
+	noData := m.Verdict == model.VerdictNoData
+	switch {
+	case m.Verdict == model.VerdictError:
+		return fmt.Sprintf("cannot be measured (a dry run waits at most %s): %s", probeTimeout, m.Detail)
+	case noData && strings.Contains(m.Detail, phrase.SourceError):
+		return "has no data: " + m.Detail
+	case noData && m.Stable == "":
+		return "has no data: " + m.Detail + "; check the query's names and labels, and that it selects enough traffic"
+	case !noData && m.Verdict != model.VerdictSuccessful:
+		return "does not pass now: its value is " + sentence.FormatResult(m.Value, spec)
+	case strings.Contains(m.Detail, phrase.PathIgnored):
+		return "may check the wrong value: " + m.Detail
+	case m.StableUnhealthy:
+		return "already fails for the stable variant: its value is " + sentence.FormatResult(m.Stable, spec)
+	case strings.Contains(spec.Provider().Query, "vector(0)") && sentence.ParseResult(cmp.Or(m.Stable, m.Value), spec) == 0:
+		return "is exactly 0; unless there are no errors now, check the names and labels before `or vector(0)`, which hides a mistake"
+	}
+	return ""
 }
 
 // queriedMetrics returns the metrics and gates of a plan that send a request, each with a name such as "metric errors", and the names of

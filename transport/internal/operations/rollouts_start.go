@@ -138,6 +138,9 @@ func (rollouts Rollouts) startResponse(
 	ctx context.Context, req Request, c rolloutStart, name string, warnings []string, receipt *hoistv1.Receipt,
 ) (*hoistv1.StartRolloutResponse, error) {
 	out := &hoistv1.StartRolloutResponse{Warnings: warnings, Receipt: receipt}
+	if env, ok := rollouts.store.State().Environment(c.Tenant, c.Environment); ok && c.Plan != nil && receipt.GetChanged() {
+		out.Warnings = append(out.Warnings, lateRollbackWarnings(env, c.Plan)...)
+	}
 	var err error
 	switch {
 	case !receipt.GetChanged():

@@ -187,10 +187,12 @@ func TestRolloutDryRun_WarnsAboutQueriesThatDoNotPass(t *testing.T) {
 	f.putFlags(dev, checkoutFlagWith(t, checkoutServingOff))
 	for warning, m := range map[string]model.Measurement{
 		"": {Verdict: model.VerdictSuccessful},
+		"metric errors may check the wrong value: " + phrase.PathIgnored: {
+			Verdict: model.VerdictSuccessful, Detail: phrase.PathIgnored},
 		"metric errors does not pass now: its value is 7":                      {Verdict: model.VerdictFailed, Value: "7"},
 		"metric errors cannot be measured (a dry run waits at most 5s): reset": {Verdict: model.VerdictError, Detail: "reset"},
 		"metric errors has no data: " + phrase.SourceError:                     {Verdict: model.VerdictNoData, Detail: phrase.SourceError},
-		"metric errors has no data: empty; check the query, unless it selects users of on and there are none yet": {
+		"metric errors has no data: empty; check the query's names and labels, and that it selects enough traffic": {
 			Verdict: model.VerdictNoData, Detail: "empty"},
 	} {
 		plans.measurement = m
@@ -213,6 +215,45 @@ func TestRolloutDryRun_WarnsAboutQueriesThatDoNotPass(t *testing.T) {
 	f = newFixture(t)
 	f.putFlags(dev, checkoutFlagWith(t, checkoutServingOff))
 	require.Empty(t, dryRunRolloutStart(f, measuredCheckoutPlan, false, "").GetProbes(), "a server that cannot run queries")
+}
+
+func TestRolloutDryRun_ChecksQueryWithStableVariant(t *testing.T) {
+	t.Parallel()
+	plans := &probingPlans{}
+	f := newFixture(t, plans.install)
+	f.putFlags(dev, checkoutFlagWith(t, checkoutServingOff))
+	plan := editedCheckoutPlan(`"none"`, `{"background":{"metrics":[{"name":"errors","interval":"1m","failureCondition":"result[0] > 0.05",
+		"prometheus":{"source":"main","query":"errors{variant='{{args.cohort}}'} or vector(0)"}}]}}`)
+	for stable, warning := range map[string]string{
+		"[0.01]": "^$", "": "check the query", "[0]": "is exactly 0", "[0.5]": "already fails for the stable variant: its value is 0.5",
+	} {
+		plans.measurement = model.Measurement{Verdict: model.VerdictNoData, Stable: stable, StableUnhealthy: stable == "[0.5]"}
+		require.Regexp(t, warning, strings.Join(dryRunRolloutStart(f, plan, false, "").GetWarnings(), "\n"))
+	}
+}
+
+func TestRolloutStart_WarnsOfRollbackAfterFirstHold(t *testing.T) {
+	t.Parallel()
+	const counted = `"outcomes":{"metric":"sales"}`
+	const queried = `"failureLimit":3,"scope":"global","failureCondition":"result[0] > 1","prometheus":{"source":"main","query":"errors"}`
+	for _, c := range []struct{ hold, metric, want string }{
+		{"20s", counted, "at least 1m0s .* first hold is 20s: .*--window"}, {"5m", counted, ""},
+		{"20s", queried, "at least 30s .*failureLimit"}, {"5m", queried, ""},
+	} {
+		f := newFixture(t)
+		f.putFlags(dev, checkoutFlagWith(t, checkoutServingOff))
+		f.apply(salesMetricCommand())
+		plan := `{"name":"launch","environment":"dev","flag":"checkout","target":{"variant":"on"},"generate":{"list":[10,100],"hold":"` +
+			c.hold + `"},"analysis":{"background":{"metrics":[{"name":"m","interval":"10s",` + c.metric + `}]}}}`
+		for _, dryRun := range []bool{true, false} {
+			request := f.request(f.admin, &hoistv1.WriteOptions{DryRun: dryRun})
+			out, err := f.Rollouts.Start(t.Context(), request, &hoistv1.StartRolloutRequest{Plan: plan})
+			require.NoError(t, err)
+			warnings := strings.Join(out.GetWarnings(), "\n")
+			require.Equal(t, c.want != "", strings.Contains(warnings, "to roll back"), warnings)
+			require.Regexp(t, c.want, warnings)
+		}
+	}
 }
 
 func TestRolloutDryRun_QueriesOnlyForCallerWhoCouldStart(t *testing.T) {

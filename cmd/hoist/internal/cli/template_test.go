@@ -53,8 +53,8 @@ func TestRolloutStart_FromTemplate(t *testing.T) {
 	mustFail(t, failure.ExitUsage, "cannot be combined with a plan file", append(start, "-f", "plan.yaml")...)
 	require.Zero(t, requests.Load())
 
-	require.Regexp(t, `metric errors +Successful +0.01 +`+url+`/shop\?v=on`, mustRun(t, append(start, "--dry-run")...))
-	require.EqualValues(t, 1, requests.Load())
+	require.Regexp(t, `metric errors +Successful +0.01 \(stable 0.01\) +`+url+`/shop\?v=on`, mustRun(t, append(start, "--dry-run")...))
+	require.EqualValues(t, 2, requests.Load(), "one for each variant")
 	warnings := map[string]string{
 		"failing": "does not pass now: its value is 0.2", "empty": "has no data", "absent": "cannot be measured",
 	}

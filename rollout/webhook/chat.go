@@ -24,14 +24,18 @@ const (
 // formats maps the name of a format to the encoder of a notification's body.
 var formats = map[string]func(*fsm.Notification) ([]byte, error){formatJSON: Body, "slack": encodeSlack, "teams": encodeTeams}
 
-// isOmitted reports whether a notification is not sent in a format. Chat gets one message for each outcome of a guard, so it omits the
-// events that precede or repeat an outcome, unless the receiver's events name them without a wildcard.
+// isOmitted reports whether a notification is not sent in a format. Chat gets one message for each outcome of a guard and each weight of
+// a rollout, so it omits the events that precede or repeat them, unless the receiver's events name them without a wildcard.
 func isOmitted(format string, events []string, n *fsm.Notification) bool {
 	if cmp.Or(format, formatJSON) == formatJSON || slices.Contains(events, n.Kind) {
 		return false
 	}
-	var data struct{ FollowUp bool }
-	return n.Kind == "guard.started" || n.Kind == "guard.already-failing" || json.Unmarshal(n.Data, &data) == nil && data.FollowUp
+	var data struct {
+		FollowUp bool
+		Move     string
+	}
+	return n.Kind == "guard.started" || n.Kind == "guard.already-failing" ||
+		json.Unmarshal(n.Data, &data) == nil && (data.FollowUp || n.Kind == "rollout.holding" && data.Move == "advance")
 }
 
 // chatMessage is the human-readable form of a notification. It contains user input, so both chat formats use plain-text elements, which

@@ -227,6 +227,8 @@ func TestChat_ShowsSeveralRowsAsTable(t *testing.T) {
 
 func TestChat_GetsOneMessageForEachOutcome(t *testing.T) {
 	for _, format := range []string{"slack", "teams"} {
+		require.Empty(t, deliveredBody(t, format, changeNotification("rollout.holding", "rollout/a-7", `{"move":"advance"}`)))
+		require.NotEmpty(t, deliveredBody(t, format, changeNotification("rollout.holding", "rollout/a-7", `{"move":"promote"}`)))
 		require.Empty(t, deliveredBody(t, format, changeNotification("guard.started", "guard/7", `{}`)))
 		require.Empty(t, deliveredBody(t, format, changeNotification("guard.already-failing", "guard/7", `{}`)))
 		require.Empty(t, deliveredBody(t, format, changeNotification("guard.inconclusive", "guard/7", `{"followUp":true}`)))

@@ -41,7 +41,9 @@ func NextCommand(state *fsm.State, env *fsm.Environment, g *model.Guard) (purpos
 	case g.FailingAndLive() && !g.Mitigation && g.Restarted: // measuring once more would give the same result
 		purpose, command = undoCommand(state, env, g)
 		return purpose + ", if the earlier failure had another cause", command
-	case !g.Retained || slices.ContainsFunc(g.Objects, func(object string) bool { return isChangedAfter(env, object, g.Revision) }):
+	case slices.ContainsFunc(g.Objects, func(object string) bool { return isChangedAfter(env, object, g.Revision) }):
+		return "to close the guard, because a later write has changed what it measured", "hoist guard accept " + g.ID
+	case !g.Retained:
 		return "to keep the write", "hoist guard accept " + g.ID
 	case g.FailingAndLive():
 		return "when the incident is over", measure

@@ -42,7 +42,8 @@ func TestWaitForClients_KeepsRolloutRecordAloneOnStdout(t *testing.T) {
 	require.Contains(t, got.Stderr, "no client of dev is known")
 
 	again := hoisttest.Run(t, start...)
-	require.Equal(t, "the flag already serves the target: nothing to roll out\n", again.Stdout)
+	require.True(t, json.Valid([]byte(again.Stdout)), again.Stdout)
+	require.Contains(t, again.Stderr, "nothing to roll out")
 	require.Contains(t, again.Stderr, "no client of dev is known")
 }
 

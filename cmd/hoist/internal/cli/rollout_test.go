@@ -35,12 +35,47 @@ func TestRolloutRetry_WaitsForResult(t *testing.T) {
 	id := strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name"))
 	mustRun(t, "rollout", "abort", id)
 	mustRun(t, "rollout", "retry", id, "--wait", "--dry-run")
-	mustFail(t, failure.ExitPaused, "needs an operator: hold", "rollout", "retry", "beta", "--wait")
+	got := mustFail(t, failure.ExitPaused, "needs an operator: hold", "rollout", "retry", "beta", "--wait")
+	var r rolloutSummary
+	require.NoError(t, json.Unmarshal([]byte(got.Stdout), &r))
+	require.Equal(t, "paused", r.Verdict)
+	require.Contains(t, got.Stderr, "step 1")
+	require.NotContains(t, got.Stderr, "aborted", "an event of the previous attempt")
+
+	mustRun(t, "rollout", "abort", id)
+	got = mustFail(t, failure.ExitPaused, "needs an operator: hold", "rollout", "retry", "beta", "--wait", "-o", "json")
+	require.True(t, json.Valid([]byte(got.Stdout)), got.Stdout)
+	require.Contains(t, got.Stdout, `"receipt"`)
 
 	mustRun(t, "rollout", "abort", id)
 	mustRun(t, "rollout", "start", "-f", writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
 	mustRun(t, "rollout", "abort", "beta")
 	mustFail(t, failure.ExitTimeout, "the rollout continues", "rollout", "retry", "beta", "--wait", "--timeout", "3s")
+}
+
+func TestRolloutWait_LeadsPipelineToResult(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	plan := writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1s}, {hold: {}}, {hold: 1h}]\nanalysis: none\n")
+	got := mustFail(t, failure.ExitPaused, "needs an operator: hold", "rollout", "start", "-f", plan, "--wait")
+	id := strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name"))
+	advice := "hoist rollout status " + id + " --wait"
+	require.Contains(t, got.Stderr, "hoist rollout promote "+id+" && "+advice)
+	require.NotContains(t, got.Stderr, "holding")
+	for _, action := range []string{"promote", "pause", "resume"} {
+		got = runHoist(t, "rollout", action, id, "--wait")
+		require.Zero(t, got.Code, got.Stderr)
+		require.Equal(t, action != "pause", strings.Contains(got.Stderr, advice), got.Stderr)
+	}
+	require.NotContains(t, runHoist(t, "rollout", "promote", id, "--full", "--reason", "verified", "--wait").Stderr, advice)
+
+	var r rolloutSummary
+	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "rollout", "start", "-f", plan, "--wait")), &r))
+	require.Equal(t, "completed", r.Verdict)
+	mustFail(t, failure.ExitConflict, "hoist flag undo beta -e dev", "rollout", "abort", id)
+	mustRun(t, "flag", "undo", "beta", "-e", "dev")
+	require.Contains(t, mustRun(t, "eval", "beta", "-c", "targetingKey=u"), "false")
 }
 
 // Exit codes for pipelines: completed 0, rolled back 6, paused 10, timed out 7, frozen 5, invalid plan 2.

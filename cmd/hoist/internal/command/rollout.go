@@ -1,4 +1,4 @@
-// This file maps the results of rollouts to exit codes, and waits for the rollouts that a change request or a retry has started.
+// This file maps the results of rollouts to exit codes, and waits for the rollouts that a change request has started.
 
 package command
 
@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"time"
 
 	"connectrpc.com/connect"
 
@@ -85,22 +84,6 @@ func findRolloutOfChange(all []*hoistv1.Rollout, c *hoistv1.Change, key string) 
 	return running
 }
 
-// AwaitRetriedRollout returns the result of the attempt that a retry has started. A limit of 0 means none.
-func (a *App) AwaitRetriedRollout(ctx context.Context, n *remote.Node, retried *hoistv1.MoveRolloutResponse, limit time.Duration) error {
-	// This read waits for the retry. A server that lags would otherwise report the result of the previous attempt.
-	current, err := n.Rollouts.Get(ctx, &hoistv1.GetRolloutRequest{Environment: n.Environment, Id: retried.GetRollout().GetId(),
-		Read: &hoistv1.ReadOptions{Epoch: retried.GetReceipt().GetEpoch(), MinRevision: retried.GetReceipt().GetRevision()}})
-	if err != nil {
-		return err
-	}
-	if limit > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, limit)
-		defer cancel()
-	}
-	return a.awaitRolloutResult(ctx, n, current.GetRollout())
-}
-
 // awaitRolloutResult follows a rollout until it ends, needs an operator, or ctx expires.
 func (a *App) awaitRolloutResult(ctx context.Context, n *remote.Node, last *hoistv1.Rollout) error {
 	if last.GetEndedAt() == nil {
@@ -136,7 +119,7 @@ func RolloutResult(r *hoistv1.Rollout, status string, throughPause bool) error {
 		return &failure.Error{
 			Code:    failure.ExitPaused,
 			Message: "the rollout is paused and needs an operator: " + r.GetReason(),
-			Try:     ContinueCommand(r) + ", or hoist rollout abort " + id,
+			Try:     ContinueCommand(r) + " && hoist rollout status " + id + " --wait, or hoist rollout abort " + id,
 		}
 	}
 	return &failure.Error{

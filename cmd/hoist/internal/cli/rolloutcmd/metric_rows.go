@@ -38,6 +38,9 @@ func readMetric(m *hoistv1.RolloutMetric) metricReading {
 	if len(numbers) > 0 {
 		newest := m.GetMeasurements()[len(numbers)-1]
 		r.value, r.detail = sentence.FormatResult(newest.GetValue(), spec), newest.GetDetail()
+		if row, isBurnRate := decidingBurnRow(newest); isBurnRate {
+			r.value = row
+		}
 		if stable := sentence.FormatResult(newest.GetStable(), spec); stable != "" && r.value != "" {
 			r.value += " (stable " + stable + ")"
 		}
@@ -68,6 +71,17 @@ func readMetric(m *hoistv1.RolloutMetric) metricReading {
 		r.trend = strings.TrimSpace(r.trend + " " + output.Count(int(m.GetFailed()), "failure"))
 	}
 	return r
+}
+
+// decidingBurnRow returns one pair of windows from the value of a burn rate: the pair that exceeded its limit, with which the value ends,
+// or else the shortest pair.
+func decidingBurnRow(m *hoistv1.RolloutMeasurement) (row string, isBurnRate bool) {
+	rows := strings.Split(m.GetValue(), "; ")
+	row = rows[0]
+	if v := model.Verdict(m.GetVerdict()); v == model.VerdictFailed || v == model.VerdictInconclusive {
+		row = rows[len(rows)-1]
+	}
+	return row, strings.HasPrefix(rows[0], "1h/5m: ")
 }
 
 // addMetrics adds a row for each metric with its value, limit and trend, and then the details of those that did not pass.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -36,7 +37,9 @@ func rolloutPromoteCommand(a *command.App) *cobra.Command {
 		Use:   "promote ID",
 		Short: "Advance to the next step; --full completes the rollout immediately",
 		Long: `End the current step and advance to the next one. --full skips all remaining steps and serves the candidate to all users; it requires --reason
-and is recorded as a manual override.`,
+and is recorded as a manual override.
+
+--wait waits only for the servers to apply the write. To wait for the result of the rollout, run hoist rollout status ID --wait.`,
 		Example: "  hoist rollout promote checkout-42\n  hoist rollout promote checkout-42 --full --reason \"verified by hand\"",
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason, recorded with the rollout and in the audit log")
@@ -81,6 +84,13 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 				f.Try = fmt.Sprintf("hoist flag unkill %s -e %s%s  # then retry", before.GetFlag(), n.Environment, a.Target.Options)
 				return f
 			}
+			if f := failure.From(err); action() == "abort" && f.Code == failure.ExitConflict {
+				if r, err := getRollout(ctx, n, args[0]); err == nil && model.Phase(r.GetPhase()) == model.PhaseCompleted {
+					f.Message = "rollout " + r.GetId() + " has completed; undo reverts it, unless the flag has been edited since"
+					f.Try = fmt.Sprintf("hoist flag undo %s -e %s%s", r.GetFlag(), n.Environment, a.Target.Options)
+					return f
+				}
+			}
 			return err
 		}
 		if noData := string(model.ReasonNoData); before.GetReason() == noData && response.GetRollout().GetReason() == noData {
@@ -91,13 +101,16 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 			})
 		}
 		receipt := response.GetReceipt()
-		followsRetry := action() == "retry" && w.Wait && !receipt.GetDryRun() && receipt.GetChangeId() == ""
-		w.Wait = w.Wait && !followsRetry // it then waits for the rollout, and not for the servers
-		if err := a.Report(ctx, n, w, response, "rollout "+args[0]+" "+pastTense); err != nil {
+		isApplied, result := !receipt.GetDryRun() && receipt.GetChangeId() == "", "rollout "+args[0]+" "+pastTense
+		if action() == "retry" && w.Wait && isApplied {
+			return awaitRetry(ctx, a, n, w, response, result, a.WaitLimit(c))
+		}
+		if err := a.Report(ctx, n, w, response, result); err != nil {
 			return err
 		}
-		if followsRetry {
-			return a.AwaitRetriedRollout(ctx, n, response, a.WaitLimit(c))
+		if r := response.GetRollout(); w.Wait && isApplied && action() != "pause" && model.Phase(r.GetPhase()).Live() {
+			a.Notef("note: the rollout continues and can still fail; --wait has only waited for the servers to apply this write")
+			a.Notef("to wait for its result: hoist rollout status %s --wait -e %s%s", r.GetId(), n.Environment, a.Target.Options)
 		}
 		for _, x := range response.GetRollout().GetWaits() {
 			if m := action(); m == "resume" || m == "approve" { // the rollout is still blocked
@@ -111,6 +124,31 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 		c.Flags().Lookup("wait").Usage = "wait until the rollout ends or needs an operator, and return its result as the exit code"
 	}
 	return c
+}
+
+// awaitRetry reports a retry, and follows the new attempt as "rollout start --wait" does. With -o json or yaml, the only document on
+// standard output is the response to the retry. A limit of 0 means none.
+func awaitRetry(
+	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, retried *hoistv1.MoveRolloutResponse, result string,
+	limit time.Duration,
+) (err error) {
+	w.Wait, w.PrintsRecord = false, a.Output == "table" // it waits for the rollout, and not for the servers
+	receipt, id := retried.GetReceipt(), retried.GetRollout().GetId()
+	if w.PrintsRecord {
+		a.Notef("%s at revision %d", result, receipt.GetRevision())
+		err = a.AwaitClients(ctx, n, w, retried)
+	} else {
+		err = a.Report(ctx, n, w, retried, result)
+	}
+	if err != nil {
+		return err
+	}
+	// This read waits for the retry. A server that lags would otherwise report the result of the previous attempt.
+	if _, err := n.Rollouts.Get(ctx, &hoistv1.GetRolloutRequest{Environment: n.Environment, Id: id,
+		Read: &hoistv1.ReadOptions{Epoch: receipt.GetEpoch(), MinRevision: receipt.GetRevision()}}); err != nil {
+		return err
+	}
+	return awaitRollout(ctx, a, n, id, true, &waitOptions{timeout: limit, fromRevision: receipt.GetRevision(), noRecord: !w.PrintsRecord})
 }
 
 func isKilledFlag(p *hoistv1.Problem) bool { return p.GetCode() == "rollout.killed" }

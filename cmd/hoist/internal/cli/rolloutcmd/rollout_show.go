@@ -158,7 +158,11 @@ func metricLines(indent string, m *hoistv1.RolloutMetric) []string {
 	list := m.GetMeasurements()
 	for i := max(0, len(list)-3); i < len(list); i++ {
 		x, newest := list[i], i == len(list)-1
-		if x.GetValue() == "" && newest {
+		if row, isBurnRate := decidingBurnRow(x); isBurnRate {
+			if newest {
+				lines[0] += "  " + row + " " + x.GetVerdict()
+			}
+		} else if x.GetValue() == "" && newest {
 			lines[0] += "  " + x.GetVerdict()
 		} else if x.GetValue() != "" && (newest || x.GetVerdict() != string(model.VerdictUndecided)) {
 			lines[0] += "  " + measurementText(x)

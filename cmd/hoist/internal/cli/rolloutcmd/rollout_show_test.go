@@ -37,3 +37,13 @@ func TestRolloutStatusLines_ExplainMissingDataOnce(t *testing.T) {
 	require.Equal(t, 1, strings.Count(status, detail), status)
 	require.Contains(t, status, ": no data for errors\n")
 }
+
+func TestMetricLines_ShowOnlyDecidingBurnRate(t *testing.T) {
+	const fast, slow = "1h/5m: 7.00 7.00 of 14.4", "6h/30m: 7.00 7.00 of 6"
+	for verdict, want := range map[string]string{"Successful": fast, "Failed": slow} {
+		x := &hoistv1.RolloutMeasurement{Value: fast + "; " + slow, Verdict: verdict}
+		m := &hoistv1.RolloutMetric{Measurements: []*hoistv1.RolloutMeasurement{x, x}}
+		require.Regexp(t, "without data  "+want+" "+verdict+"$", metricLines("", m)[0])
+		require.Equal(t, want, readMetric(m).value)
+	}
+}

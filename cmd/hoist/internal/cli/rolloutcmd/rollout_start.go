@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/rollout"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -50,7 +51,7 @@ func rolloutStartCommand(a *command.App) *cobra.Command {
 		Short:       "Start a rollout from a template or a plan file; with --wait, wait until it ends",
 		Long: `Start a rollout. With --flag, the plan comes from the environment's default template, or from --template; give --variant for a flag and --value
 for a config. With -f, the plan comes from a file in YAML or JSON (see docs/reference/rollout-plans.md). --dry-run runs each query of the plan
-once on the server, and shows its value or warns.
+on the server, for the new and the stable variant, and shows the values or warns.
 
 With --wait the command returns when the rollout ends, when it needs an operator, or when --timeout expires, and prints one JSON record of the
 outcome. Exit codes: 0 completed, 6 aborted or rolled back, 7 timed out while the rollout continues, 10 paused and waiting for an operator,
@@ -72,7 +73,9 @@ A small plan. The flag's default must serve a single variant, which becomes the 
           failureCondition: result[0] > 0.05
           prometheus:
             address: http://prometheus:9090
-            query: sum(rate(errors_total{variant="{{args.cohort}}"}[2m])) / sum(rate(requests_total{variant="{{args.cohort}}"}[2m]))`,
+            query: |                # has no data until the window has 100 requests
+              (sum(increase(flag_request_seconds_count{flag="{{args.flag}}", variant="{{args.cohort}}", code=~"5.."}[5m])) or vector(0))
+              / (sum(increase(flag_request_seconds_count{flag="{{args.flag}}", variant="{{args.cohort}}"}[5m])) >= 100)`,
 		Example: "  hoist rollout start --flag checkout --variant on\n  hoist rollout start --flag query.timeout --value 60s --template careful --dry-run\n" +
 			"  hoist rollout start -f plan.yaml --wait --timeout 2h",
 		Args: command.Takes(),
@@ -112,7 +115,7 @@ A small plan. The flag's default must serve a single variant, which becomes the 
 			if err != nil {
 				return err
 			}
-			return reportStart(cmd.Context(), a, n, &w, write, started)
+			return reportStart(cmd.Context(), a, n, &w, write, request, started)
 		},
 	}
 	f := c.Flags()
@@ -128,7 +131,8 @@ A small plan. The flag's default must serve a single variant, which becomes the 
 
 // reportStart reports a new rollout, or why none was started, and with --wait follows it.
 func reportStart(
-	ctx context.Context, a *command.App, n *remote.Node, w *waitOptions, write *command.Writing, started *hoistv1.StartRolloutResponse,
+	ctx context.Context, a *command.App, n *remote.Node, w *waitOptions, write *command.Writing,
+	request *hoistv1.StartRolloutRequest, started *hoistv1.StartRolloutResponse,
 ) error {
 	if started.GetReceipt().GetDryRun() {
 		return reportDryRun(a, started)
@@ -145,8 +149,11 @@ func reportStart(
 	switch {
 	case started.GetReceipt().GetChangeId() != "":
 		return a.Report(ctx, n, write, started, "")
+	case r == nil && w.wait:
+		a.Notef(alreadyServed)
+		return cmp.Or(printServedSummary(a, request), a.AwaitClients(ctx, n, write, started))
 	case r == nil:
-		fmt.Fprintln(a.Stdout, "the flag already serves the target: nothing to roll out")
+		fmt.Fprintln(a.Stdout, alreadyServed)
 		return a.AwaitClients(ctx, n, write, started)
 	case w.wait:
 		a.Notef("rollout %s %s", r.GetId(), result)
@@ -162,13 +169,32 @@ func reportStart(
 	return a.AwaitClients(ctx, n, write, started)
 }
 
+const alreadyServed = "the flag already serves the target: nothing to roll out"
+
+// printServedSummary prints the record of --wait for a start that needed no rollout, such as that of a repeated pipeline.
+func printServedSummary(a *command.App, request *hoistv1.StartRolloutRequest) error {
+	summary := rolloutSummary{Verdict: "completed", Weight: 100, Cause: alreadyServed,
+		Flag: request.GetFromTemplate().GetFlag(), Candidate: request.GetFromTemplate().GetVariant()}
+	if request.GetPlan() != "" {
+		plan, err := rollout.ParsePlan([]byte(request.GetPlan()))
+		if err != nil {
+			return err
+		}
+		summary.Flag, summary.Candidate = plan.Flag, plan.Target.Variant
+	}
+	return printSummary(a, summary)
+}
+
 // reportDryRun shows the result of each query. A query that does not pass is a warning and not an error, because a candidate without users
 // has no data yet.
 func reportDryRun(a *command.App, started *hoistv1.StartRolloutResponse) error {
 	if a.Output == "table" && len(started.GetProbes()) > 0 {
 		var rows [][]string
 		for _, p := range started.GetProbes() {
-			rows = append(rows, []string{p.GetName(), p.GetVerdict(), cmp.Or(resultsText(p), "-"), p.GetQuery()})
+			if p.GetValue() == "" || p.GetVerdict() == string(model.VerdictNoData) {
+				p.Value, p.Result = "-", nil
+			}
+			rows = append(rows, []string{p.GetName(), p.GetVerdict(), resultsText(p), strings.Join(strings.Fields(p.GetQuery()), " ")})
 		}
 		output.Table(a.Stdout, []string{"NAME", "VERDICT", "VALUE", "QUERY"}, rows)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -22,6 +23,8 @@ type waitOptions struct {
 	wait         bool
 	timeout      time.Duration // for the whole wait; 0: no limit
 	throughPause bool          // keep waiting while the rollout needs an operator
+	fromRevision uint64        // earlier events are not printed
+	noRecord     bool          // standard output already has another document
 }
 
 func (w *waitOptions) addFlags(c *cobra.Command) {
@@ -49,28 +52,32 @@ func awaitRollout(ctx context.Context, a *command.App, n *remote.Node, id string
 	printed := uint64(0)
 	err := a.FollowRollout(ctx, n, id, reached, func(r *hoistv1.Rollout) bool {
 		last = r
-		printed = printNewEvents(a, r, printed)
+		printed = printNewEvents(a, r, printed, w.fromRevision)
 		return w.throughPause || !r.GetNeedsHuman()
 	})
 	if err != nil && (last == nil || !errors.Is(err, context.DeadlineExceeded)) {
 		return err
 	}
-	record, marshalErr := json.MarshalIndent(summarizeRollout(last), "", "  ")
-	if marshalErr != nil {
-		return marshalErr
+	if !w.noRecord {
+		if err := printSummary(a, summarizeRollout(last)); err != nil {
+			return err
+		}
 	}
-	fmt.Fprintln(a.Stdout, string(record))
 	a.WarnOfLaggingEdges(ctx, n, last)
 	return rolloutExitError(last, w.throughPause)
 }
 
-// printNewEvents prints the events after seq to standard error and returns the last sequence number.
-func printNewEvents(a *command.App, r *hoistv1.Rollout, seq uint64) uint64 {
+// printNewEvents prints the events after seq to standard error and returns the last sequence number. It omits the start of
+// a hold, which only repeats the weight of the preceding step.
+func printNewEvents(a *command.App, r *hoistv1.Rollout, seq, fromRevision uint64) uint64 {
 	for _, e := range r.GetEvents() {
 		if e.GetSeq() <= seq {
 			continue
 		}
 		seq = e.GetSeq()
+		if e.GetRevision() < fromRevision || e.GetKind() == "holding" && e.GetMove() == string(model.RolloutActionAdvance) {
+			continue
+		}
 		if output.IsTerminal(a.Stderr) && r.GetSummary() != "" { // an older server sends no sentences
 			p := a.NewPageFor(a.Stderr)
 			p.Item(output.Faint.Of(output.TimeOfDay(e.GetAt().AsTime())+"  "), output.Plain.Of(e.GetSummary()))
@@ -129,6 +136,14 @@ type metricSummary struct {
 	Failed     int32  `json:"failed"`
 	Last       string `json:"last,omitempty"`
 	Query      string `json:"query,omitempty"`
+}
+
+func printSummary(a *command.App, summary rolloutSummary) error {
+	record, err := json.MarshalIndent(summary, "", "  ")
+	if err == nil {
+		fmt.Fprintln(a.Stdout, string(record))
+	}
+	return err
 }
 
 // summarizeRollout extracts the outcome, the last measurement of every metric, and each manual override.

@@ -17,12 +17,12 @@ analysis:
         interval: 30s
         initialDelay: 60s
         failureCondition: result[0] > 0.05
-        successCondition: result[0] <= 0.02   # between the two: a person decides
+        successCondition: result[0] <= 0.02   # between the two: an operator decides
         failureLimit: 1
         inconclusiveLimit: 3
-        guardStable: true                     # both cohorts broken: it waits instead of going back
+        guardStable: true                     # if both variants fail, it pauses instead of rolling back
         prometheus:
           address: http://127.0.0.1:9090
-          query: |
-            (sum(rate(http_requests_total{hoist_flag="{{args.flag}}",hoist_variant="{{args.cohort}}",code=~"5.."}[2m])) or vector(0))
-            / sum(rate(http_requests_total{hoist_flag="{{args.flag}}",hoist_variant="{{args.cohort}}"}[2m]))
+          query: |                            # has no data until the window has 100 requests
+            (sum(increase(flag_request_seconds_count{flag="{{args.flag}}", variant="{{args.cohort}}", code=~"5.."}[5m])) or vector(0))
+            / (sum(increase(flag_request_seconds_count{flag="{{args.flag}}", variant="{{args.cohort}}"}[5m])) >= 100)

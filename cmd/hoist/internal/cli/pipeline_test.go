@@ -47,7 +47,7 @@ func TestExamplePipeline_FailsWithUnhealthyCanary_Long(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			prometheus := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				value := "0.001"
-				if r.ParseForm() == nil && strings.Contains(r.Form.Get("query"), `hoist_variant="on"`) {
+				if r.ParseForm() == nil && strings.Contains(r.Form.Get("query"), `variant="on"`) {
 					value = c.candidate
 				}
 				w.Header().Set("Content-Type", "application/json")

@@ -44,7 +44,7 @@ func startShopMetrics() (*shopMetrics, error) {
 		return nil, fmt.Errorf("starting the demo's metrics endpoint: %w", err)
 	}
 	m := &shopMetrics{listener: listener, requests: map[cohort][]shopRequest{}, firstBad: map[string]time.Time{},
-		queryPattern: regexp.MustCompile(`^shop_error_ratio\{hoist_flag="([^"]+)",hoist_variant="([^"]+)"\}$`)}
+		queryPattern: regexp.MustCompile(`^shop_error_ratio\{flag="([^"]+)",variant="([^"]+)"\}$`)}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/api/v1/query", m.query)
 	m.server = &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
@@ -117,7 +117,7 @@ func (m *shopMetrics) query(w http.ResponseWriter, r *http.Request) {
 	if match == nil {
 		w.WriteHeader(http.StatusBadRequest)
 		fmt.Fprint(w,
-			`{"status":"error","errorType":"bad_data","error":"the demo supports only shop_error_ratio{hoist_flag=…,hoist_variant=…}"}`)
+			`{"status":"error","errorType":"bad_data","error":"the demo supports only shop_error_ratio{flag=…,variant=…}"}`)
 		return
 	}
 	type sample struct {
@@ -126,7 +126,7 @@ func (m *shopMetrics) query(w http.ResponseWriter, r *http.Request) {
 	}
 	samples := []sample{}
 	if share, ok := m.ratio(match[1], match[2]); ok {
-		samples = append(samples, sample{map[string]string{"hoist_flag": match[1], "hoist_variant": match[2]},
+		samples = append(samples, sample{map[string]string{"flag": match[1], "variant": match[2]},
 			[2]any{float64(time.Now().UnixMilli()) / 1000, fmt.Sprintf("%.6f", share)}})
 	}
 	// fails only if the client has disconnected

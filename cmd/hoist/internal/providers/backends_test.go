@@ -65,16 +65,14 @@ func startPrometheus(t *testing.T) metricBackend {
 	}
 	first := time.Now().Add(-24 * time.Hour).Truncate(time.Hour)
 	timeOf := func(scenario int) int64 { return first.Unix() + int64(scenario)*900 }
+	failed := func(c canaryTraffic) int { return c.errors }
+	succeeded := func(c canaryTraffic) int { return min(c.total, max(c.total-c.errors, 0)) }
 	var samples strings.Builder
 	for series, count := range map[string]func(canaryTraffic) int{
-		`errors_total{variant="new"}`:   func(c canaryTraffic) int { return c.errors },
-		`requests_total{variant="new"}`: func(c canaryTraffic) int { return c.total },
-		`http_errors_total`:             func(c canaryTraffic) int { return c.errors },
-		// The application of the pipeline example counts its errors among the requests.
-		`http_requests_total{hoist_flag="f",hoist_variant="new",code="500"}`: func(c canaryTraffic) int { return c.errors },
-		`http_requests_total{hoist_flag="f",hoist_variant="new",code="200"}`: func(c canaryTraffic) int {
-			return min(c.total, max(c.total-c.errors, 0))
-		},
+		`flag_request_seconds_count{flag="f",variant="new",code="500"}`: failed,
+		`flag_request_seconds_count{flag="f",variant="new",code="200"}`: succeeded,
+		`http_requests_total{code="500"}`:                               failed,
+		`http_requests_total{code="200"}`:                               succeeded,
 	} {
 		for i, s := range sourceScenarios {
 			for n := 0; n <= 24 && count(s.canaryTraffic) >= 0; n++ {
@@ -82,8 +80,20 @@ func startPrometheus(t *testing.T) metricBackend {
 			}
 		}
 	}
+	address := startPrometheusWithSamples(t, samples.String())
+	return func(_ *testing.T, i int) http.Handler {
+		return newForwardingProxy(address, "/api/v1/query", func(form url.Values) {
+			if form.Set("time", fmt.Sprint(timeOf(i))); sourceScenarios[i].name == errorResponseScenario {
+				form.Set("query", form.Get("query")+")")
+			}
+		})
+	}
+}
+
+// startPrometheusWithSamples runs a Prometheus that has samples in the OpenMetrics format, and returns its address.
+func startPrometheusWithSamples(t *testing.T, samples string) string {
 	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "samples"), []byte(samples.String()+"# EOF\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "samples"), []byte(samples+"# EOF\n"), 0o600))
 	output, err := exec.Command("promtool", "tsdb", "create-blocks-from", "openmetrics", filepath.Join(dir, "samples"),
 		filepath.Join(dir, "data")).CombinedOutput()
 	require.NoError(t, err, "%s", output)
@@ -92,13 +102,7 @@ func startPrometheus(t *testing.T) metricBackend {
 	startServerProcess(t, "http://"+addresses[0]+"/-/ready", "prometheus", "--config.file="+os.DevNull,
 		"--storage.tsdb.path="+filepath.Join(dir, "data"),
 		"--web.listen-address="+addresses[0])
-	return func(_ *testing.T, i int) http.Handler {
-		return newForwardingProxy(addresses[0], "/api/v1/query", func(form url.Values) {
-			if form.Set("time", fmt.Sprint(timeOf(i))); sourceScenarios[i].name == errorResponseScenario {
-				form.Set("query", form.Get("query")+")")
-			}
-		})
-	}
+	return addresses[0]
 }
 
 // startInfluxDB runs an InfluxDB, and gives each scenario its own database.
@@ -128,12 +132,12 @@ wal-dir = "%[3]s/wal"
 	return func(t *testing.T, i int) http.Handler {
 		s, database := sourceScenarios[i], fmt.Sprint("shop", i)
 		if s.name != errorResponseScenario {
-			points := "requests,variant=old total=100i\n"
+			points := "requests,flag=f,variant=old total=100i\n"
 			if s.total >= 0 {
-				points += fmt.Sprintf("requests,variant=new total=%di\n", s.total)
+				points += fmt.Sprintf("requests,flag=f,variant=new total=%di\n", s.total)
 			}
 			if s.errors >= 0 {
-				points += fmt.Sprintf("requests,variant=new errors=%di\n", s.errors)
+				points += fmt.Sprintf("requests,flag=f,variant=new errors=%di\n", s.errors)
 			}
 			require.EventuallyWithT(t, func(t *assert.CollectT) { // a server that has just started may still reject them
 				mustPost(t, base+"/query?q=CREATE+DATABASE+"+database, "")

@@ -20,6 +20,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/leader/querywindow"
 	"github.com/hoistflags/hoist/rollout"
 	"github.com/hoistflags/hoist/rollout/access"
 )
@@ -55,6 +56,7 @@ type sourceScenario struct {
 
 const (
 	errorResponseScenario = "error reply"
+	fewRequestsScenario   = "few requests"
 	throttlingScenario    = "throttling"
 )
 
@@ -65,6 +67,7 @@ var sourceScenarios = []sourceScenario{
 	{"no error series", canaryTraffic{-1, 100}, model.PhaseCompleted},
 	{"zero requests", canaryTraffic{0, 0}, model.PhasePaused},
 	{"zero requests and no error series", canaryTraffic{-1, 0}, model.PhasePaused},
+	{fewRequestsScenario, canaryTraffic{0, 3}, model.PhasePaused},
 	{"no series", canaryTraffic{-1, -1}, model.PhasePaused},
 	{"errors without a completed request", canaryTraffic{30, 0}, model.PhaseRolledBack},
 	{errorResponseScenario, canaryTraffic{0, 100}, ""},
@@ -114,18 +117,20 @@ func TestRecipes_DecideRollouts(t *testing.T) {
 	const basic = "Basic aG9pc3Q6dGhlLXNlY3JldA=="
 	prometheus, influxDB := startPrometheus(t), startInfluxDB(t)
 	recipes := map[string]recipe{
-		"Metric sources": {nil, []string{"^POST /api/v1/query[?]nocache=1 ", "variant%3D%22new%22"}, prometheus, "parse error"},
+		"Metric sources": {nil, []string{"^POST /api/v1/query([?]nocache=1)? ", "variant%3D%22new%22"}, prometheus, "parse error"},
 		"Datadog": {nil, []string{
-			"^POST /api/v2/query/scalar ", `Dd-Api-Key:\[the-secret\]`, `Dd-Application-Key:\[the-secret\]`, `shop.errors\{variant:new\}`,
+			"^POST /api/v2/query/scalar ", `Dd-Api-Key:\[the-secret\]`, `Dd-Application-Key:\[the-secret\]`, `shop.errors\{flag:f,variant:new\}`,
 		},
 			mockDatadog, "unable to parse"},
 		"New Relic": {
 			nil, []string{"^POST /graphql ", `Api-Key:\[the-secret\]`, `Content-Type:\[application/json\]`, "variant = 'new'"},
 			mockNewRelic, "NRQL Syntax Error",
 		},
-		"Mimir": {nil, []string{"^POST /prometheus/api/v1/query[?]nocache=1 ", `X-Scope-Orgid:\[shop\]`, basic}, prometheus, "parse error"},
+		"Mimir": {
+			nil, []string{"^POST /prometheus/api/v1/query([?]nocache=1)? ", `X-Scope-Orgid:\[shop\]`, basic}, prometheus, "parse error",
+		},
 		"Amazon Managed Service for Prometheus": {nil, []string{
-			"^POST /workspaces/ws-[^/]+/api/v1/query[?]nocache=1 ", `AWS4-HMAC-SHA256 Credential=AKID/\d+/eu-west-1/aps/aws4_request`,
+			"^POST /workspaces/ws-[^/]+/api/v1/query([?]nocache=1)? ", `AWS4-HMAC-SHA256 Credential=AKID/\d+/eu-west-1/aps/aws4_request`,
 		},
 			prometheus, "parse error"},
 		"InfluxDB": {nil, []string{`^GET /query\?db=shop&q=SELECT%20\S*'new'\S*%3E`, basic}, influxDB, "database not found"},
@@ -143,6 +148,9 @@ func TestRecipes_DecideRollouts(t *testing.T) {
 			r.blocks = manualYAMLBlocks(t, name)
 		}
 		for i, s := range sourceScenarios {
+			if name == "docs/guides/guards.md" && s.name == fewRequestsScenario {
+				continue // a guard shortens its window, and reports missing data as critical
+			}
 			t.Run(name+"/"+s.name, func(t *testing.T) { r.testRolloutAgainstSource(t, s, r.backend(t, i)) })
 		}
 	}
@@ -193,6 +201,7 @@ func (r recipe) testRolloutAgainstSource(t *testing.T, s sourceScenario, source 
 	require.Empty(t, rollout.Warnings(plan))
 	for _, m := range plan.Metrics() {
 		require.NoError(t, registry.Allows(m.Provider()))
+		require.True(t, querywindow.Of(nil, m).CanShorten(), "hoist cannot read the window")
 	}
 	plan.Analysis.Background.Metrics = plan.Analysis.Background.Metrics[:1]
 
@@ -217,9 +226,17 @@ func (r recipe) testRolloutAgainstSource(t *testing.T, s sourceScenario, source 
 	}
 }
 
-// runRollout acts as the controller of a rollout for at least eight intervals of virtual time, verifies that each measurement replays, and
-// returns the rollout.
+// runRollout shortens the hold of a plan with one weight, and runs it for at least eight intervals.
 func runRollout(t *testing.T, sources rollout.Sources, plan *model.Plan) *model.Rollout {
+	m := plan.Metrics()[0]
+	plan.Steps[1].Hold.For = 3*m.Interval + m.InitialDelay
+	const firstData = 3 * time.Minute // longer than a new rollout waits for its series
+	return runPlan(t, func(model.Percent) rollout.Sources { return sources }, plan, max(8*m.Interval.Of(), firstData))
+}
+
+// runPlan acts as the controller of a rollout until it ends or a limit of virtual time has passed, verifies that each measurement replays,
+// and returns the rollout.
+func runPlan(t *testing.T, sourcesAt func(weight model.Percent) rollout.Sources, plan *model.Plan, limit time.Duration) *model.Rollout {
 	store, scope, now := fsm.NewStore(), model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}, time.Now()
 	apply := func(p fsm.Proposal, c fsm.Command) fsm.Receipt {
 		command, err := fsm.EncodeCommand(c)
@@ -239,11 +256,9 @@ func runRollout(t *testing.T, sources rollout.Sources, plan *model.Plan) *model.
 	require.NoError(t, err)
 	apply(fsm.Proposal{}, fsm.PutFlag{Scope: scope, Flag: flag})
 	interval := plan.Metrics()[0].Interval
-	plan.Steps[1].Hold.For = 3*interval + plan.Metrics()[0].InitialDelay
 	id := model.RolloutID(plan.Name, apply(fsm.Proposal{}, fsm.StartRollout{Scope: scope, Plan: plan}).Revision)
 	verifier := rollout.Verifier{Plan: plan, Read: Parse}
-	const firstData = 3 * time.Minute // longer than a new rollout waits for its series
-	for end := now.Add(max(8*interval.Of(), firstData)); ; {
+	for end := now.Add(limit); ; {
 		env, _ := store.State().Environment(scope.Tenant, scope.Environment)
 		r, _ := env.Rollout(id)
 		if !r.Phase.Live() || now.After(end) {
@@ -257,13 +272,17 @@ func runRollout(t *testing.T, sources rollout.Sources, plan *model.Plan) *model.
 		}
 		now = now.Add(interval.Of())
 		for _, run := range r.OpenRuns() {
-			m := sources.Measure(t.Context(), scope.Environment, r, run, &run.Metrics[0])
-			require.Empty(t, verifier.Measured(&model.MeasuredRecord{
-				Run: run.ID, Kind: run.Kind, Metric: run.Metrics[0].Name, Measurement: m.Measurement,
-				Raw: m.Raw, StableRaw: m.StableRaw,
-			}).Doubt)
+			var measured []model.MetricMeasured
+			for i := range run.Metrics {
+				m := sourcesAt(r.Weight).Measure(t.Context(), scope.Environment, r, run, &run.Metrics[i])
+				require.Empty(t, verifier.Measured(&model.MeasuredRecord{
+					Run: run.ID, Kind: run.Kind, Metric: run.Metrics[i].Name, Measurement: m.Measurement,
+					Raw: m.Raw, StableRaw: m.StableRaw,
+				}).Doubt)
+				measured = append(measured, m)
+			}
 			apply(fsm.Proposal{ControllerTerm: 1}, fsm.Measured{
-				Rollouts: []fsm.RolloutMeasured{{Scope: scope, ID: id, Metrics: []model.MetricMeasured{m}}},
+				Rollouts: []fsm.RolloutMeasured{{Scope: scope, ID: id, Metrics: measured}},
 			})
 		}
 	}

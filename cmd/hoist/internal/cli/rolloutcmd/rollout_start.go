@@ -64,7 +64,7 @@ A small plan. The flag's default must serve a single variant, which becomes the 
   name: checkout
   flag: new-checkout
   target: {variant: "on"}
-  steps: [{setWeight: 10}, {hold: 10m}, {setWeight: 50}, {hold: 30m}]     # after the last step all users get it
+  steps: [{setWeight: 10}, {hold: 10m}, {setWeight: 50}, {hold: 30m}, {setWeight: 100}, {hold: 10m}]
   analysis:                         # or, to advance by time alone: analysis: none
     background:
       metrics:

@@ -66,7 +66,7 @@ templates:
               failureCondition: result[0] > 0.05
               prometheus: &errors
                 address: $METRICS
-                query: shop_error_ratio{hoist_flag="{{args.flag}}",hoist_variant="{{args.cohort}}"}
+                query: shop_error_ratio{flag="{{args.flag}}",variant="{{args.cohort}}"}
 
   - key: fast
     description: For backend changes whose errors appear at once.

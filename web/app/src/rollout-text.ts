@@ -30,14 +30,22 @@ export const verdictHealth = (verdict: string | undefined): Health =>
 /** metricVerdict returns the metric's result if it has one, and otherwise the verdict of its newest measurement. */
 const metricVerdict = (m: RolloutMetricJson) => (verdicts[m.phase ?? ""] ? m.phase : m.measurements?.at(-1)?.verdict);
 
-export const metricHealth = (m: RolloutMetricJson): Health =>
-  m.phase === "Failed" ? { level: "harm", label: "failed" } : verdictHealth(metricVerdict(m));
+/** isUnchecked reports whether a metric lets the rollout continue although nothing has checked its value. */
+const isUnchecked = (m: RolloutMetricJson): boolean =>
+  metricVerdict(m) === "Successful" && /^(not checked: |without data)/.test(m.measurements?.at(-1)?.detail ?? "");
+
+export function metricHealth(m: RolloutMetricJson): Health {
+  if (isUnchecked(m)) {
+    return { level: "unknown", label: "not checked" };
+  }
+  return m.phase === "Failed" ? { level: "harm", label: "failed" } : verdictHealth(metricVerdict(m));
+}
 
 /** worstMetric returns the deciding metric that matters most: first one that has ended badly, then one whose newest measurement is bad. */
 function worstMetric(metrics: RolloutMetricJson[] = []): RolloutMetricJson | undefined {
   const order = ["Failed", "Error", "Inconclusive", "NoData", "Undecided", undefined, "Successful"];
   const rank = (m: RolloutMetricJson) => order.indexOf(metricVerdict(m)) - (order.slice(0, 4).includes(m.phase) ? order.length : 0);
-  return metrics.filter((m) => !m.dryRun).sort((a, b) => rank(a) - rank(b))[0];
+  return metrics.filter((m) => !m.dryRun).sort((a, b) => rank(a) - rank(b) || Number(isUnchecked(b)) - Number(isUnchecked(a)))[0];
 }
 
 /** overallHealth summarizes the deciding metrics. It is never "ok" without a measurement. */

@@ -72,3 +72,8 @@ test("reasonOf: omits the messages of the controller", () => {
     ["", "RAW"],
   );
 });
+
+test("overallHealth: is not ok for a value that nothing has checked", () => {
+  const passed = (name: string, detail: string) => ({ name, measurements: [{ verdict: "Successful", detail }] });
+  assert.equal(overallHealth([passed("latency", ""), passed("errors", "not checked: too few users")]).label, "errors: not checked");
+});

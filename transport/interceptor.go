@@ -33,6 +33,7 @@ func (i interceptor) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 		var res connect.AnyResponse
 		reading := err == nil && fsm.Reads(auth.Procedures[procedure].Verb)
 		if err == nil {
+			i.closeReportConnectionIfStale(ctx, caller, req)
 			res, err = next(ctx, req)
 		}
 		took := time.Since(began)
@@ -64,14 +65,30 @@ func (i interceptor) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 // reportAge sets Hoist-Age-Ms on the result of a read that has no Position, if the state is stale. "Not found" from a stale server
 // may be wrong, too.
 func (i interceptor) reportAge(h http.Header, caller auth.Caller, req connect.AnyRequest) {
+	if age := i.ageOf(caller, req); age > currentWithin {
+		h.Set("Hoist-Age-Ms", strconv.FormatInt(age.Milliseconds(), 10))
+	}
+}
+
+// closeReportConnectionIfStale closes the connection after a report if this server may be cut off. Behind a TCP load
+// balancer, the subscriber's stream can be on a healthy server, so the subscriber would never leave this connection.
+func (i interceptor) closeReportConnectionIfStale(ctx context.Context, caller auth.Caller, req connect.AnyRequest) {
+	switch req.Any().(type) {
+	case *hoistv1.ReportUseRequest, *hoistv1.RecordEventsRequest:
+		if i.ageOf(caller, req) > currentWithin && i.reportCloses.Allow() {
+			reconnect.AfterCall(ctx, model.KindBehind)
+		}
+	}
+}
+
+// ageOf returns the age of the state of a request's environment.
+func (i interceptor) ageOf(caller auth.Caller, req connect.AnyRequest) time.Duration {
 	scope := caller.Scope(auth.EnvironmentOf(req.Any()))
 	_, server := i.source.(source.Local)
 	if _, served := i.source.Live(scope.Tenant, scope.Environment); !served && !server {
-		return // an edge has an age only for the environments that it follows
+		return 0 // an edge has an age only for the environments that it follows
 	}
-	if age := i.source.Age(scope); age > currentWithin {
-		h.Set("Hoist-Age-Ms", strconv.FormatInt(age.Milliseconds(), 10))
-	}
+	return i.source.Age(scope)
 }
 
 // WrapStreamingHandler implements connect.Interceptor. The request of a server stream is not available yet, so guardedConn authorizes it on

@@ -23,6 +23,7 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/fastpath"
 	"github.com/hoistflags/hoist/transport/internal/impact"
 	"github.com/hoistflags/hoist/transport/internal/peers"
+	"github.com/hoistflags/hoist/transport/internal/reconnect"
 	"github.com/hoistflags/hoist/transport/internal/tokenuse"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/metrics"
@@ -96,6 +97,8 @@ type Config struct {
 
 // Server serves the public API of a cluster server or an edge. It is safe for concurrent use.
 type Server struct {
+	reportCloses reconnect.Pacer // see closeReportConnectionIfStale
+
 	cfg          Config
 	source       source.Source
 	auth         *auth.Authenticator

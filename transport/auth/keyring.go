@@ -186,6 +186,10 @@ func (k *Keyring) run(ctx context.Context) {
 		case <-time.After(pause):
 		case <-ctx.Done():
 		}
+		// A server that is cut off ends the stream cleanly, and a load balancer can choose another server only for a new connection.
+		if k.ownedClient != nil {
+			k.ownedClient.CloseIdleConnections()
+		}
 	}
 }
 

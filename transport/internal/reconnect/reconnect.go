@@ -5,6 +5,8 @@ package reconnect
 import (
 	"context"
 	"net/http"
+	"sync"
+	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
 )
@@ -19,6 +21,27 @@ func After(kind model.Kind, response http.Header) {
 	case model.KindNotLeader, model.KindNoQuorum, model.KindUnknownOutcome, model.KindBehind, kindNotReady:
 		response.Set("Connection", "close")
 	}
+}
+
+// closesPerSecond limits the handshakes that a Pacer causes. Without a quorum, every closed connection returns to a stale server.
+const closesPerSecond = 200
+
+// Pacer limits how many working connections a server closes. It is safe for concurrent use. The zero value is ready to use.
+type Pacer struct {
+	mu     sync.Mutex
+	since  time.Time
+	closed int
+}
+
+// Allow reports whether another connection may be closed now.
+func (p *Pacer) Allow() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.since) >= time.Second {
+		p.since, p.closed = time.Now(), 0
+	}
+	p.closed++
+	return p.closed <= closesPerSecond
 }
 
 type headerKey struct{}

@@ -44,7 +44,8 @@ func newCanaryClient(t testing.TB, label string) *canaryClient {
 func (c *canaryClient) setLabel(t testing.TB, label string) {
 	f, err := evaluator.DecodeFlag(fmt.Appendf(nil, `{"key":"canary","type":"boolean","enabled":true,
 		"variants":[{"key":"on","value":true},{"key":"off","value":false}],
-		"default":{"label":%q,"split":{"missing":"off","weights":[{"variant":"on","weight":100000},{"variant":"off","weight":0}]}}}`, label))
+		"default":{"label":%q,"split":{"missing":"off",
+			"weights":[{"variant":"on","weight":100000},{"variant":"off","weight":0}]}}}`, label))
 	require.NoError(t, err)
 	compiled, err := evaluator.Compile(f)
 	require.NoError(t, err)

@@ -52,7 +52,9 @@ func (s *fakeServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	go func() {
 		defer writer.Close()
 		m := &hoistv1.FollowResponse{
-			Frame: &hoistv1.FollowResponse_Snapshot{Snapshot: &hoistv1.SnapshotPart{Epoch: "e", Revision: 1, Last: true, Records: s.records}},
+			Frame: &hoistv1.FollowResponse_Snapshot{
+				Snapshot: &hoistv1.SnapshotPart{Epoch: "e", Revision: 1, Last: true, Records: s.records},
+			},
 		}
 		for r.Context().Err() == nil {
 			data, err := proto.Marshal(m)

@@ -17,8 +17,10 @@ import (
 func TestMiddleware_CountsEvaluationsOfProvider(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u := &fakeServer{t: t, records: []*hoistv1.Record{{Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: "canary", Revision: 1,
-			Body: []byte(`{"key":"canary","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
-			"default":{"label":"rollout/r+requests","split":{"weights":[{"variant":"on","weight":100000},{"variant":"off","weight":0}]}}}`)}}}
+			Body: []byte(`{"key":"canary","type":"boolean","enabled":true,
+			"variants":[{"key":"on","value":true},{"key":"off","value":false}],
+			"default":{"label":"rollout/r+requests",
+			"split":{"weights":[{"variant":"on","weight":100000},{"variant":"off","weight":0}]}}}`)}}}
 		p := NewProvider(client.Config{Addr: "http://node", HTTPClient: &http.Client{Transport: u}})
 		handler := p.Middleware(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			p.BooleanEvaluation(r.Context(), "canary", false, openfeature.FlattenedContext{"targetingKey": "ann"})

@@ -16,7 +16,6 @@ type Request struct {
 	mu          sync.Mutex // guards the fields below; taken before the lock of a RequestCounter
 	assignments []assignment
 	first       [1]assignment // backs assignments in the usual case
-	overdue     *time.Timer   // counts a request that is still running; set with the first assignment
 	took        time.Duration // until the response, if responded is set
 	responded   bool
 	counted     bool // all assignments are in their counters
@@ -53,7 +52,9 @@ func (r *Request) assign(a assignment) {
 	if r.ended {
 		return
 	}
-	i := slices.IndexFunc(r.assignments, func(b assignment) bool { return b.label == a.label && b.flag == a.flag && b.counter == a.counter })
+	i := slices.IndexFunc(r.assignments, func(b assignment) bool {
+		return b.label == a.label && b.flag == a.flag && b.counter == a.counter
+	})
 	if i >= 0 {
 		if r.assignments[i].group == noGroup && !r.counted {
 			r.assignments[i] = a
@@ -62,13 +63,9 @@ func (r *Request) assign(a assignment) {
 	}
 	r.assignments = append(r.assignments, a)
 	if r.counted {
-		a.counter.addRequest(&a, r.took, r.failed)
-	} else if r.overdue == nil {
-		r.overdue = time.AfterFunc(hangingAfter-time.Since(r.began), func() {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.countOnce()
-		})
+		a.counter.addRequest(r, &a)
+	} else {
+		a.counter.addRunning(r)
 	}
 }
 
@@ -96,10 +93,14 @@ func (r *Request) End() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.ended = true
-	if r.overdue != nil {
-		r.overdue.Stop()
-		r.countOnce()
-	}
+	r.countOnce()
+}
+
+// countWhileRunning counts a request that is overdue.
+func (r *Request) countWhileRunning() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.countOnce()
 }
 
 // stopClock and countOnce require r.mu.
@@ -116,6 +117,6 @@ func (r *Request) countOnce() {
 	r.counted = true
 	r.stopClock()
 	for _, a := range r.assignments {
-		a.counter.addRequest(&a, r.took, r.failed)
+		a.counter.addRequest(r, &a)
 	}
 }

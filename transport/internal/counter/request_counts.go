@@ -28,9 +28,10 @@ type RequestCounter struct {
 	splits   atomic.Pointer[splitIndex]
 	indexing sync.Mutex // held while splits is rebuilt
 
-	mu     sync.Mutex // guards the fields below
-	counts map[requestKey]*requestCounts
-	since  time.Time // of the oldest count
+	mu      sync.Mutex // guards the fields below
+	counts  map[requestKey]*requestCounts
+	since   time.Time             // of the oldest count
+	running map[*Request]struct{} // requests that have a variant and are not counted yet; a timer for each would cost more
 }
 
 type requestKey struct{ flag, label, variant string }
@@ -45,22 +46,45 @@ type groupCounts struct {
 	hanging, failed uint32
 }
 
-// addRequest counts a request that had its response after the given time.
-func (c *RequestCounter) addRequest(a *assignment, took time.Duration, failed bool) {
+func (c *RequestCounter) addRunning(r *Request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.running == nil {
+		c.running = map[*Request]struct{}{}
+	}
+	c.running[r] = struct{}{}
+}
+
+// overdueRequests returns the requests that must be counted although they are still running.
+func (c *RequestCounter) overdueRequests() (overdue []*Request) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := time.Now()
+	for r := range c.running {
+		if now.Sub(r.began) >= hangingAfter {
+			overdue = append(overdue, r)
+		}
+	}
+	return overdue
+}
+
+// addRequest counts one assignment of a request whose clock has stopped. The caller holds r.mu.
+func (c *RequestCounter) addRequest(r *Request, a *assignment) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.running, r)
 	counts := c.countsOf(a.requestKey)
 	if a.group == noGroup {
 		counts.withoutKey++
 		return
 	}
 	g := &counts.groups[a.group]
-	if took >= hangingAfter {
+	if r.took >= hangingAfter {
 		g.hanging++
 	} else {
-		g.durations[bits.Len64(uint64(max(took-1, 0)/firstBucket))]++
+		g.durations[bits.Len64(uint64(max(r.took-1, 0)/firstBucket))]++
 	}
-	if failed {
+	if r.failed {
 		g.failed++
 	}
 }
@@ -90,6 +114,9 @@ func (c *RequestCounter) countsOf(key requestKey) *requestCounts {
 
 // Take returns the counts since its last call, in no order. It drops them if they are too old, as in a process that was frozen.
 func (c *RequestCounter) Take(application string) (entries []*hoistv1.RequestCounts) {
+	for _, r := range c.overdueRequests() {
+		r.countWhileRunning()
+	}
 	c.mu.Lock()
 	taken, since := c.counts, c.since
 	c.counts = nil

@@ -23,6 +23,7 @@ final class Request {
   }
 
   private final double began = Clock.now();
+  private final Thread thread = Thread.currentThread();
 
   // The remaining fields are guarded by this, which is locked before a RequestCounter.
   private final List<Assignment> assignments = new ArrayList<>(2);
@@ -88,6 +89,17 @@ final class Request {
   synchronized void countIfOverdue(double now) {
     if (now - began >= HANGING_AFTER_MS) {
       countOnce(now);
+    }
+  }
+
+  /** Fails and ends the request if its thread has called System.exit, which never returns. */
+  void failIfExiting() {
+    for (StackTraceElement frame : thread.getStackTrace()) {
+      if (frame.getClassName().equals("java.lang.Runtime")
+          && frame.getMethodName().equals("exit")) {
+        fail();
+        end();
+      }
     }
   }
 

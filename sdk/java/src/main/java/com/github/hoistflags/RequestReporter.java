@@ -37,6 +37,9 @@ final class RequestReporter {
   }
 
   void send() throws InterruptedException {
+    if (events.exiting) {
+      counter.running.forEach(Request::failIfExiting);
+    }
     counter.countOverdue(Clock.now());
     if (status.lastMark == null) {
       return; // It is not known yet whether the server accepts counts.

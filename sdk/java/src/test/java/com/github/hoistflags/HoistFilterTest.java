@@ -192,6 +192,36 @@ class HoistFilterTest {
     assertEquals("timed", canary.takeCounts());
   }
 
+  /** Exits in one job while another is running, and prints the counts. */
+  static final class ExitingWorker {
+    public static void main(String[] arguments) {
+      Canary worker = new Canary();
+      Runnable report =
+          () -> {
+            worker.counter.running.forEach(Request::failIfExiting);
+            System.out.print(worker.takeCounts());
+          };
+      Runtime.getRuntime().addShutdownHook(new Thread(report));
+      Runnable exiting =
+          () -> worker.client.countRequest(() -> System.exit(worker.evaluate() ? 1 : 0));
+      worker.client.countRequest(
+          () -> {
+            worker.evaluate();
+            CompletableFuture.runAsync(exiting, task -> new Thread(task).start()).join();
+          });
+    }
+  }
+
+  @Test
+  void countRequest_failsOnlyTheJobThatExits() throws Exception {
+    String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+    Process worker =
+        new ProcessBuilder(
+                java, "-cp", System.getProperty("java.class.path"), ExitingWorker.class.getName())
+            .start();
+    assertEquals("timed failed", worker.inputReader().readLine());
+  }
+
   @Test
   void countRequest_nestsAndCountsThroughOpenFeature() {
     HoistProvider provider = new HoistProvider(canary.client);

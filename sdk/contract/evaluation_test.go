@@ -169,3 +169,25 @@ func TestOffline_ServesExportedFile(t *testing.T) {
 		require.Contains(s, response.Error, file)
 	})
 }
+
+func TestEvaluation_ReadsIntegerTargetingKeyAsItsDigits(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		s.applyDefinitions(`{"flags": [{"key": "listed", "type": "boolean", "enabled": true, "off": "off", "default": {"variant": "off"},
+			"variants": [{"key": "on", "value": true}, {"key": "off", "value": false}],
+			"rules": [{"id": "ids", "then": {"variant": "on"},
+				"if": [{"attribute": "targetingKey", "operator": "in", "values": ["42", "-7", "0", "9007199254740993"]}]}]}]}`)
+		s.killFlag("payments")
+		c := s.startReadyClient(nil)
+		for i, id := range []int64{42, -7, 0, 9007199254740993} {
+			user, digits := object{"targetingKey": id}, fmt.Sprint(id)
+			require.Equal(s, "on", c.evaluate("listed", "boolean", user).Variant, digits)
+			require.Equal(s, "kill", c.evaluate("payments", "boolean", user).Label, digits)
+			require.Equal(s, c.evaluate("banner", "string", userContext(digits)).Variant, c.evaluate("banner", "string", user).Variant)
+			c.track("purchase", user, 1)
+			c.flush()
+			_, outcomes := s.sentEvents()
+			require.Len(s, outcomes, i+1)
+			require.Equal(s, map[string]string{"targetingKey": digits}, outcomes[i].GetUnits())
+		}
+	})
+}

@@ -2,6 +2,7 @@ package contract
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -14,7 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cluster/freeport"
 )
 
-// server is a cluster of one hoist process.
+// server is one hoist process.
 type server struct {
 	dir        string
 	addresses  []string // API, Raft and gossip
@@ -33,18 +34,25 @@ func startServer(t *testing.T, dir string) *server {
 
 func (s *server) url() string { return "http://" + s.addresses[0] }
 
-// start runs the process on the existing data directory, and waits until it accepts writes.
-func (s *server) start(t *testing.T) {
+// launch runs the process with further options, and returns its log.
+func (s *server) launch(t *testing.T, options ...string) *syncBuffer {
 	var log syncBuffer
-	s.process = exec.Command(hoistBinary(), "server", "--bootstrap-expect=1", "--disk-ballast=0", "--stop-with-stdin", "--data-dir", s.dir,
+	s.process = exec.Command(hoistBinary(), "server", "--disk-ballast=0", "--stop-with-stdin", "--data-dir", s.dir,
 		"--http", s.addresses[0], "--peer", s.addresses[1], "--gossip", s.addresses[2])
+	s.process.Args = append(s.process.Args, options...)
 	s.process.Env, s.process.Stderr = []string{"HOME=" + s.dir}, &log
 	_, err := s.process.StdinPipe() // stops the process if the harness dies
 	require.NoError(t, err)
 	require.NoError(t, s.process.Start())
+	return &log
+}
+
+// start runs a cluster of one server on the existing data directory, and waits until it accepts writes.
+func (s *server) start(t *testing.T) {
+	log := s.launch(t, "--bootstrap-expect=1")
 	defer func() {
 		if t.Failed() {
-			t.Logf("log of the server:\n%s", &log)
+			t.Logf("log of the server:\n%s", log)
 		}
 	}()
 	waitFor(t, "the server to lead", func() bool { return strings.Contains(log.String(), "leads the cluster") })
@@ -59,11 +67,13 @@ func waitForReadyz(t *testing.T, url string) {
 }
 
 // startEdge runs an edge for the scenario's environment, and returns its URL.
-func (s *scenario) startEdge() string {
+func (s *scenario) startEdge() string { return s.startEdgeOf(s.server.url()) }
+
+func (s *scenario) startEdgeOf(upstream string) string {
 	addresses, err := freeport.Addresses(1)
 	require.NoError(s, err)
 	dir := s.TempDir()
-	edge := exec.Command(hoistBinary(), "edge", "--stop-with-stdin", "--upstream", s.server.url(),
+	edge := exec.Command(hoistBinary(), "edge", "--stop-with-stdin", "--upstream", upstream,
 		"--env", s.environment, "--data-dir", dir,
 		"--http", addresses[0])
 	edge.Env = []string{"HOME=" + dir, "HOIST_TOKEN=" + s.createToken("edg")}
@@ -87,12 +97,20 @@ func (s *server) kill() {
 // runCLI runs a command as an administrator, and returns its output.
 func (s *server) runCLI(t *testing.T, args ...string) string {
 	t.Helper()
+	out, err := s.tryCLI(args...)
+	require.NoError(t, err)
+	return out
+}
+
+func (s *server) tryCLI(args ...string) (string, error) {
 	command := exec.Command(hoistBinary(), append(args, "--timeout", waitTimeout.String())...)
 	var stderr strings.Builder
 	command.Env, command.Stderr = []string{"HOME=" + s.dir, "HOIST_ADDR=" + s.url(), "HOIST_TOKEN=" + s.adminToken}, &stderr
 	out, err := command.Output()
-	require.NoError(t, err, "hoist %s: %s%s", strings.Join(args, " "), out, &stderr)
-	return strings.TrimSpace(string(out))
+	if err != nil {
+		return "", fmt.Errorf("hoist %s: %w: %s%s", strings.Join(args, " "), err, out, &stderr)
+	}
+	return strings.TrimSpace(string(out)), nil
 }
 
 var sharedServerState struct {

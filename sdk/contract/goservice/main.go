@@ -38,16 +38,25 @@ type request struct {
 	Context               object
 	Value                 float64
 	TimeoutMs             int64
+	ID, Outcome           string
+	Evaluations           []request
+}
+
+// job is a running call of CountRequest.
+type job struct {
+	outcome chan string
+	result  chan error
 }
 
 type service struct {
 	client *client.Client
 	test   *hoisttest.Flags // set with the option testFile
+	jobs   map[string]job
 	stdout sync.Mutex
 }
 
 func main() {
-	var s service
+	s := service{jobs: map[string]job{}}
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		response, err := s.handle(lines.Bytes())
 		if err != nil {
@@ -94,7 +103,12 @@ func (s *service) handle(line []byte) (object, error) {
 	case "ready":
 		return object{}, s.client.Ready(ctx)
 	case "evaluate":
-		return s.evaluate(r, about)
+		return evaluate(s.client, r, about)
+	case "beginRequest":
+		return object{}, s.beginJob(r)
+	case "endRequest":
+		s.jobs[r.ID].outcome <- r.Outcome
+		return object{"value": "done"}, <-s.jobs[r.ID].result
 	case "clientFlags":
 		flags, _ := s.client.ClientFlags(about) // without a result, the field is null
 		return object{"result": flags}, nil
@@ -148,16 +162,52 @@ func (s *service) start(o options) (err error) {
 	return nil
 }
 
-func (s *service) evaluate(r request, about *evaluator.Context) (object, error) {
+func (s *service) beginJob(r request) error {
+	j, evaluated := job{make(chan string), make(chan error)}, make(chan error)
+	s.jobs[r.ID] = j
+	go func() {
+		j.result <- s.client.CountRequest(context.Background(), func(ctx context.Context) error {
+			evaluated <- evaluateAll(s.client.WithContext(ctx), r.Evaluations)
+			switch <-j.outcome {
+			case "throw":
+				return errors.New("job failed")
+			case "fail":
+				client.FailRequest(ctx)
+			}
+			return nil
+		})
+	}()
+	return <-evaluated
+}
+
+func evaluateAll(flags *client.Client, evaluations []request) error {
+	for _, e := range evaluations {
+		about, err := client.ContextFrom(e.Context)
+		if err != nil {
+			return err
+		}
+		if e.Flag == "" {
+			_, err = flags.ClientFlags(about)
+		} else {
+			_, err = evaluate(flags, e, about)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func evaluate(flags *client.Client, r request, about *evaluator.Context) (object, error) {
 	switch r.Type {
 	case "boolean":
-		return details(s.client.BoolDetails(r.Flag, r.Default.AsBool(), about)), nil
+		return details(flags.BoolDetails(r.Flag, r.Default.AsBool(), about)), nil
 	case "string":
-		return details(s.client.StringDetails(r.Flag, r.Default.AsString(), about)), nil
+		return details(flags.StringDetails(r.Flag, r.Default.AsString(), about)), nil
 	case "number":
-		return details(s.client.FloatDetails(r.Flag, r.Default.AsNumber(), about)), nil
+		return details(flags.FloatDetails(r.Flag, r.Default.AsNumber(), about)), nil
 	case "object":
-		return details(s.client.ObjectDetails(r.Flag, r.Default, about)), nil
+		return details(flags.ObjectDetails(r.Flag, r.Default, about)), nil
 	}
 	return nil, fmt.Errorf("unknown type %q", r.Type)
 }

@@ -20,6 +20,8 @@ func processNemeses() []Nemesis {
 		})},
 		// Only synced data survives.
 		{Name: "power-failure", Run: injectOnce(func(w World, _ *rand.Rand) error { return crash(w, runningNodes(w)) })},
+		{Name: "transfer-to-stopped", Run: transferRepeatedly(World.Crash)},
+		{Name: "transfer-to-slow", Run: transferRepeatedly(delayInbound)},
 		{Name: "restart-storm", Run: restartStorm},
 		{Name: "restart-alone", Run: restartWithoutPeers},
 		{Name: "pause-leader", Run: pauseRepeatedly(func(w World, rng *rand.Rand) []string { return []string{leaderOrRandom(w, rng)} })},

@@ -87,7 +87,7 @@ func startProcessCluster(t *testing.T, h *chaos.History, c chaos.ProcessConfig) 
 func ciFaultNames() []string {
 	return []string{
 		"kill-leader", "pause-leader", "stalls", "kill-leader-one-witness", "firewall-follower", "undialable-leader",
-		"halves", "one-way-out", "one-way-in", "bridge", "flapping", "slow-link",
+		"transfer-to-stopped", "transfer-to-slow", "halves", "one-way-out", "one-way-in", "bridge", "flapping", "slow-link",
 		"isolate-leader", "kill-majority", "restart-storm", "power-failure", "rolling-restart",
 	}
 }

@@ -155,8 +155,11 @@ func (ms *membership) findServer(name string, alive bool) (found raft.Server, er
 
 // remove removes a server from the cluster. Without force, it fails if that would lose the quorum.
 func (ms *membership) remove(ctx context.Context, s raft.Server, force bool) error {
-	if err := ms.checkRemoval(string(s.ID)); err != nil && !force {
-		return err
+	if !force {
+		ms.node.PollServers() // a server that has just crashed must not count towards the quorum
+		if err := ms.checkRemoval(string(s.ID)); err != nil {
+			return err
+		}
 	}
 	if ms.countVoters() == 1 && s.Suffrage == raft.Voter {
 		return &model.Error{
@@ -171,7 +174,11 @@ func (ms *membership) remove(ctx context.Context, s raft.Server, force bool) err
 	}
 	err := ms.changeConfiguration(ctx, func() raft.IndexFuture { return ms.node.raft().RemoveServer(s.ID, 0, changeEnqueueTimeout) })
 	if err != nil {
-		return fmt.Errorf("remove server %s: %w", s.ID, err)
+		if classifyRaftError(err) == notLogged {
+			return &model.Error{Kind: model.KindNotLeader, Op: verbRemove, Detail: "the leader is changing or busy: try again", Err: err}
+		}
+		return &model.Error{Kind: model.KindUnknownOutcome, Op: verbRemove, Err: err,
+			Detail: "a majority did not confirm the removal, but it may still take effect: check `hoist cluster members`"}
 	}
 	ms.node.log.Info("a server was removed", "server", s.ID, "name", ms.nameOf(string(s.ID)))
 	return nil
@@ -179,7 +186,7 @@ func (ms *membership) remove(ctx context.Context, s raft.Server, force bool) err
 
 // removeSelf transfers leadership and sends the removal to the new leader.
 func (ms *membership) removeSelf(ctx context.Context, force bool) error {
-	if err := ms.node.await(ctx, ms.node.terms.transferLeadership()); err != nil {
+	if err := ms.node.terms.transferLeadership(ctx); err != nil {
 		return fmt.Errorf("cannot remove the leader, because the leadership transfer failed: %w", err)
 	}
 	for {
@@ -214,8 +221,8 @@ func (ms *membership) checkRemoval(id string) error {
 			continue
 		}
 		voters = append(voters, string(s.ID))
-		if string(s.ID) == ms.node.id() || ms.node.peers.reports.get(string(s.ID)).healthy(time.Now()) {
-			healthy = append(healthy, string(s.ID))
+		if string(s.ID) == ms.node.id() || ms.node.peers.reports.get(string(s.ID)).current() {
+			healthy = append(healthy, ms.nameOrID(string(s.ID)))
 		}
 	}
 	quorum := len(voters)/2 + 1
@@ -225,9 +232,9 @@ func (ms *membership) checkRemoval(id string) error {
 	if len(voters) == 0 {
 		return &model.Error{Kind: model.KindInvalid, Op: verbRemove, Target: id, Detail: "it is the only voter: add another server first"}
 	}
-	return &model.Error{Kind: model.KindInvalid, Op: verbRemove, Target: id, Detail: fmt.Sprintf(
+	return &model.Error{Kind: model.KindInvalid, Op: verbRemove, Target: ms.nameOrID(id), Detail: fmt.Sprintf(
 		"without %s (%s) %d voters remain, their quorum is %d, and %d of them are healthy (%s): bring another voter up first, or use --force",
-		id,
+		ms.nameOrID(id),
 		removed,
 		len(voters),
 		quorum,
@@ -244,10 +251,9 @@ func (ms *membership) transfer(ctx context.Context, to raft.Server) error {
 	if string(to.ID) == ms.node.id() {
 		return nil
 	}
-	var f raft.Future
 	switch {
 	case to.ID == "":
-		f = ms.node.terms.transferLeadership()
+		return ms.node.terms.transferLeadership(ctx)
 	case to.Suffrage != raft.Voter:
 		return &model.Error{
 			Kind:   model.KindInvalid,
@@ -255,16 +261,6 @@ func (ms *membership) transfer(ctx context.Context, to raft.Server) error {
 			Target: string(to.ID),
 			Detail: "the server is not a voter yet, so it cannot lead",
 		}
-	default:
-		f = ms.node.raft().LeadershipTransferToServer(to.ID, to.Address)
 	}
-	if err := ms.node.await(ctx, f); err != nil {
-		return &model.Error{
-			Kind:   model.KindNotLeader,
-			Op:     verbTransfer,
-			Detail: "the leadership transfer failed: is the other server running, and has it caught up?",
-			Err:    err,
-		}
-	}
-	return nil
+	return ms.node.terms.transferTo(ctx, to)
 }

@@ -51,3 +51,17 @@ func medianOffset(peers []time.Duration, voters int) time.Duration {
 	slices.Sort(all)
 	return all[(len(all)-1)/2]
 }
+
+// TimeOffset returns the cluster's time minus the median of the voters' wall clocks. A follower has it from its last poll of the leader.
+// known is false without a leader. It never blocks.
+func (n *Node) TimeOffset() (offset time.Duration, known bool) {
+	if l := n.leadership.Load(); l != nil {
+		now := max(l.clock.now(), n.cfg.Store.State().Now()) // a restored state can be ahead of the term's clock
+		return time.UnixMilli(now).Sub(n.cfg.Hooks.Wall().Add(n.peers.clockCorrection())).Truncate(time.Millisecond), true
+	}
+	_, leader := n.raft().LeaderWithID()
+	if r := n.peers.reports.get(string(leader)); r.state.Leader && r.healthy(time.Now()) {
+		return time.Duration(r.state.TimeOffset) * time.Millisecond, true
+	}
+	return 0, false
+}

@@ -184,7 +184,7 @@ func (m *diskMonitor) yieldLeadership() {
 	if to, ok := m.pickSuccessor(); ok {
 		ctx, cancel := context.WithTimeout(m.node.ctx, adminTimeout)
 		defer cancel()
-		if err := m.node.await(ctx, m.node.raft().LeadershipTransferToServer(to.ID, to.Address)); err != nil {
+		if err := m.node.terms.transferTo(ctx, to); err != nil {
 			m.node.log.Warn("cannot transfer leadership to a server with free disk space; retrying", "server", to.ID, "error", err)
 		}
 	}

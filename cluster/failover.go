@@ -176,7 +176,8 @@ func (m *failoverMonitor) electEarly(view voterSurvey, contact time.Time) {
 		return
 	}
 	m.earlyTerm = view.term
-	m.node.log.Warn("a majority found the leader down; starting an election", "leader", string(leader), "term", view.term)
+	m.node.log.Warn("a majority found the leader down; starting an election",
+		"leader", m.node.membership.nameOrID(string(leader)), "term", view.term)
 }
 
 // expireHeartbeat makes Raft check its heartbeat timeout now, once per silence. On its own, Raft checks at random intervals and needs up

@@ -9,6 +9,11 @@ import (
 // gossipLog parses the level prefix of memberlist's log lines and drops those below WARN.
 type gossipLog struct{ slog.Handler }
 
+// routineGossipMessages are the prefixes of memberlist's messages about servers that are down or have returned.
+var routineGossipMessages = []string{
+	"Failed to send ", "Failed fallback TCP ping", "Failed to forward ack", "Push/Pull with ", "Refuting ",
+}
+
 // Handle implements slog.Handler.
 func (l gossipLog) Handle(ctx context.Context, r slog.Record) error {
 	at, text := slog.LevelDebug, r.Message
@@ -28,6 +33,11 @@ func (l gossipLog) Handle(ctx context.Context, r slog.Record) error {
 	text = strings.TrimPrefix(text, "memberlist: ")
 	if advice := keyAdvice(text); advice != "" {
 		text += "; " + advice
+	} else if hasAnyPrefix(text, routineGossipMessages) {
+		at = slog.LevelDebug
+	}
+	if !l.Enabled(ctx, at) {
+		return nil
 	}
 	line := slog.NewRecord(r.Time, at, "gossip: "+text, 0)
 	return l.Handler.Handle(ctx, line)

@@ -35,6 +35,7 @@ type leadership struct {
 type termRunner struct {
 	node      *Node
 	announcer announcer
+	transfer  transferState
 }
 
 // systemActor is the actor of entries that the cluster proposes for itself.
@@ -71,8 +72,11 @@ func (t *termRunner) startTerm() (stop func()) {
 	return func() { cancel(); <-done }
 }
 
+// maxBlockedAttempts is how often a term's first entry is tried, one second apart, while an unfinished transfer blocks it.
+const maxBlockedAttempts = 3
+
 // leadTerm establishes the term, then leads until ctx is done. If the first entry cannot be committed, it transfers leadership, because
-// another server may be better connected. After three failures it only retries.
+// another server may be better connected. If an unfinished transfer of an earlier term blocks the entry, it restarts Raft.
 func (t *termRunner) leadTerm(ctx context.Context) {
 	for failures := 1; ctx.Err() == nil; failures++ {
 		began := time.Now()
@@ -92,13 +96,21 @@ func (t *termRunner) leadTerm(ctx context.Context) {
 			return
 		}
 		t.node.log.Warn("this server was elected, but its first log entry was not committed", "error", err, "failures", failures)
-		if failures <= 3 {
-			if err := t.transferLeadership().Error(); err != nil {
+		pause := 5 * time.Second
+		switch {
+		case !errors.Is(err, raft.ErrLeadershipTransferInProgress): // a restart would not help, as with a full disk
+			if err := t.transferLeadership(ctx); err != nil && ctx.Err() == nil {
 				t.node.log.Warn("cannot transfer leadership", "error", err)
 			}
+		case failures < maxBlockedAttempts:
+			pause = time.Second
+		default:
+			t.node.log.Warn("an unfinished leadership transfer blocks all writes; raft is restarted")
+			t.node.runner.restartOrFail()
+			return
 		}
 		select {
-		case <-time.After(5 * time.Second):
+		case <-time.After(pause):
 		case <-ctx.Done():
 		}
 	}
@@ -109,32 +121,6 @@ func (t *termRunner) endTerm() {
 	if l := t.node.leadership.Swap(nil); l != nil && l.onlyVoter.Load() {
 		t.node.freshness.prove(time.Now())
 	}
-}
-
-// transferLeadership transfers leadership to the responsive voter with the longest log. Raft's own choice may be a server that is down.
-func (t *termRunner) transferLeadership() raft.Future {
-	if to, ok := t.node.diskMonitor.pickSuccessor(); ok {
-		return t.node.raft().LeadershipTransferToServer(to.ID, to.Address)
-	}
-	return t.node.raft().LeadershipTransfer()
-}
-
-// pickSuccessor returns the best of the eligible voters that are healthy, can append and can be dialed. It prefers a voter whose disk is
-// not full, and then the longest log.
-func (t *termRunner) pickSuccessor(eligible func(peerReport) bool) (best raft.Server, ok bool) {
-	var chosen peerState
-	for _, s := range t.node.servers() {
-		id := string(s.ID)
-		r := t.node.peers.reports.get(id)
-		if s.Suffrage != raft.Voter || id == t.node.id() || !r.healthy(time.Now()) || r.state.AppendsFail || !eligible(r) ||
-			t.node.links.majorityCannotDial(id) {
-			continue
-		}
-		if !ok || chosen.DiskFull && !r.state.DiskFull || chosen.DiskFull == r.state.DiskFull && r.state.Last > chosen.Last {
-			best, chosen, ok = s, r.state, true
-		}
-	}
-	return best, ok
 }
 
 // establish commits the term's first entry and waits until it is applied locally. Raft's Barrier is not usable here: barrier entries never
@@ -270,14 +256,4 @@ func (n *Node) Now() time.Time {
 		return time.UnixMilli(l.clock.now())
 	}
 	return time.UnixMilli(n.cfg.Store.State().Now())
-}
-
-// handOver transfers leadership before shutdown, if there is another voter.
-func (t *termRunner) handOver() {
-	if t.node.raft().State() != raft.Leader || t.node.membership.countVoters() < 2 {
-		return
-	}
-	if err := t.transferLeadership().Error(); err != nil {
-		t.node.log.Warn("cannot transfer leadership before shutdown; the other servers will elect a leader", "error", err)
-	}
 }

@@ -7,9 +7,10 @@ import (
 
 // leaderWatch cancels requests to a deposed leader. A frozen leader never responds, and its callers should retry on the new one.
 type leaderWatch struct {
-	mu   sync.Mutex
-	id   string        // leader's server ID; empty if unknown
-	gone chan struct{} // closed when that server no longer leads; nil before the first call of set
+	mu    sync.Mutex
+	id    string        // leader's server ID; empty if unknown
+	gone  chan struct{} // closed when that server no longer leads; nil before the first call of set
+	since time.Time     // when id last changed
 }
 
 // set records the current leader and cancels requests to the previous one.
@@ -22,7 +23,7 @@ func (w *leaderWatch) set(id string) {
 	if w.gone != nil {
 		close(w.gone)
 	}
-	w.id, w.gone = id, make(chan struct{})
+	w.id, w.gone, w.since = id, make(chan struct{}), time.Now()
 }
 
 // leaderGone returns a channel that closes when the given server stops leading, as far as this node knows.
@@ -72,4 +73,11 @@ func (w *leaderWatch) is(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.id == id
+}
+
+// changedAt returns when this server learned of the current leader, or lost the last one.
+func (w *leaderWatch) changedAt() time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.since
 }

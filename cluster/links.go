@@ -155,7 +155,7 @@ func (m *linkMonitor) handOver() {
 	m.node.log.Warn("a majority of the voters cannot connect to this server; transferring leadership", "to", name)
 	ctx, cancel := context.WithTimeout(m.node.ctx, adminTimeout)
 	defer cancel()
-	if err := m.node.await(ctx, m.node.raft().LeadershipTransferToServer(to.ID, to.Address)); err != nil {
+	if err := m.node.terms.transferTo(ctx, to); err != nil {
 		m.nextHandOver = time.Now().Add(handOverPause)
 		m.node.log.Warn(fmt.Sprintf("cannot transfer leadership; retrying in %s", handOverPause), "to", name, "error", err)
 	}

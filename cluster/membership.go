@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -203,6 +204,9 @@ func (ms *membership) nameOf(id string) string {
 	s, _ := ms.node.gossip.find(id)
 	return s.Name
 }
+
+// nameOrID returns a server's name for a message, or its ID if gossip has not reported a name.
+func (ms *membership) nameOrID(id string) string { return cmp.Or(ms.nameOf(id), id) }
 
 // countVoters returns the number of voters in the latest configuration.
 func (ms *membership) countVoters() (count int) {

@@ -46,7 +46,7 @@ func newMetrics() *metrics {
 		}),
 		restarts: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "hoist_raft_restarts_total",
-			Help: "In-process Raft restarts after the log diverged from the leader's. If there is more than one after a fault, check the disk.",
+			Help: "In-process Raft restarts after the log diverged from the leader's, or a leadership transfer hung. If there is more than one after a fault, check the disk.",
 		}),
 	}
 }
@@ -74,6 +74,12 @@ func (s startup) registerMetrics(r prometheus.Registerer) error {
 		s.metrics.abandoned,
 		s.metrics.offset,
 		s.metrics.restarts,
+		gauge("hoist_cluster_time_offset_seconds",
+			"The cluster's time minus the median of the voters' wall clocks. Beyond 5 s, schedules run early or late: run hoist doctor.",
+			func() float64 {
+				offset, _ := s.TimeOffset()
+				return offset.Seconds()
+			}),
 		gauge("hoist_raft_term",
 			"Current Raft term, which grows with each election. If it keeps growing, check the network between servers and their load.",
 			func() float64 { return float64(s.raft().CurrentTerm()) }),

@@ -87,6 +87,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n := &Node{cfg: cfg, fatal: make(chan error, 1), metrics: newMetrics()}
 	n.runner = raftRunner{node: n, notify: make(chan bool, 10), observations: make(chan raft.Observation, 16)}
 	n.terms, n.proposer, n.reads, n.ready = termRunner{node: n}, proposer{node: n}, readBatch{node: n}, readiness{node: n}
+	n.terms.transfer.running = make(chan struct{}, 1)
 	n.joining, n.membership, n.peers = joiner{node: n, contacted: make(chan struct{})}, membership{node: n}, peerMonitor{node: n}
 	n.restores, n.diskMonitor = restorer{node: n}, diskMonitor{node: n, writeFailed: make(chan struct{}, 1)}
 	n.archives, n.keyring, n.failover = archiveSet{node: n}, keyring{node: n}, failoverMonitor{node: n}

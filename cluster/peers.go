@@ -66,7 +66,8 @@ type peerState struct {
 	Election *electionState `json:"election,omitempty"` // nil unless it runs a failoverMonitor
 	Links    *linkState     `json:"links,omitempty"`    // nil unless it supports reverse connections
 
-	AppendsFail bool `json:"appends_fail,omitempty"` // see Node.AppendError
+	AppendsFail bool  `json:"appends_fail,omitempty"` // see Node.AppendError
+	TimeOffset  int64 `json:"time_offset,omitempty"`  // Node.TimeOffset in milliseconds
 }
 
 // localState returns this server's response to a status poll.
@@ -80,6 +81,7 @@ func (m *peerMonitor) localState() peerState {
 	if u := m.upgradeStatus(); leads && u.Next > u.Version {
 		raisesIn = m.node.terms.downgradeTimeLeft(l, u.Next)
 	}
+	offset, _ := m.node.TimeOffset()
 	return peerState{
 		ServerID: m.node.id(), ClusterID: m.node.clusterID(), OldestVersion: fsm.OldestStateVersion, NewestVersion: fsm.StateVersion,
 		Term: m.node.raft().CurrentTerm(), Last: m.node.raft().LastIndex(), Applied: state.Index(),
@@ -90,7 +92,7 @@ func (m *peerMonitor) localState() peerState {
 		Upgraded: m.node.progress.sinceUpgrade().Milliseconds(), RaisesIn: raisesIn.Milliseconds(),
 		Archiving: m.node.archives.catchingUp(state.Epoch()),
 		Queries:   true, Precomputes: true, Election: m.node.failover.localState(),
-		Links: m.node.links.localState(), AppendsFail: m.node.AppendError() != nil,
+		Links: m.node.links.localState(), AppendsFail: m.node.AppendError() != nil, TimeOffset: offset.Milliseconds(),
 	}
 }
 
@@ -101,6 +103,7 @@ type peerReport struct {
 	requestedAt    time.Time // when the poll of that response was sent
 	refusedAt      time.Time // when the last poll was sent, if the server's port refused the connection
 	lastPollFailed bool      // the last poll got no response
+	failedAt       time.Time // when the last poll failed
 	since          time.Time // start of its current healthy period
 	wall           time.Time // its wall clock at the time of the last response
 	lag            uint64    // committed entries that it lacked
@@ -148,7 +151,7 @@ func (r *peerReports) recordFailure(id string, requested time.Time, err error) {
 		r.byID = map[string]peerReport{}
 	}
 	known := r.byID[id]
-	known.lastPollFailed, known.refusedAt = true, time.Time{}
+	known.lastPollFailed, known.failedAt, known.refusedAt = true, time.Now(), time.Time{}
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		known.refusedAt = requested
 	}
@@ -200,6 +203,15 @@ func (n *Node) PollServers() {
 		round.Go(func() { n.peers.poll(id) })
 	}
 	round.Wait()
+}
+
+// hasReturned reports whether a server has sent a request since its last poll failed, so that the next poll will probably succeed.
+func (m *peerMonitor) hasReturned(id string) bool {
+	if m.node.network == nil {
+		return false
+	}
+	link, undialable := m.node.network.DialFailure(id)
+	return !undialable && link.HeardAt.After(m.reports.get(id).failedAt) && time.Since(link.HeardAt) < pollEvery
 }
 
 // ids returns the other servers that are in the Raft configuration or alive in gossip.

@@ -85,7 +85,7 @@ func (n *Node) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error
 	}
 	proposal := *p
 	if proposal.RequestID == "" {
-		proposal.RequestID = fsm.NewRequestID(time.Now().UnixMilli(), uuid.New())
+		proposal.RequestID = uuid.NewString()
 	}
 	size := len(proposal.Command)
 	if err := n.proposer.callers.acquire(size, n.proposer.priorityOf(&proposal)); err != nil {

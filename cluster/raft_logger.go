@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -33,6 +34,28 @@ func isExpectedWarning(msg string, args []any) bool {
 		err, ok := a.(error)
 		return ok && errors.Is(err, net.ErrClosed)
 	})
+}
+
+// routineRaftMessages are the prefixes of Raft's messages about retries and elections. faultLog reports their cause once.
+var routineRaftMessages = []string{
+	"failed to heartbeat to", "failed to appendEntries to", "failed to make requestVote RPC", "failed to flush response",
+	"Election timeout reached", "rejecting pre-vote request", "rejecting vote request", "duplicate requestVote",
+	"appendEntries rejected", "failed to get previous log", "no known peers", "not part of stable configuration",
+	"unable to get address for server", "heartbeat timeout reached", "peer has newer term",
+}
+
+// isRoutine reports whether a Raft message belongs at the debug level.
+func isRoutine(msg string, args []any) bool {
+	isNetworkError := func(a any) bool {
+		err, _ := a.(error)
+		return errors.As(err, new(*net.OpError))
+	}
+	return msg == "failed to contact" || hasAnyPrefix(msg, routineRaftMessages) ||
+		msg == "failed to decode incoming command" && slices.ContainsFunc(args, isNetworkError)
+}
+
+func hasAnyPrefix(text string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(text, prefix) })
 }
 
 // logLimiter rate-limits log lines by recording when each was last written.
@@ -85,7 +108,13 @@ func (l *raftLogger) Log(at hclog.Level, msg string, args ...any) {
 	if at < hclog.Warn || isExpectedWarning(msg, args) || l.limiter.suppress(dedupKey(msg, args)) {
 		return
 	}
+	if isRoutine(msg, args) {
+		at = hclog.Debug
+	}
 	for i, a := range args {
+		if i%2 == 0 && a == slog.TimeKey { // it would replace the line's timestamp
+			args[i] = "elapsed"
+		}
 		// hclog.Format is a format string with its arguments, which slog would not expand.
 		if f, ok := a.(hclog.Format); ok && len(f) > 0 {
 			args[i] = fmt.Sprintf(fmt.Sprint(f[0]), f[1:]...)

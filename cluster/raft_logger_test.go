@@ -5,7 +5,9 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/require"
@@ -30,4 +32,17 @@ func TestRaftLogger_IgnoresLocallyClosedConnection(t *testing.T) {
 	require.Empty(t, log.String())
 	logger.Error("failed to decode incoming command", "error", io.ErrUnexpectedEOF)
 	require.Contains(t, log.String(), "unexpected EOF")
+}
+
+func TestLibraryLogs_RetriesAppearOnlyAtDebugLevel(t *testing.T) {
+	for level, lines := range map[slog.Level]int{slog.LevelInfo: 2, slog.LevelDebug: 4} {
+		var log bytes.Buffer
+		handler := slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: level})
+		raftLog, gossip := newRaftLogger(slog.New(handler)), slog.NewLogLogger(gossipLog{handler}, slog.LevelWarn)
+		raftLog.Warn("failed to contact", "time", time.Second)
+		raftLog.Error("failed to commit logs")
+		gossip.Print("[ERR] memberlist: Push/Pull with a failed: i/o timeout")
+		gossip.Print("[ERR] memberlist: Push/Pull with a failed: no installed keys could decrypt the message")
+		require.Equal(t, lines, strings.Count(log.String(), `"time":`), log.String())
+	}
 }

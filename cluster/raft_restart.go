@@ -88,6 +88,11 @@ func (rr *raftRunner) restartIfAhead() {
 	}
 	rr.node.log.Warn("the log differed from the leader's and was replaced by a snapshot; raft is restarted",
 		"last", rr.node.raft().LastIndex())
+	rr.restartOrFail()
+}
+
+// restartOrFail restarts Raft, and fails the node if that is impossible.
+func (rr *raftRunner) restartOrFail() {
 	if err := rr.restartRaft(); err != nil {
 		rr.node.failf(storage.ExitDisk, "raft could not be restarted: %v; restart the server, which repairs the log", err)
 	}
@@ -126,7 +131,7 @@ func (rr *raftRunner) restartRaft() error {
 		}
 	}
 	if rr.restarts = append(recent, now); len(rr.restarts) > maxRestarts {
-		return fmt.Errorf("it was restarted %d times within a minute, and its log still differs from the leader's", len(rr.restarts)-1)
+		return fmt.Errorf("it was restarted %d times within a minute, and the fault persists", len(rr.restarts)-1)
 	}
 	if err := rr.instance.Load().stop(); err != nil {
 		return err

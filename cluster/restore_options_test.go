@@ -82,3 +82,18 @@ func TestRestore_SucceedsIfFreezeOfBackupHasExpired(t *testing.T) {
 	env, _ := store.State().Environment("default", "dev")
 	require.Nil(t, env.Frozen())
 }
+
+// A cluster whose time is far ahead is replaced by a new one, which must get a backup from before the fault.
+func TestRestore_NewClusterInheritsTimeOffsetOfBackup(t *testing.T) {
+	t.Parallel()
+	for _, lead := range []time.Duration{0, 24 * time.Hour} {
+		source, _ := openNode(t, cluster.Config{Hooks: cluster.Hooks{Wall: func() time.Time { return time.Now().Add(lead) }}})
+		proposeAsUser(t, source, fsm.Freeze{Scope: devScope, Reason: "incident"})
+		_, file, err := source.Backup()
+		require.NoError(t, err)
+		target, _ := openNode(t, cluster.Config{})
+		restoreThroughLeader(t, file, target)
+		offset, _ := target.TimeOffset()
+		require.Equal(t, lead, offset.Round(time.Hour))
+	}
+}

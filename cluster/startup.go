@@ -52,6 +52,7 @@ func (s startup) open() error {
 	s.archives.run()
 	s.runBackground(s.diskMonitor.watch)
 	s.runBackground(s.watchFiles)
+	s.runBackground(s.logFaults)
 	return s.joining.start()
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -119,24 +120,50 @@ const staleAfter = 5 * time.Second
 
 // FailingServers returns the servers that may be missing writes, by name. Each has its fault as a predicate, such as "has not responded
 // for 12s". It uses the last polls, and never blocks.
+//
+// It is called after a commit, which proves that the leader and a majority work. Polls that contradict this are outdated, and are ignored.
 func (n *Node) FailingServers() map[string]string {
+	s := Status{Members: n.membership.members()}
+	voters, _ := s.countVoters()
+	faults := map[string]string{} // by ID
+	s.Members = slices.DeleteFunc(s.Members, func(m Member) bool {
+		faults[m.ID] = n.describeFault(m)
+		return faults[m.ID] == ""
+	})
+	leavesNoQuorum := func() bool {
+		failing, _ := s.countVoters()
+		return voters-failing <= voters/2
+	}
+	if leavesNoQuorum() { // gossip notices a server's return before the next poll does
+		s.Members = slices.DeleteFunc(s.Members, func(m Member) bool { return m.Health == healthAlive || m.Health == healthSuspect })
+	}
 	failing := map[string]string{}
-	for _, m := range n.membership.members() {
-		switch name := cmp.Or(m.Name, m.ID); {
-		case m.Role == roleGossip:
-		case m.Health == healthSuspect && m.ID == n.id():
-			failing[name] = "cannot be reached by the other servers"
-		case m.Health != healthAlive && !n.peers.reports.get(m.ID).current():
-			if failing[name] = "does not respond"; m.LastContact >= time.Second {
-				failing[name] = "has not responded for " + m.LastContact.Round(time.Second).String()
-			}
-		case m.AppendsFail:
-			failing[name] = "cannot store writes"
-		case m.Age > staleAfter && m.Epoch != "" && m.ID != n.id():
-			failing[name] = "is cut off from the leader or lags behind it"
+	for _, m := range s.Members {
+		if !leavesNoQuorum() && m.Role != roleLeader {
+			failing[cmp.Or(m.Name, m.ID)] = faults[m.ID]
 		}
 	}
 	return failing
+}
+
+// describeFault returns why a member may be missing writes, or "".
+func (n *Node) describeFault(m Member) string {
+	switch report := n.peers.reports.get(m.ID); {
+	case m.Role == roleGossip:
+	case m.Health == healthSuspect && m.ID == n.id():
+		return "cannot be reached by the other servers"
+	case m.Health != healthAlive && !report.current() && !n.peers.hasReturned(m.ID):
+		if m.LastContact < time.Second {
+			return "does not respond"
+		}
+		return "has not responded for " + m.LastContact.Round(time.Second).String()
+	case m.AppendsFail:
+		return "cannot store writes"
+	case report.requestedAt.Before(n.runner.leader.changedAt().Add(pollEvery)): // without a leader, every server was stale
+	case m.Age > staleAfter && m.Epoch != "":
+		return "is cut off from the leader or lags behind it"
+	}
+	return ""
 }
 
 // countVoters returns the number of voters and how many of them are alive and store writes.

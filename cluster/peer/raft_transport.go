@@ -288,6 +288,14 @@ func (t *Transport) NeedsCommitIndex(id raft.ServerID, index uint64) bool {
 	return k.stored >= index && k.commitSent < index
 }
 
+// Acknowledged returns the index up to which a follower has stored this leader's log, and when the latest message that it has acknowledged
+// was sent.
+func (t *Transport) Acknowledged(id raft.ServerID) (stored uint64, sentAt time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.followers[id].stored, t.followers[id].sentAt
+}
+
 // FollowedSince returns the latest time T such that a quorum of voters has acknowledged a message that this leader sent at or after T.
 func (t *Transport) FollowedSince(self string, servers []raft.Server) time.Time {
 	return t.quorumTime(self, servers, func(p followerProgress) time.Time { return p.sentAt })

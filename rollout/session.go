@@ -268,7 +268,11 @@ func (s *session) proposeTransition(at objectKey, r *model.Rollout, d Decision) 
 		if s.controller.Meters != nil {
 			s.controller.Meters.Decided(d.Move)
 		}
-		s.controller.Logger.Info("rollout transition applied", "rollout", r.ID, "flag", r.Flag,
+		log, event := s.controller.Logger.Info, "rollout transition applied"
+		if d.Move == model.RolloutActionRollback {
+			log, event = s.controller.Logger.Warn, "rollout rolled back"
+		}
+		log(event, "rollout", r.ID, "flag", r.Flag, "environment", at.environment,
 			"move", d.Move.Text(), "rule", d.Rule, "why", d.Why)
 		return true
 	}

@@ -86,6 +86,13 @@ groups:
         annotations:
           summary: "clock skew on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistclockwrong
+      - alert: HoistClusterTimeWrong
+        expr: max by (namespace, job) (abs(hoist_cluster_time_offset_seconds)) > 5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the cluster's time differs from the servers' clocks by {{ $value | humanizeDuration }}"
+          runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistclustertimewrong
       - alert: HoistCertificateExpires
         expr: hoist_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 1h

@@ -421,3 +421,16 @@ tests:
             exp_annotations:
               summary: "3 clients of production do not serve its current flags"
               runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistclientslag
+  - interval: 1m
+    input_series:
+      - {series: 'hoist_cluster_time_offset_seconds{instance="a:7700",job="hoist"}', values: '2x9 -30x10'}
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: HoistClusterTimeWrong
+      - eval_time: 16m
+        alertname: HoistClusterTimeWrong
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hoist}
+            exp_annotations:
+              summary: "the cluster's time differs from the servers' clocks by 30s"
+              runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistclustertimewrong

@@ -16,7 +16,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -205,7 +204,7 @@ func parseWriteOptions(w http.ResponseWriter, r *http.Request) (*hoistv1.WriteOp
 	}
 	key := r.Header.Get(apierror.HeaderIdempotency)
 	if key == "" {
-		key = fsm.NewRequestID(time.Now().UnixMilli(), uuid.New())
+		key = uuid.NewString()
 	}
 	if !auth.Presentable(key, MaxRequestID) {
 		return nil, &model.Error{

@@ -73,6 +73,8 @@ type ClusterStatus struct {
 
 	RecentElections int // new leaders that this server has seen in the last ten minutes
 
+	TimeOffset time.Duration // the cluster's time minus the voters' wall clocks
+
 	ExportProblem string // failing uploads and recent drops of the event export
 
 	SnapshotError      string // why the last snapshot was rejected; empty if it was not
@@ -137,7 +139,8 @@ func (s clusterService) Status(_ context.Context, _ *hoistv1.ClusterStatusReques
 		NextVersionAtMs: unixMilli(status.NextVersionAt), Upgrade: status.Upgrade,
 		CertificateExpiresMs: unixMilli(status.CertificateExpires), CertificateDue: status.CertificateDue,
 		ExportProblem: status.ExportProblem, RecentElections: uint32(status.RecentElections),
-		SnapshotError: status.SnapshotError, UnloadableSnapshot: status.UnloadableSnapshot,
+		ClusterTimeOffsetMs: status.TimeOffset.Milliseconds(),
+		SnapshotError:       status.SnapshotError, UnloadableSnapshot: status.UnloadableSnapshot,
 		Setup: status.Setup, RestoredAtMs: lastRestore(state), ExpiringTokens: expiringTokens(state, time.Now()),
 		ClusterId: status.ClusterID, ClusterName: status.ClusterName, NodeId: status.NodeID, NodeName: status.NodeName,
 		Role: status.Role, Leader: status.Leader, Term: status.Term, Commit: status.Commit, Applied: state.Index(),

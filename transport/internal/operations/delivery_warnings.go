@@ -43,7 +43,7 @@ func UndeliveredWarnings(directory *clients.Directory, env *fsm.Environment, rev
 	failing := directory.FailingServers()
 	for _, name := range slices.Sorted(maps.Keys(failing)) {
 		servers = append(servers, problem.New(problem.NotDelivered, "server %s %s, and may serve outdated flags", name, failing[name]).
-			WithRemedy("if it is running, stop it or take it out of the load balancer"))
+			WithRemedy("check it with hoist cluster status"))
 	}
 	for _, c := range directory.LostEdges(model.Scope{Tenant: env.Tenant(), Environment: env.Key()}) {
 		warning := problem.New(problem.NotDelivered, "%s %s, so its clients and proxies may not get this write", c.Name(), c.Reason)

@@ -50,7 +50,7 @@ func (wr *writer) write(ctx context.Context, req Request, builder commandBuilder
 	}
 	result, err := wr.executeOnce(ctx, w)
 	if err != nil {
-		return nil, &apierror.WriteError{RequestID: w.proposal.RequestID, Err: err}
+		return nil, &apierror.WriteError{RequestID: w.proposal.RequestID, Err: wr.withTimeOffsetHint(w, err)}
 	}
 	wr.recordResult(w, result)
 	if w.isFirstCommit() {
@@ -283,15 +283,15 @@ func (wr *writer) simulate(ctx context.Context, p fsm.Proposal, cmd fsm.Command,
 	return receipt, err
 }
 
-// requestID validates the request ID in opts. It returns that ID, or a new UUIDv7 if it is empty.
+// requestID validates the request ID in opts. It returns that ID, or a random one if it is empty.
 func requestID(opts *hoistv1.WriteOptions) (string, error) {
 	id := opts.GetRequestId()
 	if id == "" {
-		return fsm.NewRequestID(time.Now().UnixMilli(), uuid.New()), nil
+		return uuid.NewString(), nil
 	}
 	if !auth.Presentable(id, rest.MaxRequestID) {
 		return "", &model.Error{Kind: model.KindMalformed, Op: "read", Target: "write.requestId",
-			Detail: "must be printable text of at most " + strconv.Itoa(rest.MaxRequestID) + " bytes, a UUIDv7 for example"}
+			Detail: "must be printable text of at most " + strconv.Itoa(rest.MaxRequestID) + " bytes, a UUID for example"}
 	}
 	return id, nil
 }

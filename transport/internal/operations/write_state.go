@@ -27,6 +27,7 @@ type checkedWrite struct {
 	isUrgent          bool // an urgent write, whose caller must not wait for any check
 	isStop            bool // an urgent write, or one that reduces a release
 	isEmptyBatch      bool
+	schedulesWork     bool
 	changesOnlyItems  bool         // see the function of that name
 	kills             bool         // the command is a kill, or fires a trigger
 	commandWarnings   problem.List // follow from the command alone
@@ -57,7 +58,7 @@ func (w *checkedWrite) buildCommand(state *fsm.State) (fsm.Command, error) {
 	w.movesEnvironments = cmd.Verb() == fsm.OrderEnvironments{}.Verb() || cmd.Verb() == fsm.DeleteEnvironment{}.Verb()
 	batch, isBatch := cmd.(fsm.Batch)
 	w.isEmptyBatch = isBatch && len(batch.Commands) == 0
-	w.changesOnlyItems = changesOnlyItems(cmd)
+	w.changesOnlyItems, w.schedulesWork = changesOnlyItems(cmd), schedulesWork(cmd)
 	switch cmd.(type) {
 	case fsm.Kill, fsm.KillRollouts, fsm.FireTrigger:
 		w.kills = true

@@ -16,6 +16,7 @@ var warningChecks = []warningCheck{
 	(*writer).failureWarnings,
 	(*writer).unresolvedAlertWarnings,
 	(*writer).shortGuardWarnings,
+	(*writer).clusterTimeWarnings,
 	(*writer).driftWarnings,
 	(*writer).blockedWarnings,
 	(*writer).conflictWarnings,

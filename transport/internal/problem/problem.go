@@ -67,6 +67,7 @@ const (
 	NoTarget      Code = "no-target"             // a route has no target for a variant
 	StopsMatching Code = "stops-matching"        // a clause expects the off variant of another flag, but fails while that flag is killed
 	NotDelivered  Code = "not-delivered"         // a stop may not reach a server, an edge or a proxy
+	ClusterTime   Code = "cluster-time"          // scheduled work runs early or late, because the cluster's time is wrong
 	Emergency     Code = "emergency"             // the write skipped approval, and is reviewed afterwards
 
 	DiffersFromFiles Code = "differs-from-files"      // the next apply of flag files will overwrite the write

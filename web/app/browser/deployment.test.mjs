@@ -90,7 +90,7 @@ test("quorum loss: the UI shows a banner and still shows flags", async (t) => {
   await page.getByRole("button", { name: "Kill now" }).click();
   await page
     .locator(".write-warnings")
-    .getByText(/node-1 .* out of the load balancer/)
+    .getByText(/node-1 .* hoist cluster status/)
     .waitFor();
   await page.goto(`${url}/ui/?env=dev`);
   await others[1].stop();

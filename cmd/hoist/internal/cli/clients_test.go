@@ -56,7 +56,7 @@ func TestWaitForClients_CoversEveryKindOfWrite(t *testing.T) {
 	waitForCurrentClients(t, "staging", 1)
 	require.Equal(t, "shop on pod-1\n", mustRun(t, "clients", "staging", "-o", "name"))
 
-	const served = "served by 1 of 1 clients of staging"
+	const served = "served by the only reporting client of staging"
 	promotion := hoisttest.JSONField(t, mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "-o", "json"),
 		"promotion", "id")
 	approver := hoisttest.CreateToken(t, "bob", "admin")

@@ -79,8 +79,8 @@ func TestWaitForClients_StoppedEdgeAndRestartedServers_Long(t *testing.T) {
 	require.NoError(t, edge.Signal(syscall.SIGCONT))
 	waited := hoisttest.Run(t, append(again, "--timeout", "1m")...)
 	require.Zero(t, waited.Code, waited.Stderr)
-	require.Contains(t, waited.Stderr, "served by 3 of 3 clients of dev")
+	require.Contains(t, waited.Stderr, "served by all 3 reporting clients of dev")
 	require.Contains(t, mustRun(t, "flag", "kill", "checkout", "--wait-for", "clients", "--timeout", "1m"),
-		"served by 3 of 3 clients of dev\n  unknown: browsers")
+		"served by all 3 reporting clients of dev\n")
 	require.NotContains(t, hoisttest.Run(t, "rollout", "status", rollout.Rollout, "--wait").Stderr, "warning")
 }

@@ -134,15 +134,15 @@ func (a *App) ConfirmDelivery(ctx context.Context, n *remote.Node, r *hoistv1.Wa
 		}
 		return nil, &failure.Error{Code: failure.ExitTimeout, Try: try, Message: prefix + " cannot confirm its delivery: " + reason}
 	}
-	lines := describeDelivery(got, r.Environment)
 	if !got.GetConfirmed() {
+		lines := describeDelivery(got, r.Environment)
 		for i, line := range lines {
 			lines[i] = output.Escaped(line, "") // clients choose their names
 		}
 		return nil, &failure.Error{Code: failure.ExitTimeout, Try: try,
 			Message: fmt.Sprintf("%s not confirmed within %s: %s", prefix, duration.Format(a.Timeout), strings.Join(lines, "\n  "))}
 	}
-	return lines, nil
+	return describeConfirmation(got, r.Environment, list+a.Target.Options), nil
 }
 
 // pollDelivery waits in short calls, so that the wait survives the restart of a server. It returns the last response, or an error if there
@@ -170,18 +170,68 @@ func (a *App) pollDelivery(
 	}
 }
 
-// describeDelivery returns a summary, followed by a line for each client that has not confirmed and for what cannot be known.
-func describeDelivery(got *hoistv1.WaitForDeliveryResponse, environment string) []string {
-	counts := got.GetCounts()
-	total := counts.GetCurrent() + counts.GetLagging() + counts.GetSilent() + counts.GetUnconfirmed()
-	lines := []string{fmt.Sprintf("served by %d of %d clients of %s", counts.GetCurrent(), total, environment)}
-	if total == 0 {
-		lines[0] = "no client of " + environment + " is known"
-	} else if total == counts.GetUnconfirmed() {
-		lines[0] = fmt.Sprintf("no client of %s can confirm a change (%d known)", environment, total)
-	} else if got.GetConfirmed() && counts.GetCurrent() == 0 { // the list has a placeholder for the clients of a lost server
-		lines[0] = "no known client of " + environment + " can confirm a change"
+// IsPlaceholder reports whether an entry stands for the unknown clients of a lost server. The API counts it as a silent client.
+func IsPlaceholder(c *hoistv1.Client) bool {
+	return c.GetState() == "silent" && c.GetProtocol() == "" && c.GetVia() == ""
+}
+
+// CountPlaceholders returns the number of placeholders in a list of clients.
+func CountPlaceholders(clients []*hoistv1.Client) (count uint32) {
+	for _, c := range clients {
+		if IsPlaceholder(c) {
+			count++
+		}
 	}
+	return count
+}
+
+// describeConfirmation returns the result of a successful wait: one line, and a second if known clients have not confirmed. A silent client
+// with an open stream is named, because it still runs with outdated flags.
+func describeConfirmation(got *hoistv1.WaitForDeliveryResponse, environment, listCommand string) []string {
+	counts, placeholders := got.GetCounts(), CountPlaceholders(got.GetClients())
+	lines := []string{summarizeDelivery(got, environment)}
+	if current := counts.GetCurrent(); current == 1 {
+		lines[0] = "served by the only reporting client of " + environment
+	} else if current > 1 {
+		lines[0] = fmt.Sprintf("served by all %d reporting clients of %s", current, environment)
+	}
+	var rest []string
+	if silent := counts.GetSilent() - placeholders; silent > 0 {
+		rest = append(rest, fmt.Sprintf("%d silent", silent))
+	}
+	if counts.GetUnconfirmed() > 0 {
+		rest = append(rest, fmt.Sprintf("%d that cannot confirm", counts.GetUnconfirmed()))
+	}
+	if placeholders > 0 {
+		rest = append(rest, "any that only a lost server knew")
+	}
+	if len(rest) > 0 {
+		lines = append(lines, "other clients: "+strings.Join(rest, ", ")+"; see "+listCommand)
+	}
+	for _, c := range got.GetClients() {
+		if c.GetState() == "silent" && c.GetConnections() > 0 && len(lines) < maxNamedClients {
+			lines = append(lines, "silent: "+DescribeClient(c))
+		}
+	}
+	return lines
+}
+
+// summarizeDelivery returns how many of the known clients serve a write.
+func summarizeDelivery(got *hoistv1.WaitForDeliveryResponse, environment string) string {
+	counts := got.GetCounts()
+	total := counts.GetCurrent() + counts.GetLagging() + counts.GetSilent() + counts.GetUnconfirmed() - CountPlaceholders(got.GetClients())
+	switch total {
+	case 0:
+		return "no client of " + environment + " is known"
+	case counts.GetUnconfirmed():
+		return fmt.Sprintf("no client of %s can confirm a change (%d known)", environment, total)
+	}
+	return fmt.Sprintf("served by %d of %d clients of %s", counts.GetCurrent(), total, environment)
+}
+
+// describeDelivery returns the result of a failed wait: a summary, and a line for each client that has not confirmed.
+func describeDelivery(got *hoistv1.WaitForDeliveryResponse, environment string) []string {
+	counts, lines := got.GetCounts(), []string{summarizeDelivery(got, environment)}
 	for _, reason := range got.GetPartial() {
 		lines = append(lines, "partial: "+reason)
 	}
@@ -200,10 +250,10 @@ func describeDelivery(got *hoistv1.WaitForDeliveryResponse, environment string) 
 			lines = append(lines, fmt.Sprintf("%s: %d more", group.state, group.count-named))
 		}
 	}
-	if !got.GetConfirmed() && counts.GetSilent() > 0 && counts.GetLagging() == 0 && len(got.GetPartial()) == 0 {
+	if counts.GetSilent() > 0 && counts.GetLagging() == 0 && len(got.GetPartial()) == 0 {
 		lines = append(lines, "at least one client must confirm, not only edges; a silent client is forgotten 10m after its last report")
 	}
-	return append(lines, "unknown: browsers, and clients that never connected")
+	return lines
 }
 
 // DescribeClient returns a client's name and why it is not current.

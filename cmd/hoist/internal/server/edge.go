@@ -205,7 +205,7 @@ func runEdgeCommand(ctx context.Context, a *command.App, o *edgeOptions) (err er
 	serving, stopServing := afterDrain(ctx, server, o.drainTime, logger)
 	defer stopServing()
 	stopProxies := syncProxies(serving, proxies, followed, logger)
-	serveErr := serveEdge(serving, server, listener, followed)
+	serveErr := serveEdge(serving, server, listener, followed, logger.With("upstreams", o.upstreams))
 	stopProxies()
 	if serveErr == nil {
 		logger.Info("stopping: finishing requests")
@@ -252,14 +252,19 @@ func awaitUpstream(ctx context.Context, followed []transport.Followed, keyring *
 
 // serveEdge serves until ctx ends, or returns the error that stopped the server. Evaluations are served while environments are still
 // loading.
-func serveEdge(ctx context.Context, server *transport.Server, listener net.Listener, followed []transport.Followed) error {
+func serveEdge(
+	ctx context.Context, server *transport.Server, listener net.Listener, followed []transport.Followed, log *slog.Logger,
+) error {
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(listener) }()
-	loading, stopLoading := context.WithCancel(ctx)
-	var settled sync.WaitGroup
-	settled.Go(func() { freeMemoryAfterLoad(loading, followed) })
-	defer settled.Wait() // runs after stopLoading, which ends the goroutine
-	defer stopLoading()
+	serving, stop := context.WithCancel(ctx)
+	var background sync.WaitGroup
+	background.Go(func() { freeMemoryAfterLoad(serving, followed) })
+	for _, f := range followed {
+		background.Go(func() { logStaleness(serving, f.Replica.Status, log.With("environment", f.Environment)) })
+	}
+	defer background.Wait() // runs after stop, which ends the goroutines
+	defer stop()
 	select {
 	case <-ctx.Done():
 		return nil

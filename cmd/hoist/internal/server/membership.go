@@ -32,6 +32,7 @@ func (m membership) Status() service.ClusterStatus {
 		SnapshotError: s.SnapshotError, UnloadableSnapshot: s.UnloadableSnapshot,
 		RecentElections: s.RecentElections,
 	}
+	status.TimeOffset, _ = m.node.TimeOffset()
 	if m.certReloader != nil {
 		status.CertificateExpires, status.CertificateDue = m.certReloader.Expiry(time.Now())
 	}

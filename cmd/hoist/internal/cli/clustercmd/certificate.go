@@ -3,6 +3,7 @@ package clustercmd
 import (
 	"errors"
 	"io/fs"
+	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -39,14 +40,19 @@ Each server needs its certificate and key, and clients need ca.pem. Store ca.key
 			for _, names := range args {
 				holders = append(holders, certificate.Subject{Names: input.SplitList(names), Client: client})
 			}
+			ca, label := filepath.Join(dir, certificate.CACertFile), "CA"
+			if _, err := os.Stat(ca); errors.Is(err, fs.ErrNotExist) {
+				label = "new CA"
+			}
 			created, err := certificate.Make(dir, holders...)
 			switch {
 			case errors.Is(err, fs.ErrExist):
-				return failure.New("another --dir, or move the old files away", "existing files are not overwritten: %v", err)
+				return failure.New("move the old certificate and its key away, and keep ca.pem and ca.key",
+					"existing files are not overwritten: %v", err)
 			case err != nil:
 				return failure.New("another --dir or NAME", "%v", err)
 			}
-			a.Print("CA           %s\n", filepath.Join(dir, certificate.CACertFile))
+			a.Print("%-12s %s\n", label, ca)
 			for _, files := range created {
 				a.Print("certificate  %s, key %s\n", files.Cert, files.Key)
 			}

@@ -60,7 +60,7 @@ An edge that disappears without exiting cleanly is presumed to be serving. It la
 			counts := response.GetCounts()
 			if a.Output == "table" {
 				a.Notef("%s: %d current, %d lagging, %d silent, %d unconfirmed", n.Environment, counts.GetCurrent(),
-					counts.GetLagging(), counts.GetSilent(), counts.GetUnconfirmed())
+					counts.GetLagging(), counts.GetSilent()-command.CountPlaceholders(response.GetClients()), counts.GetUnconfirmed())
 			}
 			total := counts.GetCurrent() + counts.GetLagging() + counts.GetSilent() + counts.GetUnconfirmed()
 			if int(total) > len(response.GetClients()) {
@@ -140,7 +140,7 @@ func (d *diagnosis) assessClients(environment string, list *hoistv1.ListClientsR
 	counts := list.GetCounts()
 	severity, names, silent := cluster.SeverityWarning, []string{}, counts.GetSilent()
 	for _, c := range list.GetClients()[:min(int(counts.GetLagging()+silent), len(list.GetClients()))] {
-		if c.GetProtocol() == "" && c.GetVia() == "" { // the placeholder for the clients of a lost server
+		if command.IsPlaceholder(c) {
 			gaps, silent = append(gaps, c.GetName()+": "+c.GetReason()), silent-1
 			continue
 		}

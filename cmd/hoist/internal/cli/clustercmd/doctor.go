@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/format/clustertime"
 	"github.com/hoistflags/hoist/internal/replay/duration"
 	"github.com/hoistflags/hoist/internal/replay/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -125,6 +126,7 @@ func diagnose(ctx context.Context, n *remote.Node) ([]cluster.Finding, error) {
 	e.checkAddresses(ctx, n)
 	e.checkQuorum(s)
 	e.checkElections(s)
+	e.checkClusterTime(s)
 	for _, m := range s.GetMembers() {
 		e.checkMember(m, s.GetLeader() != "")
 	}
@@ -238,6 +240,13 @@ func (d *diagnosis) checkQuorum(s *hoistv1.ClusterStatusResponse) {
 	}
 }
 
+// checkClusterTime reports a cluster time that differs from the servers' wall clocks.
+func (d *diagnosis) checkClusterTime(s *hoistv1.ClusterStatusResponse) {
+	if offset := clustertime.DescribeOffset(time.Duration(s.GetClusterTimeOffsetMs()) * time.Millisecond); offset != "" {
+		d.add(cluster.SeverityProblem, clustertime.Remedy, "%s", offset)
+	}
+}
+
 // maxDoctorLag is how many entries a healthy member may be behind.
 const maxDoctorLag = 1000
 
@@ -302,7 +311,7 @@ func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 			continue
 		}
 		status, err := remote.FetchMemberStatus(ctx, n.Target, m)
-		if err != nil && !remote.Loopback(m.GetApiAddr()) {
+		if err != nil && m.GetHealth() == "alive" && !remote.Loopback(m.GetApiAddr()) { // checkMember reports the other servers
 			d.add(cluster.SeverityWarning, "check --http-advertise of that server, and the network from here",
 				"the API of %s at %s cannot be reached from here: %v", m.GetName(), m.GetApiAddr(), err)
 		}

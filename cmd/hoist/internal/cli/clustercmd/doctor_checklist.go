@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -89,10 +90,19 @@ func (d *diagnosis) checkBackups(servers serverStatuses) {
 	if servers.namesWhere(func(s *hoistv1.ServerSetup) bool { return len(s.GetBackups()) > 0 }) == "" {
 		d.add(cluster.SeverityWarning, "set backup_dir or backup_s3 on every server", "no scheduled backups on %s", without)
 	}
+	waiting := map[string][]string{} // by setting: the servers whose first backup is still to come, which share one finding
 	for _, s := range servers {
 		for _, b := range s.GetSetup().GetBackups() {
+			if b.NewestAgeMs == nil && b.GetError() == "" {
+				waiting[b.GetSetting()] = append(waiting[b.GetSetting()], s.GetNodeName())
+				continue
+			}
 			d.checkBackupDestination("backups of "+s.GetNodeName()+" to "+b.GetSetting(), b)
 		}
+	}
+	for _, setting := range slices.Sorted(maps.Keys(waiting)) {
+		slices.Sort(waiting[setting])
+		d.checkBackupDestination("backups of "+strings.Join(waiting[setting], ", ")+" to "+setting, &hoistv1.ScheduledBackups{})
 	}
 }
 

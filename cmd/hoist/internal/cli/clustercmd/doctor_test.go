@@ -97,3 +97,10 @@ func findingsText(all []cluster.Finding) (text string) {
 	}
 	return text
 }
+
+func TestDoctor_ReportsWrongClusterTime(t *testing.T) {
+	d := &diagnosis{}
+	d.checkClusterTime(&hoistv1.ClusterStatusResponse{ClusterTimeOffsetMs: 2000})
+	d.checkClusterTime(&hoistv1.ClusterStatusResponse{ClusterTimeOffsetMs: -60_000})
+	require.Equal(t, "the cluster's time is 1m behind the servers' clocks, so scheduled work runs late\n", findingsText(d.findings))
+}

@@ -11,8 +11,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// Raft rejects writes during a leadership transfer. A repeated transfer to a server that stores no entries can make it reject them for
-// good (hashicorp/raft#696), so every transfer goes through transferTo, which checks the successor first.
+// Raft rejects writes during a leadership transfer. A repeated transfer to a server that stores no entries can make that permanent
+// (hashicorp/raft#696), so every transfer goes through transferTo, which checks the successor first.
 
 const (
 	successorTimeout    = time.Second // for the successor to store the leader's log; writes continue meanwhile

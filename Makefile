@@ -429,8 +429,8 @@ sizing: build ## Measure large installations and write the table of docs/operati
 
 .PHONY: stats-sim
 stats-sim: ## Simulate experiments and rollouts with irregular arrivals; write false alarms, coverage and power into the benchmark pages
-	cd bench && $(GO) run ./tables -doc ../docs/reference/benchmarks.md -only verdicts
-	@sed -n '/begin verdicts/,/end verdicts/p' docs/reference/benchmarks.md | grep '^|'
+	cd bench && $(GO) run ./tables -doc ../docs/reference/benchmarks.md -only verdicts,requesthealth
+	@sed -n '/begin verdicts/,/end verdicts/p; /begin requesthealth/,/end requesthealth/p' docs/reference/benchmarks.md | grep '^|'
 
 ##@ Release
 

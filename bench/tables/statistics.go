@@ -4,14 +4,15 @@ import (
 	"fmt"
 	"os/exec"
 	"regexp"
+	"strconv"
 	"strings"
 )
 
-// verdicts returns the tables of false alarms, coverage and power. Each simulation logs a header and its rows, and fails if a row
+// simulate returns the tables of the simulations of a package. Each simulation logs a header and its rows, and fails if a row
 // misses its goal.
-func verdicts() (string, error) {
-	simulation := exec.Command("go", "test", "-count=1", "-timeout=1h", "./rollout/internal/sequential",
-		"-run", "^TestSimulation", "-v", "-runs", "1000")
+func simulate(pkg string, runs int) (string, error) {
+	simulation := exec.Command("go", "test", "-count=1", "-timeout=1h", pkg,
+		"-run", "^TestSimulation", "-v", "-runs", strconv.Itoa(runs))
 	simulation.Dir = ".."
 	out, err := simulation.CombinedOutput()
 	if err != nil {

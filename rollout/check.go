@@ -115,6 +115,10 @@ func Warnings(p *model.Plan) (out []string) {
 	out = append(out, endlessAnalysisWarnings(p)...)
 	out = append(out, missingStableWarnings(p)...)
 	for _, m := range p.Metrics() {
+		if m.Requests != nil && (m.NoData != "" && m.NoData != model.NoDataWait || m.NoDataTimeout != 0) {
+			out = append(out, fmt.Sprintf(
+				"metric %s waits for requests regardless of noData and noDataTimeout; limit the wait with progressDeadline", m.Name))
+		}
 		for _, condition := range []string{m.SuccessCondition, m.FailureCondition} {
 			if m.Prometheus != nil && !returnsScalar(m.Prometheus.Query) && requiresScalar(condition) {
 				out = append(out, fmt.Sprintf("metric %s: Prometheus returns a list, so %s does not evaluate to a boolean; write result[0]",

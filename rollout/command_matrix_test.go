@@ -340,6 +340,14 @@ func commandMatrix() map[string]commandRow {
 			prepare: rollout(stepsWithManualHold, model.RolloutActionStall), killed: illegal,
 			audit: "rollout.stall", webhook: "rollout.stalled",
 		},
+		"rollout.warn": {
+			prepare: rollout(stepsWithManualHold, model.RolloutActionWarn), killed: illegal,
+			audit: "rollout.warn", webhook: "rollout.warning",
+		},
+		"rollout.alarm": {
+			prepare: rollout(stepsWithManualHold, model.RolloutActionAlarm), killed: illegal,
+			audit: "rollout.alarm", webhook: "rollout.alarm",
+		},
 		"rollout.gates": {prepare: func(f *matrixFixture) fsm.Command {
 			id := f.startRollout(`[{"gates":[{"name":"hours","window":{"days":["mon"]}}]},{"setWeight":50},{"hold":"1h"}]`)
 			return fsm.EvaluateGates{Scope: env, ID: id, Observed: []model.GateObservation{{Name: "hours", Why: "opens on Monday"}}}

@@ -229,7 +229,7 @@ func (dec *decider) checkFailure() (Decision, bool) {
 
 // describeMetric returns a metric's result as a human-readable reason.
 func (dec *decider) describeMetric(run *model.Run, m *model.MetricState) string {
-	if last := m.Newest(); last != nil && dec.r.Metric(run, m).Outcomes != nil {
+	if last := m.Newest(); last != nil && (dec.r.Metric(run, m).Outcomes != nil || dec.r.Metric(run, m).Requests != nil) {
 		return last.Detail
 	}
 	_, because := m.Evaluate(dec.r.Metric(run, m), dec.now)

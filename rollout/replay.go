@@ -180,7 +180,7 @@ func (rp *Replayed) decideWithOtherPlan(r *model.Rollout, known map[seriesKey][]
 // reevaluateRecorded evaluates the stored value of a measurement again. It returns false if the record lacks the full value, because the
 // query failed, the response was partial or the value was truncated, and if the value was not evaluated.
 func reevaluateRecorded(spec *model.Metric, m *model.Measurement) (model.Measurement, bool) {
-	if spec.BurnRate != nil || spec.Outcomes != nil || m.Verdict == model.VerdictError || isSourceUnavailable(m) ||
+	if spec.BurnRate != nil || spec.Outcomes != nil || spec.Requests != nil || m.Verdict == model.VerdictError || isSourceUnavailable(m) ||
 		m.Verdict == model.VerdictUndecided || strings.HasPrefix(m.Detail, partialResponsePrefix) || m.StableUnhealthy && m.Stable == "" {
 		return model.Measurement{}, false
 	}

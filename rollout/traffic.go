@@ -19,11 +19,18 @@ const minRequests = 20
 // edgeSubscriptionDelay is how long an edge may take to learn that a rollout needs its counts.
 const edgeSubscriptionDelay = 3 * time.Second
 
-// measure takes one measurement. Traffic metrics are read from the proxy reports in the state, and all others come from Sources.
+// measure takes one measurement. The servers collect the counts of requests and traffic metrics, and all others come from Sources.
 func (s *session) measure(q metricKey, r, predecessor *model.Rollout, run *model.Run, m *model.MetricState) model.MetricMeasured {
 	spec := r.Metric(run, m)
+	if spec.Requests != nil {
+		return s.measureRequests(q, r, spec)
+	}
 	if spec.Traffic == nil {
-		return s.controller.Sources.measureAfter(s.ctx, q.environment, r, predecessor, run, m)
+		out := s.controller.Sources.measureAfter(s.ctx, q.environment, r, predecessor, run, m)
+		if spec.Outcomes != nil {
+			s.withholdDuringCrashes(q.objectKey, r, spec, s.readRequestHealth(q.objectKey, r).Crashes, &out.Measurement)
+		}
+		return out
 	}
 	out := model.MetricMeasured{Run: run.ID, Index: m.Index,
 		Query: fmt.Sprintf("error rate of variant %s at the proxies of route %s", r.Candidate, spec.Traffic.Route)}

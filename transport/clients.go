@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
@@ -136,5 +137,9 @@ func (s *Server) reportUse(ctx context.Context, r *hoistv1.ReportUseRequest) (*h
 			return nil, err
 		}
 	}
-	return s.usage.receive(ctx, r)
+	response, usageErr := s.usage.receive(ctx, r)
+	if err := cmp.Or(usageErr, s.receiveRequests(ctx, caller, r)); err != nil {
+		return nil, err
+	}
+	return response, nil
 }

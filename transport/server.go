@@ -24,6 +24,7 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/impact"
 	"github.com/hoistflags/hoist/transport/internal/peers"
 	"github.com/hoistflags/hoist/transport/internal/reconnect"
+	"github.com/hoistflags/hoist/transport/internal/requests"
 	"github.com/hoistflags/hoist/transport/internal/tokenuse"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/metrics"
@@ -118,6 +119,7 @@ type Server struct {
 	previews     service.Semaphore  // one impact preview runs at a time
 	peers        peers.Cluster      // never nil
 	clients      *clients.Directory // nil on an edge
+	requests     *requests.Store    // nil on an edge
 	roster       *peers.Roster      // nil on an edge
 	tokenUse     *tokenuse.Tracker  // nil on an edge
 	logger       *slog.Logger

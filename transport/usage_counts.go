@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/internal/report"
+	"github.com/hoistflags/hoist/transport/internal/requests"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/rest"
@@ -28,7 +29,7 @@ func (s *Server) openUsage() {
 	if s.cfg.DataDir != "" {
 		cfg.Dir = filepath.Join(s.cfg.DataDir, usageDirectory)
 	}
-	s.usage.counts = usage.Open(cfg)
+	s.usage.counts, s.requests = usage.Open(cfg), requests.NewStore(s.cfg.Store.State, s.peers)
 	s.usage.sink = s.usage.counts
 	if !s.cfg.NoEvaluationCounts {
 		s.environments.Usage = s.usage.sink
@@ -47,7 +48,7 @@ func (s *Server) relayUsage(e *edge) {
 	relays := usage.Relays{}
 	for scope, replica := range e.replicas {
 		relays[scope] = usage.NewRelay(replica.Live(), func(ctx context.Context, batch *hoistv1.UsageBatch) error {
-			return forwardUsage(ctx, replica, batch)
+			return forwardReport(ctx, replica, &hoistv1.ReportUseRequest{Usage: batch})
 		})
 	}
 	s.usage.sink, s.environments.Usage = relays, relays
@@ -77,15 +78,15 @@ func (s *Server) withContexts(
 
 var errUsageNotAccepted = errors.New("the upstream does not accept usage counts")
 
-// forwardUsage sends a client's batch to the upstream of an edge.
-func forwardUsage(ctx context.Context, replica *client.Replica, batch *hoistv1.UsageBatch) error {
+// forwardReport sends a client's counts to the upstream of an edge.
+func forwardReport(ctx context.Context, replica *client.Replica, r *hoistv1.ReportUseRequest) error {
 	upstream := replica.Upstream()
 	if upstream == nil || !replica.Reports().AcceptsReports() {
 		return errUsageNotAccepted
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit.WriteDeadline)
 	defer cancel()
-	response, err := upstream.Sync.ReportUse(ctx, &hoistv1.ReportUseRequest{Usage: batch})
+	response, err := upstream.Sync.ReportUse(ctx, r)
 	if err == nil && !response.GetAccepted() {
 		return errUsageNotAccepted
 	}

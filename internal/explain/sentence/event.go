@@ -106,7 +106,7 @@ func describeCompleted(e *model.Event) string {
 func describeAdvance(e *model.Event, increase string, list metrics) string {
 	switch {
 	case increase != "" && list.allPassed():
-		return increase + " automatically. All metrics passed."
+		return join(increase+" automatically. All metrics passed.", list.describeRequests())
 	case increase != "":
 		return increase + " automatically."
 	case e.Kind == model.EventPaused:

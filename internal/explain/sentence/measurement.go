@@ -76,9 +76,10 @@ func element(value any, key string) any {
 	return nil
 }
 
-// Unit returns the display unit of a metric. The values of an outcomes metric are fractions of users.
+// Unit returns the display unit of a metric. The values of an outcomes metric are fractions of users, and those of a requests
+// metric are fractions of requests.
 func Unit(m *model.Metric) string {
-	if m.Outcomes != nil {
+	if m.Outcomes != nil || m.Requests != nil {
 		return cmp.Or(m.Unit, "ratio")
 	}
 	return m.Unit
@@ -143,6 +144,8 @@ func Failure(m *model.Metric, x *model.Measurement) string {
 		compared += ", against " + stable + " for the stable variant"
 	}
 	switch l, limited := limitOf(m); {
+	case m.Requests != nil:
+		return x.Detail + "."
 	case limited && l.failsAbove && value > l.at:
 		return m.Name + " was " + shown + ", above its limit of " + formatNumber(l.at, m, limitDigits) + "."
 	case limited && !l.failsAbove && value < l.at:

@@ -93,6 +93,9 @@ func (ms metrics) describe() string {
 	case model.VerdictNoData:
 		return m.Name + " has no data."
 	case model.VerdictUndecided:
+		if m.describesItself() {
+			return m.newest().Detail + "."
+		}
 		if m.spec.Outcomes == nil {
 			return m.Name + " still includes an earlier failure."
 		}
@@ -138,4 +141,18 @@ func (ms metrics) describeWait() (longest string) {
 		}
 	}
 	return longest
+}
+
+// describesItself reports whether the detail of the newest measurement is a sentence for the status, without its final full stop.
+func (m metric) describesItself() bool {
+	detail := m.newest().Detail
+	return m.spec.Requests != nil && detail != "" || m.spec.Outcomes != nil && strings.HasPrefix(detail, phrase.Crashing)
+}
+
+// describeRequests returns the comparison of the variants' requests, or what it waits for. It returns "" if there is none.
+func (ms metrics) describeRequests() string {
+	if own := slices.DeleteFunc(slices.Clone(ms), func(m metric) bool { return !m.describesItself() }); len(own) > 0 {
+		return own.worst().newest().Detail + "."
+	}
+	return ""
 }

@@ -43,7 +43,7 @@ func Rollout(r *model.Rollout, h Hindrances) string {
 			text = join(text, describePause(w.Reason, list))
 		}
 	}
-	return cmp.Or(text, join(list.describeWait(), describeProgress(r, h, list)))
+	return cmp.Or(text, join(list.describeRequests(), list.describeWait(), describeProgress(r, h, list)))
 }
 
 // EndEvent returns the event that ended a rollout, or nil for a live rollout.
@@ -117,7 +117,7 @@ func describeCompletion(r *model.Rollout) string {
 func describeRollback(rule string, list metrics) string {
 	switch {
 	case rule == rolloutrule.Deadline:
-		return missedDeadline
+		return join(missedDeadline, list.describeRequests())
 	case list.anyFailed():
 		return list.describe()
 	case rule == rolloutrule.Failure:
@@ -147,7 +147,7 @@ func describePause(reason model.Reason, list metrics) string {
 		}
 		return join("There was no data for "+silent+" for too long. Check the "+source+", then resume.", explanations)
 	case model.ReasonDeadline:
-		return missedDeadline
+		return join(missedDeadline, list.describeRequests())
 	case model.ReasonStableUnhealthy:
 		name := "A metric"
 		if len(list) > 0 {

@@ -41,6 +41,8 @@ const (
 	PathIgnored = "the response is not JSON, so jsonPath was ignored"
 	// WaitingUntil starts the detail of a measurement that is undecided because of a wait that hoist imposes. A semicolon ends that part.
 	WaitingUntil = "waiting until "
+	// Crashing starts the detail of a measurement that is undecided because an application keeps crashing. Its name follows.
+	Crashing = "The rollout waits because of repeated crashes of "
 	// FlagSubject precedes the quoted key at the start of a flag's sentence, in the summary of an effect. Released CLIs read it.
 	FlagSubject = "Flag "
 )

@@ -34,6 +34,8 @@ type Client struct {
 	Revision    uint64
 	Heard       time.Duration // time since it was last heard from
 
+	CountsRequests bool
+
 	State  string
 	Reason string        // why State is not Current
 	Lag    time.Duration // age of the oldest change that it has not confirmed
@@ -58,7 +60,7 @@ func clientOf(s *hoistv1.ClientStatus) Client {
 		Application: c.GetApplication(), ApplicationVersion: c.GetApplicationVersion(),
 		Instance: c.GetInstance(), SDK: c.GetSdk(), SDKVersion: c.GetSdkVersion(),
 		Protocol: s.GetProtocol(), Form: s.GetForm(), Via: s.GetVia(), Address: s.GetAddress(),
-		TokenName: s.GetTokenName(), Connections: s.GetConnections(),
+		TokenName: s.GetTokenName(), Connections: s.GetConnections(), CountsRequests: s.GetCountsRequests(),
 		Epoch: s.GetEpoch(), Revision: s.GetRevision(), Heard: time.Duration(s.GetAgeMs()) * time.Millisecond,
 		session: c.GetSession(), edgeToken: s.GetEdgeToken(),
 	}

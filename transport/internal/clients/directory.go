@@ -72,6 +72,8 @@ type query struct {
 	Confirm uint64      `json:"confirm,omitempty"` // if not 0, the server asks the clients that may lack this revision to report
 
 	OnlyEdges bool `json:"onlyEdges,omitempty"` // servers of earlier releases ignore it
+
+	CrashedWithin time.Duration `json:"crashedWithin,omitempty"` // if not 0, only the clients that may have crashed in this period
 }
 
 // serveQuery responds with a varint and a ReportUseRequest. The varint is the number of seconds for which the registry may lack clients
@@ -89,9 +91,12 @@ func (d *Directory) serveQuery(_ context.Context, request []byte) ([]byte, error
 		if q.Confirm > 0 && epoch == q.Epoch && revision >= q.Confirm && e.BeginConfirm(q.Confirm) {
 			d.confirm(q.Scope, q.Confirm)
 		}
-		if q.OnlyEdges {
+		switch {
+		case q.OnlyEdges:
 			report.Downstream = e.edges()
-		} else {
+		case q.CrashedWithin > 0:
+			report.Downstream = e.suspectedCrashes(q.CrashedWithin)
+		default:
 			report = e.asReport()
 		}
 	}
@@ -168,7 +173,10 @@ func merge(a, b *hoistv1.ClientStatus) *hoistv1.ClientStatus {
 	if b.GetSequence() > a.GetSequence() || b.GetSequence() == a.GetSequence() && b.GetAgeMs() < a.GetAgeMs() {
 		a, b = b, a
 	}
-	a.AgeMs = min(a.GetAgeMs(), b.GetAgeMs())
+	a.AgeMs, a.KnownMs = min(a.GetAgeMs(), b.GetAgeMs()), max(a.GetKnownMs(), b.GetKnownMs())
+	if ms := b.GetDisconnectedMs(); ms > 0 && (ms < a.GetDisconnectedMs() || a.GetDisconnectedMs() == 0) {
+		a.DisconnectedMs = ms
+	}
 	if a.GetVia() == "" && b.GetVia() == "" { // an edge reports the same streams to every server
 		a.Connections += b.GetConnections()
 	} else { // a server that the edge has left reports none

@@ -62,6 +62,7 @@ func (r *Registry) read(path string) error {
 		}
 		for _, s := range report.GetDownstream() {
 			s.AgeMs, s.Connections = s.GetAgeMs()+max(time.Since(saved.StoppedAt).Milliseconds(), 0), 0
+			s.DisconnectedMs = 0 // the server has ended the stream
 		}
 		if err := r.Environment(one.Scope).Report(Caller{}, &report); err != nil {
 			return err

@@ -95,6 +95,7 @@ func (e *Environment) Subscribe(c Caller, info *hoistv1.ClientInfo, schemaVersio
 		return nil
 	}
 	one.streams++
+	one.disconnected = time.Time{}
 	return &Subscription{environment: e, entry: one}
 }
 
@@ -126,6 +127,9 @@ func (s *Subscription) Close() {
 	s.environment.mu.Lock()
 	defer s.environment.mu.Unlock()
 	s.entry.streams--
+	if s.entry.streams == 0 {
+		s.entry.disconnected = time.Now()
+	}
 	if s.entry.status.Load().GetCannotConfirm() {
 		s.entry.lastSeen = time.Now()
 	}
@@ -188,8 +192,9 @@ func (e *Environment) Report(c Caller, r *hoistv1.ReportUseRequest) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i, s := range relayed {
-		age := min(max(r.GetDownstream()[i].GetAgeMs(), 0), 24*time.Hour.Milliseconds())
-		e.record(s, now.Add(-time.Duration(age)*time.Millisecond))
+		if one := e.record(s, now.Add(-ageOf(r.GetDownstream()[i].GetAgeMs()))); one != nil {
+			one.adoptTimes(r.GetDownstream()[i], now)
+		}
 	}
 	if r.GetDownstreamIncomplete() {
 		e.droppedAt = now

@@ -104,6 +104,9 @@ type entry struct {
 	changed  uint64    // relayState.changes at the last update
 	lifetime lifetime
 	copied   bool // it has been replicated
+
+	firstSeen    time.Time // here, or on its edge
+	disconnected time.Time // when its last stream ended; zero while it has one, or if it never had one
 }
 
 // connections returns the client's open streams, here and on an edge that still reports them.
@@ -134,7 +137,7 @@ func (e *Environment) record(s *hoistv1.ClientStatus, heard time.Time) *entry {
 			e.recordDropped(s)
 			return nil
 		}
-		found = &entry{}
+		found = &entry{firstSeen: heard}
 		e.entries[identityOf(s)] = found
 		e.counts[budget]++
 	}
@@ -246,6 +249,10 @@ func (e *Environment) export(after uint64) (list []*hoistv1.ClientStatus) {
 func (e *entry) statusAt(now time.Time) *hoistv1.ClientStatus {
 	s := copyStatus(e.status.Load())
 	s.AgeMs, s.Connections = now.Sub(e.lastSeen).Milliseconds(), e.connections(now)
+	s.KnownMs = now.Sub(e.firstSeen).Milliseconds()
+	if !e.disconnected.IsZero() {
+		s.DisconnectedMs = max(now.Sub(e.disconnected).Milliseconds(), 1)
+	}
 	return s
 }
 
@@ -258,5 +265,6 @@ func copyStatus(s *hoistv1.ClientStatus) *hoistv1.ClientStatus {
 		Via: s.GetVia(), Protocol: s.GetProtocol(),
 		CannotConfirm: s.GetCannotConfirm(), ClientToken: s.GetClientToken(), EdgeToken: s.GetEdgeToken(), Address: s.GetAddress(),
 		TokenName: s.GetTokenName(), Connections: s.GetConnections(), ScopedToken: s.GetScopedToken(),
+		CountsRequests: s.GetCountsRequests(),
 	}
 }

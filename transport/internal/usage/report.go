@@ -74,6 +74,11 @@ func (b *block) addReport(u *hoistv1.ApplicationUsage, flags flagLookup, at int6
 	}
 }
 
+// StoredName returns the name under which the usage of an application is stored. It is not empty, and is safe to display.
+func StoredName(application string) string {
+	return cmp.Or(printable(EscapeName(application), maxName), unnamed)
+}
+
 // printable returns text as valid UTF-8 of at most limit bytes. It replaces the characters that could inject terminal commands, break a
 // line or reorder the surrounding text.
 func printable(text string, limit int) string {

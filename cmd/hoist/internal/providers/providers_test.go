@@ -20,7 +20,7 @@ import (
 var providerStateVersions = map[string]int{"prometheus": 1, "web": 1, "burnRate": 1, "traffic": 3, "outcomes": 3}
 
 // computedProviders lists the providers that the controller computes without a client of their own.
-var computedProviders = []string{"burnRate", "traffic", "outcomes"}
+var computedProviders = []string{"burnRate", "traffic", "outcomes", "requests"}
 
 // redirectingTransport responds to every request with a redirect, without using the network.
 type redirectingTransport struct{ requests int }
@@ -52,6 +52,9 @@ func TestProviders_AreComplete(t *testing.T) {
 				require.Equal(t, since, m.Provider().Since, "the state version of a released provider must not change")
 			} else {
 				require.GreaterOrEqual(t, m.Provider().Since, 4, "step 2: set since to the state version in development")
+			}
+			if m.Requests != nil { // all of its settings are optional
+				m.Requests.MinRequests = new(0)
 			}
 			plan := model.Plan{Steps: []model.Step{{Analysis: &model.StepAnalysis{Metrics: []model.Metric{m}}}}}
 			require.ErrorContains(t, plan.Check(), "/metrics/0/"+name+"/", "step 2: validate must reject empty settings")

@@ -1,0 +1,107 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/leader/requesthealth"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
+)
+
+// requestHealthReader is implemented by Clients that collect the request counts and the crashes of SDKs.
+type requestHealthReader interface {
+	ReadRequestHealth(ctx context.Context, scope model.Scope, r *model.Rollout, attemptAge time.Duration) requesthealth.Evidence
+}
+
+// readRequestHealth returns what the servers know about the applications of a rollout. Without such Clients, no requests are counted.
+func (s *session) readRequestHealth(at objectKey, r *model.Rollout) requesthealth.Evidence {
+	clients, ok := s.controller.Clients.(requestHealthReader)
+	if !ok {
+		return requesthealth.Evidence{}
+	}
+	began := r.CreatedAt
+	for _, e := range r.History() {
+		if e.Move == model.RolloutActionRetry {
+			began = e.At
+		}
+	}
+	scope := model.Scope{Tenant: at.tenant, Environment: at.environment}
+	return clients.ReadRequestHealth(s.ctx, scope, r, s.controller.Cluster.Now().Sub(time.UnixMilli(began)))
+}
+
+// measureRequests measures a requests metric. If it can neither pass nor fail for a lasting reason, it notifies once for each weight.
+func (s *session) measureRequests(q metricKey, r *model.Rollout, spec *model.Metric) model.MetricMeasured {
+	timeAtWeight := s.controller.Cluster.Now().Sub(time.UnixMilli(r.RaisedAt))
+	evidence := s.readRequestHealth(q.objectKey, r)
+	result := requesthealth.Judge(spec.Requests, requesthealth.Rollout{
+		Candidate:    r.Candidate,
+		Stable:       r.Stable,
+		By:           cmp.Or(r.Plan().Target.By, "targetingKey"),
+		TimeAtWeight: timeAtWeight,
+		AtFullWeight: r.Weight == model.All,
+		Reference:    requesthealth.DecodeReference(r.Reference(spec.Name)),
+	}, evidence)
+	result.Detail = sanitize(result.Detail, maxOutcomesDetail)
+
+	warnedAtWeight := hasEventInAttempt(r, func(e model.Event) bool { return e.Move == model.RolloutActionWarn && e.Weight == r.Weight })
+	if result.NeedsAttention && !warnedAtWeight && !r.Plan().DryRun(spec.Name) {
+		s.notify(q.objectKey, r, model.RolloutActionWarn, fmt.Sprintf(
+			"%s. The rollout continues when that ends. To stop it, run %s, or to advance anyway, %s.",
+			result.Detail, rolloutCommand("abort", q.objectKey), rolloutCommand("promote", q.objectKey)))
+	}
+	s.withholdDuringCrashes(q.objectKey, r, spec, evidence.Crashes, &result.Measurement)
+	return model.MetricMeasured{Run: q.run, Index: q.index, Measurement: result.Measurement, Reference: result.Reference.Encode()}
+}
+
+// withholdDuringCrashes keeps a metric from SDKs from passing while an application keeps crashing, because a process cannot report the
+// request that ended it. It raises one alarm for each application and attempt.
+func (s *session) withholdDuringCrashes(
+	at objectKey, r *model.Rollout, spec *model.Metric, crashes []requesthealth.Crash, m *model.Measurement,
+) {
+	describe := func(application string) string {
+		return sanitize(fmt.Sprintf("%s%s. If %s is the cause, run %s",
+			phrase.Crashing, application, r.Candidate, rolloutCommand("abort", at)), maxOutcomesDetail)
+	}
+	alarm := func(application string) string {
+		return fmt.Sprintf("%s. Otherwise it continues %g minutes after the last crash.", describe(application),
+			requesthealth.CrashMemory.Minutes())
+	}
+	wasReported := func(application string) bool {
+		return hasEventInAttempt(r, func(e model.Event) bool { return e.Move == model.RolloutActionAlarm && e.Why == alarm(application) })
+	}
+	application := requesthealth.CrashingApplication(crashes, wasReported)
+	if application == "" || m.Verdict == model.VerdictFailed || m.Verdict == model.VerdictInconclusive {
+		return
+	}
+	m.Verdict, m.Detail = model.VerdictUndecided, describe(application)
+	if !wasReported(application) && !r.Plan().DryRun(spec.Name) {
+		s.notify(at, r, model.RolloutActionAlarm, alarm(application))
+	}
+}
+
+func rolloutCommand(action string, at objectKey) string {
+	return fmt.Sprintf("`hoist rollout %s %s -e %s`", action, at.id, at.environment)
+}
+
+func hasEventInAttempt(r *model.Rollout, matches func(model.Event) bool) bool {
+	return slices.ContainsFunc(r.History(), func(e model.Event) bool { return e.Attempt == r.Attempt && matches(e) })
+}
+
+// notify records a warning or an alarm, unless the rollout has had another transition since it was measured. The next measurement then
+// tries again. It may be called from any goroutine.
+func (s *session) notify(at objectKey, measured *model.Rollout, action model.RolloutAction, text string) {
+	state := s.controller.Store.State()
+	if state.ClusterVersion() < stateversion.RolloutAlarms {
+		return
+	}
+	if env, ok := state.Environment(at.tenant, at.environment); ok {
+		if r, ok := env.Rollout(at.id); ok && r.Seq == measured.Seq {
+			s.proposeTransition(at, r, Decision{Move: action, Why: text})
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package transport
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/leader/requesthealth"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/requests"
+	"github.com/hoistflags/hoist/transport/internal/usage"
+	"github.com/hoistflags/hoist/transport/rest"
+)
+
+// receiveRequests implements the part of SyncService.ReportUse that counts requests. An edge passes the counts on at once.
+func (s *Server) receiveRequests(ctx context.Context, caller auth.Caller, r *hoistv1.ReportUseRequest) error {
+	report := r.GetRequests()
+	if len(report) == 0 {
+		return nil
+	}
+	if err := requests.Check(report); err != nil {
+		return err
+	}
+	p, err := s.environments.For(caller.Scope(r.GetEnvironment()), caller.View().Filter)
+	if err != nil {
+		return err
+	}
+	for i, entry := range report {
+		if _, _, readable := p.Live.Snapshot().Flag(entry.GetFlag()); !readable && p.Filtered() {
+			return rest.Malformed(fmt.Sprintf("requests[%d].flag", i), "the token cannot read this flag; use a token whose scope has it")
+		}
+		entry.Application = usage.StoredName(cmp.Or(entry.GetApplication(), usage.ApplicationOf(caller.Record(), nil).Name))
+	}
+	e, isEdge := s.source.(*edge)
+	if !isEdge {
+		return s.requests.Add(p.Scope, report)
+	}
+	if err := forwardReport(ctx, e.replica(p.Scope), &hoistv1.ReportUseRequest{Requests: report}); err != nil {
+		s.logger.Debug("cannot forward request counts", "environment", p.Scope.Environment, "error", err)
+		return &model.Error{Kind: apierror.KindNotReady, Op: "report requests", Detail: "the upstream of this edge did not accept the counts"}
+	}
+	return nil
+}
+
+// ReadRequestHealth returns the request counts of a live rollout, and the crashes of its applications during an attempt of the given age.
+// The rollout controller uses it. It waits a few seconds at most, and returns nothing on an edge.
+func (s *Server) ReadRequestHealth(
+	ctx context.Context, scope model.Scope, r *model.Rollout, attemptAge time.Duration,
+) requesthealth.Evidence {
+	if s.clients == nil {
+		return requesthealth.Evidence{}
+	}
+	e := s.requests.Read(ctx, scope, r.Label())
+	e.Crashes = s.clients.Crashes(ctx, scope, attemptAge)
+	if len(e.Crashes) == 0 {
+		return e
+	}
+	for i, c := range e.Crashes {
+		e.Crashes[i].Application = usage.StoredName(c.Application)
+	}
+	// A process can crash before its first report. While no application has reported the flag, any of them may be evaluating it.
+	if users := s.applicationsUsing(ctx, scope, r.Flag); len(users)+len(e.Applications) > 0 {
+		e.Crashes = slices.DeleteFunc(e.Crashes, func(c requesthealth.Crash) bool {
+			return !slices.Contains(users, c.Application) && e.Applications[c.Application] == nil
+		})
+	}
+	return e
+}
+
+// applicationsUsing returns the applications that have evaluated a flag within a day, also as a prerequisite.
+func (s *Server) applicationsUsing(ctx context.Context, scope model.Scope, flag string) (names []string) {
+	env, ok := s.cfg.Store.State().Environment(scope.Tenant, scope.Environment)
+	if !ok {
+		return nil
+	}
+	for _, f := range s.usage.counts.List(ctx, env, usage.Query{Window: 24 * time.Hour, Flags: true, Keys: []string{flag}}).GetFlags() {
+		for _, user := range f.GetApplications() {
+			names = append(names, user.GetApplication())
+		}
+	}
+	return names
+}

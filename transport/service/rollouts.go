@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"slices"
+	"strconv"
 
 	"connectrpc.com/connect"
 
@@ -146,6 +147,20 @@ func (s rolloutService) Start(ctx context.Context, r *hoistv1.StartRolloutReques
 		Controls: m.GetControls(),
 		By:       m.GetBy(),
 		Args:     m.GetArgs(),
+
+		Steps:      make([]model.Percent, len(m.GetSteps())),
+		NoAnalysis: m.GetNoAnalysis(),
+	}
+	for i, step := range m.GetSteps() {
+		if err := in.Steps[i].UnmarshalJSON(strconv.AppendFloat(nil, step, 'f', -1, 64)); err != nil {
+			return nil, operations.FieldProblem("/steps", "plan.steps", err.Error())
+		}
+	}
+	if m.GetHold() != "" {
+		in.Hold = new(model.Duration)
+		if err := in.Hold.UnmarshalText([]byte(m.GetHold())); err != nil {
+			return nil, operations.FieldProblem("/hold", "plan.hold", err.Error())
+		}
 	}
 	if m.GetValue() != nil {
 		value, err := wire.DecodeValue(m.GetValue(), "/fromTemplate/value")

@@ -82,11 +82,12 @@ type StartOptions struct{ Supersede, Enable bool }
 
 // TemplateStart selects a template and what to roll out with it.
 type TemplateStart struct {
-	// Key of the plan template. Default: the environment's default template.
-	Template string           `json:"template,omitempty"`
-	Flag     string           `json:"flag"`              // Key of the flag or config.
-	Variant  string           `json:"variant,omitempty"` // For a flag: the variant to roll out.
-	Value    *evaluator.Value `json:"value,omitzero"`    // For a config: the value to roll out.
+	// Key of the plan template. Default: the environment's default template, or the built-in plan if it has none.
+	Template string `json:"template,omitempty"`
+	Flag     string `json:"flag"` // Key of the flag or config.
+	// For a flag: the variant to roll out. Default: its only variant besides its off variant.
+	Variant string           `json:"variant,omitempty"`
+	Value   *evaluator.Value `json:"value,omitzero"` // For a config: the value to roll out.
 	// Part of the flag that the rollout changes: `rule:ID` for the rule with that ID, or `default` for what the flag serves when no rule
 	// matches. Default: `default`.
 	Controls string `json:"controls,omitempty"`
@@ -94,6 +95,12 @@ type TemplateStart struct {
 	By string `json:"by,omitempty"`
 	// Values, by name, that replace those in the template's `analysis.args` for this rollout.
 	Args map[string]string `json:"args,omitempty"`
+	// For the built-in plan: its percentages. Default: 10, 25, 50 and 100.
+	Steps []model.Percent `json:"steps,omitempty"`
+	// For the built-in plan: how long each percentage is held. Default: 5m.
+	Hold *model.Duration `json:"hold,omitzero"`
+	// For the built-in plan: advance by time alone, without the metric `requests`.
+	NoAnalysis bool `json:"noAnalysis,omitzero"`
 }
 
 // StartFromTemplate builds the plan from the stored template. The state machine decides whether the template's approval covers that plan.
@@ -113,19 +120,22 @@ func (rollouts Rollouts) StartFromTemplate(
 		if err != nil {
 			return nil, err
 		}
-		t, err := env.ResolveTemplate(in.Template)
+		t, err := in.resolveTemplate(env)
 		if err != nil {
 			return nil, err
 		}
-		if c.Plan, err = in.plan(t); err != nil {
+		if c.Plan, err = in.plan(env, t); err != nil {
 			return nil, err
 		}
 		c.Template = t.Key
 		warnings, err = rollouts.checkPlan(scope.Tenant, c.Plan) // the server's settings may have changed since the template was written
-		if err != nil || !opts.Enable {
-			return c.command(), err
+		if err == nil && opts.Enable {
+			_, err = c.enabling(state, req.Caller)
 		}
-		return c.enabling(state, req.Caller)
+		if err == nil && t.Key == "" {
+			err = rollouts.checkCounted(ctx, req, c)
+		}
+		return c.command(), err
 	}))
 	if err != nil {
 		return nil, err
@@ -140,6 +150,9 @@ func (rollouts Rollouts) startResponse(
 	out := &hoistv1.StartRolloutResponse{Warnings: warnings, Receipt: receipt}
 	if env, ok := rollouts.store.State().Environment(c.Tenant, c.Environment); ok && c.Plan != nil && receipt.GetChanged() {
 		out.Warnings = append(out.Warnings, lateRollbackWarnings(env, c.Plan)...)
+		if reason := rollouts.describeUncounted(ctx, c.Scope, c.Plan); reason != "" {
+			out.Warnings = append(out.Warnings, reason)
+		}
 	}
 	var err error
 	switch {
@@ -184,9 +197,18 @@ func runningRollout(env *fsm.Environment, plan *model.Plan, name string, revisio
 }
 
 // plan returns the template's plan with the request's changes.
-func (s TemplateStart) plan(t *model.PlanTemplate) (*model.Plan, error) {
-	if (s.Variant == "") == (s.Value == nil) {
-		return nil, FieldProblem("/variant", "rollout.target", "give either the variant of a flag or the value of a config")
+func (s TemplateStart) plan(env *fsm.Environment, t *model.PlanTemplate) (*model.Plan, error) {
+	switch {
+	case s.Variant != "" && s.Value != nil:
+		return nil, FieldProblem("/variant", "rollout.target", variantOrValue)
+	case t.Key == "" && len(s.Args) > 0:
+		return nil, FieldProblem("/args", "template.argument", "the built-in plan has no arguments; name a template")
+	case s.Variant == "" && s.Value == nil:
+		variant, err := onlyCandidate(env, s.Flag)
+		if err != nil {
+			return nil, err
+		}
+		s.Variant = variant
 	}
 	p := t.PlanFor(s.Flag, s.Controls, model.PlanTarget{Variant: s.Variant, Value: s.Value, By: s.By})
 	for _, name := range slices.Sorted(maps.Keys(s.Args)) {

@@ -43,7 +43,7 @@ func TestRolloutStart_FromTemplate(t *testing.T) {
 	url, requests := startErrorRateSource(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	start := []string{"rollout", "start", "--flag", "beta", "--variant", "on"}
-	mustFail(t, failure.ExitNotFound, "dev has no default template", start...)
+	mustFail(t, failure.ExitConflict, "no connected application counts requests", start...)
 	mustRun(t, "template", "put", "standard", "-f", hoisttest.WriteTempFile(t, "plan.yaml", templatePlanText(url)),
 		"--description", "usual")
 	mustFail(t, failure.ExitNotFound, "name one of: standard", append(start, "--template", "standrad")...)

@@ -139,6 +139,7 @@ type simulatedCluster struct {
 	log      *memoryLog
 	api      *transport.Server
 	edgeLink *memoryLink // from the edge to the server
+	edge     *transport.Server
 	sdk      *client.Client
 	pager    guardPager
 }
@@ -183,11 +184,11 @@ func startSimulatedCluster(t *testing.T, version int, metricSource *application)
 	require.NoError(t, err)
 	t.Cleanup(func() { replica.Close() })
 	require.NoError(t, replica.Ready(t.Context()))
-	edge, err := transport.NewEdge(transport.EdgeConfig{
+	c.edge, err = transport.NewEdge(transport.EdgeConfig{
 		Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true, StreamAge: loopStreamAge,
 	})
 	require.NoError(t, err)
-	_, toEdge := c.serveInMemory(edge)
+	_, toEdge := c.serveInMemory(c.edge)
 	c.sdk, err = client.Open(t.Context(), client.Config{
 		Addr: "http://localhost", HTTPClient: toEdge, Environment: "dev", Application: "shop", Instance: "shop", Logger: logger,
 	})

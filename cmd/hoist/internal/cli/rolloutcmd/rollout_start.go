@@ -46,12 +46,13 @@ func rolloutStartCommand(a *command.App) *cobra.Command {
 	var supersede, enable bool
 	var from templateOptions
 	c := &cobra.Command{
-		Use:         "start -f PLAN",
-		Annotations: command.Subject("PLAN", "file"),
-		Short:       "Start a rollout from a template or a plan file; with --wait, wait until it ends",
-		Long: `Start a rollout. With --flag, the plan comes from the environment's default template, or from --template; give --variant for a flag and --value
-for a config. With -f, the plan comes from a file in YAML or JSON (see docs/reference/rollout-plans.md). --dry-run runs each query of the plan
-on the server, for the new and the stable variant, and shows the values or warns.
+		Use:   "start [FLAG|PLAN]",
+		Short: "Roll out a flag in steps, and roll it back if it is unhealthy",
+		Long: `Serve a flag's new variant to 10, 25, 50 and 100 % of users, for five minutes each, and roll back if its requests fail or are slow more often
+than the others. The application needs the SDK's middleware (see docs/guides/rollouts.md).
+
+The environment's default template, or --template, replaces that built-in plan. So does a plan file in YAML or JSON (see
+docs/reference/rollout-plans.md). --dry-run runs each query of the plan on the server, for the new and the stable variant.
 
 With --wait the command returns when the rollout ends, when it needs an operator, or when --timeout expires, and prints one JSON record of the
 outcome. Exit codes: 0 completed, 6 aborted or rolled back, 7 timed out while the rollout continues, 10 paused and waiting for an operator,
@@ -76,10 +77,16 @@ A small plan. The flag's default must serve a single variant, which becomes the 
             query: |                # has no data until the window has 100 requests
               (sum(increase(flag_request_seconds_count{flag="{{args.flag}}", variant="{{args.cohort}}", code=~"5.."}[5m])) or vector(0))
               / (sum(increase(flag_request_seconds_count{flag="{{args.flag}}", variant="{{args.cohort}}"}[5m])) >= 100)`,
-		Example: "  hoist rollout start --flag checkout --variant on\n  hoist rollout start --flag query.timeout --value 60s --template careful --dry-run\n" +
+		Example: "  hoist rollout start checkout --wait\n  hoist rollout start checkout --steps 5,50,100 --hold 10m\n" +
+			"  hoist rollout start query.timeout --value 60s --template careful --dry-run\n" +
 			"  hoist rollout start -f plan.yaml --wait --timeout 2h",
-		Args: command.Takes(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Args: command.Between(0, "FLAG|PLAN"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				if err := applyStartArgument(cmd, args[0]); err != nil {
+					return err
+				}
+			}
 			w.applyTimeout(cmd, a)
 			if err := from.check(cmd, file); err != nil {
 				return err
@@ -211,77 +218,4 @@ func reportDryRun(a *command.App, started *hoistv1.StartRolloutResponse) error {
 	}
 	fmt.Fprintln(a.Stdout, "the plan is valid for the flag (dry run, nothing started)")
 	return nil
-}
-
-// templateOptions are the options of "rollout start" that select a template and what to roll out.
-type templateOptions struct {
-	template, flag, variant, value, controls, bucketBy string
-	args                                               []string
-}
-
-func (o *templateOptions) addFlags(c *cobra.Command) {
-	f := c.Flags()
-	f.StringVar(&o.flag, "flag", "", "flag or config to roll out with a template")
-	f.StringVar(&o.variant, "variant", "", "with --flag: the variant to roll out")
-	f.StringVar(&o.value, "value", "", "with --flag: the new value of a config; JSON for an object")
-	f.StringVar(&o.template, "template", "", "with --flag: the template to use instead of the default")
-	f.StringVar(&o.controls, "controls", "", "with --flag: the part of the flag to control, default or rule:ID")
-	f.StringVar(&o.bucketBy, "by", "", "with --flag: the attribute to bucket by instead of the template's")
-	f.StringArrayVar(&o.args, "arg", nil, "with --flag: another value for an argument of the template, as NAME=VALUE; repeat for more")
-}
-
-// check rejects options that are missing or that a plan file would ignore.
-func (o *templateOptions) check(cmd *cobra.Command, file string) error {
-	isSet := cmd.Flags().Changed
-	for _, name := range []string{"flag", "variant", "value", "template", "controls", "by", "arg"} {
-		if file != "" && isSet(name) {
-			return failure.Usage(cmd, "--%s applies to a template, and cannot be combined with a plan file", name)
-		}
-	}
-	switch {
-	case file != "":
-		return nil
-	case o.flag == "":
-		return failure.Usage(cmd, "--flag KEY or -f PLAN is missing")
-	case isSet("variant") == isSet("value"):
-		return failure.Usage(cmd, "give either --variant for a flag, or --value for a config")
-	case isSet("template") && o.template == "":
-		return failure.Usage(cmd, "--template is empty; omit it to use the default template")
-	}
-	return nil
-}
-
-// message converts the options. It reads a config to parse --value by its type, so that 30 stays a string for a string config.
-func (o *templateOptions) message(cmd *cobra.Command, n *remote.Node) (*hoistv1.TemplateStart, error) {
-	m := &hoistv1.TemplateStart{
-		Template: o.template,
-		Flag:     o.flag,
-		Variant:  o.variant,
-		Controls: o.controls,
-		By:       o.bucketBy,
-		Args:     map[string]string{},
-	}
-	for _, pair := range o.args {
-		name, value, ok := strings.Cut(pair, "=")
-		if _, repeated := m.GetArgs()[name]; !ok || repeated {
-			return nil, failure.Usage(cmd, "invalid --arg %q: expected NAME=VALUE, with each name once", pair)
-		}
-		m.Args[name] = value
-	}
-	if err := remote.RequireTemplates(cmd.Context(), n); err != nil || !cmd.Flags().Changed("value") {
-		return m, err
-	}
-	response, err := n.Flags.Get(cmd.Context(), &hoistv1.GetFlagRequest{Environment: n.Environment, Key: o.flag,
-		Read: &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LINEARIZABLE}})
-	if err != nil {
-		return nil, err
-	}
-	flag := response.GetState().GetFlag()
-	if flag.GetKind() != "config" {
-		return nil, failure.Usage(cmd, "%s is a flag, and only a config takes --value; use --variant", o.flag)
-	}
-	if m.Value, err = input.ParseTypedValue(flag.GetType(), o.value); err != nil {
-		return nil, failure.Usage(cmd, "--value: %s", err)
-	}
-	return m, nil
 }

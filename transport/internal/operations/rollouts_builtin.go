@@ -1,0 +1,124 @@
+package operations
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/clients"
+)
+
+// resolveTemplate returns the named or the default template, or else the built-in plan as a template without a key.
+func (s TemplateStart) resolveTemplate(env *fsm.Environment) (*model.PlanTemplate, error) {
+	if _, hasDefault := env.DefaultTemplate(); s.Template == "" && !hasDefault {
+		plan, err := s.builtInPlan()
+		return &model.PlanTemplate{Plan: plan}, err
+	}
+	t, err := env.ResolveTemplate(s.Template)
+	if err == nil && (len(s.Steps) > 0 || s.Hold != nil || s.NoAnalysis) {
+		return nil, FieldProblem("/template", "template.fixed", fmt.Sprintf(
+			"template %s sets the steps, the holds and the analysis of this rollout; omit those options, or use a plan file", t.Key))
+	}
+	return t, err
+}
+
+// builtInPlan returns the plan of an environment without a default template.
+func (s TemplateStart) builtInPlan() (*model.Plan, error) {
+	weights, hold := s.Steps, *cmp.Or(s.Hold, new(model.Duration(5*time.Minute.Milliseconds())))
+	if len(weights) == 0 {
+		weights = []model.Percent{model.All / 10, model.All / 4, model.All / 2, model.All}
+	}
+	if hold <= 0 {
+		return nil, FieldProblem("/hold", "plan.hold", "expected a duration above 0, such as 5m")
+	}
+	p, previous := &model.Plan{Analysis: model.Analysis{None: s.NoAnalysis}}, model.Percent(0)
+	for _, weight := range weights {
+		if weight <= previous || weight > model.All {
+			return nil, FieldProblem("/steps", "plan.steps", "expected rising percentages above 0 and up to 100, such as 10,50,100")
+		}
+		p.Steps, previous = append(p.Steps, model.Step{SetWeight: &weight}, model.Step{Hold: &model.Hold{For: hold}}), weight
+	}
+	if !s.NoAnalysis {
+		p.Analysis.Background = &model.Background{Metrics: []model.Metric{{Name: "requests", Requests: &model.Requests{}}}}
+		p.ProgressDeadline, p.OnDeadline = model.Duration(time.Hour.Milliseconds()), model.OnPause
+	}
+	return p, nil
+}
+
+// onlyCandidate returns a flag's only variant besides its off variant.
+func onlyCandidate(env *fsm.Environment, key string) (string, error) {
+	record, ok := env.Flag(key)
+	if !ok {
+		return "", KeyNotFound("flag.get", key, env)
+	}
+	flag := record.Flag()
+	var candidates []string
+	for _, v := range flag.Variants {
+		if v.Key != flag.Off {
+			candidates = append(candidates, v.Key)
+		}
+	}
+	switch len(candidates) {
+	case 0:
+		return "", FieldProblem("/variant", "rollout.target", variantOrValue)
+	case 1:
+		return candidates[0], nil
+	}
+	return "", FieldProblem("/variant", "rollout.target", "name the variant to roll out: "+strings.Join(candidates, ", "))
+}
+
+const variantOrValue = "give either the variant of a flag or the value of a config"
+
+// middlewareLines has the line that makes an application count requests, by SDK.
+var middlewareLines = []struct{ sdk, line string }{
+	{"go", "`handler = flags.Middleware(handler)` in Go, with `flags.WithContext(r.Context())` in handlers"},
+	{"java", "the servlet filter `new HoistFilter(flags)` in Java"},
+	{"node", "`app.use(flags.middleware())` in Node"},
+	{"python", "`app = flags.wsgi_middleware(app)` or `flags.asgi_middleware(app)` in Python"},
+}
+
+// describeUncounted returns why the requests metric of a plan would have no data, with the line to add. It returns "" if the plan has no
+// such metric, or a connected application counts requests.
+func (rollouts Rollouts) describeUncounted(ctx context.Context, scope model.Scope, plan *model.Plan) string {
+	if !slices.ContainsFunc(plan.Metrics(), func(m *model.Metric) bool { return m.Requests != nil }) {
+		return ""
+	}
+	var connected []clients.Client
+	if rollouts.directory != nil {
+		connected = rollouts.directory.Connected(ctx, scope).Clients
+	}
+	if slices.ContainsFunc(connected, func(c clients.Client) bool { return c.CountsRequests }) {
+		return ""
+	}
+	var all, used []string
+	for _, m := range middlewareLines {
+		all = append(all, m.line)
+		if slices.ContainsFunc(connected, func(c clients.Client) bool { return c.SDK == m.sdk }) {
+			used = append(used, m.line)
+		}
+	}
+	return fmt.Sprintf("no connected application counts requests in %s; add %s", scope.Environment,
+		cmp.Or(strings.Join(used, ", or "), strings.Join(all, ", or ")))
+}
+
+// checkCounted rejects a start of the built-in plan that nothing would measure. A start that changes nothing, or that fails for another
+// reason, keeps that result.
+func (rollouts Rollouts) checkCounted(ctx context.Context, req Request, c rolloutStart) error {
+	reason := rollouts.describeUncounted(ctx, c.Scope, c.Plan)
+	if reason == "" {
+		return nil
+	}
+	receipt, err := rollouts.simulate(ctx, fsm.Proposal{RequestID: "probe", Actor: req.Caller.Actor}, c.command(), &checkedWrite{})
+	rejection, isRejected := errors.AsType[*model.Error](err)
+	if err == nil && !receipt.Changed || isRejected && rejection.Kind != model.KindProtected {
+		return nil
+	}
+	return &model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.Target(model.ObjectFlag, c.Plan.Flag).String(),
+		Detail: reason + "; to advance by time alone, use --no-analysis"}
+}

@@ -28,8 +28,9 @@ export class CountedRequest {
     private readonly uncounted: Set<CountedRequest>,
   ) {}
 
-  /** Records an evaluation with a counted label. Timers and connections keep the context of a request, so it may have ended. */
-  assign(flag: Flag, label: string, variant: string, context: Context): void {
+  /** Records an evaluation, if its label is counted. Timers and connections keep the context of a request, so it may have ended. */
+  assign(flag: Flag, { label, variant }: Result, context: Context): void {
+    if (!variant || !label?.endsWith(COUNTED)) return;
     const known = this.#assignments.find((other) => other.label === label && other.flag === flag.key);
     if (this.#ended || known?.group !== undefined) return;
     const split = flag.splits(label)[0];
@@ -106,12 +107,6 @@ export class RequestCounter {
   /** Starts the clock of a request. The caller runs its work in `current`, and ends it. */
   begin(): CountedRequest {
     return new CountedRequest(this.#totals, this.#uncounted);
-  }
-
-  /** Attributes an evaluation to the current request, if there is one. */
-  evaluated(flag: Flag, { label, variant }: Result, context: Context | undefined): void {
-    const request = this.current.getStore();
-    if (request && variant && label?.endsWith(COUNTED)) request.assign(flag, label, variant, context ?? {});
   }
 
   /** Runs a job as a request of its own. */

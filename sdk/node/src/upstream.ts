@@ -145,7 +145,7 @@ export class Upstream implements Source {
   count(key: string, variant: string, context: Context | undefined): void {
     const counter = this.#usage?.counter;
     if (!counter) return;
-    if (this.copy.flag(key)) counter.evaluated(key, variant, context);
+    if (variant !== "" || this.copy.flag(key)) counter.evaluated(key, variant, context);
     else counter.unknown(key, context);
   }
 
@@ -157,7 +157,7 @@ export class Upstream implements Source {
 
   #recordLabelled(flag: Flag, result: Result, context: Context | undefined): void {
     if (context) this.#tracker.exposed(flag, result, context);
-    this.requests?.evaluated(flag, result, context);
+    this.requests?.current.getStore()?.assign(flag, result, context ?? {});
   }
 
   track(event: string, context: StringKeyContext, value: number): void {

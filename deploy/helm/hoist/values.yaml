@@ -91,6 +91,8 @@ extraVolumes: []
 extraVolumeMounts: []
 
 podAnnotations: {}
+# Additional labels. The chart's own labels take precedence, because selectors depend on them.
+podLabels: {}
 nodeSelector: {}
 tolerations: []
 # Default: a preferred anti-affinity that puts each server on a different node.
@@ -140,6 +142,7 @@ edge:
   extraVolumes: []
   extraVolumeMounts: []
   podAnnotations: {}
+  podLabels: {}
   nodeSelector: {}
   tolerations: []
   affinity: {}

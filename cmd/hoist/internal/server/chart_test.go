@@ -124,6 +124,7 @@ extraEnv:
   - {name: AWS_ACCOUNT_ID, value: 111122223333}
 envFrom: [{secretRef: {name: s3}}]
 podAnnotations: {prometheus.io/port: 7700}
+podLabels: {team: 7, app.kubernetes.io/name: other}
 serviceAccount: {create: true}
 settings: {tls_client_ca_file: /etc/hoist/tls/ca.crt}
 tls: {clientSecret: probe}
@@ -135,6 +136,7 @@ tls: {clientSecret: probe}
 	require.NotContains(t, env, "HOIST_SERVER__SECRETS_KEY_FILE", "likewise")
 	require.Len(t, container.EnvFrom, 1)
 	require.Equal(t, "7700", pod.Metadata.Annotations["prometheus.io/port"])
+	require.Subset(t, pod.Metadata.Labels, map[string]any{"team": "7", "app.kubernetes.io/name": "hoist"})
 	require.Equal(t, "my-flags-hoist", pod.Spec.ServiceAccountName)
 	require.Contains(t, container.ReadinessProbe, "exec")
 	require.Contains(t, container.LivenessProbe, "tcpSocket")

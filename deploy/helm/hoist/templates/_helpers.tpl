@@ -49,6 +49,11 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{ include "hoist.versionLabels" . }}
 {{- end }}
 
+{{- /* Takes the chart's labels as YAML in "own", and the value podLabels in "extra". */}}
+{{- define "hoist.podLabels" -}}
+{{ if .extra }}{{ include "hoist.stringMap" (merge (fromYaml .own) .extra) }}{{ else }}{{ .own }}{{ end }}
+{{- end }}
+
 {{- /* Edges and Jobs have another name label, because the servers' selector is immutable and must not match their pods. */}}
 {{- define "hoist.edgeSelector" -}}
 app.kubernetes.io/name: hoist-edge

@@ -81,7 +81,7 @@ spec:
 {{- end }}
 {{- $token := dict "name" "HOIST_TOKEN" "valueFrom" (dict "secretKeyRef" (dict "name" $edge.tokenSecret "key" "token")) -}}
 metadata:
-  labels: {{- $labels | nindent 4 }}
+  labels: {{- include "hoist.podLabels" (dict "own" $labels "extra" $edge.podLabels) | nindent 4 }}
   {{- with $edge.podAnnotations }}
   annotations: {{- include "hoist.stringMap" . | nindent 4 }}
   {{- end }}

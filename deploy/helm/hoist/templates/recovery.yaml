@@ -36,7 +36,7 @@ spec:
       {{- end }}
       template:
         metadata:
-          labels: {{- $labels | nindent 12 }}
+          labels: {{- include "hoist.podLabels" (dict "own" $labels "extra" $.Values.podLabels) | nindent 12 }}
           {{- with $.Values.podAnnotations }}
           annotations: {{- include "hoist.stringMap" . | nindent 12 }}
           {{- end }}

@@ -42,7 +42,7 @@ spec:
 {{- define "hoist.serverPod" -}}
 {{- $scheme := ternary "HTTPS" "HTTP" .Values.tls.enabled -}}
 metadata:
-  labels: {{- include "hoist.labels" . | nindent 4 }}
+  labels: {{- include "hoist.podLabels" (dict "own" (include "hoist.labels" .) "extra" .Values.podLabels) | nindent 4 }}
   annotations:
     checksum/settings: {{ toYaml .Values.settings | sha256sum }}
     {{- with .Values.workloads }}

@@ -49,6 +49,7 @@ var measurements = []measurement{
 	{"forecast", (*benchmark).measureForecast},
 	{"ofrep", (*benchmark).measureOFREP},
 	{"fanout", (*benchmark).measureFanout},
+	{"watch", (*benchmark).measureWatch},
 	{"writes", (*benchmark).measureWrites},
 	{"busy", (*benchmark).measureBusyLoops},
 }

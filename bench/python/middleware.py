@@ -3,6 +3,7 @@
 The services are the shops of the SDK's tests. In each process, requests with and without the middleware take turns.
 """
 
+import logging
 import sys
 import tempfile
 import time
@@ -17,7 +18,7 @@ from unittest import mock
 from support import Scripted
 from test_requests import rollout_frames, serve, take_totals
 
-ROUNDS, REQUESTS = 40, 100
+ROUNDS, REQUESTS = 40, 25
 SERVICES = {
     "Django, gunicorn": ("gunicorn middleware:wsgi('django')", "/ok"),
     "Flask, gunicorn": ("gunicorn middleware:wsgi('flask')", "/ok"),
@@ -29,6 +30,7 @@ def build_apps(framework: str, middleware: str) -> tuple[Any, Any]:
     """Return a shop without and with the middleware."""
     import web_apps
 
+    logging.getLogger("hoistflags").setLevel(logging.ERROR)  # the fake server sends no progress marks, so the client reconnects
     with mock.patch.object(web_apps.flags, middleware, lambda app: app):
         plain = getattr(web_apps, framework)()
     return plain, getattr(web_apps.flags, middleware)(plain)

@@ -14,7 +14,7 @@ func TestOf_FindsEndOfWindow(t *testing.T) {
 	for query, want := range map[string]string{ // length, delay, and whether it can be shortened
 		`rate(e{code=~"[45].."}[300])`: "5m0s 0s true",
 		`rate(e[15s] offset 30s)`:      "45s 30s false",
-		`sum by (a) (rate(e{v="{{args.cohort}}"}[1m] offset 1m)) / on (a) sum(rate(r[1m] offset 60)) by (a) or vector(0)`: "2m0s 1m0s false",
+		`sum by (a) (rate(e{v="{{args.cohort}}"}[1m] offset 1m)) / on (a) sum(rate(r[1m] offset 60)) or vector(0)`: "2m0s 1m0s false",
 
 		`rate(e[5m]) / rate(e[5m] offset 1d)`:            "5m0s 0s true",
 		`queue / avg_over_time(queue[1h] offset 1d)`:     "1h0m0s 0s true",

@@ -48,6 +48,10 @@ func (d diskFiles) list(dir string) (names []string, err error) {
 func (d diskFiles) read(name string) ([]byte, error) { return sealed.Read(d.path(name)) }
 
 func (d diskFiles) write(name string, data []byte) error {
+	// A data directory that was deleted must not be created again, or the next start would find it incomplete.
+	if _, err := os.Stat(filepath.Dir(string(d))); err != nil {
+		return err
+	}
 	if err := os.MkdirAll(filepath.Dir(d.path(name)), 0o700); err != nil {
 		return err
 	}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -74,6 +76,8 @@ func Open(cfg Config) *Store {
 	}
 	if cfg.Dir == "" {
 		s.files = &memoryFiles{data: map[string][]byte{}}
+	} else if err := os.MkdirAll(filepath.Dir(cfg.Dir), 0o700); err != nil {
+		s.logSave(err)
 	}
 	s.loadStatus()
 	s.logSave(s.saveStatus(true))

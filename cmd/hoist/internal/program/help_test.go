@@ -73,7 +73,7 @@ func shellLines(page string) []string {
 	return lines
 }
 
-var redirectionPattern = regexp.MustCompile(`\d?>\s*\S+`)
+var redirectionPattern = regexp.MustCompile(`\d?>\s*[^\s;]+`)
 
 // singleQuotedPattern matches text in which brackets have no meaning to a shell, such as a query.
 var singleQuotedPattern = regexp.MustCompile(`'[^']*'`)

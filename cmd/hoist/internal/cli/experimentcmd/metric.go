@@ -49,9 +49,7 @@ A rate can also come from two Prometheus counters. They count requests instead o
   hoist metric put revenue --event purchase --kind mean --window 7d
   hoist metric put order-value --event purchase --kind mean --denominator purchase --cap 500
   hoist metric put slow --event answer --kind quantile --threshold 0.3 --good down --margin 0.5
-  hoist metric put errors --good down --prometheus http://prometheus:9090 \
-    --events 'sum by (variant) (flag_request_seconds_count{flag="{{args.flag}}", code=~"5.."})' \
-    --total 'sum by (variant) (flag_request_seconds_count{flag="{{args.flag}}"})'`,
+  hoist metric put errors --good down --prometheus http://prometheus:9090 --events 'sum by (variant) (flag_request_seconds_count{flag="{{args.flag}}", code=~"5.."})' --total 'sum by (variant) (flag_request_seconds_count{flag="{{args.flag}}"})'`,
 	}
 	f := c.Flags()
 	f.StringVar(&m.Event, "event", "", "name of the outcome event to count")

@@ -22,8 +22,6 @@ import java.io.IOException;
  */
 @Priority(-200) // Before Spring Security, which turns exceptions into 401 and 403.
 public final class HoistFilter implements Filter {
-  private static final String ATTRIBUTE = HoistFilter.class.getName();
-
   private final HoistClient client;
 
   /** Creates a filter for a client. With OpenFeature, pass the provider's client. */
@@ -35,9 +33,10 @@ public final class HoistFilter implements Filter {
   @Override
   public void doFilter(ServletRequest request, ServletResponse response, FilterChain chain)
       throws IOException, ServletException {
-    if (!client.needsRequestCounts()) {
+    if (!client.needsRequestCounts() || Request.current() != null) {
       chain.doFilter(request, response);
-    } else if (request.getAttribute(ATTRIBUTE) instanceof Request running) {
+    } else if (request.getDispatcherType() == DispatcherType.ASYNC
+        && request.getAttribute(ServletObserver.ATTRIBUTE) instanceof Request running) {
       continueIn(running, request, response, chain);
     } else if (request.getDispatcherType() == DispatcherType.REQUEST
         && request instanceof HttpServletRequest httpRequest
@@ -52,7 +51,6 @@ public final class HoistFilter implements Filter {
       HttpServletRequest request, HttpServletResponse response, FilterChain chain)
       throws IOException, ServletException {
     ServletObserver observer = new ServletObserver(response);
-    request.setAttribute(ATTRIBUTE, observer.request);
     try {
       continueIn(
           observer.request,

@@ -23,6 +23,9 @@ final class ServletObserver implements AsyncListener {
 
   private static final int MAX_CAUSES = 20;
 
+  /** The attribute that carries a request to its asynchronous dispatches. */
+  static final String ATTRIBUTE = Request.class.getName();
+
   final Request request = new Request();
 
   private final HttpServletResponse response;
@@ -60,6 +63,7 @@ final class ServletObserver implements AsyncListener {
         AsyncContext context = super.startAsync(in, out);
         if (!async) {
           async = true;
+          setAttribute(ATTRIBUTE, request);
           context.addListener(ServletObserver.this);
         }
         return context;

@@ -1,6 +1,9 @@
 package com.github.hoistflags;
 
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
+import java.lang.management.ThreadInfo;
+import java.lang.management.ThreadMXBean;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -11,13 +14,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Prints Tomcat's throughput with the filter, relative to that without it. The client pipelines its
- * requests, so nearly all the time is the server's. Short rounds alternate, and the result is the
- * median ratio. DESIGN.md has the command.
+ * Prints Tomcat's throughput with the filter, relative to that without it, from the CPU time of its
+ * threads. Short rounds alternate, and the result is the median ratio. DESIGN.md has the command.
  */
 class FilterBenchmark {
+  private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
   private static final int PER_ROUND = 50;
-  private static final int ROUNDS = 4000;
+  private static final int ROUNDS = 1500;
 
   @Test
   void measureThroughput(@TempDir Path folder) throws Exception {
@@ -27,9 +30,10 @@ class FilterBenchmark {
     try (Socket socket = new Socket("127.0.0.1", tomcat.getConnector().getLocalPort())) {
       for (String label : List.of(Canary.COUNTED_LABEL, "no rollout", Canary.COUNTED_LABEL)) {
         canary.setLabel(label);
+        long[] threads = serverThreads();
         double[] ratios = new double[ROUNDS];
         for (int i = 0; i < ROUNDS; i++) {
-          ratios[i] = timeRound(socket, "/b") / timeRound(socket, "/a");
+          ratios[i] = timeRound(socket, "/b", threads) / timeRound(socket, "/a", threads);
         }
         Arrays.sort(ratios);
         System.out.printf("%s: %.3f%n", label, ratios[ROUNDS / 2]);
@@ -39,20 +43,29 @@ class FilterBenchmark {
     }
   }
 
-  private static double timeRound(Socket socket, String path) throws IOException {
-    String request = "GET " + path + " HTTP/1.1\r\nHost: shop\r\n\r\n";
-    byte[] buffer = request.repeat(PER_ROUND).getBytes(StandardCharsets.UTF_8);
-    double began = Clock.now();
-    socket.getOutputStream().write(buffer);
-    for (int responses = 0; responses < PER_ROUND; ) {
-      int length = socket.getInputStream().read(buffer);
-      if (length < 0) {
-        throw new IOException("the server closed the connection");
-      }
-      for (int i = 0; i < length; i++) {
-        responses += buffer[i] == '!' ? 1 : 0;
-      }
+  private static long[] serverThreads() {
+    return Arrays.stream(THREADS.dumpAllThreads(false, false, 0))
+        .filter(thread -> thread.getThreadName().startsWith("http-"))
+        .mapToLong(ThreadInfo::getThreadId)
+        .toArray();
+  }
+
+  private static long cpuTime(long[] threads) {
+    return Arrays.stream(threads).map(THREADS::getThreadCpuTime).sum();
+  }
+
+  private static double timeRound(Socket socket, String path, long[] threads) throws IOException {
+    byte[] request =
+        ("GET " + path + " HTTP/1.1\r\nHost: shop\r\n\r\n").getBytes(StandardCharsets.UTF_8);
+    byte[] response = new byte[1024];
+    long began = cpuTime(threads);
+    for (int i = 0; i < PER_ROUND; i++) {
+      socket.getOutputStream().write(request);
+      int length;
+      do {
+        length = socket.getInputStream().read(response);
+      } while (response[length - 1] != '!');
     }
-    return Clock.now() - began;
+    return cpuTime(threads) - began;
   }
 }

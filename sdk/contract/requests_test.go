@@ -3,6 +3,8 @@ package contract
 import (
 	"bytes"
 	"fmt"
+	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -193,5 +195,53 @@ func TestRequests_AreNotSentWithoutReportUse(t *testing.T) {
 		c.runJob("fail", booleanEvaluation("canary", userContext("ann")))
 		c.exit()
 		require.Empty(s, recordedMessages[*hoistv1.ReportUseRequest](s.proxy))
+	})
+}
+
+const requestsPlan = `kind: RolloutPlan
+name: button
+flag: button
+target: {variant: blue}
+generate: {list: [50, 100], hold: 10m}
+analysis:
+  background:
+    metrics:
+      - {name: requests, requests: {}}
+`
+
+func TestRequests_RollBackFailingCandidate(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		c := s.startReadyClient(nil)
+		announced := func() bool {
+			return slices.ContainsFunc(recordedMessages[*hoistv1.ReportUseRequest](s.proxy), func(r *hoistv1.ReportUseRequest) bool {
+				return r.GetStatus().GetCountsRequests()
+			})
+		}
+		s.waitForStatusReport()
+		require.False(s, announced())
+		c.runJob("ok", booleanEvaluation("payments", userContext("ann")))
+		waitFor(s, "a status with counts_requests", announced)
+		c.flush()
+
+		plan := s.tempFilePath() + ".yaml"
+		require.NoError(s, os.WriteFile(plan, []byte(requestsPlan), 0o600))
+		s.runCLI("rollout start -f " + plan)
+		counted := func() bool {
+			return strings.HasSuffix(c.evaluate("button", "string", userContext("ann")).Label, "+requests")
+		}
+		waitFor(s, "the rollout", counted)
+		users := 0
+		waitFor(s, "the rollback", func() bool {
+			for range 5 {
+				users++
+				user := userContext(fmt.Sprint("user-", users))
+				outcome := map[string]string{"red": "ok", "blue": "throw"}[c.evaluate("button", "string", user).Variant]
+				c.runJob(outcome, object{"flag": "button", "type": "string", "default": "", "context": user})
+			}
+			return !counted()
+		})
+		for i := range 20 {
+			require.Equal(s, "red", c.evaluate("button", "string", userContext(fmt.Sprint("user-", i))).Variant)
+		}
 	})
 }

@@ -13,16 +13,13 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/reconnect"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/source"
 )
 
 // commentEvery is the keep-alive interval of an idle event stream, well below the inactivity delay that clients are given.
 const commentEvery = 15 * time.Second
-
-// disconnectAfter is how long a server may be without leader or upstream contact before it ends the streams that were opened while it was
-// current. Their clients may then find a current server; those that reconnect here are kept.
-const disconnectAfter = time.Minute
 
 // repeatBounds delimits the intervals after a change in each of which a rate-limited stream repeats its event. All clients refetch at
 // the first event, the rate limit rejects some of them, and OFREP does not oblige a provider to retry.
@@ -53,6 +50,7 @@ func (hd *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := hd.Streams.UntilClose(ctx)
 	defer cancel()
 	start := auth.Header(r.Header, "Last-Event-Id", query.Get("since"))
+	mustEnd := reconnect.WhileCutOff(w.Header(), func() time.Duration { return hd.Places.Source.Age(v.env.Scope) })
 	hd.openStream(paced, v.env.Scope, retrySoonMs)
 	s := eventStream{
 		out:      paced,
@@ -61,7 +59,7 @@ func (hd *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
 		limited:  v.token != nil && v.token.Rate != nil,
 		notified: hd.Meters.Notified.Observe,
 		polls:    hd.Places.Others[v.env.Scope] != nil,
-		cutOff:   func() bool { return hd.Places.Source.Age(v.env.Scope) > disconnectAfter },
+		mustEnd:  mustEnd,
 	}
 	s.run(ctx, v.env.Live, start)
 }
@@ -137,7 +135,7 @@ type eventStream struct {
 	env      *source.ServedEnvironment
 	sent     *contentVersion // the version that the client has
 	notified func(seconds float64)
-	cutOff   func() bool // reports whether the server has been without leader contact for disconnectAfter
+	mustEnd  func() bool // see reconnect.WhileCutOff
 }
 
 // run sends events until ctx ends or a write fails. After 15 s without a change it sends a comment, which keeps proxies from closing the
@@ -148,8 +146,6 @@ func (s *eventStream) run(ctx context.Context, live *evaluator.Live, start strin
 	if s.begin(snapshot, start) {
 		s.notifyChange(snapshot)
 	}
-	// A stream that is opened during a partition stays open, because its client found no better server.
-	partitioned := s.cutOff()
 	for due := time.Now().Add(commentEvery); !s.out.Failed.Load(); {
 		wake := due
 		if len(s.repeats) > 0 && s.repeats[0].Before(due) {
@@ -177,8 +173,7 @@ func (s *eventStream) run(ctx context.Context, live *evaluator.Live, start strin
 			s.notify(snapshot)
 			continue // a repeat must not postpone the check for a partition
 		case !now.Before(due): // changes invisible to this client must not postpone the keep-alive
-			was := partitioned
-			if partitioned = s.cutOff(); partitioned && !was {
+			if s.mustEnd() {
 				return
 			}
 			if s.polls {

@@ -238,8 +238,16 @@ func TestOFREPEvents_StaleServerEndsStreams(t *testing.T) {
 		require.Equal(t, 15*time.Second, s.WaitForEnd())
 		again := apitest.OpenEventStream(t, web, uri).ReadPreamble()
 		defer again.Close()
+		for range 3 {
+			require.Equal(t, []string{":"}, again.ReadBlock())
+		}
+		require.Equal(t, 15*time.Second, again.WaitForEnd(), "a load balancer may choose a current server the next time")
+
+		recovered := apitest.OpenEventStream(t, web, uri).ReadPreamble()
+		defer recovered.Close()
+		n.SetAge(0)
 		for range 100 {
-			require.Equal(t, []string{":"}, again.ReadBlock(), "who finds no other server stays")
+			require.Equal(t, []string{":"}, recovered.ReadBlock())
 		}
 	})
 }

@@ -14,14 +14,10 @@ import (
 	flagdv1 "github.com/hoistflags/hoist/transport/api/hoist/flagd/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/clients"
+	"github.com/hoistflags/hoist/transport/internal/reconnect"
 )
 
-const (
-	idleAfter = 15 * time.Second
-	// disconnectAfter is how long a server may be without leader or upstream contact before it ends the streams that were opened while it
-	// was current.
-	disconnectAfter = time.Minute
-)
+const idleAfter = 15 * time.Second
 
 func syncResponse(document string) *flagdv1.SyncResponse {
 	return &flagdv1.SyncResponse{FlagConfiguration: document, SyncContext: &structpb.Struct{}}
@@ -127,12 +123,12 @@ func follow[Out any](
 	ctx, cancel := c.Streams.UntilClose(ctx)
 	defer cancel()
 	var seen *evaluator.Snapshot
-	for now, wasCurrent := c.env.Live.Snapshot(), false; ctx.Err() == nil; {
+	mustEnd := reconnect.WhileCutOff(out.ResponseHeader(), func() time.Duration { return c.Places.Source.Age(c.env.Scope) })
+	for now := c.env.Live.Snapshot(); ctx.Err() == nil; {
 		if now.Epoch() == "" {
 			return c.env.NotReady()
 		}
-		current := c.Places.Source.Age(c.env.Scope) <= disconnectAfter
-		if wasCurrent && !current {
+		if mustEnd() {
 			return &model.Error{Kind: apierror.KindNotReady, Detail: "this server is partitioned from its cluster; connect to another one"}
 		}
 		message, err := next(seen, now)
@@ -144,7 +140,7 @@ func follow[Out any](
 				return apierror.SlowConsumer(ctx, err)
 			}
 		}
-		seen, wasCurrent = now, current
+		seen = now
 		idle, stop := context.WithTimeout(ctx, idleAfter)
 		if changed, err := c.env.Live.Wait(idle, seen); err == nil { // the next iteration distinguishes a timeout from cancellation
 			now = changed

@@ -23,6 +23,21 @@ func After(kind model.Kind, response http.Header) {
 	}
 }
 
+// cutOffAfter is how long a server may be without contact to its leader or upstream before it ends the streams of clients that cannot
+// notice that themselves. It is also how long it keeps each such stream, which limits the reconnections while no server is current.
+const cutOffAfter = time.Minute
+
+// WhileCutOff returns a function that reports whether a stream that opens now must end, so that its client can find a current server.
+// age returns the age of the server's state. If the server is already cut off, the connection closes with the stream.
+func WhileCutOff(response http.Header, age func() time.Duration) (mustEnd func() bool) {
+	keepUntil := time.Now()
+	if age() > cutOffAfter {
+		After(model.KindBehind, response)
+		keepUntil = keepUntil.Add(cutOffAfter)
+	}
+	return func() bool { return age() > cutOffAfter && !time.Now().Before(keepUntil) }
+}
+
 // closesPerSecond limits the handshakes that a Pacer causes. Without a quorum, every closed connection returns to a stale server.
 const closesPerSecond = 200
 

@@ -41,6 +41,7 @@ type world struct {
 	provider          func(q rollout.Query) (rollout.Response, error)
 	providerDelay     time.Duration // latency of the provider
 	queries           int
+	requestCounts     sync.Map // of *requesthealth.Periods, by label
 	controller        *rollout.Controller
 	cancel            context.CancelFunc
 	done              chan struct{}

@@ -1,6 +1,7 @@
 package rollout_test
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"math"
@@ -18,6 +19,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/leader/requesthealth"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/rollout"
 	"github.com/hoistflags/hoist/rollout/prometheus"
@@ -46,6 +48,7 @@ var metricsOfProviders = map[string]string{
 		bad: "bad{variant='{{args.cohort}}'}[{{window}}]", total: "all{variant='{{args.cohort}}'}[{{window}}]"}`,
 	"traffic":  `failureCondition: "result > stable + 0.04", traffic: {route: shop}`,
 	"outcomes": `outcomes: {metric: errors}`,
+	"requests": `requests: {}`,
 }
 
 func releasePlan(metric string) string {
@@ -84,6 +87,13 @@ func (m *monitoredRelease) ratio(variant string) float64 {
 	return float64(errors) / float64(total)
 }
 
+func (w *world) ReadRequestHealth(_ context.Context, _ model.Scope, r *model.Rollout, _ time.Duration) (e requesthealth.Evidence) {
+	if counts, ok := w.requestCounts.Load(r.Label()); ok {
+		e.Applications = map[string]*requesthealth.Periods{"shop": counts.(*requesthealth.Periods)}
+	}
+	return e
+}
+
 // RoundTrip serves the Prometheus API and a JSON endpoint.
 func (m *monitoredRelease) RoundTrip(r *http.Request) (*http.Response, error) {
 	if m.isDown.Load() {
@@ -110,6 +120,13 @@ func (m *monitoredRelease) run(d time.Duration) *model.Rollout {
 		users, weight := 0, r.Weight
 		switch spec := r.Plan().Metrics()[0]; {
 		case m.isDown.Load():
+		case spec.Requests != nil:
+			var counts requesthealth.Counts
+			counts.Stable.Failed, counts.Stable.Durations[0] = m.counts("off")
+			for group := range counts.Candidate {
+				counts.Candidate[group].Failed, counts.Candidate[group].Durations[0] = m.counts("on")
+			}
+			m.requestCounts.Store(r.Label(), &requesthealth.Periods{AtWeight: counts, LastMinute: counts})
 		case spec.Traffic != nil:
 			counts := []model.RouteCount{{Target: "v1"}, {Target: "v2"}}
 			counts[0].Errors, counts[0].Requests = m.counts("off")
@@ -181,7 +198,11 @@ func TestVerdicts_EveryProvider(t *testing.T) {
 							require.Equal(t, model.PhaseRolledBack, r.Phase)
 							return
 						}
-						require.Equal(t, []any{model.Percent(50_000), fsm.NotificationNoData}, []any{r.Weight, m.lastNotification()})
+						notification := fsm.NotificationNoData
+						if provider == "requests" { // it waits quietly until the progress deadline
+							r, notification = m.run(5*time.Minute), "rollout.stalled"
+						}
+						require.Equal(t, []any{model.Percent(50_000), notification}, []any{r.Weight, m.lastNotification()})
 						m.isIdle.Store(false)
 						m.isDown.Store(false)
 					}

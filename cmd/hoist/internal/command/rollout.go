@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/replay/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -135,6 +136,9 @@ func describeStop(r *hoistv1.Rollout) string {
 	reason := cmp.Or(strings.TrimSuffix(r.GetSummary(), "."), r.GetCause()) // a server of an earlier release sends no summary
 	if actor, ok := strings.CutPrefix(reason, "Aborted by "); ok {
 		return text + " by " + actor
+	}
+	if events := r.GetEvents(); len(events) > 1 && events[len(events)-2].GetWeight() > 0 { // the last event has reset the weight
+		text += " at " + sentence.Percent(events[len(events)-2].GetWeight())
 	}
 	if reason == "" {
 		return text

@@ -40,7 +40,7 @@ Additional exit codes: 70 the disk failed, 71 this server's state diverged from 
 73 the data needs a newer hoist.`,
 		Example: `  hoist server --bootstrap-expect 1
   hoist server --config hoist.yaml
-  hoist server --config examples/cluster/node-1.yaml    # with node-2 and node-3: a cluster on one machine`,
+  hoist server --config examples/cluster/node-1.yaml`,
 		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, _, err := loadSettings(a, cmd)

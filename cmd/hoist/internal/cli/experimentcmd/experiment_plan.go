@@ -115,8 +115,8 @@ simulates the server's test and needs no server.
 
 The first line applies to an experiment without options. --planned-users tunes the test for one sample size, and --planned-end adds a
 final test at that size, which needs the fewest users. Without --users-per-day the plan assumes that all users arrive in one burst.`,
-		Example: `  hoist experiment plan --rate 4 --change 10 --users-per-day 5000     # 4 % buy; is it 4.4 % with the other variant?
-  hoist experiment plan --rate 4 --days 14 --users-per-day 5000       # what can two weeks show?
+		Example: `  hoist experiment plan --rate 4 --change 10 --users-per-day 5000
+  hoist experiment plan --rate 4 --days 14 --users-per-day 5000
   hoist experiment plan --mean 2.5 --stddev 18 --change 5 --correlation 0.6 --users-per-day 5000`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := s.solve(); err != nil {

@@ -309,7 +309,7 @@ func routeDeleteCommand(a *command.App) *cobra.Command {
 	var removed string
 	c := &cobra.Command{
 		Use: "delete KEY", Aliases: []string{"rm"}, Short: "Delete a route; its proxies keep their last split", Args: command.Takes("KEY"),
-		Example: "  hoist route delete shop\n  hoist route delete shop --output-gone web-3     # only forget a decommissioned proxy",
+		Example: "  hoist route delete shop\n  hoist route delete shop --output-gone web-3",
 	}
 	c.Flags().StringVar(&removed, "output-gone", "", "keep the route, and forget this decommissioned proxy")
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {

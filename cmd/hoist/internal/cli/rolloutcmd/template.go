@@ -40,7 +40,7 @@ func templatePutCommand(a *command.App) *cobra.Command {
 docs/reference/rollout-plans.md) without name, environment, flag, controls, target.variant and target.value, which each rollout sets.
 
 Rollouts that already run keep their plan. In a protected environment, and under the policy --rollouts templates, add --change TITLE.`,
-		Example: "  hoist template put standard -f plan.yaml --default\n  hoist template put careful --default     # only make it the default\n" +
+		Example: "  hoist template put standard -f plan.yaml --default\n  hoist template put careful --default\n" +
 			"  hoist template put standard -f plan.yaml -e production --change \"longer holds\"",
 	}
 	f := c.Flags()

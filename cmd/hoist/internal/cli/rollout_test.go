@@ -167,7 +167,7 @@ analysis:
       - {name: error-rate, interval: 1s, failureLimit: 1, failureCondition: result > 0.05, web: {url: "`+
 		provider.URL+`/{{args.cohort}}", jsonPath: $.errors}}
 `)
-	got := mustFail(t, failure.ExitRolledBack, " %: error-rate was 0.31, above its limit of 0.05",
+	got := mustFail(t, failure.ExitRolledBack, "the rollout was rolled back at 10 %: error-rate was 0.31, above its limit of 0.05",
 		"rollout", "start", "-f", plan, "--wait")
 	var r rolloutSummary
 	require.NoError(t, json.Unmarshal([]byte(got.Stdout), &r))

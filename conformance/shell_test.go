@@ -77,9 +77,10 @@ func startShell(t *testing.T, kind shellKind) *readerShell {
 		shell.Wait()
 	})
 
-	s.mustRun(`mkdir -p bin examples/{cluster,rollback,shop} && ln -s "$REAL_HOIST" bin/hoist && ln -s "$REAL_CLONE"/{sdk,transport} .`)
+	s.mustRun(`mkdir -p bin examples/{cluster,shop} && ln -s "$REAL_HOIST" bin/hoist && ln -s "$REAL_CLONE"/{sdk,transport} .`)
+	s.mustRun(`ln -s "$REAL_CLONE/examples/go-service" examples`)
 	s.mustRun(`make() { command make --dry-run -C "$REAL_CLONE" "$@"; }`) // the target must exist; .ci/run runs it
-	for _, folder := range []string{"examples/cluster/", "examples/rollback/", "examples/shop/"} {
+	for _, folder := range []string{"examples/cluster/", "examples/shop/"} {
 		files, err := os.ReadDir("../" + folder)
 		require.NoError(t, err)
 		for _, f := range files {

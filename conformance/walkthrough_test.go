@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"runtime"
 	"strings"
 	"testing"
@@ -16,7 +17,7 @@ func TestWalkthrough_ReadmeThenTutorial(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []shellKind{bashShell, interactiveZsh} {
 		t.Run(kind.program, func(t *testing.T) {
-			skipUnlessInstalled(t, kind.program, "python3", "curl")
+			skipUnlessInstalled(t, kind.program, "curl")
 			t.Parallel()
 			first, second := startShell(t, kind), startShell(t, kind)
 			const dev = "make build && bin/hoist dev examples/shop"
@@ -30,6 +31,19 @@ func TestWalkthrough_ReadmeThenTutorial(t *testing.T) {
 			require.NoDirExists(t, second.dir+"/hoist-data/example")
 			second.follow(second.readPage("docs/getting-started.md"), false)
 		})
+	}
+}
+
+func TestWalkthrough_QuotesTheExampleService(t *testing.T) {
+	source, err := os.ReadFile("../examples/go-service/main.go")
+	require.NoError(t, err)
+	for _, path := range []string{"../README.md", "../docs/getting-started.md"} {
+		page, err := os.ReadFile(path)
+		require.NoError(t, err)
+		_, code, found := strings.Cut(string(page), "```go\n")
+		require.True(t, found, path)
+		code, _, _ = strings.Cut(code, "```")
+		require.Contains(t, strings.ReplaceAll(string(source), "\n\t", "\n"), code, path)
 	}
 }
 

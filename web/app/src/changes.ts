@@ -119,6 +119,8 @@ const verbs: Record<string, string> = {
   "rollout.dismiss": "Rollout dismissed",
   "rollout.abort": "Rollout aborted",
   "rollout.rollback": "Rollout rolled back",
+  "rollout.warn": "Rollout warning raised",
+  "rollout.alarm": "Rollout alarm raised",
   "rollout.retry": "Rollout retried",
   "template.put": "Plan template saved",
   "template.delete": "Plan template deleted",

@@ -9,6 +9,9 @@ import { formatSeconds, parseSeconds } from "./rollout-steps";
 const readableDuration = (text: string) => (Number.isInteger(parseSeconds(text)) ? formatSeconds(parseSeconds(text)) : text);
 
 function describeCondition(m: PlanMetric): string {
+  if (m.requests) {
+    return "fails if the new variant's requests fail, hang or are slow significantly more often than the stable variant's";
+  }
   const conditions = [
     m.failureCondition && `fails if ${m.failureCondition}`,
     m.successCondition && `passes if ${m.successCondition}`,
@@ -42,8 +45,9 @@ function describeMetric(m: PlanMetric): string {
     "prometheus",
     "web",
     "outcomes",
+    "requests",
   ];
-  const others = Object.entries(m).flatMap(([name, value]) =>
+  const others = Object.entries({ ...m, ...m.requests }).flatMap(([name, value]) =>
     described.includes(name) ? [] : [typeof value === "object" ? name : `${name} ${value as string}`],
   );
   const settings = [
@@ -52,7 +56,7 @@ function describeMetric(m: PlanMetric): string {
     failures < 0
       ? "Any number of failures is tolerated"
       : failures === 0
-        ? "No failure is tolerated"
+        ? `No ${m.requests ? "failed measurement" : "failure"} is tolerated`
         : `${counted(failures, "failure")} ${failures === 1 ? "is" : "are"} tolerated`,
     m.guardStable && "The stable variant is measured too",
     m.noData && (m.noData === "pass" ? "Missing data counts as healthy" : `Without data: ${m.noData}`),

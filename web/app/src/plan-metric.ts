@@ -18,6 +18,7 @@ export interface PlanMetric extends Conditions {
   prometheus?: { address?: string; source?: string; query?: string };
   web?: { url?: string; source?: string; path?: string; jsonPath?: string; body?: string };
   outcomes?: { metric: string };
+  requests?: Record<string, number>;
   burnRate?: { [field: string]: unknown; bad?: string };
   traffic?: { [field: string]: unknown; route?: string };
 }

@@ -193,7 +193,10 @@ function stepFields(steps: StepForm[]): Plan {
 export function planOf(form: PlanForm): Plan {
   const [edited, metrics, analysis] = [editedSteps(form), metricsOf(form.metrics), analysisOf(form.base.plan)];
   const background = metrics.length > 0 ? { ...(analysis.background ?? { startingStep: 1 }), metrics } : undefined;
+  const addsRequests = metrics.some((m) => m.requests) && !analysis.background?.metrics?.some((m) => m.requests);
   return {
+    // As in the built-in plan, a service with little traffic gets an hour to reach the minimum of requests.
+    ...(addsRequests && { progressDeadline: "1h", onDeadline: "pause" }),
     ...form.base.plan,
     ...(edited && stepFields(edited)),
     target: form.by.trim() ? { by: form.by.trim() } : undefined,

@@ -24,8 +24,11 @@ const verdicts: Record<string, Health> = {
   Undecided: { level: "unknown", label: "collecting data" },
 };
 
-export const verdictHealth = (verdict: string | undefined): Health =>
-  verdicts[verdict ?? ""] ?? { level: "unknown", label: "not measured yet" };
+/** verdictHealth labels a verdict. A requests metric is also undecided with enough data, as during crashes. */
+export const verdictHealth = (verdict: string | undefined, provider?: string): Health =>
+  verdict === "Undecided" && provider === "requests"
+    ? { level: "unknown", label: "no verdict yet" }
+    : (verdicts[verdict ?? ""] ?? { level: "unknown", label: "not measured yet" });
 
 /** metricVerdict returns the metric's result if it has one, and otherwise the verdict of its newest measurement. */
 const metricVerdict = (m: RolloutMetricJson) => (verdicts[m.phase ?? ""] ? m.phase : m.measurements?.at(-1)?.verdict);
@@ -38,7 +41,7 @@ export function metricHealth(m: RolloutMetricJson): Health {
   if (isUnchecked(m)) {
     return { level: "unknown", label: "not checked" };
   }
-  return m.phase === "Failed" ? { level: "harm", label: "failed" } : verdictHealth(metricVerdict(m));
+  return m.phase === "Failed" ? { level: "harm", label: "failed" } : verdictHealth(metricVerdict(m), m.provider);
 }
 
 /** worstMetric returns the deciding metric that matters most: first one that has ended badly, then one whose newest measurement is bad. */
@@ -71,13 +74,15 @@ export function describeCounts(m: RolloutMetricJson): string {
     failureLimit < 0 || m.dryRun
       ? ""
       : failureLimit === 0
-        ? " No failure is tolerated."
+        ? ` No ${m.provider === "requests" ? "failed measurement" : "failure"} is tolerated.`
         : ` ${counted(failureLimit, "failure")} ${failureLimit === 1 ? "is" : "are"} tolerated.`;
   const counts =
     successful + others.length > 0
       ? [`${counted(successful, "measurement")} passed`, ...others].join(", ")
       : m.measurements?.length
-        ? "More users are needed for a verdict"
+        ? m.provider === "outcomes"
+          ? "More users are needed for a verdict"
+          : "No measurement has a verdict yet"
         : "Not measured yet";
   return `${counts}.${tolerance}`;
 }

@@ -114,3 +114,11 @@ test("reusableMetrics: fills in the plan's own arguments only", () => {
   };
   assert.equal(reusableMetrics(plan)[0]?.prometheus?.query, 'a"b {{args.cohort}}');
 });
+
+test("planOf: adding the check of requests sets the deadline, and an existing plan keeps its own", () => {
+  const requests = [{ name: "requests", requests: {} }];
+  assert.equal(planOf(newPlanForm(requests)).progressDeadline, "1h");
+  assert.equal(planOf(newPlanForm([errors])).progressDeadline, undefined);
+  assert.equal(planOf({ ...newPlanForm(requests), base: { plan: { onDeadline: "rollback" }, expanded: [] } }).onDeadline, "rollback");
+  assert.equal(planOf(planFormOf({ plan: { analysis: { background: { metrics: requests } } } })).progressDeadline, undefined);
+});

@@ -154,8 +154,10 @@ function valueRange({ points, limit, unit }: Props): [number, number] {
 }
 
 /** isolatedPoints returns the indexes of the values that no line reaches. */
-const isolatedPoints = ({ data: [, values = []] }: uPlot) =>
-  [...values].flatMap((value, i) => (value != null && values[i - 1] == null && values[i + 1] == null ? [i] : []));
+function isolatedPoints({ data }: uPlot, series: number): number[] {
+  const values = [...(data[series] ?? [])];
+  return values.flatMap((value, i) => (value != null && values[i - 1] == null && values[i + 1] == null ? [i] : []));
+}
 
 function draw(parent: HTMLElement, props: { current: Props }): uPlot {
   const { colour, axis } = plotStyle(parent);
@@ -196,7 +198,7 @@ function draw(parent: HTMLElement, props: { current: Props }): uPlot {
           width: 2.25,
           points: { show: false, filter: isolatedPoints, size: 5, fill: colour.new },
         },
-        { stroke: colour.old, width: 1.5, dash: [2, 3], points: { show: false } },
+        { stroke: colour.old, width: 1.5, dash: [2, 3], points: { show: false, filter: isolatedPoints, size: 5, fill: colour.old } },
       ],
       hooks: {
         drawAxes: [

@@ -32,6 +32,8 @@ const commonEvents = [
   "segment.*",
   "rollout.*",
   "rollout.rolled_back",
+  "rollout.warning",
+  "rollout.alarm",
   "rollout.completed",
   "guard.*",
   "change.*",

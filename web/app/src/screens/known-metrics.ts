@@ -5,9 +5,11 @@ import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import type { TemplateJson } from "../api/hoist/v1/template_pb";
 import { duration } from "../format";
 import { formatResult } from "../measurements";
+import { errorText } from "../parts/dialog";
 import { reusableMetrics } from "../plan";
 import { canGuardRollout, metricOf, newMetricForm, type PlanMetric } from "../plan-metric";
-import { displayName, formatValue } from "../results";
+import { type RequestCounting, requestCounting } from "../request-counting";
+import { displayName, formatValue, freeKey } from "../results";
 
 export interface KnownMetric {
   metric: PlanMetric;
@@ -15,7 +17,7 @@ export interface KnownMetric {
   title?: string;
   /** Where it is defined, such as "From the template standard". */
   origin: string;
-  /** The default template or a rollout of the same flag has it, so a new plan starts with it. Any other may measure something else. */
+  /** It is known to measure this flag, so a new plan starts with it. Any other metric may measure something else. */
   isPreselected?: boolean;
   /** The last value of an event metric among the users of the same flag. hoist counts events only during a rollout or an experiment. */
   last?: { value: string; where: string };
@@ -53,6 +55,22 @@ function lastValue(key: string, experiments: ExperimentJson[], rollouts: Rollout
   return [...inExperiments, ...inRollouts].sort((a, b) => Date.parse(b.at ?? "") - Date.parse(a.at ?? ""))[0];
 }
 
+/** loadRequestCounting reports a failed read in its description, because the rest of the form does not depend on it. */
+async function loadRequestCounting(environment: string, key?: string): Promise<RequestCounting> {
+  if (!key) {
+    return { isCounted: false, description: "Needs the middleware of a server SDK in the application." };
+  }
+  try {
+    const [{ flag }, { clients = [] }] = await Promise.all([
+      api.read("UsageService/Get", { environment, key, window: "24h" }),
+      api.read("DeliveryService/ListClients", { environment }),
+    ]);
+    return requestCounting(flag?.applications ?? [], clients);
+  } catch (e) {
+    return { isCounted: false, description: `Could not check which applications count requests. ${errorText(e)}` };
+  }
+}
+
 /** loadKnownMetrics returns one metric for each name. Of several definitions, it takes that of the first source below. */
 export async function loadKnownMetrics(
   environment: string,
@@ -60,9 +78,10 @@ export async function loadKnownMetrics(
   outcomes: MetricJson[],
   flagKey?: string,
 ): Promise<KnownMetric[]> {
-  const [rollouts, { experiments = [] }] = await Promise.all([
+  const [rollouts, { experiments = [] }, counting] = await Promise.all([
     loadPlans(environment, flagKey),
     api.read("ExperimentService/List", { environment }),
+    loadRequestCounting(environment, flagKey),
   ]);
   const isOfFlag = ({ flag }: { flag?: string }) => flag === flagKey;
   const sources = [
@@ -82,5 +101,13 @@ export async function loadKnownMetrics(
     origin: `Needs ${m.event} events from this flag's users. Each step lasts at least ${duration(m.window ?? "")}.`,
     last: lastValue(key, experiments.filter(isOfFlag), rollouts.filter(isOfFlag)),
   }));
-  return [...planned.filter((p) => !p.metric.outcomes), ...events];
+  const others = [...planned.filter((p) => !p.metric.outcomes && !p.metric.requests), ...events];
+  const inherited = planned.find((p) => p.metric.requests && p.isPreselected);
+  const requests = {
+    metric: inherited?.metric ?? { name: freeKey("requests", new Set(others.map((k) => k.metric.name)), "requests"), requests: {} },
+    title: "Failed and slow requests",
+    origin: counting.description,
+    isPreselected: Boolean(inherited) || (counting.isCounted && !templates.some((t) => t.default && t.metrics?.length)),
+  };
+  return [requests, ...others];
 }

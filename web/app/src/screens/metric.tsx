@@ -62,7 +62,7 @@ function Details({ metric: m, measurements }: { metric: RolloutMetricJson; measu
                 <td>{formatResult(x.result, m) || "–"}</td>
                 <td>{formatResult(x.stableResult, m) || "–"}</td>
                 <td>
-                  {verdictHealth(x.verdict).label}
+                  {verdictHealth(x.verdict, m.provider).label}
                   {hasFailed(x) && (x.count ?? 1) > 1 && `, the first of ${x.count}`}
                 </td>
               </tr>
@@ -84,9 +84,11 @@ interface Props {
   isComplete?: boolean;
   /** The label of the measured users. */
   cohort: string;
+  /** The status that the screen already shows. The metric does not repeat a sentence of it. */
+  summary?: string;
 }
 
-export function Metric({ metric: m, measurements, steps = [], end, isComplete, cohort }: Props) {
+export function Metric({ metric: m, measurements, steps = [], end, isComplete, cohort, summary = "" }: Props) {
   const [hovered, setHovered] = useState<Point | undefined>();
   const last = measurements.at(-1);
   const points = useMemo(
@@ -111,8 +113,10 @@ export function Metric({ metric: m, measurements, steps = [], end, isComplete, c
         {m.dryRun && <span class="tag">report only</span>}
         <HealthLabel health={metricHealth(m)} />
       </div>
+      {m.provider === "requests" && last?.detail && !summary.includes(last.detail) && <p>{last.detail}.</p>}
       {shown && (
         <ul class="key">
+          {m.provider === "requests" && <li>Failed requests:</li>}
           <li>
             <i class="line-new" />
             {cohort} <b>{value}</b>

@@ -53,6 +53,8 @@ function latestMetrics(r: RolloutJson, since: number): RolloutMetricJson[] {
   return [...new Map(runs.flatMap((run) => run.metrics ?? []).map((m) => [m.name, m])).values()];
 }
 
+const eventLabels: Record<string, string | undefined> = { warn: "Warning: ", alarm: "Alarm: " };
+
 /** logEntries returns the events and the first of each series of failed measurements, newest first. */
 function logEntries(r: RolloutJson, seen: Measurements): { at: string; text: string }[] {
   const events = r.events ?? [];
@@ -62,7 +64,9 @@ function logEntries(r: RolloutJson, seen: Measurements): { at: string; text: str
       .map((x) => ({ at: x.at ?? "", text: x.summary ?? "" })),
   );
   // A completion records two events.
-  const transitions = events.filter((_, i) => events[i + 1]?.kind !== "completed").map((e) => ({ at: e.at ?? "", text: e.summary ?? "" }));
+  const transitions = events
+    .filter((_, i) => events[i + 1]?.kind !== "completed")
+    .map((e) => ({ at: e.at ?? "", text: (eventLabels[e.move ?? ""] ?? "") + (e.summary ?? "") }));
   const isRepeated = (failure: { at: string; text: string }) =>
     transitions.some((e) => e.text.includes(failure.text) && Math.abs(Date.parse(e.at) - Date.parse(failure.at)) < 5000);
   return [...failures.filter((failure) => !isRepeated(failure)), ...transitions]
@@ -213,6 +217,7 @@ function Details({ rollout: r, series, error, put }: DetailsProps) {
                   measurements={(seen.get(m.name ?? "") ?? []).filter((x) => Date.parse(x.at ?? "") >= since)}
                   steps={steps}
                   end={Date.parse(r.endedAt ?? "") / 1000 || undefined}
+                  summary={r.summary}
                   isComplete={series.length > 0}
                 />
               ))}

@@ -148,7 +148,7 @@ export function MetricFields({ form, catalog, change, showMissing, children }: P
       <div class="plan-fields">
         {web && text("jsonPath", "JSON path", { placeholder: "For example, $.errorRate" })}
         {isQuery(form) && choice("cohorts", "Measure", cohorts, cohorts.find(([value]) => value === form.cohorts)?.[2])}
-        {choice("unit", "Unit", units)}
+        {!form.base?.requests && choice("unit", "Unit", units)}
       </div>
       {children}
       <div class="plan-fields narrow">

@@ -89,7 +89,7 @@ function Condition({ form, change }: { form: MetricForm; change?: (changes: Part
         {base.failureCondition ? "fails if" : "passes if"} <code>{condition}</code>
       </span>
     ) : (
-      <span>{base?.outcomes ? "not worse than the stable variant" : "within its error budget"}</span>
+      <span>{base?.outcomes || base?.requests ? "not worse than the stable variant" : "within its error budget"}</span>
     );
   }
   const error = form.selected ? metricErrors(form).limit : "";
@@ -160,7 +160,7 @@ export function MetricTable({ forms, known = [], change, runner }: TableProps) {
       <tbody>
         {forms.map((form) => (
           <tr key={form.id}>
-            <th scope="row">
+            <th scope="row" colSpan={runner && form.base?.requests ? 2 : 1}>
               {change ? (
                 <label class="plan-check">
                   <input
@@ -176,10 +176,15 @@ export function MetricTable({ forms, known = [], change, runner }: TableProps) {
                   </span>
                 </label>
               ) : (
-                form.name
+                <>
+                  {form.name}
+                  {form.base?.requests && <span class="metric-origin">{known.find((k) => k.metric.requests)?.origin}</span>}
+                </>
               )}
             </th>
-            {runner && <td>{isQuery(form) ? <Today form={form} runner={runner} /> : <LastValue of={knownOf(form)?.last} />}</td>}
+            {runner && !form.base?.requests && (
+              <td>{isQuery(form) ? <Today form={form} runner={runner} /> : <LastValue of={knownOf(form)?.last} />}</td>
+            )}
             <td>
               <Condition form={form} change={change && ((changes) => change(form.id, changes))} />
             </td>
@@ -271,15 +276,12 @@ export function EditMetrics({ forms, change, catalog, runner, showMissing }: Pro
             </div>
           ),
       )}
-      <p class="small muted">
-        {known.length > 0 ? "Is a metric missing?" : `${catalog.env} has no metrics yet.`} An event metric needs only the name of an event.
-        The other two need a query.
-      </p>
+      <p class="small muted">Is a metric missing? An event metric needs only the name of an event. The other two need a query.</p>
       <div class="btns" id="add-metric">
         {providers.map(([provider, title]) => (
           <button
             key={provider}
-            class={known.length > 0 ? "btn quiet" : "btn"}
+            class="btn quiet"
             type="button"
             onClick={() => {
               const form = newMetricForm(

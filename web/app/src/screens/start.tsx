@@ -320,7 +320,11 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
             note={`If a metric fails more often than tolerated, the rollout ${failureAction} automatically.`}
           >
             {chosen ? (
-              <MetricTable known={catalog.known.filter((k) => k.metric.outcomes)} forms={form.metrics} runner={runner} />
+              <MetricTable
+                known={catalog.known.filter((k) => k.metric.outcomes || k.metric.requests)}
+                forms={form.metrics}
+                runner={runner}
+              />
             ) : (
               <EditMetrics
                 forms={form.metrics}

@@ -49,12 +49,12 @@ func (s *session) measureRequests(q metricKey, r *model.Rollout, spec *model.Met
 	result.Detail = sanitize(result.Detail, maxOutcomesDetail)
 
 	warnedAtWeight := hasEventInAttempt(r, func(e model.Event) bool { return e.Move == model.RolloutActionWarn && e.Weight == r.Weight })
-	if result.NeedsAttention && !warnedAtWeight && !r.Plan().DryRun(spec.Name) {
+	isCrashing := s.withholdDuringCrashes(q.objectKey, r, spec, evidence.Crashes, &result.Measurement)
+	if result.NeedsAttention && !warnedAtWeight && !isCrashing && !r.Plan().DryRun(spec.Name) {
 		s.notify(q.objectKey, r, model.RolloutActionWarn, fmt.Sprintf(
-			"%s. The rollout continues when that ends. To stop it, run %s, or to advance anyway, %s.",
+			"%s. The rollout waits, and continues automatically. Stop it with %s, or advance it with %s.",
 			result.Detail, rolloutCommand("abort", q.objectKey), rolloutCommand("promote", q.objectKey)))
 	}
-	s.withholdDuringCrashes(q.objectKey, r, spec, evidence.Crashes, &result.Measurement)
 	return model.MetricMeasured{Run: q.run, Index: q.index, Measurement: result.Measurement, Reference: result.Reference.Encode()}
 }
 
@@ -62,7 +62,7 @@ func (s *session) measureRequests(q metricKey, r *model.Rollout, spec *model.Met
 // request that ended it. It raises one alarm for each application and attempt.
 func (s *session) withholdDuringCrashes(
 	at objectKey, r *model.Rollout, spec *model.Metric, crashes []requesthealth.Crash, m *model.Measurement,
-) {
+) (withheld bool) {
 	describe := func(application string) string {
 		return sanitize(fmt.Sprintf("%s%s. If %s is the cause, run %s",
 			phrase.Crashing, application, r.Candidate, rolloutCommand("abort", at)), maxOutcomesDetail)
@@ -76,12 +76,13 @@ func (s *session) withholdDuringCrashes(
 	}
 	application := requesthealth.CrashingApplication(crashes, wasReported)
 	if application == "" || m.Verdict == model.VerdictFailed || m.Verdict == model.VerdictInconclusive {
-		return
+		return false
 	}
 	m.Verdict, m.Detail = model.VerdictUndecided, describe(application)
 	if !wasReported(application) && !r.Plan().DryRun(spec.Name) {
 		s.notify(at, r, model.RolloutActionAlarm, alarm(application))
 	}
+	return true
 }
 
 func rolloutCommand(action string, at objectKey) string {

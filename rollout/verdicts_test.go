@@ -199,8 +199,8 @@ func TestVerdicts_EveryProvider(t *testing.T) {
 							return
 						}
 						notification := fsm.NotificationNoData
-						if provider == "requests" { // it waits quietly until the progress deadline
-							r, notification = m.run(5*time.Minute), "rollout.stalled"
+						if provider == "requests" {
+							notification = "rollout.warning"
 						}
 						require.Equal(t, []any{model.Percent(50_000), notification}, []any{r.Weight, m.lastNotification()})
 						m.isIdle.Store(false)

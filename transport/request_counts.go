@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -56,18 +57,25 @@ func (s *Server) ReadRequestHealth(
 		return requesthealth.Evidence{}
 	}
 	e := s.requests.Read(ctx, scope, r.Label())
-	e.Crashes = s.clients.Crashes(ctx, scope, attemptAge)
-	if len(e.Crashes) == 0 {
+	crashes, silent := s.clients.Losses(ctx, scope, attemptAge)
+	if len(crashes)+len(silent) == 0 {
 		return e
 	}
-	for i, c := range e.Crashes {
-		e.Crashes[i].Application = usage.StoredName(c.Application)
-	}
 	// A process can crash before its first report. While no application has reported the flag, any of them may be evaluating it.
-	if users := s.applicationsUsing(ctx, scope, r.Flag); len(users)+len(e.Applications) > 0 {
-		e.Crashes = slices.DeleteFunc(e.Crashes, func(c requesthealth.Crash) bool {
-			return !slices.Contains(users, c.Application) && e.Applications[c.Application] == nil
-		})
+	users := slices.AppendSeq(s.applicationsUsing(ctx, scope, r.Flag), maps.Keys(e.Applications))
+	mayUseFlag := func(application string) bool {
+		return len(users) == 0 || slices.Contains(users, usage.StoredName(application))
+	}
+	for _, c := range crashes {
+		if mayUseFlag(c.Application) {
+			c.Application = usage.StoredName(c.Application)
+			e.Crashes = append(e.Crashes, c)
+		}
+	}
+	for _, application := range silent {
+		if mayUseFlag(application) {
+			e.Silent = append(e.Silent, usage.StoredName(application))
+		}
 	}
 	return e
 }

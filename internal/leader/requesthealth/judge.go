@@ -1,6 +1,7 @@
 package requesthealth
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,6 +20,7 @@ const allApplications = ""
 type Evidence struct {
 	Applications map[string]*Periods // the counts under the rollout's current label, by application
 	LostServer   string              // a server that has just stopped responding, so that its clients may not have moved yet
+	Silent       []string            // the applications whose processes have all stopped reporting without a clean exit
 	Crashes      []Crash
 }
 
@@ -71,7 +73,7 @@ func Judge(settings *model.Requests, r Rollout, e Evidence) Result {
 	out.Value, out.Stable = failures.candidate().value(), failures.stable().value()
 	if c := j.find((*comparison).rollsBack); c != nil {
 		out.Verdict, out.Detail = model.VerdictFailed, c.String()
-	} else if obstacle := j.describeObstacle(); obstacle != "" {
+	} else if obstacle := cmp.Or(j.describeSilence(e), j.describeObstacle()); obstacle != "" {
 		out.Verdict, out.Detail, out.NeedsAttention = model.VerdictUndecided, obstacle, true
 	} else if wait := j.describeWait(e); wait != "" {
 		out.Verdict, out.Detail = model.VerdictUndecided, wait
@@ -122,6 +124,26 @@ func (j *judge) find(matches func(*comparison) bool) *comparison {
 // failures returns the comparison of the failed requests of all applications.
 func (j *judge) failures(lastMinute bool) *comparison {
 	return j.find(func(c *comparison) bool { return c.symptom == failed && c.lastMinute == lastMinute })
+}
+
+// describeSilence describes the applications that report no requests, or returns "". A candidate that blocks a process also blocks the
+// requests that would show it, and in Node even the reports.
+func (j *judge) describeSilence(e Evidence) string {
+	silent := slices.Clone(e.Silent)
+	for name, p := range e.Applications {
+		if p.LastMinute == (Counts{}) && p.AtWeight.candidate().Hanging > 0 {
+			silent = append(silent, name)
+		}
+	}
+	switch {
+	case len(silent) > 0:
+		return fmt.Sprintf("The application %s has stopped reporting requests, so %s may have blocked it", slices.Min(silent), j.Candidate)
+	case j.total.LastMinute == (Counts{}) && j.TimeAtWeight >= time.Minute:
+		return fmt.Sprintf("No request was reported in the last minute, and %s has %d of %d requests. "+
+			"Check that the application responds, has traffic, and evaluates the flag inside the middleware",
+			j.Candidate, j.total.AtWeight.candidate().requests(), j.minRequests)
+	}
+	return ""
 }
 
 // describeObstacle describes a significant finding that allows neither a rollback nor a pass. It returns "" if there is none.

@@ -49,12 +49,24 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 		"hanging": {shop: lastMinuteOf(Tally{Hanging: 1}, stable), verdict: fail, detail: "had no response after 30 s"},
 		"late":    {shop: lateFailure, verdict: fail, detail: "failed in the last minute"},
 		"few":     {shop: lastMinuteOf(fast(2, 0), stable), verdict: wait, detail: "32 of 100 requests"},
-		"no keys": {shop: &Periods{AtWeight: Counts{WithoutKey: 7}}, verdict: wait, detail: "7 that have no targetingKey"},
-		"silent":  {shop: &Periods{AtWeight: healthy.AtWeight}, verdict: wait, detail: "none in the last minute"},
+		"no keys": {shop: &Periods{Counts{WithoutKey: 7}, Counts{WithoutKey: 7}}, verdict: wait, detail: "7 that have no targetingKey"},
+		"idle":    {shop: &Periods{healthy.AtWeight, Counts{Stable: stable}}, verdict: wait, detail: "none in the last minute"},
 		"unclear": {shop: lastMinuteOf(fast(40, 1), fast(200, 1)), verdict: wait, detail: "above the allowance of 1.8 %"},
 
 		"one user":  {shop: oneUser, verdict: wait, detail: "Only a few users", attention: true},
 		"both fail": {shop: lastMinuteOf(fast(20, 6), fast(2000, 600)), verdict: wait, detail: "Both variants fail", attention: true},
+
+		"no reports": {shop: &Periods{}, verdict: wait, detail: "on has 0 of 100 requests", attention: true},
+		"blocked application": {
+			shop: healthy, verdict: wait, detail: "mailer has stopped reporting", attention: true,
+			edit: func(_ *Rollout, e *Evidence) {
+				e.Applications["mailer"] = &Periods{AtWeight: Counts{Candidate: [Groups]Tally{{Hanging: 1}}}}
+			},
+		},
+		"idle application": {
+			shop: healthy, verdict: pass,
+			edit: func(_ *Rollout, e *Evidence) { e.Applications["mailer"] = &Periods{AtWeight: healthy.AtWeight} },
+		},
 
 		"lower minimum": {shop: lastMinuteOf(fast(2, 0), stable), settings: model.Requests{MinRequests: new(30)}, verdict: pass},
 		"wider margins": {

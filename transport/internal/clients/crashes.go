@@ -3,6 +3,7 @@ package clients
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
@@ -10,25 +11,42 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// Crashes returns the SDK processes that have crashed during a rollout's attempt of the given age.
-func (d *Directory) Crashes(ctx context.Context, scope model.Scope, attemptAge time.Duration) []requesthealth.Crash {
+// Losses returns the SDK processes that have crashed during a rollout's attempt of the given age, and the applications whose processes
+// have all fallen silent in that time.
+func (d *Directory) Losses(
+	ctx context.Context, scope model.Scope, attemptAge time.Duration,
+) (crashes []requesthealth.Crash, silent []string) {
 	// Usually no server suspects a client. Otherwise only the whole list shows whether the client has moved to another server.
-	if len(d.gather(ctx, query{Scope: scope, CrashedWithin: max(attemptAge, 1)}).clients) == 0 {
-		return nil
+	if len(d.gather(ctx, query{Scope: scope, LostWithin: max(attemptAge, 1)}).clients) == 0 {
+		return nil, nil
 	}
-	var crashes []requesthealth.Crash
+	isReporting := map[string]bool{}
 	for _, s := range d.gather(ctx, query{Scope: scope}).clients {
 		if c, ok := crashOf(s, attemptAge); ok {
 			crashes = append(crashes, c)
 		}
+		if hasFallenSilent(s, ageOf(s.GetAgeMs()), attemptAge) {
+			silent = append(silent, applicationOf(s))
+		} else if ageOf(s.GetAgeMs()) <= silentAfter {
+			isReporting[applicationOf(s)] = true
+		}
 	}
-	return crashes
+	return crashes, slices.DeleteFunc(silent, func(application string) bool { return isReporting[application] })
+}
+
+func applicationOf(s *hoistv1.ClientStatus) string {
+	return cmp.Or(s.GetClient().GetApplication(), s.GetTokenName())
+}
+
+// hasFallenSilent reports whether a client that counts requests has become silent during an attempt.
+func hasFallenSilent(s *hoistv1.ClientStatus, heardAgo, attemptAge time.Duration) bool {
+	return s.GetCountsRequests() && !s.GetClosing() && heardAgo > silentAfter && heardAgo <= attemptAge+silentAfter
 }
 
 // crashOf reports whether a status is that of an SDK process that has crashed.
 func crashOf(s *hoistv1.ClientStatus, attemptAge time.Duration) (requesthealth.Crash, bool) {
 	c := requesthealth.Crash{
-		Application: cmp.Or(s.GetClient().GetApplication(), s.GetTokenName()),
+		Application: applicationOf(s),
 		StartedAgo:  ageOf(s.GetKnownMs()),
 		EndedAgo:    ageOf(min(s.GetDisconnectedMs(), s.GetAgeMs())),
 	}
@@ -36,17 +54,18 @@ func crashOf(s *hoistv1.ClientStatus, attemptAge time.Duration) (requesthealth.C
 	return c, announcesExit && !s.GetClosing() && s.GetConnections() == 0 && c.Counts(attemptAge)
 }
 
-// suspectedCrashes returns the clients that have crashed as far as this server knows.
-func (e *Environment) suspectedCrashes(attemptAge time.Duration) (list []*hoistv1.ClientStatus) {
+// suspectedLosses returns the clients that have crashed or fallen silent as far as this server knows.
+func (e *Environment) suspectedLosses(attemptAge time.Duration) (list []*hoistv1.ClientStatus) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	now := time.Now()
 	for _, one := range e.entries {
-		if one.disconnected.IsZero() {
+		isSilent := hasFallenSilent(one.status.Load(), now.Sub(one.lastSeen), attemptAge)
+		if !isSilent && one.disconnected.IsZero() {
 			continue
 		}
 		s := one.statusAt(now)
-		if _, ok := crashOf(s, attemptAge); ok {
+		if _, hasCrashed := crashOf(s, attemptAge); hasCrashed || isSilent {
 			list = append(list, s)
 		}
 	}

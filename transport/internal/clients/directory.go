@@ -73,7 +73,7 @@ type query struct {
 
 	OnlyEdges bool `json:"onlyEdges,omitempty"` // servers of earlier releases ignore it
 
-	CrashedWithin time.Duration `json:"crashedWithin,omitempty"` // if not 0, only the clients that may have crashed in this period
+	LostWithin time.Duration `json:"lostWithin,omitempty"` // if not 0, only the clients that may have been lost in this period
 }
 
 // serveQuery responds with a varint and a ReportUseRequest. The varint is the number of seconds for which the registry may lack clients
@@ -94,8 +94,8 @@ func (d *Directory) serveQuery(_ context.Context, request []byte) ([]byte, error
 		switch {
 		case q.OnlyEdges:
 			report.Downstream = e.edges()
-		case q.CrashedWithin > 0:
-			report.Downstream = e.suspectedCrashes(q.CrashedWithin)
+		case q.LostWithin > 0:
+			report.Downstream = e.suspectedLosses(q.LostWithin)
 		default:
 			report = e.asReport()
 		}

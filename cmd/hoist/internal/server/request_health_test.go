@@ -151,7 +151,7 @@ func TestRequestHealth_WaitsThroughASharedOutageAndChecksFullWeight(t *testing.T
 	withCanary(t, func(c *canary) {
 		sdk, _ := c.startProcess("shop", false)
 		c.mustRun("rollout start checkout --steps 50%,100 --hold 1m")
-		time.Sleep(2 * time.Minute)
+		time.Sleep(30 * time.Second)
 		require.Contains(c.t, c.status(), "0 of 100 requests")
 
 		outage := behaviour{0.3, 50 * time.Millisecond}
@@ -190,6 +190,23 @@ func TestRequestHealth_WaitsWhileTheApplicationKeepsCrashing(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRequestHealth_WaitsWhileOneOfTwoApplicationsIsSilent(t *testing.T) {
+	withCanary(t, func(c *canary) {
+		shop, _ := c.startProcess("shop", false)
+		mailer, silenceMailer := c.startProcess("mailer", true)
+		c.mustRun("rollout start checkout --steps 50 --hold 2m")
+		c.serve(mailer, 10*time.Second, healthyRequests, healthyRequests)
+		silenceMailer()
+		c.serve(shop, 3*time.Minute, healthyRequests, healthyRequests)
+		require.Contains(c.t, c.status(), "mailer has stopped reporting")
+		require.Equal(c.t, 1, c.countEvents(model.RolloutActionWarn))
+
+		c.startProcess("mailer", true)
+		c.serve(shop, time.Minute, healthyRequests, healthyRequests)
+		c.requireEnded(model.PhaseCompleted)
+	})
 }
 
 func TestRequestHealth_IgnoresRecycledWorkersAndOtherApplications(t *testing.T) {

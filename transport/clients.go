@@ -96,6 +96,9 @@ func (s *Server) DescribeUndelivered(scope model.Scope, revision uint64) []strin
 	return operations.UndeliveredWarnings(s.clients, env, revision).Strings()
 }
 
+// peerMayLag implements ofrep.Config.PeerMayLag. An edge does not know of other edges.
+func (s *Server) peerMayLag() bool { return s.clients != nil && len(s.clients.FailingServers()) > 0 }
+
 // relayClients makes an edge report its clients upstream, and pass confirmation requests on to them.
 func (s *Server) relayClients(e *edge) {
 	for scope, replica := range e.replicas {

@@ -256,7 +256,7 @@ func newServer(cfg Config, from source.Source, k auth.TokenSource) (*Server, err
 		AcceptsContexts: s.acceptsContexts,
 	})
 	s.ofrep = ofrep.New(ofrep.Config{Auth: s.auth, Places: s.environments, Streams: s.streams, Meters: s.meters, Prefix: cfg.PublicPrefix,
-		NotFound: s.notFound, Logger: cfg.Logger})
+		NotFound: s.notFound, Logger: cfg.Logger, PeerMayLag: s.peerMayLag})
 	s.decision = &decision.Handler{Auth: s.auth, Places: s.environments, Fail: s.writeProblem}
 	s.bridges = s.newBridges()
 	s.evaluate = newFastEvaluation(s)

@@ -25,6 +25,10 @@ const commentEvery = 15 * time.Second
 // the first event, the rate limit rejects some of them, and OFREP does not oblige a provider to retry.
 var repeatBounds = [...]time.Duration{time.Second, 5 * time.Second, 20 * time.Second, 80 * time.Second}
 
+// repeatWhilePeerLags is how long after a change each keep-alive repeats the event while another server may be missing writes. A load
+// balancer can send the client's refetch to that server, which rejects it.
+const repeatWhilePeerLags = 150 * time.Second
+
 // serveEvents serves the event stream. It sends one event with the latest position whenever the scope changes, so missed events coalesce.
 //
 // A browser's EventSource reconnects when a stream ends, but gives up permanently on any status other than 200. A temporary error is
@@ -60,6 +64,8 @@ func (hd *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
 		notified: hd.Meters.Notified.Observe,
 		polls:    hd.Places.Others[v.env.Scope] != nil,
 		mustEnd:  mustEnd,
+
+		peerMayLag: hd.PeerMayLag,
 	}
 	s.run(ctx, v.env.Live, start)
 }
@@ -136,6 +142,10 @@ type eventStream struct {
 	sent     *contentVersion // the version that the client has
 	notified func(seconds float64)
 	mustEnd  func() bool // see reconnect.WhileCutOff
+
+	peerMayLag func() bool // may be nil
+	changedAt  time.Time   // when the last change was announced
+	peerLagged bool        // at the last keep-alive
 }
 
 // run sends events until ctx ends or a write fails. After 15 s without a change it sends a comment, which keeps proxies from closing the
@@ -176,7 +186,7 @@ func (s *eventStream) run(ctx context.Context, live *evaluator.Live, start strin
 			if s.mustEnd() {
 				return
 			}
-			if s.polls {
+			if s.polls || s.refetchMayHaveFailed(now) {
 				s.notify(snapshot)
 			} else {
 				s.write([]byte(":\n\n"))
@@ -186,6 +196,14 @@ func (s *eventStream) run(ctx context.Context, live *evaluator.Live, start strin
 		}
 		due = now.Add(commentEvery)
 	}
+}
+
+// refetchMayHaveFailed reports at a keep-alive whether a recent change must be repeated. That includes one repeat after the other server
+// has recovered.
+func (s *eventStream) refetchMayHaveFailed(now time.Time) bool {
+	lagged := s.peerLagged
+	s.peerLagged = s.peerMayLag != nil && s.peerMayLag()
+	return (lagged || s.peerLagged) && now.Sub(s.changedAt) <= repeatWhilePeerLags
 }
 
 // begin sets the stream's initial version and reports whether the client missed a change. Any ID other than the current one counts as
@@ -198,6 +216,7 @@ func (s *eventStream) begin(snapshot *evaluator.Snapshot, start string) (missed 
 // notifyChange sends the event for a change, and schedules its repeats instead of those of the previous change.
 func (s *eventStream) notifyChange(snapshot *evaluator.Snapshot) {
 	s.notify(snapshot)
+	s.changedAt = time.Now()
 	if !s.limited {
 		return
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/transport"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
+	"github.com/hoistflags/hoist/transport/internal/peers"
 )
 
 func TestOFREPEvents_Golden(t *testing.T) {
@@ -320,5 +321,29 @@ func TestOFREPEvents_RepeatsChangesOnlyWithRateLimit(t *testing.T) {
 			require.Len(t, at, 4)
 			require.IsNonDecreasing(t, []float64{at[0], 0, 1, at[1], 5, at[2], 20, at[3], 80})
 		}
+	})
+}
+
+// clusterWithCutOffServer is a cluster in which another server does not respond.
+type clusterWithCutOffServer struct{ peers.Local }
+
+func (*clusterWithCutOffServer) FailingServers() map[string]string {
+	return map[string]string{"n2": "does not respond"}
+}
+
+func TestOFREPEvents_RepeatsAChangeWhileAnotherServerIsCutOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := apitest.NewGoldenNode(t)
+		web, _, stop := apitest.StartInMemoryServer(t, n, func(cfg *transport.Config) { cfg.Peers = &clusterWithCutOffServer{} })
+		defer stop()
+		s := apitest.OpenEventStream(t, web, apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))).ReadPreamble()
+		defer s.Close()
+		require.Equal(t, []string{":"}, s.ReadBlock(), "nothing has changed")
+		n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme"})
+		event := s.ReadBlock()
+		for range 10 {
+			require.Equal(t, event, s.ReadBlock())
+		}
+		require.Equal(t, []string{":"}, s.ReadBlock())
 	})
 }

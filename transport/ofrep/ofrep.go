@@ -50,6 +50,9 @@ type Config struct {
 	Prefix   string // path prefix under which a proxy publishes this server; may be empty
 	NotFound http.HandlerFunc
 	Logger   *slog.Logger
+
+	// PeerMayLag reports whether another server of the cluster may be missing writes. It must not block, and may be nil.
+	PeerMayLag func() bool
 }
 
 // fixedHeaders holds header values that all responses share. net/http only reads them.

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/leader/coverage"
+	"github.com/hoistflags/hoist/internal/leader/querywindow"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
@@ -189,11 +190,12 @@ func hasPresumedRecovery(m *model.GuardMetric) bool {
 }
 
 // HasWorsened reports whether a metric that was already failing has become clearly worse, although that does not revert the write.
+// A measurement whose data ends before the write does not show that.
 func HasWorsened(g *model.Guard, m *model.GuardMetric) bool {
 	last := m.State.Newest()
 	reverts := Applies(g) && !g.Mitigation && (!m.Rising || g.Suspect != "")
 	return !reverts && m.FailingBefore && !m.Repaired && m.Before != nil && last != nil && last.Verdict == model.VerdictFailed &&
-		sentence.WorseBy(&m.Spec, m.Before, last, clearly)
+		sentence.WorseBy(&m.Spec, m.Before, last, clearly) && last.At >= g.Started+querywindow.Of(g.Args, &m.Spec).Delay.Milliseconds()
 }
 
 // RepeatRevert returns the verdict that reverts a guard's write again in a restored environment, merged with the edits that it has. It

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/internal/leader/requesthealth"
-	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // requestHealthReader is implemented by Clients that collect the request counts and the crashes of SDKs.
@@ -48,10 +46,9 @@ func (s *session) measureRequests(q metricKey, r *model.Rollout, spec *model.Met
 	}, evidence)
 	result.Detail = sanitize(result.Detail, maxOutcomesDetail)
 
-	warnedAtWeight := hasEventInAttempt(r, func(e model.Event) bool { return e.Move == model.RolloutActionWarn && e.Weight == r.Weight })
 	isCrashing := s.withholdDuringCrashes(q.objectKey, r, spec, evidence.Crashes, &result.Measurement)
-	if result.NeedsAttention && !warnedAtWeight && !isCrashing && !r.Plan().DryRun(spec.Name) {
-		s.notify(q.objectKey, r, model.RolloutActionWarn, fmt.Sprintf(
+	if result.NeedsAttention && !isCrashing {
+		s.warn(q.objectKey, r, spec, fmt.Sprintf(
 			"%s. The rollout waits, and continues automatically. Stop it with %s, or advance it with %s.",
 			result.Detail, rolloutCommand("abort", q.objectKey), rolloutCommand("promote", q.objectKey)))
 	}
@@ -83,26 +80,4 @@ func (s *session) withholdDuringCrashes(
 		s.notify(at, r, model.RolloutActionAlarm, alarm(application))
 	}
 	return true
-}
-
-func rolloutCommand(action string, at objectKey) string {
-	return fmt.Sprintf("`hoist rollout %s %s -e %s`", action, at.id, at.environment)
-}
-
-func hasEventInAttempt(r *model.Rollout, matches func(model.Event) bool) bool {
-	return slices.ContainsFunc(r.History(), func(e model.Event) bool { return e.Attempt == r.Attempt && matches(e) })
-}
-
-// notify records a warning or an alarm, unless the rollout has had another transition since it was measured. The next measurement then
-// tries again. It may be called from any goroutine.
-func (s *session) notify(at objectKey, measured *model.Rollout, action model.RolloutAction, text string) {
-	state := s.controller.Store.State()
-	if state.ClusterVersion() < stateversion.RolloutAlarms {
-		return
-	}
-	if env, ok := state.Environment(at.tenant, at.environment); ok {
-		if r, ok := env.Rollout(at.id); ok && r.Seq == measured.Seq {
-			s.proposeTransition(at, r, Decision{Move: action, Why: text})
-		}
-	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 )
 
 // Prometheus does not define the order of series, so a condition on result[0] is applied to each of them.
@@ -112,7 +113,8 @@ func evaluateEachSeries(m *model.Metric, candidate, stable queryResult) model.Me
 	isPaired, pairs := !readsWholeStable && !isEmptyResult(stable.series()), pairSeries(m, candidate, stable)
 
 	var worst model.Measurement
-	worstAt, checked, unpaired := 0, 0, 0
+	var unpaired []float64
+	worstAt, checked := 0, 0
 	for i, value := range candidate.series() {
 		if math.IsNaN(value) {
 			continue
@@ -125,7 +127,7 @@ func evaluateEachSeries(m *model.Metric, candidate, stable queryResult) model.Me
 		}
 		x := evaluateResults(&single, queryResult{queried: true, Response: Response{Value: []float64{value}}}, other)
 		if isPaired && pairs[i] < 0 && comparesStable(m) && x.Verdict != model.VerdictFailed {
-			unpaired++
+			unpaired = append(unpaired, value)
 			continue
 		}
 		checked++
@@ -139,8 +141,8 @@ func evaluateEachSeries(m *model.Metric, candidate, stable queryResult) model.Me
 	switch {
 	case checked == 0:
 		worst.Verdict, worst.Detail = model.VerdictNoData, "no series of the stable cohort has the same labels; aggregate them with sum by"
-	case unpaired > 0:
-		note = fmt.Sprintf("%d of %d series have no stable series to compare with", unpaired, checked+unpaired)
+	case len(unpaired) > 0:
+		note = describeUnpaired(&single, unpaired, stable.series(), checked)
 	case checked > 1:
 		note = fmt.Sprintf("the worst of %d series", checked)
 	}
@@ -149,6 +151,20 @@ func evaluateEachSeries(m *model.Metric, candidate, stable queryResult) model.Me
 		worst.Stable = formatValue(moveToFront(stable.series(), pairs[worstAt]))
 	}
 	return applyWarnings(m, worst, cmp.Or(candidate.Partial, stable.Partial), cmp.Or(candidate.Note, note))
+}
+
+// describeUnpaired returns the note on the series without a counterpart. It names a value that would fail against another stable series,
+// because an error ratio has no stable series exactly where the stable variant has no errors. stable has a value that is not NaN.
+func describeUnpaired(m *model.Metric, unpaired, stable []float64, checked int) string {
+	stable = slices.DeleteFunc(slices.Clone(stable), math.IsNaN)
+	for _, other := range []float64{slices.Min(stable), slices.Max(stable)} {
+		for _, value := range unpaired {
+			if v, _ := evaluateConditions(m, []float64{value}, []float64{other}); v == model.VerdictFailed {
+				return fmt.Sprintf("a series with the value %.3g %s", value, phrase.UnpairedSeries)
+			}
+		}
+	}
+	return fmt.Sprintf("%d of %d series have no stable series to compare with", len(unpaired), checked+len(unpaired))
 }
 
 func moveToFront(list []float64, at int) []float64 {

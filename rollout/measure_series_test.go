@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -102,6 +103,22 @@ func TestMeasure_SeriesAndMissingStable(t *testing.T) {
 			require.Equal(t, m.Verdict, v.Measured(&record).Verdict)
 			record.Measurement.Verdict = cmp.Or(c.released, m.Verdict)
 			require.Empty(t, v.Measured(&record).Doubt)
+		})
+	}
+}
+
+func TestController_WarnsOfAnUnpairedSeriesThatLooksBad(t *testing.T) {
+	for candidate, wantWarnings := range map[string]int{"a=0.01 b=0.3 c=0.01": 2, "a=0.01 b=0.02 c=0.01": 0} {
+		withController(t, func(w *world) {
+			source := seriesByVariant{"on": candidate, "off": "a=0.01 c=0.01"}
+			w.setMetricProvider(func(q rollout.Query) (rollout.Response, error) { return source.Query(w.t.Context(), q) })
+			w.createFlagServingOff("checkout")
+			id := w.startRollout(releasePlan(`failureCondition: "result[0] > stable[0] + 0.04",
+				prometheus: {address: "http://p", query: "e{v='{{args.cohort}}'}"}`))
+			w.advanceTime(10 * time.Minute)
+			require.Equal(w.t, model.PhaseCompleted, w.rollout(id).Phase)
+			require.Equal(w.t, wantWarnings, strings.Count(fmt.Sprint(eventKinds(w.rollout(id))), model.EventWarning), "one for each weight")
+			requireReplays(w.t, w.rollout(id))
 		})
 	}
 }

@@ -30,6 +30,7 @@ func (s *session) measure(q metricKey, r, predecessor *model.Rollout, run *model
 		if spec.Outcomes != nil {
 			s.withholdDuringCrashes(q.objectKey, r, spec, s.readRequestHealth(q.objectKey, r).Crashes, &out.Measurement)
 		}
+		s.warnOfDoubtfulPass(q.objectKey, r, spec, &out.Measurement)
 		return out
 	}
 	out := model.MetricMeasured{Run: run.ID, Index: m.Index,

@@ -119,10 +119,11 @@ func newRequest(ctx context.Context, q rollout.Query) (*http.Request, error) {
 func checkPlainText(q rollout.Query, raw []byte) (note string, err error) {
 	whole, _ := rollout.Select("", q.JSONPath) // an invalid path selects nothing
 	expectsJSON, isEmpty := whole == nil, len(bytes.TrimSpace(raw)) == 0
+	isHTML := strings.HasPrefix(http.DetectContentType(raw), "text/html") || bytes.Contains(raw, []byte("<html"))
 	switch {
 	case expectsJSON && isEmpty:
 		return "", errors.New("the response is empty, but the metric has a jsonPath")
-	case expectsJSON && (strings.HasPrefix(http.DetectContentType(raw), "text/html") || bytes.Contains(raw, []byte("<html"))):
+	case expectsJSON && isHTML:
 		return "", errors.New("the response is an HTML page, not JSON; check the URL and its credentials")
 	case q.FailureOnly && isEmpty:
 		return "", errors.New("the response is empty, and the metric has no successCondition that could accept it")
@@ -130,6 +131,8 @@ func checkPlainText(q rollout.Query, raw []byte) (note string, err error) {
 		return "", errors.New("the response is not JSON, but the metric has a jsonPath; remove it to evaluate plain text")
 	case expectsJSON:
 		return phrase.PathIgnored, nil
+	case q.FailureOnly && isHTML:
+		return phrase.HTMLEvaluated, nil
 	}
 	return "", nil
 }

@@ -54,3 +54,8 @@ func findCode(text string, matches func(text, phrase string) bool, pairs [][2]st
 	}
 	return ""
 }
+
+// CastsDoubt reports whether the detail of a successful measurement names a reason why it may have passed wrongly.
+func CastsDoubt(detail string) bool {
+	return strings.Contains(detail, PathIgnored) || strings.Contains(detail, HTMLEvaluated) || strings.Contains(detail, UnpairedSeries)
+}

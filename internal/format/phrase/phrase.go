@@ -39,6 +39,10 @@ const (
 	WithoutData = "without data"
 	// PathIgnored is part of the detail of a measurement whose conditions were applied to plain text, although the metric has a jsonPath.
 	PathIgnored = "the response is not JSON, so jsonPath was ignored"
+	// HTMLEvaluated is part of the detail of a measurement that passed only because an HTML page does not match a failureCondition.
+	HTMLEvaluated = "the response is an HTML page, which may be a sign-in or maintenance page; add a successCondition"
+	// UnpairedSeries is part of the detail of a measurement with a series that has no stable counterpart, and would fail against another.
+	UnpairedSeries = "has no stable series with the same labels, so it cannot fail; add a fixed limit to the condition"
 	// WaitingUntil starts the detail of a measurement that is undecided because of a wait that hoist imposes. A semicolon ends that part.
 	WaitingUntil = "waiting until "
 	// Crashing starts the detail of a measurement that is undecided because an application keeps crashing. Its name follows.

@@ -75,7 +75,7 @@ func probeWarning(spec *model.Metric, m model.Measurement) string {
 		return "has no data: " + m.Detail + "; check the query's names and labels, and that it selects enough traffic"
 	case !noData && m.Verdict != model.VerdictSuccessful:
 		return "does not pass now: its value is " + sentence.FormatResult(m.Value, spec)
-	case strings.Contains(m.Detail, phrase.PathIgnored):
+	case phrase.CastsDoubt(m.Detail):
 		return "may check the wrong value: " + m.Detail
 	case m.StableUnhealthy:
 		return "already fails for the stable variant: its value is " + sentence.FormatResult(m.Stable, spec)

@@ -1,6 +1,7 @@
 package rollout_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -38,7 +39,9 @@ func TestFullDisk_FailingRolloutIsRolledBack(t *testing.T) {
 				w.setMetricProvider(constantProvider(0.5))
 				w.advanceTime(time.Minute)
 				require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)
-				require.NotContains(t, w.logText(), "level=WARN", "the log must not fill the disk")
+				otherLines := strings.Replace(w.logText(), `level=WARN msg="rollout rolled back"`, "", 1)
+				require.NotEqual(t, w.logText(), otherLines, "the rollback is a warning")
+				require.NotContains(t, otherLines, "level=WARN", "the log must not fill the disk")
 			})
 		})
 	}

@@ -61,7 +61,7 @@ func (s *session) withholdDuringCrashes(
 	at objectKey, r *model.Rollout, spec *model.Metric, crashes []requesthealth.Crash, m *model.Measurement,
 ) (withheld bool) {
 	describe := func(application string) string {
-		return sanitize(fmt.Sprintf("%s%s. If %s is the cause, run %s",
+		return sanitize(fmt.Sprintf("%s%s. If the variant %s is the cause, run %s",
 			phrase.Crashing, application, r.Candidate, rolloutCommand("abort", at)), maxOutcomesDetail)
 	}
 	alarm := func(application string) string {

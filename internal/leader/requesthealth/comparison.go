@@ -21,7 +21,7 @@ const (
 type comparison struct {
 	*judge
 	symptom     symptom
-	application string // allApplications, or one that is judged alone
+	application string // allApplications, or one that is checked alone
 	lastMinute  bool
 	counts      *Counts
 	stableTally Tally

@@ -1,4 +1,4 @@
-// Package requesthealth judges a rollout by the requests that SDKs have counted for its two variants, and by the crashes of their
+// Package requesthealth checks a rollout by the requests that SDKs have counted for its two variants, and by the crashes of their
 // processes. It has no clock or I/O. "Request health" in rollout/DESIGN.md explains the rule.
 package requesthealth
 
@@ -79,7 +79,7 @@ func (c *Counts) candidateWithout(excluded int) *Tally {
 	return &sum
 }
 
-// Periods holds the counts of the two periods that are judged.
+// Periods holds the counts of the two periods that are checked.
 type Periods struct {
 	AtWeight   Counts `json:"atWeight"`
 	LastMinute Counts `json:"lastMinute"`

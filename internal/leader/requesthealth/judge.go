@@ -24,7 +24,7 @@ type Evidence struct {
 	Crashes      []Crash
 }
 
-// Rollout is the state of the rollout that is judged.
+// Rollout is the state of the rollout that is checked.
 type Rollout struct {
 	Candidate, Stable string // the names of the variants
 	By                string // the attribute that the split uses
@@ -137,9 +137,9 @@ func (j *judge) describeSilence(e Evidence) string {
 	}
 	switch {
 	case len(silent) > 0:
-		return fmt.Sprintf("The application %s has stopped reporting requests, so %s may have blocked it", slices.Min(silent), j.Candidate)
+		return fmt.Sprintf("The application %s has stopped reporting requests, so the new variant may have blocked it", slices.Min(silent))
 	case j.total.LastMinute == (Counts{}) && j.TimeAtWeight >= time.Minute:
-		return fmt.Sprintf("No request was reported in the last minute, and %s has %d of %d requests. "+
+		return fmt.Sprintf("No request was reported in the last minute, and the variant %s has %d of %d requests. "+
 			"Check that the application responds, has traffic, and evaluates the flag inside the middleware",
 			j.Candidate, j.total.AtWeight.candidate().requests(), j.minRequests)
 	}

@@ -89,6 +89,9 @@ func probeWarning(spec *model.Metric, m model.Measurement) string {
 // the metrics that send none.
 func queriedMetrics(p *model.Plan) (names []string, metrics []*model.Metric, uncounted []string) {
 	for _, m := range p.Metrics() {
+		if m.Requests != nil { // describeUncounted warns if it would have no data
+			continue
+		}
 		if m.Provider().Address == "" {
 			uncounted = append(uncounted, m.Name)
 		} else {

@@ -338,7 +338,7 @@ func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 			d.add(cluster.SeverityProblem, "check its log and --join; it receives the data once the cluster has a leader",
 				"%s has no data yet, and serves no evaluations", m.GetName())
 		} else if age > remote.StaleAfter {
-			d.add(cluster.SeverityProblem, "check its log and its connection to the leader; meanwhile it serves its current data",
+			d.add(cluster.SeverityProblem, "check its log and its connection to the leader; meanwhile it serves outdated flags",
 				"%s is stale: it last heard from the leader %s ago", m.GetName(), duration.Format(age.Round(time.Second)))
 		}
 		at := m.GetApplied()

@@ -3,22 +3,29 @@ package ofrep
 import (
 	"bytes"
 	"net/http"
-	"sync"
 
 	"github.com/klauspost/compress/gzip"
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/internal/negotiate"
+	"github.com/hoistflags/hoist/transport/internal/pool"
 )
 
 // compressFrom is the size in bytes from which a response is worth the CPU time of compression.
 const compressFrom = 4 << 10
 
 // gzipWriters is separate from the pool of jobs, so that a slow reader does not hold a compressor's large state.
-var gzipWriters = sync.Pool{New: func() any {
+var gzipWriters pool.Pool[gzipWriter]
+
+type gzipWriter struct{ *gzip.Writer }
+
+func newGzipWriter() gzipWriter {
 	w, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is valid
-	return w
-}}
+	return gzipWriter{w}
+}
+
+// Poison implements pool.Buffers. A request borrows nothing from a compressor.
+func (gzipWriter) Poison() {}
 
 // compress replaces a large j.out by its gzip encoding if the client accepts that.
 func (hd *Handler) compress(w http.ResponseWriter, r *http.Request, scope model.Scope, j *job) {
@@ -26,7 +33,7 @@ func (hd *Handler) compress(w http.ResponseWriter, r *http.Request, scope model.
 		return
 	}
 	packed := bytes.NewBuffer(j.scratch[:0])
-	z := gzipWriters.Get().(*gzip.Writer)
+	z := gzipWriters.Get(newGzipWriter)
 	z.Reset(packed)
 	_, _ = z.Write(j.out) // writes to a buffer cannot fail
 	_ = z.Close()

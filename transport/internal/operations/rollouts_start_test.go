@@ -130,10 +130,10 @@ func TestRolloutStart_FromTemplate(t *testing.T) {
 	for rejected, in := range map[string]operations.TemplateStart{
 		"/flag":                     {Flag: "no key", Template: "fast"},
 		`template "fast" not found`: {Flag: "checkout", Variant: "on", Template: "fast"},
-		"give either":               {Flag: "checkout"},
+		"omit those options":        {Flag: "checkout", NoAnalysis: true},
 		"or the value of a config":  {Flag: "checkout", Variant: "on", Value: new(evaluator.String("x"))},
 		"args has: service":         {Flag: "checkout", Variant: "on", Args: map[string]string{"region": "eu"}},
-		"disabled":                  {Flag: "checkout", Variant: "on"},
+		"disabled":                  {Flag: "checkout"},
 	} {
 		_, err := start(in, false, "")
 		require.ErrorContains(t, err, rejected)

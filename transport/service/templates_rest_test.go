@@ -29,7 +29,7 @@ func TestTemplatesREST_ManagesTemplatesAndStartsRollouts(t *testing.T) {
 	}
 	const plan = `{"target":{"by":"host"},"steps":[{"setWeight":10},{"hold":{}}],"analysis":"none"}`
 	const start = `{"flag":"limit","value":20}`
-	step(http.MethodPost, "/rollouts/from-template", start, http.StatusNotFound)
+	step(http.MethodPost, "/rollouts/from-template", start, http.StatusConflict)
 	step(http.MethodPut, "/templates/standard", `{}`, http.StatusUnprocessableEntity)
 	step(http.MethodPut, "/templates/standard", `{"key":"other","plan":`+plan+`}`, http.StatusUnprocessableEntity)
 	step(http.MethodPut, "/templates/standard", `{"defualt":true,"plan":`+plan+`}`, http.StatusBadRequest)

@@ -97,7 +97,9 @@ func (s *Server) DescribeUndelivered(scope model.Scope, revision uint64) []strin
 }
 
 // peerMayLag implements ofrep.Config.PeerMayLag. An edge does not know of other edges.
-func (s *Server) peerMayLag() bool { return s.clients != nil && len(s.clients.FailingServers()) > 0 }
+func (s *Server) peerMayLag() bool {
+	return s.clients != nil && s.clients.ServerFailedWithin(30*time.Second)
+}
 
 // relayClients makes an edge report its clients upstream, and pass confirmation requests on to them.
 func (s *Server) relayClients(e *edge) {

@@ -145,7 +145,6 @@ type eventStream struct {
 
 	peerMayLag func() bool // may be nil
 	changedAt  time.Time   // when the last change was announced
-	peerLagged bool        // at the last keep-alive
 }
 
 // run sends events until ctx ends or a write fails. After 15 s without a change it sends a comment, which keeps proxies from closing the
@@ -198,12 +197,9 @@ func (s *eventStream) run(ctx context.Context, live *evaluator.Live, start strin
 	}
 }
 
-// refetchMayHaveFailed reports at a keep-alive whether a recent change must be repeated. That includes one repeat after the other server
-// has recovered.
+// refetchMayHaveFailed reports whether a keep-alive must repeat a recent change.
 func (s *eventStream) refetchMayHaveFailed(now time.Time) bool {
-	lagged := s.peerLagged
-	s.peerLagged = s.peerMayLag != nil && s.peerMayLag()
-	return (lagged || s.peerLagged) && now.Sub(s.changedAt) <= repeatWhilePeerLags
+	return now.Sub(s.changedAt) <= repeatWhilePeerLags && s.peerMayLag != nil && s.peerMayLag()
 }
 
 // begin sets the stream's initial version and reports whether the client missed a change. Any ID other than the current one counts as

@@ -324,26 +324,33 @@ func TestOFREPEvents_RepeatsChangesOnlyWithRateLimit(t *testing.T) {
 	})
 }
 
-// clusterWithCutOffServer is a cluster in which another server does not respond.
-type clusterWithCutOffServer struct{ peers.Local }
+// clusterWithCutOffServer is a cluster in which another server does not respond for some time.
+type clusterWithCutOffServer struct {
+	peers.Local
+	until time.Time
+}
 
-func (*clusterWithCutOffServer) FailingServers() map[string]string {
+func (c *clusterWithCutOffServer) FailingServers() map[string]string {
+	if time.Now().After(c.until) {
+		return nil
+	}
 	return map[string]string{"n2": "does not respond"}
 }
 
 func TestOFREPEvents_RepeatsAChangeWhileAnotherServerIsCutOff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := apitest.NewGoldenNode(t)
-		web, _, stop := apitest.StartInMemoryServer(t, n, func(cfg *transport.Config) { cfg.Peers = &clusterWithCutOffServer{} })
-		defer stop()
-		s := apitest.OpenEventStream(t, web, apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))).ReadPreamble()
-		defer s.Close()
-		require.Equal(t, []string{":"}, s.ReadBlock(), "nothing has changed")
-		n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme"})
-		event := s.ReadBlock()
-		for range 10 {
-			require.Equal(t, event, s.ReadBlock())
-		}
-		require.Equal(t, []string{":"}, s.ReadBlock())
-	})
+	for cutOffFor, repeats := range map[time.Duration]int{0: 0, 5 * time.Second: 2, time.Hour: 10} {
+		synctest.Test(t, func(t *testing.T) {
+			n, cluster := apitest.NewGoldenNode(t), &clusterWithCutOffServer{until: time.Now().Add(cutOffFor)}
+			web, _, stop := apitest.StartInMemoryServer(t, n, func(cfg *transport.Config) { cfg.Peers = cluster })
+			defer stop()
+			s := apitest.OpenEventStream(t, web, apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))).ReadPreamble()
+			defer s.Close()
+			n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme"})
+			event := s.ReadBlock()
+			for range repeats {
+				require.Equal(t, event, s.ReadBlock())
+			}
+			require.Equal(t, []string{":"}, s.ReadBlock())
+		})
+	}
 }

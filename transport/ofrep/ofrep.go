@@ -51,7 +51,7 @@ type Config struct {
 	NotFound http.HandlerFunc
 	Logger   *slog.Logger
 
-	// PeerMayLag reports whether another server of the cluster may be missing writes. It must not block, and may be nil.
+	// PeerMayLag reports whether another server may have missed writes since the last keep-alive. It must not block, and may be nil.
 	PeerMayLag func() bool
 }
 

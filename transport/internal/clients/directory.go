@@ -37,7 +37,8 @@ type Directory struct {
 	tokens   func(tenant string) []*fsm.Token
 	confirm  func(scope model.Scope, revision uint64)
 
-	lostEdges atomic.Pointer[map[model.Scope][]Client] // see WatchEdges
+	lostEdges      atomic.Pointer[map[model.Scope][]Client] // see WatchEdges
+	serverFailedAt atomic.Pointer[time.Time]                // likewise
 }
 
 // NewDirectory returns a Directory and serves registry to the other servers. tokens lists a tenant's tokens, including revoked

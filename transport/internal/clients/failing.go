@@ -25,6 +25,12 @@ func (d *Directory) FailingServers() map[string]string {
 	return nil
 }
 
+// ServerFailedWithin reports whether FailingServers has named a server within a period. It never blocks.
+func (d *Directory) ServerFailedWithin(period time.Duration) bool {
+	at := d.serverFailedAt.Load()
+	return at != nil && time.Since(*at) <= period
+}
+
 // LostEdges returns the edges of an environment that were disconnected or silent at the last check, each with a predicate as its Reason.
 // It never blocks. The result is shared.
 func (d *Directory) LostEdges(scope model.Scope) []Client {
@@ -34,14 +40,17 @@ func (d *Directory) LostEdges(scope model.Scope) []Client {
 	return nil
 }
 
-// WatchEdges keeps the result of LostEdges current until ctx ends. Every server has copies of all edges, so an environment without edges
-// costs no query.
+// WatchEdges keeps the results of LostEdges and ServerFailedWithin current until ctx ends. Every server has copies of all edges, so an
+// environment without edges costs no query.
 func (d *Directory) WatchEdges(ctx context.Context) {
 	for pause := edgeCheckPause; ; {
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
 			return
+		}
+		if len(d.FailingServers()) > 0 {
+			d.serverFailedAt.Store(new(time.Now()))
 		}
 		lost := map[model.Scope][]Client{}
 		var mu sync.Mutex

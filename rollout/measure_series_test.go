@@ -117,7 +117,12 @@ func TestController_WarnsOfAnUnpairedSeriesThatLooksBad(t *testing.T) {
 				prometheus: {address: "http://p", query: "e{v='{{args.cohort}}'}"}`))
 			w.advanceTime(10 * time.Minute)
 			require.Equal(w.t, model.PhaseCompleted, w.rollout(id).Phase)
-			require.Equal(w.t, wantWarnings, strings.Count(fmt.Sprint(eventKinds(w.rollout(id))), model.EventWarning), "one for each weight")
+			require.Equal(
+				w.t,
+				wantWarnings,
+				strings.Count(fmt.Sprint(eventKinds(w.rollout(id))), model.EventWarning),
+				"one for each weight",
+			)
 			requireReplays(w.t, w.rollout(id))
 		})
 	}

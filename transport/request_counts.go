@@ -43,7 +43,11 @@ func (s *Server) receiveRequests(ctx context.Context, caller auth.Caller, r *hoi
 	}
 	if err := forwardReport(ctx, e.replica(p.Scope), &hoistv1.ReportUseRequest{Requests: report}); err != nil {
 		s.logger.Debug("cannot forward request counts", "environment", p.Scope.Environment, "error", err)
-		return &model.Error{Kind: apierror.KindNotReady, Op: "report requests", Detail: "the upstream of this edge did not accept the counts"}
+		return &model.Error{
+			Kind:   apierror.KindNotReady,
+			Op:     "report requests",
+			Detail: "the upstream of this edge did not accept the counts",
+		}
 	}
 	return nil
 }

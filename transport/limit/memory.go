@@ -21,7 +21,8 @@ const (
 	recountEvery = 5 * time.Second
 )
 
-// Memory provides admission control for large requests and streams, based on the memory that the server has free. It is safe for concurrent use.
+// Memory provides admission control for large requests and streams, based on the memory that the server has free. It is safe for concurrent
+// use.
 type Memory struct {
 	budget int64                  // total budget in bytes; 0: no limit
 	held   func(exact bool) int64 // measures the memory in use

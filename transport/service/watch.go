@@ -78,8 +78,12 @@ func (s EvaluationService) Watch(ctx context.Context, r *hoistv1.WatchRequest, o
 	flags := cmp.Or(len(w.keys), input.environment.Live.Snapshot().Len())
 	release, ok := s.Memory.ReserveStream(watchBytes + int64(flags)*watchBytesPerFlag)
 	if !ok {
-		return &model.Error{Kind: model.KindOverloaded, Op: "open stream", Target: "watch",
-			Detail: "this server has too little free memory for another stream; retry later or on another server, or raise its memory limit"}
+		return &model.Error{
+			Kind:   model.KindOverloaded,
+			Op:     "open stream",
+			Target: "watch",
+			Detail: "this server has too little free memory for another stream; retry later or on another server, or raise its memory limit",
+		}
 	}
 	defer release()
 	idle := time.Now()

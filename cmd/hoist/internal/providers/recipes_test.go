@@ -118,10 +118,17 @@ func TestRecipes_DecideRollouts(t *testing.T) {
 	prometheus, influxDB := startPrometheus(t), startInfluxDB(t)
 	recipes := map[string]recipe{
 		"Metric sources": {nil, []string{"^POST /api/v1/query([?]nocache=1)? ", "variant%3D%22new%22"}, prometheus, "parse error"},
-		"Datadog": {nil, []string{
-			"^POST /api/v2/query/scalar ", `Dd-Api-Key:\[the-secret\]`, `Dd-Application-Key:\[the-secret\]`, `shop.errors\{flag:f,variant:new\}`,
+		"Datadog": {
+			nil,
+			[]string{
+				"^POST /api/v2/query/scalar ",
+				`Dd-Api-Key:\[the-secret\]`,
+				`Dd-Application-Key:\[the-secret\]`,
+				`shop.errors\{flag:f,variant:new\}`,
+			},
+			mockDatadog,
+			"unable to parse",
 		},
-			mockDatadog, "unable to parse"},
 		"New Relic": {
 			nil, []string{"^POST /graphql ", `Api-Key:\[the-secret\]`, `Content-Type:\[application/json\]`, "variant = 'new'"},
 			mockNewRelic, "NRQL Syntax Error",

@@ -134,7 +134,12 @@ type readResult struct {
 
 // read returns the result of the first server that is current. If all reachable servers are stale, it returns the newest result
 // and warns.
-func (c *calls) read(ctx context.Context, policy callPolicy, next connect.UnaryFunc, request connect.AnyRequest) (connect.AnyResponse, error) {
+func (c *calls) read(
+	ctx context.Context,
+	policy callPolicy,
+	next connect.UnaryFunc,
+	request connect.AnyRequest,
+) (connect.AnyResponse, error) {
 	if c.linearizable.Load() {
 		requireLinearizable(request.Any())
 	}

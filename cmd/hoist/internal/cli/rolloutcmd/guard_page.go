@@ -19,7 +19,7 @@ func addGuard(p *output.Page, g *hoistv1.Guard, nextStep string, now time.Time) 
 	if nextStep != "" {
 		p.Commands("Next", nextStep)
 	}
-	addMetrics(p, g.GetMetrics())
+	addMetrics(p, g.GetMetrics(), "")
 	if remaining := g.GetUntil().AsTime().Sub(now).Round(time.Second); g.GetEndedAt() != nil {
 		p.Field("Ended", fmt.Sprintf("%s at revision %d", output.Ago(g.GetEndedAt(), now), g.GetEndRevision()))
 	} else if remaining > 0 {

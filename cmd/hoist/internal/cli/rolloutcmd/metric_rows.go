@@ -49,7 +49,7 @@ func readMetric(m *hoistv1.RolloutMetric) metricReading {
 			switch {
 			case strings.HasPrefix(r.detail, phrase.NotChecked), strings.HasPrefix(r.detail, phrase.WithoutData):
 				r.value = strings.TrimSpace(r.value + " not checked")
-			case strings.Contains(r.detail, phrase.PathIgnored):
+			case phrase.CastsDoubt(r.detail):
 				r.symbol = output.Attention
 			default:
 				r.symbol, r.detail = output.Passed, ""
@@ -84,8 +84,9 @@ func decidingBurnRow(m *hoistv1.RolloutMeasurement) (row string, isBurnRate bool
 	return row, strings.HasPrefix(rows[0], "1h/5m: ")
 }
 
-// addMetrics adds a row for each metric with its value, limit and trend, and then the details of those that did not pass.
-func addMetrics(p *output.Page, metrics []*hoistv1.RolloutMetric) {
+// addMetrics adds a row for each metric with its value, limit and trend, and then the details of those that did not pass, unless the
+// summary of the page begins with them.
+func addMetrics(p *output.Page, metrics []*hoistv1.RolloutMetric, summary string) {
 	var rows [][]output.Cell
 	var details []string
 	for _, m := range metrics {
@@ -93,7 +94,7 @@ func addMetrics(p *output.Page, metrics []*hoistv1.RolloutMetric) {
 		rows = append(rows, []output.Cell{
 			r.symbol, output.Plain.Of(r.name), output.Bold.Of(r.value), output.Faint.Of(r.limit), output.Plain.Of(r.trend),
 		})
-		if r.detail != "" {
+		if r.detail != "" && !strings.HasPrefix(summary, r.detail) {
 			details = append(details, r.name+": "+r.detail)
 		}
 	}

@@ -30,7 +30,7 @@ func addRollout(p *output.Page, r *hoistv1.Rollout, options string, now time.Tim
 		p.Gap()
 	}
 	p.Rows(stepRows(r, now))
-	addMetrics(p, currentMetrics(r))
+	addMetrics(p, currentMetrics(r), summary)
 	if r.GetUnrecordedSince() == nil {
 		p.Text(output.Plain.Of(strings.TrimSpace(summary + " " + r.GetOutcome())))
 	}
@@ -225,7 +225,9 @@ func addDecisions(p *output.Page, r *hoistv1.Rollout, plan *model.Plan) (mismatc
 			if showsEvidence {
 				reading := strings.TrimSuffix(m.name+": "+m.value+", "+m.limit, ", ")
 				p.Item(m.symbol.Style.Of(indent.Text+m.symbol.Text+" "), output.Plain.Of(reading))
-				p.Item(output.Plain.Of(indent.Text+"  "), output.Faint.Of(m.detail))
+				if !strings.HasSuffix(text, m.detail+".") {
+					p.Item(output.Plain.Of(indent.Text+"  "), output.Faint.Of(m.detail))
+				}
 			}
 			if result, matches := recomputeVerdict(plan, e, x); !matches {
 				mismatches++

@@ -48,8 +48,8 @@ func rolloutStartCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "start [FLAG|PLAN]",
 		Short: "Roll out a flag in steps, and roll it back if it is unhealthy",
-		Long: `Serve a flag's new variant to 10, 25, 50 and 100 % of users, for five minutes each, and roll back if its requests fail or are slow more often
-than the others. The application needs the SDK's middleware (see docs/guides/rollouts.md).
+		Long: `Serve a flag's new variant to 10, 25, 50 and 100 % of users, for five minutes each, and roll back if its requests fail or
+are slow more often than the others. The application needs the SDK's middleware (see docs/guides/rollouts.md).
 
 The environment's default template, or --template, replaces that built-in plan. So does a plan file in YAML or JSON (see
 docs/reference/rollout-plans.md). --dry-run runs each query of the plan on the server, for the new and the stable variant.

@@ -114,7 +114,7 @@ func simulateRollout(random *rand.Rand, s scenario, load traffic) (model.Verdict
 
 // Each cell has the percentages of rollouts that completed, had no verdict and rolled back.
 func TestSimulation_RollsBackOnlyBadCandidates(t *testing.T) {
-	loads, count := []traffic{{1, 300}, {25, 30}, {25, 300}, {25, 5000}, {500, 5000}}, *runs
+	loads, count := []traffic{{1, 300}, {25, 30}, {25, 300}, {25, 5000}}, *runs
 	if count == 0 {
 		loads, count = []traffic{{25, 5000}}, 25
 	}

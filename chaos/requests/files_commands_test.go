@@ -156,8 +156,15 @@ var subcommandPattern = regexp.MustCompile(`(?m)^#+ hoist ([a-z -]+)$`)
 
 // listWriteCommands returns the commands of the generated reference that have the option --dry-run, as every write does.
 func listWriteCommands(t *testing.T, s *server) (commands []string) {
-	reference, err := os.ReadFile("../../docs/reference/commands.md")
+	pages, err := filepath.Glob("../../docs/reference/commands/*.md")
 	require.NoError(t, err)
+	require.NotEmpty(t, pages)
+	var reference []byte
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		require.NoError(t, err)
+		reference = append(reference, text...)
+	}
 	for _, heading := range subcommandPattern.FindAllStringSubmatch(string(reference), -1) {
 		if strings.Contains(s.mustRun(t, "", append(strings.Fields(heading[1]), "--help")...), "  --dry-run ") {
 			commands = append(commands, heading[1])

@@ -18,7 +18,7 @@ const repositoryRoot = "../../../../"
 func readManualPages(t *testing.T) map[string]string {
 	t.Helper()
 	pages := map[string]string{}
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", "examples/*.md", "sdk/spec/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", "docs/reference/*/*.md", "examples/*.md", "sdk/spec/*.md"} {
 		paths, err := filepath.Glob(repositoryRoot + pattern)
 		require.NoError(t, err)
 		for _, path := range paths {
@@ -154,7 +154,8 @@ func headingAnchors(text string) (all []string) {
 func TestManual_IndexListsEveryPage(t *testing.T) {
 	pages := readManualPages(t)
 	for page := range pages {
-		if name, ok := strings.CutPrefix(page, "docs/"); ok && name != "README.md" {
+		generated := strings.Count(page, "/") > 2 // the index of its splitReference lists it
+		if name, ok := strings.CutPrefix(page, "docs/"); ok && name != "README.md" && !generated {
 			require.Contains(t, pages["docs/README.md"], "]("+name+")", "add %s to docs/README.md", page)
 		}
 	}

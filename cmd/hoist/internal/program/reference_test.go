@@ -23,7 +23,12 @@ var updateReference = flag.Bool("update", false, "regenerate the generated parts
 // The reference is generated from the help, the OpenAPI document and the JSON Schemas.
 func TestManual_GeneratedReferenceIsCurrent(t *testing.T) {
 	root := Commands()
-	parts := map[string]string{"commands.md commands": commandReference(root), "api.md api": apiReference(t)}
+	parts := map[string]string{}
+	for name, reference := range map[string]splitReference{"commands": commandReference(t, root), "api": apiReference(t)} {
+		reference.resolveLinks(t, name)
+		reference.checkPages(t, name)
+		parts[name+".md "+name] = reference.index
+	}
 	for _, name := range []string{"server", "edge"} {
 		c, _, err := root.Find([]string{name})
 		require.NoError(t, err)
@@ -42,7 +47,7 @@ func TestManual_GeneratedReferenceIsCurrent(t *testing.T) {
 			text := before + "<!-- begin " + name + " -->\n" + part + "<!-- end " + name + " -->" + after
 			require.NoError(t, os.WriteFile(repositoryRoot+page, []byte(text), 0o644))
 		} else if old != part {
-			t.Errorf("%s is stale; run: go test ./cmd/hoist/internal/program -run TestManual_Generated -update", page)
+			t.Errorf(staleReference, page)
 		}
 	}
 }
@@ -98,7 +103,8 @@ func optionTable(all []*pflag.Flag, withArgument bool) string {
 }
 
 // commandReference describes every command. An option that many commands define alike is described once.
-func commandReference(root *cobra.Command) string {
+func commandReference(t *testing.T, root *cobra.Command) splitReference {
+	t.Helper()
 	const sharedFrom = 20
 	var commands []*cobra.Command
 	uses, shared := map[string]int{}, map[string]*pflag.Flag{}
@@ -114,42 +120,54 @@ func commandReference(root *cobra.Command) string {
 			}
 		}
 	})
-	text := "## Commands by task\n\n" + tableHeader("task", "commands")
+	index, pages := "## Commands by task\n\n"+tableHeader("task", "commands"), map[string]string{}
 	for _, group := range root.Groups() {
+		title := strings.TrimSuffix(group.Title, ":")
+		page := headingAnchors("# " + title)[0] + ".md"
+		pages[page] = "# Commands: " + title + "\n"
 		var links []string
 		for _, top := range root.Commands() {
-			first := slices.IndexFunc(commands, func(c *cobra.Command) bool {
-				return strings.HasPrefix(c.CommandPath()+" ", top.CommandPath()+" ")
+			members := slices.DeleteFunc(slices.Clone(commands), func(c *cobra.Command) bool {
+				return !strings.HasPrefix(c.CommandPath()+" ", top.CommandPath()+" ")
 			})
-			if top.GroupID == group.ID && first >= 0 {
-				links = append(links, fmt.Sprintf("[%s](#%s)", top.Name(), strings.ReplaceAll(commands[first].CommandPath(), " ", "-")))
+			if len(members) == 0 {
+				continue
+			}
+			require.NotEmpty(t, top.GroupID, "%s has no group, and so no page", top.CommandPath())
+			if top.GroupID != group.ID {
+				continue
+			}
+			links = append(links, fmt.Sprintf("[%s](#%s)", top.Name(), strings.ReplaceAll(members[0].CommandPath(), " ", "-")))
+			for _, c := range members {
+				pages[page] += commandSection(c, shared)
 			}
 		}
-		text += tableRow(strings.TrimSuffix(group.Title, ":"), strings.Join(links, ", "))
+		index += tableRow("["+title+"](commands/"+page+")", strings.Join(links, ", "))
 	}
 	byName := func(a, b *pflag.Flag) int { return cmp.Compare(a.Name, b.Name) }
-	text += "\n## Shared options\n\n" + optionTable(slices.SortedFunc(maps.Values(shared), byName), true)
-	for _, c := range commands {
-		text += fmt.Sprintf("\n## %s\n\n`%s`\n\n%s.\n", c.CommandPath(), strings.TrimSuffix(c.UseLine(), " [flags]"), c.Short)
-		if path := c.CommandPath(); path == "hoist server" || path == "hoist edge" {
-			text += "\n[Settings](settings.md) lists its options.\n"
-			continue
+	index += "\n## Shared options\n\n" + optionTable(slices.SortedFunc(maps.Values(shared), byName), true)
+	return splitReference{index, pages}
+}
+
+func commandSection(c *cobra.Command, shared map[string]*pflag.Flag) string {
+	text := fmt.Sprintf("\n## %s\n\n`%s`\n\n%s.\n", c.CommandPath(), strings.TrimSuffix(c.UseLine(), " [flags]"), c.Short)
+	if path := c.CommandPath(); path == "hoist server" || path == "hoist edge" {
+		return text + "\n[Settings](../settings.md) lists its options.\n"
+	}
+	var own []*pflag.Flag
+	var names []string
+	for _, f := range visibleOptions(c) {
+		if other := shared[f.Name]; other != nil && optionRow(other, true) == optionRow(f, true) {
+			names = append(names, "`--"+f.Name+"`")
+		} else {
+			own = append(own, f)
 		}
-		var own []*pflag.Flag
-		var names []string
-		for _, f := range visibleOptions(c) {
-			if other := shared[f.Name]; other != nil && optionRow(other, true) == optionRow(f, true) {
-				names = append(names, "`--"+f.Name+"`")
-			} else {
-				own = append(own, f)
-			}
-		}
-		if len(own) > 0 {
-			text += "\n" + optionTable(own, true)
-		}
-		if len(names) > 0 {
-			text += "\n[Shared options](#shared-options): " + strings.Join(names, ", ") + ".\n"
-		}
+	}
+	if len(own) > 0 {
+		text += "\n" + optionTable(own, true)
+	}
+	if len(names) > 0 {
+		text += "\n[Shared options](#shared-options): " + strings.Join(names, ", ") + ".\n"
 	}
 	return text
 }
@@ -266,8 +284,19 @@ type apiOperation struct {
 	Permission           struct{ Verb, Role string } `json:"x-hoist-permission"`
 }
 
+// apiGroups assigns the tags of the OpenAPI document to pages. A type is described on the first page that needs it.
+var apiGroups = []struct{ page, title, tags string }{
+	{"flags.md", "Flags and segments", "feature-flags configs segments splits"},
+	{"rollouts.md", "Rollouts and templates", "rollouts templates metric-sources"},
+	{"automation.md", "Guards, schedules, triggers and routes", "guards schedules trigger routes"},
+	{"experiments.md", "Experiments", "experiments metrics events"},
+	{"changes.md", "Approvals, promotions and history", "approvals promotions history audit"},
+	{"clients.md", "Clients and usage", "clients delivery usage stale"},
+	{"administration.md", "Administration", "tenants environments members notification-targets openapi.json"},
+}
+
 // apiReference describes the OpenAPI document that a server returns.
-func apiReference(t *testing.T) string {
+func apiReference(t *testing.T) splitReference {
 	t.Helper()
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, startDevServer(t)+"/api/v1/openapi.json", nil)
 	require.NoError(t, err)
@@ -283,34 +312,45 @@ func apiReference(t *testing.T) string {
 	}
 	require.NoError(t, json.NewDecoder(response.Body).Decode(&document))
 
-	const suffix = " object" // keeps the anchors of types apart from those of sections
-	types, sections := []string{"Problem"}, map[string]string{}
-	link := func(name string) string {
-		types = append(types, name)
-		return typeLink(name, suffix)
-	}
+	const suffix = " object"                                      // keeps the anchors of types apart from those of sections
+	types, sections := map[string][]string{}, map[string]string{} // by tag
 	for _, path := range slices.Sorted(maps.Keys(document.Paths)) {
 		for _, method := range []string{"get", "post", "put", "patch", "delete"} {
 			if op, ok := document.Paths[path][method]; ok {
-				sections[op.Tags[0]] += "\n**`" + strings.ToUpper(method) + " " + path + "`**\n\n" +
-					op.describe(document.Components.Parameters, link)
+				tag := op.Tags[0]
+				link := func(name string) string {
+					types[tag] = append(types[tag], name)
+					return typeLink(name, suffix)
+				}
+				sections[tag] += "\n### `" + strings.ToUpper(method) + " " + path + "`\n\n"
+				sections[tag] += op.describe(document.Components.Parameters, link)
 			}
 		}
 	}
-	var links []string
-	var text string
-	for _, tag := range slices.Sorted(maps.Keys(sections)) {
-		links = append(links, typeLink(tag, ""))
-		text += "\n## " + tag + "\n" + sections[tag]
+	described := map[string]bool{}
+	errorTypes := typeSections(document.Components.Schemas, []string{"Problem"}, suffix, described)
+	index, pages := "## Resources\n\n"+tableHeader("page", "resources"), map[string]string{}
+	for _, group := range apiGroups {
+		text := "# REST API: " + group.title + "\n"
+		var links, roots []string
+		for tag := range strings.FieldsSeq(group.tags) {
+			require.NotEmpty(t, sections[tag], "no operation has the tag %s", tag)
+			text += "\n## " + tag + "\n" + sections[tag]
+			links, roots = append(links, typeLink(tag, "")), append(roots, types[tag]...)
+			delete(sections, tag)
+		}
+		slices.Sort(roots)
+		pages[group.page] = text + "\n## Types\n" + typeSections(document.Components.Schemas, roots, suffix, described)
+		index += tableRow("["+group.title+"](api/"+group.page+")", strings.Join(links, ", "))
 	}
-	text = strings.Join(links, ", ") + "\n" + text + "\n## Common parameters\n\n" + tableHeader("name", "in", "meaning")
+	require.Empty(t, slices.Sorted(maps.Keys(sections)), "add these tags to apiGroups")
+	index += "\n## Common parameters\n\n" + tableHeader("name", "in", "meaning")
 	for _, key := range slices.Sorted(maps.Keys(document.Components.Parameters)) {
 		if p := document.Components.Parameters[key]; !isOwnParameter(key) {
-			text += tableRow("`"+p.Name+"`", p.In, p.Description)
+			index += tableRow("`"+p.Name+"`", p.In, p.Description)
 		}
 	}
-	slices.Sort(types)
-	return text + "\n## Types\n" + typeSections(document.Components.Schemas, types, suffix, map[string]bool{})
+	return splitReference{index + "\n## Errors\n" + errorTypes, pages}
 }
 
 func isOwnParameter(key string) bool {

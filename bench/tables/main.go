@@ -1,6 +1,5 @@
-// Command tables measures and writes the tables of docs/reference/benchmarks.md and docs/operations/sizing.md: what stands between <!--
-// begin NAME --> and <!-- end NAME --> is replaced by what this machine gives now. The tables of bench/README.md are written together with
-// those of benchmarks.md.
+// Command tables measures and writes the tables of docs/reference/benchmarks.md and bench/README.md: the text between <!-- begin NAME -->
+// and <!-- end NAME --> is replaced by what this machine gives now.
 //
 //	cd bench && go run ./tables -hoist ../bin/hoist -doc ../docs/reference/benchmarks.md
 //	cd bench && go run ./tables -hoist ../bin/hoist -doc ../docs/reference/benchmarks.md -only evaluators,bulk,baselines/grpc

@@ -34,12 +34,10 @@ func TestReplace_ChangesOnlyMarkedBlocks(t *testing.T) {
 	}
 }
 
-func TestFindPage_FindsEverySectionOnOnePage(t *testing.T) {
+func TestFindPage_FindsEverySection(t *testing.T) {
 	for _, s := range append(sections(), section{name: "power"}) {
-		_, benchmarksErr := findPage("../../docs/reference/benchmarks.md", s.name)
-		_, sizingErr := findPage("../../docs/operations/sizing.md", s.name)
-		if (benchmarksErr == nil) == (sizingErr == nil) {
-			t.Errorf("%s: benchmarks: %v; sizing: %v", s.name, benchmarksErr, sizingErr)
+		if _, err := findPage("../../docs/reference/benchmarks.md", s.name); err != nil {
+			t.Errorf("%s: %v", s.name, err)
 		}
 	}
 }

@@ -5,7 +5,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# 3 servers tolerate one failure, 5 tolerate two. Read docs/operations/install.md#scaling-the-cluster before you scale down.
+# 3 servers tolerate one failure, 5 tolerate two. Read docs/operations/kubernetes.md#scaling-the-cluster before you scale down.
 replicas: 3
 
 # How long a terminating pod keeps serving while it fails its readiness probe. Use twice the time that your slowest load balancer needs

@@ -64,7 +64,9 @@ func (c container) start(t *testing.T) (log *hoisttest.SyncBuffer, stop func()) 
 func documented(t *testing.T, prefix string) (commands [][]string) {
 	page, err := os.ReadFile("../../../../docs/operations/runbooks.md")
 	require.NoError(t, err)
-	for line := range strings.Lines(string(page)) {
+	quorumLoss, err := os.ReadFile("../../../../docs/operations/quorum-loss.md")
+	require.NoError(t, err)
+	for line := range strings.Lines(string(page) + string(quorumLoss)) {
 		if args, ok := strings.CutPrefix(line, prefix); ok {
 			commands = append(commands, strings.Fields(args))
 		}

@@ -87,7 +87,7 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 
 	t.Run("the example of the manual is applied, a kill stays, also when the FlagSet is deleted", func(t *testing.T) {
 		k.startOperatorWithInterval(t, "200ms")
-		page, err := os.ReadFile(repositoryRoot + "docs/operations/kubernetes.md")
+		page, err := os.ReadFile(repositoryRoot + "docs/operations/operator.md")
 		require.NoError(t, err)
 		k.Kubectl(t, strings.TrimPrefix(strings.Split(string(page), "```")[1], "yaml"), "apply", "-f", "-")
 		require.Equal(t, "1 flag and 1 segment applied to dev", k.waitForReason(t, "checkout", "Applied"))

@@ -55,7 +55,7 @@ Kills and token revocations that the survivor has missed are lost, so repeat the
 
 The survivor becomes the only server of a cluster with a new ID. Empty the data directories of all other servers, or keep those servers from
 starting: a majority that returns with its data forms a second cluster, which accepts writes. Empty servers join with --join, before or
-after the recovery.
+after the recovery. See docs/operations/quorum-loss.md.
 
 If a defect of hoist stops all servers at the same revision, --stop-before discards the log from that revision on. The command lists the
 discarded writes. It keeps their kills, disables, token revocations and other mitigations, and names each that it cannot keep. The new

@@ -48,7 +48,7 @@ func findPrometheusSamples(t *testing.T) map[string]string {
 				blocks = []string{text}
 			case strings.HasSuffix(path, ".go"):
 				blocks = []string{regexp.MustCompile("(?m)^  ").ReplaceAllString(helpPlan.FindStringSubmatch(text)[1], "")}
-			case !strings.Contains(path, "upgrade"):
+			default:
 				for _, match := range sampleBlock.FindAllStringSubmatch(text, -1) {
 					blocks = append(blocks, match[1])
 				}

@@ -115,6 +115,10 @@ type packedError struct {
 	State    string         `json:"state,omitempty"`
 	Allowed  []string       `json:"allowed,omitempty"`
 	Hint     string         `json:"hint,omitempty"`
+	Code     string         `json:"code,omitempty"`
+	Advice   []string       `json:"advice,omitempty"`
+	Command  string         `json:"command,omitempty"`
+	Purpose  string         `json:"purpose,omitempty"`
 	Replayed bool           `json:"replayed,omitempty"`
 	Cause    string         `json:"cause,omitempty"`
 }
@@ -126,7 +130,8 @@ func packError(err error) packedError {
 		return packedError{Cause: err.Error()}
 	}
 	p := packedError{Kind: e.Kind, Op: e.Op, Target: e.Target, Detail: e.Detail, Problems: e.Problems, Revision: e.Revision,
-		State: e.State, Allowed: e.Allowed, Hint: e.Hint, Replayed: e.Replayed}
+		State: e.State, Allowed: e.Allowed, Hint: e.Hint, Code: e.Code, Advice: e.Advice, Command: e.Command, Purpose: e.Purpose,
+		Replayed: e.Replayed}
 	if e.Err != nil {
 		p.Cause = e.Err.Error()
 	}
@@ -143,5 +148,6 @@ func (p packedError) unpack() error {
 		return cause
 	}
 	return &model.Error{Kind: p.Kind, Op: p.Op, Target: p.Target, Detail: p.Detail, Problems: p.Problems, Revision: p.Revision,
-		State: p.State, Allowed: p.Allowed, Hint: p.Hint, Replayed: p.Replayed, Err: cause}
+		State: p.State, Allowed: p.Allowed, Hint: p.Hint, Code: p.Code, Advice: p.Advice, Command: p.Command, Purpose: p.Purpose,
+		Replayed: p.Replayed, Err: cause}
 }

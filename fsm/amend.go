@@ -168,7 +168,7 @@ func (d guardDraft) repeatRevert(c EndGuard, replaced *Environment) error {
 	running, ok := d.env.guards.get(c.ID)
 	ended, known := replaced.Guard(c.ID)
 	if !ok || !known || running.Status != model.GuardRunning || ended.Status != model.GuardReverted {
-		return notFoundError(c, "guard not found; hoist guard list shows the IDs")
+		return notFoundError(c, textf("guard not found; hoist guard list shows the IDs").WithAdvice())
 	}
 	if c.Verdict != nil {
 		return d.applyVerdict(c, running)

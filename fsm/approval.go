@@ -29,7 +29,8 @@ func (ct *changeTransition) checkAuthorPermission() error {
 		return a.Kind != model.ActorSystem && isAuthor && ct.authorizeContent(a) == nil
 	}
 	if err != nil && !again(ct.actor()) && !slices.ContainsFunc(ct.change.Events, func(e ChangeEvent) bool { return again(e.Actor) }) {
-		return ct.newError(model.KindDenied, "its author no longer has the permission: %s", errorTextWithoutKind(err))
+		return withCode(detailAuthorLacksPermission,
+			ct.newError(model.KindDenied, "its author no longer has the permission: %s", errorTextWithoutKind(err)))
 	}
 	return nil
 }

@@ -223,7 +223,8 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 		if x.isInContent {
 			blocker = m.newError(model.KindConflict, "%s; %s", x.summary, remedy)
 		}
-		if blocker.Hint = remedy; x.revision > 0 { // otherwise no write to an object has caused it
+		blocker.Hint, blocker.Advice = remedy, []string{remedy}
+		if x.revision > 0 { // otherwise no write to an object has caused it
 			blocker.Target = c.Commands()[x.command].target().String()
 		}
 		add(blocker)

@@ -144,7 +144,7 @@ func (s *State) staleReason(e *Environment, c *Change) messageText {
 		return messageText{}
 	}
 	if c.Shown != nil && c.Shown.Lost != "" {
-		return textf("%s; validate again", c.Shown.Lost)
+		return textf("%s; validate again", c.Shown.Lost).WithAdvice()
 	}
 	v, sourceRevision := c.Promotion.Validation, uint64(0)
 	source, exists := s.Environment(e.tenant, c.Promotion.Source)
@@ -158,11 +158,11 @@ func (s *State) staleReason(e *Environment, c *Change) messageText {
 	case c.Dependencies == nil || !exists: // for a validation from before state version 5, any edit counts
 		return textf("%s is at revision %d, validated at %d; %s is at revision %d, validated at %d; validate again",
 			c.Promotion.Source, sourceRevision, v.SourceRevision,
-			e.key, e.declaredAt, v.TargetRevision)
+			e.key, e.declaredAt, v.TargetRevision).WithAdvice()
 	}
 	p, _ := planPromotion(s, e, c)
 	if p.hash() != v.Hash || v.Valid && p.hasErrors() {
-		return textf("its diff has changed since the validation; validate again")
+		return textf("its diff has changed since the validation; validate again").WithAdvice()
 	}
 	now := e.dependenciesOf(p.edits())
 	if c.hasCoveredApprovals() { // the leader compares its effect instead
@@ -171,7 +171,7 @@ func (s *State) staleReason(e *Environment, c *Change) messageText {
 		}
 	}
 	if changed := now.changedSince(c.Dependencies); changed != (messageText{}) {
-		return textf("%s since the validation; validate again", changed)
+		return textf("%s since the validation; validate again", changed).WithAdvice()
 	}
 	return messageText{}
 }

@@ -69,7 +69,7 @@ func (d policyDraft) checkLaunches(c Command, nested []Command) error {
 	}
 	g := d.governance()
 	if g.Rollouts == model.RolloutsTemplates && (editsTemplate(c) || slices.ContainsFunc(nested, editsTemplate)) {
-		return withDetail(&model.Error{Kind: model.KindProtected, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision},
+		return withDetail(d.newProtectedError(c),
 			textf(
 				"rollouts in %s start from templates without approval, so templates change through a change request (required approvals: %d): "+
 					"send the same write with a title (`--change TITLE` on the command line, the header Hoist-Change over REST)",
@@ -84,12 +84,12 @@ func (d policyDraft) checkLaunches(c Command, nested []Command) error {
 		return nil
 	}
 	if _, starts := c.(StartRollout); starts && g.Rollouts == model.RolloutsTemplates {
-		return withDetail(&model.Error{Kind: model.KindProtected, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision},
+		return withDetail(d.newProtectedError(c),
 			textf("the policy of %s lets a rollout start directly only from a template, with its own arguments and bucketing attribute; "+
 				"use a template of `hoist template list`, or open a change request (required approvals: %d; "+
 				"`--change TITLE` on the command line, the header Hoist-Change over REST)", d.env.key, g.RequiredApprovals))
 	}
-	return withDetail(&model.Error{Kind: model.KindProtected, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision},
+	return withDetail(d.newProtectedError(c),
 		textf("the policy of %s requires a change request (required approvals: %d) for %s: send the same write with a title "+
 			"(`--change TITLE` on the command line, the header Hoist-Change over REST); pause, abort and kill always work directly",
 			d.env.key, g.RequiredApprovals, c.Verb()))

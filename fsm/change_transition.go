@@ -311,7 +311,7 @@ func (c *Change) isAuthor(a model.Actor, same func(a, b model.Actor) bool) bool 
 // checkApprover rejects the request's authors, and actors outside the policy's approver groups unless their team must approve.
 func (ct *changeTransition) checkApprover() error {
 	if ct.actor().Kind == model.ActorWorkload { // its request for a rollback would otherwise be recorded as an approval
-		return deniedError(ct.command.Verb(), ct.command.target(), workloadApprovalText())
+		return withCode(detailWorkloadLimit, deniedError(ct.command.Verb(), ct.command.target(), workloadApprovalText()))
 	}
 	if ct.change.isAuthor(ct.actor(), ct.draft.state.sameApprover) {
 		return ct.newError(model.KindSelfApproval,

@@ -163,7 +163,7 @@ func deletionBlockers(s *State, e *Environment) (reasons []messageText) {
 		}
 	}
 	if g, _ := s.Governance(e.tenant, e.key); g.Protected {
-		reasons = append(reasons, textf("it is protected; run hoist env policy %s --protected=false first", e.key))
+		reasons = append(reasons, textf("it is protected; run hoist env policy %s --protected=false first", e.key).WithAdvice())
 	}
 	others, after := s.Environments(e.tenant), []string(nil)
 	if len(others) == 1 {
@@ -187,6 +187,9 @@ func deletionBlockers(s *State, e *Environment) (reasons []messageText) {
 		}
 	}
 	add(after, "it is the promotion source of %s; name another source with hoist env policy --allow-from")
+	if len(after) > 0 {
+		reasons[len(reasons)-1] = reasons[len(reasons)-1].WithAdvice()
+	}
 	add(promotions, "open promotions from it: %s; cancel them")
 	add(e.changes.openIDs, "open changes: %s; apply, approve or cancel them")
 	add(e.rollouts.openIDs, "rollouts that have not ended: %s; abort them, and dismiss their previews")

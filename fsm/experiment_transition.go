@@ -133,7 +133,7 @@ func (d experimentDraft) remove(c DeleteExperiment) error {
 }
 
 func (d experimentDraft) notFoundError(c Command) error {
-	return notFoundError(c, "experiment not found; `hoist experiment list` shows them")
+	return notFoundError(c, textf("experiment not found; `hoist experiment list` shows them").WithAdvice())
 }
 
 func (d experimentDraft) stateError(c Command, x *model.Experiment, detail messageText) error {
@@ -190,8 +190,9 @@ func (d experimentDraft) transition(c TransitionExperiment) error {
 		}
 	case model.ExperimentResume:
 		if model.Killed(d.editOf(model.ObjectFlag, old.Flag).overrides) {
-			return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: old.Revision},
-				textf("flag %q is killed; unkill it first", old.Flag))
+			return withUnkillCommand(old.Flag,
+				withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: old.Revision},
+					textf("flag %q is killed; unkill it first", old.Flag)))
 		}
 		next.BeginRound(d.state.now)
 	case model.ExperimentShip:
@@ -380,6 +381,7 @@ func checkOffControl(t *itemEdit, control string) evaluator.Problems {
 // checkStartable rejects a start on an archived, disabled or killed flag, where no user would see a treatment.
 func (d experimentDraft) checkStartable(c Command, x *model.Experiment) error {
 	t := d.editOf(model.ObjectFlag, x.Flag)
+	conflict := &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: t.after.Revision}
 	var reason messageText
 	switch f := t.flagDefinition(); {
 	case f.Archived:
@@ -388,10 +390,11 @@ func (d experimentDraft) checkStartable(c Command, x *model.Experiment) error {
 		reason = textf("flag %q is disabled, so no user would see a treatment; start with --enable (the field enable in the API)", x.Flag)
 	case model.Killed(t.overrides):
 		reason = textf("flag %q is killed; unkill it first", x.Flag)
+		conflict = withUnkillCommand(x.Flag, conflict)
 	default:
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: t.after.Revision}, reason)
+	return withDetail(conflict, reason)
 }
 
 // pauseAllOf pauses the running experiments of a flag, so that no treatment resumes automatically. except may be nil.

@@ -59,9 +59,19 @@ func frozenError(c Command, f *model.Frozen) *model.Error {
 	case f.Until > 0:
 		until = textf("until %s", time.UnixMilli(f.Until).UTC().Format(time.RFC3339))
 	}
-	return withDetail(&model.Error{Kind: model.KindFrozen, Op: c.Verb(), Target: c.target().String(),
+	command, purpose := freezeRemedy(f)
+	return withDetail(&model.Error{Kind: model.KindFrozen, Op: c.Verb(), Target: c.target().String(), Command: command, Purpose: purpose,
 		Hint: "wait, or " + f.UnfreezeCommand() + "; aborting and killing work meanwhile"},
 		textf("the %[1]s is frozen by %[3]s %[2]s: %[4]s; aborts and kills still work", f.ScopeText(), until, by, f.Reason))
+}
+
+// freezeRemedy returns the command for a caller whom a freeze blocks, and its purpose.
+func freezeRemedy(f *model.Frozen) (command, purpose string) {
+	if f.Kind == model.FreezeBudget {
+		return "hoist env budget",
+			"to see the budget; if you cannot wait for it to recover, an admin can delete it with " + f.UnfreezeCommand()
+	}
+	return f.UnfreezeCommand(), "to end the freeze, if you cannot wait"
 }
 
 // freezeDraft is the view of a draft that executes Freeze and Unfreeze.
@@ -73,7 +83,8 @@ func (d *draft) freezes() freezeDraft { return freezeDraft{d} }
 func (d freezeDraft) put(c Freeze) error {
 	if c.Of == model.OfFlag {
 		if _, ok := d.env.Flag(c.Flag); !ok {
-			return notFoundError(c, textf("there is no flag %q to freeze; check the key and the environment", c.Flag))
+			return withCode(detailUnknownFlag,
+				notFoundError(c, textf("there is no flag %q to freeze; check the key and the environment", c.Flag)))
 		}
 	}
 	d.otherDataChanged = d.state.freezeTable().put(d.env, d.newFreeze(c), d.proposal, c.Verb())

@@ -62,7 +62,7 @@ func (d guardDraft) end(c EndGuard) error {
 	old, ok := d.env.guards.get(c.ID)
 	switch {
 	case !ok:
-		return notFoundError(c, "guard not found; hoist guard list shows the IDs")
+		return notFoundError(c, textf("guard not found; hoist guard list shows the IDs").WithAdvice())
 	case c.Cancel && old.Status == model.GuardCancelled:
 		return nil
 	case old.Status != model.GuardRunning:

@@ -55,7 +55,7 @@ func (resolve ResolveGuard) apply(d *draft) error {
 	old, ok := d.env.guards.get(resolve.ID)
 	switch {
 	case !ok:
-		return notFoundError(resolve, "guard not found; hoist guard list shows the IDs")
+		return notFoundError(resolve, textf("guard not found; hoist guard list shows the IDs").WithAdvice())
 	case resolve.Accept:
 		return d.guards().accept(resolve, old)
 	case resolve.Resume:
@@ -69,7 +69,7 @@ func (resolve ResolveGuard) apply(d *draft) error {
 func (d guardDraft) measureAgain(c ResolveGuard, old *storedGuard) error {
 	reject := func(cause messageText) error {
 		return withDetail(&model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String(), State: string(old.Status)},
-			textf("the write cannot be measured: %s; to keep it unverified, run hoist guard accept %s", cause, old.ID))
+			textf("the write cannot be measured: %s; to keep it unverified, run hoist guard accept %s", cause, old.ID).WithAdvice())
 	}
 	switch {
 	case old.Status == model.GuardRunning || old.Status == model.GuardPassed:
@@ -205,13 +205,14 @@ func (d guardDraft) checkAcceptor(c ResolveGuard, g *model.Guard) error {
 	if Can(d.state, actor, approve, c.target()) != nil || !d.state.Eligible(actor, policy.Approvers) ||
 		slices.ContainsFunc(appendGuardSubjects(nil, d.env, c), func(x scopeSubject) bool { return !x.inScope(scope) }) {
 		return deniedError(c.Verb(), c.target(),
-			textf("%s is protected, so only its approvers may accept a write; ask one, or run hoist guard measure %s", d.env.key, g.ID))
+			textf("%s is protected, so only its approvers may accept a write; ask one, or run hoist guard measure %s",
+				d.env.key, g.ID).WithAdvice())
 	}
 	request, isRequested := d.env.Change(g.Change)
 	if d.state.sameApprover(actor, g.Actor) || isRequested && request.isAuthor(actor, d.state.sameApprover) {
 		return withDetail(&model.Error{Kind: model.KindSelfApproval, Op: c.Verb(), Target: c.target().String()},
 			textf("%s is protected, so you cannot accept your own write; ask another approver, or run hoist guard measure %s",
-				d.env.key, g.ID))
+				d.env.key, g.ID).WithAdvice())
 	}
 	return nil
 }

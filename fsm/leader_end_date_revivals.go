@@ -53,17 +53,19 @@ func (s *State) CheckRevivals(action TransitionChange) *model.Error {
 		c = promotion
 	}
 	remedy := "cancel this request and open a new one"
+	var advice []string
 	if c.Status == ChangeCompleted {
 		remedy = fmt.Sprintf("run hoist env revert %s --at %d, which keeps end dates but also reverts all later writes, "+
 			"or run hoist promotion rollback %s --force and then remove these targets", e.key, c.Executed-1, c.ID)
 		if len(found[0].Unknown) == 0 {
 			remedy = "run hoist cluster finalize and repeat the action, or " + remedy
 		}
+		advice = []string{remedy}
 	} else if c.Kind == ChangePromotion {
 		remedy = fmt.Sprintf("run hoist cluster finalize, or add the target with its date in %s in the web UI, and promote again", e.key)
 	}
 	return &model.Error{Kind: model.KindConflict, Op: action.Verb(), Target: action.target().String(),
-		Detail: found[0].Summary() + "; " + remedy}
+		Detail: found[0].Summary() + "; " + remedy, Advice: advice}
 }
 
 // isAdvancedBy reports whether an action writes the content of the request, or is a step towards that.

@@ -136,7 +136,8 @@ func (put PutNotificationTarget) findOld(d *draft) (*NotificationTarget, error) 
 			Target:   put.target().String(),
 			Revision: others[at].Revision,
 		}
-		return nil, withDetail(conflict, textf("it already exists; choose another key, or change it with `hoist notification update`"))
+		return nil, withDetail(conflict,
+			textf("it already exists; choose another key, or change it with `hoist notification update`").WithAdvice())
 	}
 	if len(others) >= maxNotificationTargets {
 		return nil, limitError(put, textf("the tenant has %d notification targets; delete some", maxNotificationTargets))
@@ -169,7 +170,10 @@ func (put PutNotificationTarget) invalid(field, code string, detail messageText)
 func findNotificationTarget(d *draft, c Command) (*NotificationTarget, error) {
 	t, ok := d.state.NotificationTarget(c.target().Tenant, c.target().Key)
 	if !ok {
-		return nil, notFoundError(c, textf("notification target not found; `hoist notification list` shows those of the tenant"))
+		return nil, notFoundError(
+			c,
+			textf("notification target not found; `hoist notification list` shows those of the tenant").WithAdvice(),
+		)
 	}
 	return t, d.checkSpanningRevision(c, t.Revision)
 }

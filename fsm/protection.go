@@ -70,8 +70,14 @@ func (d policyDraft) editsEnvironment(c Command) bool {
 	return c.descriptor().editsEnvironment
 }
 
+// newProtectedError returns the error for a write that needs a change request. The caller adds the detail.
+func (d *draft) newProtectedError(c Command) *model.Error {
+	return &model.Error{Kind: model.KindProtected, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision,
+		Advice: []string{"`--change TITLE` on the command line, the header Hoist-Change over REST"}}
+}
+
 func (d policyDraft) protectedError(c Command, more messageText) *model.Error {
-	return withDetail(&model.Error{Kind: model.KindProtected, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision},
+	return withDetail(d.newProtectedError(c),
 		textf(
 			"%s is protected: its flags and segments change through a change request that %s; send the same write with a title for the request "+
 				"(`--change TITLE` on the command line, the header Hoist-Change over REST), or open a promotion; kill and abort always work directly%s",
@@ -129,14 +135,15 @@ func (d *draft) withConfigRemedy(t *itemEdit, detail messageText) messageText {
 	switch v := t.previousConfigValue(); {
 	case t.before != nil && t.before.Flag().Kind == evaluator.KindConfig &&
 		slices.ContainsFunc(t.oldOverrides, func(x model.Override) bool { return x.Effect != nil }):
-		return textf("%s; to stop the rollout or schedule that serves its value, run hoist flag kill %s", detail, t.key)
+		return textf("%s; to stop the rollout or schedule that serves its value, run hoist flag kill %s", detail, t.key).WithAdvice()
 	case v == nil:
 		return detail
 	case v == t.before.versions[len(t.before.versions)-2]:
-		return textf("%s; an operator can restore the previous value at once, with hoist flag undo %s --comment REASON", detail, t.key)
+		return textf("%s; an operator can restore the previous value at once, with hoist flag undo %s --comment REASON",
+			detail, t.key).WithAdvice()
 	default:
 		return textf("%s; an operator can restore the previous value at once, with hoist flag restore %s --revision %d --comment REASON",
-			detail, t.key, v.Revision)
+			detail, t.key, v.Revision).WithAdvice()
 	}
 }
 

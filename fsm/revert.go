@@ -48,16 +48,18 @@ func (revert Revert) apply(d *draft) error {
 	}
 	if request := d.appliedChange; request != nil && request.Dependencies != nil { // its conflict check covers the items that it writes
 		if changed := d.before.dependenciesOf(d.edits).changedSince(request.Dependencies); changed != (messageText{}) {
-			return withDetail(conflict, textf("%s after the diff was computed; run hoist env revert again", changed))
+			return withDetail(conflict, textf("%s after the diff was computed; run hoist env revert again", changed).WithAdvice())
 		}
 	} else if d.before.declaredAt > revert.Base {
 		return withDetail(conflict,
-			textf("its definitions changed at revision %d, after the diff was computed; run hoist env revert again", d.before.declaredAt))
+			textf("its definitions changed at revision %d, after the diff was computed; run hoist env revert again",
+				d.before.declaredAt).WithAdvice())
 	}
 	for _, t := range d.edits {
 		if model.Killed(t.oldOverrides) && !model.Killed(t.overrides) {
 			return withDetail(conflict, textf(
-				"flag %q was killed after the diff was computed, and the revert would remove the kill; run hoist env revert again", t.key))
+				"flag %q was killed after the diff was computed, and the revert would remove the kill; run hoist env revert again",
+				t.key).WithAdvice())
 		}
 		d.markRestoredAsOf(t, revert.To)
 	}

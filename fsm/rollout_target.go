@@ -27,7 +27,8 @@ func (s *State) rollsOutAsConfig(f *evaluator.Flag) bool {
 func (d rolloutDraft) checkPlan(c Command, p *model.Plan) (stable string, err error) {
 	t := d.editOf(model.ObjectFlag, p.Flag)
 	if t.after == nil {
-		return "", notFoundError(c, textf("there is no flag %q; check the key and the environment", p.Flag))
+		return "", withCode(detailUnknownFlag,
+			notFoundError(c, textf("there is no flag %q; check the key and the environment", p.Flag)))
 	}
 	f, rolloutTarget := t.flagDefinition(), cmp.Or(p.Seat, model.TargetDefault)
 	var problems evaluator.Problems
@@ -57,8 +58,12 @@ func (d rolloutDraft) checkPlan(c Command, p *model.Plan) (stable string, err er
 	}
 	problems = append(problems, d.missingSegments(p)...)
 	if len(problems) > 0 {
-		return "", withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
+		e := withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
 			"the plan does not fit the flag; correct the named fields")
+		if problems[0].Code == "rollout.killed" {
+			e = withUnkillCommand(p.Flag, e)
+		}
+		return "", e
 	}
 	return serve.Variant, nil
 }

@@ -95,7 +95,7 @@ func (d rolloutDraft) checkStableIsServed(c StartRollout, rolloutTarget string) 
 			return withDetail(
 				&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: r.Revision},
 				textf("rollout %[1]s is moving users away from the plan's target; to return them to it, run: hoist rollout abort %[1]s",
-					r.ID),
+					r.ID).WithAdvice(),
 			)
 		}
 	}

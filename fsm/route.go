@@ -224,7 +224,7 @@ func (d routeDraft) checkTrafficMetrics(c StartRollout, stable string) error {
 func (d routeDraft) remove(c DeleteRoute) error {
 	at, exists := d.env.routeAt(c.Key)
 	if !exists {
-		return notFoundError(c, "route not found; `hoist route list` shows them")
+		return notFoundError(c, textf("route not found; `hoist route list` shows them").WithAdvice())
 	}
 	if c.Output == "" {
 		if d.reduceOnly {
@@ -238,7 +238,7 @@ func (d routeDraft) remove(c DeleteRoute) error {
 	next := *d.env.routes[at]
 	next.Outputs = slices.DeleteFunc(slices.Clone(next.Outputs), func(o model.RouteOutput) bool { return o.Name == c.Output })
 	if len(next.Outputs) == len(d.env.routes[at].Outputs) {
-		return notFoundError(c, textf("the route has no output %q; `hoist route status` shows them", c.Output))
+		return notFoundError(c, textf("the route has no output %q; `hoist route status` shows them", c.Output).WithAdvice())
 	}
 	d.store(at, true, &next)
 	d.audit(c, c.Key, &next)

@@ -140,12 +140,13 @@ func (e *Environment) ResolveTemplate(key string) (*model.PlanTemplate, error) {
 	for _, r := range e.templates {
 		keys = append(keys, r.Template.Key)
 	}
-	remedy := textf("create one with `hoist template put KEY -f PLAN --default`")
+	remedy := textf("create one with `hoist template put KEY -f PLAN --default`").WithAdvice()
 	if len(keys) > 0 {
 		remedy = textf("name one of: %s", strings.Join(keys, ", "))
 	}
 	target := model.Scope{Tenant: e.tenant, Environment: e.key}.Target(model.ObjectEnvironment, e.key)
-	return nil, withDetail(&model.Error{Kind: model.KindNotFound, Op: "template.get", Target: target.String()},
+	return nil, withDetail(&model.Error{Kind: model.KindNotFound, Code: detailUnknownTemplate, Op: "template.get",
+		Target: target.String()},
 		textf("%s; %s", missing, remedy))
 }
 
@@ -212,7 +213,7 @@ func (d templateDraft) remove(c DeleteTemplate) error {
 		return d.policies().reduceOnlyError(c)
 	}
 	if _, ok := d.env.Template(c.Key); !ok {
-		return notFoundError(c, "template not found; `hoist template list` shows them")
+		return notFoundError(c, textf("template not found; `hoist template list` shows them").WithAdvice())
 	}
 	d.store(c, c.Key, nil)
 	return nil

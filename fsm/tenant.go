@@ -141,7 +141,7 @@ func (del DeleteTenant) apply(d *draft) error {
 // rollouts and open change requests, do not block the deletion.
 func (t *tenant) deletionBlockers(tokens []*Token, now int64) (reasons []messageText) {
 	if t.key == DefaultTenant {
-		return []messageText{textf("requests that name no tenant go to it; hoist env delete removes single environments")}
+		return []messageText{textf("requests that name no tenant go to it; hoist env delete removes single environments").WithAdvice()}
 	}
 	var protected, everywhere []string
 	for _, e := range t.environments {
@@ -151,7 +151,7 @@ func (t *tenant) deletionBlockers(tokens []*Token, now int64) (reasons []message
 	}
 	if len(protected) > 0 {
 		reasons = append(reasons, textf("protected and not empty: %s; run hoist env policy %s --tenant %s --protected=false first",
-			summarizeIDs(protected), protected[0], t.key))
+			summarizeIDs(protected), protected[0], t.key).WithAdvice())
 	}
 	for _, token := range tokens {
 		if token.Everywhere && !token.RevokedOrExpired(now) { // it may be the cluster's only admin token

@@ -305,7 +305,8 @@ func (c CreateToken) apply(d *draft) error {
 		}
 	}
 	if d.proposal.Actor.Kind == model.ActorWorkload && (c.Kind == model.TokenAdmin || c.Kind == model.TokenBreakGlass) {
-		return deniedError(c.Verb(), c.target(), textf("a workload cannot create %s token; ask a user who is an admin", c.Kind.Article()))
+		return withCode(detailWorkloadLimit, deniedError(c.Verb(), c.target(),
+			textf("a workload cannot create %s token; ask a user who is an admin", c.Kind.Article())))
 	}
 	grant, err := d.limitGrant(c)
 	if err != nil {
@@ -387,14 +388,15 @@ func (revoke RevokeToken) apply(d *draft) error {
 	limited = limited && !by.Everywhere
 	switch {
 	case !ok || old.Tenant != revoke.Tenant && limited:
-		return notFoundError(revoke, "token not found; `hoist token list` shows those of the tenant")
+		return notFoundError(revoke, textf("token not found; `hoist token list` shows those of the tenant").WithAdvice())
 	case old.Tenant != revoke.Tenant: // the caller may revoke it, and it may have leaked, so name its tenant
 		return notFoundError(revoke, textf("it is a token of tenant %s; pass --tenant %s", old.Tenant, old.Tenant))
 	case old.Everywhere && limited:
 		return deniedError(revoke.Verb(), revoke.target(), "only a token for all tenants can revoke a token for all tenants")
 	}
 	if old.Workload && d.proposal.Actor.Kind == model.ActorWorkload { // one job would lock out all later ones
-		return deniedError(revoke.Verb(), revoke.target(), textf("a workload cannot revoke a binding; ask a user who is an admin"))
+		return withCode(detailWorkloadLimit, deniedError(revoke.Verb(), revoke.target(),
+			textf("a workload cannot revoke a binding; ask a user who is an admin")))
 	}
 	if err := d.checkRevokeScope(revoke, old); err != nil {
 		return err

@@ -23,9 +23,31 @@ func textf(format string, args ...any) messageText { return message.Format(forma
 // recordf formats text that is stored and hashed under every state version.
 func recordf(format string, args ...any) string { return message.Record(format, args...) }
 
-// withDetail sets the Detail of e and returns e.
+// withDetail sets the Detail of e, adds its advice, and returns e.
 func withDetail[S message.Source](e *model.Error, detail S) *model.Error {
-	e.Detail = message.Attach(e, message.Of(detail))
+	text := message.Of(detail)
+	e.Detail = message.Attach(e, text)
+	e.Advice = append(e.Advice, text.Advice()...)
+	return e
+}
+
+// The values of model.Error.Code. They are part of the API, and clients know them from internal/format/phrase.
+const (
+	detailUnknownFlag           = "unknown-flag"
+	detailUnknownTemplate       = "unknown-template"
+	detailWorkloadLimit         = "workload-limit"
+	detailAuthorLacksPermission = "author-lacks-permission"
+)
+
+// withCode sets the Code of e and returns e.
+func withCode(code string, e *model.Error) *model.Error {
+	e.Code = code
+	return e
+}
+
+// withUnkillCommand returns e with the command that ends the kill of a flag.
+func withUnkillCommand(flag string, e *model.Error) *model.Error {
+	e.Command, e.Purpose = "hoist flag unkill "+flag, "to end the kill; in a protected environment, add --change TITLE"
 	return e
 }
 

@@ -175,9 +175,10 @@ func checkWorkloadVerb(verb string, target model.Target) error {
 	switch verb {
 	case changeVerb(ChangeActionApprove), changeVerb(ChangeActionReturn), changeVerb(ChangeActionReject),
 		rolloutActionVerb(model.RolloutActionApprove), verbOverride:
-		return deniedError(verb, target, workloadApprovalText())
+		return withCode(detailWorkloadLimit, deniedError(verb, target, workloadApprovalText()))
 	case verbOpenSession, verbCloseSession:
-		return deniedError(verb, target, textf("a workload cannot open or close sessions; sign in as a user with hoist login"))
+		return withCode(detailWorkloadLimit, deniedError(verb, target,
+			textf("a workload cannot open or close sessions; sign in as a user with hoist login")))
 	}
 	return nil
 }
@@ -202,7 +203,7 @@ func (d rolloutDraft) checkWorkloadOverride(c TransitionRollout, r *model.Rollou
 		return nil
 	}
 	if slices.ContainsFunc(skipped, d.needsApproval) {
-		return deniedError(c.Verb(), c.target(), workloadApprovalText())
+		return withCode(detailWorkloadLimit, deniedError(c.Verb(), c.target(), workloadApprovalText()))
 	}
 	return nil
 }

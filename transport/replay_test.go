@@ -190,6 +190,9 @@ func normalizeResponse(t *testing.T, e writeRequest, got apitest.Response) (whol
 			require.NoError(t, err)
 			require.NoError(t, proto.Unmarshal(data, info))
 			info.Revision, info.Replayed, info.Hint = 0, false, ""
+			if detail := info.GetDetail(); detail != nil { // a stored error has no separate remedy; the whole message is still compared
+				detail.Message, detail.Remedy, detail.Command, detail.Environment = "", "", "", ""
+			}
 			whole["details"] = info.String()
 		}
 		return whole, nil

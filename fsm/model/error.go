@@ -63,6 +63,13 @@ type Error struct {
 	Replayed bool     // the stored result of an earlier entry with the same request ID
 	Err      error    // the cause, for errors.Is
 
+	// Like Hint, the following fields are forwarded between servers but not stored, so a replayed error lacks them.
+
+	Code    string   // refines Kind, e.g. "unknown-flag"; empty if Kind is specific enough
+	Advice  []string // the clauses and parentheses of Detail that name a remedy; a client with its own controls omits them
+	Command string   // a hoist command that lets the caller continue, without the option for the environment
+	Purpose string   // what Command achieves, e.g. "to end the kill"
+
 	origin `json:"-"` // the wording of Detail that state versions 1 to 3 hash
 }
 

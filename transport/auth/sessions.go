@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 )
 
 // addSessions creates a Token for each session. Sessions share the token's permissions and rate limiter.
@@ -51,6 +52,7 @@ func (a *Authenticator) OwnerOf(h http.Header) (Caller, error) {
 	if p.Record.Workload {
 		return Caller{}, &model.Error{
 			Kind:   model.KindDenied,
+			Code:   phrase.CodeWorkloadLimit,
 			Detail: "a workload cannot use the web UI; sign in as a user with hoist login",
 		}
 	}

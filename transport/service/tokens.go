@@ -16,6 +16,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/internal/tokenuse"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -81,12 +82,12 @@ func (s tokenService) Get(ctx context.Context, r *hoistv1.GetTokenRequest) (*hoi
 	state := s.store.State()
 	t, ok := state.Token(r.GetId())
 	if !ok || t.Tenant != caller.Tenant {
-		return nil, &model.Error{
+		return nil, problem.WithAdvice(&model.Error{
 			Kind:   model.KindNotFound,
 			Op:     "get",
 			Target: "token " + r.GetId(),
-			Detail: "token not found; `hoist token list --all` lists all tokens",
-		}
+			Detail: "token not found",
+		}, "`hoist token list --all` lists all tokens")
 	}
 	out := &hoistv1.GetTokenResponse{Token: wire.EncodeToken(t), Position: s.position(state)}
 	out.MissingServers = s.addUse(ctx, out.GetToken())

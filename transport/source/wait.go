@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/internal/format/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // MinRevisionWait is how long a read waits for its minimum revision.
@@ -68,8 +69,9 @@ func FindEnvironment(state *fsm.State, scope model.Scope) (*fsm.Environment, err
 	if state.Epoch() == "" {
 		return nil, NotReadyError("")
 	}
-	return nil, &model.Error{Kind: model.KindNotFound, Op: "find environment", Target: scope.Environment,
-		Detail: "tenant " + scope.Tenant + " has " + phrase.UnknownEnvironment + "; `hoist env list` shows its environments"}
+	return nil, problem.WithAdvice(&model.Error{Kind: model.KindNotFound, Op: "find environment", Target: scope.Environment,
+		Code: phrase.CodeUnknownEnvironment, Detail: "tenant " + scope.Tenant + " has " + phrase.UnknownEnvironment},
+		"`hoist env list` shows its environments")
 }
 
 // ParsePosition reads "<epoch>.<revision>". Epochs hold no dot; the last one separates.

@@ -18,6 +18,23 @@ import (
 type Text struct {
 	Current string // for users
 	Stored  string // for hashed state
+	advice  string // the clauses that WithAdvice has marked, each followed by a line break
+}
+
+// WithAdvice marks the last clause of a message as advice for users of the CLI, so that other clients can omit it. That clause follows
+// a semicolon, and must not quote free-form input. Format and Join keep the marks of their arguments.
+func (t Text) WithAdvice() Text {
+	clauses := strings.Split(t.Current, "; ")
+	t.advice += clauses[len(clauses)-1] + "\n"
+	return t
+}
+
+// Advice returns the clauses that WithAdvice has marked.
+func (t Text) Advice() (clauses []string) {
+	for line := range strings.Lines(t.advice) {
+		clauses = append(clauses, strings.TrimSuffix(line, "\n"))
+	}
+	return clauses
 }
 
 // Source is a message that a helper accepts: a string literal, or the result of Format.
@@ -39,16 +56,19 @@ func Format(format string, args ...any) Text {
 		_ = fmt.Sprintf(format, args...) // makes go vet check the callers
 	}
 	current, stored := make([]any, len(args)), make([]any, len(args))
+	var advice string
 	for i, arg := range args {
 		current[i], stored[i] = arg, arg
 		if t, ok := arg.(Text); ok {
 			current[i], stored[i] = t.Current, t.Stored
+			advice += t.advice
 		}
 	}
 	if released, edited := storedFormats[format]; edited {
 		stored = stored[:min(len(stored), argumentCount(released))]
 	}
-	return Text{Current: decorate(fmt.Sprintf(format, current...)), Stored: unicode15.Sprintf(storedFormat(format), stored...)}
+	return Text{Current: decorate(fmt.Sprintf(format, current...)), Stored: unicode15.Sprintf(storedFormat(format), stored...),
+		advice: advice}
 }
 
 // Record formats text that every state version stores, such as the reason of an event. It returns the stored wording; Reword turns
@@ -61,10 +81,12 @@ func Recorded(stored string) Text { return Text{Current: Reword(stored), Stored:
 // Join is strings.Join for both wordings.
 func Join(parts []Text, separator string) Text {
 	current, stored := make([]string, len(parts)), make([]string, len(parts))
+	var advice string
 	for i, t := range parts {
 		current[i], stored[i] = t.Current, t.Stored
+		advice += t.advice
 	}
-	return Text{Current: strings.Join(current, separator), Stored: strings.Join(stored, separator)}
+	return Text{Current: strings.Join(current, separator), Stored: strings.Join(stored, separator), advice: advice}
 }
 
 // String returns the stored wording, so that a Text which reaches package fmt by mistake cannot make replicas diverge.

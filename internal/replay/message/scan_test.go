@@ -24,8 +24,9 @@ const (
 var neverStored = []string{
 	"fsm.snapshotLoader.*", "fsm.snapshotWriter.*", "fsm.loadSnapshot", // errors of snapshots
 	"fsm.decodeEntry", "fsm.DecodeProposal", // stop the server
-	"model.MetricState.Evaluate",   // Apply discards the explanation
-	"model.Frozen.UnfreezeCommand", // only in Error.Hint
+	"model.MetricState.Evaluate",                // Apply discards the explanation
+	"model.Frozen.UnfreezeCommand",              // only in Error.Hint
+	"fsm.freezeRemedy", "fsm.withUnkillCommand", // only in Error.Command and Error.Purpose
 	"evaluator.ContextError.*",
 	"verdict.ErrOutdated", // the leader proposes the entry again
 }
@@ -90,8 +91,8 @@ func inspectStored(root ast.Node, visit func(ast.Node) bool) {
 			skip = types.ExprString(n.Fun) == "panic"
 		case *ast.CompositeLit:
 			skip = n.Type != nil && types.ExprString(n.Type) == "model.UnsupportedEntryError"
-		case *ast.KeyValueExpr:
-			skip = slices.Contains([]string{"Hint", "Current", "reads"}, types.ExprString(n.Key)) // of Error, Text and evaluator.operator
+		case *ast.KeyValueExpr: // fields of Error, Text and evaluator.operator
+			skip = slices.Contains([]string{"Hint", "Advice", "Current", "reads"}, types.ExprString(n.Key))
 		case *ast.AssignStmt:
 			skip = len(n.Lhs) == 1 && strings.HasSuffix(types.ExprString(n.Lhs[0]), ".Hint")
 		case *ast.StructType:

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // Bounds of the pause between two rounds of a wait, unless the rounds are slow.
@@ -189,8 +190,9 @@ func (d *Directory) snapshotFor(t Target) (*evaluator.Snapshot, error) {
 	}
 	live, ok := d.state.Live(t.Scope.Tenant, t.Scope.Environment)
 	if !ok {
-		return nil, &model.Error{Kind: model.KindNotFound, Op: "find environment", Target: t.Scope.Environment,
-			Detail: "tenant " + t.Scope.Tenant + " has " + phrase.UnknownEnvironment + "; `hoist env list` shows those it has"}
+		return nil, problem.WithAdvice(&model.Error{Kind: model.KindNotFound, Op: "find environment", Target: t.Scope.Environment,
+			Code: phrase.CodeUnknownEnvironment, Detail: "tenant " + t.Scope.Tenant + " has " + phrase.UnknownEnvironment},
+			"`hoist env list` shows those it has")
 	}
 	return live.Snapshot(), nil
 }

@@ -63,7 +63,9 @@ func (v *ChangeView) NeedsOperator() bool {
 func allBlockers(state *fsm.State, env *fsm.Environment, c *fsm.Change, caller auth.Caller) []*model.Error {
 	blockers := state.Blockers(env, c, caller.Actor)
 	for _, e := range blockers {
-		e.Detail = explainInvalidAuthorToken(state, c, e.Detail)
+		if e.Code == phrase.CodeAuthorLacksPermission {
+			e.Detail = explainInvalidAuthorToken(state, c, e.Detail)
+		}
 	}
 	if len(blockers) > 0 || c.Oversized() || c.Status == fsm.ChangeDraft || c.Status == fsm.ChangeInvalid || !c.Open() {
 		return blockers
@@ -117,9 +119,6 @@ func overridesValue(env *fsm.Environment, c *fsm.Change) bool {
 // explainInvalidAuthorToken rewords the detail of a blocker that quotes the error for the author's invalid token: it drops the verb and
 // the target, and adds the remedy for a workload. It returns other details unchanged.
 func explainInvalidAuthorToken(state *fsm.State, c *fsm.Change, detail string) string {
-	if !strings.HasPrefix(detail, phrase.AuthorLacksPermission) {
-		return detail
-	}
 	invalid, ok := errors.AsType[*model.Error](fsm.Can(state, c.Author, fsm.OpenChange{}.Verb(), model.Target{}))
 	if !ok || invalid.Kind != model.KindUnknownToken {
 		return detail

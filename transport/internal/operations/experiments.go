@@ -95,9 +95,9 @@ func checkScheduledEnable(env *fsm.Environment, x *model.Experiment, c fsm.Comma
 	if record, ok := env.Flag(x.Flag); ok {
 		f := record.Flag()
 		if schedule := holdingSchedule(env, f.Key, true); schedule != "" && !f.Enabled && !f.Archived && f.Off != x.Control() {
-			return &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: fsm.TargetOf(c).String(), Detail: fmt.Sprintf(
-				"flag %s is enabled only by schedule %s; to keep what users get, first run: hoist flag enable %[1]s -e %[3]s",
-				f.Key, schedule, env.Key())}
+			return problem.WithAdvice(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: fsm.TargetOf(c).String(),
+				Detail: fmt.Sprintf("flag %s is enabled only by schedule %s", f.Key, schedule)},
+				fmt.Sprintf("to keep what users get, first run: hoist flag enable %s -e %s", f.Key, env.Key()))
 		}
 	}
 	return nil
@@ -176,8 +176,8 @@ func unreachableCause(env *fsm.Environment, x *model.Experiment) string {
 func FindExperiment(env *fsm.Environment, key string) (*model.Experiment, error) {
 	x, ok := env.Experiment(key)
 	if !ok {
-		return nil, &model.Error{Kind: model.KindNotFound, Op: "find experiment", Target: key,
-			Detail: "environment " + env.Key() + " has no such experiment; `hoist experiment list` lists them"}
+		return nil, problem.WithAdvice(&model.Error{Kind: model.KindNotFound, Op: "find experiment", Target: key,
+			Detail: "environment " + env.Key() + " has no such experiment"}, "`hoist experiment list` lists them")
 	}
 	return x, nil
 }
@@ -192,11 +192,11 @@ var ExperimentStates = []string{
 func (e Experiments) Plan(ctx context.Context, r *hoistv1.PlanExperimentRequest) (*hoistv1.PlanExperimentResponse, error) {
 	p, ok := e.analyzer.(planner)
 	if !ok {
-		return nil, &model.Error{
+		return nil, problem.WithAdvice(&model.Error{
 			Kind:   model.KindIllegal,
 			Op:     "plan experiment",
-			Detail: "this server does not analyze experiments; use hoist experiment plan",
-		}
+			Detail: "this server does not analyze experiments",
+		}, "use hoist experiment plan")
 	}
 	return p.Plan(ctx, r)
 }

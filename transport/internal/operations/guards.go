@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/source"
 )
 
@@ -19,12 +20,12 @@ type Guards struct{ *writer }
 func FindGuard(state *fsm.State, caller auth.Caller, id string) (*hoistv1.Guard, error) {
 	env, g, ok := state.Guard(caller.Tenant, id)
 	if !ok {
-		return nil, &model.Error{
+		return nil, problem.WithAdvice(&model.Error{
 			Kind:   model.KindNotFound,
 			Op:     "get guard",
 			Target: id,
-			Detail: "guard not found in tenant " + caller.Tenant + "; `hoist guard list` shows the IDs",
-		}
+			Detail: "guard not found in tenant " + caller.Tenant,
+		}, "`hoist guard list` shows the IDs")
 	}
 	if err := caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()); err != nil {
 		return nil, err

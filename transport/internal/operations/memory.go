@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/priority"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/limit"
@@ -167,7 +168,8 @@ func MemoryError(err error) error {
 	if !errors.As(err, &short) {
 		return err
 	}
-	rejection := &model.Error{Kind: apierror.KindTooLarge, Op: "accept", Target: "the request", Detail: short.Error()}
+	rejection := &model.Error{Kind: apierror.KindTooLarge, Op: "accept", Target: "the request", Detail: short.Error(),
+		Code: phrase.CodeMemoryNeeded}
 	if short.Busy() {
 		rejection.Kind = model.KindOverloaded
 	}

@@ -139,12 +139,12 @@ func (n NotificationTargets) Get(
 ) (*hoistv1.GetNotificationTargetResponse, error) {
 	t, ok := state.NotificationTarget(tenant, key)
 	if !ok {
-		return nil, &model.Error{
+		return nil, problem.WithAdvice(&model.Error{
 			Kind:   model.KindNotFound,
 			Op:     "get",
 			Target: model.Target{Tenant: tenant, Object: model.ObjectNotification, Key: key}.String(),
-			Detail: "notification target not found; `hoist notification list` shows those of the tenant",
-		}
+			Detail: "notification target not found",
+		}, "`hoist notification list` shows those of the tenant")
 	}
 	out := &hoistv1.GetNotificationTargetResponse{
 		Target:   encodeNotificationTarget(state, t, n.serverKeys(ctx)),

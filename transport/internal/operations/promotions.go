@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // OpenPromotion creates a promotion, and validates it if r asks for that. The view is nil after a dry run, or if the state no longer holds
@@ -108,12 +109,12 @@ func (changes Changes) Compare(
 func FindPromotion(state *fsm.State, caller auth.Caller, id string) (*fsm.Environment, *fsm.Change, error) {
 	env, c, err := FindChange(state, caller, id)
 	if err == nil && c.Kind != fsm.ChangePromotion {
-		err = &model.Error{
+		err = problem.WithAdvice(&model.Error{
 			Kind:   model.KindNotFound,
 			Op:     "get promotion",
 			Target: id,
-			Detail: "it is a change request, not a promotion; use `hoist change`, or /api/v1/config/approvals",
-		}
+			Detail: "it is a change request, not a promotion",
+		}, "use `hoist change`, or /api/v1/config/approvals")
 	}
 	return env, c, err
 }

@@ -8,6 +8,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -48,8 +49,8 @@ func (rollouts Rollouts) rolloutAfter(scope model.Scope, id string, receipt *hoi
 }
 
 func rolloutNotFound(env *fsm.Environment, id string) error {
-	return &model.Error{Kind: model.KindNotFound, Op: "get rollout", Target: id,
-		Detail: "environment " + env.Key() + " has no such rollout; `hoist rollout list` lists them"}
+	return problem.WithAdvice(&model.Error{Kind: model.KindNotFound, Op: "get rollout", Target: id,
+		Detail: "environment " + env.Key() + " has no such rollout"}, "`hoist rollout list` lists them")
 }
 
 // List returns the rollouts of an environment, without their plans and events.

@@ -7,6 +7,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // Routes holds the operations on traffic routes.
@@ -49,8 +50,8 @@ func (routes Routes) After(scope model.Scope, key string, receipt *hoistv1.Recei
 func FindRoute(env *fsm.Environment, key string) (*model.Route, error) {
 	r, ok := env.Route(key)
 	if !ok {
-		return nil, &model.Error{Kind: model.KindNotFound, Op: "find route", Target: key,
-			Detail: "environment " + env.Key() + " has no such route; `hoist route list` lists them"}
+		return nil, problem.WithAdvice(&model.Error{Kind: model.KindNotFound, Op: "find route", Target: key,
+			Detail: "environment " + env.Key() + " has no such route"}, "`hoist route list` lists them")
 	}
 	return r, nil
 }

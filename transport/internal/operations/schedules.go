@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -185,8 +186,8 @@ func findSchedule(env *fsm.Environment, id string) (model.Override, error) {
 			return x, nil
 		}
 	}
-	return model.Override{}, &model.Error{Kind: model.KindNotFound, Op: "find schedule", Target: id,
-		Detail: env.Key() + " has no such schedule; `hoist flag schedule list` lists them"}
+	return model.Override{}, problem.WithAdvice(&model.Error{Kind: model.KindNotFound, Op: "find schedule", Target: id,
+		Detail: env.Key() + " has no such schedule"}, "`hoist flag schedule list` lists them")
 }
 
 // ListSchedules returns the schedules of an environment that have a flag and a status. An empty filter matches all. A file-defined

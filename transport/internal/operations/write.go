@@ -191,7 +191,13 @@ func (wr *writer) recordRejection(ctx context.Context, req Request, p fsm.Propos
 	if p.Command, err = fsm.EncodeCommand(c); err != nil {
 		return fsm.Receipt{}, err
 	}
-	return wr.propose(ctx, &p)
+	receipt, err := wr.propose(ctx, &p)
+	if stored, ok := errors.AsType[*model.Error](err); ok && stored.Kind == known.Kind && stored.Detail == known.Detail {
+		complete := *stored // the log does not carry these fields
+		complete.Code, complete.Advice, complete.Command, complete.Purpose = known.Code, known.Advice, known.Command, known.Purpose
+		return receipt, &complete
+	}
+	return receipt, err
 }
 
 // propose calls Node.Propose. While the server is still waiting to join its first cluster, it replaces NO_QUORUM with the more specific

@@ -1,13 +1,9 @@
-// The state machine stores its errors as text, in the formats of model.Target and fsm.Change.Cause. This package is the only reader of
-// them.
-
 package problem
 
 import (
 	"cmp"
 	"errors"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
@@ -16,58 +12,70 @@ import (
 
 var (
 	// targetPattern matches the formats of model.Target.String for an object in an environment, and for an environment.
-	targetPattern = regexp.MustCompile(`^([a-z]+) (?:"([^"]*)" in \S+|[^\s/]+/(\S+))$`)
+	targetPattern = regexp.MustCompile(`^([a-z]+) (?:"([^"]*)" in )?[^\s/]+/([\w.-]+)$`)
 	// causePattern matches the error kind at the start of a stored cause.
 	causePattern = regexp.MustCompile(`(?s)^([A-Z_]+): (.*)$`)
-	// commandPattern matches advice for the CLI that other clients replace by their own controls. Cluster operations have no such controls.
-	commandPattern = regexp.MustCompile(`\bhoist (change|env|experiment|flag|guard|member|metric|notification|promotion|rollout|route|` +
-		`template|token list|validate)\b|--change TITLE`)
-	asidePattern = regexp.MustCompile(` \([^()]*\)`)
 )
+
+// WithAdvice appends a clause that names a CLI command to the detail of e, and returns e. Other clients omit that clause.
+func WithAdvice(e *model.Error, advice string) *model.Error {
+	e.Detail += "; " + advice
+	e.Advice = append(e.Advice, advice)
+	return e
+}
 
 // FromError returns an error as data. An error that wraps a Problem takes its code and time.
 func FromError(e *model.Error) Problem {
-	p := Problem{Code: Code(cmp.Or(phrase.ErrorCode(string(e.Kind), e.Op+" "+e.Detail), string(e.Kind))), Message: e.Detail}
+	code := e.Code
+	if code == "" && e.Replayed { // only its text was stored
+		code = phrase.ErrorCode(string(e.Kind), e.Op+" "+e.Detail)
+	}
+	p := Problem{Code: Code(cmp.Or(code, string(e.Kind)))}
+	p.Message, p.Remedy = separateAdvice(e)
 	if specific, ok := errors.AsType[Problem](e.Err); ok {
 		p.Code, p.At = specific.Code, specific.At
 	}
-	if m := targetPattern.FindStringSubmatch(e.Target); m != nil {
-		p = p.About(model.ObjectKind(m[1]), cmp.Or(m[2], m[3]))
+	if target := decodeTarget(e); target.Object != "" {
+		p = p.About(target.Object, target.Key)
 	}
-	for _, remedy := range []string{e.Hint, phrase.ValidateAgain} {
-		if message, ok := strings.CutSuffix(p.Message, "; "+remedy); ok && remedy != "" {
-			p.Message, p.Remedy = message, remedy
-			return p
-		}
-	}
-	p.Message, p.Remedy = SplitAdvice(p.Message)
 	return p
 }
 
 // FromCause returns the stored cause of a failed change request as data.
 func FromCause(cause string) Problem {
-	if m := causePattern.FindStringSubmatch(cause); m != nil {
-		return FromError(&model.Error{Kind: model.Kind(m[1]), Detail: m[2]})
+	m := causePattern.FindStringSubmatch(cause)
+	if m == nil {
+		return Problem{Message: cause}
 	}
-	return Problem{Message: cause}
+	e := &model.Error{Kind: model.Kind(m[1]), Detail: m[2], Replayed: true}
+	if e.Kind == model.KindStale {
+		e.Advice = []string{phrase.ValidateAgain}
+	}
+	return FromError(e)
 }
 
-// SplitAdvice separates a text from the parentheses, and the clauses after the first, that name a command.
-func SplitAdvice(text string) (message, advice string) {
-	var parts []string
-	isAdvice := func(part string) bool {
-		if !commandPattern.MatchString(part) {
-			return false
-		}
-		parts = append(parts, part)
-		return true
+// decodeTarget reverses model.Target.String, the format in which an error's target is forwarded and stored. It returns the zero value
+// unless the target is an environment or an object in one.
+func decodeTarget(e *model.Error) model.Target {
+	m := targetPattern.FindStringSubmatch(e.Target)
+	if m == nil {
+		return model.Target{}
 	}
-	text = asidePattern.ReplaceAllStringFunc(text, func(aside string) string {
-		if isAdvice(strings.Trim(aside, " ()")) {
-			return ""
+	return model.Target{Object: model.ObjectKind(m[1]), Key: cmp.Or(m[2], m[3]), Environment: m[3]}
+}
+
+// separateAdvice returns the detail of an error without the parts that e.Advice lists, and those parts.
+func separateAdvice(e *model.Error) (message, advice string) {
+	message = e.Detail
+	var removed []string
+	for _, part := range e.Advice {
+		for _, punctuated := range []string{"; " + part, " (" + part + ")"} {
+			if i := strings.LastIndex(message, punctuated); i >= 0 {
+				message = message[:i] + message[i+len(punctuated):]
+				removed = append(removed, part)
+				break
+			}
 		}
-		return aside
-	})
-	clauses := strings.Split(text, "; ")
-	return strings.Join(append(clauses[:1], slices.DeleteFunc(clauses[1:], isAdvice)...), "; "), strings.Join(parts, "; ")
+	}
+	return message, strings.Join(removed, "; ")
 }

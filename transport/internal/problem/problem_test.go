@@ -29,14 +29,16 @@ func TestFromError_SeparatesObjectAndAdvice(t *testing.T) {
 	}{
 		{
 			model.Error{Kind: model.KindNotFound, Target: scope.Target(model.ObjectRoute, "web").String(),
-				Detail: "not found; `hoist route list` shows them"},
+				Detail: "not found; `hoist route list` shows them", Advice: []string{"`hoist route list` shows them"}},
 			problem.Problem{Code: "NOT_FOUND", Object: "route/web", Message: "not found", Remedy: "`hoist route list` shows them"},
 		},
 		{
-			model.Error{Target: scope.Target(model.ObjectEnvironment, "dev").String(), Detail: "it is busy (see hoist rollout list); wait"},
+			model.Error{Target: scope.Target(model.ObjectEnvironment, "dev").String(), Detail: "it is busy (see hoist rollout list); wait",
+				Advice: []string{"see hoist rollout list"}},
 			problem.Problem{Object: "environment/dev", Message: "it is busy; wait", Remedy: "see hoist rollout list"},
 		},
-		{model.Error{Detail: "it changed; start over", Hint: "start over"}, problem.Problem{Message: "it changed", Remedy: "start over"}},
+		{model.Error{Detail: "it changed; start over", Advice: []string{"start over"}},
+			problem.Problem{Message: "it changed", Remedy: "start over"}},
 		{
 			model.Error{Target: "body", Detail: "too old; run hoist cluster finalize"},
 			problem.Problem{Message: "too old; run hoist cluster finalize"},
@@ -49,10 +51,21 @@ func TestFromError_SeparatesObjectAndAdvice(t *testing.T) {
 }
 
 func TestEncodeError_HasTimesAndSpecificCode(t *testing.T) {
-	m := problem.EncodeError(&model.Error{Kind: model.KindNotFound,
+	m := problem.EncodeError(&model.Error{Kind: model.KindNotFound, Replayed: true,
 		Detail: `there is no flag "2030-01-01T00:00:00Z" at 2030-01-02T03:00:00Z (2030-01-02T03:00:00.250Z) or at 2030-01-02T03:00:00Z`})
 	require.Equal(t, phrase.CodeUnknownFlag, m.GetCode())
 	require.Len(t, m.GetTimes(), 2, "quoted input is not a time, and each spelling is listed once")
 	require.Equal(t, "2030-01-02T03:00:00.250Z", m.GetTimes()[1].GetText())
 	require.Equal(t, time.Date(2030, time.January, 2, 3, 0, 0, 250e6, time.UTC), m.GetTimes()[1].GetAt().AsTime())
+}
+
+func TestEncodeError_DoesNotParseQuotedText(t *testing.T) {
+	const detail = `the environment is frozen: incident (hoist flag kill is allowed); flag "a" is killed; unkill it first; hoist env list`
+	for _, replayed := range []bool{false, true} {
+		m := problem.EncodeError(&model.Error{Kind: model.KindFrozen, Detail: detail, Replayed: replayed})
+		require.Equal(t, detail, m.GetMessage())
+		require.Empty(t, m.GetRemedy()+m.GetCommand())
+	}
+	m := problem.EncodeError(&model.Error{Kind: model.KindNotFound, Detail: `rule "there is no flag" not found`})
+	require.Equal(t, "NOT_FOUND", m.GetCode())
 }

@@ -13,7 +13,7 @@ import (
 
 // allowsInEmergency reports whether an emergency change may write the definition of an item edit.
 func (d policyDraft) allowsInEmergency(t *itemEdit) bool {
-	return t.reducesExposure(d.state.version) || t.movesUsersToLargestVariant(d.state.version) || d.undoesConfigValue(t)
+	return t.reducesExposureInEmergency(d.state.version) || t.movesUsersToLargestVariant(d.state.version) || d.undoesConfigValue(t)
 }
 
 // AllowsInEmergency reports whether a valid PutFlag or Restore writes a definition that an emergency change may write. It does not check
@@ -35,7 +35,20 @@ func (e *Environment) AllowsInEmergency(c Command) bool {
 		return false
 	}
 	t.flag = put.Flag.WithRanges(it.Flag())
-	return t.reducesExposure(StateVersion) || t.movesUsersToLargestVariant(StateVersion)
+	return t.reducesExposureInEmergency(StateVersion) || t.movesUsersToLargestVariant(StateVersion)
+}
+
+// emergencyRule returns the rule for emergency changes. Guards and requests keep the stricter rule.
+func emergencyRule(stateVersion int) exposureRule {
+	return exposureRule{version: stateVersion, allowsNarrowing: stateVersion >= stateversion.EmergencyNarrowing}
+}
+
+// reducesExposureInEmergency is reducesExposure under emergencyRule.
+func (ie *itemEdit) reducesExposureInEmergency(stateVersion int) bool {
+	if stateVersion < stateversion.EmergencyNarrowing {
+		return ie.reducesExposure(stateVersion)
+	}
+	return ie.editsExistingFlag() && emergencyRule(stateVersion).onlyMovesUsersOff(ie.before.Flag(), ie.flagDefinition(), ie.overrides)
 }
 
 // movesUsersToLargestVariant reports whether an edit only reduces exposure, except that splits without the off variant move users to

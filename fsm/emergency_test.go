@@ -86,6 +86,39 @@ func TestEmergency_AcceptsOnlyReductionsAndMovesToLargestVariant(t *testing.T) {
 	}
 }
 
+func TestEmergency_NarrowsRuleBeforeSameVariant(t *testing.T) {
+	const a, b, off = `{"variant":"a"}`, `{"variant":"b"}`, `{"variant":"off"}`
+	rule := func(id, plans, then string) string {
+		return fmt.Sprintf(`{"id":%q,"if":[{"attribute":"plan","operator":"in","values":[%s]}],"then":%s}`, id, plans, then)
+	}
+	for name, c := range map[string]struct {
+		first, next, otherwise string
+		isAllowed              bool
+	}{
+		"same variant":            {a, a, off, true},
+		"split of it and off":     {a, splitJSON("a=10 =90", ""), splitJSON("a=50 off=50", ""), true},
+		"another variant":         {a, b, off, false},
+		"another default":         {a, a, b, false},
+		"keyless users get other": {a, splitJSON("a=10 off=90", `,"missing":"b"`), off, false},
+		"exclusion":               {off, a, off, false},
+		"split":                   {splitJSON("a=10 off=90", ""), a, off, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			next := rule("next", `"pro"`, c.next)
+			for _, rules := range [][]string{{next}, {rule("first", `"free"`, c.first), next}} {
+				put := putFlagCommand(t, flagWithVariantsAB(true, c.otherwise, rules...))
+				for _, version := range []int{stateversion.EmergencyNarrowing - 1, stateversion.EmergencyNarrowing} {
+					n := nodeAtOldestVersion(t)
+					n.raiseStateVersion(version)
+					n.putFlags(flagWithVariantsAB(true, c.otherwise, rule("first", `"free","pro"`, c.first), next))
+					require.False(t, n.devEnv().OnlyReducesExposure([]fsm.Command{put}), "requests and guards keep the stricter rule")
+					require.Equal(t, c.isAllowed && version == stateversion.EmergencyNarrowing, n.tryEmergencyChange(put))
+				}
+			}
+		})
+	}
+}
+
 func generateServeJSON(t *rapid.T, inRule bool) string {
 	choices := []string{"off", "a", "off", "b", "a=50 off=50", "a=20 off=80", "off=50 a=50", "a=0 off=100", "a=30 b=30 off=40", "a=70 b=30"}
 	if inRule {

@@ -215,7 +215,7 @@ func (it *item) endDates() enddate.Dates { return enddate.InRecord(it.datedRecor
 
 // datesOnlyMoveUsersOff reports whether each date that differs between two flags is set or moved earlier, for a target that has a feature
 // and then gets the off variant. The dates of removed targets do not matter.
-func datesOnlyMoveUsersOff(stateVersion int, before, after *evaluator.Flag, overrides []model.Override) bool {
+func (er exposureRule) datesOnlyMoveUsersOff(before, after *evaluator.Flag, overrides []model.Override) bool {
 	was, is, it := enddate.Dates(before.Until), enddate.Dates(after.Until), enddate.Of(after)
 	changed := changedEndDates(before, after)
 	for key, variant := range it.Listings(changed) {
@@ -224,7 +224,7 @@ func datesOnlyMoveUsersOff(stateVersion int, before, after *evaluator.Flag, over
 			return false
 		}
 	}
-	return len(changed) == 0 || onlyMovesUsersOff(stateVersion, after, it.WithoutKeys(changed).Flag, overrides)
+	return len(changed) == 0 || er.onlyMovesUsersOff(after, it.WithoutKeys(changed).Flag, overrides)
 }
 
 // changedEndDates returns the targets of after whose dates are set, changed or removed.
@@ -240,7 +240,8 @@ func (d *draft) withEndDateRemedy(t *itemEdit, detail messageText) messageText {
 	}
 	before, after := t.before.Flag(), t.datedItem()
 	keys := changedEndDates(before, after.Flag).Keys()
-	if len(keys) == 0 || !onlyMovesUsersOff(d.state.version, before, after.WithDates(after.Listed(before.Until)).Flag, t.overrides) {
+	withStoredDates := after.WithDates(after.Listed(before.Until)).Flag
+	if len(keys) == 0 || !emergencyRule(d.state.version).onlyMovesUsersOff(before, withStoredDates, t.overrides) {
 		return detail
 	}
 	return textf("%s; this write changes the end date of %q, and a changed date can expose a user later: "+

@@ -5,10 +5,12 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // A change request is merged with the versions since its base. For that purpose, expiries do not count towards the limits of a history:
-// an item keeps the versions that they displace for as long as an open request needs them.
+// an item keeps the versions that they displace for as long as an open request needs them. Since state version 9, that holds for every
+// write of a flag, so that edits of single targets do not block a ramp that was approved weeks ago.
 
 // The limits of item.displaced. The count allows for a run of expiries before each edit, and for requests that were opened during a run.
 const (
@@ -28,15 +30,20 @@ func (d *definitions) versionsForRequests(kind model.ObjectKind, key string) []*
 // displacedVersions returns item.displaced for an edited item that now has the history kept.
 func (r editRecorder) displacedVersions(t *itemEdit, kept []*itemVersion) (displaced []*itemVersion) {
 	isExpired := func(v *itemVersion) bool { return isExpiry(v.Verb) }
-	if len(t.before.displaced) == 0 && !isExpiry(t.verb) && !slices.ContainsFunc(t.before.versions, isExpired) {
+	keepsEdits := t.kind == model.ObjectFlag && r.state.version >= stateversion.RequestVersions
+	if !keepsEdits && len(t.before.displaced) == 0 && !isExpiry(t.verb) && !slices.ContainsFunc(t.before.versions, isExpired) {
+		return nil
+	}
+	requests := r.env.changesConcerning(t.node)
+	if len(requests) == 0 {
 		return nil
 	}
 	all := slices.Concat(t.before.displaced, t.before.versions, kept[len(kept)-1:])
 	first, isBase := math.MaxInt, map[int]bool{}
-	for _, c := range r.env.changesConcerning(t.node) {
+	for _, c := range requests {
 		base := len(historyUpTo(all, c.Base)) - 1
 		if base >= 0 && c.merges() && hasNode(c.Footprint.Writes, t.node) &&
-			countEvicted(slices.DeleteFunc(slices.Clone(all[base:]), isExpired)) == 0 {
+			(keepsEdits || countEvicted(slices.DeleteFunc(slices.Clone(all[base:]), isExpired)) == 0) {
 			first, isBase[base] = min(first, base), true
 		}
 	}

@@ -115,6 +115,16 @@ func (ie *itemEdit) editsExistingFlag() bool {
 // onlyMovesUsersOff reports whether each user gets the same result from after as from before, or the off variant. That must also hold
 // once a disabled flag or rule is enabled, so a rule can be disabled but not edited while it is.
 func onlyMovesUsersOff(stateVersion int, before, after *evaluator.Flag, overrides []model.Override) bool {
+	return exposureRule{version: stateVersion}.onlyMovesUsersOff(before, after, overrides)
+}
+
+// exposureRule selects which edits onlyMovesUsersOff recognizes.
+type exposureRule struct {
+	version         int  // of the state
+	allowsNarrowing bool // see exposureComparison.mayLoseUsers; only for emergency changes
+}
+
+func (er exposureRule) onlyMovesUsersOff(before, after *evaluator.Flag, overrides []model.Override) bool {
 	if slices.ContainsFunc(after.Rules, func(r evaluator.Rule) bool { return r.Disabled && !hasRule(before, r) }) {
 		return false
 	}
@@ -122,10 +132,10 @@ func onlyMovesUsersOff(stateVersion int, before, after *evaluator.Flag, override
 		return x.Owner != model.OwnerKill && x.Seat != model.TargetEnabled && !endsTarget(x.Schedule)
 	})
 	if !isOverridden {
-		moved := targetsMovedOff(stateVersion, before, after)
+		moved := targetsMovedOff(er.version, before, after)
 		before, after = enddate.Of(before).WithoutKeys(moved).Flag, enddate.Of(after).WithoutKeys(moved).Flag
 	}
-	if !datesOnlyMoveUsersOff(stateVersion, before, after, overrides) {
+	if !er.datesOnlyMoveUsersOff(before, after, overrides) {
 		return false
 	}
 	before, after = before.WithoutDisabledRules(), after.WithoutDisabledRules()
@@ -134,7 +144,7 @@ func onlyMovesUsersOff(stateVersion int, before, after *evaluator.Flag, override
 	if !bytes.Equal(rest.Canonical(), after.Canonical()) || (before.Default == nil) != (after.Default == nil) {
 		return false
 	}
-	c := exposureComparison{version: stateVersion, after: after, isOverridden: isOverridden}
+	c := exposureComparison{exposureRule: er, after: after, isOverridden: isOverridden}
 	return c.rulesMoveOff(before.Rules) && (after.Default == nil || c.serveMovesOff(*before.Default, *after.Default, len(after.Rules)))
 }
 
@@ -184,12 +194,12 @@ func hasRule(f *evaluator.Flag, rule evaluator.Rule) bool {
 
 // exposureComparison compares the parts of an earlier definition with those of after.
 type exposureComparison struct {
-	version      int // of the state
+	exposureRule
 	after        *evaluator.Flag
 	isOverridden bool // an override can replace what a rule or the default serves, so no user may get to another rule
 }
 
-// rulesMoveOff accepts a rule that serves off and gains users, and a rule that loses users if everything after it serves off.
+// rulesMoveOff accepts a rule that serves off and gains users, and a rule that loses users if mayLoseUsers allows that.
 func (c exposureComparison) rulesMoveOff(earlier []evaluator.Rule) bool {
 	for i, rule := range c.after.Rules {
 		at := slices.IndexFunc(earlier, func(r evaluator.Rule) bool { return r.ID == rule.ID })
@@ -201,14 +211,50 @@ func (c exposureComparison) rulesMoveOff(earlier []evaluator.Rule) bool {
 		}
 		old := earlier[at]
 		gainsUsers, losesUsers := !selectsSubset(rule.If, old.If), !selectsSubset(old.If, rule.If)
-		if at > 0 && !c.servesOffFrom(i) || losesUsers && !c.servesOffFrom(i+1) ||
+		if !c.mayLoseUsers(i, earlier[:at]...) || losesUsers && !c.mayLoseUsers(i+1, old) ||
 			gainsUsers && (c.isOverridden || !c.servesOff(rule.Then)) ||
 			old.Description != rule.Description || !c.serveMovesOff(old.Then, rule.Then, i) {
 			return false
 		}
 		earlier = earlier[at+1:]
 	}
-	return len(earlier) == 0 || c.servesOffFrom(len(c.after.Rules))
+	return c.mayLoseUsers(len(c.after.Rules), earlier...)
+}
+
+// mayLoseUsers reports whether the users of earlier rules may continue with the rule at an index. Everything from there on must serve the
+// off variant. With allowsNarrowing, it may also serve the single variant that those users had.
+func (c exposureComparison) mayLoseUsers(index int, earlier ...evaluator.Rule) bool {
+	if len(earlier) == 0 || c.servesOffFrom(index) {
+		return true
+	}
+	if !c.allowsNarrowing || c.isOverridden || c.after.Default == nil {
+		return false
+	}
+	served := reachableVariants(*c.after.Default)
+	for _, r := range c.after.Rules[index:] {
+		served = append(served, reachableVariants(r.Then)...)
+	}
+	for _, r := range earlier {
+		isOther := func(variant string) bool { return variant != r.Then.Variant && !c.isOff(variant) }
+		if r.Then.Split != nil || c.isOff(r.Then.Variant) || slices.ContainsFunc(served, isOther) {
+			return false
+		}
+	}
+	return true
+}
+
+// reachableVariants returns the variants that a rule or a default gives to any user.
+func reachableVariants(s evaluator.Serve) []string {
+	if s.Split == nil {
+		return []string{s.Variant}
+	}
+	variants := []string{s.Split.Missing}
+	for _, w := range s.Split.Weights {
+		if w.Weight > 0 {
+			variants = append(variants, w.Variant)
+		}
+	}
+	return slices.DeleteFunc(variants, func(variant string) bool { return variant == "" })
 }
 
 // servesOffFrom reports whether all users who reach the rule with an index get the off variant.

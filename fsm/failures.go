@@ -17,11 +17,17 @@ import (
 // RepeatedFailures returns the earlier failures that a later or previewed state of the environment serves again, at most one for each
 // object. now is in unix ms.
 func (e *Environment) RepeatedFailures(after *Environment, now int64) (failures []verdict.Failure) {
+	return EffectBetween(e, after).RepeatedFailures(now)
+}
+
+// RepeatedFailures is Environment.RepeatedFailures for the result of EffectBetween, or for a part of it.
+func (w *WriteEffect) RepeatedFailures(now int64) (failures []verdict.Failure) {
+	e, after := w.Before.env, w.After.env
 	if len(e.marking) == 0 && len(e.rollouts.allIDs) == 0 && now-e.LastMitigation() >= alertKillLifetime {
 		return nil
 	}
 	f := newFailureFinder(StateVersion, e, now, after.resultsOf)
-	for _, node := range EffectBetween(e, after).WrittenNodes() {
+	for _, node := range w.WrittenNodes() {
 		kind, key, _ := strings.Cut(node, "/")
 		change := objectChange{kind: model.ObjectKind(kind), key: key, node: node}
 		if change.before, _ = e.itemByNode(node); change.kind == model.ObjectFlag {

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -14,7 +15,8 @@ type ItemWrite struct {
 	Environment string
 	At          int64 // leader time, unix ms
 	Actor       model.Actor
-	IsRollback  bool // it restored an earlier definition
+	IsRollback  bool   // it restored an earlier definition
+	Reason      string // its comment, or the reason or title of its change request
 }
 
 // CompareWrites returns the last write to an item that differs between two environments, and the newest write in target that promoting the
@@ -22,32 +24,46 @@ type ItemWrite struct {
 func CompareWrites(source, target *Environment, kind ItemKind, key string) (last, undone *ItemWrite) {
 	object := ifElse(kind == ItemSegment, model.ObjectSegment, model.ObjectFlag)
 	from, to := source.versions(object, key), target.versions(object, key)
-	isTargetNewer := len(to) > 0 && (len(from) == 0 || to[len(to)-1].Revision > from[len(from)-1].Revision)
-	if isTargetNewer {
+	if endsLater(to, from) {
 		last = to[len(to)-1].writeIn(target)
 	} else if len(from) > 0 {
 		last = from[len(from)-1].writeIn(source)
 	}
-	switch {
-	case len(from) == 0 || len(to) == 0:
-	case object == model.ObjectFlag && len(to) > 1:
-		undone = newestUndoneVersion(from, to).writeIn(target)
-	case isTargetNewer && (object == model.ObjectSegment || !isPlaceholder(to[0], from)):
-		undone = last
+	if all := UndoneWrites(source, target, kind, key); len(all) > 0 {
+		undone = all[0]
 	}
 	return last, undone
 }
 
-// writeIn returns the write of a version, or nil if v is nil.
+// UndoneWrites returns the writes in target that promoting an item would undo, newest first. For a segment, it returns at most the last
+// write. Apply never calls it.
+func UndoneWrites(source, target *Environment, kind ItemKind, key string) (undone []*ItemWrite) {
+	object := ifElse(kind == ItemSegment, model.ObjectSegment, model.ObjectFlag)
+	from, to := source.versions(object, key), target.versions(object, key)
+	switch {
+	case len(from) == 0 || len(to) == 0:
+	case object == model.ObjectFlag && len(to) > 1:
+		for _, v := range undoneVersions(from, to) {
+			undone = append(undone, v.writeIn(target))
+		}
+	case endsLater(to, from) && (object == model.ObjectSegment || !isPlaceholder(to[0], from)):
+		undone = append(undone, to[len(to)-1].writeIn(target))
+	}
+	return undone
+}
+
+// endsLater reports whether a history has a newer version than another.
+func endsLater(history, other []*itemVersion) bool {
+	return len(history) > 0 && (len(other) == 0 || history[len(history)-1].Revision > other[len(other)-1].Revision)
+}
+
+// writeIn returns the write of a version.
 func (v *itemVersion) writeIn(e *Environment) *ItemWrite {
-	if v == nil {
-		return nil
-	}
-	author := v.Actor
+	author, reason := v.Actor, v.comment
 	if v.Origin != nil && len(v.Origin.Authors) > 0 { // the actor only applied the request
-		author = v.Origin.Authors[0]
+		author, reason = v.Origin.Authors[0], cmp.Or(v.Origin.Reason, v.Origin.Title)
 	}
-	return &ItemWrite{Environment: e.key, At: v.At, Actor: author, IsRollback: v.firstRevision() != v.Revision}
+	return &ItemWrite{Environment: e.key, At: v.At, Actor: author, IsRollback: v.firstRevision() != v.Revision, Reason: reason}
 }
 
 // isPlaceholder reports whether the first version of a flag only awaits a promotion: it serves only off, or the source has had it too.
@@ -63,9 +79,9 @@ func isPlaceholder(created *itemVersion, source []*itemVersion) bool {
 	return slices.ContainsFunc(source, func(v *itemVersion) bool { return len(differingPaths(v, created)) == 0 })
 }
 
-// newestUndoneVersion returns the newest version of a flag in the target that changed a differing part later than the source did, or nil.
+// undoneVersions returns the versions of a flag in the target that changed a differing part later than the source did, newest first.
 // Comparing whole flags would let a new description in the source hide that the target has turned the flag off.
-func newestUndoneVersion(source, target []*itemVersion) *itemVersion {
+func undoneVersions(source, target []*itemVersion) (undone []*itemVersion) {
 	i, j := len(source)-1, len(target)-1
 	differing := differingPaths(target[j], source[i])
 	for j > 0 && len(differing) > 0 {
@@ -76,11 +92,12 @@ func newestUndoneVersion(source, target []*itemVersion) *itemVersion {
 		}
 		edited := differingPaths(target[j-1], target[j])
 		if slices.ContainsFunc(differing, isWithinAny(edited)) || slices.ContainsFunc(edited, isWithinAny(differing)) {
-			return target[j]
+			undone = append(undone, target[j])
+			differing = slices.DeleteFunc(differing, isWithinAny(edited))
 		}
 		j--
 	}
-	return nil
+	return undone
 }
 
 // differingPaths returns the parts in which two versions of a flag differ. The empty path is the whole flag, if either is a deletion.

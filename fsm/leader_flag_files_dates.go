@@ -61,6 +61,19 @@ func (h itemHistory) resolveEndDates(files, record []byte, o drift.Options) date
 	return datedFiles{files: own.Canonical(), record: recorded.Canonical(), ended: ended, revived: own.Listed(revived)}
 }
 
+// datesOfNewKeys examines the keys that the files have added or edited since their record. remaining has the dates that the result of the
+// merge gives to such keys, although the files specify none. addsEnded reports whether such a key is among the ended keys.
+func (h itemHistory) datesOfNewKeys(files, record, result []byte, ended enddate.Dates) (remaining enddate.Dates, addsEnded bool) {
+	dates := enddate.InRecord(result)
+	if len(dates)+len(ended) == 0 {
+		return nil, false
+	}
+	own, recorded := decodeDatedItem(h.kind, files), decodeDatedItem(h.kind, record)
+	unedited := own.Unedited(recorded, dates.With(ended))
+	isNew := func(key string) bool { return unedited[key] == "" }
+	return own.Undated(dates).Filter(isNew), len(ended.Filter(isNew)) > 0
+}
+
 // emptyTargetLists returns the IDs of the lists of targets that an expiry has left in place, because an override controls them.
 func emptyTargetLists(current enddate.Item) (ids []string) {
 	for _, r := range cmp.Or(current.Flag, &evaluator.Flag{}).Rules {

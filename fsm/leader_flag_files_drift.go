@@ -18,9 +18,15 @@ import (
 // undone lists the drift that the write overwrites on behalf of files. departures lists the items in which the next apply will overwrite
 // the write.
 func (s *State) DriftOf(before, after *Environment, c *Change) (undone []drift.Item, departures []drift.Departure) {
+	return s.DriftOfEffect(EffectBetween(before, after), c)
+}
+
+// DriftOfEffect is DriftOf for the result of EffectBetween, or for a part of it.
+func (s *State) DriftOfEffect(write *WriteEffect, c *Change) (undone []drift.Item, departures []drift.Departure) {
+	before, after := write.Before.env, write.After.env
 	c = cmp.Or(c, &Change{})
 	recording := newFileRecording(c.FileRecord())
-	for _, node := range before.nodesWrittenIn(after) {
+	for _, node := range before.nodesWrittenIn(after, write.WrittenNodes()) {
 		kind, key := splitNode(node)
 		it, isItem := drift.Item{Node: node}, kindNamed(kind).isItem
 		r := before.unversionedRecord(node)
@@ -49,13 +55,33 @@ func (s *State) DriftOf(before, after *Environment, c *Change) (undone []drift.I
 		case isItem && before.departsFromRecord(after, node, last.canonical),
 			!isItem && !bytes.Equal(after.unversionedDefinition(node), last.canonical):
 			departures = append(departures, drift.Departure{Node: node, Source: last.Source, Revision: after.lastWriteOf(node),
-				Disables: kind == model.ObjectFlag && before.isDisabledIn(after, key)})
+				Disables: kind == model.ObjectFlag && before.isDisabledIn(after, key),
+				HadDrift: isItem && before.hasManualDrift(kind, key, last.canonical)})
 		}
 		if len(it.Overwritten) > 0 {
 			undone = append(undone, it)
 		}
 	}
 	return undone, departures
+}
+
+// hasManualDrift reports whether the last write to an item was an edit that left it different from its recorded files.
+func (e *Environment) hasManualDrift(kind model.ObjectKind, key string, files []byte) bool {
+	it, exists := e.item(kind, key)
+	if !exists {
+		return false
+	}
+	v := it.newestVersion()
+	return !v.isApply() && !v.isAutomatic() && !isExpiry(v.Verb) && !bytes.Equal(v.Record, files)
+}
+
+// FileSource reports whether a flag or segment is applied from flag files, and returns the name of their source if it has one.
+func (e *Environment) FileSource(kind model.ObjectKind, key string) (source string, ok bool) {
+	last := fileRecordOf(e.versions(kind, key)).ordinary
+	if last == nil || last.IsOneTime || last.isRemoved {
+		return "", false
+	}
+	return last.Source, true
 }
 
 // addPrunedSchedules adds to the overwritten writes of a pruned flag the schedules that users have created and that are still to run.
@@ -72,10 +98,9 @@ func (e *Environment) addPrunedSchedules(it *drift.Item) {
 	}
 }
 
-// nodesWrittenIn returns the flags, segments, file-defined schedules and templates that differ in a later environment. It omits the
-// schedules of a flag that was created or deleted.
-func (e *Environment) nodesWrittenIn(after *Environment) []string {
-	nodes := EffectBetween(e, after).WrittenNodes()
+// nodesWrittenIn adds to the written flags and segments the file-defined schedules and templates that differ in a later environment. It
+// omits the schedules of a flag that was created or deleted.
+func (e *Environment) nodesWrittenIn(after *Environment, nodes []string) []string {
 	var unversioned []string
 	for _, node := range nodes {
 		kind, key := splitNode(node)

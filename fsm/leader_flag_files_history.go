@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -135,7 +136,50 @@ func (h itemHistory) overwrittenWrites(record, result []byte) (writes []drift.Wr
 			writes = append(writes, h.writeOf(attribution{i, parts}, changed))
 		}
 	}
+	return append(writes, h.overtakenWrites(record, result, drifted)...)
+}
+
+// overtakenWrites returns the writes whose targets a result still lists, but behind a further rule that can serve another variant.
+func (h itemHistory) overtakenWrites(record, result []byte, drifted []merge.Difference) (writes []drift.Write) {
+	if h.kind != model.ObjectFlag || h.current == nil || result == nil {
+		return nil
+	}
+	current, merged := mustDecodeFlag(h.current), mustDecodeFlag(result)
+	ruleByVariant, ruleByPath := map[string]string{}, map[string]string{}
+	for _, v := range merged.Variants {
+		known := rulesBeforeTargets(current, v.Key)
+		for _, id := range slices.Backward(rulesBeforeTargets(merged, v.Key)) {
+			if !slices.Contains(known, id) {
+				ruleByVariant[v.Key] = id
+			}
+		}
+	}
+	storedVariants := maps.Collect(enddate.Targets(current))
+	for key, variant := range enddate.Targets(merged) {
+		if storedVariants[key] == variant {
+			ruleByPath[merge.TargetPath(key)] = ruleByVariant[variant]
+		}
+	}
+	overtaken := slices.DeleteFunc(slices.Clone(drifted), func(d merge.Difference) bool { return ruleByPath[d.Path] == "" })
+	for _, writer := range h.attribute(overtaken, record) {
+		w := h.writeOf(writer, overtaken)
+		w.PrecedingRule = ruleByPath[writer.parts[0].Path]
+		writes = append(writes, w)
+	}
 	return writes
+}
+
+// rulesBeforeTargets returns the IDs of the ordinary rules that precede the targets of a variant and can serve another variant.
+func rulesBeforeTargets(f *evaluator.Flag, variant string) (ids []string) {
+	for _, r := range f.WithoutDisabledRules().Rules {
+		switch {
+		case r.IsTargetList() && r.Then.Variant == variant:
+			return ids
+		case !r.IsTargetList() && r.Then.Variant != variant:
+			ids = append(ids, r.ID)
+		}
+	}
+	return nil
 }
 
 // hasOtherWriters reports whether a version after the oldest one may not come from the files.
@@ -164,7 +208,7 @@ func (h itemHistory) writeOf(writer attribution, differences []merge.Difference)
 	w.EndsTarget = isExpiry(w.Verb) || w.Verb == verbAdvanceSchedule && strings.HasPrefix(writer.parts[0].Path, merge.AllTargets)
 	for _, d := range differences {
 		if d.Path != "" && own.Overlaps(d) {
-			w.Values = append(w.Values, drift.Value{Label: d.Label, Before: d.Before, After: d.After})
+			w.Values = append(w.Values, drift.Value{Path: d.Path, Label: d.Label, Before: d.Before, After: d.After})
 		}
 	}
 	return w

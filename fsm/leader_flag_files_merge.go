@@ -117,7 +117,7 @@ func (m *filesMerger) mergeItem(h itemHistory, r fileRecord, files []byte) (resu
 	if it.IsEdited = !h.matches(files, record); !it.IsEdited {
 		recorded = record
 	}
-	declared, dated := files, h.resolveEndDates(files, record, m.Options)
+	declared, lastDeclared, dated := files, record, h.resolveEndDates(files, record, m.Options)
 	files, record = dated.files, dated.record
 	base, reverts := h.withoutRevertedApplies(record, m.Applier)
 	switch {
@@ -137,9 +137,16 @@ func (m *filesMerger) mergeItem(h itemHistory, r fileRecord, files []byte) (resu
 		merged := decodeDatedItem(h.kind, result)
 		it.Ended, it.Revived = merged.Unlisted(dated.ended), merged.Undated(dated.revived)
 	}
+	if it.IsEdited && m.isInScope(h.node) {
+		it.EditsResults = len(it.Kept) > 0 && (record == nil || !h.servesSame(files, record))
+		it.Dated, it.AddsEndedKey = h.datesOfNewKeys(declared, lastDeclared, result, it.Ended)
+	}
 	isWritten, hasDrift := !h.matches(result, h.current), !bytes.Equal(result, declared)
 	if isWritten {
 		it.Overwritten = h.overwrittenWrites(h.driftBase(m.Applier, declared), result)
+		it.Kept = slices.DeleteFunc(it.Kept, func(kept drift.Write) bool {
+			return slices.ContainsFunc(it.Overwritten, func(w drift.Write) bool { return w.PrecedingRule != "" && w.Revision == kept.Revision })
+		})
 		it.Merged = ifElse(hasDrift, result, nil)
 	}
 	if hasDrift && it.Reverts == nil && (isWritten || !m.isRecorded(r, recorded)) {

@@ -37,7 +37,7 @@ func Flag(edit Edit[evaluator.Flag], writes []Write[evaluator.Flag]) (*evaluator
 	edit = withDistinctRuleIDs(edit, writes)
 	all := edit.definitions(writes)
 	l, stored := newLayout(all), all[len(all)-1]
-	l.isRevert = edit.IsRevert
+	l.isRevert, l.isFromFiles = edit.IsRevert, edit.HasStableRuleIDs
 	c := compare(edit, writes, l.divide)
 	merged := mergeFields(c, edit.Edited, stored)
 	if !l.isRevert {
@@ -110,12 +110,13 @@ func findRule(rules []evaluator.Rule, id string) *evaluator.Rule {
 // layout decides how finely each rule is divided, by looking at all versions of the flag. A rule that some version lacks is one part, and
 // so are conditions that differ in more than the values of their "in" clauses. A merge thus never combines halves of different conditions.
 type layout struct {
-	base       *evaluator.Flag
-	isOrdinary map[string]bool // by ID: in some version the rule is not a list of individual targets
-	isShared   map[string]bool // by ID: every version has the rule
-	isReshaped map[string]bool // by ID: the conditions are one part
-	values     *valueLayouts
-	isRevert   bool // see Edit.IsRevert
+	base        *evaluator.Flag
+	isOrdinary  map[string]bool // by ID: in some version the rule is not a list of individual targets
+	isShared    map[string]bool // by ID: every version has the rule
+	isReshaped  map[string]bool // by ID: the conditions are one part
+	values      *valueLayouts
+	isRevert    bool // see Edit.IsRevert
+	isFromFiles bool // see Edit.HasStableRuleIDs
 }
 
 func newLayout(all []*evaluator.Flag) *layout {

@@ -26,6 +26,7 @@ type Edit[T any] struct {
 	IsRevert bool
 
 	// HasStableRuleIDs makes new rules with the same ID one rule, as in flag files. Otherwise the rule of the edit gets another ID.
+	// It also keeps the targets that the files never had ahead of their rules.
 	HasStableRuleIDs bool
 }
 

@@ -69,7 +69,28 @@ func (l *layout) mergeOrder(c comparison, own, stored *evaluator.Flag) []slot {
 	if l.isRevert || c.yields[orderPath] {
 		return order
 	}
-	return l.withExclusionsFirst(order, own)
+	order = l.withExclusionsFirst(order, own)
+	if l.isFromFiles {
+		return l.withUndeclaredTargetsFirst(order, own, stored)
+	}
+	return order
+}
+
+// withUndeclaredTargetsFirst keeps the leading lists of targets that the files never had ahead of all ordinary rules. The author of a file
+// cannot have meant to put a rule before a list that is not in the file.
+func (l *layout) withUndeclaredTargetsFirst(order []slot, own, stored *evaluator.Flag) []slot {
+	isOrdinary := func(s slot) bool { return s.variant == "" }
+	declared := slices.Concat(l.slots(l.base), l.slots(own))
+	for _, s := range l.slots(stored) {
+		if isOrdinary(s) {
+			break
+		}
+		at, firstRule := slices.Index(order, s), slices.IndexFunc(order, isOrdinary)
+		if firstRule >= 0 && firstRule < at && !slices.Contains(declared, s) {
+			order = slices.Insert(slices.Delete(order, at, at+1), firstRule, s)
+		}
+	}
+	return order
 }
 
 // withExclusionsFirst moves the rules that serve the off variant, and that the edit puts first, ahead of the rules that were added since.

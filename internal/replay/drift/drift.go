@@ -19,6 +19,7 @@ const (
 	WarningOverwritten = "overwritten"
 	WarningReverted    = "reverted"
 	WarningEnded       = "ended" // not drift: the files list a key whose end date has passed
+	WarningDated       = "dated" // not drift: the files newly list a key whose stored end date remains
 )
 
 // CodeOverwritesDrift is the code of the warning about overwritten drift in a receipt or on a change request.
@@ -67,6 +68,10 @@ type Item struct {
 
 	Ended   map[string]string // the end dates because of which keys of the files are left out
 	Revived map[string]string // the past dates of the expired keys that the files add again without a date
+	Dated   map[string]string // the stored dates of the keys that the files newly list without a date
+
+	AddsEndedKey bool // a key in Ended, or its date, is new since the record
+	EditsResults bool // the files have changed what the item serves since the record; set only if drift is kept
 
 	Merged     []byte // canonical JSON of the result, if that differs from both the files and the stored definition
 	IsPruned   bool   // the files lack the item, and delete it
@@ -91,7 +96,8 @@ type Write struct {
 	Reason   string
 	ChangeID string // of its change request or promotion
 
-	ScheduleID string // set if the write created or last changed a schedule that is pruned with its flag
+	ScheduleID    string // set if the write created or last changed a schedule that is pruned with its flag
+	PrecedingRule string // set if the targets of the write stay listed, but the files put the rule with this ID before them
 
 	Creates, Deletes bool
 	IsUndo           bool
@@ -107,6 +113,7 @@ type Write struct {
 
 // Value is a part of a definition, as it is stored and as the files have it.
 type Value struct {
+	Path          string // see package merge
 	Label         string // such as `the result of rule "staff"`
 	Before, After string // JSON; empty if the part is absent
 }
@@ -117,6 +124,7 @@ type Departure struct {
 	Source   string // see Applier.Source
 	Revision uint64 // of the last write to a flag or segment
 	Disables bool   // the write disables a flag that is not killed, or one of its rules
+	HadDrift bool   // the next apply would already have overwritten the previous write
 }
 
 // ScheduleNode returns the node of the file-defined schedule of a flag's default, or of a rule if that is not empty.

@@ -158,4 +158,7 @@ const (
 
 	RequestMetrics = 9 // the metric "requests", and the label under which SDKs count requests
 	RolloutAlarms  = 9 // the actions "warn" and "alarm"
+
+	RequestVersions    = 9 // a flag keeps the evicted versions that an open request needs, whichever writes have displaced them
+	EmergencyNarrowing = 9 // in an emergency change, a rule can lose users who then get the same variant or the off variant
 )

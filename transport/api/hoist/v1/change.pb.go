@@ -664,7 +664,9 @@ type ItemWrite struct {
 	At          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
 	By          *Actor                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
 	// The write restored an earlier definition.
-	Rollback      bool `protobuf:"varint,4,opt,name=rollback,proto3" json:"rollback,omitempty"`
+	Rollback bool `protobuf:"varint,4,opt,name=rollback,proto3" json:"rollback,omitempty"`
+	// The comment of the write, or the reason or title of its change request.
+	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -725,6 +727,13 @@ func (x *ItemWrite) GetRollback() bool {
 		return x.Rollback
 	}
 	return false
+}
+
+func (x *ItemWrite) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
 }
 
 // ChangedDetail is one fact about the plan or the action of a changed item.
@@ -1413,12 +1422,13 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\x05times\x18) \x03(\v2\x13.hoist.v1.NamedTimeR\x05times\x122\n" +
 	"\n" +
 	"last_write\x18\f \x01(\v2\x13.hoist.v1.ItemWriteR\tlastWrite\x126\n" +
-	"\fundone_write\x18\r \x01(\v2\x13.hoist.v1.ItemWriteR\vundoneWrite\"\x96\x01\n" +
+	"\fundone_write\x18\r \x01(\v2\x13.hoist.v1.ItemWriteR\vundoneWrite\"\xae\x01\n" +
 	"\tItemWrite\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x1f\n" +
 	"\x02by\x18\x03 \x01(\v2\x0f.hoist.v1.ActorR\x02by\x12\x1a\n" +
-	"\brollback\x18\x04 \x01(\bR\brollback\"U\n" +
+	"\brollback\x18\x04 \x01(\bR\brollback\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"U\n" +
 	"\rChangedDetail\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +

@@ -709,7 +709,9 @@ type Problem struct {
 	// All times that the message and the remedy name. For an error, they include those of its validation problems.
 	Times []*NamedTime `protobuf:"bytes,8,rep,name=times,proto3" json:"times,omitempty"`
 	// For an error: the environment in which to run the command. Empty if the command takes none.
-	Environment   string `protobuf:"bytes,9,opt,name=environment,proto3" json:"environment,omitempty"`
+	Environment string `protobuf:"bytes,9,opt,name=environment,proto3" json:"environment,omitempty"`
+	// For a warning or a lint finding: it describes a normal state and needs no decision, so the CLI and the web UI do not show it.
+	Informational bool `protobuf:"varint,10,opt,name=informational,proto3" json:"informational,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -805,6 +807,13 @@ func (x *Problem) GetEnvironment() string {
 		return x.Environment
 	}
 	return ""
+}
+
+func (x *Problem) GetInformational() bool {
+	if x != nil {
+		return x.Informational
+	}
+	return false
 }
 
 // NamedTime is a time that a string names. To show the string in another time zone, replace the text by the time.
@@ -1341,7 +1350,7 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\aauthors\x18\x02 \x03(\v2\x0f.hoist.v1.ActorR\aauthors\x12-\n" +
 	"\tapprovers\x18\x03 \x03(\v2\x0f.hoist.v1.ActorR\tapprovers\x12\x14\n" +
 	"\x05title\x18\x04 \x01(\tR\x05title\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x90\x02\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xb6\x02\n" +
 	"\aProblem\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\tR\x04code\x12\x18\n" +
@@ -1351,7 +1360,9 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\acommand\x18\x06 \x01(\tR\acommand\x12*\n" +
 	"\x02at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12)\n" +
 	"\x05times\x18\b \x03(\v2\x13.hoist.v1.NamedTimeR\x05times\x12 \n" +
-	"\venvironment\x18\t \x01(\tR\venvironment\"K\n" +
+	"\venvironment\x18\t \x01(\tR\venvironment\x12$\n" +
+	"\rinformational\x18\n" +
+	" \x01(\bR\rinformational\"K\n" +
 	"\tNamedTime\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xa0\x02\n" +

@@ -873,7 +873,9 @@ type FlagState struct {
 	// Who gets the flag now, as a short phrase for lists, such as "Everyone", "Staff and 10 %" or "Killed".
 	Serves string `protobuf:"bytes,11,opt,name=serves,proto3" json:"serves,omitempty"`
 	// Set if no user gets the flag now and a launch is scheduled. The phrase is then "From" and this day, in the launch's time zone.
-	ServesFrom    *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=serves_from,json=servesFrom,proto3" json:"serves_from,omitempty"`
+	ServesFrom *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=serves_from,json=servesFrom,proto3" json:"serves_from,omitempty"`
+	// "flag files" if the flag is applied from files, or the name of its source, such as "FlagSet shop/checkout". Otherwise empty.
+	ManagedBy     string `protobuf:"bytes,15,opt,name=managed_by,json=managedBy,proto3" json:"managed_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -990,6 +992,13 @@ func (x *FlagState) GetServesFrom() *timestamppb.Timestamp {
 		return x.ServesFrom
 	}
 	return nil
+}
+
+func (x *FlagState) GetManagedBy() string {
+	if x != nil {
+		return x.ManagedBy
+	}
+	return ""
 }
 
 // FlagTimeline is what a flag serves now and later. Its sentences are for display, and their
@@ -3189,7 +3198,7 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x02as\x18\n" +
 	" \x01(\tR\x02as\x12\x16\n" +
 	"\x06scalar\x18\v \x01(\bR\x06scalar\x12*\n" +
-	"\aclauses\x18\f \x03(\v2\x10.hoist.v1.ClauseR\aclauses\"\xf7\x03\n" +
+	"\aclauses\x18\f \x03(\v2\x10.hoist.v1.ClauseR\aclauses\"\x96\x04\n" +
 	"\tFlagState\x12\"\n" +
 	"\x04flag\x18\x01 \x01(\v2\x0e.hoist.v1.FlagR\x04flag\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12)\n" +
@@ -3206,7 +3215,9 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	" \x01(\tR\x06status\x12\x16\n" +
 	"\x06serves\x18\v \x01(\tR\x06serves\x12;\n" +
 	"\vserves_from\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"servesFrom\"\x99\x01\n" +
+	"servesFrom\x12\x1d\n" +
+	"\n" +
+	"managed_by\x18\x0f \x01(\tR\tmanagedBy\"\x99\x01\n" +
 	"\fFlagTimeline\x12\x16\n" +
 	"\x06serves\x18\x01 \x01(\tR\x06serves\x12!\n" +
 	"\fonly_variant\x18\x02 \x01(\tR\vonlyVariant\x124\n" +

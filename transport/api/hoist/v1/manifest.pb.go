@@ -207,8 +207,12 @@ type ManifestWarning struct {
 	// scheduled: a schedule that is not in the files overrides what they declare for the flag.
 	// scope: without a flag; the files change items that are outside the caller's scope.
 	// request: without a flag; an open change request or promotion would make items differ from the files.
-	Kind          string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
-	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	// ended: the files list a key whose end date has passed.
+	// dated: the files newly list a key without an end date, and its stored end date remains.
+	Kind    string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	// See Problem.informational.
+	Informational bool `protobuf:"varint,4,opt,name=informational,proto3" json:"informational,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -262,6 +266,13 @@ func (x *ManifestWarning) GetMessage() string {
 		return x.Message
 	}
 	return ""
+}
+
+func (x *ManifestWarning) GetInformational() bool {
+	if x != nil {
+		return x.Informational
+	}
+	return false
 }
 
 type ApplyRequest struct {
@@ -772,11 +783,12 @@ const file_hoist_v1_manifest_proto_rawDesc = "" +
 	"\x06object\x18\x02 \x01(\tR\x06object\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x14\n" +
 	"\x05lines\x18\x04 \x03(\tR\x05lines\x12\x16\n" +
-	"\x06merged\x18\x05 \x01(\fR\x06merged\"S\n" +
+	"\x06merged\x18\x05 \x01(\fR\x06merged\"y\n" +
 	"\x0fManifestWarning\x12\x12\n" +
 	"\x04flag\x18\x01 \x01(\tR\x04flag\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x18\n" +
-	"\amessage\x18\x03 \x01(\tR\amessage\"\x8c\x02\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\x12$\n" +
+	"\rinformational\x18\x04 \x01(\bR\rinformational\"\x8c\x02\n" +
 	"\fApplyRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12.\n" +
 	"\bmanifest\x18\x02 \x01(\v2\x12.hoist.v1.ManifestR\bmanifest\x12\x14\n" +

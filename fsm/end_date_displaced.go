@@ -27,10 +27,18 @@ func (d *definitions) versionsForRequests(kind model.ObjectKind, key string) []*
 	return d.versions(kind, key)
 }
 
+// keepsVersionsAfterEdits reports whether an item also keeps the versions that edits displace.
+func (r editRecorder) keepsVersionsAfterEdits(t *itemEdit) bool {
+	if r.state.version < stateversion.RequestVersions {
+		return false
+	}
+	return t.kind == model.ObjectFlag
+}
+
 // displacedVersions returns item.displaced for an edited item that now has the history kept.
 func (r editRecorder) displacedVersions(t *itemEdit, kept []*itemVersion) (displaced []*itemVersion) {
 	isExpired := func(v *itemVersion) bool { return isExpiry(v.Verb) }
-	keepsEdits := t.kind == model.ObjectFlag && r.state.version >= stateversion.RequestVersions
+	keepsEdits := r.keepsVersionsAfterEdits(t)
 	if !keepsEdits && len(t.before.displaced) == 0 && !isExpiry(t.verb) && !slices.ContainsFunc(t.before.versions, isExpired) {
 		return nil
 	}

@@ -2,6 +2,7 @@ package fsm_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -80,7 +81,9 @@ func TestMergedChange_AppliesItsEditOrConflicts(t *testing.T) {
 		"deletion of a killed":      {sale(), fsm.DeleteFlag{Key: "sale"}, nil, commands{fsm.Kill{Scope: dev, Key: "sale"}}, ""},
 		"reduction":                 {percentage(50), percentage(0), nil, commands{percentage(100)}, "ann=off bob=off"},
 		"reduction that now raises": {percentage(50), percentage(25), nil, commands{percentage(0)}, ""},
-		"short history":             {sale(), sale("r country DE on"), nil, manyWrites, ""},
+		"short history":             {sale(), sale("r country DE on"), nil, slices.Repeat(manyWrites, 12), ""},
+		"displaced versions":        {sale(), target(on, "acme"), nil, manyWrites, "acme=on"},
+		"displaced conflict":        {percentage(10), percentage(50), nil, append(commands{percentage(0)}, manyWrites...), ""},
 		"deleted and created":       {sale(), target(on, "acme"), nil, commands{fsm.DeleteFlag{Scope: dev, Key: "sale"}, sale()}, ""},
 		"no value is left":          {sale("r country DE,CH on"), sale("r country DE on"), sale("r country CH on"), nil, ""},
 	} {

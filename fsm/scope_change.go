@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // This file applies scopes to change requests and promotions: who may act on a request, and whose approvals count for which of its items.
@@ -133,13 +134,16 @@ func (ct *changeTransition) representsDependent(by model.Actor) bool {
 }
 
 // checkApproverScope rejects an eligible approver whose approval would count for no item of the request. The review of an emergency change
-// does not record its items, so it needs an approver whose scope covers that of the author.
+// needs an approver whose scope covers its flags, or else the scope of its author.
 func (ct *changeTransition) checkApproverScope() error {
 	if !ct.limitsApprovals(ct.actor()) || ct.approvesForEarlierRequest() {
 		return nil
 	}
 	a := ct.approverOf(ct.actor())
 	if ct.change.Kind == ChangeReview {
+		if ct.coversReviewedFlags(a) {
+			return nil
+		}
 		author := ct.draft.state.scopeFor(ct.change.Author, verbBreakGlass, ct.draft.env.key)
 		if a.scope.Covers(author) && slices.ContainsFunc(a.groups, func(s model.Selector) bool { return s.Covers(author) }) {
 			return nil
@@ -158,6 +162,29 @@ func (ct *changeTransition) checkApproverScope() error {
 	return ct.newError(model.KindDenied,
 		"%s is outside your scope as an approver (%s), as is the rest of the request; ask an approver of that team",
 		subjects[0].describe(), scope.String())
+}
+
+// coversReviewedFlags reports whether an approver covers every flag that an emergency change has written. A review does not record its
+// flags, so they are found in the histories. A flag whose history no longer reaches that far may have been written too.
+func (ct *changeTransition) coversReviewedFlags(a approverCoverage) bool {
+	if ct.draft.state.version < stateversion.TeamReviews {
+		return false
+	}
+	env, revision := ct.draft.before, ct.change.Base
+	hasFlag, coversAll := false, true
+	env.itemIndex(model.ObjectFlag).All(func(_ string, it *item, _ uint64) bool {
+		overrides, _ := env.overrideHistory.Get(it.Key)
+		isWritten := slices.ContainsFunc(it.versions, func(v *itemVersion) bool { return v.Revision == revision }) ||
+			slices.ContainsFunc(overrides, func(set *overrideSet) bool { return set.from == revision })
+		isUnknown := it.Created < revision && it.versions[0].Revision > revision ||
+			len(overrides) == maxVersions && overrides[0].from > revision
+		if isWritten || isUnknown {
+			hasFlag = hasFlag || isWritten
+			coversAll = coversAll && a.covers(scopeSubject{kind: model.ObjectFlag, key: it.Key, owner: it.owner()})
+		}
+		return true
+	})
+	return hasFlag && coversAll
 }
 
 // checkScopedApprovals returns an error unless each item has the required approvals from approvers who cover it, and, if the policy

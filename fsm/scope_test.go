@@ -305,7 +305,14 @@ func TestScope_SignInRolesDoNotMix(t *testing.T) {
 	require.NoError(t, emergency("pay"))
 	review := changeTransition(dev, n.devEnv().Changes()[0].ID, fsm.ChangeActionApprove)
 	require.Contains(t, n.requireDenied(n.createScopedToken("search", model.RoleApprover, "owner:search"), review), "this emergency change")
-	n.mustApplyAs(n.createScopedToken("payments", model.RoleApprover, "owner:payments"), review)
+	payments := n.createScopedToken("payments", model.RoleApprover, "owner:payments")
+	n.mustApplyAs(payments, review)
+
+	// The team of a flag also reviews the change of an operator who has no scope.
+	require.True(t, n.tryEmergencyChange(fsm.SetEnabled{Scope: dev, Key: "rank"}))
+	review = changeTransition(dev, n.devEnv().Changes()[0].ID, fsm.ChangeActionApprove)
+	n.requireDenied(payments, review)
+	n.mustApplyAs(n.createScopedToken("ranking", model.RoleApprover, "owner:search"), review)
 	requireSameStateAfterReload(t, n)
 }
 

@@ -161,4 +161,5 @@ const (
 
 	RequestVersions    = 9 // a flag keeps the evicted versions that an open request needs, whichever writes have displaced them
 	EmergencyNarrowing = 9 // in an emergency change, a rule can lose users who then get the same variant or the off variant
+	TeamReviews        = 9 // an approver whose scope covers the flags of an emergency change can close its review
 )

@@ -32,7 +32,7 @@ export GOFLAGS := $(SHARED_FLAGS) $(filter-out $(SHARED_FLAGS),$(shell $(GO) env
 
 ##@ Build and run
 
-COMMON_TARGETS = help-all|build|demo|check|fmt|lint|test|test-long|generate|conformance|web|checkweb
+COMMON_TARGETS = help-all|build|demo|check|fmt|lint|test|test-long|generate|conformance|web|checkweb|docs
 LIST_TARGET    = {printf "  %-18s %s\n", $$1, $$2}
 help:
 	@awk -F ':.*## ' '/^($(COMMON_TARGETS)):.*## / $(LIST_TARGET)' $(MAKEFILE_LIST)
@@ -351,6 +351,17 @@ checkweb: package-node package-browser $(PYTHON_TOOLS) $(if $(shell command -v m
 screenshots: build web/app/node_modules/.package-lock.json ## Regenerate the screenshots of the README and the manual (needs Node and Chromium)
 	mkdir -p docs/pictures
 	cd web/app && PICTURES=../../docs/pictures node --test browser/screenshots.test.mjs
+
+##@ Manual
+
+MDBOOK = bin/mdbook-0.5.2
+$(MDBOOK):
+	micromamba create -q -y -p $(abspath $@) -c conda-forge mdbook=$(@:bin/mdbook-%=%) || { rm -rf $@; exit 1; }
+
+.PHONY: docs
+docs: $(MDBOOK) tools/docs/node_modules/.package-lock.json ## Build the manual as a searchable site in bin/site, and check its links (needs Node and micromamba)
+	node tools/docs/build.mjs $(MDBOOK)/bin/mdbook
+	node --test-reporter=spec tools/docs/site.test.mjs
 
 ##@ Compatibility
 

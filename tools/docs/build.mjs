@@ -19,7 +19,11 @@ const read = (file) => fs.readFileSync(file, 'utf8');
 const sitePath = (file) => renamed[file] ?? file.replace(/^docs\//, '').toLowerCase();
 /** @param {string} folder */
 const listPages = (folder) =>
-  fs.readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.md')).map((name) => `${folder}/${name}`).sort();
+  fs
+    .readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.md'))
+    .map((name) => `${folder}/${name}`)
+    .sort();
 
 const pages = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', ...listPages('docs')];
 /** @type {string[]} */

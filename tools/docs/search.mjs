@@ -53,8 +53,7 @@ function weighPage(url) {
  */
 export function search(index, question) {
   /** @type {(term: string, extra?: import('minisearch').SearchOptions) => import('minisearch').SearchResult[]} */
-  const lookUp = (term, extra) =>
-    index.search(term, { tokenize: (stem) => [stem], bm25: { k: 2, b: 0.5, d: 0 }, ...extra });
+  const lookUp = (term, extra) => index.search(term, { tokenize: (stem) => [stem], bm25: { k: 2, b: 0.5, d: 0 }, ...extra });
   const results = new Map();
   const terms = findTerms(question);
   const words = new Set(terms.length > 0 ? terms : findTerms('introduction')); // "What is hoist?" has only stop words

@@ -58,6 +58,21 @@ func (s *State) ApprovalLapsed(e *Environment, c *Change, a ChangeApproval) bool
 	return c.Open() && !s.trialTransition(e, c, model.Actor{Kind: model.ActorSystem}, c.StartTime()).approvalValid(a)
 }
 
+// CheckReviewer returns an error if an actor may not approve or reject a request, whatever its status. Otherwise it reports whether the
+// actor's approval already counts.
+func (s *State) CheckReviewer(e *Environment, c *Change, by model.Actor) (approved bool, err error) {
+	ct := s.trialTransition(e, c, by, 0)
+	ct.action = ChangeActionApprove
+	ct.command = TransitionChange{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, ID: c.ID, Move: ct.action}
+	if err := Can(s, by, ct.command.Verb(), ct.command.target()); err != nil {
+		return false, err
+	}
+	if err := ct.checkApprover(); err != nil {
+		return false, err
+	}
+	return ct.hasApproved(), nil
+}
+
 // MissingTeams returns the sorted owners of the flags whose teams must still approve a request under team approval.
 func (s *State) MissingTeams(e *Environment, c *Change) []string {
 	if !c.Open() || c.Kind == ChangeReview || !e.needsTeamApproval() {

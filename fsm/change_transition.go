@@ -270,17 +270,12 @@ func (ct *changeTransition) approve(c TransitionChange) error {
 	if err := ct.checkApprover(); err != nil {
 		return err
 	}
-	same := func(a ChangeApproval) bool {
-		return a.Hash == ct.change.Hash && ct.draft.state.sameApprover(a.By, ct.actor())
-	}
-	if slices.ContainsFunc(ct.change.Approvals, func(a ChangeApproval) bool {
-		return same(a) && ct.approvalValid(a) && (a.By == ct.actor() || !ct.limitsApprovals(a.By, ct.actor()))
-	}) {
+	if ct.hasApproved() {
 		ct.noop = true
 		return nil
 	}
 	// drop an earlier approval by the same approver that is no longer valid
-	ct.change.Approvals = slices.DeleteFunc(slices.Clone(ct.change.Approvals), same)
+	ct.change.Approvals = slices.DeleteFunc(slices.Clone(ct.change.Approvals), ct.isOwnApproval)
 	ct.addApprovedEffect()
 	ct.change.Approvals = append(slices.Clip(ct.change.Approvals), ChangeApproval{
 		By:      ct.actor(),
@@ -292,6 +287,18 @@ func (ct *changeTransition) approve(c TransitionChange) error {
 		ct.markApproved()
 	}
 	return nil
+}
+
+// isOwnApproval reports whether an approval is the actor's, and is of the current diff.
+func (ct *changeTransition) isOwnApproval(a ChangeApproval) bool {
+	return a.Hash == ct.change.Hash && ct.draft.state.sameApprover(a.By, ct.actor())
+}
+
+// hasApproved reports whether another approval by the actor would change nothing.
+func (ct *changeTransition) hasApproved() bool {
+	return slices.ContainsFunc(ct.change.Approvals, func(a ChangeApproval) bool {
+		return ct.isOwnApproval(a) && ct.approvalValid(a) && (a.By == ct.actor() || !ct.limitsApprovals(a.By, ct.actor()))
+	})
 }
 
 // isAuthor reports whether the actor opened the change request or edited it. Before state version 5, only the last editor is known. The

@@ -108,7 +108,7 @@ func encodeChange(v *operations.ChangeView, detail bool) *hoistv1.Change {
 	}
 	m := wire.EncodeChange(v.Environment, v.Change, detail)
 	m.Allowed, m.Blockers, m.CauseDetail = v.AllowedActions(), v.Blockers(), v.CauseDetail()
-	m.NeedsOperator = v.NeedsOperator()
+	m.NeedsOperator, m.ReviewPermission = v.NeedsOperator(), v.ReviewPermission()
 	if detail {
 		m.DiffHash = v.ReviewHash()
 	}

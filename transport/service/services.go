@@ -132,7 +132,7 @@ func (s *Services) Connect(common ...connect.HandlerOption) []Mounted {
 		newMounted(hoistv1connect.NewPromotionServiceHandler(promotionService{h, ops.Changes}, common...)),
 		newMounted(hoistv1connect.NewScheduleServiceHandler(scheduleService{h, ops.Schedules}, common...)),
 		newMounted(hoistv1connect.NewTokenServiceHandler(tokenService{
-			h, ops.Tokens, ops.Triggers, TokenFeed{s.cfg.Auth, s.cfg.Source, s.cfg.Streams}, s.cfg.TokenUse,
+			h, ops.Tokens, ops.Triggers, TokenFeed{s.cfg.Auth, s.cfg.Source, s.cfg.Streams}, s.cfg.TokenUse, s.cfg.Admin,
 		}, common...)).
 			withStreams(hoistv1connect.TokenServiceFollowProcedure),
 		newMounted(hoistv1connect.NewSessionServiceHandler(s.Sessions(), common...)),

@@ -31,6 +31,7 @@ type tokenService struct {
 	triggers operations.Triggers
 	feed     TokenFeed
 	use      *tokenuse.Tracker // may be nil
+	cluster  ClusterAdmin      // may be nil
 }
 
 // Bootstrap creates the first token. It accepts only local callers, because otherwise the first client to reach a new cluster would own it.

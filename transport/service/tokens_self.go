@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"slices"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -28,7 +29,16 @@ func (s tokenService) Self(ctx context.Context, _ *hoistv1.SelfRequest) (*hoistv
 	out.Verbs = permittedVerbs(caller, "", func(r model.Reach) bool {
 		return r == model.ReachMember || r == model.ReachTenant || r == model.ReachCluster
 	})
+	mayKill := func(e *hoistv1.EnvironmentRights) bool { return slices.Contains(e.GetVerbs(), fsm.Kill{}.Verb()) }
+	if monitor, ok := s.cluster.(serverMonitor); ok && slices.ContainsFunc(out.GetEnvironments(), mayKill) {
+		out.UnreachableServers = uint32(monitor.UnreachableServers())
+	}
 	return out, nil
+}
+
+// serverMonitor is a ClusterAdmin that knows the health of the other servers without querying them.
+type serverMonitor interface {
+	UnreachableServers() int
 }
 
 // permittedVerbs returns the verbs that the caller may use, among those whose scope passes reaches. It uses the same check as real

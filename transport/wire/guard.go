@@ -61,6 +61,7 @@ func EncodeChangeGuard(env *fsm.Environment, c *fsm.Change) *hoistv1.ChangeGuard
 			Template: g.Template,
 			Id:       g.ID,
 			Status:   string(g.Status),
+			Outcome:  sentence.GuardOutcome(g),
 		}
 	}
 	if c.Guard == nil {

@@ -26,6 +26,7 @@ type Row struct {
 
 	claim  *claim            // what the strings are rendered from; nil for a row about tokens or renamed variants
 	fields []valuediff.Field // of the claim; the strings may name only the first
+	action action
 }
 
 // sameOutcome reports whether two rows give the same result to the same users.
@@ -74,6 +75,7 @@ func (d *difference) rowOf(c *claim) Row {
 	unless := exceptionsText(c.unless) + d.switchedExceptionsText(c) + d.keylessText(c)
 	r.Sentence = upperFirst(d.predicateText(c, users, r)) + users.proviso + unless + ifTrue(isReassigned, "; users are assigned anew") + "."
 	r.After += ifTrue(isReassigned, ", assigned anew") + unless
+	r.action = d.actionOf(c, users, unless)
 	if d.created {
 		r.Before = "no flag"
 	}

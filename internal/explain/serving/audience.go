@@ -17,12 +17,13 @@ const (
 
 // audience is the users who get a feature from a flag: true from a boolean flag, and otherwise any variant but the off variant.
 type audience struct {
-	groups     []string         // the users of the rules that serve a feature
+	rules      int              // the number of rules that users can reach
+	fallback   *evaluator.Serve // what the users get who match none of them
+	groups     []string         // the users of the rules that serve a feature; "" for those without a short name
 	others     int              // the weight of all other users who get a feature
 	exceptions []string         // the users whom a rule withholds the feature from, although a later rule or the default serves it
 	requires   []string         // the prerequisites that only some users meet
 	unmet      string           // a prerequisite that no user meets
-	split      *evaluator.Split // the split that decides for all users, if there is one
 	served     []string         // every variant that some user may get, in the order of the rules
 }
 
@@ -66,21 +67,19 @@ func targetedAudience(f *evaluator.Flag) *audience {
 			fallback = &r.Then
 			break
 		}
-		switch {
+		switch a.rules++; {
 		case with > 0:
 			a.groups, a.exceptions, withheld = append(a.groups, partOf(with, groupName(r))), append(a.exceptions, withheld...), nil
 		case without > 0 && len(a.groups) > 0: // some of them may have matched an earlier rule
-			withheld = append(withheld, someOf(groupName(r)))
+			withheld = append(withheld, "")
 		case without > 0:
 			withheld = append(withheld, partOf(without, groupName(r)))
 		}
 		if with > 0 && without > 0 {
-			divided = append(divided, someOf(groupName(r)))
+			divided = append(divided, "")
 		}
 	}
-	if len(f.Rules) == 0 && fallback != nil {
-		a.split = fallback.Split
-	}
+	a.fallback = fallback
 	if a.others, _ = a.weigh(f, fallback); a.others > 0 {
 		a.exceptions = append(a.exceptions, withheld...)
 	}
@@ -136,29 +135,56 @@ func percentText(weight int) string {
 }
 
 func partOf(weight int, group string) string {
-	if weight == allUsers {
+	if weight == allUsers || group == "" {
 		return group
 	}
 	return percentText(weight) + " of " + group
 }
 
-// users words a non-empty audience, such as "staff and 10 %, except country DE".
+// isSimple reports whether at most one condition with a short name decides who gets a feature.
+func (a *audience) isSimple() bool {
+	names := slices.Concat(a.groups, a.exceptions)
+	return len(names) <= 1 && !slices.Contains(names, "")
+}
+
+// users words a simple audience that is not empty, such as "staff and 10 %".
 func (a *audience) users() string {
-	text := "everyone"
-	if a.others < allUsers {
-		parts := limitGroups(distinctGroups(a.groups))
-		if a.others > 0 {
-			parts = append(parts, percentText(a.others))
-		}
-		text = join(parts, "and")
+	parts := slices.Clone(a.groups)
+	if a.others == allUsers {
+		parts = []string{"everyone"}
+	} else if a.others > 0 {
+		parts = append(parts, percentText(a.others))
 	}
-	if len(a.requires) > 0 {
-		text += " with " + join(limitGroups(a.requires), "and")
-	}
+	text := join(parts, "and") + a.prerequisitesText()
 	if len(a.exceptions) > 0 {
-		text += " except " + join(limitGroups(distinctGroups(a.exceptions)), "and")
+		text += " except " + a.exceptions[0]
 	}
 	return text
+}
+
+func (a *audience) prerequisitesText() string {
+	if len(a.requires) == 0 {
+		return ""
+	}
+	return " with " + join(limitGroups(a.requires), "and")
+}
+
+// outline counts the rules, and adds the default if it serves a feature, as in "2 rules, 50 %".
+func (a *audience) outline(f *evaluator.Flag) string {
+	var parts []string
+	if a.rules > 0 {
+		parts = append(parts, counted(a.rules, "rule"))
+	}
+	switch {
+	case a.others == 0:
+	case f.Type == evaluator.TypeBoolean || f.Off == model.ConfigStable:
+		parts = append(parts, percentText(a.others))
+	case a.fallback.Split != nil:
+		parts = append(parts, splitText(a.fallback.Split))
+	default:
+		parts = append(parts, "otherwise "+a.fallback.Variant)
+	}
+	return strings.Join(parts, ", ") + a.prerequisitesText()
 }
 
 // phrase words the audience of a flag. Unless the flag is boolean, it names the variants too.
@@ -168,6 +194,8 @@ func (a *audience) phrase(f *evaluator.Flag) string {
 	switch {
 	case a.isEmpty() && (isBoolean || a.served[0] == ""):
 		text = "Nobody"
+	case isBoolean && !a.isSimple():
+		text = a.outline(f)
 	case isBoolean:
 		text = capitalize(a.users())
 	case len(a.served) == 1:
@@ -177,10 +205,10 @@ func (a *audience) phrase(f *evaluator.Flag) string {
 		if len(features) == 0 {
 			return "Nobody"
 		}
-		if len(features) > 1 && a.split != nil && len(a.requires) == 0 {
-			return splitText(a.split)
+		if len(features) > 1 || !a.isSimple() {
+			return a.outline(f)
 		}
-		text = join(limitGroups(features), "or") + " for " + a.users()
+		text = features[0] + " for " + a.users()
 	}
 	if a.unmet != "" {
 		text += " (needs " + a.unmet + ")"
@@ -207,20 +235,12 @@ func (a *audience) configPhrase(f *evaluator.Flag) string {
 		return stable
 	case len(a.served) == 1:
 		return candidate
+	case !a.isSimple():
+		return "New value: " + a.outline(f)
 	case candidate == stable:
 		return "New value for " + a.users()
 	}
 	return candidate + " for " + a.users() + ", otherwise " + stable
-}
-
-// distinctGroups returns names without repetitions, which rules with similar conditions produce.
-func distinctGroups(names []string) []string {
-	seen := map[string]bool{}
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		isRepeated := seen[name]
-		seen[name] = true
-		return isRepeated
-	})
 }
 
 // limitGroups returns a copy of names in which a count replaces all but the first of a long list.

@@ -14,68 +14,37 @@ const (
 	maxNamedValues = 3
 )
 
-// groupName names the users of a rule by its listed users, its segments or its condition. A rule's ID means nothing to most readers.
+// groupName names the users of a rule with one simple condition, and returns "" for any other rule.
 func groupName(r *evaluator.Rule) string {
-	if len(r.If) == 0 {
-		return "all users"
+	if len(r.If) != 1 {
+		return ""
 	}
-	first, isOnly := r.If[0], len(r.If) == 1
-	isList := listsValues(first)
-	switch {
-	case isOnly && isList && first.Operator == evaluator.OpSegment:
-		return join(limitGroups(valueTexts(first.Values)), "and")
-	case isOnly && isList && first.Operator == evaluator.OpIn && first.Attribute == "targetingKey":
-		if len(first.Values) == 1 {
-			return "user " + valueText(&first.Values[0])
-		}
-		return strconv.Itoa(len(first.Values)) + " users"
-	case isOnly && isList && first.Operator == evaluator.OpShare:
-		return percentText(int(evaluator.SelectedFraction(r.If)))
-	case isOnly:
-		return clauseName(first, isList)
-	case isList && (first.Operator == evaluator.OpIn || first.Operator == evaluator.OpSegment):
-		if second := r.If[1]; len(r.If) == 2 && second.Operator == evaluator.OpIn && listsValues(second) {
-			return clauseName(first, true) + " with " + clauseName(second, true)
-		}
-		return someOf(clauseName(first, isList))
-	}
-	return selectedUsers(first)
-}
-
-func someOf(group string) string {
-	if strings.HasPrefix(group, "some ") {
-		return group
-	}
-	return "some of " + group
-}
-
-// selectedUsers names the users of a condition that is too long to quote.
-func selectedUsers(first evaluator.Clause) string {
-	if first.Attribute == "" || first.Operator == evaluator.OpShare {
-		return "some users"
-	}
-	return "some users by " + shorten(first.Attribute)
-}
-
-// listsValues reports whether a clause matches exactly the values that it lists.
-func listsValues(c evaluator.Clause) bool {
-	return !c.Negate && !c.IfMissing && c.As == "" && len(c.Values) > 0
-}
-
-func clauseName(c evaluator.Clause, isList bool) string {
-	switch {
+	c := r.If[0]
+	switch isList := listsValues(c); {
 	case isList && c.Operator == evaluator.OpSegment:
 		return join(limitGroups(valueTexts(c.Values)), "and")
+	case isList && c.Operator == evaluator.OpIn && c.Attribute == "targetingKey":
+		if len(c.Values) == 1 {
+			return "user " + valueText(&c.Values[0])
+		}
+		return counted(len(c.Values), "user")
 	case isList && c.Operator == evaluator.OpIn:
 		return shorten(c.Attribute) + " " + join(limitGroups(valueTexts(c.Values)), "or")
+	case isList && c.Operator == evaluator.OpShare:
+		return percentText(int(evaluator.SelectedFraction(r.If)))
 	case c.Attribute == "" || c.Operator == evaluator.OpPrerequisite || c.Operator == evaluator.OpShare:
-		return selectedUsers(c)
+		return ""
 	}
 	c.IgnoreCase = false // too much detail for a list
 	if condition := effect.Condition(c, maxNamedValues); strings.HasPrefix(condition, c.Attribute) && len(condition) <= 2*maxNameRunes {
 		return "users whose " + condition
 	}
-	return selectedUsers(c)
+	return ""
+}
+
+// listsValues reports whether a clause matches exactly the values that it lists.
+func listsValues(c evaluator.Clause) bool {
+	return !c.Negate && !c.IfMissing && c.As == "" && len(c.Values) > 0
 }
 
 // valueTexts returns one text for each value, and leaves those empty that limitGroups only counts.

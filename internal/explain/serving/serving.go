@@ -1,4 +1,4 @@
-// Package serving sums up in one phrase what a flag serves now, such as "Staff and 10 %". Lists show the phrase for thousands of flags, so
+// Package serving sums up in one phrase what a flag serves now, such as "2 rules, 50 %". Lists show the phrase for thousands of flags, so
 // it is read from the definition and its overrides, and no evaluation is run. Only a launch date comes from the flag's timeline.
 package serving
 
@@ -142,15 +142,10 @@ func (s *Summarizer) prerequisite(key string) *audience {
 	return s.prerequisites[key]
 }
 
-// valueText returns a value as JSON, except that a plain string has no quotes, and that an object or a list is only measured.
+// valueText returns the beginning of a value as JSON, except that a plain string has no quotes.
 func valueText(v *evaluator.Value) string {
-	switch {
-	case v == nil:
+	if v == nil {
 		return "default in code"
-	case v.Kind() == evaluator.KindObject:
-		return counted(len(v.Fields()), "field")
-	case v.Kind() == evaluator.KindList:
-		return counted(len(v.Elems()), "item")
 	}
 	text := string(v.AppendJSON(nil))
 	if plain := v.AsString(); v.Kind() == evaluator.KindString && strings.TrimSpace(plain) != "" && `"`+plain+`"` == text {

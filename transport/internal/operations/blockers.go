@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
@@ -56,6 +57,19 @@ func (v *ChangeView) MissingTeams() []string {
 // NeedsOperator reports whether the request has a proposed unkill that waits for an operator.
 func (v *ChangeView) NeedsOperator() bool {
 	return v.State.NeedsOperator(v.Environment, v.Change, model.Actor{Kind: model.ActorSystem})
+}
+
+// ReviewPermission returns whether the caller may review the request. It returns nil if the status allows no approval, and for the
+// response to a write, which a retry must repeat.
+func (v *ChangeView) ReviewPermission() *hoistv1.ReviewPermission {
+	if v.receipt != nil || !slices.Contains(v.Change.Allowed(), fsm.ChangeActionApprove) {
+		return nil
+	}
+	approved, err := v.State.CheckReviewer(v.Environment, v.Change, v.caller.Actor)
+	if err != nil {
+		return &hoistv1.ReviewPermission{Denial: problem.FromError(apierror.From(err)).Encode()}
+	}
+	return &hoistv1.ReviewPermission{Allowed: true, Approved: approved}
 }
 
 // allBlockers is State.Blockers, including the leader's check of the plan and the schemas of values. The request's own values were

@@ -57,36 +57,37 @@ func TestFlagEncoder_SumsUpDefinition(t *testing.T) {
 		{boolean + serving("", on), "Nobody"},
 		{boolean + `"archived":true,` + serving("", on), "Archived"},
 		{boolean + enabled + serving(rule("r", staff, on), tenth), "Staff and 10 %"},
+		{boolean + enabled + serving(rule("1", staff, on)+rule("2", pro, off), tenth), "2 rules, 10 %"},
 		{boolean + enabled + serving(rule("r", staff, on), on), "Everyone"},
 		{boolean + enabled + serving(rule("r", staff, off), off), "Nobody"},
 		{boolean + enabled + serving(rule("r", staff, off), on), "Everyone except staff"},
-		{boolean + enabled + serving(rule("r", staff, tenth), on), "Everyone except some of staff"},
+		{boolean + enabled + serving(rule("r", staff, tenth), on), "1 rule, 100 %"},
 		{
 			boolean + enabled + serving(rule("not-segment-staff", `{"operator":"segment","negate":true,"values":["staff"]},`+pro, off), on),
-			"Everyone except some users",
+			"1 rule, 100 %",
 		},
 		{boolean + enabled + serving(rule("plan-pro", pro, tenth), off), "10 % of plan pro"},
 		{boolean + enabled + serving(rule("employees", email, on), off), "Users whose email ends with @a.io"},
-		{boolean + enabled + serving(rule("targets-on", acme, on)+rule("c", pro, on), off), "User acme and plan pro"},
-		{boolean + enabled + serving(rule("r0", staff+","+pro, on), off), "Staff with plan pro"},
-		{boolean + enabled + serving(rule("r0", email+","+pro, on)+rule("r1", email+","+staff, on), off), "Some users by email"},
+		{boolean + enabled + serving(rule("targets-on", acme, on)+rule("c", pro, on), off), "2 rules"},
+		{boolean + enabled + serving(rule("r0", staff+","+pro, on), off), "1 rule"},
+		{boolean + enabled + serving(rule("r0", email+","+pro, on)+rule("r1", email+","+staff, on), off), "2 rules"},
 		{boolean + enabled + serving(rule("rule-1", email, on), off), "Users whose email ends with @a.io"},
 		{boolean + enabled + serving(rule("targets-on", acme, on), off), "User acme"},
 		{boolean + enabled + serving(rule("1", pro, off)+rule("2", pro, on), off), "Nobody"},
 		{boolean + enabled + serving(rule("1", "", off), on), "Nobody"},
 		{boolean + enabled + serving(rule("1", staff, on)+rule("2", pro, on)+rule("3", acme, on)+rule("4", email, on), off),
-			"Staff, plan pro and 2 more"},
+			"4 rules"},
 		{boolean + enabled + requiring("all") + serving("", on), "Everyone"},
 		{boolean + enabled + requiring("some") + serving("", on), "Everyone with some"},
 		{boolean + enabled + requiring("none") + serving("", on), "Nobody (needs none)"},
 		{boolean + enabled + requiring("dead") + serving("", on), "Nobody (needs dead)"},
 		{colours + serving("", `{"variant":"red"}`), "grey for everyone"},
 		{colours + enabled + serving(rule("r", staff, `{"variant":"red"}`), `{"variant":"grey"}`), "red for staff"},
-		{colours + enabled + serving(rule("r", staff, `{"variant":"red"}`), `{"variant":"blue"}`), "red or blue for everyone"},
+		{colours + enabled + serving(rule("r", staff, `{"variant":"red"}`), `{"variant":"blue"}`), "1 rule, otherwise blue"},
 		{colours + enabled + serving("", `{"split":{"weights":[{"variant":"red","weight":25000},{"variant":"blue","weight":75000}]}}`),
 			"25 % red and 75 % blue"},
 		{`"kind":"config","type":"string","value":"15s"`, "15s"},
-		{`"kind":"config","type":"object","value":{"rows":5,"format":"csv"}`, "2 fields"},
+		{`"kind":"config","type":"object","value":{"rows":5,"format":"csv"}`, `{"format":"csv","rows":5}`},
 	} {
 		key := fmt.Sprint("f", i)
 		f.putFlags(dev, decodeFlag(t, `{"key":"`+key+`",`+c.fields+`}`))
@@ -190,5 +191,36 @@ func TestChangeView_ListsOnlyActionsOfStateVersion(t *testing.T) {
 		require.Contains(t, allowed, "cancel")
 		require.Equal(t, version == 7, slices.Contains(allowed, "reject"), version)
 		require.Equal(t, version == 7, slices.Contains(allowed, "request-changes"), version)
+	}
+}
+
+func TestChangeView_ReviewPermissionMatchesApproval(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	author := f.callerWithGrant(model.Grant{Owner: "ann", Role: model.RoleApprover})
+	f.putFlags(dev, booleanFlag(t, "pay"))
+	id := f.accepted(f.Changes.ProposeToggle(t.Context(), f.request(author), dev, "pay", "")).GetChangeId()
+	for _, c := range []struct {
+		grant   model.Grant
+		allowed bool
+	}{
+		{model.Grant{Owner: "ann", Role: model.RoleAdmin}, false},
+		{model.Grant{Owner: "ed", Role: model.RoleEditor}, false},
+		{model.Grant{Owner: "sue", Role: model.RoleApprover, Scope: model.Selector{"key:search*"}}, false},
+		{model.Grant{Owner: "bob", Role: model.RoleApprover}, true},
+	} {
+		caller := f.callerWithGrant(c.grant)
+		permission := func() *hoistv1.ReviewPermission {
+			view, err := f.Changes.View(caller, id, operations.FindChange, nil)
+			require.NoError(t, err)
+			return view.ReviewPermission()
+		}
+		require.Equal(t, c.allowed, permission().GetAllowed(), c.grant.Owner)
+		require.Equal(t, c.allowed, permission().GetDenial() == nil, c.grant.Owner)
+		require.False(t, permission().GetApproved())
+		approve := fsm.TransitionChange{ID: id, Move: fsm.ChangeActionApprove}
+		_, err := f.Changes.Move(t.Context(), f.request(caller), operations.FindChange, approve)
+		require.Equal(t, c.allowed, err == nil, err)
+		require.Equal(t, c.allowed, permission().GetApproved(), c.grant.Owner)
 	}
 }

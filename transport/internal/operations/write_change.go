@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -19,7 +20,7 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 	}
 	isDirect := isScheduledWrite(cmd, req.Options)
 	if isDirect {
-		title = scheduledWriteTitle(cmd, req.Options.GetComment())
+		title = scheduledWriteTitle(cmd, cmp.Or(req.Options.GetScheduledTitle(), req.Options.GetComment()))
 	}
 	if title == "" && id == "" {
 		return cmd, nil

@@ -279,3 +279,11 @@ func TestWriteAsChange_StoresNamedPathsOnceClusterSupportsThem(t *testing.T) {
 		require.Equal(t, want, f.storedChange(id).Named)
 	}
 }
+
+func TestScheduledWrite_KeepsTitleAndReasonApart(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	options := &writeOptions{StartAt: "2099-01-01T00:00:00Z", ScheduledTitle: "Create pay", Comment: "Sales asked"}
+	c := f.viewChange(f.mustPut(dev, booleanFlag(t, "pay"), options).GetChangeId(), nil).Change
+	require.Equal(t, []any{"Create pay", "Sales asked", true}, []any{c.Title, c.Notes, c.Direct})
+}

@@ -48,6 +48,16 @@ func (m membership) Status() service.ClusterStatus {
 	return status
 }
 
+// UnreachableServers counts the servers that failed their last health checks. Any tenant can cause the call, so it polls no peer.
+func (m membership) UnreachableServers() (count int) {
+	for _, member := range m.node.Status().Members {
+		if member.Role != "gossip-only" && member.Health != "alive" {
+			count++
+		}
+	}
+	return count
+}
+
 func (m membership) Join(ctx context.Context, addrs []string) error { return m.node.Join(ctx, addrs) }
 
 func (m membership) Remove(ctx context.Context, id string, force bool) error {

@@ -79,9 +79,11 @@ type Change struct {
 	// The warnings as data, in the same order.
 	WarningDetails []*Problem `protobuf:"bytes,41,rep,name=warning_details,json=warningDetails,proto3" json:"warning_details,omitempty"`
 	// The cause of a failed request as data.
-	CauseDetail   *Problem `protobuf:"bytes,42,opt,name=cause_detail,json=causeDetail,proto3" json:"cause_detail,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	CauseDetail *Problem `protobuf:"bytes,42,opt,name=cause_detail,json=causeDetail,proto3" json:"cause_detail,omitempty"`
+	// Whether the caller may review it. Only reads set it, and only while its status allows an approval.
+	ReviewPermission *ReviewPermission `protobuf:"bytes,43,opt,name=review_permission,json=reviewPermission,proto3" json:"review_permission,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Change) Reset() {
@@ -359,6 +361,76 @@ func (x *Change) GetCauseDetail() *Problem {
 	return nil
 }
 
+func (x *Change) GetReviewPermission() *ReviewPermission {
+	if x != nil {
+		return x.ReviewPermission
+	}
+	return nil
+}
+
+// ReviewPermission states whether the caller may approve or reject a change request or a promotion.
+type ReviewPermission struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Allowed bool                   `protobuf:"varint,1,opt,name=allowed,proto3" json:"allowed,omitempty"`
+	// Unless allowed: the error that an approval would return.
+	Denial *Problem `protobuf:"bytes,2,opt,name=denial,proto3" json:"denial,omitempty"`
+	// The caller's approval already counts, so another one would change nothing.
+	Approved      bool `protobuf:"varint,3,opt,name=approved,proto3" json:"approved,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReviewPermission) Reset() {
+	*x = ReviewPermission{}
+	mi := &file_hoist_v1_change_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReviewPermission) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReviewPermission) ProtoMessage() {}
+
+func (x *ReviewPermission) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_change_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReviewPermission.ProtoReflect.Descriptor instead.
+func (*ReviewPermission) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ReviewPermission) GetAllowed() bool {
+	if x != nil {
+		return x.Allowed
+	}
+	return false
+}
+
+func (x *ReviewPermission) GetDenial() *Problem {
+	if x != nil {
+		return x.Denial
+	}
+	return nil
+}
+
+func (x *ReviewPermission) GetApproved() bool {
+	if x != nil {
+		return x.Approved
+	}
+	return false
+}
+
 // ChangeGuard is the guard of a change request or a promotion.
 type ChangeGuard struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -367,15 +439,17 @@ type ChangeGuard struct {
 	// Empty: the policy's guard template, or else the default template.
 	Template string `protobuf:"bytes,2,opt,name=template,proto3" json:"template,omitempty"`
 	// ID and status of the guard, once it has started.
-	Id            string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
-	Status        string `protobuf:"bytes,4,opt,name=status,proto3" json:"status,omitempty"`
+	Id     string `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	Status string `protobuf:"bytes,4,opt,name=status,proto3" json:"status,omitempty"`
+	// As in Guard.outcome, once it has started.
+	Outcome       string `protobuf:"bytes,5,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ChangeGuard) Reset() {
 	*x = ChangeGuard{}
-	mi := &file_hoist_v1_change_proto_msgTypes[1]
+	mi := &file_hoist_v1_change_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -387,7 +461,7 @@ func (x *ChangeGuard) String() string {
 func (*ChangeGuard) ProtoMessage() {}
 
 func (x *ChangeGuard) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[1]
+	mi := &file_hoist_v1_change_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -400,7 +474,7 @@ func (x *ChangeGuard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeGuard.ProtoReflect.Descriptor instead.
 func (*ChangeGuard) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{1}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ChangeGuard) GetDuration() string {
@@ -431,6 +505,13 @@ func (x *ChangeGuard) GetStatus() string {
 	return ""
 }
 
+func (x *ChangeGuard) GetOutcome() string {
+	if x != nil {
+		return x.Outcome
+	}
+	return ""
+}
+
 // ChangeBlocker is one reason why a change request or a promotion cannot be applied.
 type ChangeBlocker struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -445,7 +526,7 @@ type ChangeBlocker struct {
 
 func (x *ChangeBlocker) Reset() {
 	*x = ChangeBlocker{}
-	mi := &file_hoist_v1_change_proto_msgTypes[2]
+	mi := &file_hoist_v1_change_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -457,7 +538,7 @@ func (x *ChangeBlocker) String() string {
 func (*ChangeBlocker) ProtoMessage() {}
 
 func (x *ChangeBlocker) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[2]
+	mi := &file_hoist_v1_change_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -470,7 +551,7 @@ func (x *ChangeBlocker) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeBlocker.ProtoReflect.Descriptor instead.
 func (*ChangeBlocker) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{2}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ChangeBlocker) GetCode() string {
@@ -531,7 +612,7 @@ type ChangedItem struct {
 
 func (x *ChangedItem) Reset() {
 	*x = ChangedItem{}
-	mi := &file_hoist_v1_change_proto_msgTypes[3]
+	mi := &file_hoist_v1_change_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -543,7 +624,7 @@ func (x *ChangedItem) String() string {
 func (*ChangedItem) ProtoMessage() {}
 
 func (x *ChangedItem) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[3]
+	mi := &file_hoist_v1_change_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -556,7 +637,7 @@ func (x *ChangedItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangedItem.ProtoReflect.Descriptor instead.
 func (*ChangedItem) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{3}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ChangedItem) GetKind() string {
@@ -673,7 +754,7 @@ type ItemWrite struct {
 
 func (x *ItemWrite) Reset() {
 	*x = ItemWrite{}
-	mi := &file_hoist_v1_change_proto_msgTypes[4]
+	mi := &file_hoist_v1_change_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -685,7 +766,7 @@ func (x *ItemWrite) String() string {
 func (*ItemWrite) ProtoMessage() {}
 
 func (x *ItemWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[4]
+	mi := &file_hoist_v1_change_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -698,7 +779,7 @@ func (x *ItemWrite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemWrite.ProtoReflect.Descriptor instead.
 func (*ItemWrite) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{4}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ItemWrite) GetEnvironment() string {
@@ -750,7 +831,7 @@ type ChangedDetail struct {
 
 func (x *ChangedDetail) Reset() {
 	*x = ChangedDetail{}
-	mi := &file_hoist_v1_change_proto_msgTypes[5]
+	mi := &file_hoist_v1_change_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -762,7 +843,7 @@ func (x *ChangedDetail) String() string {
 func (*ChangedDetail) ProtoMessage() {}
 
 func (x *ChangedDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[5]
+	mi := &file_hoist_v1_change_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -775,7 +856,7 @@ func (x *ChangedDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangedDetail.ProtoReflect.Descriptor instead.
 func (*ChangedDetail) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ChangedDetail) GetCode() string {
@@ -814,7 +895,7 @@ type ChangeApproval struct {
 
 func (x *ChangeApproval) Reset() {
 	*x = ChangeApproval{}
-	mi := &file_hoist_v1_change_proto_msgTypes[6]
+	mi := &file_hoist_v1_change_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -826,7 +907,7 @@ func (x *ChangeApproval) String() string {
 func (*ChangeApproval) ProtoMessage() {}
 
 func (x *ChangeApproval) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[6]
+	mi := &file_hoist_v1_change_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -839,7 +920,7 @@ func (x *ChangeApproval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeApproval.ProtoReflect.Descriptor instead.
 func (*ChangeApproval) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ChangeApproval) GetBy() *Actor {
@@ -888,7 +969,7 @@ type ChangeEvent struct {
 
 func (x *ChangeEvent) Reset() {
 	*x = ChangeEvent{}
-	mi := &file_hoist_v1_change_proto_msgTypes[7]
+	mi := &file_hoist_v1_change_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -900,7 +981,7 @@ func (x *ChangeEvent) String() string {
 func (*ChangeEvent) ProtoMessage() {}
 
 func (x *ChangeEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[7]
+	mi := &file_hoist_v1_change_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -913,7 +994,7 @@ func (x *ChangeEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeEvent.ProtoReflect.Descriptor instead.
 func (*ChangeEvent) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ChangeEvent) GetRevision() uint64 {
@@ -975,7 +1056,7 @@ type GetChangeRequest struct {
 
 func (x *GetChangeRequest) Reset() {
 	*x = GetChangeRequest{}
-	mi := &file_hoist_v1_change_proto_msgTypes[8]
+	mi := &file_hoist_v1_change_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -987,7 +1068,7 @@ func (x *GetChangeRequest) String() string {
 func (*GetChangeRequest) ProtoMessage() {}
 
 func (x *GetChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[8]
+	mi := &file_hoist_v1_change_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1000,7 +1081,7 @@ func (x *GetChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetChangeRequest.ProtoReflect.Descriptor instead.
 func (*GetChangeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetChangeRequest) GetId() string {
@@ -1027,7 +1108,7 @@ type GetChangeResponse struct {
 
 func (x *GetChangeResponse) Reset() {
 	*x = GetChangeResponse{}
-	mi := &file_hoist_v1_change_proto_msgTypes[9]
+	mi := &file_hoist_v1_change_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1039,7 +1120,7 @@ func (x *GetChangeResponse) String() string {
 func (*GetChangeResponse) ProtoMessage() {}
 
 func (x *GetChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[9]
+	mi := &file_hoist_v1_change_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1052,7 +1133,7 @@ func (x *GetChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetChangeResponse.ProtoReflect.Descriptor instead.
 func (*GetChangeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetChangeResponse) GetChange() *Change {
@@ -1083,7 +1164,7 @@ type ListChangesRequest struct {
 
 func (x *ListChangesRequest) Reset() {
 	*x = ListChangesRequest{}
-	mi := &file_hoist_v1_change_proto_msgTypes[10]
+	mi := &file_hoist_v1_change_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1095,7 +1176,7 @@ func (x *ListChangesRequest) String() string {
 func (*ListChangesRequest) ProtoMessage() {}
 
 func (x *ListChangesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[10]
+	mi := &file_hoist_v1_change_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1108,7 +1189,7 @@ func (x *ListChangesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChangesRequest.ProtoReflect.Descriptor instead.
 func (*ListChangesRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListChangesRequest) GetEnvironment() string {
@@ -1150,7 +1231,7 @@ type ListChangesResponse struct {
 
 func (x *ListChangesResponse) Reset() {
 	*x = ListChangesResponse{}
-	mi := &file_hoist_v1_change_proto_msgTypes[11]
+	mi := &file_hoist_v1_change_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1162,7 +1243,7 @@ func (x *ListChangesResponse) String() string {
 func (*ListChangesResponse) ProtoMessage() {}
 
 func (x *ListChangesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[11]
+	mi := &file_hoist_v1_change_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1175,7 +1256,7 @@ func (x *ListChangesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChangesResponse.ProtoReflect.Descriptor instead.
 func (*ListChangesResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListChangesResponse) GetChanges() []*Change {
@@ -1215,7 +1296,7 @@ type MoveChangeRequest struct {
 
 func (x *MoveChangeRequest) Reset() {
 	*x = MoveChangeRequest{}
-	mi := &file_hoist_v1_change_proto_msgTypes[12]
+	mi := &file_hoist_v1_change_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1227,7 +1308,7 @@ func (x *MoveChangeRequest) String() string {
 func (*MoveChangeRequest) ProtoMessage() {}
 
 func (x *MoveChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[12]
+	mi := &file_hoist_v1_change_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1240,7 +1321,7 @@ func (x *MoveChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveChangeRequest.ProtoReflect.Descriptor instead.
 func (*MoveChangeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{12}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *MoveChangeRequest) GetId() string {
@@ -1309,7 +1390,7 @@ type MoveChangeResponse struct {
 
 func (x *MoveChangeResponse) Reset() {
 	*x = MoveChangeResponse{}
-	mi := &file_hoist_v1_change_proto_msgTypes[13]
+	mi := &file_hoist_v1_change_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1321,7 +1402,7 @@ func (x *MoveChangeResponse) String() string {
 func (*MoveChangeResponse) ProtoMessage() {}
 
 func (x *MoveChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[13]
+	mi := &file_hoist_v1_change_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1334,7 +1415,7 @@ func (x *MoveChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveChangeResponse.ProtoReflect.Descriptor instead.
 func (*MoveChangeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{13}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *MoveChangeResponse) GetChange() *Change {
@@ -1355,8 +1436,7 @@ var File_hoist_v1_change_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_change_proto_rawDesc = "" +
 	"\n" +
-	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xf2\n" +
-	"\n" +
+	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xbb\v\n" +
 	"\x06Change\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x16\n" +
@@ -1395,12 +1475,18 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\x0eneeds_operator\x18# \x01(\bR\rneedsOperator\x12(\n" +
 	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\x12:\n" +
 	"\x0fwarning_details\x18) \x03(\v2\x11.hoist.v1.ProblemR\x0ewarningDetails\x124\n" +
-	"\fcause_detail\x18* \x01(\v2\x11.hoist.v1.ProblemR\vcauseDetail\"m\n" +
+	"\fcause_detail\x18* \x01(\v2\x11.hoist.v1.ProblemR\vcauseDetail\x12G\n" +
+	"\x11review_permission\x18+ \x01(\v2\x1a.hoist.v1.ReviewPermissionR\x10reviewPermission\"s\n" +
+	"\x10ReviewPermission\x12\x18\n" +
+	"\aallowed\x18\x01 \x01(\bR\aallowed\x12)\n" +
+	"\x06denial\x18\x02 \x01(\v2\x11.hoist.v1.ProblemR\x06denial\x12\x1a\n" +
+	"\bapproved\x18\x03 \x01(\bR\bapproved\"\x87\x01\n" +
 	"\vChangeGuard\x12\x1a\n" +
 	"\bduration\x18\x01 \x01(\tR\bduration\x12\x1a\n" +
 	"\btemplate\x18\x02 \x01(\tR\btemplate\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\tR\x02id\x12\x16\n" +
-	"\x06status\x18\x04 \x01(\tR\x06status\"h\n" +
+	"\x06status\x18\x04 \x01(\tR\x06status\x12\x18\n" +
+	"\aoutcome\x18\x05 \x01(\tR\aoutcome\"h\n" +
 	"\rChangeBlocker\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12)\n" +
@@ -1489,81 +1575,84 @@ func file_hoist_v1_change_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_change_proto_rawDescData
 }
 
-var file_hoist_v1_change_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_hoist_v1_change_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_hoist_v1_change_proto_goTypes = []any{
 	(*Change)(nil),                // 0: hoist.v1.Change
-	(*ChangeGuard)(nil),           // 1: hoist.v1.ChangeGuard
-	(*ChangeBlocker)(nil),         // 2: hoist.v1.ChangeBlocker
-	(*ChangedItem)(nil),           // 3: hoist.v1.ChangedItem
-	(*ItemWrite)(nil),             // 4: hoist.v1.ItemWrite
-	(*ChangedDetail)(nil),         // 5: hoist.v1.ChangedDetail
-	(*ChangeApproval)(nil),        // 6: hoist.v1.ChangeApproval
-	(*ChangeEvent)(nil),           // 7: hoist.v1.ChangeEvent
-	(*GetChangeRequest)(nil),      // 8: hoist.v1.GetChangeRequest
-	(*GetChangeResponse)(nil),     // 9: hoist.v1.GetChangeResponse
-	(*ListChangesRequest)(nil),    // 10: hoist.v1.ListChangesRequest
-	(*ListChangesResponse)(nil),   // 11: hoist.v1.ListChangesResponse
-	(*MoveChangeRequest)(nil),     // 12: hoist.v1.MoveChangeRequest
-	(*MoveChangeResponse)(nil),    // 13: hoist.v1.MoveChangeResponse
-	(*Actor)(nil),                 // 14: hoist.v1.Actor
-	(*timestamppb.Timestamp)(nil), // 15: google.protobuf.Timestamp
-	(*Effect)(nil),                // 16: hoist.v1.Effect
-	(*Problem)(nil),               // 17: hoist.v1.Problem
-	(*RolloutStep)(nil),           // 18: hoist.v1.RolloutStep
-	(*NamedTime)(nil),             // 19: hoist.v1.NamedTime
-	(*ReadOptions)(nil),           // 20: hoist.v1.ReadOptions
-	(*Position)(nil),              // 21: hoist.v1.Position
-	(*WriteOptions)(nil),          // 22: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 23: hoist.v1.Receipt
+	(*ReviewPermission)(nil),      // 1: hoist.v1.ReviewPermission
+	(*ChangeGuard)(nil),           // 2: hoist.v1.ChangeGuard
+	(*ChangeBlocker)(nil),         // 3: hoist.v1.ChangeBlocker
+	(*ChangedItem)(nil),           // 4: hoist.v1.ChangedItem
+	(*ItemWrite)(nil),             // 5: hoist.v1.ItemWrite
+	(*ChangedDetail)(nil),         // 6: hoist.v1.ChangedDetail
+	(*ChangeApproval)(nil),        // 7: hoist.v1.ChangeApproval
+	(*ChangeEvent)(nil),           // 8: hoist.v1.ChangeEvent
+	(*GetChangeRequest)(nil),      // 9: hoist.v1.GetChangeRequest
+	(*GetChangeResponse)(nil),     // 10: hoist.v1.GetChangeResponse
+	(*ListChangesRequest)(nil),    // 11: hoist.v1.ListChangesRequest
+	(*ListChangesResponse)(nil),   // 12: hoist.v1.ListChangesResponse
+	(*MoveChangeRequest)(nil),     // 13: hoist.v1.MoveChangeRequest
+	(*MoveChangeResponse)(nil),    // 14: hoist.v1.MoveChangeResponse
+	(*Actor)(nil),                 // 15: hoist.v1.Actor
+	(*timestamppb.Timestamp)(nil), // 16: google.protobuf.Timestamp
+	(*Effect)(nil),                // 17: hoist.v1.Effect
+	(*Problem)(nil),               // 18: hoist.v1.Problem
+	(*RolloutStep)(nil),           // 19: hoist.v1.RolloutStep
+	(*NamedTime)(nil),             // 20: hoist.v1.NamedTime
+	(*ReadOptions)(nil),           // 21: hoist.v1.ReadOptions
+	(*Position)(nil),              // 22: hoist.v1.Position
+	(*WriteOptions)(nil),          // 23: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 24: hoist.v1.Receipt
 }
 var file_hoist_v1_change_proto_depIdxs = []int32{
-	14, // 0: hoist.v1.Change.author:type_name -> hoist.v1.Actor
-	6,  // 1: hoist.v1.Change.approvals:type_name -> hoist.v1.ChangeApproval
-	3,  // 2: hoist.v1.Change.items:type_name -> hoist.v1.ChangedItem
-	15, // 3: hoist.v1.Change.created_at:type_name -> google.protobuf.Timestamp
-	15, // 4: hoist.v1.Change.scheduled_at:type_name -> google.protobuf.Timestamp
-	15, // 5: hoist.v1.Change.executed_at:type_name -> google.protobuf.Timestamp
-	7,  // 6: hoist.v1.Change.events:type_name -> hoist.v1.ChangeEvent
-	2,  // 7: hoist.v1.Change.blockers:type_name -> hoist.v1.ChangeBlocker
-	14, // 8: hoist.v1.Change.editors:type_name -> hoist.v1.Actor
-	15, // 9: hoist.v1.Change.start_at:type_name -> google.protobuf.Timestamp
-	1,  // 10: hoist.v1.Change.guard:type_name -> hoist.v1.ChangeGuard
-	16, // 11: hoist.v1.Change.effect:type_name -> hoist.v1.Effect
-	17, // 12: hoist.v1.Change.warning_details:type_name -> hoist.v1.Problem
-	17, // 13: hoist.v1.Change.cause_detail:type_name -> hoist.v1.Problem
-	17, // 14: hoist.v1.ChangeBlocker.detail:type_name -> hoist.v1.Problem
-	18, // 15: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
-	5,  // 16: hoist.v1.ChangedItem.details:type_name -> hoist.v1.ChangedDetail
-	19, // 17: hoist.v1.ChangedItem.times:type_name -> hoist.v1.NamedTime
-	4,  // 18: hoist.v1.ChangedItem.last_write:type_name -> hoist.v1.ItemWrite
-	4,  // 19: hoist.v1.ChangedItem.undone_write:type_name -> hoist.v1.ItemWrite
-	15, // 20: hoist.v1.ItemWrite.at:type_name -> google.protobuf.Timestamp
-	14, // 21: hoist.v1.ItemWrite.by:type_name -> hoist.v1.Actor
-	14, // 22: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
-	15, // 23: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
-	15, // 24: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
-	14, // 25: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
-	20, // 26: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 27: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
-	21, // 28: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
-	20, // 29: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 30: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
-	21, // 31: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
-	15, // 32: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	22, // 33: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 34: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
-	23, // 35: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
-	8,  // 36: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
-	10, // 37: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
-	12, // 38: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
-	9,  // 39: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
-	11, // 40: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
-	13, // 41: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
-	39, // [39:42] is the sub-list for method output_type
-	36, // [36:39] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	15, // 0: hoist.v1.Change.author:type_name -> hoist.v1.Actor
+	7,  // 1: hoist.v1.Change.approvals:type_name -> hoist.v1.ChangeApproval
+	4,  // 2: hoist.v1.Change.items:type_name -> hoist.v1.ChangedItem
+	16, // 3: hoist.v1.Change.created_at:type_name -> google.protobuf.Timestamp
+	16, // 4: hoist.v1.Change.scheduled_at:type_name -> google.protobuf.Timestamp
+	16, // 5: hoist.v1.Change.executed_at:type_name -> google.protobuf.Timestamp
+	8,  // 6: hoist.v1.Change.events:type_name -> hoist.v1.ChangeEvent
+	3,  // 7: hoist.v1.Change.blockers:type_name -> hoist.v1.ChangeBlocker
+	15, // 8: hoist.v1.Change.editors:type_name -> hoist.v1.Actor
+	16, // 9: hoist.v1.Change.start_at:type_name -> google.protobuf.Timestamp
+	2,  // 10: hoist.v1.Change.guard:type_name -> hoist.v1.ChangeGuard
+	17, // 11: hoist.v1.Change.effect:type_name -> hoist.v1.Effect
+	18, // 12: hoist.v1.Change.warning_details:type_name -> hoist.v1.Problem
+	18, // 13: hoist.v1.Change.cause_detail:type_name -> hoist.v1.Problem
+	1,  // 14: hoist.v1.Change.review_permission:type_name -> hoist.v1.ReviewPermission
+	18, // 15: hoist.v1.ReviewPermission.denial:type_name -> hoist.v1.Problem
+	18, // 16: hoist.v1.ChangeBlocker.detail:type_name -> hoist.v1.Problem
+	19, // 17: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
+	6,  // 18: hoist.v1.ChangedItem.details:type_name -> hoist.v1.ChangedDetail
+	20, // 19: hoist.v1.ChangedItem.times:type_name -> hoist.v1.NamedTime
+	5,  // 20: hoist.v1.ChangedItem.last_write:type_name -> hoist.v1.ItemWrite
+	5,  // 21: hoist.v1.ChangedItem.undone_write:type_name -> hoist.v1.ItemWrite
+	16, // 22: hoist.v1.ItemWrite.at:type_name -> google.protobuf.Timestamp
+	15, // 23: hoist.v1.ItemWrite.by:type_name -> hoist.v1.Actor
+	15, // 24: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
+	16, // 25: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
+	16, // 26: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
+	15, // 27: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
+	21, // 28: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 29: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
+	22, // 30: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
+	21, // 31: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 32: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
+	22, // 33: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
+	16, // 34: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	23, // 35: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 36: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
+	24, // 37: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
+	9,  // 38: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
+	11, // 39: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
+	13, // 40: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
+	10, // 41: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
+	12, // 42: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
+	14, // 43: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
+	41, // [41:44] is the sub-list for method output_type
+	38, // [38:41] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_change_proto_init() }
@@ -1579,7 +1668,7 @@ func file_hoist_v1_change_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_change_proto_rawDesc), len(file_hoist_v1_change_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -179,6 +179,8 @@ type WriteOptions struct {
 	// unchanged, so that the request sets them whatever runs before it. Each is a top-level field such as default, targets/USER, rules/ID,
 	// keys/KEY or value/FIELD. In USER, KEY and FIELD, ~ is written ~0 and / is written ~1.
 	NamedPaths []string `protobuf:"bytes,17,rep,name=named_paths,json=namedPaths,proto3" json:"named_paths,omitempty"`
+	// The title of a write that start_at schedules without a review, in place of the comment.
+	ScheduledTitle string `protobuf:"bytes,18,opt,name=scheduled_title,json=scheduledTitle,proto3" json:"scheduled_title,omitempty"`
 	// Guards the write for this duration, such as 15m (see GuardService). "off" overrides the default of the policy. A change request or
 	// promotion stores the option, and its guard starts when it is applied.
 	Guard string `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`
@@ -279,6 +281,13 @@ func (x *WriteOptions) GetNamedPaths() []string {
 		return x.NamedPaths
 	}
 	return nil
+}
+
+func (x *WriteOptions) GetScheduledTitle() string {
+	if x != nil {
+		return x.ScheduledTitle
+	}
+	return ""
 }
 
 func (x *WriteOptions) GetGuard() string {
@@ -1003,7 +1012,10 @@ type Effect struct {
 	// The rows of the listed flags, with the largest change first.
 	Rows []*EffectRow `protobuf:"bytes,5,rep,name=rows,proto3" json:"rows,omitempty"`
 	// The sentences to show after the rows, such as "Also affects `one-click`, which requires `checkout`."
-	Notes         []string `protobuf:"bytes,6,rep,name=notes,proto3" json:"notes,omitempty"`
+	Notes []string `protobuf:"bytes,6,rep,name=notes,proto3" json:"notes,omitempty"`
+	// A title for a write that changes the results of one written flag, such as "Release chat to acme". It is plain text without times.
+	// Empty for any other write.
+	Title         string `protobuf:"bytes,20,opt,name=title,proto3" json:"title,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1078,6 +1090,13 @@ func (x *Effect) GetNotes() []string {
 		return x.Notes
 	}
 	return nil
+}
+
+func (x *Effect) GetTitle() string {
+	if x != nil {
+		return x.Title
+	}
+	return ""
 }
 
 // EffectRow is what one group of users gets from one flag. Its strings are for display, and their wording can change.
@@ -1303,7 +1322,7 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\vReadOptions\x12!\n" +
 	"\fmin_revision\x18\x01 \x01(\x04R\vminRevision\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x127\n" +
-	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\x88\x03\n" +
+	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\xb1\x03\n" +
 	"\fWriteOptions\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x120\n" +
@@ -1315,7 +1334,8 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\x0ereplace_change\x18\x0e \x01(\bR\rreplaceChange\x12\x19\n" +
 	"\bstart_at\x18\x10 \x01(\tR\astartAt\x12\x1f\n" +
 	"\vnamed_paths\x18\x11 \x03(\tR\n" +
-	"namedPaths\x12\x14\n" +
+	"namedPaths\x12'\n" +
+	"\x0fscheduled_title\x18\x12 \x01(\tR\x0escheduledTitle\x12\x14\n" +
 	"\x05guard\x18\x1e \x01(\tR\x05guard\x12%\n" +
 	"\x0eguard_template\x18\x1f \x01(\tR\rguardTemplateB\x14\n" +
 	"\x12_expected_revision\"S\n" +
@@ -1376,7 +1396,7 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"request_id\x18\x06 \x01(\tR\trequestId\x12\x1a\n" +
 	"\breplayed\x18\a \x01(\bR\breplayed\x12\x12\n" +
 	"\x04hint\x18\b \x01(\tR\x04hint\x12)\n" +
-	"\x06detail\x18\t \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\xc6\x01\n" +
+	"\x06detail\x18\t \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\xdc\x01\n" +
 	"\x06Effect\x12\x18\n" +
 	"\asummary\x18\x01 \x01(\tR\asummary\x12*\n" +
 	"\x05flags\x18\x02 \x03(\v2\x14.hoist.v1.FlagEffectR\x05flags\x12\x1d\n" +
@@ -1384,7 +1404,8 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"flag_count\x18\x03 \x01(\rR\tflagCount\x12\x18\n" +
 	"\apartial\x18\x04 \x01(\bR\apartial\x12'\n" +
 	"\x04rows\x18\x05 \x03(\v2\x13.hoist.v1.EffectRowR\x04rows\x12\x14\n" +
-	"\x05notes\x18\x06 \x03(\tR\x05notes\"\xa3\x02\n" +
+	"\x05notes\x18\x06 \x03(\tR\x05notes\x12\x14\n" +
+	"\x05title\x18\x14 \x01(\tR\x05title\"\xa3\x02\n" +
 	"\tEffectRow\x12\x12\n" +
 	"\x04flag\x18\x01 \x01(\tR\x04flag\x120\n" +
 	"\x05start\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05start\x12,\n" +

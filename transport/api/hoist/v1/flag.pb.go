@@ -870,7 +870,7 @@ type FlagState struct {
 	Origin *ChangeOrigin `protobuf:"bytes,9,opt,name=origin,proto3" json:"origin,omitempty"`
 	// on, off, killed or archived, with the overrides applied: a schedule can turn a disabled flag on.
 	Status string `protobuf:"bytes,10,opt,name=status,proto3" json:"status,omitempty"`
-	// Who gets the flag now, as a short phrase for lists, such as "Everyone", "Staff and 10 %" or "Killed".
+	// Who gets the flag now, as a short phrase for lists, such as "Everyone", "2 rules, 50 %" or "Killed".
 	Serves string `protobuf:"bytes,11,opt,name=serves,proto3" json:"serves,omitempty"`
 	// Set if no user gets the flag now and a launch is scheduled. The phrase is then "From" and this day, in the launch's time zone.
 	ServesFrom *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=serves_from,json=servesFrom,proto3" json:"serves_from,omitempty"`

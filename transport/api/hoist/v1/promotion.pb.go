@@ -82,8 +82,10 @@ type Promotion struct {
 	Effect *Effect `protobuf:"bytes,40,opt,name=effect,proto3" json:"effect,omitempty"`
 	// The warnings as data, in the same order.
 	WarningDetails []*Problem `protobuf:"bytes,41,rep,name=warning_details,json=warningDetails,proto3" json:"warning_details,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// As in Change.
+	ReviewPermission *ReviewPermission `protobuf:"bytes,43,opt,name=review_permission,json=reviewPermission,proto3" json:"review_permission,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Promotion) Reset() {
@@ -378,6 +380,13 @@ func (x *Promotion) GetEffect() *Effect {
 func (x *Promotion) GetWarningDetails() []*Problem {
 	if x != nil {
 		return x.WarningDetails
+	}
+	return nil
+}
+
+func (x *Promotion) GetReviewPermission() *ReviewPermission {
+	if x != nil {
+		return x.ReviewPermission
 	}
 	return nil
 }
@@ -1438,7 +1447,7 @@ var File_hoist_v1_promotion_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\n" +
-	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\xae\f\n" +
+	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\xf7\f\n" +
 	"\tPromotion\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12-\n" +
@@ -1484,7 +1493,8 @@ const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\x10replace_segments\x18# \x03(\tR\x0freplaceSegments\x12#\n" +
 	"\rwritten_flags\x18$ \x03(\tR\fwrittenFlags\x12(\n" +
 	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\x12:\n" +
-	"\x0fwarning_details\x18) \x03(\v2\x11.hoist.v1.ProblemR\x0ewarningDetails\"\xfe\x01\n" +
+	"\x0fwarning_details\x18) \x03(\v2\x11.hoist.v1.ProblemR\x0ewarningDetails\x12G\n" +
+	"\x11review_permission\x18+ \x01(\v2\x1a.hoist.v1.ReviewPermissionR\x10reviewPermission\"\xfe\x01\n" +
 	"\x13PromotionValidation\x12\x14\n" +
 	"\x05valid\x18\x01 \x01(\bR\x05valid\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12'\n" +
@@ -1618,10 +1628,11 @@ var file_hoist_v1_promotion_proto_goTypes = []any{
 	(*ChangeGuard)(nil),              // 21: hoist.v1.ChangeGuard
 	(*Effect)(nil),                   // 22: hoist.v1.Effect
 	(*Problem)(nil),                  // 23: hoist.v1.Problem
-	(*WriteOptions)(nil),             // 24: hoist.v1.WriteOptions
-	(*Receipt)(nil),                  // 25: hoist.v1.Receipt
-	(*ReadOptions)(nil),              // 26: hoist.v1.ReadOptions
-	(*Position)(nil),                 // 27: hoist.v1.Position
+	(*ReviewPermission)(nil),         // 24: hoist.v1.ReviewPermission
+	(*WriteOptions)(nil),             // 25: hoist.v1.WriteOptions
+	(*Receipt)(nil),                  // 26: hoist.v1.Receipt
+	(*ReadOptions)(nil),              // 27: hoist.v1.ReadOptions
+	(*Position)(nil),                 // 28: hoist.v1.Position
 }
 var file_hoist_v1_promotion_proto_depIdxs = []int32{
 	15, // 0: hoist.v1.Promotion.items:type_name -> hoist.v1.ChangedItem
@@ -1638,44 +1649,45 @@ var file_hoist_v1_promotion_proto_depIdxs = []int32{
 	17, // 11: hoist.v1.Promotion.start_at:type_name -> google.protobuf.Timestamp
 	22, // 12: hoist.v1.Promotion.effect:type_name -> hoist.v1.Effect
 	23, // 13: hoist.v1.Promotion.warning_details:type_name -> hoist.v1.Problem
-	17, // 14: hoist.v1.PromotionValidation.at:type_name -> google.protobuf.Timestamp
-	2,  // 15: hoist.v1.PromotionValidation.findings:type_name -> hoist.v1.PromotionFinding
-	24, // 16: hoist.v1.CreatePromotionRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 17: hoist.v1.CreatePromotionResponse.promotion:type_name -> hoist.v1.Promotion
-	25, // 18: hoist.v1.CreatePromotionResponse.receipt:type_name -> hoist.v1.Receipt
-	26, // 19: hoist.v1.GetPromotionRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 20: hoist.v1.GetPromotionResponse.promotion:type_name -> hoist.v1.Promotion
-	27, // 21: hoist.v1.GetPromotionResponse.position:type_name -> hoist.v1.Position
-	26, // 22: hoist.v1.ListPromotionsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 23: hoist.v1.ListPromotionsResponse.promotions:type_name -> hoist.v1.Promotion
-	27, // 24: hoist.v1.ListPromotionsResponse.position:type_name -> hoist.v1.Position
-	17, // 25: hoist.v1.MovePromotionRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	24, // 26: hoist.v1.MovePromotionRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 27: hoist.v1.MovePromotionResponse.promotion:type_name -> hoist.v1.Promotion
-	25, // 28: hoist.v1.MovePromotionResponse.receipt:type_name -> hoist.v1.Receipt
-	26, // 29: hoist.v1.ComparePromotionRequest.read:type_name -> hoist.v1.ReadOptions
-	15, // 30: hoist.v1.ComparePromotionResponse.items:type_name -> hoist.v1.ChangedItem
-	27, // 31: hoist.v1.ComparePromotionResponse.position:type_name -> hoist.v1.Position
-	26, // 32: hoist.v1.DriftPromotionRequest.read:type_name -> hoist.v1.ReadOptions
-	15, // 33: hoist.v1.DriftPromotionResponse.items:type_name -> hoist.v1.ChangedItem
-	27, // 34: hoist.v1.DriftPromotionResponse.position:type_name -> hoist.v1.Position
-	3,  // 35: hoist.v1.PromotionService.Create:input_type -> hoist.v1.CreatePromotionRequest
-	5,  // 36: hoist.v1.PromotionService.Get:input_type -> hoist.v1.GetPromotionRequest
-	7,  // 37: hoist.v1.PromotionService.List:input_type -> hoist.v1.ListPromotionsRequest
-	9,  // 38: hoist.v1.PromotionService.Move:input_type -> hoist.v1.MovePromotionRequest
-	11, // 39: hoist.v1.PromotionService.Compare:input_type -> hoist.v1.ComparePromotionRequest
-	13, // 40: hoist.v1.PromotionService.Drift:input_type -> hoist.v1.DriftPromotionRequest
-	4,  // 41: hoist.v1.PromotionService.Create:output_type -> hoist.v1.CreatePromotionResponse
-	6,  // 42: hoist.v1.PromotionService.Get:output_type -> hoist.v1.GetPromotionResponse
-	8,  // 43: hoist.v1.PromotionService.List:output_type -> hoist.v1.ListPromotionsResponse
-	10, // 44: hoist.v1.PromotionService.Move:output_type -> hoist.v1.MovePromotionResponse
-	12, // 45: hoist.v1.PromotionService.Compare:output_type -> hoist.v1.ComparePromotionResponse
-	14, // 46: hoist.v1.PromotionService.Drift:output_type -> hoist.v1.DriftPromotionResponse
-	41, // [41:47] is the sub-list for method output_type
-	35, // [35:41] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	24, // 14: hoist.v1.Promotion.review_permission:type_name -> hoist.v1.ReviewPermission
+	17, // 15: hoist.v1.PromotionValidation.at:type_name -> google.protobuf.Timestamp
+	2,  // 16: hoist.v1.PromotionValidation.findings:type_name -> hoist.v1.PromotionFinding
+	25, // 17: hoist.v1.CreatePromotionRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 18: hoist.v1.CreatePromotionResponse.promotion:type_name -> hoist.v1.Promotion
+	26, // 19: hoist.v1.CreatePromotionResponse.receipt:type_name -> hoist.v1.Receipt
+	27, // 20: hoist.v1.GetPromotionRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 21: hoist.v1.GetPromotionResponse.promotion:type_name -> hoist.v1.Promotion
+	28, // 22: hoist.v1.GetPromotionResponse.position:type_name -> hoist.v1.Position
+	27, // 23: hoist.v1.ListPromotionsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 24: hoist.v1.ListPromotionsResponse.promotions:type_name -> hoist.v1.Promotion
+	28, // 25: hoist.v1.ListPromotionsResponse.position:type_name -> hoist.v1.Position
+	17, // 26: hoist.v1.MovePromotionRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	25, // 27: hoist.v1.MovePromotionRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 28: hoist.v1.MovePromotionResponse.promotion:type_name -> hoist.v1.Promotion
+	26, // 29: hoist.v1.MovePromotionResponse.receipt:type_name -> hoist.v1.Receipt
+	27, // 30: hoist.v1.ComparePromotionRequest.read:type_name -> hoist.v1.ReadOptions
+	15, // 31: hoist.v1.ComparePromotionResponse.items:type_name -> hoist.v1.ChangedItem
+	28, // 32: hoist.v1.ComparePromotionResponse.position:type_name -> hoist.v1.Position
+	27, // 33: hoist.v1.DriftPromotionRequest.read:type_name -> hoist.v1.ReadOptions
+	15, // 34: hoist.v1.DriftPromotionResponse.items:type_name -> hoist.v1.ChangedItem
+	28, // 35: hoist.v1.DriftPromotionResponse.position:type_name -> hoist.v1.Position
+	3,  // 36: hoist.v1.PromotionService.Create:input_type -> hoist.v1.CreatePromotionRequest
+	5,  // 37: hoist.v1.PromotionService.Get:input_type -> hoist.v1.GetPromotionRequest
+	7,  // 38: hoist.v1.PromotionService.List:input_type -> hoist.v1.ListPromotionsRequest
+	9,  // 39: hoist.v1.PromotionService.Move:input_type -> hoist.v1.MovePromotionRequest
+	11, // 40: hoist.v1.PromotionService.Compare:input_type -> hoist.v1.ComparePromotionRequest
+	13, // 41: hoist.v1.PromotionService.Drift:input_type -> hoist.v1.DriftPromotionRequest
+	4,  // 42: hoist.v1.PromotionService.Create:output_type -> hoist.v1.CreatePromotionResponse
+	6,  // 43: hoist.v1.PromotionService.Get:output_type -> hoist.v1.GetPromotionResponse
+	8,  // 44: hoist.v1.PromotionService.List:output_type -> hoist.v1.ListPromotionsResponse
+	10, // 45: hoist.v1.PromotionService.Move:output_type -> hoist.v1.MovePromotionResponse
+	12, // 46: hoist.v1.PromotionService.Compare:output_type -> hoist.v1.ComparePromotionResponse
+	14, // 47: hoist.v1.PromotionService.Drift:output_type -> hoist.v1.DriftPromotionResponse
+	42, // [42:48] is the sub-list for method output_type
+	36, // [36:42] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_promotion_proto_init() }

@@ -822,10 +822,12 @@ type SelfResponse struct {
 	// The caller's permissions in each environment that the token covers, in environment order.
 	Environments []*EnvironmentRights `protobuf:"bytes,4,rep,name=environments,proto3" json:"environments,omitempty"`
 	// The caller's permissions outside environments, such as token.create. Sorted.
-	Verbs         []string  `protobuf:"bytes,5,rep,name=verbs,proto3" json:"verbs,omitempty"`
-	Position      *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Verbs []string `protobuf:"bytes,5,rep,name=verbs,proto3" json:"verbs,omitempty"`
+	// How many servers of the cluster the responding server cannot reach. 0 unless the caller may kill a flag in some environment.
+	UnreachableServers uint32    `protobuf:"varint,6,opt,name=unreachable_servers,json=unreachableServers,proto3" json:"unreachable_servers,omitempty"`
+	Position           *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *SelfResponse) Reset() {
@@ -891,6 +893,13 @@ func (x *SelfResponse) GetVerbs() []string {
 		return x.Verbs
 	}
 	return nil
+}
+
+func (x *SelfResponse) GetUnreachableServers() uint32 {
+	if x != nil {
+		return x.UnreachableServers
+	}
+	return 0
 }
 
 func (x *SelfResponse) GetPosition() *Position {
@@ -1530,13 +1539,14 @@ const file_hoist_v1_token_proto_rawDesc = "" +
 	"\x05token\x18\x01 \x01(\v2\x0f.hoist.v1.TokenR\x05token\x12'\n" +
 	"\x0fmissing_servers\x18\x02 \x03(\tR\x0emissingServers\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\r\n" +
-	"\vSelfRequest\"\xfb\x01\n" +
+	"\vSelfRequest\"\xac\x02\n" +
 	"\fSelfResponse\x12%\n" +
 	"\x05actor\x18\x01 \x01(\v2\x0f.hoist.v1.ActorR\x05actor\x12%\n" +
 	"\x05token\x18\x02 \x01(\v2\x0f.hoist.v1.TokenR\x05token\x12\x16\n" +
 	"\x06tenant\x18\x03 \x01(\tR\x06tenant\x12?\n" +
 	"\fenvironments\x18\x04 \x03(\v2\x1b.hoist.v1.EnvironmentRightsR\fenvironments\x12\x14\n" +
-	"\x05verbs\x18\x05 \x03(\tR\x05verbs\x12.\n" +
+	"\x05verbs\x18\x05 \x03(\tR\x05verbs\x12/\n" +
+	"\x13unreachable_servers\x18\x06 \x01(\rR\x12unreachableServers\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"K\n" +
 	"\x11EnvironmentRights\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x14\n" +

@@ -1,0 +1,28 @@
+package effect
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/hoistflags/hoist/fsm"
+)
+
+func TestTitle_ClaimsOnlyTheEffect(t *testing.T) {
+	put := func(fallback string, rules ...string) fsm.Command {
+		return putBooleanCommand("f", rulesField(rules...)+`"enabled":true,"default":`+serveJSON(fallback))
+	}
+	pro, exclusion := ruleJSON("pro", "on", isPro), ruleJSON("de", "off", isGerman)
+	long := clauseJSON("plan", "in", stringsJSON(strings.Repeat("a", 50)+" "+strings.Repeat("b", 50)))
+	checkEffects(t, (*Effect).Title, []effectCase{
+		newCase("everyone", "Release f to everyone", put("off"), put("on")),
+		newCase("a target", "Release f to u0", put("off"), put("off", ruleJSON("r", "on", keysJSON("u0")))),
+		newCase("a rule", "Release f to users whose plan is pro", put("off"), put("off", pro)),
+		newCase("a percentage", "Release f to 10 % of users", put("off"), putBooleanCommand("f", enabledWithSplit(10))),
+		newCase("a lower percentage", "Reduce f to 10 % of users", put("on"), putBooleanCommand("f", enabledWithSplit(10))),
+		newCase("an exclusion without effect", "", put("off", pro), put("off", pro, exclusion)),
+		newCase("an exclusion behind a rule", "Turn f off for users whose country is de, unless plan is pro",
+			put("on", pro), put("on", pro, exclusion)),
+		newCase("a long condition", "Change what f serves", putF("off"), putFMatching(long)),
+		newCase("a number", "Set f to on for everyone", putF("off"), putF("on")),
+	})
+}

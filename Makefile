@@ -348,7 +348,7 @@ checkweb: web build web/app/node_modules/.package-lock.json ## Test the web UI i
 # The browser tests run the web UI's snippets against the SDKs.
 checkweb: package-node package-browser $(PYTHON_TOOLS) $(if $(shell command -v mvn),$(JAVA_JAR))
 
-screenshots: build web/app/node_modules/.package-lock.json ## Regenerate the screenshots of the README and the manual (needs Node and Chromium)
+screenshots: build package-node web/app/node_modules/.package-lock.json ## Regenerate the screenshots of the README and the manual (needs Node and Chromium)
 	mkdir -p docs/pictures
 	cd web/app && PICTURES=../../docs/pictures node --test browser/screenshots.test.mjs
 

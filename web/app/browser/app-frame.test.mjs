@@ -134,7 +134,7 @@ test("dialogs: closing one during its request warns, and reports the failure lat
   await page.getByRole("dialog").getByRole("button", { name: "Close" }).click();
   await page.getByText("“Kill now” was already sent").waitFor();
   await route.fulfill({ status: 403, json: { code: "permission_denied", message: "not allowed" } });
-  await page.getByText("“Kill now” failed. not allowed").waitFor();
+  await page.getByText("not killed. Not allowed.").waitFor();
 });
 
 test("dialogs: Back closes an open dialog", async (t) => {

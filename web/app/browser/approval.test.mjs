@@ -1,7 +1,7 @@
 // The policy `rollouts: approval`, and change requests that can no longer be applied.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { addSegmentKeys, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addMetric, addSegmentKeys, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { waitForPolls, typeInto } from "./typing.mjs";
 
 const boolean = {
@@ -75,7 +75,7 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
 
   await t.test("starting a rollout", async () => {
     await navigateTo(page, "start=rolled");
-    await button(page, "Add Prometheus metric").click();
+    await addMetric(page, "Prometheus");
     for (const [label, text] of Object.entries({
       Name: "errors",
       "Prometheus address": hoist.url,

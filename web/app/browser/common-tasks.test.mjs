@@ -235,7 +235,6 @@ testInEachMode("rule editor: reorders by keyboard and merges a concurrent save",
   await page.locator(".rule").first().getByText("second.example").waitFor();
   await writeAsColleague("FlagService/SetEnabled", { key: "ordered", enabled: false });
   await page.getByText(/admin.* changed this flag while you were editing: Turned off/).waitFor();
-  await page.getByRole("button", { name: "Merge" }).click();
   await save(page, "ordered");
   const { state } = await hoist.call("FlagService/Get", { environment: "dev", key: "ordered" });
   assert.deepEqual(
@@ -327,13 +326,13 @@ testInEachMode("flag list: kill in 2 steps, then unkill", async (_, { hoist, vis
 });
 
 test("flag list: compare environments in 1 step", async (t) => {
-  const { page, click, steps } = await open(t, "?env=staging");
+  const { page, select, steps } = await open(t, "?env=staging");
   await call("FlagService/Put", { environment: "staging", flag: flags.flags.find((f) => f.key === "banner") });
   await call("FlagService/Put", {
     environment: "staging",
     flag: { ...flags.flags.find((f) => f.key === "search"), default: { variant: "on" } },
   });
-  await click(page.getByRole("link", { name: "Differs 1" }));
+  await select(page.getByLabel("Filter by status"), "Differs (1)");
   await page.getByText("differs between staging and dev").waitFor();
   await page.getByRole("row", { name: "search" }).waitFor();
   assert.equal(await page.locator("tr.flag").count(), 1);
@@ -357,8 +356,8 @@ test("flag list: archive ten stale flags in 4 steps", async (t) => {
   for (const flag of old) {
     await call("FlagService/Put", { environment: "dev", flag });
   }
-  const { page, click, steps } = await open(t, "?env=dev");
-  await click(page.getByRole("link", { name: "Stale 10" }));
+  const { page, click, select, steps } = await open(t, "?env=dev");
+  await select(page.getByLabel("Filter by status"), "Stale (10)");
   await page.getByText("expired on 2020-01-01").first().waitFor();
   await click(page.getByLabel("Select all 10"));
   await click(page.getByRole("button", { name: "Archive 10 flags" }));
@@ -429,7 +428,7 @@ test("review: approve a change request in 3 steps", async (t) => {
   const { page, click, steps } = await open(t, "?env=production");
   await click(page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: "Reviews" }));
   await click(page.getByRole("link", { name: "Gift cards for all users" }));
-  await page.getByText("ann proposes to change 1 item in production").waitFor();
+  await page.getByText("ann proposes to change gift-cards in production").waitFor();
   await click(page.getByRole("button", { name: "Approve and apply" }));
   await page.getByText("1 of 1 approved").waitFor();
   assert.ok(steps() <= 3);
@@ -480,8 +479,11 @@ test("Activity: kill and freeze on a phone", async (t) => {
     await call("FlagService/SetEnabled", { environment: "dev", key: "at-night", enabled });
   }
   const { page } = await open(t, "?env=dev&at=activity", { viewport: { width: 375, height: 720 }, hasTouch: true });
-  await page.getByRole("button", { name: "Kill at-night" }).tap();
+  await page.getByRole("link", { name: "at-night" }).tap();
+  await page.getByRole("button", { name: "Kill", exact: true }).tap();
   await page.getByRole("button", { name: "Kill now" }).tap();
+  await page.getByText("Killed by admin").waitFor();
+  await page.goBack();
   await page.getByRole("button", { name: "Unkill at-night" }).waitFor();
   assert.equal(await evaluateVariant("at-night"), "off");
   await page.getByRole("button", { name: "Freeze dev" }).tap();

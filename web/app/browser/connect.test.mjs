@@ -82,19 +82,15 @@ test("Kill shows the clients that lag on a phone, and confirms only when they ha
   await banner.getByText("Delivery cannot be confirmed. The server is unreachable.").waitFor();
   await page.unroute("**/hoist.v1.DeliveryService/Wait");
   frozen.kill("SIGCONT");
-  await banner.getByText("Confirmed by 2 of 2 clients.").waitFor();
+  await banner.getByText("All servers and 2 clients have the kill.").waitFor();
 
   // A kill from elsewhere shows its delivery on the flag's screen.
   frozen.kill("SIGSTOP");
-  const { receipt } = await hoist.call("FlagService/Kill", { environment: "dev", key: "search" });
-  await page.getByText("Advanced").click();
-  await typeInto(page.getByLabel("Revision"), receipt.revision);
-  await page.keyboard.press("Enter");
-  await page.getByRole("region", { name: "Delivery of a change" }).getByText("it has reached 1 of 2 clients").waitFor();
+  await hoist.call("FlagService/Kill", { environment: "dev", key: "search" });
   await page.goto(`${hoist.url}/ui/?env=dev&flag=search`);
   await banner.getByText("it has reached 1 of 2 clients").waitFor();
   frozen.kill("SIGCONT");
-  await banner.getByText("Confirmed by 2 of 2 clients.").waitFor();
+  await banner.getByText("All servers and 2 clients have the kill.").waitFor();
 });
 
 test("Usage shows evaluations by variant, changes and applications, also without access to the audit log", async (t) => {

@@ -151,7 +151,6 @@ test("segment editor: merges concurrent edits of the member list", async (t) => 
   await hoist.call("SegmentService/EditMembers", { environment: "dev", key: "testers", add: ["theirs"] });
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByText("admin changed testers while you were editing: theirs added").waitFor();
-  await page.getByRole("button", { name: "Merge" }).click();
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByText("Saved: testers").waitFor();
   assert.deepEqual((await hoist.call("SegmentService/Get", { environment: "dev", key: "testers" })).state.segment.include.sort(), [

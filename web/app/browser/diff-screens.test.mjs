@@ -104,7 +104,7 @@ test("review: an approver is notified, and approves and applies on a phone", asy
 test("review: the author cannot approve, requests a reviewer, and schedules the approved request", async (t) => {
   const { changeId: id } = (await putFlag("production", "later", {}, { changeTitle: "Later" })).receipt;
   const page = await open(t, `?env=dev&review=${id}`, hoist.admin, { timezoneId: "Asia/Tokyo" });
-  await page.getByText("You cannot approve a request that you opened").waitFor();
+  await page.getByText("You cannot approve or reject your own request").waitFor();
   assert.equal(await page.getByRole("button", { name: /^(Approve|Reject)/ }).count(), 0);
   await page.waitForURL(/env=production/);
   const bob = await createToken("bob", "approver");
@@ -265,8 +265,7 @@ test("Activity: finds the cause, kills and reverts on a phone", async (t) => {
     await button(dialog, "Restore").tap();
     await page.getByText("Changed back").waitFor();
     assert.equal(await hoist.evaluateVariant("search", { targetingKey: "ann" }), "on");
-    await button(page, "Kill delivery").tap();
-    await button(dialog, "Kill now").tap();
+    await hoist.call("FlagService/Kill", { environment: "dev", key: "delivery" });
     await button(page, "Unkill delivery").waitFor();
   });
 
@@ -294,7 +293,7 @@ test("Activity: finds the cause, kills and reverts on a phone", async (t) => {
     await navigateTo(page, "?env=dev&at=activity");
     await page.waitForURL(/since=/);
     assert.equal(await page.getByLabel("Since", { exact: true }).isVisible(), false);
-    await button(page, "Filters").click();
+    await page.getByLabel("Range").selectOption("From a date");
     await typeInto(page.getByLabel("Since", { exact: true }), "2020-01-01T13:30");
     await page.getByText(/The history of dev begins on .* To revert it, choose a later time/).waitFor();
     assert.equal(new URL(page.url()).searchParams.get("since"), "2020-01-01T04:30:00Z");

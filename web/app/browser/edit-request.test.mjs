@@ -81,7 +81,7 @@ test("edit: merges a returned request with a later write, and keeps the discussi
   await assertAccessible(page);
   await submitRequestUpdate(page, id);
   await page.getByText("bob requested changes: “Add team”").waitFor();
-  await page.getByRole("heading", { level: 1, name: "Release returned to users whose plan is one of pro, team" }).waitFor();
+  await page.getByRole("heading", { level: 1, name: "Release returned to users whose plan is pro or team" }).waitFor();
   await approveAndApply(id);
   assert.deepEqual(
     [await hoist.evaluateVariant("returned", { plan: "pro" }), await hoist.evaluateVariant("returned", { plan: "team" })],
@@ -101,7 +101,7 @@ test("edit: lets the author resolve a conflict, and excludes every editor from a
   await button(page, "Merge").click();
   await submitRequestUpdate(page, id);
   const editorsPage = await openReview(t, id, cid);
-  await editorsPage.getByText("You cannot approve a request that you opened or edited.").waitFor();
+  await editorsPage.getByText("You cannot approve or reject your own request").waitFor();
   assert.equal(
     await editorsPage
       .locator("nav.nav")

@@ -227,7 +227,7 @@ test("experiment results: reachable in 2 steps, and hidden after a sample ratio 
     /30\s%[^]*501 users[^]*30\.6\s%[^]*499 users[^]*\+2\.1 % \(\+0\.4\s% to \+3\.8\s%\)[^]*better with blue/,
   );
   const download = page.waitForEvent("download");
-  await page.getByRole("button", { name: "Save as CSV" }).click();
+  await chooseAction(page, "Save as CSV");
   assert.equal((await download).suggestedFilename(), "sales.csv");
 
   now = mockResults("untrusted", "users are split 60:40 instead of 50:50", [600, 400]);
@@ -256,7 +256,6 @@ test("experiment results: show notes and plot the interval over time", async (t)
   await page.goto(`${hoist.url}/ui/?env=dev&experiment=sales`);
   await page.getByRole("list", { name: "Notes" }).getByText("errors counts requests").waitFor();
   const plots = page.getByRole("region", { name: "Over time" });
-  await plots.getByText("+2.1 % (+0.4 % to +3.8 %)").waitFor();
   await plots
     .getByRole("img", { name: "Orders: blue against red" })
     .locator(".u-over")

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
 import { startEmptyServer } from "./empty-server.mjs";
-import { chooseAction, eventually, launchBrowser, visit } from "./harness.mjs";
+import { addMetric, chooseAction, eventually, launchBrowser, visit } from "./harness.mjs";
 import { copySnippet, hasJava, runSnippet } from "./snippets.mjs";
 import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
 
@@ -237,7 +237,7 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await openFlag(admin);
     await link(admin, "Roll out").click();
     await admin.getByRole("radio", { name: /^Quick/ }).check();
-    await button(admin, "Add Prometheus metric").click();
+    await addMetric(admin, "Prometheus");
     const metric = admin.getByRole("group", { name: "Metric 1" });
     await typeInto(field(metric, "Name"), "errors");
     await pasteInto(field(metric, "Query"), 'errors{v="{{args.cohort}}"}');

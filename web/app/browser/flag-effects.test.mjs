@@ -102,7 +102,7 @@ test("timeline: shows a scheduled launch, and View as user evaluates after it", 
     ["Now Everyone gets off.", "1 March 2099, 06:00 UTC Everyone gets on. Targeting is on Pause Cancel"],
   );
   await button(page, "Kill needs operator").waitFor();
-  assert.equal(await page.getByText("overrides the definition").count(), 0);
+  assert.equal(await page.locator(".override").count(), 0);
   await typeInto(page.getByLabel("Targeting key"), "ann");
   await page.locator("output", { hasText: "off" }).waitFor();
   await typeInto(page.getByLabel("At a future time"), "2099-03-02T06:00");

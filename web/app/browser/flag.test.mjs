@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { chooseAction, chooseLater, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { chooseAction, chooseLater, launchBrowser, startDevServer, visit, waitForMerge } from "./harness.mjs";
 import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -292,7 +292,7 @@ testInEachMode(
     await field(page, "Available to client-side SDKs").check();
     await writeAsColleague("FlagService/Put", { flag: { ...(await storedFlag("shared")), description: "theirs" } });
     await waitForPolls(page);
-    await button(page, "Merge").click();
+    await waitForMerge(page);
     await save(page, "shared");
     const { owner, description, clientVisible } = await storedFlag("shared");
     assert.deepEqual([owner, description, clientVisible], ["web team", "theirs", true]);

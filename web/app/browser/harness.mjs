@@ -171,6 +171,15 @@ export async function chooseAction(page, name) {
   await page.locator(".action-list").getByText(name, { exact: true }).click();
 }
 
+/** addMetric adds a metric of a kind, such as Prometheus, to the form of a rollout or a template. */
+export async function addMetric(page, kind) {
+  await page.getByRole("button", { name: "Add metric" }).click();
+  await page.locator(".action-list").getByText(`${kind} metric`).click();
+}
+
+/** waitForMerge returns when the draft includes a concurrent edit that does not conflict with it. */
+export const waitForMerge = (page) => page.getByText("Your unsaved draft now includes that.").waitFor();
+
 /** chooseLater gives the draft a start, and optionally an end. Both are local times, such as 2040-03-01T09:00. */
 export async function chooseLater(page, start, end) {
   await page.getByRole("radio", { name: "Later" }).check();
@@ -191,7 +200,7 @@ export async function addSegmentKeys(page, keys, list = "Included keys") {
   await dialog.waitFor({ state: "detached" });
 }
 
-/** visit signs in for one test, and fails the test on uncaught page errors. Its click and fill helpers count the steps of a task. */
+/** visit signs in for one test, and fails the test on uncaught page errors. Its helpers count the steps of a task. */
 export async function visit(t, browser, url, token, address, options) {
   const { context, page } = await signIn(browser, url, token, address, options);
   t.after(() => context.close());
@@ -203,6 +212,7 @@ export async function visit(t, browser, url, token, address, options) {
     page,
     click: (locator) => (steps++, locator.click()),
     fill: (locator, text) => (steps++, typeInto(locator, text)),
+    select: (locator, option) => (steps++, locator.selectOption(option)),
     steps: () => steps,
   };
 }

@@ -87,7 +87,7 @@ test("preview: names the applications that the sample does not cover", async (t)
     write: { changeId },
   });
   await page.evaluate(`history.pushState(null, "", "?env=dev&review=${changeId}"); dispatchEvent(new PopStateEvent("popstate"))`);
-  await page.getByRole("heading", { name: "Affected users" }).waitFor();
+  await page.locator(".affected-users > summary").click();
   await assertCoverage();
 });
 
@@ -208,6 +208,7 @@ test("review: a scheduled launch shows its effect, and counts the users who are 
   const { page } = await visit(t, browser, own.url, own.admin, `?env=dev&review=${changeId}`);
   assert.equal(await page.locator("p.effect").innerText(), "From 1 March 2099, 06:00 UTC: everyone gets on instead of off.");
   assert.deepEqual(await page.locator("p.effect code").allInnerTexts(), ["on", "off"]);
+  await page.getByText("Affects 1 of 1 recent user").click();
   await page.getByText("of 1 recent user gets a different result later, and 0 at once").waitFor();
   assert.equal(await page.locator("output").innerText(), "1");
 });

@@ -248,7 +248,7 @@ test("promotion: a rejected one stays in the inbox until it is edited or dismiss
     await page.waitForURL((url) => url.searchParams.get("review") !== edited);
     return shownReview(page);
   };
-  await inbox(page).getByRole("link", { name: "Release" }).click();
+  await inbox(page).getByRole("link", { name: "Promote everything from dev" }).click();
   await button(page, "Edit as a new draft").click();
   await page.getByLabel("What to promote").selectOption("PATTERN");
   const first = await editPatterns("*ed");

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { addSegmentKeys, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addMetric, addSegmentKeys, launchBrowser, startDevServer, visit, waitForMerge } from "./harness.mjs";
 import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -103,11 +103,12 @@ test("text fields: every field of every screen keeps its text and focus across r
   const page = await open(t, "");
   const choose = (label, option) => () => page.getByLabel(label).selectOption(option);
   const openAdvanced = () => page.getByText("Advanced", { exact: true }).click();
+  const openOptions = () => page.getByText("Options", { exact: true }).click();
   // Each form has the files that render its fields, its address, the buttons and steps that reveal it, its number of text fields, and
   // the element that contains them if that is not main.
   const forms = [
     ["flags search", "", [], 2, "body"],
-    ["clients", "at=clients", [openAdvanced], 2],
+    ["clients", "at=clients", [], 1],
     ["connect connect-key", "connect=check", [], 3],
     ["flag-bulk", "", [() => page.getByRole("checkbox", { name: "Select checkout" }).first().check(), "Edit tags"], 1, "dialog"],
     ["dialog fields new-flag", "", ["New flag", choose("Type", "JSON"), openAdvanced], 9, "dialog"],
@@ -129,10 +130,10 @@ test("text fields: every field of every screen keeps its text and focus across r
     [
       "start-steps start-metrics start-metric-fields start-submit",
       "start=check",
-      [() => page.getByLabel("Quick").check(), "Change the steps", "Add Prometheus metric"],
+      [() => page.getByLabel("Quick").check(), "Change the steps", () => addMetric(page, "Prometheus"), openOptions],
       15,
     ],
-    ["start", "start=footer", [], 4],
+    ["start", "start=footer", [openOptions], 4],
     ["start-flag", "start=", [], 1],
     ["template-editor", "template=", [], 4],
     ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "quantile"), openAdvanced], 6, "dialog"],
@@ -141,7 +142,7 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["new-item", `review=${newSegment.changeId}`, ["More actions", "Edit"], 2, "dialog"],
     ["promotion-edit", `review=${promotion.id}`, ["Edit"], 4, "dialog"],
     ["promotions promote", "at=pipeline", [], 2],
-    ["activity time-field", "at=activity&view=events", [], 6],
+    ["activity time-field", "at=activity&view=events", [choose("Range", "custom")], 6],
     ["activity-user", "at=activity&user=", [], 2, "main form"],
     ["try", "at=try", [() => typeInto(page.getByLabel("Targeting key"), "u")], 3],
     ["policy-form", "at=settings", ["Edit the policy of dev", "Add group"], 6, "dialog"],
@@ -249,7 +250,7 @@ testInEachMode("merge: two edits of one list are both kept", async (t, { hoist, 
   await typeInto(page.getByLabel("Add to Values"), "LU");
   await writeAsColleague("FlagService/Put", { flag: { ...boolean, key: "shared", rules: [germanRule("DE", "AT", "LI")] } });
   await waitForPolls(page);
-  await button(page, "Merge").click();
+  await waitForMerge(page);
   await save(page, "shared");
   assert.deepEqual((await storedFlag("shared")).rules, [germanRule("DE", "AT", "LI", "LU")]);
 
@@ -258,7 +259,7 @@ testInEachMode("merge: two edits of one list are both kept", async (t, { hoist, 
     await typeInto(page.getByLabel("Add to Values"), "LU");
     await writeAsColleague("SegmentService/Put", { segment: { key: "shared", rules: [{ if: [countryClause("DE", "LI")] }] } });
     await button(page, mode.label("Save")).click();
-    await button(page, "Merge").click();
+    await waitForMerge(page);
     await save(page, "shared");
     assert.deepEqual((await storedSegment("shared", hoist)).rules, [{ if: [countryClause("DE", "LI", "LU")] }]);
   });
@@ -274,7 +275,7 @@ testInEachMode("merge: two first targets become one list", async (_, { open, sto
   await typeInto(page.getByLabel("Add to Targets of on"), "acme");
   await writeAsColleague("FlagService/Put", { flag: { ...boolean, key: "pilot", rules: targets("globex") } });
   await waitForPolls(page);
-  await button(page, "Merge").click();
+  await waitForMerge(page);
   await save(page, "pilot");
   assert.deepEqual((await storedFlag("pilot")).rules, targets("globex", "acme"));
 });
@@ -389,7 +390,7 @@ test("save: every rejection is shown", async (t) => {
 
   await t.test("a rollout plan and an experiment", async () => {
     await page.goto(`${hoist.url}/ui/?env=dev&start=check`);
-    await button(page, "Add Prometheus metric").click();
+    await addMetric(page, "Prometheus");
     for (const [label, text] of Object.entries({ Name: "e", "Prometheus address": "?", Query: "{{args.cohort}}", Limit: "1" })) {
       await typeInto(page.getByLabel(label, { exact: true }), text);
     }

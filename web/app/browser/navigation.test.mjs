@@ -87,7 +87,6 @@ test("navigation: has eight entries, and earlier URLs lead to their screens", as
     ["at=now", "Activity", "Changes"],
     ["at=incident&user=ann", "Activity", "One user"],
     ["at=audit", "Activity", "All events"],
-    ["at=try", "Flags", "View as user"],
     ["at=templates", "Rollouts", "Templates"],
     ["at=pipeline", "Reviews", "Promotions"],
     ["at=clients", "Applications", "All applications"],
@@ -193,7 +192,7 @@ test("Activity: a bulk write is one row, and a single write shows its effect", a
     editor,
   );
   const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=staging&at=reviews");
-  await page.getByRole("link", { name: "All at once" }).click();
+  await page.getByRole("link", { name: /^Promote .* from dev/ }).click();
   await button(page, "Approve and apply").click();
   await page.locator(".badge", { hasText: /^Applied$/ }).waitFor();
   await page.getByRole("link", { name: "Activity" }).click();
@@ -202,7 +201,7 @@ test("Activity: a bulk write is one row, and a single write shows its effect", a
   await bulk.waitFor();
   assert.equal(await page.getByRole("article").count(), 1);
   await bulk.click();
-  await button(page, "Kill theme").waitFor();
+  await page.getByRole("article", { name: "flag theme" }).waitFor();
   await assertAccessible(page);
   await typeInto(page.getByLabel("Actor (exact name)"), "vera");
   await page.getByText("No changes match the filter.").waitFor();

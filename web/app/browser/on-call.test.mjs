@@ -148,7 +148,7 @@ test("killed flag: shows the reason, and is marked on dependent flags", async (t
   const { page } = await open(t, "?env=dev");
   await row(page, "checkout").getByText("Nobody (needs payments)").waitFor();
   await page.getByRole("link", { name: "payments" }).last().click();
-  await page.locator(".note", { hasText: /Everyone gets off.*cards fail/ }).waitFor();
+  await page.locator(".note", { hasText: /^Killed by admin.*cards fail.*Everyone gets off/ }).waitFor();
   await typeInto(page.getByLabel("Targeting key"), "user-1");
   await page.getByText("because the flag is killed").waitFor();
 });
@@ -173,7 +173,8 @@ test("flag screen: shows what an active schedule serves", async (t) => {
   const { page } = await open(t, "?env=dev&flag=night-sale");
   await page.locator(".flag-title").getByText("Everyone", { exact: true }).waitFor();
   await page.getByRole("region", { name: "Timeline" }).getByRole("listitem").first().getByText("Everyone gets on.").waitFor();
-  await page.getByText("A schedule overrides the definition of this flag until").waitFor();
+  await page.locator(".rule.default").getByText("Schedule: on until").waitFor();
+  assert.equal(await page.getByRole("group", { name: "Default", exact: true }).count(), 0);
   assert.equal(await hoist.evaluateVariant("night-sale"), "on");
 });
 
@@ -300,7 +301,7 @@ test("review: a pending promotion is listed, approved and applied", async (t) =>
   };
   await hoist.call("PromotionService/Create", request, await createToken("tom", "editor"));
   const { page } = await open(t, "?env=staging&at=reviews");
-  await page.getByRole("link", { name: "Delivery for staging" }).click();
+  await page.getByRole("row", { name: "Promote delivery from dev Delivery for staging" }).getByRole("link").click();
   await page.locator(".badge", { hasText: "Awaiting approval" }).waitFor();
   await chooseAction(page, "Approve only");
   await page.getByRole("button", { name: "Apply", exact: true }).click();

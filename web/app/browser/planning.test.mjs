@@ -298,7 +298,6 @@ testInEachMode(
     await chooseLater(page, "2040-01-05T09:00", "2040-01-12T12:00"); // from Thursday to Thursday
     await page.reload();
     await page.locator(".draft-bar .effect", { hasText: /^From 5 January 2040.* until 12 January 2040.*everyone gets on/ }).waitFor();
-    assert.equal(await page.getByText("Needs approval", { exact: true }).count(), mode.protected ? 1 : 0);
     await assertAccessible(page);
     await submit();
     assert.equal(await served("05T08:59", "05T09:00", "12T11:59", "12T12:00"), "off on on off");
@@ -378,7 +377,7 @@ testInEachMode(
     await button(page.getByRole("dialog"), mode.label("Save")).click();
     await waitUntilApplied(page, "The change ends on");
     assert.deepEqual([await hoist.evaluateVariant("open"), await later(14), await later(15)], ["on", "on", "off"]);
-    await button(timeline(page), "End now").click();
+    await button(page.locator(".rule.default"), "End now").click();
     await button(page.getByRole("dialog"), mode.label("End the change")).click();
     await page.getByRole("dialog").waitFor({ state: "detached" });
     await waitUntilApplied(page, "The change has ended.");

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { addSegmentKeys, chooseLater, eventually, launchBrowser, listen, startDevServer, visit } from "./harness.mjs";
+import { addSegmentKeys, chooseLater, eventually, launchBrowser, listen, startDevServer, visit, waitForMerge } from "./harness.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
 
 const [dev, staging] = [{ environment: "dev" }, { environment: "staging" }];
@@ -130,8 +130,7 @@ test("JSON editor: marks errors in their lines, lists the changed fields, and me
   await button(page, "Done").click();
   await button(page, "Save").waitFor();
   await hoist.call("FlagService/Put", { ...dev, flag: { ...limits, value: { ...limits.value, retries: 4 } } });
-  await page.getByText("Merging keeps their edits and yours.").waitFor();
-  await button(page, "Merge").click();
+  await waitForMerge(page);
   await button(page, "Save").click();
   await page.getByText("Saved: limits").waitFor();
   assert.deepEqual((await hoist.call("FlagService/Get", { ...dev, key: "limits" })).state.flag.value, {
@@ -206,7 +205,7 @@ test("promotions: Select all leaves out what would undo an edit in the target", 
   const held = page.getByRole("group", { name: "Newer in staging" });
   await held.getByText("Undoes a newer edit in staging by admin").waitFor();
   await held.getByText("Changed last in dev by admin").waitFor();
-  await page.locator(".promote-form").getByText("banner").first().waitFor();
+  await page.locator(".candidates > li", { hasText: "banner" }).locator(".effect").waitFor();
   assert.equal(await page.getByRole("group", { name: "Only segments differ" }).getByLabel("Promote pilot").isChecked(), false);
   await assertAccessible(page, "promotions");
 

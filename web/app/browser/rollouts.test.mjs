@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addMetric, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -79,7 +79,7 @@ test("rollout: from the form to a rollback that is explained in a sentence", asy
   };
   await page.getByRole("link", { name: "New rollout" }).click();
   await page.getByRole("link", { name: "checkout" }).click();
-  await button(page, "Add Prometheus metric").click();
+  await addMetric(page, "Prometheus");
   await typeInto(field(page, "Name"), "ok");
   await assertStartBlocked("Complete or remove metric 1. Enter the query.");
   await pasteInto(field(page, "Query"), 'ok{v="{{args.cohort}}"}');
@@ -140,7 +140,7 @@ test("start form: preselects the flag's own metric, and shows the query of anoth
 test("start form: an event metric, rings, and a later start", async (t) => {
   const page = await open(t, "start=tracked");
   await page.getByRole("row", { name: "Watch ok" }).getByText("99.5 %").waitFor();
-  await button(page, "Add event metric").click();
+  await addMetric(page, "event");
   await typeInto(field(page, "Event"), "crash");
   const { plan } = await startRollout(page);
   assert.deepEqual(plan.analysis.background.metrics, [{ name: "crash", interval: "30s", outcomes: { metric: "crash" } }]);
@@ -184,7 +184,7 @@ test("start form: keeps input for one flag, environment and user, and names the 
     await page.keyboard.press("Enter");
     await page.locator("nav.nav").waitFor();
   };
-  await button(page, "Add HTTP metric").click();
+  await addMetric(page, "HTTP");
   await typeInto(field(page, "Name"), "rate");
   await pasteInto(field(page, "Path"), "/?query={{args.cohort}}");
   await typeInto(field(page, "JSON path"), "$.missing");
@@ -210,7 +210,7 @@ test("templates: create, use, edit beside a colleague, propose and delete", asyn
   await page.getByRole("link", { name: "New template" }).click();
   await typeInto(field(page, "Key"), "fast");
   await page.getByLabel("Quick").check();
-  await button(page, "Add Prometheus metric").click();
+  await addMetric(page, "Prometheus");
   await typeInto(field(page, "Name"), "errors");
   await typeInto(field(page, "Query"), "errors");
   await field(page, "Measure").selectOption("all");
@@ -393,7 +393,7 @@ test("promotions: a flag that was rolled back in the target is marked, left out 
   await page.getByLabel("Select all 1").check();
   assert.deepEqual([await page.getByLabel("Promote banner").isChecked(), await page.getByLabel("Promote tax").isChecked()], [true, false]);
   await page.getByLabel("Promote tax").check();
-  await page.locator(".promote-form .previewed > :first-child", { hasText: cause }).waitFor();
+  await page.locator(".candidates > li", { hasText: cause }).locator(".effect").waitFor();
   await assertAccessible(page);
   await button(page, "Propose").click();
   await page.getByRole("table", { name: "Recent promotions" }).getByRole("link").click();
@@ -421,14 +421,13 @@ test("rollout form: where starts need approval, shows the effect and runs no new
   t.after(() => setPolicy({ protected: false, requiredApprovals: 0, rollouts: "direct" }));
   const page = await open(t, "start=urgent");
   await page.getByRole("radio", { name: /^Quick/ }).check();
-  await button(page, "Add HTTP metric").click();
+  await addMetric(page, "HTTP");
   await typeInto(field(page, "Name"), "rate");
   await pasteInto(field(page, "Path"), "/?query={{args.cohort}}");
   await typeInto(field(page, "JSON path"), "$.rate");
   await typeInto(field(page, "Limit"), "1");
   await page.locator(".effect", { hasText: "10 %" }).waitFor();
-  await button(page, "Run query").click();
-  await page.getByText("A new query runs only after the rollout has been approved in dev.").waitFor();
+  assert.equal(await button(page, "Run query").count(), 0);
 });
 
 test("rollout screen: approve, pause, abort and kill at 375 px", async (t) => {

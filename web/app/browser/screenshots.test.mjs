@@ -1,11 +1,11 @@
 // Screenshots for the README and the manual. `make screenshots` writes them to docs/pictures; a plain test run uses a temporary directory.
 import assert from "node:assert/strict";
 import { mkdtempSync } from "node:fs";
-import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, before, test } from "node:test";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { Client } from "../../../sdk/node/dist/src/index.js";
+import { eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
 const folder = process.env.PICTURES ? resolve(process.env.PICTURES) : mkdtempSync(join(tmpdir(), "hoist-pictures-"));
@@ -55,10 +55,44 @@ const flagsOf = (column) =>
         ];
   });
 
-/** In the published picture, the first step is long enough for its label. */
-const firstHold = process.env.PICTURES ? "20s" : "3s";
+/** In the published picture, the canary is healthy for long enough to draw a plot. */
+const firstHold = process.env.PICTURES ? "40s" : "1s";
 
-let hoist, browser, numbers;
+let hoist, browser, shop, rollout;
+
+/** runCanary rolls new-checkout out with the check of requests. The new checkout begins to fail at the second step. */
+async function runCanary() {
+  const production = { environment: "production" };
+  const { secret } = await hoist.call("TokenService/Create", { kind: "srv", environments: ["production"] });
+  shop = new Client({ addr: hoist.url, token: secret, application: "shop" });
+  await shop.ready();
+  let user = 0;
+  const sendRequests = async (isBroken) => {
+    for (let i = 0; i < 100; i++) {
+      await shop.countRequest(() => {
+        const isNew = shop.boolean("new-checkout", false, { targetingKey: `user-${++user}` });
+        return user % (isNew && isBroken ? 8 : 250) === 0 && shop.failRequest();
+      });
+    }
+  };
+  await sendRequests(false);
+  await eventually("the shop", async () =>
+    (await hoist.call("DeliveryService/ListClients", production)).clients?.some((c) => c.countsRequests),
+  );
+  const plan = {
+    name: "new-checkout",
+    flag: "new-checkout",
+    target: { variant: "on" },
+    steps: [10, 25, 50, 100].flatMap((setWeight) => [{ setWeight }, { hold: setWeight === 10 ? firstHold : "5m" }]),
+    analysis: { background: { startingStep: 1, metrics: [{ name: "requests", requests: {} }] } },
+  };
+  ({ rollout } = await hoist.call("RolloutService/Start", { ...production, plan: JSON.stringify(plan) }));
+  await eventually("the rollback", async () => {
+    await sendRequests(!process.env.PICTURES || rollout.weight > 10);
+    ({ rollout } = await hoist.call("RolloutService/Get", { ...production, id: rollout.id }));
+    return rollout.phase === "rolled_back";
+  });
+}
 
 before(async () => {
   hoist = await startDevServer({ flags: flagsOf(0) });
@@ -77,37 +111,13 @@ before(async () => {
     });
   }
   await setProtected("production", true);
-  let asked = 0;
-  numbers = createServer((question, answer) =>
-    answer.end(JSON.stringify({ rate: (question.url.endsWith("=off") ? 0.008 : 0.013) + 0.003 * Math.sin(asked++ / 12) })),
-  );
-  await new Promise((done) => numbers.listen(0, "127.0.0.1", done));
-  const web = { url: `http://127.0.0.1:${numbers.address().port}/?variant={{args.cohort}}`, jsonPath: "$.rate" };
-  const conditions = { "failed-payments": "result > 0.03", "slow-requests": "result > 4 * stable" };
-  const metrics = Object.entries(conditions).map(([name, failureCondition]) => ({
-    name,
-    interval: "1s",
-    failureCondition,
-    failureLimit: 3,
-    unit: "ratio",
-    guardStable: true,
-    web,
-  }));
-  const plan = {
-    kind: "RolloutPlan",
-    name: "new-checkout",
-    flag: "new-checkout",
-    target: { variant: "on" },
-    steps: [1, 5, 25, 50, 100].flatMap((setWeight) => [{ setWeight }, { hold: setWeight === 1 ? firstHold : "30m" }]),
-    analysis: { background: { startingStep: 1, metrics } },
-  };
-  await hoist.call("RolloutService/Start", { environment: "production", plan: JSON.stringify(plan) });
+  await runCanary();
   await hoist.call("FlagService/Kill", { environment: "production", key: "product-videos", reason: "videos do not load" });
 });
 
 after(async () => {
   await browser?.close();
-  numbers?.close();
+  await shop?.close();
   hoist?.stop();
 });
 
@@ -147,21 +157,14 @@ test("screenshot: flag editor", async (t) => {
   });
 });
 
-test("screenshot: rollout", async (t) => {
-  const { rollouts } = await hoist.call("RolloutService/List", { environment: "production" });
-  const wanted = process.env.PICTURES ? 25 : 2; // enough measurements for a visible plot
-  await takeScreenshot(t, "rollout", `?env=production&rollout=${rollouts[0].id}`, async (page) => {
-    await page.getByRole("heading", { name: "Running at 5 %" }).waitFor();
-    // The rollout has been measuring since the first test, so the count may be anywhere by now.
-    const enough = new RegExp(`^(?!(${[...Array(wanted).keys()].join("|")}) )\\d+ measurements passed`);
-    await page.getByText(enough).first().waitFor();
-    await page.getByRole("region", { name: "failed-payments" }).getByRole("img", { name: "limit 3 %" }).waitFor();
+test("screenshot: a canary that the check of requests has rolled back", (t) =>
+  takeScreenshot(t, "rollout", `?env=production&rollout=${rollout.id}`, async (page) => {
     await page
-      .getByRole("region", { name: "slow-requests" })
-      .getByText(/stable [\d.]+\s%/)
+      .getByRole("region", { name: "Rolled back" })
+      .getByText(/of requests with on failed/)
       .waitFor();
-  });
-});
+    await page.getByRole("img", { name: /^requests: new/ }).waitFor();
+  }));
 
 test("screenshot: Activity on a phone in dark mode", (t) =>
   takeScreenshot(

@@ -48,7 +48,7 @@ for (const mode of [...modes, teamApproval]) {
     await button(page, "Remove ann").click();
     await page.locator(".effect", { hasText: /bob.*ann|ann.*bob/ }).waitFor();
     await button(page, "Add a rule").click();
-    await page.locator("#mend", { hasText: "Rule 1 has a clause without an attribute." }).waitFor();
+    await page.locator("#mend", { hasText: "Enter an attribute to complete rule 1." }).waitFor();
     assert.deepEqual([await button(page, mode.label("Save")).isDisabled(), await page.locator(".effect").count()], [true, 0]);
     await typeInto(page.getByLabel("Attribute", { exact: true }), "plan");
     await page.keyboard.press("Tab");

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { launchBrowser, startDevServer, visit, waitForMerge } from "./harness.mjs";
 import { waitForPolls, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -112,7 +112,7 @@ test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) =>
   await addAsColleague("theirs");
   await button(page, "Save").click();
   await page.getByText("Another user changed customers").waitFor();
-  await button(page, "Merge").click();
+  await waitForMerge(page);
   await save();
   assert.deepEqual(await storedSegment("customers"), {
     key: "customers",
@@ -291,12 +291,12 @@ testInEachMode(
     await button(page, "Archive 1 flag").click();
     await button(dialog, mode.protected ? "Propose to archive" : "Archive").click();
     await waitUntilApplied(page, "Archived refunds in dev.");
-    await page.getByRole("link", { name: "Archived 1" }).click();
+    await page.getByLabel("Filter by status").selectOption("Archived (1)");
     await page.getByLabel("Select refunds").check();
     await button(page, "Unarchive 1 flag").click();
     await button(dialog, mode.protected ? "Propose to unarchive" : "Unarchive").click();
     await waitUntilApplied(page, "Unarchived refunds in dev.");
-    await page.getByRole("link", { name: "Archived 0" }).waitFor();
+    await page.getByLabel("Filter by status").selectOption("Archived (0)");
     assert.equal((await flagsIn("dev")).length, 3);
   },
 );
@@ -314,6 +314,6 @@ test("flag list: remembers 12 environment columns, and does not count what it co
   await page.reload();
   await page.getByRole("columnheader", { name: "region-12" }).waitFor();
   await assertAccessible(page);
-  await page.getByRole("link", { name: "Stale ?" }).click();
+  await page.getByLabel("Filter by status").selectOption({ label: "Stale" });
   await page.getByRole("alert").getByText("Could not load stale flags: disk failure").waitFor();
 });

@@ -15,6 +15,9 @@ export const writeWarnings = signal<ProblemJson[]>([]);
 
 /** ApiError is an error response of the API, or a request that got no response. */
 export class ApiError extends Error {
+  /** An attempt of the write got no definite response, so it may have been applied. */
+  mayHaveApplied = false;
+
   constructor(
     message: string,
     /** The error code, such as CONFLICT or NO_QUORUM. Empty if there was no response. */
@@ -113,6 +116,7 @@ export async function sendWrite<P extends WriteProcedure>(
   request: Procedures[P]["request"] & { write?: WriteOptionsJson },
 ): Promise<Procedures[P]["response"]> {
   const once = { ...request, write: { ...request.write, requestId: requestId() } };
+  let mayHaveApplied = false;
   for (let pause = 250; ; pause *= 2) {
     try {
       const response = await send<Procedures[P]["response"] & { receipt?: ReceiptJson }>(procedure, once);
@@ -123,6 +127,11 @@ export async function sendWrite<P extends WriteProcedure>(
       }
       return response;
     } catch (e) {
+      if (e instanceof ApiError) {
+        // A code that is not in capitals comes from a proxy or from the transport.
+        mayHaveApplied ||= !/^[A-Z]/.test(e.code) || /UNKNOWN_OUTCOME|TIMEOUT|INTERNAL/.test(e.code);
+        e.mayHaveApplied = mayHaveApplied;
+      }
       if (pause > 4000 || !(e instanceof ApiError) || !retryableCodes.has(e.code)) {
         throw e;
       }

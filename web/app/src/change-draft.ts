@@ -13,7 +13,7 @@ import { toast } from "./parts/dialog";
 import { allows, isRevert } from "./review-status";
 import { cacheFlag } from "./store";
 import type { Proposal } from "./write";
-import { isGeneratedTitle } from "./titles";
+import { describesEdit } from "./titles";
 
 /** isEditable reports whether a request can be edited. For a request that was not applied and has ended, the edit is a new proposal. */
 export const isEditable = (change: ChangeJson): boolean =>
@@ -93,7 +93,7 @@ export async function editItem(change: ChangeJson, { kind, key = "", ...item }: 
       request: request && {
         ...request,
         until: after.until,
-        hasGeneratedTitle: request.whole && isGeneratedTitle(request.title, before, after),
+        hasGeneratedTitle: request.whole && describesEdit(request.title, key),
       },
       later: request?.startAt && toLocalInput(request.startAt),
     });

@@ -80,3 +80,12 @@ export function proposedTemplate({ items = [] }: ChangeJson): TemplateJson | und
     ? { ...decodeRecord<TemplateJson>(item.after), expandedSteps: item.steps }
     : undefined;
 }
+
+/** flagOf returns the key of the flag that an item changes. Routes, rollouts and experiments name it in their record. */
+export function flagOf({ kind, key, before, after }: ChangedItemJson): string | undefined {
+  if (kind === "flag" || kind === "config" || kind === "schedule") {
+    return key?.split("/")[0]; // the key of a schedule is FLAG or FLAG/RULE
+  }
+  const record = kind === "segment" ? undefined : after || before;
+  return record && (JSON.parse(atob(record)) as { flag?: string }).flag; // keys are ASCII, so other text need not be decoded
+}

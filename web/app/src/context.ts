@@ -74,24 +74,39 @@ function setPath(into: Context, [name = "", ...deeper]: string[], value: Context
   };
 }
 
-/** contextOf returns the context that an application would send. A name such as /account/plan is a JSON pointer. */
+/** pathOf returns the nested fields that an attribute names. A name such as /account/plan is a JSON pointer. */
+const pathOf = (name: string): string[] =>
+  name.startsWith("/")
+    ? name
+        .split("/")
+        .slice(1)
+        .map((part) => part.replaceAll("~1", "/").replaceAll("~0", "~"))
+    : [name];
+
+/** missingAttributes returns the attributes that the context lacks, among those that were read to reach a result. */
+export function missingAttributes(result: EvaluationJson, flag: FlagJson, segments: SegmentJson[], context: Context): string[] {
+  if (result.label === "kill" || result.reason === "DISABLED" || result.reason === "PREREQUISITE_FAILED") {
+    return [];
+  }
+  const rules = flag.rules?.filter((r) => !r.disabled) ?? [];
+  const decider = rules.findIndex((r) => r.id === result.ruleId);
+  const reached = decider < 0 ? { rules, default: flag.default } : { rules: rules.slice(0, decider), default: rules[decider]?.then };
+  const valueOf = (name: string) => pathOf(name).reduce<unknown>((value, field) => (value as Context | undefined)?.[field], context);
+  return attributesOf(clausesOf(reached, segments)).filter((name) => (valueOf(name) ?? null) === null);
+}
+
+/** contextOf returns the context that an application would send. */
 export function contextOf(
   texts: Record<string, string>,
   clauses: ClauseJson[],
   typesOf: (attribute: string) => string[] = () => [],
 ): Context {
   return Object.entries(texts).reduce<Context>((context, [name, text]) => {
-    const path = name.startsWith("/")
-      ? name
-          .split("/")
-          .slice(1)
-          .map((part) => part.replaceAll("~1", "/").replaceAll("~0", "~"))
-      : [name];
     return text === ""
       ? context
       : setPath(
           context,
-          path,
+          pathOf(name),
           name === "targetingKey"
             ? text
             : coerceAttribute(

@@ -1,37 +1,37 @@
-// Summarizes the delivery of a write. It claims no more than the clients have confirmed.
-import type { ClientCountsJson, WaitForDeliveryResponseJson } from "./api/hoist/v1/delivery_pb";
+// Summarizes the delivery of a kill. It claims no more than the clients have confirmed.
+import type { ClientCountsJson, ClientJson, WaitForDeliveryResponseJson } from "./api/hoist/v1/delivery_pb";
 import { counted } from "./format";
 
 export interface DeliverySummary {
-  /** "unverified": no client is lagging, but none has confirmed either. */
-  state: "confirmed" | "waiting" | "unverified";
+  state: "confirmed" | "waiting";
   headline: string;
   /** The number of clients that report revisions. */
   reporting: number;
+  /** The first of the clients that lag or are silent. */
+  behind: ClientJson[];
 }
 
 export const totalClients = ({ current = 0, lagging = 0, silent = 0, unconfirmed = 0 }: ClientCountsJson = {}): number =>
   current + lagging + silent + unconfirmed;
 
+/** isPlaceholder reports whether an entry stands for the clients that a restarted server may have had. */
+const isPlaceholder = (c: ClientJson): boolean => c.state === "silent" && !c.protocol && !c.instance;
+
 /** summarizeDelivery counts silent clients as missing, although the server does not wait for them: they may still serve old flags. */
-export function summarizeDelivery({ confirmed, counts, partial = [] }: WaitForDeliveryResponseJson): DeliverySummary {
+export function summarizeDelivery({ confirmed, counts, clients = [], partial = [] }: WaitForDeliveryResponseJson): DeliverySummary {
   const { current = 0, unconfirmed = 0 } = counts ?? {};
-  const total = totalClients(counts);
-  const reporting = total - unconfirmed;
-  const progress = `${current.toLocaleString("en")} of ${counted(total, "client")}`;
-  if (!confirmed || current < reporting) {
-    const headline =
-      total === 0
-        ? "Delivery is not confirmed."
-        : `Delivery is not confirmed yet: it has reached ${progress}${partial.length > 0 ? " that are known" : ""}.`;
-    return { state: "waiting", headline, reporting };
-  }
-  if (current === 0) {
+  const placeholders = clients.filter(isPlaceholder);
+  const behind = clients.filter((c) => c.state !== "unconfirmed" && !isPlaceholder(c));
+  const reporting = totalClients(counts) - unconfirmed - placeholders.length;
+  if (confirmed && current >= reporting) {
     return {
-      state: "unverified",
-      headline: `All servers have the change, but ${total === 0 ? "no client is connected" : "no client can confirm it"}.`,
+      state: "confirmed",
+      headline: `All servers ${current > 0 ? `and ${counted(current, "client")} ` : ""}have the kill.`,
       reporting,
+      behind,
     };
   }
-  return { state: "confirmed", headline: `Confirmed by ${progress}.`, reporting };
+  const progress = `${current.toLocaleString("en")} of ${counted(reporting, "client")}${partial.length > 0 ? " that are known" : ""}`;
+  const headline = reporting === 0 ? "Delivery is not confirmed." : `Delivery is not confirmed yet: it has reached ${progress}.`;
+  return { state: "waiting", headline, reporting, behind };
 }

@@ -4,8 +4,9 @@ import type { WriteOptionsJson } from "./api/hoist/v1/common_pb";
 import type { FlagStateJson } from "./api/hoist/v1/flag_pb";
 import { proposalFor } from "./change-draft";
 import { diffDefinitions } from "./diff";
-import { type Draft, draftOf, draftProblems, finalizeDraft, keepDraft, withRemovedEnds, withSavedRuleIds } from "./draft";
-import { needsSchedules, planSchedules } from "./draft-schedules";
+import { type Draft, draftOf, keepDraft } from "./draft";
+import { draftProblems, finalizeDraft, withRemovedEnds, withSavedRuleIds } from "./draft-edits";
+import { definitionOf, endError, needsSchedules, planSchedules } from "./draft-schedules";
 import { describeProblems, rejectMistakes } from "./mistakes";
 import { errorText } from "./parts/dialog";
 import { startOf, whenError } from "./parts/when-field";
@@ -28,8 +29,11 @@ export function timingProblem(env: string, draft: Draft): string {
   if (whenError(draft.later) || needsSchedules(draft)) {
     return whenError(draft.later) || (planSchedules(draft).problem ?? "");
   }
+  if (draft.later !== undefined && endError(draft)) {
+    return endError(draft);
+  }
   const start = draft.later ? Date.parse(draft.later) : Date.now();
-  const early = Object.entries(finalizeDraft(draft).until ?? {}).find(
+  const early = Object.entries(definitionOf(draft).until ?? {}).find(
     ([key, at]) => at !== draft.base.flag?.until?.[key] && Date.parse(at) <= start,
   );
   if (early) {
@@ -48,7 +52,7 @@ function writeEdit(environment: string, draft: Draft, options: WriteOptionsJson,
     : writeAt(
         startAt,
         "FlagService/Put",
-        { environment, flag: withRemovedEnds(finalizeDraft(draft), draft.base.flag, draft.request), write: options },
+        { environment, flag: withRemovedEnds(definitionOf(draft), draft.base.flag, draft.request), write: options },
         proposal,
       );
 }
@@ -61,6 +65,8 @@ function writeSchedules(environment: string, draft: Draft, options: WriteOptions
   const replaces = draft.replaces?.filter((id) => schedulesOf(environment, draft.flag.key).some((s) => s.id === id));
   return write("ScheduleService/Create", { schedules, replaces, write: options }, proposal);
 }
+
+const periodText = ({ weekdays, until }: Draft): string => (weekdays ? " on a schedule" : until ? " for a limited time" : "");
 
 /** dryRunDraft checks a draft as save would send it. */
 export async function dryRunDraft(environment: string, draft: Draft): Promise<Written> {
@@ -82,22 +88,29 @@ export async function dryRunDraft(environment: string, draft: Draft): Promise<Wr
   const { receipt } = await writeEdit(environment, { ...draft, later: undefined }, { dryRun: true }, "Dry run");
   const period = { start: schedules[0]?.start, end: schedules[0]?.end, event: describeRecurrence(schedules) };
   const rows = receipt?.effect?.rows?.filter((row) => !row.start).map((row) => ({ ...row, ...period }));
-  const effect = rows?.length ? { flags: receipt?.effect?.flags, rows } : checked.receipt?.effect;
+  const title = receipt?.effect?.title?.replace(/( for a limited time)?$/, periodText(draft));
+  const effect = rows?.length ? { flags: receipt?.effect?.flags, rows, title } : checked.receipt?.effect;
   return { proposed: checked.proposed, receipt: { ...receipt, changed: true, effect } };
 }
 
 /** cancelsRequest reports whether schedules replace a request with a start time, in which they would be created only at that time. */
 export const cancelsRequest = (draft: Draft): boolean => Boolean(draft.request?.startAt) && needsSchedules(draft);
 
+/** titleOf returns the server's title for the effect of a draft, or else names the edit. The write itself reports a failed dry run. */
+async function titleOf(env: string, draft: Draft): Promise<string> {
+  const { base, switched } = draft;
+  const effect = (await dryRunDraft(env, draft).catch(() => undefined))?.receipt?.effect;
+  const saved = { ...base.flag, enabled: switched === undefined ? base.flag?.enabled : !switched };
+  return effect?.title || flagTitle(saved, definitionOf(draft)) + periodText(draft);
+}
+
 async function sendDraft(env: string, draft: Draft): Promise<Written & { state?: FlagStateJson }> {
-  const { base, request, switched } = draft;
+  const { base, request } = draft;
   const comment = draft.comment?.trim() ?? "";
-  const edit = flagTitle({ ...base.flag, enabled: switched === undefined ? base.flag?.enabled : !switched }, finalizeDraft(draft));
-  const title = `${edit}${draft.weekdays ? " on a schedule" : draft.until ? " for a limited time" : ""}`;
-  const proposal = await proposalFor(request, request ? title : comment || title, request?.hasGeneratedTitle);
+  const title = await titleOf(env, draft);
+  const proposal = await proposalFor(request, title, request?.hasGeneratedTitle);
   if (!needsSchedules(draft)) {
-    const notes = request?.hasGeneratedTitle && !request.needsApproval ? title : ""; // such a request has its earlier title as notes
-    return writeEdit(env, draft, { expectedRevision: base.revision, comment: comment || notes }, proposal);
+    return writeEdit(env, draft, { expectedRevision: base.revision, comment }, proposal);
   }
   if (request && cancelsRequest(draft)) {
     // The request has no end, so it is cancelled first: if the second write is lost, nothing is released and the draft remains.
@@ -105,7 +118,7 @@ async function sendDraft(env: string, draft: Draft): Promise<Written & { state?:
     await write("ChangeService/Move", { id: request.id, move: "cancel", comment: `Replaced by: ${title}` });
     const { key = "" } = draft.flag;
     keepDraft(env, key, { ...(draftOf(env, key) ?? draft), request: undefined });
-    return writeSchedules(env, draft, { comment }, comment || title).catch((e: unknown) => {
+    return writeSchedules(env, draft, { comment }, title).catch((e: unknown) => {
       throw new Error(`“${request.title}” was cancelled, but the new plan was not saved. Submit it again. ${errorText(e)}`);
     });
   }

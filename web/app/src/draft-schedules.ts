@@ -2,15 +2,60 @@
 import type { FlagJson, ServeJson } from "./api/hoist/v1/flag_pb";
 import type { ScheduleJson } from "./api/hoist/v1/schedule_pb";
 import { diffDefinitions } from "./diff";
-import { type Draft, same, type Timing } from "./draft";
+import { type Draft, same, type Timing, without } from "./draft";
+import { finalizeDraft, unsavedRuleId } from "./draft-edits";
 import { fromLocalInput, localZone, parseTimeOfDay, toLocalInput } from "./local-time";
 import { isReturn, parseCron, recurrences } from "./planned";
+import { targetKeys, targetRules, withTargets } from "./flag-edits";
 
 type ScheduledDraft = Pick<Draft, "flag" | "base" | "switched" | "replaces" | keyof Timing>;
 
+/**
+ * expiringTargets returns the new targets for which Until is an end date. It returns none if another edit of the draft would outlast them.
+ * Turning targeting on does not, if all other users keep the off variant.
+ */
+function expiringTargets({ flag, base: { flag: saved = {} }, later, until, weekdays, replaces }: ScheduledDraft): string[] {
+  if (later === undefined || until === undefined || weekdays || replaces) {
+    return [];
+  }
+  const added = without(targetRules(flag).flatMap(targetKeys), targetRules(saved).flatMap(targetKeys));
+  const rest = targetRules(flag).reduce(
+    (f, list) => withTargets(f, list.then?.variant ?? "", without(targetKeys(list), added), list),
+    flag,
+  );
+  const isPilot = !saved.enabled && !rest.rules && rest.default?.variant === rest.off;
+  const lasting = finalizeDraft({
+    flag: isPilot ? { ...rest, enabled: saved.enabled, default: saved.default } : rest,
+    base: { flag: saved },
+  });
+  return diffDefinitions("flag", saved, lasting).length === 0 ? added : [];
+}
+
+/** definitionOf returns the flag that a draft saves, with Until as the end date of its new targets. */
+export function definitionOf(draft: ScheduledDraft): FlagJson {
+  const [flag, end, keys] = [finalizeDraft(draft), fromLocalInput(draft.until ?? ""), expiringTargets(draft)];
+  return end && keys.length > 0 ? { ...flag, until: { ...flag.until, ...Object.fromEntries(keys.map((key) => [key, end])) } } : flag;
+}
+
 /** needsSchedules reports whether a draft is saved as schedules. */
-export const needsSchedules = ({ later, until, weekdays, replaces }: ScheduledDraft): boolean =>
-  Boolean(replaces) || (later !== undefined && (until !== undefined || Boolean(weekdays)));
+export function needsSchedules(draft: ScheduledDraft): boolean {
+  const { later, until, weekdays, replaces } = draft;
+  return Boolean(replaces) || (later !== undefined && (until !== undefined || Boolean(weekdays)) && expiringTargets(draft).length === 0);
+}
+
+/** endError returns why Until cannot be used, or "". */
+export const endError = ({ later = "", until }: Timing): string =>
+  until === undefined || (fromLocalInput(until) ?? "") > (fromLocalInput(later) ?? "") ? "" : "Enter an end that is after the start.";
+
+/** unschedulableReason never advises saving a rule or a target first, because that would release it at once and without an end. */
+function unschedulableReason({ kind, rules = [] }: FlagJson): string {
+  if (kind === "config") {
+    return "Only a new value can end or repeat. Remove the other edits from this draft.";
+  }
+  return rules.some(({ id = "" }) => unsavedRuleId.test(id))
+    ? "A new rule cannot end or repeat. For a trial, add the users under Targets, or add the customer to a segment with an end date."
+    : "These edits cannot end or repeat together. Plan either new targets, or the switch and what the default or a saved rule serves.";
+}
 
 /** serveAction returns the action that changes the result of a rule or the default, if a schedule can do that. */
 function serveAction(before: ServeJson = {}, after: ServeJson = {}, rule?: string): ScheduleJson[] {
@@ -63,18 +108,13 @@ export function planSchedules(draft: ScheduledDraft): { schedules: ScheduleJson[
   const [start, end] = [fromLocalInput(later), fromLocalInput(until ?? "")];
   const actions = actionsBetween(saved, flag);
   if (!actions) {
-    return reject(
-      flag.kind === "config"
-        ? "Only a new value can end or repeat. Save the other edits first."
-        : "Only the targeting switch, and what the default or a saved rule serves, can end or repeat. Save the other edits first. " +
-            "To end a target, choose End date beside it.",
-    );
+    return reject(unschedulableReason(flag));
   }
   if (!start || actions.length === 0) {
     return reject("A planned change needs an edit and a later start. To remove it, cancel it in the timeline.");
   }
-  if (until !== undefined && !(end && end > start)) {
-    return reject("Enter an end that is after the start.");
+  if (endError(draft)) {
+    return reject(endError(draft));
   }
   const times = { flag: flag.key, start, end, timezone: localZone() };
   if (!weekdays) {

@@ -46,8 +46,8 @@ export function rowTable(rows: EffectRowJson[], withFlag: boolean, withDetails: 
 /** The number of rows that are shown without opening the details. */
 const maxShownRows = 12;
 
-/** arrangeEffect returns what is shown of an effect at once, and what its disclosure adds, if anything. */
-export function arrangeEffect(effect: EffectJson): { brief: EffectLayout; details?: EffectLayout } {
+/** arrangeEffect returns what is shown of an effect at once, and what its disclosure adds. A narrow column gets sentences only. */
+export function arrangeEffect(effect: EffectJson, isNarrow = false): { brief: EffectLayout; details?: EffectLayout } {
   const { rows = [], notes = [], summary = "" } = effect;
   if (rows.length === 0) {
     return { brief: { lines: [summary] } };
@@ -56,6 +56,9 @@ export function arrangeEffect(effect: EffectJson): { brief: EffectLayout; detail
   const shown = unfolded.slice(0, maxShownRows);
   const omitted = unfolded.length > shown.length ? [`The effect has ${counted(unfolded.length - shown.length, "more row")}.`] : [];
   const withFlag = namesFlag(effect, shown);
+  if (isNarrow) {
+    return { brief: { lines: [...shown.map((row) => rowSentence(row, withFlag)), ...omitted, ...notes] } };
+  }
   const brief =
     shown.length > 1
       ? { table: rowTable(shown, withFlag, false), lines: [...omitted, ...notes] }

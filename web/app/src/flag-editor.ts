@@ -6,6 +6,7 @@ import { draftOf, keepDraft } from "./draft";
 import { mistakesIn } from "./mistakes";
 import { whyNotAllowed } from "./permissions";
 import { dryRun } from "./write";
+import { warningsOf } from "./problems";
 
 export interface FlagEditor {
   env: string;
@@ -55,7 +56,7 @@ export function editorOf(env: string, state: FlagStateJson, draftWarnings: Probl
     edited: Boolean(draft),
     unreleased: state.status === "off" && !base.flag?.rules?.length,
     problems: [...(draft?.problems ?? []), ...mistakes],
-    warnings: draft ? draftWarnings.filter((w) => !mistakes.includes(w)) : (state.findings ?? []),
+    warnings: draft ? draftWarnings.filter((w) => !mistakes.includes(w)) : warningsOf({ warningDetails: state.findings }),
     readOnly: whyNotAllowed("flag.put", env, state.flag),
     change: (fields) => keepDraft(env, key, { flag: { ...flag, ...fields }, base, problems: [] }),
   };

@@ -70,6 +70,10 @@ export function countValues(rows: Row[], valuesOf: (flag: FlagJson) => string[])
   return [...counts].sort(([a], [b]) => collator.compare(a, b));
 }
 
+/** experimentOf returns the key of the experiment that currently overrides the flag. */
+export const experimentOf = (state: FlagStateJson) =>
+  state.exposures?.find((e) => e.owner?.startsWith("experiment/"))?.owner?.slice("experiment/".length);
+
 export interface Status {
   /** "on" means that some user gets the feature, and "off" that none does, whether or not targeting is on. */
   kind: "on" | "off" | "killed" | "rolled-back" | "archived" | "config";

@@ -19,7 +19,7 @@ export const policyOf = (env: string | undefined) => environments.value.find((e)
 
 const namesMe = (c: ChangeJson) => isRequestedReviewer(c, self.value);
 
-const awaitsMyApproval = (c: ChangeJson) => awaitsApprovalBy(c, self.value, policyOf(c.environment));
+const awaitsMyApproval = (c: ChangeJson) => awaitsApprovalBy(c, self.value);
 
 export const isMine = (c: ChangeJson): boolean => samePerson(c.author, self.value?.actor);
 

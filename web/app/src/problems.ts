@@ -63,9 +63,12 @@ const headings: Record<string, string | undefined> = {
   "too-few-approvers": "Too few approvers",
 };
 
-/** warningsOf returns the warnings of a receipt or a request as data. A server of an earlier release sends only their strings. */
+/**
+ * warningsOf returns the warnings of a receipt or a request as data, without those that describe a normal state. A server of an earlier
+ * release sends only their strings.
+ */
 export const warningsOf = (of: { warnings?: string[]; warningDetails?: ProblemJson[] } | undefined): ProblemJson[] =>
-  of?.warningDetails ?? of?.warnings?.map((message) => ({ message })) ?? [];
+  of?.warningDetails?.filter((w) => !w.informational) ?? of?.warnings?.map((message) => ({ message })) ?? [];
 
 /** The warnings whose remedy is complete without its command. */
 const standaloneRemedies = new Set(["not-delivered", "stops-matching"]);

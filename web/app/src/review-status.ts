@@ -1,7 +1,6 @@
-// The status of change requests and promotions, and who may approve them. These are hints: the server decides.
+// The status of change requests and promotions.
 import type { ChangeJson } from "./api/hoist/v1/change_pb";
 import type { ActorJson } from "./api/hoist/v1/common_pb";
-import type { EnvironmentPolicyJson } from "./api/hoist/v1/environment_pb";
 import type { TenantMemberJson } from "./api/hoist/v1/member_pb";
 import type { PromotionJson } from "./api/hoist/v1/promotion_pb";
 import type { SelfResponseJson } from "./api/hoist/v1/token_pb";
@@ -24,7 +23,7 @@ const statusLabels: Record<string, string> = {
 
 export const failingAndLive = "Failing and still live";
 
-const failedGuardLabels: Record<string, string> = { REVERTED: "Reverted by a guard", CONFLICT: failingAndLive };
+const failedGuardLabels: Record<string, string> = { reverted: "Reverted by a guard", "failing-and-live": failingAndLive };
 
 export const validApprovals = (c: ChangeJson) => (c.approvals ?? []).filter((a) => !a.lapsed);
 
@@ -48,7 +47,7 @@ export function reviewStatus(c: ChangeJson): string {
   if (isBlocked(c)) {
     return "Cannot be applied";
   }
-  const failedGuard = failedGuardLabels[c.guard?.status ?? ""];
+  const failedGuard = failedGuardLabels[c.guard?.outcome ?? ""];
   if (failedGuard && (c.status === "APPLIED" || c.status === "COMPLETED")) {
     return failedGuard;
   }
@@ -71,32 +70,19 @@ export function samePerson(a: ActorJson = {}, b: ActorJson = {}): boolean {
   return idA === idB || (idA !== "" && idA === normalizeName(b.owner)) || (idB !== "" && idB === normalizeName(a.owner));
 }
 
-/** approvalObstacle explains why the caller cannot review a request, apart from the role. It returns "" if there is no such reason. */
-export function approvalObstacle(c: ChangeJson, me: SelfResponseJson | undefined, policy: EnvironmentPolicyJson | undefined): string {
-  if (!me?.actor) {
-    return "";
-  }
-  if ([c.author, ...(c.editors ?? [])].some((actor) => samePerson(actor, me.actor))) {
-    return "You cannot approve a request that you opened or edited.";
-  }
-  const groups = policy?.approvers ?? [];
-  const eligible = groups.length === 0 || !me.token || policy?.teamApproval || me.token.groups?.some((g) => groups.includes(g));
-  return eligible ? "" : `Only members of ${groups.join(", ")} can approve in ${c.environment}.`;
-}
-
 /** hasOtherApprover reports whether a member other than the caller has a role that can approve. */
 export const hasOtherApprover = (members: TenantMemberJson[], me: SelfResponseJson | undefined): boolean =>
   members.some((m) => !samePerson({ id: m.user }, me?.actor) && m.roles?.some((role) => role !== "viewer" && role !== "editor"));
 
-export const hasApproved = (c: ChangeJson, me: SelfResponseJson | undefined): boolean =>
-  Boolean(me?.actor) && validApprovals(c).some((a) => samePerson(a.by, me?.actor));
+/** acceptsApproval reports whether the server would count an approval by the caller. */
+export const acceptsApproval = ({ reviewPermission }: ChangeJson): boolean =>
+  Boolean(reviewPermission?.allowed && !reviewPermission.approved);
 
 /** awaitsApprovalBy reports whether a request needs an approval that the caller can give. */
-export function awaitsApprovalBy(c: ChangeJson, me: SelfResponseJson | undefined, policy: EnvironmentPolicyJson | undefined): boolean {
+export function awaitsApprovalBy(c: ChangeJson, me: SelfResponseJson | undefined): boolean {
   // An operator's approval also counts towards the required number, so no other approver is needed for the last one.
-  const verb = c.needsOperator && missingApprovals(c) <= 1 ? "flag.unkill" : "change.approve";
-  const mayApprove = me?.environments?.find((e) => e.environment === c.environment)?.verbs?.includes(verb);
-  return Boolean(mayApprove) && needsApproval(c) && !hasApproved(c, me) && !approvalObstacle(c, me, policy);
+  const isOperator = me?.environments?.find((e) => e.environment === c.environment)?.verbs?.includes("flag.unkill");
+  return acceptsApproval(c) && needsApproval(c) && (isOperator || !c.needsOperator || missingApprovals(c) > 1);
 }
 
 export const startsLater = (c: ChangeJson): boolean => Date.parse(c.startAt ?? "") > Date.now();
@@ -131,7 +117,7 @@ export function promotionAsChange(p: PromotionJson): ChangeJson {
     p;
   const keys = [...(p.flagIds ?? []), ...(p.configIds ?? []), ...(p.keyPatterns ?? [])];
   const what = nameKeys(keys) || "everything";
-  const title = p.notes || `Promote ${what} from ${p.sourceEnvironment}`;
+  const title = `Promote ${what} from ${p.sourceEnvironment}`;
   return {
     id,
     status,
@@ -147,6 +133,8 @@ export function promotionAsChange(p: PromotionJson): ChangeJson {
     writtenFlags,
     kind: "promotion",
     title,
+    notes: p.notes,
+    reviewPermission: p.reviewPermission,
     environment: p.targetEnvironment,
     author: p.createdBy,
   };

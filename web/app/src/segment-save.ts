@@ -1,6 +1,7 @@
 // Chooses the write that saves the draft of a segment.
 import type { WriteOptionsJson } from "./api/hoist/v1/common_pb";
-import { type SegmentDraft, withRemovedEnds } from "./draft";
+import { type SegmentDraft } from "./draft";
+import { withRemovedEnds } from "./draft-edits";
 import { incrementalEdit } from "./member-edit";
 import { startOf } from "./parts/when-field";
 import { type Proposal, writeAt, type Written } from "./write";

@@ -25,6 +25,8 @@ export const rollouts = signal<ReadonlyMap<string, RolloutJson[]>>(new Map());
 /** The schedules that have not ended, by environment. */
 export const schedules = signal<ReadonlyMap<string, ScheduleJson[]>>(new Map());
 export const cluster = signal<ClusterStatusResponseJson | undefined>(undefined);
+/** The number of servers that are down, for a caller who may kill but cannot read the cluster status. */
+export const unreachableServers = signal(0);
 /** The open change requests and promotions of all environments. */
 export const reviews = signal<ChangeJson[]>([]);
 /** The revision of the latest write. Unlike the revision of an environment, it also advances with change requests, tokens and freezes. */
@@ -253,6 +255,8 @@ export async function leave(): Promise<void> {
 
 async function pollCluster(): Promise<void> {
   if (self.value?.actor && !self.value.verbs?.includes("cluster.read")) {
+    const me = await api.read("TokenService/Self", {}).catch(() => undefined); // the banner reports a connection error
+    unreachableServers.value = me?.unreachableServers ?? 0;
     return;
   }
   try {

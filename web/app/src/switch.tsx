@@ -3,17 +3,18 @@ import { signal } from "@preact/signals";
 import type { ProblemJson, ReceiptJson } from "./api/hoist/v1/common_pb";
 import type { FlagJson, FlagStateJson } from "./api/hoist/v1/flag_pb";
 import { actorName, Icon, When } from "./parts/basics";
-import { openDialog } from "./parts/dialog";
+import { errorText, openDialog } from "./parts/dialog";
 import { LoadState } from "./parts/load-state";
 import { plannedChangesOf, PlannedList } from "./parts/planned";
-import { warningsOf } from "./problems";
+import { asSentence, warningsOf } from "./problems";
 import { actionLabel, riskOf } from "./risk";
 import { WriteEffect } from "./screens/effect";
 import { useTimeline } from "./screens/timeline";
-import { cacheFlag, flags, schedulesOf } from "./store";
+import { cacheFlag, flags, schedulesOf, staleSeconds } from "./store";
 import { dryRun, isProtected, reportWrite, write } from "./write";
 import { missingRole } from "./permissions";
 import { ActionButton } from "./parts/act";
+import { ApiError } from "./api";
 
 /** Write identifies a write whose delivery is followed. keys are the flags that it changed. */
 export interface Write {
@@ -61,17 +62,29 @@ function DuringKill({ env, flag }: { env: string; flag: string }) {
   );
 }
 
+/** describeFailedKill begins with the outcome. It states "Not killed" only if the servers have rejected every attempt. */
+function describeFailedKill(e: unknown): string {
+  const lacksQuorum = e instanceof ApiError && e.code === "NO_QUORUM";
+  const cause = lacksQuorum ? "Too few servers are running, or this server cannot reach them." : asSentence(errorText(e));
+  return e instanceof ApiError && !e.mayHaveApplied ? `Not killed. ${cause}` : `Possibly not killed. ${cause} It is safe to kill again.`;
+}
+
 /** kill never waits for the effect, and works if the effect cannot be computed. */
 export function kill(env: string, key: string): void {
   openDialog({
     title: `Kill ${key}?`,
-    effect: () => <WriteEffect dryRun={() => dryRun("FlagService/Kill", { environment: env, key })} />,
-    text: `This takes effect in ${env} immediately, and needs no approval. It aborts the flag's rollouts and stops its schedules.`,
+    effect: () => !staleSeconds.value && <WriteEffect dryRun={() => dryRun("FlagService/Kill", { environment: env, key })} />,
+    get text() {
+      return staleSeconds.value
+        ? "This server cannot reach enough other servers, so the kill may fail."
+        : `This takes effect in ${env} immediately, and needs no approval. It aborts the flag's rollouts and stops its schedules.`;
+    },
     more: () => <DuringKill env={env} flag={key} />,
     field: { label: "Reason" },
     action: "Kill now",
     icon: "stop",
     danger: true,
+    describeFailure: describeFailedKill,
     act: async (reason) => {
       const { state, receipt } = await write("FlagService/Kill", { environment: env, key, reason, write: { comment: reason } });
       cacheFlag(env, state);

@@ -103,8 +103,8 @@ export async function write<P extends WriteProcedure>(
   const env = fields.environment ?? (fields.schedule ?? fields.schedules?.[0])?.environment ?? "";
   if (!wanted.always && !(isProtected(env) && editsEnvironment(procedure, fields))) {
     try {
-      // The server stores a write with a start time as a request, whose title is the comment.
-      return { ...(await send(fields.write?.startAt ? { comment: fields.write.comment || changeTitle } : {})), proposed: false };
+      // The server stores a write with a start time as a request, which needs a title too.
+      return { ...(await send(fields.write?.startAt ? { scheduledTitle: changeTitle } : {})), proposed: false };
     } catch (e) {
       // Only the server knows whether a launch follows an approved plan, or whether an edit affects another team.
       // Before cluster version 8, a start time is invalid without a title. Any other invalid write fails again below.

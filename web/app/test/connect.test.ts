@@ -9,7 +9,7 @@ test("summarizeDelivery claims only what clients have confirmed", () => {
     const { state, headline } = summarizeDelivery(response);
     return `${state}: ${headline}`;
   };
-  assert.equal(summary({ confirmed: true, counts: { current: 2, unconfirmed: 1 } }), "confirmed: Confirmed by 2 of 3 clients.");
+  assert.equal(summary({ confirmed: true, counts: { current: 2, unconfirmed: 1 } }), "confirmed: All servers and 2 clients have the kill.");
   assert.equal(summary({ counts: { current: 2, lagging: 1 } }), "waiting: Delivery is not confirmed yet: it has reached 2 of 3 clients.");
   assert.equal(
     summary({ confirmed: true, counts: { current: 2, silent: 1 } }),
@@ -19,11 +19,11 @@ test("summarizeDelivery claims only what clients have confirmed", () => {
     summary({ counts: { current: 2 }, partial: ["server b is unreachable"] }),
     "waiting: Delivery is not confirmed yet: it has reached 2 of 2 clients that are known.",
   );
-  assert.equal(summary({ confirmed: true }), "unverified: All servers have the change, but no client is connected.");
-  assert.equal(
-    summary({ confirmed: true, counts: { unconfirmed: 4 } }),
-    "unverified: All servers have the change, but no client can confirm it.",
-  );
+  assert.equal(summary({ confirmed: true }), "confirmed: All servers have the kill.");
+  assert.equal(summary({ confirmed: true, counts: { unconfirmed: 4 } }), "confirmed: All servers have the kill.");
+  const silent = { confirmed: true, counts: { silent: 1 } };
+  assert.match(summary({ ...silent, clients: [{ state: "silent" }] }), /^confirmed/, "a placeholder is no client");
+  assert.match(summary({ ...silent, clients: [{ state: "silent", protocol: "sync" }] }), /^waiting/);
   assert.equal(summary({}), "waiting: Delivery is not confirmed.");
 });
 

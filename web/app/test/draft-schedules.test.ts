@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { FlagJson } from "../src/api/hoist/v1/flag_pb";
-import { buildSplit, type Timing } from "../src/draft";
-import { draftOfSchedules, planSchedules } from "../src/draft-schedules";
+import { type Timing } from "../src/draft";
+import { buildSplit } from "../src/draft-edits";
+import { definitionOf, draftOfSchedules, needsSchedules, planSchedules } from "../src/draft-schedules";
 import { parseTimeOfDay } from "../src/local-time";
 import { describeRecurrence } from "../src/planned";
+import { withTargets } from "../src/flag-edits";
 
 const rule = { id: "staff", then: { variant: "off" } };
 const saved: FlagJson = { key: "chat", variants: [{ key: "on" }, { key: "off" }], rules: [rule], default: { variant: "off" } };
@@ -46,7 +48,7 @@ test("planSchedules drops no edit and no time", () => {
     { rules: [rule, { ...rule, id: "new:1" }] },
     { rules: [{ ...rule, disabled: true }] },
   ]) {
-    assert.match(plan({ enabled: true, ...edit }).problem ?? "", /Save the other edits first/);
+    assert.match(plan({ enabled: true, ...edit }).problem ?? "", /cannot end or repeat/);
   }
   for (const timing of [{ until: "" }, { until: week.later }, { weekdays: "*", dailyEnd: "25:00" }]) {
     assert.match(plan({ enabled: true }, { ...week, ...timing }).problem ?? "", /^Enter/);
@@ -63,4 +65,16 @@ test("draftOfSchedules rejects a setting that a draft lacks", () => {
 test("parseTimeOfDay reads the usual spellings", () => {
   assert.deepEqual(["9", "930", "17.05", "12 am", "5:30PM"].map(parseTimeOfDay), ["09:00", "09:30", "17:05", "00:00", "17:30"]);
   assert.deepEqual(["", "24:00", "9:60", "13pm"].filter(parseTimeOfDay), []);
+});
+
+test("Until is the end date of new targets only if no other edit outlasts them", () => {
+  const fresh = { ...saved, off: "off", rules: undefined };
+  const outcome = (base: FlagJson, edit: FlagJson) => {
+    const draft = { flag: withTargets({ ...base, ...edit }, "on", ["acme"]), base: { flag: base }, ...week };
+    return needsSchedules(draft) ? planSchedules(draft).problem && "rejected" : Object.keys(definitionOf(draft).until ?? {}).join();
+  };
+  assert.equal(outcome(saved, {}), "acme");
+  assert.equal(outcome(fresh, { enabled: true }), "acme");
+  assert.equal(outcome(saved, { enabled: true }), "rejected");
+  assert.equal(outcome(fresh, { enabled: true, default: { variant: "on" } }), "rejected");
 });

@@ -1,7 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { FlagJson, RuleJson } from "../src/api/hoist/v1/flag_pb";
-import { addRule, buildSplit, finalizeDraft, remainderVariant, draftProblems, withNewRule, withValue, splitError } from "../src/draft";
+import {
+  addRule,
+  buildSplit,
+  finalizeDraft,
+  remainderVariant,
+  draftProblems,
+  withEditedRule,
+  withNewRule,
+  withValue,
+  splitError,
+} from "../src/draft-edits";
 
 const rule = (id: string, variant = "on"): RuleJson => ({ id, if: [{ attribute: "a", operator: "in", values: [id] }], then: { variant } });
 const flag = (rules: RuleJson[], rest: object = {}): FlagJson => ({
@@ -59,9 +69,9 @@ test("finalizeDraft: derives the ID of a new rule from its first clause", () => 
   const base = flag([rule("acme")]);
   const added = { ...addRule(base), if: [{ attribute: "targetingKey", operator: "in", values: ["acme"] }] };
   assert.equal(added.then?.variant, "on");
-  assert.deepEqual(ruleIds(finalizeDraft({ flag: flag([rule("acme"), added]), base: { flag: base }, problems: [] })), ["acme", "acme-2"]);
+  assert.deepEqual(ruleIds(finalizeDraft({ flag: flag([rule("acme"), added]), base: { flag: base } })), ["acme", "acme-2"]);
   const number = { ...added, if: [{ attribute: "shop", operator: "in", values: ["17"] }] };
-  assert.deepEqual(finalizeDraft({ flag: flag([number]), base: { flag: base }, problems: [] }).rules, [
+  assert.deepEqual(finalizeDraft({ flag: flag([number]), base: { flag: base } }).rules, [
     { id: "shop-17", if: [{ attribute: "shop", operator: "in", values: ["17"] }], then: { variant: "on" } },
   ]);
   assert.deepEqual(
@@ -71,10 +81,17 @@ test("finalizeDraft: derives the ID of a new rule from its first clause", () => 
 });
 
 test("withNewRule: only the first rule of an unreleased flag is a pilot", () => {
-  const served = (f: FlagJson) => [f.rules?.at(-1)?.then?.variant, f.default?.variant];
+  const served = (f: FlagJson) => [f.rules?.find((r) => r.id?.startsWith("new:"))?.then?.variant, f.default?.variant];
   const on = { default: { variant: "on" } };
   assert.deepEqual(served(withNewRule(flag([], on), true)), ["on", "off"]);
   assert.deepEqual(served(withNewRule(flag([]), true)), ["on", "off"]);
   assert.deepEqual(served(withNewRule(flag([], on), false)), ["off", "on"]);
   assert.deepEqual(served(withNewRule(flag([rule("acme")], on), true)), ["off", "on"]);
+});
+
+test("withEditedRule: a first rule that becomes an exclusion is no pilot", () => {
+  const saved = flag([], { default: { variant: "on" } });
+  const serving = (f: FlagJson, variant: string) => withEditedRule(f, { ...f.rules?.[0], then: { variant } }, saved);
+  const excluding = serving(withNewRule(saved, true), "off");
+  assert.deepEqual([excluding.default?.variant, serving(excluding, "on").default?.variant], ["on", "off"]);
 });

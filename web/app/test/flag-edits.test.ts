@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { FlagJson, RuleJson } from "../src/api/hoist/v1/flag_pb";
 import { parseContext } from "../src/context";
-import { deriveRuleId, draftProblems, type DraftRule, finalizeDraft } from "../src/draft";
+import { type DraftRule } from "../src/draft";
+import { deriveRuleId, draftProblems, finalizeDraft } from "../src/draft-edits";
 import {
   asPilot,
   dependentsOf,
@@ -102,7 +103,7 @@ test("draftProblems: rejects a rename together with new percentages", () => {
   );
   assert.deepEqual(problemFields({ ...flag, rules: [{ ...renamed, then }] }), ["/rules/0/then"]);
   assert.deepEqual(problemFields(renameVariant({ ...flag, rules: [{ ...rule, then }] }, "on", "new")), ["/rules/0/then"]);
-  assert.deepEqual(finalizeDraft({ flag: { ...flag, rules: [renamed] }, base: { flag }, problems: [] }).rules, [{ ...rule, id: "s" }]);
+  assert.deepEqual(finalizeDraft({ flag: { ...flag, rules: [renamed] }, base: { flag } }).rules, [{ ...rule, id: "s" }]);
 });
 
 test("dependentsOf: follows prerequisites and nested clauses, and skips archived flags", () => {

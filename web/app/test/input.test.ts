@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withValue } from "../src/draft";
+import { withValue } from "../src/draft-edits";
 import { formatLines, parseLines } from "../src/lines";
 import { parsePercent, parseValue } from "../src/values";
 

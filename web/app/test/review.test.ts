@@ -18,22 +18,21 @@ const pending: ChangeJson = {
   author: { id: "ann" },
   requiredApprovals: 2,
   allowed: ["approve", "cancel"],
+  reviewPermission: { allowed: true },
 };
-const approver = (id: string, groups?: string[]) => ({
-  actor: { id },
-  token: { groups },
-  environments: [{ environment: "production", verbs: ["change.approve"] }],
+
+test("awaitsApprovalBy: follows the server's permission", () => {
+  assert.equal(awaitsApprovalBy(pending, {}), true);
+  assert.equal(awaitsApprovalBy({ ...pending, reviewPermission: { denial: {} } }, {}), false);
+  assert.equal(awaitsApprovalBy({ ...pending, reviewPermission: { allowed: true, approved: true } }, {}), false);
+  assert.equal(awaitsApprovalBy({ ...pending, blockers: [{ code: "CONFLICT" }] }, {}), false);
 });
 
-test("awaitsApprovalBy: excludes everyone whose approval would not count", () => {
-  assert.equal(awaitsApprovalBy(pending, approver("bob"), {}), true);
-  assert.equal(awaitsApprovalBy(pending, approver("bob", ["release"]), { approvers: ["release"] }), true);
-  assert.equal(awaitsApprovalBy(pending, approver("bob"), { approvers: ["release"] }), false);
-  assert.equal(awaitsApprovalBy(pending, approver("Ann"), {}), false);
-  assert.equal(awaitsApprovalBy(pending, { actor: { id: "bob" } }, {}), false);
-  assert.equal(awaitsApprovalBy({ ...pending, editors: [{ id: "bob" }] }, approver("bob"), {}), false);
-  assert.equal(awaitsApprovalBy({ ...pending, approvals: [{ by: { id: "bob" } }] }, approver("bob"), {}), false);
-  assert.equal(awaitsApprovalBy({ ...pending, blockers: [{ code: "CONFLICT" }] }, approver("bob"), {}), false);
+test("reviewStatus: shows the outcome of the guard", () => {
+  assert.equal(
+    reviewStatus({ status: "APPLIED", guard: { status: "INCONCLUSIVE", outcome: "failing-and-live" } }),
+    "Failing and still live",
+  );
 });
 
 test("reviewStatus: does not count lapsed approvals", () => {
@@ -43,10 +42,7 @@ test("reviewStatus: does not count lapsed approvals", () => {
     approvals: [{ by: { id: "bob" }, lapsed: true }, { by: { id: "cid" } }],
     blockers: [{ code: "RES_STATE" }],
   };
-  assert.deepEqual(
-    [missingApprovals(lapsed), reviewStatus(lapsed), awaitsApprovalBy(lapsed, approver("bob"), {})],
-    [1, "Awaiting approval", true],
-  );
+  assert.deepEqual([missingApprovals(lapsed), reviewStatus(lapsed), awaitsApprovalBy(lapsed, {})], [1, "Awaiting approval", true]);
 });
 
 test("auditCsv: neutralizes formulas and keeps quotes, commas and line breaks", () => {

@@ -25,7 +25,7 @@ function Control({ action, kind, busy }: { action: BarAction; kind: string; busy
 }
 
 /** ActionMenu holds the less common actions of a screen, as quiet buttons. */
-export function ActionMenu({ busy, children }: { busy?: boolean; children: ComponentChildren }) {
+export function ActionMenu({ label, busy, children }: { label?: string; busy?: boolean; children: ComponentChildren }) {
   const [open, setOpen] = useState(false);
   const trigger = useRef<HTMLButtonElement>(null);
   useEffect(() => {
@@ -43,15 +43,15 @@ export function ActionMenu({ busy, children }: { busy?: boolean; children: Compo
     <div class="action-menu" onKeyDown={closeOnEscape}>
       <button
         ref={trigger}
-        class="btn square"
+        class={label ? "btn" : "btn square"}
         type="button"
-        aria-label="More actions"
-        title="More actions"
+        aria-label={label ?? "More actions"}
+        title={label ? undefined : "More actions"}
         aria-expanded={open}
         aria-busy={busy}
         onClick={() => setOpen(!open)}
       >
-        <Icon name="more" />
+        {label ?? <Icon name="more" />}
       </button>
       {open && (
         // The menu closes after a click. The focus moves first, so that a dialog returns it to the trigger.

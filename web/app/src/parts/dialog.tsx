@@ -34,6 +34,8 @@ export interface DialogOptions {
   dismiss?: string;
   /** The dialog only shows information, so it has no Cancel button. */
   informs?: boolean;
+  /** Words a failure of act as an outcome, which then replaces the effect and the text. */
+  describeFailure?: (error: unknown) => string;
   act: (answer: string) => Promise<unknown>;
 }
 
@@ -107,6 +109,7 @@ function Dialog({ question }: { question: DialogOptions }) {
   const [typedName, setTypedName] = useState("");
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState("");
+  const [failure, setFailure] = useState<string>();
   const unsaved = useRef(false);
   /** Escape also closes menus and suggestions, so one press too many must not discard a form. */
   const warnOfUnsaved = (e: Event) => {
@@ -143,10 +146,12 @@ function Dialog({ question }: { question: DialogOptions }) {
       await question.act(answer.trim()).finally(() => (pending.current = false));
       dialog.current?.close();
     } catch (err) {
+      const outcome = question.describeFailure?.(err);
       if (!dialog.current?.open) {
-        toast.value = { harm: true, text: `“${question.action}” failed. ${errorText(err)}` };
+        toast.value = { harm: true, text: outcome ?? `“${question.action}” failed. ${errorText(err)}` };
       }
-      setError(errorText(err));
+      setFailure(outcome);
+      setError(outcome ? "" : errorText(err));
       setBusy(false);
     }
   };
@@ -161,8 +166,15 @@ function Dialog({ question }: { question: DialogOptions }) {
       <form onSubmit={submit} onInput={() => (unsaved.current = true)}>
         <div class={question.risky ? "stack risky" : "stack"}>
           <h3 id="question">{question.title}</h3>
-          {question.effect?.()}
-          {question.text && <p>{question.text}</p>}
+          {failure ? (
+            <p class="note harm" role="alert">
+              <Icon name="warn" />
+              <b>{failure}</b>
+            </p>
+          ) : (
+            question.effect?.()
+          )}
+          {!failure && question.text && <p>{question.text}</p>}
         </div>
         {question.field && (
           <div class="field">

@@ -60,14 +60,24 @@ function Side({ side, lines, limit, serve, off, alone }: SideProps) {
   );
 }
 
-function Part({ difference, before, after }: { difference: Difference; before?: Definition; after?: Definition }) {
+function Part({
+  difference,
+  before,
+  after,
+  hasBefore,
+}: {
+  difference: Difference;
+  before?: Definition;
+  after?: Definition;
+  hasBefore: boolean;
+}) {
   const [limit, setLimit] = useState(initialLimit);
   const folded = [difference.before, difference.after].some((lines) =>
     visible(lines, limit).some((line) => isGap(line) || visible(line.tokens, limit).some(isGap)),
   );
   const alone = !before || !after;
   return (
-    <div class={alone ? "diff-part alone-side" : "diff-part"} role="group" aria-label={difference.label}>
+    <div class={alone || !hasBefore ? "diff-part alone-side" : "diff-part"} role="group" aria-label={difference.label}>
       <p class="diff-name">
         <b>{difference.label}</b>
         {folded && (
@@ -76,7 +86,7 @@ function Part({ difference, before, after }: { difference: Difference; before?: 
           </button>
         )}
       </p>
-      {before && (
+      {before && hasBefore && (
         <Side
           side="before"
           lines={difference.before}
@@ -103,8 +113,12 @@ function Part({ difference, before, after }: { difference: Difference; before?: 
 /** Diff shows every difference between two versions. A missing version means that the object was created or deleted. */
 export function Diff({ kind, before, after }: { kind: DefinitionKind; before: Definition | undefined; after: Definition | undefined }) {
   const differences = useMemo(() => diffDefinitions(kind, before, after), [kind, before, after]);
+  const hasBefore = differences.some((d) => d.before.length > 0);
   // The parts depend only on the two versions, so polls do not render them again.
-  const parts = useMemo(() => differences.map((d) => <Part key={d.label} difference={d} before={before} after={after} />), [differences]);
+  const parts = useMemo(
+    () => differences.map((d) => <Part key={d.label} difference={d} before={before} after={after} hasBefore={hasBefore} />),
+    [differences],
+  );
   return (
     <div class="diff" role="group" aria-label="Diff" tabIndex={0}>
       {!before && after && (

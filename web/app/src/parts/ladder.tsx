@@ -13,6 +13,8 @@ interface Props {
   /** The rollout that runs these steps. Without it, all stages are drawn as planned. */
   rollout?: RolloutJson;
   low?: boolean;
+  /** Omits the bars, where a thumbnail already draws them. */
+  labelsOnly?: boolean;
 }
 
 /** stageState returns the class and the label of a stage. */
@@ -27,7 +29,7 @@ function stageState(stage: Stage, r: RolloutJson | undefined): [string, string] 
   if (stage.first > current) {
     return isLive(r) ? ["", "planned"] : ["gone", "not reached"];
   }
-  return isLive(r) ? ["at", r.phase === "paused" ? "paused" : "now"] : ["at stopped", (r.phase ?? "").replace("_", " ")];
+  return isLive(r) ? ["at", r.phase === "paused" ? "paused" : "since"] : ["at stopped", (r.phase ?? "").replace("_", " ")];
 }
 
 /** StageTime is short enough for six stages on a phone. Its tooltip has the year and the time zone. */
@@ -42,7 +44,7 @@ function StageTime({ at }: { at: number }) {
   );
 }
 
-export function Ladder({ steps, times = [], rollout, low }: Props) {
+export function Ladder({ steps, times = [], rollout, low, labelsOnly }: Props) {
   const stages = stagesOf(steps);
   const label = rollout ? "Steps" : "Planned steps";
   return (
@@ -58,9 +60,11 @@ export function Ladder({ steps, times = [], rollout, low }: Props) {
           const at = kind === "at stopped" && rollout?.endedAt ? Date.parse(rollout.endedAt) : times[stage.first];
           return (
             <li key={stage.first} class={kind} aria-current={kind.startsWith("at") ? "step" : undefined}>
-              <svg aria-hidden="true">
-                <rect y={`${100 - barHeight(stage)}%`} width="100%" height={`${barHeight(stage)}%`} />
-              </svg>
+              {!labelsOnly && (
+                <svg aria-hidden="true">
+                  <rect y={`${100 - barHeight(stage)}%`} width="100%" height={`${barHeight(stage)}%`} />
+                </svg>
+              )}
               <b title={stage.ring}>{stage.ring ?? (stage.weight >= 100 ? "All" : percent(stage.weight))}</b>
               <span class="stage-time">
                 {state && <span class="state">{state}</span>} {at !== undefined && <StageTime at={at} />}

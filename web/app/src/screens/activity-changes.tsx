@@ -70,7 +70,7 @@ function summaryOf({ rollouts, guards }: Range, events: AuditRowJson[]): string 
   return (rollout ?? guards.find((g) => g.endRevision && g.endRevision === events[0]?.revision))?.summary;
 }
 
-/** VersionEffect shows what a write did to users. Without the effect, the row still has its label and its diff. */
+/** VersionEffect shows what a write did to users. Without the effect, the row still has its diff. */
 function VersionEffect({ object, revision }: { object: ObjectRef; revision: string }) {
   const version = useLoaded(async () => (await loadVersions(object, 1, revision))[0], JSON.stringify([object, revision])).data;
   return version?.revision === revision && version.effect ? <CodeText text={effectLine(version.effect)} /> : null;
@@ -96,6 +96,7 @@ function ObjectRow({ env, range, plan, planPending, target, events, index }: Row
     reversal?.event ?? events.find((e) => e.revision === events[0]?.revision && !e.verb?.startsWith("guard.start")) ?? events[0];
   const summary = latest?.verb === "flag.kill" ? undefined : summaryOf(range, events);
   const effect = !summary && latest && writesDefinition(latest) && (kind === "flag" || index < maxSegmentEffects);
+  const isPlainEdit = effect && !reversal && latest.before && latest.verb?.endsWith(".put");
   return (
     <ChangedObject
       object={object}
@@ -104,15 +105,18 @@ function ObjectRow({ env, range, plan, planPending, target, events, index }: Row
       details={events.length > 0 && (() => <EventList events={events} />)}
       count={events.length}
       reversal={Boolean(reversal)}
+      undoable={!reversal && latest?.before && events.filter(writesDefinition).length > 1 ? latest : undefined}
     >
       {latest ? (
         <>
           <p>
-            <b class="event-name">
-              {reversal && <Icon name={latest.verb === "flag.kill" ? "stop" : "back"} />}
-              {reversal?.name ?? <EventLabel row={latest} />}
-              {summary && reversal ? ":" : "."}
-            </b>{" "}
+            {!isPlainEdit && (
+              <b class="event-name">
+                {reversal && <Icon name={latest.verb === "flag.kill" ? "stop" : "back"} />}
+                {reversal?.name ?? <EventLabel row={latest} />}
+                {summary && reversal ? ":" : "."}
+              </b>
+            )}{" "}
             {summary} {effect && <VersionEffect object={object} revision={latest.revision ?? "0"} />}
           </p>
           {(!summary || latest.actor?.kind !== "system") && (

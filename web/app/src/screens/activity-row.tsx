@@ -13,9 +13,10 @@ import { Disclosure } from "../parts/disclosure";
 import { LoadState } from "../parts/load-state";
 import { StatusLabel } from "../parts/status-label";
 import { environment, flags } from "../store";
-import { kill, UnkillButton } from "../switch";
+import { UnkillButton } from "../switch";
 import { loadVersions, type ObjectRef } from "../versions";
-import { confirmRestore } from "./restore";
+import { confirmRestore, UndoButton } from "./restore";
+import type { AuditRowJson } from "../api/hoist/v1/audit_pb";
 
 /** loadEnds returns the version that was current at a revision, and the newest version. */
 async function loadEnds(object: ObjectRef, revision: string) {
@@ -92,10 +93,12 @@ interface Props {
   count?: number;
   /** Highlights the row, because its latest change is a rollback, a revert or a kill. */
   reversal?: boolean;
+  /** The latest event, if undoing it differs from a revert of the whole range. */
+  undoable?: AuditRowJson;
   children: ComponentChildren;
 }
 
-export function ChangedObject({ object, at, change, details, count = 0, reversal, children }: Props) {
+export function ChangedObject({ object, at, change, details, count = 0, reversal, undoable, children }: Props) {
   const { kind, env, key } = object;
   const state = kind === "flag" ? flags.value.get(env)?.get(key) : undefined;
   return (
@@ -127,25 +130,9 @@ export function ChangedObject({ object, at, change, details, count = 0, reversal
           )}
         </div>
         <div class="btns">
+          {undoable && <UndoButton object={object} event={undoable} />}
           <RevertButton object={object} change={change} />
-          {state?.killed ? (
-            <UnkillButton env={env} flag={state.flag} inRow />
-          ) : (
-            state &&
-            state.flag?.kind !== "config" &&
-            !state.flag?.archived && (
-              <ActionButton
-                verb="flag.kill"
-                env={env}
-                of={state.flag}
-                class="btn quiet row-kill"
-                label={`Kill ${key}`}
-                onClick={() => kill(env, key)}
-              >
-                Kill
-              </ActionButton>
-            )
-          )}
+          {state?.killed && <UnkillButton env={env} flag={state.flag} inRow />}
         </div>
       </article>
     </li>

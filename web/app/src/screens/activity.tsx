@@ -1,4 +1,4 @@
-// The Activity screen: what changed in an environment since a point in time and what comes next, with kill, revert and freeze.
+// The Activity screen: what changed in an environment since a point in time and what comes next, with undo, revert and freeze.
 import { useEffect, useState } from "preact/hooks";
 import { api, isNotFound } from "../api";
 import type { DiffRevertResponseJson } from "../api/hoist/v1/history_pb";
@@ -20,7 +20,8 @@ import { UserChanges } from "./activity-user";
 import { FreezeButton, Frozen, useFreezes } from "./freeze";
 import { confirmEnvironmentRevert } from "./revert";
 
-const presets = { "15 min": 15, "1 h": 60, "12 h": 720, "7 d": 10_080 };
+/** The recent ranges, in minutes. */
+const presets = { "Last 15 minutes": 15, "Last hour": 60, "Last 12 hours": 720, "Last 7 days": 10_080 };
 
 /** minutesAgo returns an instant on a whole minute, so that it equals what the time field shows. */
 const minutesAgo = (minutes: number) => parseInstant(new Date((Math.floor(Date.now() / 60_000) - minutes) * 60_000).toISOString());
@@ -111,10 +112,18 @@ export function Activity() {
   const given = query.value.get("since");
   const since = parseInstant(given);
   const setSince = setParameter("since");
+  const [preset, setPreset] = useState<{ minutes: number; since?: string }>();
+  const range = given === null ? "all" : preset && preset.since === since ? String(preset.minutes) : "custom";
+  const chooseRange = (value: string) => {
+    const minutes = Number(value);
+    const start = value === "all" ? undefined : minutes ? minutesAgo(minutes) : (since ?? minutesAgo(presets["Last hour"]));
+    setPreset(minutes ? { minutes, since: start } : undefined);
+    setSince(start);
+  };
   // The URL always has an absolute time, so that a shared link shows the same range later. Only the list of all events needs no start.
   useEffect(() => {
     if (given === null && view !== "events") {
-      setSince(minutesAgo(presets["12 h"]));
+      chooseRange(String(presets["Last 12 hours"]));
     }
   }, [given, view]);
   const error =
@@ -123,7 +132,7 @@ export function Activity() {
       : since && Date.parse(since) > Date.now()
         ? `That time is in the future. Times are in ${localZone()}.`
         : "";
-  // A phone shows only the recent ranges at first, unless the link has a filter or an invalid time.
+  // A phone shows only the range at first, unless the link has a filter or an invalid time.
   const [filtersOpen, setFiltersOpen] = useState(
     () => Boolean(error) || ["of", "who", "action", "until", "everywhere"].some((name) => query.value.get(name)),
   );
@@ -157,17 +166,22 @@ export function Activity() {
       <div class={filtersOpen ? "stack" : "stack filters-collapsed"}>
         <Frozen env={env} freezes={freezes} />
         <div class="activity-filters">
-          <TimeField id="since" label="Since" value={since} change={setSince} required={view !== "events"} />
-          <div class="btns" role="group" aria-label="Recent ranges">
-            {Object.entries(presets).map(([label, minutes]) => (
-              <button key={label} class="btn" type="button" aria-label={`Last ${label}`} onClick={() => setSince(minutesAgo(minutes))}>
-                {label}
-              </button>
-            ))}
-            <button class="btn filters-toggle" type="button" aria-expanded={filtersOpen} onClick={() => setFiltersOpen(!filtersOpen)}>
-              Filters
-            </button>
+          <div class="field range">
+            <label for="range">Range</label>
+            <select id="range" value={range} onChange={(e) => chooseRange(e.currentTarget.value)}>
+              {view === "events" && <option value="all">All time</option>}
+              {Object.entries(presets).map(([label, minutes]) => (
+                <option key={label} value={minutes}>
+                  {label}
+                </option>
+              ))}
+              <option value="custom">From a date</option>
+            </select>
           </div>
+          <button class="btn filters-toggle" type="button" aria-expanded={filtersOpen} onClick={() => setFiltersOpen(!filtersOpen)}>
+            Filters
+          </button>
+          {range === "custom" && <TimeField id="since" label="Since" value={since} change={setSince} required />}
           {view !== "user" && (
             <TextField id="filter" label="Flag or segment" value={query.value.get("of") ?? ""} change={setParameter("of")} />
           )}

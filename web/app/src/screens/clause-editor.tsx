@@ -3,7 +3,7 @@ import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { ClauseJson } from "../api/hoist/v1/flag_pb";
 import { needsCoercion, numericOperators, timeOperators, typeClause } from "../clause-types";
-import { withValue } from "../draft";
+import { withValue } from "../draft-edits";
 import { parseTimeOfDay, splitUtc } from "../local-time";
 import { IconButton } from "../parts/basics";
 import { Chips } from "../parts/chips";

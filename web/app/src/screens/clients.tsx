@@ -5,13 +5,12 @@ import { api } from "../api";
 import type { ClientJson, ListClientsResponseJson } from "../api/hoist/v1/delivery_pb";
 import { totalClients } from "../delivery";
 import { counted } from "../format";
-import { Ago, formatSpan, Icon, type IconName, Advanced } from "../parts/basics";
-import { ErrorMessage, TextField } from "../parts/fields";
+import { Ago, formatSpan, Icon, type IconName } from "../parts/basics";
+import { ErrorMessage } from "../parts/fields";
 import { ScreenTabs } from "../parts/screen-tabs";
 import { Skeleton } from "../parts/skeleton";
 import { usePolled } from "../polled";
-import { currentEnv, environment } from "../store";
-import { CurrentEpochDelivery } from "./delivery";
+import { currentEnv } from "../store";
 import { Gaps } from "./usage-gaps";
 
 const states: { name: "current" | "lagging" | "silent" | "unconfirmed"; label: string; icon: IconName; badge: string; about: string }[] = [
@@ -69,7 +68,6 @@ function ClientRow({ client: c }: { client: ClientJson }) {
         <span class="muted detail">{c.reason}</span>
       </td>
       <td class="who">{sdkOf(c)}</td>
-      <td class="num who">{c.epoch && (c.revision ?? "0")}</td>
       <td class="num who">{c.epoch && (c.state === "current" ? "none" : span(c.lagMs))}</td>
       <td class="num">{span(c.heardMs)}&nbsp;ago</td>
     </tr>
@@ -139,9 +137,7 @@ function ClientList({
                 <th scope="col" class="who">
                   SDK
                 </th>
-                <th scope="col" class="num who">
-                  Revision
-                </th>
+
                 <th scope="col" class="num who">
                   Lag
                 </th>
@@ -170,53 +166,18 @@ function ClientList({
   );
 }
 
-/** RevisionCheck is the counterpart of `hoist clients --wait-for-revision`. */
-function RevisionCheck({ env }: { env: string }) {
-  const [text, setText] = useState("");
-  const [checked, setChecked] = useState({ revision: "", attempt: 0 });
-  const last = environment.value?.revision;
-  const valid = /^[1-9]\d{0,17}$/.test(checked.revision);
-  const submit = (e: Event) => {
-    e.preventDefault();
-    setChecked({ revision: text.trim() || (last ?? ""), attempt: checked.attempt + 1 });
-  };
-  return (
-    <section class="stack" aria-labelledby="revision-check">
-      <h2 id="revision-check">Delivery of a change</h2>
-      <form class="stack revision-check" onSubmit={submit}>
-        <div class="btns">
-          <button class="btn">{text.trim() ? "Check this revision" : "Check the last change"}</button>
-        </div>
-        <Advanced>
-          <TextField id="revision" label="Revision of an earlier change" value={text} change={setText} />
-        </Advanced>
-      </form>
-      <ErrorMessage text={checked.attempt > 0 && !valid ? "Enter the revision of a write, such as 42." : ""} />
-      {valid && (
-        <div class="note">
-          <CurrentEpochDelivery key={checked.attempt} env={env} revision={checked.revision} keys={[]} />
-        </div>
-      )}
-    </section>
-  );
-}
-
 function UnknownKeys({ env }: { env: string }) {
   const { known, error } = usePolled(() => api.read("UsageService/List", { environment: env, include: ["unknown-keys"] }), env, {
     intervalMs: 10_000,
   });
   const keys = known?.unknownKeys ?? [];
-  return (
+  return keys.length === 0 && !error ? null : (
     <section class="stack" aria-labelledby="unknown-keys">
       <h2 id="unknown-keys">Unknown flag keys</h2>
       <ErrorMessage text={error && `Unknown keys could not be loaded. ${error}`} />
       <Gaps coverage={known?.coverage} />
-      {known && (
-        <p class="small muted">
-          {keys.length > 0
-            ? "In the last 24 hours, applications evaluated these keys and got the default in their code."
-            : "No unknown key was reported in the last 24 hours."}
-        </p>
+      {keys.length > 0 && (
+        <p class="small muted">In the last 24 hours, applications evaluated these keys and got the default in their code.</p>
       )}
       {keys.length > 0 && (
         <div class="scroll" role="region" tabIndex={0} aria-label="List of unknown flag keys">
@@ -286,7 +247,6 @@ export function Clients() {
       <ScreenTabs />
       <div class="stack wide">
         {renderList()}
-        <RevisionCheck key={env} env={env} />
         <UnknownKeys env={env} />
       </div>
     </>

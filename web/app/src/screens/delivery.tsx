@@ -1,10 +1,10 @@
-// The delivery progress of a kill or another write: which clients have confirmed it, and which lag.
+// The delivery progress of a kill: which clients have confirmed it, and which lag.
 import { useEffect, useState } from "preact/hooks";
 import { query, screen } from "../address";
 import { api } from "../api";
 import type { ClientJson, WaitForDeliveryResponseJson } from "../api/hoist/v1/delivery_pb";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
-import { summarizeDelivery, totalClients } from "../delivery";
+import { summarizeDelivery } from "../delivery";
 import { counted } from "../format";
 import { formatSpan, Icon } from "../parts/basics";
 import { errorText } from "../parts/dialog";
@@ -59,8 +59,10 @@ interface DeliveryProps {
 function Progress({ write, onSettled }: DeliveryProps) {
   const { result, error } = useDelivery(write);
   const summary = result && summarizeDelivery(result);
-  const { current = 0, lagging = 0, silent = 0, unconfirmed = 0 } = result?.counts ?? {};
-  const named = (result?.clients ?? []).filter((c) => c.state !== "unconfirmed").slice(0, maxNamedClients);
+  const current = result?.counts?.current ?? 0;
+  const named = summary?.behind.slice(0, maxNamedClients) ?? [];
+  const unnamed = (summary?.reporting ?? 0) - current - named.length;
+  const isWaiting = summary?.state === "waiting";
   useEffect(() => {
     if (summary && summary.state !== "waiting") {
       onSettled?.();
@@ -69,13 +71,11 @@ function Progress({ write, onSettled }: DeliveryProps) {
   return (
     <div class="delivery" data-state={summary?.state}>
       <p class="delivery-head" role="status">
-        <Icon name={error ? "warn" : summary?.state === "confirmed" ? "check" : summary?.state === "unverified" ? "minus" : "clock"} />
+        <Icon name={error ? "warn" : summary?.state === "confirmed" ? "check" : "clock"} />
         <span>{error ? `Delivery cannot be confirmed. ${error}` : (summary?.headline ?? "Checking the delivery…")}</span>
       </p>
-      {Boolean(summary?.reporting) && (
-        <progress aria-label="Clients that have confirmed" value={current} max={totalClients(result?.counts)} />
-      )}
-      {result && (
+      {isWaiting && summary.reporting > 0 && <progress aria-label="Clients that have confirmed" value={current} max={summary.reporting} />}
+      {result && isWaiting && (
         <ul>
           {result.partial?.map((reason) => (
             <li key={reason}>Incomplete view: {reason}.</li>
@@ -85,9 +85,8 @@ function Progress({ write, onSettled }: DeliveryProps) {
               <b>{c.name}</b>: {describeClient(c)}
             </li>
           ))}
-          {lagging + silent > named.length && <li>and {(lagging + silent - named.length).toLocaleString("en")} more</li>}
+          {unnamed > 0 && <li>and {unnamed.toLocaleString("en")} more</li>}
           <li class="muted">
-            {unconfirmed > 0 && `${counted(unconfirmed, "client")} cannot confirm changes. `}Browsers may show a cached result.{" "}
             <a href={screen({ at: "clients", env: write.env })}>View clients</a>
           </li>
         </ul>
@@ -148,7 +147,7 @@ export function KillBanner() {
 }
 
 /** CurrentEpochDelivery shows the delivery of a revision of the cluster's current epoch. */
-export function CurrentEpochDelivery(write: Omit<Write, "epoch">) {
+function CurrentEpochDelivery(write: Omit<Write, "epoch">) {
   const { known, error } = usePolled(async () => (await api.read("EnvironmentService/List", {})).position?.epoch, "", { intervalMs: 5000 });
   if (error) {
     return <p>Delivery cannot be confirmed. {error}</p>;

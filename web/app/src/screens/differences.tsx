@@ -59,9 +59,14 @@ function Description({ item }: { item: ChangedItemJson }) {
 
 /** LastWrites states which environment changed the item of a promotion last, and which write in the target the promotion undoes. */
 export function LastWrites({ item: { lastWrite: last, undoneWrite: undone } }: { item: ChangedItemJson }) {
-  const describe = ({ environment, by, at }: ItemWriteJson) => (
+  const describe = ({ environment, by, at, reason }: ItemWriteJson) => (
     <>
       in {environment} by {actorName(by)}, <When at={at} />
+      {reason && (
+        <>
+          : “<bdi>{reason}</bdi>”
+        </>
+      )}
     </>
   );
   return (
@@ -118,7 +123,13 @@ function Differences({ item, env, linked = true, compared }: Options & { item: C
           <LastWrites item={item} />
         </p>
       )}
-      {kind ? <Diff kind={kind} before={before} after={after} /> : <Description item={item} />}
+      {from && from === to && (item.verb === "flag.enable" || item.verb === "flag.disable") ? (
+        <p>Targeting is turned {item.verb === "flag.enable" ? "on" : "off"}, even if a schedule holds the switch.</p>
+      ) : kind ? (
+        <Diff kind={kind} before={before} after={after} />
+      ) : (
+        <Description item={item} />
+      )}
     </article>
   );
 }

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { counted } from "../format";
-import { Fact, Icon } from "../parts/basics";
+import { Fact } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import { describeWarning } from "../problems";
@@ -64,7 +64,6 @@ interface Props {
   warnings?: ProblemJson[];
   /** The draft gives many users something new, so the bar is loud. */
   risky?: boolean;
-  needsApproval?: boolean;
   /** Renders the diff, while it is open. */
   details: () => ComponentChildren;
   /** What the user must see before saving, such as a concurrent edit. */
@@ -84,7 +83,6 @@ export function DraftBar({
   affected,
   warnings = [],
   risky,
-  needsApproval,
   details,
   notices,
   when,
@@ -117,31 +115,31 @@ export function DraftBar({
         </div>
       )}
       <div class="draft-summary" ref={summary}>
+        <h2 id="unsaved" class="hide" tabIndex={-1}>
+          Not saved yet
+        </h2>
         <div class="draft-effect">
           {effect}
           <div class="inline small muted">
-            <h2 id="unsaved" tabIndex={-1}>
-              <Icon name={loud ? "warn" : "edit"} />
-              Not saved yet
-            </h2>
-            {needsApproval && <span class="badge wait">Needs approval</span>}
             {affected && <span>{affected}</span>}
             <button class="link" type="button" aria-expanded={open} onClick={() => setOpen(!open)}>
               {open ? "Hide" : "Show"} changes{general.length > 0 && ` and ${counted(general.length, "warning")}`}
             </button>
           </div>
         </div>
-        {when}
         <div class="draft-notices">
           <FailedBefore warnings={failures} />
           {notices}
           <ErrorMessage text={error} reveal />
         </div>
+        {when}
         <div class={error || reason ? "field draft-reason shown" : "field draft-reason"}>
-          <label for="why">Reason for the change</label>
-          <kbd title="Moves the focus here from any field">Ctrl Enter</kbd>
+          <label for="why" class="hide">
+            Reason for the change
+          </label>
           <input
             id="why"
+            placeholder="Reason for the change"
             aria-keyshortcuts="Control+Enter"
             autocomplete="off"
             value={reason}

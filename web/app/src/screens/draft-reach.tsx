@@ -10,6 +10,8 @@ import { flags } from "../store";
 const servedVariants = ({ rules = [], default: fallback }: FlagJson): string[] =>
   [...rules.filter((r) => !r.disabled).map((r) => r.then), fallback].flatMap(shares).map((s) => s.variant);
 
+export const servesFeature = (flag: FlagJson): boolean => servedVariants(flag).some((v) => isFeature(flag, v));
+
 /** Remedy disappears with its notice, so it passes the focus to the heading of the bar. */
 function Remedy({ label, apply }: { label: string; apply: () => void }) {
   const click = () => {
@@ -40,7 +42,7 @@ export function ReachNotice({ env, state, draft }: { env: string; state: FlagSta
   if (state.killed) {
     return <Fact icon="warn">This draft reaches no users until the flag is unkilled.</Fact>;
   }
-  if (turnsOn && !state.exposures?.length && !servedVariants(flag).some((v) => isFeature(flag, v))) {
+  if (turnsOn && !state.exposures?.length && !servesFeature(flag)) {
     const [feature, ...others] = (flag.variants ?? []).filter((v) => isFeature(flag, v.key));
     const release = () => change({ default: { variant: feature?.key, label: flag.default?.label } });
     return (

@@ -4,7 +4,7 @@ import type { EffectJson, ProblemJson } from "../api/hoist/v1/common_pb";
 import { arrangeEffect, type EffectLayout, withFlagNames } from "../effect-text";
 import { CodeText, Icon } from "../parts/basics";
 import { errorText } from "../parts/dialog";
-import { describeWarning } from "../problems";
+import { asSentence, describeWarning } from "../problems";
 import { failedBefore } from "../risk";
 import type { Written } from "../write";
 
@@ -77,8 +77,8 @@ function Layout({ of: { table, lines }, className }: { of: EffectLayout; classNa
 }
 
 /** Effect shows one row as a sentence, and several as a table. Exceptions and the rows that a note summarizes are in a disclosure. */
-export function Effect({ effect }: { effect: EffectJson }) {
-  const { brief, details } = arrangeEffect(effect);
+export function Effect({ effect, narrow }: { effect: EffectJson; narrow?: boolean }) {
+  const { brief, details } = arrangeEffect(effect, narrow);
   return (
     <>
       <Layout of={brief} className="effect" />
@@ -113,16 +113,16 @@ interface Outcome {
 }
 
 /** PreviewedEffect shows the effect of a write that has not been sent yet, or why there is none. */
-export function PreviewedEffect({ of: { data, error, pending } }: { of: Preview<Outcome | undefined> }) {
+export function PreviewedEffect({ of: { data, error, pending }, narrow }: { of: Preview<Outcome | undefined>; narrow?: boolean }) {
   const mayScroll = (data?.effect?.rows?.length ?? 0) > 1;
   return (
     <div class="previewed" aria-live="polite" aria-busy={pending} tabIndex={mayScroll ? 0 : undefined}>
       <FailedBefore warnings={data?.warningDetails} />
       {data?.effect ? (
-        <Effect effect={data.effect} />
+        <Effect effect={data.effect} narrow={narrow} />
       ) : (
         <p class="muted">
-          {error ? `The effect cannot be computed. ${error}` : pending ? "Computing the effect…" : "The effect is not known."}
+          {error ? `The effect cannot be computed. ${asSentence(error)}` : pending ? "Computing the effect…" : "The effect is not known."}
         </p>
       )}
     </div>

@@ -6,10 +6,12 @@ import { ActionButton } from "../parts/act";
 import { Fact, Variant } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
 import { needsEnabling } from "../plan";
-import { blockersOf, control, displayName, treatments } from "../results";
+import { blockersOf, control, csv, displayName, treatments } from "../results";
 import { currentEnv, flags } from "../store";
 import { dryRun, isProtected, launchesNeedApproval, showProposal, write } from "../write";
 import { MoveEffect } from "./move-effect";
+import { ActionMenu } from "../parts/action-bar";
+import { KillSwitch } from "./kill";
 
 type Move = "start" | "pause" | "resume" | "ship" | "keep" | "archive";
 
@@ -111,6 +113,14 @@ function confirmDelete(x: ExperimentJson): void {
   });
 }
 
+function downloadCsv(x: ExperimentJson): void {
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(new Blob([csv(x)], { type: "text/csv" }));
+  link.download = `${x.key}.csv`;
+  link.click();
+  URL.revokeObjectURL(link.href);
+}
+
 const buttons: [Move, string][] = [
   ["archive", "Archive"],
   ["pause", "Pause"],
@@ -126,7 +136,8 @@ export function Actions({ x, then }: { x: ExperimentJson; then: (x: ExperimentJs
   const [only, ...others] = treatments(x);
   const about = { keep: ` ${control(x)}`, ship: others.length === 0 ? ` ${only}` : " …" } as Partial<Record<Move, string>>;
   const possible = buttons.filter(([name]) => x.moves?.includes(name));
-  if (possible.length === 0) {
+  const hasCounts = x.results?.metrics?.some((m) => m.arms?.some((a) => a.people));
+  if (possible.length === 0 && !hasCounts) {
     return null;
   }
   return (
@@ -161,6 +172,14 @@ export function Actions({ x, then }: { x: ExperimentJson; then: (x: ExperimentJs
           </ActionButton>
         );
       })}
+      {(x.state === "RUNNING" || x.state === "PAUSED") && <KillSwitch env={env} flag={x.flag ?? ""} />}
+      {hasCounts && (
+        <ActionMenu>
+          <button class="btn quiet" type="button" onClick={() => downloadCsv(x)}>
+            Save as CSV
+          </button>
+        </ActionMenu>
+      )}
     </div>
   );
 }

@@ -27,6 +27,12 @@ function rejection({ reason = "", events, event, nearest }: RejectedEventsJson):
   return `${count(events)} rejected as ${reason}${hint ? `: ${hint}` : ""}`;
 }
 
+/** hasIntakeProblem reports whether Intake shows a warning, which must not be folded away. */
+export function hasIntakeProblem({ results }: ExperimentJson): boolean {
+  const { twoVariants, rejected, metrics = [] } = results?.intake ?? {};
+  return Boolean(twoVariants || rejected) || metrics.some((m) => m.unmatched && !m.matched && !m.belowThreshold);
+}
+
 /** Intake shows the events that have arrived, long before any user is counted. */
 export function Intake({ x }: { x: ExperimentJson }) {
   const intake = x.results?.intake;

@@ -131,7 +131,7 @@ export function Numbers({ x }: { x: ExperimentJson }) {
               <span class="hide">Confidence interval</span>
               <svg class="axis" aria-hidden="true">
                 <text x="0%" y="13">
-                  {zero > 30 && `−${percent(-100 * axis[0])}`}
+                  {zero > 40 && `−${percent(-100 * axis[0])}`}
                 </text>
                 <text x={`${zero}%`} y="13" text-anchor="middle">
                   0

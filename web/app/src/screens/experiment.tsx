@@ -2,61 +2,32 @@
 import { api } from "../api";
 import type { ExperimentJson } from "../api/hoist/v1/experiment_pb";
 import { query, screen } from "../address";
-import { useLoaded } from "../loaded";
-import { actorName, CodeText, Fact, Variant, When } from "../parts/basics";
+import { actorName, Fact, Variant, When } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
-import { LoadState } from "../parts/load-state";
 import { Skeleton } from "../parts/skeleton";
 import { usePolled } from "../polled";
-import { blockersOf, csv, describeWeights, displayName, sampleRatio, splitRule, splitVerdict, treatments } from "../results";
-import { currentEnv, environment, flags } from "../store";
+import { blockersOf, describeWeights, displayName, sampleRatio, splitRule, splitVerdict, treatments } from "../results";
+import { currentEnv, flags } from "../store";
 import { Actions } from "./experiment-actions";
-import { Breakdown, Intake, Setup } from "./experiment-details";
+import { Breakdown, hasIntakeProblem, Intake, Setup } from "./experiment-details";
 import { Numbers, SampleRatio } from "./experiment-results";
 import { Tracking } from "./experiment-tracking";
-import { EmergencyActions } from "./kill";
 import { OverTime } from "./over-time";
-
-function downloadCsv(x: ExperimentJson): void {
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob([csv(x)], { type: "text/csv" }));
-  link.download = `${x.key}.csv`;
-  link.click();
-  URL.revokeObjectURL(link.href);
-}
-
-/** ServedNow shows what the server says the experiment's flag serves. */
-function ServedNow({ env, flag }: { env: string; flag: string }) {
-  const loaded = useLoaded(
-    () => api.read("FlagService/Get", { environment: env, key: flag }),
-    `${env}/${flag}`,
-    environment.value?.revision,
-  );
-  const serves = loaded.data?.timeline?.serves;
-  return (
-    <section class="stack" aria-labelledby="served">
-      <h2 id="served">Served now</h2>
-      <LoadState of={loaded} what="the flag" />
-      {serves && (
-        <p>
-          <CodeText text={serves} />
-        </p>
-      )}
-    </section>
-  );
-}
 
 /** Shipping shows whether a treatment is safe to ship, with the server's reasons if it is not. */
 function Shipping({ x, variant }: { x: ExperimentJson; variant: string }) {
   const reasons = blockersOf(x, variant);
   const harmed = x.results?.blockers?.some((b) => b.variant === variant && b.code === "guardrail_worse");
+  const isEarly = x.state === "RUNNING" && x.results?.verdict === "undecided" && !harmed;
   return reasons.length === 0 ? (
     <Fact icon="check">
       <Variant name={variant} /> is safe to ship
     </Fact>
   ) : (
     <Fact icon={harmed || variant === x.results?.variant ? "warn" : "minus"}>
-      <Variant name={variant} /> is not safe to ship: {reasons.join("; ")}
+      {isEarly && "Too early to ship "}
+      <Variant name={variant} />
+      {!isEarly && " is not safe to ship"}: {reasons.join("; ")}
     </Fact>
   );
 }
@@ -158,23 +129,15 @@ export function Experiment() {
         {counts && !untrusted && <Numbers x={x} />}
         {counts && !untrusted && <OverTime x={x} />}
         {counts && !untrusted && <Breakdown x={x} />}
-        <div class="halves">
-          <Intake x={x} />
-          <Tracking x={x} />
-        </div>
-        <div class="halves">
-          <SampleRatio x={x} />
-          <Setup x={x} />
-          {x.flag && <ServedNow env={env} flag={x.flag} />}
-          {live && <EmergencyActions env={env} flag={x.flag ?? ""} />}
-        </div>
-        {counts && (
-          <div class="btns">
-            <button class="btn" onClick={() => downloadCsv(x)}>
-              Save as CSV
-            </button>
+        <Tracking x={x} />
+        <details open={!counts || untrusted || hasIntakeProblem(x)}>
+          <summary>Events, sample ratio and settings</summary>
+          <div class="halves">
+            <SampleRatio x={x} />
+            <Intake x={x} />
+            <Setup x={x} />
           </div>
-        )}
+        </details>
       </div>
     </>
   );

@@ -20,6 +20,7 @@ import { ItemList } from "./differences";
 import { WriteEffect, namingFlags } from "./effect";
 import { type CheckedFlags, checkFlags, promote, PromotionEffect, SegmentChoice } from "./promote";
 import { blockReason, HeldCandidates, holdReason, plansNotPromoted } from "./promotion-candidates";
+import { servesFeature } from "./draft-reach";
 
 const flagsIn = (env: string, keys: string[]) => keys.flatMap((key) => flags.value.get(env)?.get(key)?.flag ?? []);
 
@@ -45,6 +46,7 @@ export function switchFlags(env: string, selected: string[], enabled: boolean, d
     return keys.length > 1 ? namingFlags(written) : written;
   };
   const states = keys.flatMap((key) => flags.value.get(env)?.get(key) ?? []);
+  const unreleased = states.flatMap(({ flag = {}, exposures }) => (enabled && !exposures && !servesFeature(flag) ? (flag.key ?? []) : []));
   const risk = () => states.map((state) => riskOf(state, { ...state.flag, enabled }, warnings.value)).find(Boolean);
   openDialog({
     title: `Turn targeting ${word} for ${subject}?`,
@@ -52,7 +54,18 @@ export function switchFlags(env: string, selected: string[], enabled: boolean, d
     text: `This is one write in ${env}: ${listKeys(keys)}.${keys.length < selected.length ? " Configs, and flags that it lacks, are skipped." : ""}`,
     field: { label: "Reason" },
     wide: true,
-    more: () => <WhenField id="switch-at" later={later.value} change={(time) => (later.value = time)} />,
+    more: () => (
+      <>
+        {unreleased.length > 0 && (
+          <ul class="facts">
+            <Fact icon="warn">
+              No users get {listKeys(unreleased)} even with targeting on, because no rule and no default serves the feature.
+            </Fact>
+          </ul>
+        )}
+        <WhenField id="switch-at" later={later.value} change={(time) => (later.value = time)} />
+      </>
+    ),
     get action() {
       return actionLabel(later.value === undefined ? `Turn ${word}` : "Schedule", risk(), proposes.value);
     },

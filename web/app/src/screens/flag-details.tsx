@@ -40,7 +40,19 @@ interface DetailFieldsProps extends DetailProps {
   savedTags?: string[];
 }
 
-/** DetailFields edits the description, client visibility, owner, tags and expiry. */
+/** DescriptionField drops the invisible direction marks of pasted text, which the server rejects. */
+export const DescriptionField = ({ flag, problems, change }: DetailProps) => (
+  <TextField
+    id="flag-description"
+    label="Description"
+    rows={2}
+    value={flag.description ?? ""}
+    change={(text) => change({ description: text.replace(/\p{Bidi_Control}/gu, "") || undefined })}
+    error={messageAt(problems, "/description")}
+  />
+);
+
+/** DetailFields edits the client visibility, owner, tags and expiry. */
 export function DetailFields({ flag, problems, change, savedTags }: DetailFieldsProps) {
   const tags = flag.tags ?? [];
   const [editingDate, setEditingDate] = useState(false); // the date is empty while a part of it is retyped
@@ -99,14 +111,6 @@ export function DetailFields({ flag, problems, change, savedTags }: DetailFields
   );
   return (
     <>
-      <TextField
-        id="flag-description"
-        label="Description"
-        rows={2}
-        value={flag.description ?? ""}
-        change={(text) => change({ description: text || undefined })}
-        error={messageAt(problems, "/description")}
-      />
       <div class="option">
         <label class="check">
           <input

@@ -7,7 +7,7 @@ import { TextField } from "../parts/fields";
 import { missingRole } from "../permissions";
 import { messageAt } from "../problems";
 import { flags } from "../store";
-import { DetailFields } from "./flag-details";
+import { DescriptionField, DetailFields } from "./flag-details";
 import { removeFlags } from "./flag-removal";
 import { Triggers } from "./triggers";
 
@@ -66,6 +66,7 @@ export function FlagSettings({ editor, save }: { editor: FlagEditor; save: () =>
             change={(name) => change({ name: name || undefined })}
             error={messageAt(problems, "/name")}
           />
+          <DescriptionField flag={flag} problems={problems} change={change} />
           <DetailFields flag={flag} savedTags={before.tags} problems={problems} change={change} />
           {flag.kind !== "config" && (
             <div class="field">

@@ -1,6 +1,6 @@
 // The status of a flag in each environment, and what overrides or is about to change it.
 import { api } from "../api";
-import type { ChangedItemJson, ChangeJson } from "../api/hoist/v1/change_pb";
+import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { href, screen } from "../address";
@@ -11,15 +11,13 @@ import { LoadState } from "../parts/load-state";
 import { StatusLabel } from "../parts/status-label";
 import { rolloutStatus } from "../rollout-text";
 import { ruleName } from "../served";
-import { activeSchedulesOf, environments, flags, reviews, rolloutsOf } from "../store";
+import { environments, flags, reviews, rolloutsOf } from "../store";
 import { KilledBy } from "../switch";
 import { removeFlags } from "./flag-removal";
 import { type LoadedTimeline, ServedNow } from "./timeline";
 import { KillDelivery } from "./delivery";
-
-/** experimentOf returns the key of the experiment that currently overrides the flag. */
-export const experimentOf = (state: FlagStateJson) =>
-  state.exposures?.find((e) => e.owner?.startsWith("experiment/"))?.owner?.slice("experiment/".length);
+import { flagOf } from "../change-forms";
+import { experimentOf } from "../flag-rows";
 
 /** EnvironmentSummaries shows who gets the flag in the environments other than env. */
 export function EnvironmentSummaries({ env, flag }: { env: string; flag: string }) {
@@ -86,7 +84,7 @@ function RecentRollback({ env, flag }: { env: string; flag: string }) {
   ) : null;
 }
 
-/** Overrides shows why the flag serves something other than its rules: archival, a kill, a rollback or a schedule. */
+/** Overrides shows why the flag serves something other than its rules: archival, a kill or a rollback. */
 export function Overrides({ env, state, timeline }: { env: string; state: FlagStateJson; timeline: LoadedTimeline }) {
   const { key = "", archived } = state.flag ?? {};
   const killed = state.exposures?.find((e) => e.owner === "kill");
@@ -109,30 +107,15 @@ export function Overrides({ env, state, timeline }: { env: string; state: FlagSt
           <div>
             <p role="status">
               <b>
-                <ServedNow timeline={timeline} />
+                <KilledBy kill={killed} />
               </b>{" "}
-              <KilledBy kill={killed} />
+              <ServedNow timeline={timeline} />
             </p>
             <KillDelivery env={env} state={state} />
           </div>
         </div>
       )}
       <RecentRollback env={env} flag={key} />
-      {[...new Map(activeSchedulesOf(env, key).map((s) => [s.end, s])).values()].map((s) => (
-        <p class="note" key={s.id}>
-          <Icon name="clock" />
-          <span>
-            A schedule overrides the definition of this flag
-            {s.end && (
-              <>
-                {" "}
-                until <When at={s.end} />
-              </>
-            )}
-            .
-          </span>
-        </p>
-      ))}
     </>
   );
 }
@@ -166,15 +149,6 @@ export function Releases({ env, state }: { env: string; state: FlagStateJson }) 
       )}
     </>
   );
-}
-
-/** flagOf returns the key of the flag that an item changes. Routes, rollouts and experiments name it in their record. */
-function flagOf({ kind, key, before, after }: ChangedItemJson): string | undefined {
-  if (kind === "flag" || kind === "config" || kind === "schedule") {
-    return key?.split("/")[0]; // the key of a schedule is FLAG or FLAG/RULE
-  }
-  const record = kind === "segment" ? undefined : after || before;
-  return record && (JSON.parse(atob(record)) as { flag?: string }).flag; // keys are ASCII, so other text need not be decoded
 }
 
 /** The flags that a change request affects, by its ID and revision. The list of change requests has no items, so each is fetched once. */

@@ -4,10 +4,10 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { href, navigate, screen } from "../address";
 import { draftOf } from "../draft";
-import { type Row, statusOf, targetingOf } from "../flag-rows";
+import { experimentOf, type Row, statusOf, targetingOf } from "../flag-rows";
 import { ActionButton } from "../parts/act";
 import { attributionText, authorNames } from "../parts/attribution";
-import { Ago, Avatar, Icon } from "../parts/basics";
+import { Ago, Icon } from "../parts/basics";
 import { PlannedMark } from "../parts/planned";
 import { StatusLabel } from "../parts/status-label";
 import { currentEnv, flags, rollouts } from "../store";
@@ -70,9 +70,18 @@ const Gap = ({ height }: { height: number }) =>
     </tr>
   ) : null;
 
-/** Progress links to the flag's running rollout, and is highlighted if the rollout needs an operator. */
+/** Progress links to the flag's running rollout or experiment, and is highlighted if the rollout needs an operator. */
 function Progress({ flag }: { flag: string }) {
   const r = rollouts.value.get(currentEnv())?.find((x) => x.flag === flag);
+  const experiment = experimentOf(flags.value.get(currentEnv())?.get(flag) ?? {});
+  if (experiment && !r) {
+    return (
+      <a class="badge live" href={screen({ experiment })} title="Experiment">
+        <Icon name="experiment" />
+        <span class="hide">experiment</span>
+      </a>
+    );
+  }
   return r ? (
     <a class={r.needsHuman ? "badge wait" : "badge live"} href={screen({ rollout: r.id })} title={r.summary}>
       <Icon name={r.phase === "paused" ? "pause" : "rollout"} />
@@ -145,9 +154,11 @@ interface Props {
 
 const maxTags = 2;
 
+const lettersOf = (text: string) => text.toLowerCase().replace(/[\s._-]/g, "");
+
 function FlagRow({ row: { key, state }, columns, selected, select, notes }: Props & { row: Row }) {
   const { name, description, owner, tags = [] } = state.flag ?? {};
-  const note = notes?.get(key) ?? (name || description);
+  const note = notes?.get(key) ?? (name && lettersOf(name) !== lettersOf(key) ? name : description);
   const write = state.updatedBy && { actor: state.updatedBy, origin: state.origin };
   return (
     <tr class={selected.has(key) ? "flag selected" : "flag"}>
@@ -186,7 +197,6 @@ function FlagRow({ row: { key, state }, columns, selected, select, notes }: Prop
         <StatusCell key={env} flag={key} env={env} />
       ))}
       <td class="owner" title={owner}>
-        {owner && <Avatar name={owner} />}
         {owner}
       </td>
       <td class="last">

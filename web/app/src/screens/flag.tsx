@@ -12,10 +12,10 @@ import { onDemand } from "../parts/dialog";
 import { Skeleton } from "../parts/skeleton";
 import { StatusLabel } from "../parts/status-label";
 import { sourcesOf, targetsOf } from "../promotion-paths";
-import { currentEnv, environments, flags, rolloutsOf } from "../store";
+import { currentEnv, environments, flags } from "../store";
 import { kill, UnkillButton } from "../switch";
 import { FlagSettings } from "./flag-settings";
-import { EnvironmentSummaries, experimentOf, Overrides, PendingChanges, Releases } from "./flag-status";
+import { EnvironmentSummaries, Overrides, PendingChanges, Releases } from "./flag-status";
 import { FlagGuards } from "./guards";
 import { History } from "./history";
 import { Dependents } from "./prerequisites";
@@ -30,6 +30,7 @@ import { Timeline } from "./timeline-panel";
 import { save } from "../draft-save";
 import { warningsOf } from "../problems";
 import { removeFlags } from "./flag-removal";
+import { experimentOf } from "../flag-rows";
 
 interface Props {
   env: string;
@@ -61,15 +62,13 @@ function Actions({ env, state }: Props) {
   const config = flag.kind === "config";
   const comparable = !state.killed && !flag.archived && (flag.variants?.length ?? 0) > 1 && !experimentOf(state);
   const promotable = targetsOf(environments.value, env).length > 0;
-  // A draft, a rollout and an experiment each have a main action of their own.
-  const idle = !draftOf(env, key) && rolloutsOf(env, key).length === 0 && !experimentOf(state);
   const justShown = useDraftJustEnded(env, key);
   return (
     <div class={justShown ? "btns thumb just-shown" : "btns thumb"}>
       {state.killed ? (
         <UnkillButton env={env} flag={flag} />
       ) : (
-        <ActionButton verb="rollout.start" env={env} of={flag} class={idle ? "btn primary" : "btn"} href={screen({ start: key })}>
+        <ActionButton verb="rollout.start" env={env} of={flag} href={screen({ start: key })}>
           Roll out
         </ActionButton>
       )}
@@ -121,7 +120,13 @@ function Heading({ env, state }: Props) {
       <div>
         <div class="head">
           <h1>{key}</h1>
-          {draftOf(env, key) ? <span class="badge live">Draft</span> : !state.killed && !config && <StatusLabel state={state} />}
+          {!state.killed && !config && <StatusLabel state={state} />}
+          {draftOf(env, key) && <span class="badge live">Draft</span>}
+          {state.managedBy && (
+            <span class="badge" title={`Managed by ${state.managedBy}. Make a lasting edit there too.`}>
+              From files
+            </span>
+          )}
           {expires && (
             <span class={expired ? "badge harm" : "badge"}>
               {expired ? "Expired" : "Expires"} {formatDay(expires)}

@@ -11,7 +11,6 @@ import { ActionButton } from "../parts/act";
 import { Icon } from "../parts/basics";
 import { onDemand } from "../parts/dialog";
 import { LoadState } from "../parts/load-state";
-import { ScreenTabs } from "../parts/screen-tabs";
 import { Skeleton } from "../parts/skeleton";
 import { withStorage } from "../preferences";
 import { targetsOf } from "../promotion-paths";
@@ -40,15 +39,11 @@ async function loadStale(env: string): Promise<{ notes: ReadonlyMap<string, stri
   };
 }
 
-/** findMentions returns the keys of the flags that list a value, such as a customer's key, in a target or a rule. */
-async function findMentions(environment: string, mentions: string, signal: AbortSignal): Promise<ReadonlySet<string | undefined>> {
-  const found = mentions
-    ? await api.read("FlagService/List", { environment, mentions, includeArchived: true, pageSize: 1000 }, signal)
-    : {};
-  return new Set(found.flags?.map((f) => f.flag?.key));
+async function flagsMentioning(env: string, key: string, signal: AbortSignal): Promise<ReadonlySet<string>> {
+  return new Set(key ? (await (await import("../mentions")).findMentions(env, key, signal)).flags : []);
 }
 
-/** A view is a tab of the list. Its rows are undefined until the data that it needs is loaded. */
+/** A view filters the list by status. Its rows are undefined until the data that it needs is loaded. */
 interface View {
   name?: string;
   label: string;
@@ -61,7 +56,7 @@ function viewsOf(all: Row[], env: string, neighbor: string | undefined, stale: R
   const active = all.filter((r) => here?.has(r.key) && !r.state.flag?.archived);
   const running = rollouts.value.get(env);
   return [
-    { label: "All", rows: here && active },
+    { label: "All flags", rows: here && active },
     { name: "rolling", label: "Rolling out", rows: here && running && active.filter((r) => running.some((x) => x.flag === r.key)) },
     { name: "killed", label: "Killed", rows: here && active.filter((r) => here.get(r.key)?.killed) },
     { name: "stale", label: "Stale", rows: here && stale && active.filter((r) => stale.has(r.key)) },
@@ -201,10 +196,11 @@ export function Flags() {
   const [text = "", tag, owner, only, sort = "key"] = ["find", "tag", "owner", "only", "sort"].map(
     (name) => query.value.get(name) || undefined,
   );
+  const [filtersOpen, setFiltersOpen] = useState(Boolean(tag || owner || only)); // only a phone folds them
   const view = views.find((v) => v.name === only) ?? views[0];
   const tags = useMemo(() => countValues(view?.rows ?? [], (f) => f.tags ?? []), [view]);
   const owners = useMemo(() => countValues(view?.rows ?? [], (f) => (f.owner ? [f.owner] : [])), [view]);
-  const mentions = usePreview((abort) => findMentions(env, text.trim(), abort), [env, text.trim()]);
+  const mentions = usePreview((abort) => flagsMentioning(env, text.trim(), abort), [env, text.trim()]);
   const mentioning = mentions.pending || !mentions.data?.size ? undefined : mentions.data;
   const { keys, lines, matchesElsewhere } = useMemo(() => {
     const matches = matcher(text);
@@ -258,20 +254,24 @@ export function Flags() {
     <>
       <div class="title">
         <h1>Flags</h1>
-        <ActionButton
-          verb="flag.put"
-          env={env}
-          class="btn primary"
-          onClick={() => onDemand(async () => (await import("./new-flag")).newFlag(env))}
-        >
-          <Icon name="plus" />
-          New flag
-        </ActionButton>
+        <div class="btns">
+          <a class="btn" href={screen({ at: "try" })}>
+            View as user
+          </a>
+          <ActionButton
+            verb="flag.put"
+            env={env}
+            class="btn primary"
+            onClick={() => onDemand(async () => (await import("./new-flag")).newFlag(env))}
+          >
+            <Icon name="plus" />
+            New flag
+          </ActionButton>
+        </div>
       </div>
-      <ScreenTabs />
       <FirstRun />
       <div class="panel flag-list">
-        <div class="filters flag-filters" hidden={all.length === 0}>
+        <div class={filtersOpen ? "filters flag-filters" : "filters flag-filters filters-collapsed"} hidden={all.length === 0}>
           <form class="find" role="search" aria-label="Flags" onSubmit={openOnlyMatch}>
             <Icon name="search" />
             <input
@@ -284,6 +284,23 @@ export function Flags() {
             />
             <kbd>/</kbd>
           </form>
+          <button class="btn filters-toggle" type="button" aria-expanded={filtersOpen} onClick={() => setFiltersOpen(!filtersOpen)}>
+            Filters
+          </button>
+          <select
+            aria-label="Filter by status"
+            value={view?.name ?? ""}
+            onChange={(e) => navigate(href({ only: e.currentTarget.value || undefined }))}
+          >
+            {views
+              .filter((v) => v.name !== "elsewhere" || v === view || v.rows?.length)
+              .map((v) => (
+                <option key={v.label} value={v.name ?? ""}>
+                  {v.label}
+                  {v.rows && ` (${v.rows.length.toLocaleString("en")})`}
+                </option>
+              ))}
+          </select>
           <Picker name="tag" options={tags} />
           <Picker name="owner" options={owners} />
           {names.length > 1 && (
@@ -298,23 +315,11 @@ export function Flags() {
             </button>
           )}
         </div>
-        <div class="filters" hidden={all.length === 0}>
-          <nav class="seg" aria-label="Filters">
-            {views
-              .filter((v) => v.name !== "elsewhere" || v === view || v.rows?.length)
-              .map((v) => (
-                <a key={v.label} href={href({ only: v.name })} aria-current={v === view ? "true" : undefined}>
-                  {v.label}{" "}
-                  <span class="muted">{v.rows?.length.toLocaleString("en") ?? (v.name === "stale" && stale.error ? "?" : "…")}</span>
-                </a>
-              ))}
-          </nav>
-          {view?.name === "differs" && neighbor && (
-            <span class="muted small">
-              Flags whose targeting or status differs between {env} and {neighbor}
-            </span>
-          )}
-        </div>
+        {view?.name === "differs" && neighbor && (
+          <p class="muted small">
+            Flags whose targeting or status differs between {env} and {neighbor}
+          </p>
+        )}
         {picked.length > 0 && (
           <BulkActions env={env} keys={picked} archived={view?.name === "archived"} clear={() => setSelection({ env, keys: new Set() })} />
         )}
@@ -327,7 +332,7 @@ export function Flags() {
           ))}
         {mentioning && keys.some((key) => mentioning.has(key)) && (
           <p class="small muted">
-            Includes the flags whose targets or rules list “{text.trim()}” in {env}.
+            Includes the flags whose targets, rules or segments list “{text.trim()}” in {env}.
           </p>
         )}
         {mentions.error && <p class="small muted">Targets and rules could not be searched: {mentions.error}</p>}

@@ -9,10 +9,22 @@ import { TabsOfEntry } from "../parts/screen-tabs";
 import { policyGaps } from "../protection";
 import { currentDetail, currentEntry, currentScreenName, navigation } from "../screen-table";
 import { showHelp } from "../shortcuts";
-import { cluster, staleSeconds, environment, environments, currentEnv, leave, rollouts, self, pollError } from "../store";
+import {
+  cluster,
+  staleSeconds,
+  environment,
+  environments,
+  currentEnv,
+  leave,
+  rollouts,
+  self,
+  pollError,
+  unreachableServers,
+} from "../store";
 import { KillBanner } from "./delivery";
 import { Search } from "./search";
 import { discardDrafts } from "../draft-storage";
+import { counted } from "../format";
 
 export function Logo() {
   return (
@@ -101,6 +113,9 @@ function HealthLink({ fine, text }: { fine: boolean; text: string }) {
 function Health() {
   const status = cluster.value;
   const isCurrent = !pollError.value && !staleSeconds.value;
+  if (!status && isCurrent && unreachableServers.value > 0) {
+    return <HealthLink fine={false} text={`${counted(unreachableServers.value, "server")} down`} />;
+  }
   // Not every token can read the cluster status, and that of a stale server is stale too.
   if (!status || (status.leader && !isCurrent)) {
     return <HealthLink fine={isCurrent} text={isCurrent ? "Up to date" : "Not up to date"} />;

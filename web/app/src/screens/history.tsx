@@ -18,7 +18,7 @@ import { LoadState } from "../parts/load-state";
 import { missingRole } from "../permissions";
 import { flags, rolloutsOf } from "../store";
 import { loadVersions, type ObjectRef } from "../versions";
-import { confirmRestore } from "./restore";
+import { confirmRestore, UndoButton } from "./restore";
 
 interface Entry {
   /** The audit event, or the corresponding fields of the version. */
@@ -110,7 +110,7 @@ function HistoryPage({ object, revision, upTo, current }: PageProps) {
   const newest = current ?? page.data?.current;
   return (
     <>
-      {page.data?.entries.map(({ event, summary, version, rollout, sides }) => (
+      {page.data?.entries.map(({ event, summary, version, rollout, sides }, i) => (
         <li key={`${event.revision} ${event.seq} ${rollout}`}>
           <When at={event.at} />
           <Disclosure
@@ -128,18 +128,22 @@ function HistoryPage({ object, revision, upTo, current }: PageProps) {
               </>
             }
             actions={
-              version?.record &&
-              newest &&
-              version.record !== newest.record && (
-                <ActionButton
-                  verb={`${object.kind}.restore`}
-                  env={object.env}
-                  of={object.kind === "flag" ? flags.value.get(object.env)?.get(object.key)?.flag : undefined}
-                  class="btn quiet"
-                  onClick={() => confirmRestore(object, newest, version)}
-                >
-                  Restore
-                </ActionButton>
+              i === 0 && !upTo && sides?.before ? (
+                <UndoButton object={object} event={event} />
+              ) : (
+                version?.record &&
+                newest &&
+                version.record !== newest.record && (
+                  <ActionButton
+                    verb={`${object.kind}.restore`}
+                    env={object.env}
+                    of={object.kind === "flag" ? flags.value.get(object.env)?.get(object.key)?.flag : undefined}
+                    class="btn quiet"
+                    onClick={() => confirmRestore(object, newest, version)}
+                  >
+                    Restore
+                  </ActionButton>
+                )
               )
             }
             details={sides && (() => <Diff kind={object.kind} {...sides} />)}

@@ -29,6 +29,10 @@ export const useImpact = (...args: Parameters<typeof useImpactPreview>): Preview
 
 const count = (n: number | undefined) => (n ?? 0).toLocaleString("en");
 
+/** affectedText counts the users of the sample who get another result, now or later. */
+export const affectedText = ({ people = 0, changed = 0, changedLater = 0 }: PreviewResponseJson): string =>
+  `Affects ${count(Math.max(changed, changedLater))} of ${counted(people, "recent user")}`;
+
 /** The maximum number of example users to list. The counts include all users. */
 const maxExamples = 20;
 

@@ -1,10 +1,10 @@
 // Tells the user that the object they are editing was saved by someone else, and merges the two versions.
-import { useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { ClauseJson, MergeConflictJson, RuleJson, ServeJson } from "../api/hoist/v1/flag_pb";
 import { percent, shareName, shares, valueText } from "../served";
 import { conflictName, type MergeResult } from "../merge";
 import { Icon } from "../parts/basics";
-import { errorText } from "../parts/dialog";
+import { errorText, toast } from "../parts/dialog";
 import { describeClauses } from "../sentence";
 import { usePreview } from "./effect";
 import { Sentence } from "./rules";
@@ -47,7 +47,10 @@ interface MergeNoticeProps<T> {
   apply: (merged: T) => void;
 }
 
-/** MergeNotice applies the merge only when every conflict has a choice. Key it by the saved revision, so that choices do not outlive it. */
+/**
+ * MergeNotice merges at once if nothing conflicts, and otherwise when every conflict has a choice. Key it by the saved revision, so that
+ * choices do not outlive it.
+ */
 export function MergeNotice<T>({ headline, changes, draft, merge, apply }: MergeNoticeProps<T>) {
   const [choices, setChoices] = useState<ReadonlyMap<string | undefined, Side>>(new Map());
   const [failure, setFailure] = useState<string>();
@@ -73,11 +76,21 @@ export function MergeNotice<T>({ headline, changes, draft, merge, apply }: Merge
       setFailure(errorText(e));
     }
   };
-  return (
+  useLayoutEffect(() => {
+    if (preview.data && !preview.pending && conflicts.length === 0) {
+      apply(preview.data.merged);
+      toast.value = { text: `${headline} while you were editing: ${changes.join("; ")}. Your unsaved draft now includes that.` };
+    }
+  }, [preview.data]);
+  return conflicts.length === 0 && !error ? (
+    <p class="muted" id="merge">
+      Merging a newer version…
+    </p>
+  ) : (
     <div class="note merge" id="merge">
       <p role="alert">
         <Icon name="warn" /> <b>{headline} while you were editing:</b> {changes.join("; ")}.{" "}
-        {conflicts.length > 0 ? "Some of your edits conflict with that version." : preview.data && "Merging keeps their edits and yours."}
+        {conflicts.length > 0 && "Some of your edits conflict with that version."}
         {error && ` The versions could not be merged: ${error}`}
       </p>
       {conflicts.map((c) => (

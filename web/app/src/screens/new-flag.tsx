@@ -20,7 +20,7 @@ import { checkKey, parseValue } from "../values";
 import { isProtected, launchesNeedApproval, showProposal, write } from "../write";
 import { JsonField } from "./json-field";
 import { EditedRequestNote } from "./edited-request";
-import { DetailFields } from "./flag-details";
+import { DescriptionField, DetailFields } from "./flag-details";
 
 interface Form {
   /** The fields that need no parsing. */
@@ -298,7 +298,12 @@ function Fields({ form, change, disabled }: { form: Form; change: Change; disabl
   return (
     <fieldset class="flag-form" disabled={disabled}>
       <Definition form={form} change={change} />
-      <Advanced open={form.config || ["/description", "/owner", "/tags", "/expires"].some((field) => messageAt(form.problems, field))}>
+      <DescriptionField
+        flag={form.details}
+        problems={form.problems}
+        change={(fields) => change({ details: { ...form.details, ...fields } })}
+      />
+      <Advanced open={form.config || ["/owner", "/tags", "/expires"].some((field) => messageAt(form.problems, field))}>
         <AdvancedDefinition form={form} change={change} />
         <DetailFields
           flag={form.details}

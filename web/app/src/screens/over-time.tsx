@@ -9,22 +9,20 @@ import { differenceHistory, differenceText, isRelative, displayName, possibleDif
 function DifferencePlot({ metric, arm }: { metric: ExperimentMetricJson; arm: number }) {
   const points = useMemo(() => differenceHistory(metric, arm), [metric, arm]);
   const [over, setOver] = useState<number | undefined>();
-  const shown = points.at(over ?? -1);
+  const shown = over === undefined ? undefined : points[over];
   const title = `${displayName(metric.metric)}: ${metric.arms?.[arm]?.variant} against ${metric.arms?.[0]?.variant}`;
   return (
     <div class="metric">
       <h3>{title}</h3>
-      {shown && (
-        <ul class="key">
-          <li>
-            <i class="line-new" />
-            <b>{differenceText(shown)}</b>
-          </li>
-          <li class="muted">
-            <When at={new Date(shown.at * 1000).toISOString()} />
-          </li>
-        </ul>
-      )}
+      <p class="small muted">
+        {shown ? (
+          <>
+            <b>{differenceText(shown)}</b> at <When at={new Date(shown.at * 1000).toISOString()} />
+          </>
+        ) : (
+          "\u00a0"
+        )}
+      </p>
       <Band
         label={`${title}, from ${points[0]?.text} to ${points.at(-1)?.text}`}
         points={points}

@@ -23,7 +23,7 @@ const wording = {
 
 type ScheduleMethod = keyof typeof wording;
 
-function confirmScheduleAction(method: ScheduleMethod, { env, flag }: FlagEditor, { what, schedules = [] }: PlannedChange): void {
+export function confirmScheduleAction(method: ScheduleMethod, { env, flag }: FlagEditor, { what, schedules = [] }: PlannedChange): void {
   const isRunning = method === "Delete" && schedules.some((s) => s.status === "active");
   const { verb, done } = isRunning ? { verb: "End", done: "The change has ended." } : wording[method];
   const request = { environment: env, ids: schedules.map((s) => s.id ?? "") };

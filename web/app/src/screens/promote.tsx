@@ -23,7 +23,7 @@ import { type Candidate, describeMembers, differingSegments, findRepeatedFailure
 import { environments } from "../store";
 import { write } from "../write";
 import { ItemList, LastWrites } from "./differences";
-import { namingFlags, WriteEffect } from "./effect";
+import { effectOf, namingFlags, PreviewedEffect, usePreview } from "./effect";
 import { blockReason, type Failures, holdReason } from "./promotion-candidates";
 
 export interface Comparison extends ReturnType<typeof groupItems> {
@@ -107,21 +107,28 @@ export async function checkFlags(source: string, target: string, keys: string[])
   return { comparison, candidates, failures: await loadFailures(comparison, candidates) };
 }
 
-/** PromotionEffect shows what a promotion does to the users of the target. */
-export function PromotionEffect({ of }: { of: Selection }) {
-  const { comparison, picked, replaced } = of;
+/** usePromotionEffect returns the dry run of a selection. It returns undefined if nothing is picked, or if the caller cannot promote. */
+export function usePromotionEffect(of: Selection | undefined) {
+  const { comparison, picked = [], replaced = [] } = of ?? {};
   const inputs = [
-    comparison.target,
+    comparison?.target,
     picked.map((c) => c.key).join(),
     replaced.join(),
-    comparison.sourceRevision,
-    comparison.targetRevision,
+    comparison?.sourceRevision,
+    comparison?.targetRevision,
   ];
-  const dryRun = async () => {
-    const written = await createPromotion(of, { write: { dryRun: true } });
-    return picked.length > 1 ? namingFlags(written) : written;
-  };
-  return picked.length === 0 || missingRole("promotion.open", comparison.target) ? null : <WriteEffect dryRun={dryRun} inputs={inputs} />;
+  const canPreview = of && picked.length > 0 && !missingRole("promotion.open", of.comparison.target);
+  const preview = usePreview(async () => {
+    const written = canPreview && (await createPromotion(of, { write: { dryRun: true } }));
+    return written ? effectOf(picked.length > 1 ? namingFlags(written) : written) : undefined;
+  }, inputs);
+  return canPreview ? preview : undefined;
+}
+
+/** PromotionEffect shows what a promotion does to the users of the target. */
+export function PromotionEffect({ of }: { of: Selection }) {
+  const preview = usePromotionEffect(of);
+  return preview ? <PreviewedEffect of={preview} /> : null;
 }
 
 /** SegmentMembers summarizes a segment in both environments. */
@@ -301,18 +308,17 @@ function confirmTargets(first: Selection, others: CheckedFlags[], notes: string,
 }
 
 interface Props {
-  comparison: Comparison;
-  picked: Candidate[];
+  selection: Selection;
+  setReplaced: (segments: string[]) => void;
   /** The promotion that the form replaces. */
   edited?: PromotionJson;
   done: () => void;
 }
 
-export function PromoteForm({ comparison, picked, edited, done }: Props) {
+export function PromoteForm({ selection, setReplaced, edited, done }: Props) {
+  const { comparison, picked } = selection;
   const { source, target } = comparison;
   const [reason, setReason] = useState(edited?.notes ?? "");
-  const [replaced, setReplaced] = useState(edited?.replaceSegments ?? []);
-  const selection = { comparison, picked, replaced };
   const startAt = keptStartTime(edited);
   const [alsoTo, setAlsoTo] = useState<string[]>([]);
   const [error, setError] = useState("");
@@ -378,7 +384,6 @@ export function PromoteForm({ comparison, picked, edited, done }: Props) {
       </div>
       <ErrorMessage text={error} reveal />
       <div class="act">
-        <PromotionEffect of={selection} />
         <ActionButton verb="promotion.open" env={target} class="btn primary" type="submit" busy={busy} disabled={picked.length === 0}>
           {policyOf(target)?.requiredApprovals ? "Propose" : startAt ? "Schedule" : "Promote"}
         </ActionButton>

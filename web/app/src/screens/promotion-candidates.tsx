@@ -1,6 +1,6 @@
 // Lists the flags that a promotion can include, and decides which of them a selection of several flags leaves out.
 import { useMemo, useState } from "preact/hooks";
-import type { ProblemJson } from "../api/hoist/v1/common_pb";
+import type { EffectJson, ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { decodeRecord, summarizeDiff, withoutRanges } from "../diff";
 import { Disclosure } from "../parts/disclosure";
@@ -8,6 +8,8 @@ import { describeWarning } from "../problems";
 import { type Candidate, ownItem, promotedItems } from "../promotion-plan";
 import { flags, rolloutsOf } from "../store";
 import { ItemList, LastWrites } from "./differences";
+import { rowSentence } from "../effect-text";
+import { CodeText } from "../parts/basics";
 
 export const plansNotPromoted = "End dates are promoted, but repetitions and other changes for later are not.";
 
@@ -42,6 +44,36 @@ function Summary({ candidate }: { candidate: Candidate }) {
   return <span>{changes.slice(0, 3).join("; ") + (changes.length > 3 ? `; ${changes.length - 3} more` : "")}</span>;
 }
 
+const EffectLines = ({ lines }: { lines: string[] }) => (
+  <span class="effect">
+    <CodeText text={lines.join("\n")} />
+  </span>
+);
+
+/** CandidateEffect shows what a selected flag will serve. A flag without rows keeps the names of its changes. */
+function CandidateEffect({ candidate, effect, isPending }: { candidate: Candidate; effect: EffectJson; isPending?: boolean }) {
+  const lines = effect.rows?.filter((row) => row.flag === candidate.key).map((row) => rowSentence(row, false)) ?? [];
+  return lines.length > 0 ? (
+    <EffectLines lines={lines} />
+  ) : (
+    <>
+      <Summary candidate={candidate} />
+      {!effect.partial && !isPending && <EffectLines lines={["No user is affected."]} />}
+    </>
+  );
+}
+
+/** OtherEffects shows the part of an effect that no row of the list shows: that on other flags, and the notes. */
+export function OtherEffects({ effect: { rows = [], notes = [] }, shown }: { effect: EffectJson; shown: Candidate[] }) {
+  const others = rows.filter((row) => !row.folded && !shown.some((c) => c.key === row.flag));
+  const lines = [...others.map((row) => rowSentence(row, true)), ...notes];
+  return lines.length === 0 ? null : (
+    <p class="note">
+      <EffectLines lines={lines} />
+    </p>
+  );
+}
+
 const pageSize = 100;
 
 interface CandidatesProps {
@@ -51,11 +83,14 @@ interface CandidatesProps {
   /** The policy allows promotions between the two environments. */
   allowed: boolean;
   failures?: Failures;
+  /** The effect of promoting the selection. While isPending is set, it is that of an earlier selection. */
+  effect?: EffectJson;
+  isPending?: boolean;
   selected: ReadonlySet<string>;
   select: (keys: string[], on: boolean) => void;
 }
 
-export function Candidates({ of: all, source, target, allowed, failures, selected, select }: CandidatesProps) {
+export function Candidates({ of: all, source, target, allowed, failures, effect, isPending, selected, select }: CandidatesProps) {
   const [limit, setLimit] = useState(pageSize);
   return all.length === 0 ? null : (
     <>
@@ -64,7 +99,11 @@ export function Candidates({ of: all, source, target, allowed, failures, selecte
           const [blocked, failure] = [blockReason(target, c.key), failures?.get(c.key)];
           const note = (
             <>
-              <Summary candidate={c} />
+              {effect && selected.has(c.key) && !blocked ? (
+                <CandidateEffect candidate={c} effect={effect} isPending={isPending} />
+              ) : (
+                <Summary candidate={c} />
+              )}
               {failure ? (
                 <span class="last-write undone">{describeWarning(failure)}</span>
               ) : (

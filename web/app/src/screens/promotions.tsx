@@ -14,9 +14,10 @@ import { sourcesOf } from "../promotion-paths";
 import { choosePair } from "../promotion-plan";
 import { promotionAsChange } from "../review-status";
 import { currentEnv, environments, latestRevision } from "../store";
-import { loadComparison, loadFailures, PromoteForm } from "./promote";
-import { blockReason, Candidates, HeldCandidates, holdReason, plansNotPromoted } from "./promotion-candidates";
+import { loadComparison, loadFailures, PromoteForm, usePromotionEffect } from "./promote";
+import { blockReason, Candidates, HeldCandidates, holdReason, OtherEffects, plansNotPromoted } from "./promotion-candidates";
 import { ReviewTable } from "./reviews";
+import { FailedBefore, PreviewedEffect } from "./effect";
 
 const environmentOf = (key: string) => environments.value.find((e) => e.key === key);
 
@@ -69,7 +70,14 @@ function Comparison({ source, target, edited }: { source: string; target: string
     keys.forEach((key) => (on ? next.add(key) : next.delete(key)));
     setSelected(next);
   };
-  const list = { source, target, allowed, failures: failures.data, selected, select };
+  const [replaced, setReplaced] = useState(edited?.replaceSegments ?? []);
+  const picked = candidates.filter((c) => selected.has(c.key) && !blockReason(target, c.key));
+  const selection = comparison.data && { comparison: comparison.data, picked, replaced };
+  const preview = usePromotionEffect(selection);
+  const effect = preview?.data?.effect;
+  const warningsInRows = new Set(matching.map((c) => failures.data?.get(c.key)?.message));
+  const otherWarnings = preview?.data?.warningDetails?.filter((w) => !warningsInRows.has(w.message));
+  const list = { effect, isPending: preview?.pending, source, target, allowed, failures: failures.data, selected, select };
   return (
     <div class="split">
       <section class="stack" aria-labelledby="ready">
@@ -119,6 +127,9 @@ function Comparison({ source, target, edited }: { source: string; target: string
             <Candidates of={selectable} {...list} />
             {matching.length === 0 && <p class="muted">No keys match the filter.</p>}
             {allowed && <HeldCandidates of={matching} heading="h2" {...list} />}
+            {effect && <FailedBefore warnings={otherWarnings} />}
+            {preview && !effect && !preview.pending && <PreviewedEffect of={preview} />}
+            {effect && !preview.pending && <OtherEffects effect={effect} shown={picked.filter((c) => matching.includes(c))} />}
           </>
         )}
         {rest.length > 0 && (
@@ -156,14 +167,9 @@ function Comparison({ source, target, edited }: { source: string; target: string
             </span>
           </p>
         ) : (
-          comparison.data &&
+          selection &&
           candidates.length > 0 && (
-            <PromoteForm
-              comparison={comparison.data}
-              picked={candidates.filter((c) => selected.has(c.key) && !blockReason(target, c.key))}
-              edited={edited}
-              done={() => setSelected(new Set())}
-            />
+            <PromoteForm selection={selection} setReplaced={setReplaced} edited={edited} done={() => setSelected(new Set())} />
           )
         )}
       </aside>

@@ -11,7 +11,7 @@ import { definitionKind } from "./differences";
 import { proposalFor, requestOf } from "../change-draft";
 import { actionOf } from "../plan-lines";
 import { type Proposal, showProposal, write, type Written } from "../write";
-import { withRemovedEnds } from "../draft";
+import { withRemovedEnds } from "../draft-edits";
 
 interface RebuiltWrite {
   send: (proposal: Proposal) => Promise<Written>;

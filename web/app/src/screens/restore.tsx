@@ -5,18 +5,27 @@ import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson, FlagReceiptJson, VersionJson } from "../api/hoist/v1/flag_pb";
 import { decodeRecord } from "../diff";
 import { formatInstant } from "../local-time";
-import { openDialog } from "../parts/dialog";
+import { onDemand, openDialog, toast } from "../parts/dialog";
 import { Diff } from "../parts/diff";
 import { type Later, startOf, WhenField } from "../parts/when-field";
 import { warningsOf } from "../problems";
 import { actionLabel, riskOf } from "../risk";
 import { cacheFlag, flags, rolloutsOf } from "../store";
-import type { ObjectRef } from "../versions";
+import { loadEvents, loadVersions, type ObjectRef } from "../versions";
 import { dryRunAt, isProtected, reportWriteAt, writeAt, type Written } from "../write";
 import { WriteEffect } from "./effect";
+import type { AuditRowJson } from "../api/hoist/v1/audit_pb";
+import { ActionButton } from "../parts/act";
+import { useLoaded } from "../loaded";
+import { missingRole } from "../permissions";
 
 /** confirmRestore shows the diff from the current version to an earlier one. The write fails if current is no longer the newest version. */
-export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJson, earlier: VersionJson): void {
+export function confirmRestore(
+  { kind, env, key }: ObjectRef,
+  current: VersionJson,
+  earlier: VersionJson,
+  verb: "Restore" | "Undo" = "Restore",
+): void {
   const [before, after] = [decodeRecord(current.record), decodeRecord(earlier.record)];
   const proposes = signal(isProtected(env));
   const later = signal<Later>(undefined);
@@ -47,7 +56,7 @@ export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJs
     return riskOf(from, restored && !restored.archived ? restored : {}, warnings.value);
   };
   openDialog({
-    title: `Restore this version of ${key}?`,
+    title: verb === "Undo" ? `Undo the last edit of ${key}?` : `Restore this version of ${key}?`,
     effect: () => <WriteEffect dryRun={preview} inputs={[later.value]} />,
     text: `${proposes.value ? "This opens a change request to restore" : "This restores"} the version of ${saved} in ${env}.${override}`,
     wide: true,
@@ -59,18 +68,57 @@ export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJs
       </>
     ),
     get action() {
-      return actionLabel(later.value === undefined ? "Restore" : "Schedule", risk(), proposes.value);
+      return actionLabel(later.value === undefined ? verb : "Schedule", risk(), proposes.value);
     },
     get risky() {
       return Boolean(risk());
     },
     act: async (comment) => {
       const request = { ...version, write: { expectedRevision: before ? current.revision : "0", comment } };
-      const title = `${key}: restore an earlier version`;
+      const title = verb === "Undo" ? `Undo the last edit of ${key}` : `${key}: restore an earlier version`;
       const startAt = startOf(later.value);
       const response: FlagReceiptJson & Written = await writeAt(startAt, procedure, request, title);
       cacheFlag(env, response.state);
       reportWriteAt(startAt, response, `${key} is restored.`);
     },
   });
+}
+
+/** isOrdinaryEdit excludes kills, reverts, rollbacks and expiries, because undoing one would release what was withdrawn. */
+async function isOrdinaryEdit(environment: string, { verb = "", actor, revision, at }: AuditRowJson): Promise<boolean> {
+  const isByUser = actor?.kind === "user" || actor?.kind === "anonymous";
+  if (!isByUser || !/^(flag|segment)\.(put|enable|disable|members)$/.test(verb) || missingRole("audit.read")) {
+    return false;
+  }
+  // The revert of an environment writes its items with the ordinary verbs, so only the audit log tells them apart.
+  const reverts = await loadEvents({ environment, verb: "environment.revert", since: at }, 1000);
+  return !reverts.some((e) => e.revision === revision);
+}
+
+/** UndoButton restores the version before the latest event of a flag or segment, if that event is an ordinary edit. */
+export function UndoButton({ object, event }: { object: ObjectRef; event: AuditRowJson }) {
+  const state = object.kind === "flag" ? flags.value.get(object.env)?.get(object.key) : undefined;
+  const canUndo = useLoaded(() => isOrdinaryEdit(object.env, event), `${object.env} ${event.revision}`).data;
+  const undo = async () => {
+    const [current, earlier] = await loadVersions(object, 2);
+    if (!current || current.revision !== event.revision) {
+      toast.value = { harm: true, text: `Nothing was undone, because ${object.key} has changed again.` };
+    } else if (earlier?.record) {
+      confirmRestore(object, current, earlier, "Undo");
+    } else {
+      toast.value = { harm: true, text: `Nothing was undone, because the earlier version of ${object.key} is no longer retained.` };
+    }
+  };
+  return canUndo && !state?.killed ? (
+    <ActionButton
+      verb={`${object.kind}.restore`}
+      env={object.env}
+      of={state?.flag}
+      class="btn quiet"
+      label={`Undo the last edit of ${object.key}`}
+      onClick={() => onDemand(undo)}
+    >
+      Undo
+    </ActionButton>
+  ) : null;
 }

@@ -15,17 +15,7 @@ import { ErrorMessage, TextField } from "../parts/fields";
 import { missingRole, roles } from "../permissions";
 import { policyValue } from "../policy";
 import { describeFailure } from "../problems";
-import {
-  allows,
-  approvalObstacle,
-  hasApproved,
-  isBlocked,
-  missingApprovals,
-  needsApproval,
-  startsLater,
-  validApprovals,
-} from "../review-status";
-import { self } from "../store";
+import { acceptsApproval, allows, isBlocked, missingApprovals, needsApproval, startsLater, validApprovals } from "../review-status";
 import { dryRun, write } from "../write";
 import { WriteEffect } from "./effect";
 import { GuardResult } from "./guards";
@@ -241,7 +231,8 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
   const [error, setError] = useState("");
   const [busy, setBusy] = useState("");
   const env = change.environment ?? "";
-  const obstacle = approvalObstacle(change, self.value, policyOf(env));
+  const denial = change.reviewPermission?.denial;
+  const obstacle = denial ? describeFailure(denial) : "";
   const step = (
     move: Action,
     label: string,
@@ -266,7 +257,7 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
     !obstacle && { verb: `change.${move}` as const, label, run: () => confirmObjection(change, move, comment, done) };
   // A further approval can schedule a request that would otherwise stop an earlier one.
   const approvalHelps = !isBlocked(change) || (change.status === "APPROVED" && startsLater(change));
-  const mayApprove = allows(change, "approve") && !obstacle && !hasApproved(change, self.value) && approvalHelps && !acknowledge;
+  const mayApprove = allows(change, "approve") && acceptsApproval(change) && approvalHelps && !acknowledge;
   const canApprove = mayApprove && needsApproval(change);
   const completesApprovals = change.needsOperator
     ? missingApprovals(change) <= 1 && !missingRole("flag.unkill", env)
@@ -314,21 +305,20 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
   const forOthers = needsApproval(change) ? undefined : possible.find((action) => action.isNextStep && !isPermitted(action))?.verb;
   const alternative = edits.length === 0 && isMine(change) && editAlternative(change);
   const roleObstacle = missingRole("change.approve", env) ? `You cannot approve: that needs the approver role in ${env}.` : "";
-  const reviewsNow = canApprove && !missingRole("change.approve", env);
   const mayComment =
     (allows(change, "cancel") || allows(change, "approve") || Boolean(change.executedRevision)) && !missingRole("change.comment", env);
-  const commenting = step("comment", reviewsNow ? "Comment only" : "Comment");
+  const commenting = step("comment", canApprove ? "Comment only" : "Comment");
   return (
     <form class="panel stack" aria-labelledby="decide" onSubmit={(e) => e.preventDefault()}>
       <div class="head">
-        <h2 id="decide">{reviewsNow ? "Your review" : "Status"}</h2>
+        <h2 id="decide">{canApprove ? "Your review" : "Status"}</h2>
         {Boolean(change.requiredApprovals) && (
           <span class="end small muted">
             {validApprovals(change).length} of {change.requiredApprovals} approved
           </span>
         )}
       </div>
-      <Approvals change={change} promotion={promotion} obstacle={obstacle || roleObstacle} />
+      <Approvals change={change} promotion={promotion} obstacle={roleObstacle || obstacle} />
       {isBlocked(change) &&
         [...new Set(change.blockers?.map((b) => describeFailure(b.detail ?? b)))].map((text) => <ErrorMessage key={text} text={text} />)}
       {forOthers && (
@@ -338,7 +328,7 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
       )}
       {alternative && <p class="small muted">{alternative}</p>}
       {acknowledge && <ErrorMessage text="The diff has changed since you opened this screen. Read it again before you continue." reveal />}
-      {(reviewsNow || mayComment) && <TextField id="comment" label="Add a comment" rows={2} value={comment} change={setComment} />}
+      {(canApprove || mayComment) && <TextField id="comment" label="Add a comment" rows={2} value={comment} change={setComment} />}
       {mayComment && comment.trim() && (
         <button class="btn" type="button" aria-busy={busy === commenting.label} onClick={commenting.run}>
           {commenting.label}

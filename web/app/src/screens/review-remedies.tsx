@@ -12,7 +12,7 @@ import type { Verb } from "../permissions";
 import { allows, isBlocked, isRevert } from "../review-status";
 import { canProposeAgain, proposeAgain } from "./propose-again";
 import { flags } from "../store";
-import { isGeneratedTitle } from "../titles";
+import { describesEdit } from "../titles";
 import { draftOfSchedules } from "../draft-schedules";
 
 /** RequestAction is offered only to users who have the permission verb, if it has one. */
@@ -35,7 +35,7 @@ function formOf(change: ChangeJson, done: () => void): { verb: Verb; open: () =>
   const base = flags.value.get(env)?.get(schedules[0]?.flag ?? "");
   const draft = base?.flag && draftOfSchedules(base.flag, schedules);
   if (draft) {
-    const hasGeneratedTitle = isGeneratedTitle(change.title ?? "", base.flag ?? {}, draft.flag);
+    const hasGeneratedTitle = describesEdit(change.title ?? "", draft.flag.key);
     return {
       verb: "schedule.put",
       open: () => openDraft(env, { ...draft, base, request: request && { ...request, hasGeneratedTitle }, problems: [] }),

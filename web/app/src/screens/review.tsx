@@ -5,11 +5,11 @@ import type { ChangedItemJson, ChangeEventJson, ChangeJson } from "../api/hoist/
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
 import { href, navigate, query, screen } from "../address";
-import { proposedRollout, scheduleOf } from "../change-forms";
+import { flagOf, proposedRollout, scheduleOf } from "../change-forms";
 import { decodeRecord } from "../diff";
 import { same } from "../draft";
 import { withFlagNames } from "../effect-text";
-import { counted } from "../format";
+import { listNames } from "../format";
 import { useLoaded } from "../loaded";
 import { formatInstant } from "../local-time";
 import { plannedChanges } from "../planned";
@@ -22,7 +22,7 @@ import { currentEnv, flags, latestRevision, loadReviews, self } from "../store";
 import { AfterUnkill, editedDuringKill } from "../switch";
 import { ItemList } from "./differences";
 import { Effect, FailedBefore } from "./effect";
-import { Impact, useImpact } from "./impact";
+import { affectedText, Impact, useImpact } from "./impact";
 import { KeptSegments } from "./promote";
 import { ReviewActions } from "./review-actions";
 import { StatusBadge } from "./reviews";
@@ -34,25 +34,30 @@ function AffectedUsers({ change }: { change: ChangeJson }) {
     return <Impact answer={answer} />; // one line, which needs no heading
   }
   return answer ? (
-    <section class="panel stack" aria-labelledby="who">
-      <h2 id="who">Affected users</h2>
-      <Impact answer={answer} proposed={proposed} />
-    </section>
+    <details class="affected-users">
+      <summary>{affectedText(answer)}</summary>
+      <div class="stack">
+        <Impact answer={answer} proposed={proposed} />
+      </div>
+    </details>
   ) : null;
 }
 
-/** ChangedItems shows the write that prepares a flag for its rollout as one line, because its diff seems to contradict the launch. */
 /** describePlan words the items of a request as the timeline does, if they are the schedules of one draft and those that it replaces. */
 function describePlan({ items = [], environment = "" }: ChangeJson): string | undefined {
   const created = items.flatMap((item) => scheduleOf(item) ?? []);
-  const { flag: key = "", start, metadata } = created[0] ?? {};
+  const { flag: key = "", start, end, metadata } = created[0] ?? {};
   const dropped = items.filter((item) => item.verb === "schedule.drop");
   const [plan, ...others] = plannedChanges(flags.value.get(environment)?.get(key)?.flag, created, []);
-  return plan && start && metadata?.group && others.length === 0 && created.length + dropped.length === items.length
+  if (dropped.length > 0 && dropped.length === items.length) {
+    return "The planned change is cancelled.";
+  }
+  return plan && start && (metadata?.group || end) && others.length === 0 && created.length + dropped.length === items.length
     ? `From ${formatInstant(start)}: ${plan.what}.${dropped.length > 0 ? " This replaces an earlier plan." : ""}`
     : undefined;
 }
 
+/** ChangedItems shows the write that prepares a flag for its rollout as one line, because its diff seems to contradict the launch. */
 function ChangedItems({ change }: { change: ChangeJson }) {
   const { items = [], environment: env } = change;
   const rollout = proposedRollout(change)?.item;
@@ -63,8 +68,13 @@ function ChangedItems({ change }: { change: ChangeJson }) {
         <p>
           <CodeText text={plan} />
         </p>
-        {/* The summary relies on metadata that the author sets, so the schedules stay visible. */}
-        <ItemList items={items} env={env} />
+        {/* The summary relies on metadata that the author sets, so the schedules stay available. */}
+        <details>
+          <summary>Schedules</summary>
+          <div class="stack">
+            <ItemList items={items} env={env} />
+          </div>
+        </details>
       </>
     );
   }
@@ -135,7 +145,7 @@ async function loadReview(id: string): Promise<{ change: ChangeJson; promotion?:
     return { change: withTitle(change) };
   }
   const { promotion = {} } = await api.read("PromotionService/Get", { id });
-  return { change: { ...change, title: promotionAsChange(promotion).title, notes: "" }, promotion };
+  return { change: { ...change, title: promotionAsChange(promotion).title }, promotion };
 }
 
 /** StartTime names the time only if the effect above it does not. */
@@ -188,7 +198,7 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
   const isOwnEdit = lastEdit?.move === "edit" && samePerson(lastEdit.actor, self.value?.actor);
   const edited = Boolean(readHash) && readHash !== change.diffHash && allows(change, "cancel") && !isOwnEdit;
   const items = change.items ?? [];
-  const itemCount = items.filter((item) => item.kind !== "environment").length;
+  const keys = [...new Set(items.filter((item) => item.kind !== "environment").map((item) => flagOf(item) || item.key || ""))];
   const open = allows(change, "cancel");
   const verb =
     change.kind === "review"
@@ -199,7 +209,7 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
     ? [
         ...(promotion?.validation?.findings ?? []).map(({ message, severity }) => ({ text: describeWarning({ message }), severity })),
         ...warningsOf(change)
-          .filter((w) => !failures.includes(w))
+          .filter((w) => !failures.includes(w) && w.code !== "undoes-write") // the item shows the write that it undoes
           .map((w) => ({ text: describeWarning(w), severity: "warning" })),
       ]
     : [];
@@ -216,7 +226,7 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
         <div>
           <h1>{change.title || "Untitled change request"}</h1>
           <p>
-            {actorName(change.author)} {verb} {itemCount > 0 ? counted(itemCount, "item") : "items"} {direction} {change.environment}.{" "}
+            {actorName(change.author)} {verb} {listNames(keys) || "items"} {direction} {change.environment}.{" "}
             {change.revertedPromotionId && <a href={screen({ review: change.revertedPromotionId })}>View the promotion</a>}
           </p>
           {change.notes && change.notes !== change.title && <p class="review-notes">{change.notes}</p>}
@@ -238,6 +248,7 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
           ) : (
             effect
           )}
+          <AffectedUsers key={`${change.diffHash} ${change.effect?.summary}`} change={change} />
           {open && <StartTime change={change} />}
           {open &&
             items.map(
@@ -255,7 +266,6 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
           )}
           {open && promotion?.keepSegments && <KeptSegments promotion={promotion} />}
           <ChangedItems change={change} />
-          <AffectedUsers key={`${change.diffHash} ${change.effect?.summary}`} change={change} />
         </section>
         <aside class="stack sticky" aria-labelledby="decide">
           <ReviewActions

@@ -41,6 +41,7 @@ export function StatusBadge({ change }: { change: ChangeJson }) {
 interface Row {
   href: string;
   title: string;
+  reason?: string;
   tag?: string;
   env?: string;
   author?: ActorJson;
@@ -51,6 +52,7 @@ interface Row {
 const requestRow = (c: ChangeJson): Row => ({
   href: screen({ review: c.id, env: c.environment }),
   title: c.title || "Untitled change request",
+  reason: c.notes === c.title ? undefined : c.notes,
   tag: needsApproval(c) && isRequestedReviewer(c, self.value) ? "Requested from you" : undefined,
   env: c.environment,
   author: c.author,
@@ -123,6 +125,7 @@ function Table({ rows, label }: { rows: Row[]; label: string }) {
             <tr key={`${row.href} ${row.title} ${row.at}`}>
               <th scope="row" class="why">
                 <a href={row.href}>{row.title}</a> {row.tag && <span class="tag">{row.tag}</span>}
+                {row.reason && <span class="review-reason muted">{row.reason}</span>}
                 <span class="by muted">
                   {row.env}, {actorName(row.author)}
                 </span>

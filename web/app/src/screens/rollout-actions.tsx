@@ -51,7 +51,7 @@ export const moves: Record<Move, { action: string; icon: IconName; text: (r: Rol
   abort: {
     action: "Abort",
     icon: "back",
-    text: () => "The rollout ends immediately. It can be retried later.",
+    text: () => "The rollout ends immediately, and the flag's rules stay in effect. It can be retried later.",
     reason: "optional",
   },
   skip: {
@@ -141,7 +141,7 @@ export function MoveButton({
   const { icon } = moves[move];
   const action = move === "pause" && r.reason === "no-data" && !quiet ? "Keep paused" : moves[move].action;
   const env = r.environment || currentEnv();
-  const kind = quiet ? "btn quiet" : move === "abort" ? "btn danger" : move === "approve" ? "btn primary" : "btn";
+  const kind = quiet ? "btn quiet" : move === "approve" ? "btn primary" : "btn";
   return (
     <ActionButton
       verb={`rollout.${move}`}

@@ -13,11 +13,12 @@ import { ruleName } from "../served";
 import { currentEnv, flags } from "../store";
 import { Frozen } from "./freeze";
 import { healthIcon } from "./health";
-import { EmergencyActions } from "./kill";
+import { KillSwitch } from "./kill";
 import { Metric } from "./metric";
 import { cannotApprove, DismissRollback, mainMoves, MoveButton } from "./rollout-actions";
 import { type Measurements, stepMarks, useMeasurements } from "./rollout-series";
 import { Routes } from "./routes";
+import { ActionMenu } from "../parts/action-bar";
 
 const gateIcons: Record<string, "check" | "pause" | undefined> = { open: "check", closed: "pause" };
 
@@ -161,6 +162,13 @@ function Details({ rollout: r, series, error, put }: DetailsProps) {
               // Pause and Resume share a key, so that the focus returns to the button after its dialog.
               <MoveButton key={all.length - i} rollout={r} move={move} then={then} />
             ))}
+            {live && <KillSwitch env={env} flag={r.flag ?? ""} />}
+            {live && (
+              <ActionMenu>
+                <MoveButton rollout={r} move="skip" then={then} quiet />
+                <MoveButton rollout={r} move="promote-full" then={then} quiet />
+              </ActionMenu>
+            )}
           </div>
         )}
       </div>
@@ -224,42 +232,21 @@ function Details({ rollout: r, series, error, put }: DetailsProps) {
             </div>
           </section>
         )}
-        <div class="split">
-          <aside class="stack wide" aria-label="Other actions and routes">
-            {live && r.value === undefined && (
-              <EmergencyActions env={env} flag={r.flag ?? ""}>
-                <div>
-                  <dt>Abort</dt>
-                  <dd>Ends only this rollout. The flag's rules stay in effect.</dd>
-                </div>
-              </EmergencyActions>
-            )}
-            {live && (
-              <section class="stack" aria-labelledby="overrides">
-                <h2 id="overrides">Override the plan</h2>
-                <div class="btns">
-                  <MoveButton rollout={r} move="skip" then={then} />
-                  <MoveButton rollout={r} move="promote-full" then={then} />
-                </div>
-              </section>
-            )}
-            <Routes env={env} flag={r.flag ?? ""} />
-          </aside>
-          <section class="stack" aria-labelledby="events">
-            <h2 id="events">Events</h2>
-            <ol class="log" reversed>
-              {logEntries(r, seen).map(({ at, text }) => (
-                <li key={at + text}>
-                  <When at={at} />
-                  <span>{text}</span>
-                </li>
-              ))}
-            </ol>
-            <p class="small muted">
-              ID for the CLI: <code>{r.id}</code>
-            </p>
-          </section>
-        </div>
+        <Routes env={env} flag={r.flag ?? ""} />
+        <section class="stack" aria-labelledby="events">
+          <h2 id="events">Events</h2>
+          <ol class="log" reversed>
+            {logEntries(r, seen).map(({ at, text }) => (
+              <li key={at + text}>
+                <When at={at} />
+                <span>{text}</span>
+              </li>
+            ))}
+          </ol>
+          <p class="small muted">
+            ID for the CLI: <code>{r.id}</code>
+          </p>
+        </section>
       </div>
     </>
   );

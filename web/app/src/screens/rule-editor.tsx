@@ -2,7 +2,8 @@
 import { useState } from "preact/hooks";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { ClauseJson, FlagJson, RuleJson } from "../api/hoist/v1/flag_pb";
-import { type DraftRule, unsavedRuleId } from "../draft";
+import { type DraftRule } from "../draft";
+import { unsavedRuleId } from "../draft-edits";
 import { ruleNumber } from "../flag-edits";
 import { Advanced, Icon } from "../parts/basics";
 import { TextField } from "../parts/fields";

@@ -3,7 +3,8 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { ExplainStepJson } from "../api/hoist/v1/evaluation_pb";
 import type { RuleJson, ServeJson } from "../api/hoist/v1/flag_pb";
-import { type DraftRule, moveRule, same } from "../draft";
+import { type DraftRule, same } from "../draft";
+import { moveRule, withEditedRule } from "../draft-edits";
 import type { FlagEditor } from "../flag-editor";
 import { isEnabledTargetList, orAbsent } from "../flag-edits";
 import { ActionButton } from "../parts/act";
@@ -173,7 +174,7 @@ export function Rules(props: Props) {
   const { env, state, flag, before, problems, warnings, change } = editor;
   const rules = flag.rules ?? [];
   const shown = rules.filter((rule) => !isEnabledTargetList(rule));
-  const { loaded, overrideOf } = useOverrides(env, state);
+  const { loaded, overrideOf } = useOverrides(editor);
   const [search, setSearch] = useState("");
   const isSearchable = shown.length >= minSearchableRules;
   const terms = isSearchable ? search.toLowerCase().split(/\s+/).filter(Boolean) : [];
@@ -201,7 +202,11 @@ export function Rules(props: Props) {
       ? "A schedule controls this. Cancel it in the timeline first."
       : "";
     const title = [rule.newId?.trim() || givenName(rule), rule.description].filter(Boolean).join(": ");
-    const put = (next: DraftRule) => change({ rules: rules.map((r) => (r === rule ? next : r)) });
+    const put = (next: DraftRule) => {
+      const edited = withEditedRule(flag, next, editor.unreleased ? before : undefined);
+      focused.current = edited.rules?.[index] === next ? null : document.activeElement;
+      change(edited);
+    };
     return (
       <li
         key={id}

@@ -1,18 +1,25 @@
-// A rollout or an experiment, drawn in the card of the rule or default that it controls.
+// A rollout, an experiment or a schedule, drawn in the card of the rule or default that it controls.
 import type { ComponentChildren } from "preact";
 import { api } from "../api";
 import type { ExperimentJson } from "../api/hoist/v1/experiment_pb";
-import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
+import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
 import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import { screen } from "../address";
 import { useLoaded } from "../loaded";
-import { Icon } from "../parts/basics";
+import { Icon, Variant } from "../parts/basics";
 import { Thumbnail } from "../parts/ladder";
 import { rolloutStatus } from "../rollout-text";
-import { percent } from "../served";
-import { rolloutsOf } from "../store";
-import { experimentOf } from "./flag-status";
+import { percent, valueText } from "../served";
+import { activeSchedulesOf, rolloutsOf, schedulesOf } from "../store";
+import { experimentOf } from "../flag-rows";
 import { Shares } from "./rules";
+import { draftOf } from "../draft";
+import type { FlagEditor } from "../flag-editor";
+import { formatInstant } from "../local-time";
+import { ActionButton } from "../parts/act";
+import { plannedChangesOf } from "../parts/planned";
+import { isReturn } from "../planned";
+import { confirmScheduleAction } from "./planned-actions";
 
 export interface Override {
   /** Why the result cannot be edited. */
@@ -63,8 +70,61 @@ function ExperimentArms({ experiment: x, off }: { experiment: ExperimentJson; of
   );
 }
 
+/** isPausedWindow reports whether a window was paused after its start. It keeps serving, and does not end. */
+const isPausedWindow = (s: ScheduleJson) => s.status === "paused" && !s.cron && Boolean(s.runs?.some((run) => !run.skipped));
+
+/** windowsOf returns the schedules that override a flag now. A draft for later shows the flag as it will be, so it has none. */
+const windowsOf = ({ env, flag: { key = "" } }: FlagEditor): ScheduleJson[] =>
+  draftOf(env, key)?.later === undefined ? [...activeSchedulesOf(env, key), ...schedulesOf(env, key).filter(isPausedWindow)] : [];
+
+const setsResult = (s: ScheduleJson) => s.action === "SET_VALUE" || s.action === "SET_PERCENTAGE";
+
+/** windowOf returns the schedule that sets the result of a part of the flag now. The value of a config is its default. */
+export const windowOf = (editor: FlagEditor, part: string): ScheduleJson | undefined =>
+  windowsOf(editor).find((s) => setsResult(s) && (s.rule ? `rule:${s.rule}` : "default") === part);
+
+/** ScheduleWindow shows what a schedule serves, which is children, and until when. */
+export function ScheduleWindow({ editor, of: s, children }: { editor: FlagEditor; of: ScheduleJson; children: ComponentChildren }) {
+  const plan = plannedChangesOf(editor.env, s.flag ?? "").find((p) => p.schedules?.includes(s));
+  const end = plan?.schedules?.find((other) => isReturn(other) !== isReturn(s))?.next ?? s.end;
+  return (
+    <div class="override">
+      <div class="head">
+        <Icon name="clock" />
+        <b>
+          Schedule: {children} {isPausedWindow(s) ? "while it is paused" : end ? `until ${formatInstant(end)}` : "with no end date"}
+        </b>
+        {plan && !isReturn(s) && (
+          <ActionButton
+            verb="schedule.drop"
+            env={editor.env}
+            of={editor.state.flag}
+            class="btn end"
+            onClick={() => confirmScheduleAction("Delete", editor, plan)}
+          >
+            End now
+          </ActionButton>
+        )}
+      </div>
+    </div>
+  );
+}
+
+/** SwitchWindow shows the schedule that holds the targeting switch, unless a card shows the same planned change. */
+export function SwitchWindow({ editor }: { editor: FlagEditor }) {
+  const windows = windowsOf(editor);
+  const held = windows.find((s) => s.action === "ENABLE" || s.action === "DISABLE");
+  const group = held?.metadata?.group;
+  return !held || windows.some((s) => group && setsResult(s) && s.metadata?.group === group) ? null : (
+    <ScheduleWindow editor={editor} of={held}>
+      targeting is {held.action === "ENABLE" ? "on" : "off"}
+    </ScheduleWindow>
+  );
+}
+
 /** useOverrides returns a function that finds what controls a part of the flag: "default", or "rule:" and an ID. */
-export function useOverrides(env: string, state: FlagStateJson) {
+export function useOverrides(editor: FlagEditor) {
+  const { env, state } = editor;
   const key = experimentOf(state);
   const loaded = useLoaded(async () => (key ? api.read("ExperimentService/Get", { environment: env, key }) : undefined), `${env}/${key}`);
   const overrideOf = (part: string): Override | undefined => {
@@ -74,6 +134,18 @@ export function useOverrides(env: string, state: FlagStateJson) {
       return {
         lock: "A rollout controls this. Complete or abort it first.",
         view: <RolloutProgress rollout={rollout} off={state.flag?.off} />,
+      };
+    }
+    const schedule = windowOf(editor, part);
+    if (schedule) {
+      return {
+        lock: "A schedule controls this. End it first.",
+        view: (
+          <ScheduleWindow editor={editor} of={schedule}>
+            {schedule.targetValue === undefined ? "the feature" : <Variant name={valueText(schedule.targetValue)} />}
+            {schedule.action === "SET_PERCENTAGE" && ` for ${percent(Number(schedule.targetPercentage ?? 0))}`}
+          </ScheduleWindow>
+        ),
       };
     }
     return experiment && (experiment.controls || "default") === part

@@ -67,18 +67,14 @@ function useRemote(env: string, wanted: string): { results: Result[]; failed: bo
   return found.env === env ? found : { results: [], failed: false };
 }
 
-async function findMentions(env: string, key: string, signal: AbortSignal): Promise<Result[]> {
-  const filter = { environment: env, mentions: key, pageSize: 1000 };
-  const [{ flags = [] }, { segments = [] }] = await Promise.all([
-    api.read("FlagService/List", filter, signal),
-    api.read("SegmentService/List", filter, signal),
-  ]);
+async function mentionResults(env: string, key: string, signal: AbortSignal): Promise<Result[]> {
+  const { flags, segments } = await (await import("../mentions")).findMentions(env, key, signal);
   const result = (kind: string, label = "") => ({
     kind: `${kind} that lists ${key} in ${env}`,
     label,
     href: screen({ env, [kind]: label }),
   });
-  return [...flags.map((f) => result("flag", f.flag?.key)), ...segments.map((s) => result("segment", s.state?.segment?.key))];
+  return [...flags.map((f) => result("flag", f)), ...segments.map((s) => result("segment", s))];
 }
 
 /**
@@ -92,7 +88,7 @@ function useMentions(env: string, key: string): { results: Result[]; failed: boo
     const put = (results: Result[], failed: boolean) => request.signal.aborted || setFound({ env, key, results, failed });
     const all = new Set([env, ...environments.value.map((e) => e.key ?? "")]);
     const load = () =>
-      Promise.all([...all].map((environment) => findMentions(environment, key, request.signal))).then(
+      Promise.all([...all].map((environment) => mentionResults(environment, key, request.signal))).then(
         (results) => put(results.flat(), false),
         () => put([], true),
       );

@@ -8,7 +8,8 @@ import { query, screen } from "../address";
 import { proposalFor } from "../change-draft";
 import { expandDraft, withoutKeys } from "../compact-draft";
 import { summarizeDiff } from "../diff";
-import { incompleteClauses, keepSegment, segmentDraftOf } from "../draft";
+import { keepSegment, segmentDraftOf } from "../draft";
+import { incompleteClauses } from "../draft-edits";
 import { counted } from "../format";
 import { editMembers, type MemberList } from "../member-edit";
 import { mergeSegment } from "../merge";
@@ -165,7 +166,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
       await rejectMistakes(() => planned.send({ dryRun: true }, "Dry run"), draft.rules, saved.rules);
       const comment = reason.trim();
       const startAt = startOf(later);
-      const written = await planned.send({ comment }, await proposalFor(stored.request, comment || segmentTitle(saved, draft)));
+      const written = await planned.send({ comment }, await proposalFor(stored.request, segmentTitle(saved, draft)));
       const { receipt } = written;
       setReason((current) => (current === reason ? "" : current));
       // With its earlier revision, the segment is loaded again.
@@ -314,7 +315,6 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
               <EditedRequestNote request={stored.request} />
             </>
           }
-          needsApproval={proposes}
           when={<WhenField id="segment-start" later={later} change={(time) => keepSegment(env, key, { ...stored, later: time })} />}
           reason={reason}
           setReason={setReason}

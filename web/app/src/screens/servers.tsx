@@ -2,7 +2,7 @@
 import type { ClusterStatusResponseJson } from "../api/hoist/v1/cluster_pb";
 import { counted } from "../format";
 import { Icon, formatSpan } from "../parts/basics";
-import { cluster, staleSeconds, pollError } from "../store";
+import { cluster, staleSeconds, pollError, unreachableServers } from "../store";
 import { Section } from "./settings-section";
 
 const roles: Record<string, string> = { leader: "leader", voter: "follower", "non-voter": "non-voter", "gossip-only": "gossip only" };
@@ -43,6 +43,11 @@ export function Servers() {
               ? `This server has had no contact with a quorum for ${formatSpan(staleSeconds.value)}.`
               : "This server is up to date.")}
         </p>
+        {unreachableServers.value > 0 && (
+          <p class="killed">
+            It cannot reach {counted(unreachableServers.value, "other server")}. Kills work while most of the servers are running.
+          </p>
+        )}
         <p class="muted">To see every server, sign in with a token for the whole cluster.</p>
       </div>
     );
@@ -81,7 +86,9 @@ export function Servers() {
                     </span>
                   </td>
                   <td>{roles[m.role ?? ""] ?? m.role}</td>
-                  <td class="num">{Number(m.lag ?? 0) === 0 ? "none" : counted(Number(m.lag), "change")}</td>
+                  <td class="num">
+                    {m.health !== "alive" ? "unknown" : Number(m.lag ?? 0) === 0 ? "none" : counted(Number(m.lag), "change")}
+                  </td>
                   <td class="num">
                     {Number(m.diskSize ?? 0) > 0 && (
                       <>

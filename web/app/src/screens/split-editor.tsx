@@ -1,7 +1,7 @@
 // The editor of a percentage split.
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { FlagJson, ServeJson, SplitJson } from "../api/hoist/v1/flag_pb";
-import { buildSplit, remainderVariant, splitError } from "../draft";
+import { buildSplit, remainderVariant, splitError } from "../draft-edits";
 import { variantClass } from "../parts/basics";
 import { describeBucketing } from "../sentence";
 import { percent, shareName, shares } from "../served";

@@ -6,7 +6,7 @@ import type { TemplateJson } from "../api/hoist/v1/template_pb";
 import { planFor, type PlanForm, type Target } from "../plan";
 import { isSameOutcome, outcomeMetricOf, type PlanMetric } from "../plan-metric";
 import { environments } from "../store";
-import { write } from "../write";
+import { rolloutsNeedApproval, write } from "../write";
 import { type KnownMetric, loadKnownMetrics } from "./known-metrics";
 
 /** Catalog is what a plan in an environment can refer to. */
@@ -55,6 +55,7 @@ export interface QueryRunner {
   run: (metric: PlanMetric) => Promise<RolloutProbeJson>;
   /** Changes with the arguments of the queries, which makes earlier results obsolete. */
   subject: string;
+  runsNewQueries: boolean;
 }
 
 /**
@@ -86,5 +87,5 @@ export function queryRunner(environment: string, target: Target, args: Record<st
     }
     return probe;
   };
-  return { run, subject: JSON.stringify([target.controls, target.variant, args]) };
+  return { run, runsNewQueries: !rolloutsNeedApproval(policy), subject: JSON.stringify([target.controls, target.variant, args]) };
 }

@@ -2,7 +2,8 @@
 import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { RolloutProbeJson } from "../api/hoist/v1/rollout_pb";
 import { formatResult, isBeyond, metricLimit, numberOf, unitSymbol } from "../measurements";
-import { Icon } from "../parts/basics";
+import { capitalized } from "../format";
+import { ActionMenu } from "../parts/action-bar";
 import { errorText } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
 import {
@@ -271,33 +272,34 @@ export function EditMetrics({ forms, change, catalog, runner, showMissing }: Pro
                 </button>
               </div>
               <MetricFields form={form} catalog={catalog} change={(changes) => put(form.id, changes)} showMissing={showMissing}>
-                {runner && isQuery(form) && <Today form={form} runner={runner} />}
+                {runner && isQuery(form) && (form.base || runner.runsNewQueries) && <Today form={form} runner={runner} />}
               </MetricFields>
             </div>
           ),
       )}
-      <p class="small muted">Is a metric missing? An event metric needs only the name of an event. The other two need a query.</p>
       <div class="btns" id="add-metric">
-        {providers.map(([provider, title]) => (
-          <button
-            key={provider}
-            class="btn quiet"
-            type="button"
-            onClick={() => {
-              const form = newMetricForm(
-                provider,
-                provider === "outcomes"
-                  ? ""
-                  : (catalog.sources.find((name) => /prom/i.test(name) === (provider === "prometheus")) ?? catalog.sources[0]),
-              );
-              change([...forms, form]);
-              setFocusOn(firstField(form.id));
-            }}
-          >
-            <Icon name="plus" />
-            Add {title}
-          </button>
-        ))}
+        <ActionMenu label="Add metric">
+          {providers.map(([provider, title]) => (
+            <button
+              key={provider}
+              class="btn quiet"
+              type="button"
+              onClick={() => {
+                const form = newMetricForm(
+                  provider,
+                  provider === "outcomes"
+                    ? ""
+                    : (catalog.sources.find((name) => /prom/i.test(name) === (provider === "prometheus")) ?? catalog.sources[0]),
+                );
+                change([...forms, form]);
+                setFocusOn(firstField(form.id));
+              }}
+            >
+              {capitalized(title)}
+              {provider === "outcomes" && " (needs no query)"}
+            </button>
+          ))}
+        </ActionMenu>
       </div>
     </>
   );

@@ -161,7 +161,7 @@ export function Timeline({ env, form, change, start }: { env: string; form: Plan
           }}
         />
       )}
-      {error ? <ErrorMessage text={error} /> : <Ladder steps={steps} times={plannedTimes(steps, start)} />}
+      {error ? <ErrorMessage text={error} /> : <Ladder steps={steps} times={plannedTimes(steps, start)} labelsOnly={start !== undefined} />}
     </div>
   );
 }

@@ -308,7 +308,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
                     Customize for this rollout
                   </button>
                 </div>
-                <Ladder steps={steps} times={plannedTimes(steps, start)} />
+                <Ladder steps={steps} times={plannedTimes(steps, start)} labelsOnly />
               </div>
             ) : (
               <Timeline env={env} form={custom} change={setCustom} start={start} />
@@ -343,32 +343,37 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
               </div>
             )}
           </Section>
-          <Section n={4} title="Options">
-            <PlanOptions
-              form={form}
-              fixed={Boolean(chosen)}
-              change={(next) => (chosen ? setChosen({ ...chosen, form: next }) : setCustom(next))}
-            />
-            {chosen ? (
-              <div class="plan-fields">
-                {Object.entries(chosen.args).map(([name, value], i) => (
-                  <TextField
-                    key={name}
-                    id={`argument-${i}`}
-                    label={`Argument ${name}`}
-                    value={value}
-                    change={(text) => setChosen({ ...chosen, args: { ...chosen.args, [name]: text } })}
-                  />
-                ))}
+          <li>
+            <details class="panel" open={Object.keys(chosen?.args ?? {}).length > 0}>
+              <summary>Options</summary>
+              <div class="stack">
+                <PlanOptions
+                  form={form}
+                  fixed={Boolean(chosen)}
+                  change={(next) => (chosen ? setChosen({ ...chosen, form: next }) : setCustom(next))}
+                />
+                {chosen ? (
+                  <div class="plan-fields">
+                    {Object.entries(chosen.args).map(([name, value], i) => (
+                      <TextField
+                        key={name}
+                        id={`argument-${i}`}
+                        label={`Argument ${name}`}
+                        value={value}
+                        change={(text) => setChosen({ ...chosen, args: { ...chosen.args, [name]: text } })}
+                      />
+                    ))}
+                  </div>
+                ) : (
+                  <div class="btns">
+                    <ActionButton verb="template.put" env={env} onClick={() => saveAsTemplate(env, planError(custom), finishedPlan)}>
+                      Save as template
+                    </ActionButton>
+                  </div>
+                )}
               </div>
-            ) : (
-              <div class="btns">
-                <ActionButton verb="template.put" env={env} onClick={() => saveAsTemplate(env, planError(custom), finishedPlan)}>
-                  Save as template
-                </ActionButton>
-              </div>
-            )}
-          </Section>
+            </details>
+          </li>
         </ol>
         <aside class="stack sticky" aria-labelledby="go">
           <StartPanel
@@ -393,6 +398,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
             effect={
               hasPreview && (
                 <MoveEffect
+                  narrow
                   dryRun={() => dryRun("RolloutService/Start", previewStart(previewMetrics))}
                   inputs={[JSON.stringify(previewStart(sendsQueries ? [] : previewMetrics))]}
                 />

@@ -1,7 +1,7 @@
 // The Targeting tab, in the order of evaluation: the toggle, prerequisites, individual targets, rules and the default.
 import { useState } from "preact/hooks";
 import type { ExplainStepJson } from "../api/hoist/v1/evaluation_pb";
-import { withNewRule } from "../draft";
+import { withNewRule } from "../draft-edits";
 import type { FlagEditor } from "../flag-editor";
 import { ActionButton } from "../parts/act";
 import { Icon } from "../parts/basics";
@@ -10,6 +10,7 @@ import { Rules } from "./rule-list";
 import { TargetingToggle } from "./targeting-toggle";
 import { Targets } from "./targets";
 import type { LoadedTimeline } from "./timeline";
+import { SwitchWindow } from "./rule-override";
 
 interface Props {
   editor: FlagEditor;
@@ -26,7 +27,7 @@ export function Targeting({ editor, timeline, steps, save }: Props) {
   const addRule = () => {
     const next = withNewRule(editor.flag, editor.unreleased);
     editor.change(next);
-    toggle(next.rules?.at(-1)?.id ?? "");
+    toggle(next.rules?.find((rule) => !editor.flag.rules?.includes(rule))?.id ?? "");
   };
   const addButton = (verb: string, noun: string, add: () => void) => (
     <ActionButton verb="flag.put" env={editor.env} of={editor.state.flag} onClick={add}>
@@ -53,6 +54,7 @@ export function Targeting({ editor, timeline, steps, save }: Props) {
           {addButton("Add a", "prerequisite", () => addPrerequisite(editor))}
         </div>
       </div>
+      <SwitchWindow editor={editor} />
       <Prerequisites editor={editor} steps={steps} />
       <Targets editor={editor} steps={steps} adding={addingTargets} />
       <Rules editor={editor} steps={steps} open={open} toggle={toggle} />

@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import type { ExplainStepJson } from "../api/hoist/v1/evaluation_pb";
 import type { RuleJson } from "../api/hoist/v1/flag_pb";
-import { draftProblems, moveRule } from "../draft";
+import { draftProblems, moveRule } from "../draft-edits";
 import type { FlagEditor } from "../flag-editor";
 import { asPilot, ruleNumber, targetKeys, targetRules, withTargets } from "../flag-edits";
 import { Icon } from "../parts/basics";

@@ -83,12 +83,13 @@ function TimelineEntry({ editor, entry }: { editor: FlagEditor; entry: Entry }) 
 /** The number of entries that are shown without a click. */
 const maxEntries = 5;
 
-/** Timeline appears only if a change is planned. The cards of a flag draw its own rollouts, so their steps do not count as planned. */
+/** Timeline appears only if a change is planned. The cards of a flag already show its rollouts, and what follows an unkill. */
 export function Timeline({ editor, timeline }: { editor: FlagEditor; timeline: LoadedTimeline }) {
   const { env, state, flag } = editor;
   const { upcoming = [], partial, serves = "" } = timeline.data ?? {};
   const entries = entriesOf(upcoming, plannedChangesOf(env, flag.key ?? ""));
-  if (entries.every(({ result }) => flag.kind !== "config" && result?.cause?.startsWith("rollout/") && !result.causeFlag)) {
+  const isInCards = ({ result: { cause = "", causeFlag } = {} }: Entry) => !causeFlag && (cause === "kill" || cause.startsWith("rollout/"));
+  if (entries.every((entry) => flag.kind !== "config" && isInCards(entry))) {
     return null;
   }
   const items = entries.map((entry, i) => <TimelineEntry key={entry.plan?.causes[0] ?? i} editor={editor} entry={entry} />);

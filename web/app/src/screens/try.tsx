@@ -1,25 +1,26 @@
 // Evaluates flags for a typed context, and explains which rule matched.
 import { signal } from "@preact/signals";
 import { Fragment } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { api } from "../api";
-import type { ExplainClauseJson, ExplainStepJson, ForecastJson } from "../api/hoist/v1/evaluation_pb";
+import type { EvaluationJson, ExplainClauseJson, ExplainStepJson, ForecastJson } from "../api/hoist/v1/evaluation_pb";
 import type { ClauseJson, FlagJson, FlagStateJson } from "../api/hoist/v1/flag_pb";
 import type { SegmentJson } from "../api/hoist/v1/segment_pb";
 import { navigate, href, query, screen } from "../address";
-import { attributesOf, describeReason, clausesOf, type Context, contextOf, parseContext } from "../context";
+import { attributesOf, describeReason, clausesOf, type Context, contextOf, missingAttributes, parseContext } from "../context";
 import { valueText } from "../served";
 import { formatInstant } from "../local-time";
 import { CodeText, Variant } from "../parts/basics";
-import { errorText } from "../parts/dialog";
+import { errorText, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
-import { ScreenTabs } from "../parts/screen-tabs";
+import { copyText } from "../parts/copy";
+import { listNames } from "../format";
 import { TimeField } from "../parts/time-field";
 import { environment, flags, currentEnv } from "../store";
 import { useReportedTypes } from "../suggestions";
 import { Cause } from "./timeline";
 
-/** The typed context. It is kept across screens, in memory only. */
+/** The typed context. It is kept across screens. */
 export const typedContext = signal<Record<string, string>>({ targetingKey: "" });
 
 /** The context as JSON. While it is set, it replaces the typed attributes. */
@@ -27,6 +28,52 @@ const jsonContext = signal<string | undefined>(undefined);
 
 /** The targeting key of the last evaluated context. */
 const evaluatedKey = signal("");
+
+const attributePrefix = "user.";
+
+/** contextParameters returns the URL parameters that hold the context. Those that do not apply are undefined. */
+function contextParameters(): Record<string, string | undefined> {
+  const json = jsonContext.value;
+  const typed = Object.entries(typedContext.value).map(
+    ([name, text]) => [attributePrefix + name, (json === undefined && text) || undefined] as const,
+  );
+  return { ...Object.fromEntries(typed), context: json || undefined };
+}
+
+/** Servers and proxies reject longer URLs, so a larger context stays out of the address. */
+const maxLinkLength = 4000;
+
+/** contextLink returns the address of the screen with the context, or undefined if it would be too long. */
+const contextLink = () => [href({ env: currentEnv(), ...contextParameters() })].find((link) => link.length <= maxLinkLength);
+
+/** editContext keeps the context in the address, so that the address is a link to the result. */
+function editContext(typed: Record<string, string>, json: string | undefined): void {
+  typedContext.value = typed;
+  jsonContext.value = json;
+  navigate(contextLink() ?? href(Object.fromEntries(Object.keys(contextParameters()).map((name) => [name, undefined]))), true);
+}
+
+function readLinkedContext(): void {
+  const typed = [...query.value].filter(([name]) => name.startsWith(attributePrefix));
+  if (typed.length > 0 || query.value.has("context")) {
+    typedContext.value = Object.fromEntries(typed.map(([name, text]) => [name.slice(attributePrefix.length), text]));
+    jsonContext.value = query.value.get("context") ?? undefined;
+  }
+}
+
+function CopyLink() {
+  const link = contextLink();
+  const copy = async (url: string) => {
+    toast.value = (await copyText(url))
+      ? { text: "Link copied. It contains the user's attributes." }
+      : { harm: true, text: `Copy this link: ${url}` };
+  };
+  return link ? (
+    <button class="link small" type="button" onClick={() => void copy(new URL(link, location.href).href)}>
+      Copy link
+    </button>
+  ) : null;
+}
 
 /** useSegments loads the environment's segments if a flag uses one, because their rules read attributes too. */
 function useSegments(flags: FlagJson[]): SegmentJson[] {
@@ -51,6 +98,8 @@ function useSegments(flags: FlagJson[]): SegmentJson[] {
 function useEvaluation<Answer>(flags: FlagJson[], about: string, ask: (context: Context) => Promise<Answer>) {
   const [answer, setAnswer] = useState<Answer | undefined>();
   const [error, setError] = useState("");
+  const [evaluated, setEvaluated] = useState<Context>({});
+  useLayoutEffect(readLinkedContext, []);
   const segments = useSegments(flags);
   const clauses = flags.flatMap((f) => clausesOf(f, segments));
   const typed = typedContext.value;
@@ -70,6 +119,7 @@ function useEvaluation<Answer>(flags: FlagJson[], about: string, ask: (context: 
         if (!stale) {
           evaluatedKey.value = typeof context.targetingKey === "string" ? context.targetingKey : "This context";
           setAnswer(answered);
+          setEvaluated(context);
           setError("");
         }
       } catch (e) {
@@ -84,7 +134,11 @@ function useEvaluation<Answer>(flags: FlagJson[], about: string, ask: (context: 
       clearTimeout(timer);
     };
   }, [about, currentEnv(), environment.value?.revision, typed, json, segments, Object.keys(typed).map(typesOf).join(" ")]);
-  return { answer, error, clauses };
+  const missingText = (result: EvaluationJson, flag: FlagJson) => {
+    const names = listNames(missingAttributes(result, flag, segments, evaluated));
+    return names && ` without ${names}`;
+  };
+  return { answer, error, clauses, missingText };
 }
 
 /** withPrerequisites returns a flag and its prerequisites at any depth, because their rules read attributes too. */
@@ -169,7 +223,7 @@ function ContextForm({ clauses }: { clauses: ClauseJson[] }) {
   const json = jsonContext.value;
   const typed = contextOf(typedContext.value, clauses, useReportedTypes());
   const toggle = () =>
-    (jsonContext.value = json !== undefined ? undefined : Object.keys(typed).length > 0 ? JSON.stringify(typed, null, 2) : "");
+    editContext(typedContext.value, json !== undefined ? undefined : Object.keys(typed).length > 0 ? JSON.stringify(typed, null, 2) : "");
   return (
     <>
       {json === undefined ? (
@@ -183,7 +237,7 @@ function ContextForm({ clauses }: { clauses: ClauseJson[] }) {
             spellcheck={false}
             placeholder='For example: {"targetingKey": "user-1", "plan": "pro"}'
             value={json}
-            change={(text) => (jsonContext.value = text)}
+            change={(text) => editContext(typedContext.value, text)}
           />
         </div>
       )}
@@ -205,7 +259,7 @@ function Attributes({ names }: { names: string[] }) {
             autocomplete="off"
             placeholder={name === "targetingKey" ? "user-42" : undefined}
             value={typedContext.value[name] ?? ""}
-            onInput={(e) => (typedContext.value = { ...typedContext.value, [name]: e.currentTarget.value })}
+            onInput={(e) => editContext({ ...typedContext.value, [name]: e.currentTarget.value }, undefined)}
           />
         </Fragment>
       ))}
@@ -235,7 +289,7 @@ function Forecast({ of: { decidingChanges = [], assumptions = [] } }: { of: Fore
 export function TryPanel({
   flag,
   edited,
-  tried: { answer, error, clauses, futureTime, setFutureTime },
+  tried: { answer, error, clauses, missingText, futureTime, setFutureTime },
 }: {
   flag: FlagJson;
   edited: boolean;
@@ -254,9 +308,12 @@ export function TryPanel({
               {answer.at && `On ${formatInstant(answer.at)}, `}
               {evaluatedKey.value} gets
             </span>
-            <output>
-              <Variant name={result.variant} />
-            </output>
+            <p>
+              <output>
+                <Variant name={result.variant} />
+              </output>
+              <b>{missingText(result, flag)}</b>
+            </p>
             {unmet ? (
               <span class="small">
                 because the prerequisite <a href={screen({ flag: unmet.id })}>{unmet.id}</a> is not met: {unmet.why}
@@ -275,9 +332,12 @@ export function TryPanel({
         <TimeField id="future-time" label="At a future time (optional)" value={futureTime} change={setFutureTime} />
       )}
       {result && (
-        <a class="small" href={screen({ at: "try" })}>
-          All flags for this user
-        </a>
+        <div class="head">
+          <a class="small" href={screen({ at: "try", ...(contextLink() && contextParameters()) })}>
+            All flags for this user
+          </a>
+          <CopyLink />
+        </div>
       )}
     </div>
   );
@@ -291,7 +351,7 @@ export function Try() {
   const env = currentEnv();
   const known = flags.value.get(env);
   const all = useMemo(() => [...(known?.values() ?? [])].flatMap((s) => s.flag ?? []), [known]);
-  const { answer, error, clauses } = useEvaluation(all, "", (context) =>
+  const { answer, error, clauses, missingText } = useEvaluation(all, "", (context) =>
     api.read("EvaluationService/EvaluateAll", { environment: env, context }),
   );
   const text = query.value.get("find") ?? "";
@@ -304,10 +364,12 @@ export function Try() {
           <p>Evaluate all flags in {env} for one user. This changes nothing.</p>
         </div>
       </div>
-      <ScreenTabs />
       <div class="split">
         <aside class="panel stack start" aria-labelledby="context">
-          <h2 id="context">Context</h2>
+          <div class="head">
+            <h2 id="context">Context</h2>
+            {answer && <CopyLink />}
+          </div>
           <ContextForm clauses={clauses} />
         </aside>
         {answer ? (
@@ -338,6 +400,7 @@ export function Try() {
                       </th>
                       <td>
                         <Variant name={flag.kind === "config" ? valueText(e.value) || '""' : e.variant} />
+                        {missingText(e, flag)}
                       </td>
                       <td class="muted">{describeReason(e, flag, evaluatedKey.value)}</td>
                     </tr>

@@ -4,8 +4,9 @@ import { api } from "../api";
 import { warningsOf } from "../problems";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { summarizeDiff } from "../diff";
-import { type Draft, finalizeDraft, keepDraft, draftProblems, same } from "../draft";
-import { counted } from "../format";
+import { type Draft, keepDraft, same } from "../draft";
+import { draftProblems } from "../draft-edits";
+import { definitionOf } from "../draft-schedules";
 import { mergeFlag } from "../merge";
 import { describeProblems, mistakesIn } from "../mistakes";
 import { authorNames } from "../parts/attribution";
@@ -16,7 +17,7 @@ import { isProtected, type Written } from "../write";
 import { MergeNotice } from "./merge-notice";
 import { DraftBar } from "./draft-bar";
 import { effectOf, type Preview, PreviewedEffect, usePreview } from "./effect";
-import { Impact, useImpactPreview } from "./impact";
+import { affectedText, Impact, useImpactPreview } from "./impact";
 import { EditedRequestNote } from "./edited-request";
 import { cancelsRequest, dryRunDraft, timingProblem } from "../draft-save";
 import { ReachNotice } from "./draft-reach";
@@ -25,26 +26,26 @@ import { DraftTiming } from "./draft-timing";
 /** ConcurrentEdit shows who saved the flag since the draft began, and offers to merge the two versions. */
 function ConcurrentEdit({ env, draft, state }: { env: string; draft: Draft; state: FlagStateJson }) {
   const key = state.flag?.key ?? "";
-  const [who, setWho] = useState("Another user");
+  const [who, setWho] = useState<string>();
   useEffect(() => {
     let stale = false;
     void api
       .read("FlagService/History", { environment: env, key, limit: 20 })
       .then(({ versions }) => {
         const since = (versions ?? []).filter((v) => Number(v.revision) > Number(draft.base.revision));
-        if (!stale && since.length > 0) {
+        if (!stale) {
           setWho([...new Set(since.map(authorNames))].join(" and "));
         }
       })
-      .catch(() => undefined); // the diff can be shown without the authors
+      .catch(() => setWho("")); // the diff can be shown without the authors
     return () => {
       stale = true;
     };
   }, [state.revision]);
-  return (
+  return who === undefined ? null : (
     <MergeNotice
       key={state.revision}
-      headline={`${who} changed this flag`}
+      headline={`${who || "Another user"} changed this flag`}
       changes={summarizeDiff("flag", draft.base.flag, state.flag)}
       draft={draft.flag}
       merge={(keepStored) => mergeFlag(env, draft.base.flag ?? {}, draft.flag, state.flag ?? {}, keepStored)}
@@ -81,7 +82,7 @@ export function Unsaved({ env, state, draft, check, busy, save }: UnsavedProps) 
   const key = state.flag?.key ?? "";
   const overtaken = state.revision !== draft.base.revision;
   const [incomplete] = draftProblems(draft.flag, draft.base.flag);
-  const flag = finalizeDraft(draft);
+  const flag = definitionOf(draft);
   const warnings = warningsOf(check.data?.receipt);
   const proposes = draft.request?.needsApproval || (check.data?.proposed ?? isProtected(env));
   const obstacle =
@@ -105,19 +106,14 @@ export function Unsaved({ env, state, draft, check, busy, save }: UnsavedProps) 
       <DraftBar
         effect={
           obstacle ? (
-            <p class="previewed" id="mend">
+            <p class={incomplete ? "previewed muted" : "previewed"} id="mend">
               {obstacle}
             </p>
           ) : (
             !overtaken && <PreviewedEffect of={effect} />
           )
         }
-        affected={
-          impact?.people && !same(flag, draft.base.flag) && impact.changedLater === undefined
-            ? `Affects ${(impact.changed ?? 0).toLocaleString("en")} of ${counted(impact.people, "recent user")}`
-            : undefined
-        }
-        needsApproval={proposes}
+        affected={impact?.people && !same(flag, draft.base.flag) && impact.changedLater === undefined ? affectedText(impact) : undefined}
         warnings={warnings}
         risky={Boolean(risk)}
         details={() => (

@@ -9,6 +9,7 @@ import { ErrorMessage, FieldWarnings } from "../parts/fields";
 import { messageAt } from "../problems";
 import { valueText } from "../served";
 import { editSchema, editValue, formatValue } from "./value-dialogs";
+import { ScheduleWindow, windowOf } from "./rule-override";
 
 /** A longer value is folded. */
 const maxInline = 120;
@@ -36,19 +37,27 @@ const Unsaved = () => <span class="badge live">not saved</span>;
 
 export function ConfigValue({ editor }: { editor: FlagEditor }) {
   const { env, state, flag, before, problems } = editor;
+  const schedule = same(flag.value, before.value) ? windowOf(editor, "default") : undefined;
   return (
     <section class="stack" aria-labelledby="served">
       <div class="head">
         <h2 id="served">Served value</h2>
         {!same(flag.value, before.value) && <Unsaved />}
         <div class="btns">
-          <ActionButton verb="flag.put" env={env} of={state.flag} onClick={() => editValue(editor)}>
-            Edit the value
-          </ActionButton>
+          {!schedule && (
+            <ActionButton verb="flag.put" env={env} of={state.flag} onClick={() => editValue(editor)}>
+              Edit the value
+            </ActionButton>
+          )}
         </div>
       </div>
+      {schedule && (
+        <ScheduleWindow editor={editor} of={schedule}>
+          this value
+        </ScheduleWindow>
+      )}
       <pre class="value folded" tabIndex={0} role="region" aria-label="Current value">
-        {formatValue(flag.value)}
+        {formatValue(schedule ? schedule.targetValue : flag.value)}
       </pre>
       <ErrorMessage text={messageAt(problems, "/value")} />
     </section>

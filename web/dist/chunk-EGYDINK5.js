@@ -1,1 +1,0 @@
-import{q as s}from"./chunk-IROEPGGT.js";var i=({what:a})=>s("p",{class:"skeleton","aria-busy":"true",children:[s("span",{class:"hide",children:["Loading",a&&` ${a}`,"\u2026"]}),s("i",{}),s("i",{}),s("i",{})]});export{i as a};

@@ -1,1 +1,0 @@
-import{d as o,g as n,h as r}from"./chunk-ZGMGSP7K.js";import{q as t}from"./chunk-IROEPGGT.js";function m({dryRun:f,inputs:i=[]}){return t(n,{of:o(async()=>{let e=await f(),{changed:c,effect:s,items:a}=e.receipt??{};return c&&!s&&!a&&!e.proposed?{effect:{summary:"What users get does not change now."}}:r(e)},i)})}export{m as a};

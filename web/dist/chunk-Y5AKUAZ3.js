@@ -1,1 +1,0 @@
-import{j as e}from"./chunk-UEJ3MKDW.js";import{q as t}from"./chunk-IROEPGGT.js";function p({state:l}){let{kind:n,text:s,detail:a}=e(l);return t("span",{class:`status-label is-${n}`,title:a?`${s} ${a}`:s,children:[t("b",{children:s})," ",a&&t("span",{class:"muted",children:a})]})}export{p as a};

@@ -1,1 +1,0 @@
-import{c as s}from"./chunk-UEJ3MKDW.js";import{q as t}from"./chunk-IROEPGGT.js";function i({request:e}){return e?t("p",{class:"small muted",children:["This draft updates the request ",t("a",{href:s({review:e.id}),children:e.title}),e.needsApproval&&", which keeps its discussion and loses its approvals","."]}):null}export{i as a};

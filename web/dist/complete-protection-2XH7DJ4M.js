@@ -1,1 +1,0 @@
-import{a}from"./chunk-LPFJBD5H.js";import"./chunk-UVYZHRAU.js";import"./chunk-SWI4O6HN.js";import"./chunk-UEJ3MKDW.js";import"./chunk-YMAHKKDI.js";import"./chunk-IROEPGGT.js";export{a as completeProtection};

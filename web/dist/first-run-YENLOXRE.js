@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-6CZWZSUG.js";import"./chunk-IGHH5N2S.js";import"./chunk-PK7XCH7X.js";import"./chunk-UVYZHRAU.js";import"./chunk-3IOSKUSC.js";import"./chunk-7HOO4G3K.js";import"./chunk-UEJ3MKDW.js";import"./chunk-YMAHKKDI.js";import"./chunk-IROEPGGT.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-M6IV7TKM.js";import"./chunk-BP5FRYBH.js";import"./chunk-S5F572S3.js";import"./chunk-WN4I7TB6.js";import"./chunk-ZGMGSP7K.js";import"./chunk-SWI4O6HN.js";import"./chunk-7HOO4G3K.js";import"./chunk-UEJ3MKDW.js";import"./chunk-YMAHKKDI.js";import"./chunk-IROEPGGT.js";export{a as removeFlags};

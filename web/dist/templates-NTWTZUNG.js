@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-NQASPANZ.js";import"./chunk-ZZA54RCP.js";import"./chunk-PK7XCH7X.js";import"./chunk-OLFOUSN7.js";import"./chunk-ITDUWI3W.js";import"./chunk-EGYDINK5.js";import"./chunk-3IOSKUSC.js";import"./chunk-7HOO4G3K.js";import"./chunk-UEJ3MKDW.js";import"./chunk-YMAHKKDI.js";import"./chunk-IROEPGGT.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

@@ -187,16 +187,15 @@ func TestAuth_RejectsApplicationTokensBeforeProposing(t *testing.T) {
 	require.NoError(t, err, "but any token may end itself")
 }
 
-// Promotion routes require the tenant header, with and without authentication.
-func TestPromotionsREST_RequireTenantHeader(t *testing.T) {
+func TestPromotionsREST_DefaultToTenantOfToken(t *testing.T) {
 	n := apitest.NewGoldenNode(t)
 	n.Write(t, fsm.CreateTenant{Tenant: "acme"})
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	open, _ := apitest.StartServer(t, n)
 	ann := n.CreateToken(t, "ann", model.Grant{Role: model.RoleViewer})
 	const promotions = "/api/v1/config/promotions"
-	apitest.RequireHTTPError(t, apitest.Do(t, "GET", web.URL+promotions, "", apitest.BearerHeader(ann)...), 400, "VAL_TENANT_REQUIRED")
-	apitest.RequireHTTPError(t, apitest.Do(t, "GET", open.URL+promotions, ""), 400, "VAL_TENANT_REQUIRED")
+	require.Equal(t, 200, apitest.Do(t, "GET", web.URL+promotions, "", apitest.BearerHeader(ann)...).Status)
+	require.Equal(t, 200, apitest.Do(t, "GET", open.URL+promotions, "").Status)
 	apitest.RequireHTTPError(t, apitest.Do(t, "GET", web.URL+promotions, ""), 401, "AUTH_REQUIRED")
 	apitest.RequireHTTPError(t, apitest.Do(t, "GET", web.URL+promotions, "", append(apitest.BearerHeader(ann), "X-Tenant-ID", "acme")...),
 		404, "NOT_FOUND")

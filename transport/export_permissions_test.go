@@ -21,9 +21,6 @@ func (s *Server) Verbs() map[string]string {
 // AuthorizedByApply reports whether a procedure or route leaves authorization to fsm.Apply.
 func (s *Server) AuthorizedByApply(pattern string) bool { return s.permissions[pattern].ByApply }
 
-// RequiresTenant reports whether a route rejects requests without X-Tenant-ID.
-func (s *Server) RequiresTenant(pattern string) bool { return s.permissions[pattern].Tenant }
-
 // MountRouteForTest returns the error from mounting a route with the given verb.
 func MountRouteForTest(store *fsm.Store, n source.Node, pattern, verb string) error {
 	s, err := newServer(Config{Store: store, Node: n}, source.NewLocal(store, n), auth.StateTokens{Store: store})

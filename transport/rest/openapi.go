@@ -129,7 +129,7 @@ func parameters(query map[string]jsontext.Value) document {
 	}
 	out := document{
 		"Tenant": header("X-Tenant-ID",
-			"Key of the tenant. Promotions require the header. Elsewhere, the default is the token's tenant."),
+			"Key of the tenant. The default is the token's tenant."),
 		"UserID": header("X-User-ID",
 			"ID of the operator on whose behalf the request is made. The token must be permitted to act for others."),
 		"UserEmail": header("X-User-Email", "Email address of the operator on whose behalf the request is made."),

@@ -122,7 +122,7 @@ func TestPromotionsREST_ValidatesRequest(t *testing.T) {
 			require.Len(t, d.sendAndRequireStatus(200, "ann", "GET", "/promotions", "")["items"], 1, "nothing was stored")
 		})
 	}
-	require.Equal(t, "VAL_TENANT_REQUIRED", apitest.JSONField(t, apitest.Do(t, "GET", d.url+"/promotions", "").Body, "code"))
+	require.Equal(t, 200, apitest.Do(t, "GET", d.url+"/promotions", "").Status)
 	other := apitest.Do(t, "GET", d.url+"/promotions/"+id, "", "X-Tenant-ID", "acme")
 	require.Equal(t, http.StatusNotFound, other.Status)
 	d.sendAndRequireStatus(404, "ann", "GET", "/promotions/018f0000-0000-7000-8000-000000000000", "")

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/definitions/lint"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -119,7 +120,8 @@ func EncodeAudit(a model.Audit) *hoistv1.AuditRow {
 func EncodeProblems(list evaluator.Problems) []*hoistv1.Problem {
 	var out []*hoistv1.Problem
 	for _, p := range list {
-		out = append(out, &hoistv1.Problem{Field: p.Field, Code: p.Code, Message: p.Message})
+		out = append(out, &hoistv1.Problem{Field: p.Field, Code: p.Code, Message: p.Message,
+			Informational: phrase.IsInformationalFinding(p.Code, p.Message)})
 	}
 	return out
 }

@@ -5,6 +5,7 @@ package lint
 import (
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/hoistflags/hoist/evaluator"
 )
@@ -15,7 +16,21 @@ func Flag(f *evaluator.Flag) evaluator.Problems {
 	for i := range f.Rules {
 		found = appendRuleFindings(found, i, f.Rules[i].If)
 	}
+	if len(f.Variants) > 1 && !slices.ContainsFunc(f.Variants, func(v evaluator.Variant) bool { return v.Value != nil }) {
+		found = append(found, evaluator.Problem{Field: "/variants", Code: "lint.valueless", Message: fmt.Sprintf(
+			"no variant has a value, so applications use the default in their code; give each a value, as in --variant %s=%s",
+			f.Variants[0].Key, exampleValue(f))})
+	}
 	return found
+}
+
+// exampleValue returns the key of the first variant if that is a valid value of the flag, and otherwise a placeholder.
+func exampleValue(f *evaluator.Flag) string {
+	key := f.Variants[0].Key
+	if _, err := strconv.ParseFloat(key, 64); f.Type == evaluator.TypeString || f.Type == evaluator.TypeNumber && err == nil {
+		return key
+	}
+	return "VALUE"
 }
 
 // Segment returns the findings of a segment that has passed Check.

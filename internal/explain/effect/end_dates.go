@@ -32,20 +32,25 @@ func (d *describer) hasEndDates(node string) bool {
 	return canonical.EndDates(before) != nil || canonical.EndDates(after) != nil
 }
 
-// datedNodes returns the nodes with end dates among some flags and the segments that they use, sorted. It returns none if the write only
-// kills one of the flags, because the response to a kill must not wait for dates that the kill hides.
-func (f *future) datedNodes(flags []string) (nodes []string) {
+// datedNodes returns the nodes with end dates among some flags and the segments that they use, now or after some requests, sorted. It
+// returns none if the write only kills one of the flags, because the response to a kill must not wait for dates that the kill hides.
+func (f *future) datedNodes(flags []string, requests []int) (nodes []string) {
 	if slices.ContainsFunc(flags, f.onlyKills) {
 		return nil
+	}
+	var used []string
+	for _, i := range requests {
+		used = append(used, f.requests[i].Uses...)
 	}
 	for _, flag := range flags {
 		if f.present.hasEndDates(flagNode(flag)) {
 			nodes = append(nodes, flagNode(flag))
 		}
-		for _, node := range f.referencesOf(flagNode(flag)) {
-			if key, isFlag := splitNode(node); !isFlag {
-				nodes = append(nodes, f.present.segmentReach(key).dated...)
-			}
+		used = append(used, f.referencesOf(flagNode(flag))...)
+	}
+	for _, node := range used {
+		if key, isFlag := splitNode(node); !isFlag {
+			nodes = append(nodes, f.present.segmentReach(key).dated...)
 		}
 	}
 	slices.Sort(nodes)

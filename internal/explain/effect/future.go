@@ -125,7 +125,7 @@ func (f *future) findPending(flags []string) *pending {
 // pendingFor returns the pending changes that consist of the overrides and end dates of some flags and of some requests, or nil.
 func (f *future) pendingFor(flags []string, requests []int) *pending {
 	var changing []string
-	dated := f.datedNodes(flags)
+	dated := f.datedNodes(flags, requests)
 	roots := slices.Clone(dated)
 	for _, key := range flags {
 		was, is := f.present.write.Before.Flag(key), f.present.write.After.Flag(key)

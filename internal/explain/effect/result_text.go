@@ -101,7 +101,7 @@ func (r result) text(withValue bool) string {
 		return "the result of the later rules"
 	case r.variant == "":
 		return value
-	case withValue:
+	case withValue || r.value == "":
 		return fmt.Sprintf("%s (%s)", quote(r.variant), value)
 	}
 	return quote(r.variant)

@@ -122,12 +122,15 @@ func (d *difference) switchedExceptionsText(c *claim) string {
 	return " (then " + joinFirst(results, "or") + ")"
 }
 
-// keylessText states the result of users without a split's own bucketing attribute, if the row would otherwise mislead about them: it
+// keylessText states the result of users without a split's bucketing attribute, if the row would otherwise mislead about them: it
 // names one result for all users and they get another, or it names percentages of a result that they all get from now on.
 func (d *difference) keylessText(c *claim) string {
 	s := c.after
-	if s.isConstant() || s.bucketing.by == targetingKey || s.bucketing.by == c.users.attribute || s.keyless.next {
+	if s.isConstant() || s.bucketing.by == c.users.attribute || s.keyless.next {
 		return ""
+	}
+	if s.bucketing.by == targetingKey && (len(s.ranges) > 1 || s.ranges[0].result == d.off) {
+		return "" // most users have a key, so only a feature for all users needs the exception
 	}
 	misleads := s.keyless != s.ranges[0].result
 	if len(s.ranges) > 1 {

@@ -1,6 +1,7 @@
 package serving
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -85,9 +86,9 @@ func targetedAudience(f *evaluator.Flag) *audience {
 	}
 	if a.others == allUsers {
 		a.groups, a.exceptions = nil, append(a.exceptions, divided...)
-		if s := fallback.Split; s != nil && s.By != "" && s.By != "targetingKey" && !isFeature(f, s.Missing) {
+		if s := fallback.Split; s != nil && !isFeature(f, s.Missing) {
 			a.serve(s.Missing)
-			a.exceptions = append(a.exceptions, "users without "+s.By)
+			a.exceptions = append(a.exceptions, "users without "+cmp.Or(s.By, "a key"))
 		}
 	}
 	return a
@@ -192,6 +193,8 @@ func (a *audience) phrase(f *evaluator.Flag) string {
 	isBoolean := f.Type == evaluator.TypeBoolean
 	var text string
 	switch {
+	case !isBoolean && a.served[0] != "" && !a.servesValue(f):
+		text = "Default in code"
 	case a.isEmpty() && (isBoolean || a.served[0] == ""):
 		text = "Nobody"
 	case isBoolean && !a.isSimple():
@@ -214,6 +217,11 @@ func (a *audience) phrase(f *evaluator.Flag) string {
 		text += " (needs " + a.unmet + ")"
 	}
 	return text
+}
+
+// servesValue reports whether any user gets a variant that has a value.
+func (a *audience) servesValue(f *evaluator.Flag) bool {
+	return slices.ContainsFunc(f.Variants, func(v evaluator.Variant) bool { return v.Value != nil && slices.Contains(a.served, v.Key) })
 }
 
 // splitText returns a text such as "25 % light and 75 % dark".

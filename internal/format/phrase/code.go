@@ -11,6 +11,8 @@ const (
 	CodeRemoved       = "removed"
 	CodeNoDifference  = "no-difference"
 	CodeServesNobody  = "serves-nobody"
+	CodeUndoesWrite   = "undoes-write"
+	CodeUnusedSegment = "segment.unused"
 
 	CodeUnknownEnvironment    = "unknown-environment"
 	CodeUnknownFlag           = "unknown-flag"
@@ -53,6 +55,12 @@ func findCode(text string, matches func(text, phrase string) bool, pairs [][2]st
 		}
 	}
 	return ""
+}
+
+// IsInformationalFinding reports whether a lint finding describes a normal state, so that only "hoist validate" shows it. A variant is
+// unserved before its launch, and flags outside the files can use a segment. An unserved variant with a remedy is a likely mistake.
+func IsInformationalFinding(code, message string) bool {
+	return code == CodeUnusedSegment || code == "lint.unserved" && strings.HasSuffix(message, "is never served")
 }
 
 // CastsDoubt reports whether the detail of a successful measurement names a reason why it may have passed wrongly.

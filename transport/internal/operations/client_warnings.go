@@ -40,6 +40,7 @@ func withFlagWarnings(check writeCheck) writeCheck {
 			kills = append(kills, killWarnings(w.Before, w.After, key)...)
 			if len(nodes) <= maxTargetingChecks {
 				targeting = append(targeting, targetingWarning(w.Before, w.After, key)...)
+				targeting = append(targeting, fullSplitWarning(w.Before, w.After, key)...)
 				targeting = append(targeting, flagClauseWarnings(w.Before, w.After, key)...)
 				targeting = append(targeting, lostLaunchWarning(w.Before, w.After, key, w.StartTime)...)
 			}
@@ -85,9 +86,13 @@ func (wr *writer) clientWarnings(ctx context.Context, w *checkedWrite) problem.L
 		return nil
 	}
 	c, ok := w.changeRequest(after, w.receipt)
+	intent := writeIntent{
+		isFromFiles: w.request.isFromFiles || ok && c.Files,
+		isReviewed:  w.restores || ok && c.Kind == fsm.ChangeEdit && w.target.Key == c.ID,
+	}
 	if ok && isPending(c) {
 		return slices.Concat(duplicateWarnings(after, c, w.receipt), wr.shipWarnings(w.after, after, c),
-			w.preview.of(w.after, after, c).warnings(ctx, check, w.after))
+			markInformational(w.preview.of(w.after, after, c).warnings(ctx, check, w.after), after, intent))
 	}
 	authors := []model.Actor{w.request.Caller.Actor}
 	var shipped problem.List
@@ -96,8 +101,8 @@ func (wr *writer) clientWarnings(ctx context.Context, w *checkedWrite) problem.L
 			shipped = wr.shipWarnings(w.after, after, c)
 		}
 	}
-	return append(shipped,
-		check(ctx, w.after, impact.Write{Before: before, After: after, Revision: w.receipt.GetRevision(), Authors: authors})...)
+	found := check(ctx, w.after, impact.Write{Before: before, After: after, Revision: w.receipt.GetRevision(), Authors: authors})
+	return append(shipped, markInformational(found, after, intent)...)
 }
 
 // duplicateWarnings names an open change request with the same diff as the one that the write opened, as a repeated job leaves it.
@@ -136,7 +141,8 @@ func (changes Changes) Review(ctx context.Context, v *ChangeView) (_ *hoistv1.Ef
 	}
 	warnings = append(preview.driftWarnings(maxReviewedDrift), warnings...)
 	return preview.effect(effect.Options{}), slices.Concat(preview.failureWarnings(), warnings, changes.shipWarnings(state, env, c),
-		preview.warnings(ctx, withFlagWarnings(changes.checker.Review), state))
+		markInformational(preview.warnings(ctx, withFlagWarnings(changes.checker.Review), state), env, writeIntent{isFromFiles: c.Files}),
+		undoneWriteWarnings(state, env, c, false).Limit(maxReviewedDrift, moreUndoneWrites))
 }
 
 // warnings checks a pending request against clients.

@@ -27,6 +27,10 @@ func (n *driftNamer) describeOverwrite(it drift.Item, w drift.Write) string {
 	if it.IsPruned {
 		return n.describeWrite(it, w) + "; the files do not have it, so it is pruned"
 	}
+	if w.PrecedingRule != "" {
+		return fmt.Sprintf("%s; the files overwrite it for users who match rule %s, which now precedes %s",
+			n.describeWrite(it, w), w.PrecedingRule, listValues("", w, valueLabel))
+	}
 	return n.describeWrite(it, w) + "; the files overwrite it" + listValues(": ", w, describeValue)
 }
 
@@ -41,6 +45,8 @@ func listValues(prefix string, w drift.Write, describe func(drift.Value) string)
 	}
 	return prefix + joinFirst(values, maxListedDrift)
 }
+
+func valueLabel(v drift.Value) string { return v.Label }
 
 func describeValue(v drift.Value) string {
 	switch isObject := strings.HasPrefix(v.Before+v.After, "{"); {
@@ -108,7 +114,7 @@ func (n *driftNamer) writerAndReason(it drift.Item, w drift.Write) (writer, reas
 	}
 	var names []string
 	for _, a := range w.Authors {
-		names = append(names, cmp.Or(a.Email, a.ID, a.Owner, "an unknown actor"))
+		names = append(names, actorName(a))
 	}
 	writer = strings.Join(names, " and ")
 	if review, ok := n.env.Opened(w.Revision); ok && review.Kind == fsm.ChangeReview {
@@ -123,6 +129,8 @@ func (n *driftNamer) writerAndReason(it drift.Item, w drift.Write) (writer, reas
 	}
 	return writer, w.Reason
 }
+
+func actorName(a model.Actor) string { return cmp.Or(a.Email, a.ID, a.Owner, "an unknown actor") }
 
 // auditedReason returns the comment of a write whose versions do not store it, because the write is large or precedes state version 8.
 func (n *driftNamer) auditedReason(revision uint64) string {

@@ -74,5 +74,6 @@ func departureWarning(d drift.Departure) problem.Problem {
 	if d.Disables {
 		warning = warning.WithCommand("no apply ends a kill, so in an incident", "hoist flag kill "+key)
 	}
+	warning.IsInformational = isInformationalDeparture(d)
 	return warning.About(model.ObjectKind(kind), key)
 }

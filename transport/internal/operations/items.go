@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -259,6 +260,9 @@ func (e FlagEncoder) Encode(record *fsm.FlagRecord, flag *evaluator.Flag, overri
 	state.Status, state.Serves = effect.Status(flag, overrides), summary.Phrase
 	if !summary.From.IsZero() {
 		state.ServesFrom = timestamppb.New(summary.From)
+	}
+	if name, ok := e.env.FileSource(model.ObjectFlag, record.Key); ok {
+		state.ManagedBy = cmp.Or(name, "flag files")
 	}
 	if author, ok := e.env.AuthorAt(model.ObjectFlag, record.Key, record.Revision); ok {
 		state.UpdatedBy = wire.EncodeActor(author)

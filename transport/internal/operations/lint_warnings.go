@@ -38,7 +38,7 @@ func addLintWarnings(receipt *hoistv1.Receipt, command fsm.Command) {
 func AddFindings(receipt *hoistv1.Receipt, findings []*hoistv1.Problem) {
 	for _, f := range findings[:min(len(findings), maxLintWarnings)] {
 		warning := problem.New(problem.Code(f.GetCode()), "%.300s", f.GetMessage())
-		warning.Field = f.GetField()
+		warning.Field, warning.IsInformational = f.GetField(), f.GetInformational()
 		problem.AddWarnings(receipt, warning)
 	}
 	if more := len(findings) - maxLintWarnings; more > 0 {

@@ -136,8 +136,8 @@ func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, p *filesP
 				WithRemedy(p.involvedDrift(err))}
 		}
 	}
-	for _, message := range warnings.Strings() {
-		out.Warnings = append(out.Warnings, &hoistv1.ManifestWarning{Kind: "clients", Message: message})
+	for _, w := range markInformational(warnings, env, writeIntent{isFromFiles: true}) {
+		out.Warnings = append(out.Warnings, &hoistv1.ManifestWarning{Kind: "clients", Message: w.Error(), Informational: w.IsInformational})
 	}
 	switch {
 	case !withImpact:

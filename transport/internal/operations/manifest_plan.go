@@ -135,8 +135,8 @@ func (p *filesPlan) changes() []*hoistv1.ManifestChange {
 // warnings returns the warnings that Apply and Diff share. replacedID is the change request whose content the apply replaces, or "".
 func (p *filesPlan) warnings(replacedID string) []*hoistv1.ManifestWarning {
 	comparison := filesComparison{state: p.state, env: p.env, actor: p.options.Actor, files: p.merged, prune: p.options.Prune,
-		keepsDrift: p.options.KeepsDrift}
-	return slices.Concat(p.manifestWarnings(p.merged), p.unpruned, manifestScheduleWarnings(p.env, p.merged),
+		keepsDrift: p.options.KeepsDrift, isForced: p.options.Force, isWritten: p.isWritten}
+	return slices.Concat(p.manifestWarnings(p.merged), p.unpruned, manifestScheduleWarnings(p.env, p.merged, p.isWritten),
 		comparison.divergingRequestWarnings(replacedID))
 }
 

@@ -28,6 +28,8 @@ type filesComparison struct {
 	prune bool
 	// keepsDrift is set if the apply keeps what other requests write. Only an earlier request from files matters then.
 	keepsDrift bool
+	isForced   bool
+	isWritten  map[string]bool // by node
 }
 
 // divergingRequestWarnings names the open change requests and promotions that would move the environment away from the files. It skips the
@@ -45,7 +47,8 @@ func (fc filesComparison) divergingRequestWarnings(replacedID string) (warnings 
 			return append(warnings, &hoistv1.ManifestWarning{Kind: "request",
 				Message: "further open requests differ from the files; to list all open requests: hoist change list --open"})
 		}
-		warnings = append(warnings, &hoistv1.ManifestWarning{Kind: "request", Message: describeDivergingRequest(c, items)})
+		warnings = append(warnings, &hoistv1.ManifestWarning{Kind: "request", Message: describeDivergingRequest(c, items),
+			Informational: isInformationalRequest(c, items, fc.isWritten, fc.isForced)})
 	}
 	return warnings
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/definitions/revival"
 	"github.com/hoistflags/hoist/internal/replay/drift"
 	"github.com/hoistflags/hoist/internal/replay/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -37,11 +38,16 @@ func (r *driftReport) manifestWarnings(merged fsm.Content) (warnings []*hoistv1.
 		if kind != model.ObjectFlag {
 			key = drift.FlagOfSchedule(it.Node)
 		}
-		warn := func(kind, text string) {
+		warn := func(kind, text string) *hoistv1.ManifestWarning {
 			warnings = append(warnings, &hoistv1.ManifestWarning{Flag: key, Kind: kind, Message: text})
+			return warnings[len(warnings)-1]
 		}
 		if len(it.Ended) > 0 {
-			warn(drift.WarningEnded, leftOutText(it.Node, it.Ended))
+			warn(drift.WarningEnded, leftOutText(it.Node, it.Ended)).Informational = isInformationalEnded(it)
+		}
+		if len(it.Dated) > 0 {
+			warn(drift.WarningDated, fmt.Sprintf("%s keeps the end date of %s; to make a key permanent, set its date under until to none",
+				nodeText(it.Node), revival.KeysText(it.Dated)))
 		}
 		if len(it.Revived) > 0 {
 			warn(drift.WarningEnded, revivedText(it.Node, it.Revived))
@@ -51,12 +57,13 @@ func (r *driftReport) manifestWarnings(merged fsm.Content) (warnings []*hoistv1.
 				listValues(", which also repeats the reverted edit: ", w, describeValue))
 		}
 		for _, w := range it.Kept {
+			isInformational := isInformationalKept(it, w, r.isWritten[it.Node])
 			switch {
 			case w.RolloutTarget != "":
-				warn(drift.WarningKept, r.describeAutomaticWrite(key, w, merged))
+				warn(drift.WarningKept, r.describeAutomaticWrite(key, w, merged)).Informational = isInformational
 			case it.IsEdited || w.Deletes:
 				warn(drift.WarningKept, r.describeWrite(it, w)+"; this is kept, so it differs from "+r.filesName()+
-					listValues(" in ", w, func(v drift.Value) string { return v.Label }))
+					listValues(" in ", w, valueLabel)).Informational = isInformational
 			default:
 				unedited = append(unedited, nodeText(it.Node))
 			}
@@ -69,7 +76,7 @@ func (r *driftReport) manifestWarnings(merged fsm.Content) (warnings []*hoistv1.
 	}
 	if unedited = slices.Compact(unedited); len(unedited) > 0 {
 		warnings = append(warnings, &hoistv1.ManifestWarning{Kind: drift.WarningKept, Message: fmt.Sprintf("drift is kept in %s: %s; %s",
-			message.Counted(len(unedited), "item"), joinFirst(unedited, maxListedDrift), r.updateAdvice())})
+			message.Counted(len(unedited), "item"), joinFirst(unedited, maxListedDrift), r.updateAdvice()), Informational: true})
 	}
 	return warnings
 }

@@ -29,5 +29,5 @@ func encodeItemWrite(w *fsm.ItemWrite) *hoistv1.ItemWrite {
 		return nil
 	}
 	at := timestamppb.New(time.UnixMilli(w.At))
-	return &hoistv1.ItemWrite{Environment: w.Environment, At: at, By: wire.EncodeActor(w.Actor), Rollback: w.IsRollback}
+	return &hoistv1.ItemWrite{Environment: w.Environment, At: at, By: wire.EncodeActor(w.Actor), Rollback: w.IsRollback, Reason: w.Reason}
 }

@@ -140,7 +140,7 @@ func (*writer) scheduleWarnings(_ context.Context, w *checkedWrite) (warnings pr
 
 // manifestScheduleWarnings reports the schedules outside the files that hide what the files declare, and the schedules in
 // the files that stay paused or suspended.
-func manifestScheduleWarnings(env *fsm.Environment, files fsm.Content) (warnings []*hoistv1.ManifestWarning) {
+func manifestScheduleWarnings(env *fsm.Environment, files fsm.Content, written map[string]bool) (warnings []*hoistv1.ManifestWarning) {
 	for _, f := range files.Flags {
 		for _, warning := range hidingScheduleWarnings(f, env.Overrides(f.Key), false) {
 			warning.Code = ""          // the kind takes the place of the label
@@ -158,6 +158,9 @@ func manifestScheduleWarnings(env *fsm.Environment, files fsm.Content) (warnings
 					wire.ScheduleID(s), x.Progress.State, x.Revision)})
 			}
 		}
+	}
+	for _, warning := range warnings {
+		warning.Informational = isInformationalSchedule(warning.GetFlag(), written)
 	}
 	return warnings
 }

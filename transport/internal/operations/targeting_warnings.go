@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/definitions/merge"
 	"github.com/hoistflags/hoist/internal/replay/routetarget"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/wire"
@@ -53,6 +54,37 @@ func targetingWarning(before, after *fsm.Environment, key string) problem.List {
 		return nil
 	}
 	return problem.List{warning.About(model.ObjectFlag, key)}
+}
+
+// fullSplitWarning reports that a write has ended a ramp with a split of 100 %, which still fails for users without a targeting key.
+func fullSplitWarning(before, after *fsm.Environment, key string) problem.List {
+	variant := fullSplitVariant(after, key)
+	if variant == "" || variant == fullSplitVariant(before, key) {
+		return nil
+	}
+	warning := problem.New(problem.NeedsKey, "the split of flag %s leaves out users without a targeting key, even at 100 %%", key)
+	return problem.List{
+		warning.About(model.ObjectFlag, key).WithCommand("to serve "+variant+" to them too", "hoist flag set "+key+" --default "+variant),
+	}
+}
+
+// fullSplitVariant returns the variant, other than the off variant, that a flag's default split serves only to all users with a key, or "".
+func fullSplitVariant(env *fsm.Environment, key string) string {
+	record, exists := env.Flag(key)
+	if !exists {
+		return ""
+	}
+	f := record.Flag()
+	if f.Default == nil || f.Default.Split == nil {
+		return ""
+	}
+	split := f.Default.Split
+	for _, w := range split.Weights {
+		if w.Weight == int(model.All) && w.Variant != f.Off && split.Missing == "" && (split.By == "" || split.By == merge.TargetAttribute) {
+			return w.Variant
+		}
+	}
+	return ""
 }
 
 // lostLaunchWarning reports that a write has enabled a flag with its off variant as the new default, while a schedule waits to release the

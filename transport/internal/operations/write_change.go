@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/transport/auth"
 )
 
@@ -30,8 +31,13 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 	}
 	named := namedValues(state, cmd, req.Options.GetNamedPaths())
 	env, held, ok := state.Change(req.Caller.Tenant, id)
-	if ok && !req.Options.GetReplaceChange() && held.Kind == fsm.ChangeEdit && held.Open() &&
-		req.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) == nil {
+	isEditable := ok && held.Kind == fsm.ChangeEdit && held.Open() &&
+		req.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) == nil
+	if isEditable && hasRevokedAuthor(state, env, held, req.Caller.Actor) {
+		return nil, &model.Error{Kind: model.KindState, Op: "edit", Target: "change request " + id, State: string(held.Status),
+			Detail: "the token of its author was revoked, so it cannot be applied; cancel it and open a new one"}
+	}
+	if isEditable && !req.Options.GetReplaceChange() {
 		edit := fsm.TransitionChange{Scope: req.Caller.Scope(env.Key()), ID: id, Move: fsm.ChangeActionEdit}
 		if conflict := state.CheckRevivals(edit); conflict != nil { // the extended request would count as an ordinary edit
 			return nil, conflict
@@ -70,6 +76,15 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 		return c, nil
 	}
 	return cmd, err
+}
+
+// hasRevokedAuthor reports whether a revoked token blocks a request for good, so that an edit by another user would be wasted.
+func hasRevokedAuthor(state *fsm.State, env *fsm.Environment, c *fsm.Change, editor model.Actor) bool {
+	token, found := state.Token(c.Author.Token)
+	return found && token.RevokedAt > 0 && !model.SameApprover(c.Author, editor) &&
+		slices.ContainsFunc(state.Blockers(env, c, editor), func(e *model.Error) bool {
+			return phrase.ErrorCode(string(e.Kind), e.Detail) == phrase.CodeAuthorLacksPermission
+		})
 }
 
 // namedValues returns the paths that a write names, each with the node of its item. A cluster that is still being upgraded gets none,

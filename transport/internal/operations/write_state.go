@@ -26,6 +26,7 @@ type checkedWrite struct {
 	movesEnvironments bool // it reorders or deletes environments
 	isUrgent          bool // an urgent write, whose caller must not wait for any check
 	isStop            bool // an urgent write, or one that reduces a release
+	restores          bool
 	isEmptyBatch      bool
 	schedulesWork     bool
 	changesOnlyItems  bool         // see the function of that name
@@ -54,6 +55,7 @@ func (w *checkedWrite) buildCommand(state *fsm.State) (fsm.Command, error) {
 	cmd = w.text.normalizeCommand(cmd)
 	level := priority.Of(state, cmd)
 	w.builtFrom, w.target, w.isUrgent, w.isStop = state, fsm.TargetOf(cmd), level == priority.Urgent, level >= priority.Stopping
+	_, w.restores = cmd.(fsm.Restore)
 	_, w.setsPolicy = cmd.(fsm.SetPolicy)
 	w.movesEnvironments = cmd.Verb() == fsm.OrderEnvironments{}.Verb() || cmd.Verb() == fsm.DeleteEnvironment{}.Verb()
 	batch, isBatch := cmd.(fsm.Batch)

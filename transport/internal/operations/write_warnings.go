@@ -31,6 +31,7 @@ var warningChecks = []warningCheck{
 	(*writer).defaultPolicyWarnings,
 	(*writer).clientWarnings,
 	(*writer).approverWarnings,
+	(*writer).promotionWarnings,
 }
 
 // warningsOf returns the warnings of a write. A retry sees the state after its first attempt, so it gets only those that

@@ -4,6 +4,7 @@ package problem
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -69,9 +70,11 @@ const (
 	NotDelivered  Code = "not-delivered"         // a stop may not reach a server, an edge or a proxy
 	ClusterTime   Code = "cluster-time"          // scheduled work runs early or late, because the cluster's time is wrong
 	Emergency     Code = "emergency"             // the write skipped approval, and is reviewed afterwards
+	NeedsKey      Code = "needs-key"             // a split of 100 % leaves out the users without a targeting key
 
 	DiffersFromFiles Code = "differs-from-files"      // the next apply of flag files will overwrite the write
 	OverwritesDrift  Code = drift.CodeOverwritesDrift // a request from flag files undoes a write
+	UndoesWrite      Code = phrase.CodeUndoesWrite    // a promotion undoes a write in its target
 )
 
 // The codes of errors that are more specific than their model.Kind.
@@ -101,6 +104,8 @@ type Problem struct {
 	Remedy  string
 	Command string
 	At      int64 // unix ms
+
+	IsInformational bool // a warning that describes a normal state
 }
 
 // New returns a problem with a formatted message.
@@ -153,7 +158,8 @@ func (p Problem) Error() string {
 // Encode returns the message of the API.
 func (p Problem) Encode() *hoistv1.Problem {
 	m := &hoistv1.Problem{Code: string(p.Code), Object: p.Object, Field: p.Field, Message: p.Message, Remedy: p.Remedy, Command: p.Command}
-	if m.Times = NamedTimes(p.Message, p.Remedy); p.At != 0 {
+	m.Times, m.Informational = NamedTimes(p.Message, p.Remedy), p.IsInformational
+	if p.At != 0 {
 		m.At = timestamppb.New(time.UnixMilli(p.At))
 	}
 	return m
@@ -168,7 +174,9 @@ func (l List) Limit(limit int, format string) List {
 	if len(l) <= limit {
 		return l
 	}
-	return append(l[:limit:limit], New(l[limit].Code, format, len(l)-limit))
+	rest := New(l[limit].Code, format, len(l)-limit)
+	rest.IsInformational = !slices.ContainsFunc(l[limit:], func(p Problem) bool { return !p.IsInformational })
+	return append(l[:limit:limit], rest)
 }
 
 // Strings returns the warnings as the API's strings.

@@ -10,6 +10,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/rest"
 )
 
@@ -19,9 +20,9 @@ const promotionPath = configPath + "/promotions"
 type promotionAPI struct{ ops operations.Changes }
 
 // routes returns the promotion routes. The environments of a request follow from its body or ID, so the handlers and fsm.Apply check the
-// permissions. Every request must specify its tenant.
+// permissions.
 func (p promotionAPI) routes() (out []rest.Route) {
-	permissionFor := func(verb string) auth.Permission { return auth.Permission{Verb: verb, ByApply: true, Tenant: true} }
+	permissionFor := func(verb string) auth.Permission { return auth.Permission{Verb: verb, ByApply: true} }
 	read := permissionFor(fsm.VerbReadConfig)
 	// The mux treats paths with and without a trailing slash as different.
 	for _, slash := range []string{"", "/{$}"} {
@@ -193,6 +194,11 @@ func (p promotionAPI) promotionReply(r *rest.Call, id string, receipt *hoistv1.R
 	if receipt == nil {
 		effect, warnings := p.ops.Review(r.HTTP.Context(), v)
 		b.Effect, b.Warnings = effect.GetSummary(), append(b.Warnings, warnings.Strings()...)
+	}
+	for i, warning := range receipt.GetWarningDetails() {
+		if warning.GetCode() == string(problem.UndoesWrite) {
+			b.Warnings = append(b.Warnings, receipt.GetWarnings()[i])
+		}
 	}
 	return &rest.Reply{Value: b, Revision: v.Change.Revision, Volatile: receipt == nil, Receipt: receipt}, nil
 }

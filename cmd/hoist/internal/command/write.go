@@ -48,7 +48,6 @@ type Writing struct {
 	EffectShown    bool          // the command has already printed the effect
 	ShownWarnings  []string      // warnings that the command has already printed
 	RemovesRules   bool          // the command removes rules only on request, so a warning about that is not printed
-	ChoosesVariant bool          // the command only chooses among variants, so it is intended that others are never served
 	Quiet          bool          // the command prints the effect and the warnings itself
 	Written        bool          // set by Send when the server has accepted a write that is not a dry run
 	PrintsRecord   bool          // the command prints JSON even in table output, so the result of --wait-for goes to standard error
@@ -231,8 +230,7 @@ func (a *App) noteReceipt(w *Writing, done writeResponse, confirmed bool) {
 	}
 	codes := output.WarningCodes(done.GetReceipt())
 	for i, warning := range output.Warnings(done.GetReceipt(), a.optionsForResponse(done)) {
-		isIntended := confirmed && needsConfirmation(codes[i]) || w.RemovesRules && codes[i] == phrase.CodeRemoved ||
-			(w.ChoosesVariant || w.startAt.isSet()) && codes[i] == "lint.unserved"
+		isIntended := confirmed && needsConfirmation(codes[i]) || w.RemovesRules && codes[i] == phrase.CodeRemoved
 		if !isIntended && !slices.Contains(w.ShownWarnings, warning) {
 			a.Notef("warning: %s", warning)
 		}

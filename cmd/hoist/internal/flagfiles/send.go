@@ -46,3 +46,13 @@ func Warnings(all []*hoistv1.ManifestWarning, kind string) (messages []string) {
 	}
 	return messages
 }
+
+// ShownWarnings returns the messages of the warnings that are not informational.
+func ShownWarnings(all []*hoistv1.ManifestWarning) (messages []string) {
+	for _, w := range all {
+		if !w.GetInformational() {
+			messages = append(messages, w.GetMessage())
+		}
+	}
+	return messages
+}

@@ -21,7 +21,9 @@ import (
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/manifest/cloudbees"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/internal/replay/message"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // Source specifies where the files are and how to read them. AddFlags fills it from options.
@@ -107,13 +109,14 @@ func (l *Loaded) FindingsOf(err error) manifest.Findings {
 	return found
 }
 
-// Load reads the files, prints the findings, and fails on errors unless SkipInvalid is set. Use Read to get the findings alone.
+// Load reads the files, and fails on errors unless SkipInvalid is set. It prints the findings, except the warnings about single
+// objects, which PrintFindingsOfChanges prints. Use Read to get the findings alone.
 func Load(a *command.App, s *Source) (*Loaded, error) {
 	l, err := Read(a, s)
 	if err != nil {
 		return nil, err
 	}
-	PrintFindings(a, l.Findings)
+	PrintFindings(a, slices.DeleteFunc(slices.Clone(l.Findings), isObjectLint))
 	if n := l.Findings.Errors(); n > 0 && !s.SkipInvalid {
 		return nil, failure.New("correct the lines named above, or skip them with --skip-invalid",
 			"%s in %s; nothing was applied", message.Counted(n, "error"), s.Path)
@@ -316,11 +319,9 @@ var maxShownFindings = map[manifest.Severity]int{manifest.SeverityError: 100, ma
 const maxRepeatedLints = 3
 
 // PrintFindings prints the first errors and warnings to standard error, followed by the number of omitted ones. A lint rule with many
-// warnings gets one line.
+// warnings gets one line. Informational findings are left to "hoist validate".
 func PrintFindings(a *command.App, list manifest.Findings) {
-	isLint := func(f manifest.Finding) bool {
-		return f.Severity == manifest.SeverityWarning && strings.HasPrefix(f.Rule, "lint.")
-	}
+	list = slices.DeleteFunc(slices.Clone(list), func(f manifest.Finding) bool { return phrase.IsInformationalFinding(f.Rule, f.Message) })
 	lints := map[string]int{} // by rule
 	for _, f := range list {
 		if isLint(f) {
@@ -346,6 +347,22 @@ func PrintFindings(a *command.App, list manifest.Findings) {
 		}
 	}
 }
+
+// PrintFindingsOfChanges prints the lint findings of the objects that an apply or a diff changes.
+func (l *Loaded) PrintFindingsOfChanges(a *command.App, changes []*hoistv1.ManifestChange) {
+	isChanged := map[string]bool{}
+	for _, c := range changes {
+		isChanged[c.GetObject()+" "+c.GetKey()] = true
+	}
+	isOmitted := func(f manifest.Finding) bool { return !isObjectLint(f) || !isChanged[f.Object] }
+	PrintFindings(a, slices.DeleteFunc(slices.Clone(l.Findings), isOmitted))
+}
+
+func isLint(f manifest.Finding) bool {
+	return f.Severity == manifest.SeverityWarning && strings.HasPrefix(f.Rule, "lint.")
+}
+
+func isObjectLint(f manifest.Finding) bool { return isLint(f) && f.Object != "" }
 
 // progressPrinter returns a callback that shows the progress through a large tree, or nil if standard error is not a terminal.
 func progressPrinter(a *command.App, what string) func(done, total int) {

@@ -51,8 +51,8 @@ type warned interface {
 	GetWarningDetails() []*hoistv1.Problem
 }
 
-// Warnings returns the warnings of a message, with fields as in Problem and times in the local time zone. targetOptions, which select the
-// server and the environment, end each command.
+// Warnings returns the warnings of a message that need a decision, with fields as in Problem and times in the local time zone.
+// targetOptions, which select the server and the environment, end each command.
 func Warnings(m warned, targetOptions string) []string {
 	texts, details := slices.Clone(m.GetWarnings()), m.GetWarningDetails()
 	for i, p := range details[:min(len(details), len(texts))] { // a server of an earlier release sends no details
@@ -60,13 +60,14 @@ func Warnings(m warned, targetOptions string) []string {
 			texts[i] = Problem(p.GetField(), p.GetMessage())
 		}
 		texts[i] = WithLocalTimes(texts[i], p.GetTimes())
-		if strings.HasPrefix(p.GetCommand(), "hoist change approve ") { // it finds the request in any environment
+		if strings.HasPrefix(p.GetCommand(), "hoist change approve ") || strings.HasPrefix(p.GetCommand(), "hoist promotion ") {
+			// These commands find the request in any environment.
 			texts[i] += environmentOption.ReplaceAllString(targetOptions, "")
 		} else if p.GetCommand() != "" && !slices.Contains(commandsWithoutTarget, p.GetCommand()) {
 			texts[i] += targetOptions
 		}
 	}
-	return texts
+	return WithoutInformational(texts, details)
 }
 
 // WarningCodes returns the codes of the warnings of a message, in the order of Warnings.
@@ -79,7 +80,17 @@ func WarningCodes(m warned) []string {
 			codes[i] = phrase.WarningCode(text)
 		}
 	}
-	return codes
+	return WithoutInformational(codes, m.GetWarningDetails())
+}
+
+// WithoutInformational returns the strings of a list of warnings whose details the server has not marked as informational.
+func WithoutInformational(list []string, details []*hoistv1.Problem) (kept []string) {
+	for i, text := range list {
+		if i >= len(details) || !details[i].GetInformational() {
+			kept = append(kept, text)
+		}
+	}
+	return kept
 }
 
 var environmentOption = regexp.MustCompile(`^ -e \S+`)

@@ -111,7 +111,12 @@ func (w *write) options() *hoistv1.WriteOptions {
 
 // record notes the receipt of a write. It accepts nil.
 func (w *write) record(r *hoistv1.Receipt) {
-	w.warnings, w.changeID = append(w.warnings, r.GetWarnings()...), r.GetChangeId()
+	w.changeID = r.GetChangeId()
+	for i, warning := range r.GetWarnings() {
+		if details := r.GetWarningDetails(); i >= len(details) || !details[i].GetInformational() {
+			w.warnings = append(w.warnings, warning)
+		}
+	}
 	if id := r.GetGuardId(); id != "" {
 		w.warnings = append(w.warnings, "guard "+id+" reverts this write if a metric fails; the next plan would then show it again")
 	}

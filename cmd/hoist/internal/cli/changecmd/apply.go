@@ -84,6 +84,7 @@ pipeline keeps at most one open request: other content replaces it, the same con
 		if supersede {
 			notSuperseded = supersedeRequests(cmd.Context(), a, n, w, response)
 		}
+		l.PrintFindingsOfChanges(a, response.GetChanges())
 		showApplyWarnings(a, response.GetWarnings())
 		return cmp.Or(a.Report(cmd.Context(), n, w, response, flagfiles.Applied(response)+" in "+n.Environment), notSuperseded,
 			revertedItemsError(response.GetWarnings()))
@@ -143,8 +144,8 @@ func revertedItemsError(warnings []*hoistv1.ManifestWarning) error {
 
 // showApplyWarnings prints the warnings of an apply or a diff.
 func showApplyWarnings(a *command.App, list []*hoistv1.ManifestWarning) {
-	for _, w := range list {
-		a.Notef("warning: %s", w.GetMessage())
+	for _, warning := range flagfiles.ShownWarnings(list) {
+		a.Notef("warning: %s", warning)
 	}
 }
 
@@ -235,6 +236,7 @@ func showDiff(ctx context.Context, a *command.App, n *remote.Node, response *hoi
 			return err
 		}
 	}
+	l.PrintFindingsOfChanges(a, response.GetChanges())
 	showApplyWarnings(a, response.GetWarnings())
 	if revertedItemsError(response.GetWarnings()) != nil {
 		a.Notef("an apply would leave out the reverted items, and fail")

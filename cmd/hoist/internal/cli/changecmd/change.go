@@ -97,6 +97,7 @@ func applyAsChangeRequest(a *command.App, c *cobra.Command, selectRequest func(w
 		if err != nil {
 			return err
 		}
+		l.PrintFindingsOfChanges(a, response.GetChanges())
 		showApplyWarnings(a, response.GetWarnings())
 		return cmp.Or(a.Report(cmd.Context(), n, w, response, flagfiles.Applied(response)), revertedItemsError(response.GetWarnings()))
 	}
@@ -341,18 +342,28 @@ func addItems(p *output.Page, items []*hoistv1.ChangedItem) {
 
 // addLastWrites adds which environment changed the item of a promotion last, and the write in the target that the promotion undoes.
 func addLastWrites(p *output.Page, item *hoistv1.ChangedItem) {
-	describe := func(w *hoistv1.ItemWrite) string {
-		return fmt.Sprintf("in %s %s at %s", w.GetEnvironment(), output.ByActor(w.GetBy()), output.Time(w.GetAt()))
-	}
 	indent, last, undone := output.Plain.Of("      "), item.GetLastWrite(), item.GetUndoneWrite()
 	if item.GetChange() == "modified" && last.GetEnvironment() != undone.GetEnvironment() {
-		p.Item(indent, output.Plain.Of("changed last "+describe(last)))
+		p.Item(indent, output.Plain.Of("changed last "+describeItemWrite(last)))
 	}
-	if undone.GetRollback() {
-		p.Item(indent, output.Attention.Style.Of("undoes a rollback "+describe(undone)))
-	} else if undone != nil {
-		p.Item(indent, output.Attention.Style.Of("undoes a newer edit "+describe(undone)))
+	if undone != nil {
+		p.Item(indent, output.Attention.Style.Of(describeUndoneWrite(undone)))
 	}
+}
+
+func describeItemWrite(w *hoistv1.ItemWrite) string {
+	return fmt.Sprintf("in %s %s at %s", w.GetEnvironment(), output.ByActor(w.GetBy()), output.Time(w.GetAt()))
+}
+
+func describeUndoneWrite(w *hoistv1.ItemWrite) string {
+	text := "undoes a newer edit " + describeItemWrite(w)
+	if w.GetRollback() {
+		text = "undoes a rollback " + describeItemWrite(w)
+	}
+	if w.GetReason() != "" {
+		text += fmt.Sprintf(" (%.300q)", w.GetReason())
+	}
+	return text
 }
 
 // showAllowedActions prints the subcommands that are valid in the current state.

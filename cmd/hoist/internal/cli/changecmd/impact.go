@@ -183,14 +183,16 @@ type reviewSubject struct {
 
 func changeSubject(c *hoistv1.Change) reviewSubject {
 	return reviewSubject{
-		"Change request", c.GetId(), c.GetEnvironment(), c.GetStatus(), c.GetEffect(), c, c.GetItems(), c.GetBlockers(), c.GetWarnings(),
+		"Change request", c.GetId(), c.GetEnvironment(), c.GetStatus(), c.GetEffect(), c, c.GetItems(), c.GetBlockers(),
+		output.WithoutInformational(c.GetWarnings(), c.GetWarningDetails()),
 		c.GetKind() != "review" && slices.Contains(c.GetAllowed(), "cancel"), c.GetDiffHash(),
 	}
 }
 
 func promotionSubject(p *hoistv1.Promotion) reviewSubject {
 	return reviewSubject{
-		"Promotion", p.GetId(), p.GetTargetEnvironment(), p.GetStatus(), p.GetEffect(), p, p.GetItems(), p.GetBlockers(), p.GetWarnings(),
+		"Promotion", p.GetId(), p.GetTargetEnvironment(), p.GetStatus(), p.GetEffect(), p, p.GetItems(), p.GetBlockers(),
+		output.WithoutInformational(p.GetWarnings(), p.GetWarningDetails()),
 		remote.IsPendingPromotion(p), p.GetValidation().GetDiffHash(),
 	}
 }

@@ -41,9 +41,7 @@ func diffComment(environment string, response *hoistv1.DiffResponse) markdownCom
 	for _, change := range response.GetChanges() {
 		c.addChange(flagfiles.ChangeSigns[change.GetAction()], change.GetObject(), change.GetKey(), change.GetLines())
 	}
-	for _, w := range response.GetWarnings() {
-		c.warnings = append(c.warnings, w.GetMessage())
-	}
+	c.warnings = flagfiles.ShownWarnings(response.GetWarnings())
 	return c
 }
 
@@ -53,6 +51,9 @@ func (r reviewSubject) markdown(impact *hoistv1.PreviewResponse) markdownComment
 			output.MarkdownCode(r.environment), output.MarkdownCode(r.status))}
 	for _, item := range r.items {
 		c.addChange(itemSigns[item.GetChange()], item.GetKind(), item.GetKey(), item.GetLines())
+		if undone := item.GetUndoneWrite(); undone != nil {
+			c.warnings = append(c.warnings, item.GetKind()+" "+item.GetKey()+" "+describeUndoneWrite(undone))
+		}
 	}
 	for _, b := range r.blockers {
 		c.warnings = append(c.warnings, "cannot be applied: "+b.GetMessage())

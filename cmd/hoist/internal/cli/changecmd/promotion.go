@@ -3,6 +3,7 @@ package changecmd
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -177,15 +178,24 @@ func showValidation(ctx context.Context, a *command.App, n *remote.Node, p *hois
 	return nil
 }
 
+// shownFindings returns the findings of a promotion, without the drift for which an item already names the undone write.
+func shownFindings(p *hoistv1.Promotion) []*hoistv1.PromotionFinding {
+	return slices.DeleteFunc(slices.Clone(p.GetValidation().GetFindings()), func(f *hoistv1.PromotionFinding) bool {
+		return f.GetCode() == "drift" && slices.ContainsFunc(p.GetItems(), func(item *hoistv1.ChangedItem) bool {
+			return item.GetKind() == f.GetKind() && item.GetKey() == f.GetKey() && item.GetUndoneWrite() != nil
+		})
+	})
+}
+
 func showValidationFindings(a *command.App, p *hoistv1.Promotion) {
-	for _, f := range p.GetValidation().GetFindings() {
+	for _, f := range shownFindings(p) {
 		a.Print("  %s %s: %s\n", f.GetSeverity(), f.GetCode(), f.GetMessage())
 	}
 }
 
 // showValidationWarnings prints the warnings that create --execute would otherwise skip, because it has no review step.
 func showValidationWarnings(a *command.App, p *hoistv1.Promotion) {
-	for _, f := range p.GetValidation().GetFindings() {
+	for _, f := range shownFindings(p) {
 		message := f.GetMessage()
 		if f.GetCode() == "drift" {
 			message += "; that edit is overwritten, and hoist promotion rollback " + p.GetId() + a.Target.Options + " restores it"

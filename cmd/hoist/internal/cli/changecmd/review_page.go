@@ -60,7 +60,7 @@ func (r reviewSubject) addReview(p *output.Page, a *command.App, now time.Time) 
 		if id := subject.GetRollbackChangeId(); id != "" {
 			p.Commands("Rollback", "hoist change get "+id+options)
 		}
-		for _, f := range subject.GetValidation().GetFindings() {
+		for _, f := range shownFindings(subject) {
 			findings = append(findings, strings.ToLower(f.GetSeverity())+": "+f.GetMessage())
 		}
 		for _, e := range subject.GetEvents() {

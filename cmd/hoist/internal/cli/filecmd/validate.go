@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/patternlimit"
+	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
 	"github.com/hoistflags/hoist/internal/replay/message"
 )
@@ -38,7 +39,8 @@ func validateFiles(ctx context.Context, a *command.App, src *flagfiles.Source, a
 		}
 	}
 	for _, f := range l.Findings {
-		if a.Output == "table" {
+		mayBeUsedElsewhere := allowExternal && f.Rule == phrase.CodeUnusedSegment
+		if a.Output == "table" && !mayBeUsedElsewhere {
 			a.Print("%s\n", f.String())
 		}
 	}

@@ -64,7 +64,9 @@ func showFlagPage(ctx context.Context, a *command.App, n *remote.Node, response 
 		p.Field("Expires", f.GetExpires())
 		p.Field("Changed", lastChangeText(s, now))
 		for _, finding := range s.GetFindings() {
-			p.Field("Warning", finding.GetMessage())
+			if !finding.GetInformational() {
+				p.Field("Warning", finding.GetMessage())
+			}
 		}
 	})
 	return nil

@@ -8,11 +8,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -67,6 +70,9 @@ To select users by another attribute, use "hoist flag rule add". For long lists,
 			}
 			if !remove {
 				w.Named = append(w.Named, setEndDates(flag, users, until)...)
+				if until == "" {
+					noteRemainingEndDates(a, flag, users)
+				}
 				noteRuleBeforeTargets(a, flag, addTargets(flag, variant, users))
 				return "changed", nil
 			}
@@ -108,6 +114,16 @@ func setEndDates(flag *evaluator.Flag, users []string, until string) (unchanged 
 	}
 	flag.Until = dates
 	return unchanged
+}
+
+// noteRemainingEndDates names the users who are targeted again without --until, and so keep their end dates.
+func noteRemainingEndDates(a *command.App, flag *evaluator.Flag, users []string) {
+	for _, user := range users {
+		if at := enddate.Dates(flag.Until).At(user); at != 0 {
+			a.Notef("warning: the target %.80q still ends at %s; to make it permanent, add --until none",
+				user, output.Time(timestamppb.New(time.UnixMilli(at))))
+		}
+	}
 }
 
 // editTargets is editTargeting, repeated after a concurrent edit unless the caller has specified a revision. Unlike the position of a rule,

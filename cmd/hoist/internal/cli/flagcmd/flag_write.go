@@ -56,9 +56,8 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 	if !isIntended && response.GetReceipt().GetChangeId() == "" {
 		hint = writeHint(ctx, a, n, response)
 	}
-	isExplained := hint != ""
 	if slices.ContainsFunc(output.WarningCodes(response.GetReceipt()), replacesHint) {
-		hint, isExplained = "", true
+		hint = ""
 	}
 	findings := response.GetState().GetFindings()
 	// Lint findings would distract during a kill. The state after opening a change request is that of the unchanged flag.
@@ -67,8 +66,8 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 	}
 	for _, finding := range findings {
 		text := output.Problem(finding.GetField(), finding.GetMessage())
-		isExpected := finding.GetCode() == "lint.unserved" && (isExplained || write.singleVariant || w.ChoosesVariant)
-		if !isExpected && !slices.Contains(w.ShownWarnings, text) {
+		isAboutWrite := !finding.GetInformational() && finding.GetCode() != "lint.expired"
+		if isAboutWrite && !slices.Contains(w.ShownWarnings, text) {
 			a.Notef("note: %s", text)
 		}
 	}
@@ -230,7 +229,6 @@ definition, and only --if-revision guards against concurrent edits.`,
 		if err := fields.apply(cmd, flag, w); err != nil {
 			return err
 		}
-		w.ChoosesVariant = d.file == "" && slices.Contains(w.Named, "default") && !slices.Contains(w.Named, "variants")
 		write := putFlag(flag, "changed")
 		write.hidesFlag = cmd.Flags().Changed("enabled") && !flag.GetEnabled()
 		return writeFlag(cmd.Context(), a, n, w, args[0], write)

@@ -294,7 +294,8 @@ func TestDescribe_GroupsRules(t *testing.T) {
 			"Users whose `b` is `1` get `blue` instead of `off`, unless `a` is `1`. "+
 			"Users whose `c` is `1` get `red` instead of `off`, unless `a` is `1` or `b` is `1`. "+
 			"Users whose `d` is `1` get `navy` instead of `off`, unless `a` is `1` or `b` is `1` or `c` is `1`. "+
-			"Users whose `e` is `1` get `bare` instead of `off`, unless `a` is `1` or `b` is `1` or `c` is `1` or `d` is `1`.",
+			"Users whose `e` is `1` get `bare` (the caller's default) instead of `off`, "+
+			"unless `a` is `1` or `b` is `1` or `c` is `1` or `d` is `1`.",
 			putF("off"), putF("off", rules("on blue red navy bare")...)),
 		newCase("five rules", "Users whose `a` is `1` get `on` instead of `off`. Users whose `b` is `1` get `on` instead of `off`. "+
 			"Users whose `c` is `1` get `on` instead of `off`. Users whose `d` is `1` get `on` instead of `off`. "+

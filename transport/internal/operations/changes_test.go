@@ -493,7 +493,7 @@ func TestChangedItems_ListEachWriteIfBaseVersionWasDropped(t *testing.T) {
 			f := newFixture(t)
 			f.apply(c.put("base"))
 			id := f.openChangeOf(dev, c.requested...)
-			for i := range 20 {
+			for i := range 220 { // a flag keeps 200 further versions for a request
 				f.apply(c.put("edit-" + strconv.Itoa(i)))
 			}
 			var lines [][]string

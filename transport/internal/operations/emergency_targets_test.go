@@ -28,8 +28,11 @@ func TestEmergency_MovesTargetToOff(t *testing.T) {
 		"adds a target": {rejection: general, edit: func(_, after flag) {
 			after.Rules[0] = trialFlag(t, `"globex","hooli"`).Rules[0]
 		}},
-		"other spellings fall through": {rejection: general, edit: func(before, after flag) {
+		"other spellings fall through to another variant": {rejection: general, edit: func(before, after flag) {
 			before.Rules[0].If[0].IgnoreCase, after.Rules[0].If[0].IgnoreCase = true, true
+			before.Variants = append(before.Variants, evaluator.Variant{Key: "beta"})
+			before.Default = &evaluator.Serve{Variant: "beta"}
+			after.Variants, after.Default = before.Variants, before.Default
 		}},
 		"a rule precedes the list": {rejection: general, edit: func(before, after flag) {
 			rule := trialFlag(t, `"acme"`).Rules[0]

@@ -27,7 +27,8 @@ func TestFlagEncoder_SumsUpDefinition(t *testing.T) {
 	t.Parallel()
 	const (
 		boolean = `"type":"boolean","off":"off","variants":[{"key":"on","value":true},{"key":"off","value":false}],`
-		colours = `"type":"string","off":"grey","variants":[{"key":"grey"},{"key":"blue"},{"key":"red"}],`
+		colours = `"type":"string","off":"grey",` +
+			`"variants":[{"key":"grey","value":"g"},{"key":"blue","value":"b"},{"key":"red","value":"r"}],`
 		enabled = `"enabled":true,`
 		on, off = `{"variant":"on"}`, `{"variant":"off"}`
 		tenth   = `{"split":{"weights":[{"variant":"on","weight":10000},{"variant":"off","weight":90000}]}}`

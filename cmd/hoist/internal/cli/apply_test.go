@@ -73,15 +73,15 @@ func TestApply_WarnsAboutNewerChanges(t *testing.T) {
 	mustRun(t, "rollout", "promote", strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name")),
 		"--full", "--reason", "measured elsewhere")
 	mustRun(t, "flag", "set", "banner", "--value", "by hand")
-	got := mustFail(t, failure.ExitDifferent, "warning: flag checkout serves on since rollout checkout-", "diff", files)
-	require.Contains(t, got.Stderr, "warning: flag banner was changed by")
+	got := mustFail(t, failure.ExitDifferent, "warning: flag banner was changed by", "diff", files)
+	require.Contains(t, runHoist(t, "diff", files, "-o", "json").Stdout, "flag checkout serves on since rollout checkout-")
 	require.NotContains(t, got.Stdout, "checkout")
 	mustFail(t, failure.ExitDifferent, "warning: flag banner", "diff", files, "-o", "json", "--force")
 
 	require.True(t,
 		json.Valid([]byte(mustRun(t, "change", "open", "-f", files, "--title", "as the files say", "--force", "--dry-run", "-o", "json"))))
 	waits := runHoist(t, "change", "open", "-f", files, "--title", "as the files say")
-	require.Contains(t, waits.Stderr, "warning: flag checkout serves on since rollout checkout-")
+	require.NotContains(t, waits.Stderr, "warning: flag checkout", "the files do not change it")
 	require.NotContains(t, waits.Stdout, "checkout")
 	require.Contains(t, mustRun(t, "change", "open", "-f", files, "--title", "as the files say", "--force"), "~ flag checkout")
 	require.Contains(t, mustRun(t, "apply", files), "1 change")

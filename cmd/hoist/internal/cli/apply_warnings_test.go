@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
 const (
@@ -93,6 +96,16 @@ func TestPromotion_NamesEachUndoneWrite(t *testing.T) {
 		require.Contains(t, shown, "contract")
 		require.Contains(t, shown, "double charges")
 	}
+}
+
+func TestChangeEdit_RejectsRequestOfRevokedAuthor(t *testing.T) {
+	startDevServer(t)
+	mustRun(t, "flag", "create", "reports")
+	leaver := strings.TrimSpace(mustRun(t, "token", "create", "--kind", "admin", "--role", "editor", "--owner", "ann"))
+	id := requestChange(t, "flag", "enable", "reports", "--token", leaver)
+	mustRun(t, "flag", "set", "reports", "--name", "Reports", "--edit-change", id, "--dry-run")
+	mustRun(t, "member", "offboard", "ann")
+	mustFail(t, failure.ExitConflict, "cancel it and open a new one", "flag", "set", "reports", "--name", "Reports", "--edit-change", id)
 }
 
 func TestForecast_PlaysEndDatesOfPlannedSegment(t *testing.T) {

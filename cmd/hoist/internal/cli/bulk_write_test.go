@@ -39,8 +39,13 @@ func TestBulkWrite_ReviewListsExistingFlagsFirst(t *testing.T) {
 func TestBulkWrite_CollapsesRepeatedLintWarnings(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	file := writeBulkFile(t, 30)
-	require.Regexp(t, `^[^\n]+ warning lint.unserved: [^\n]+ \(and 29 more of this rule; hoist validate shows all\)\nCreates 31 flags`,
-		runHoist(t, "apply", file, "--dry-run").Stderr)
-	require.Equal(t, 30, strings.Count(runHoist(t, "validate", file).Stdout, "lint.unserved"))
+	segments := "segments:\n"
+	for i := range 30 {
+		segments += fmt.Sprintf("  - {key: s%d, include: ['acme ']}\n", i)
+	}
+	file := writeTempFile(t, "bulk.yaml", segments)
+	warnings := runHoist(t, "apply", file, "--dry-run").Stderr
+	require.Equal(t, 1, strings.Count(warnings, "warning"), warnings)
+	require.Regexp(t, `warning lint.text: .+ \(and 29 more of this rule; hoist validate shows all\)`, warnings)
+	require.Equal(t, 30, strings.Count(runHoist(t, "validate", file).Stdout, "lint.text"))
 }

@@ -160,8 +160,9 @@ func TestStart_WarnsThatFilesWouldDisableFlag(t *testing.T) {
 			require.Equal(t, served, countOf40UsersServedBetaOn(t), "the advice keeps the release")
 			if kind == "rollout" {
 				mustRun(t, "rollout", "promote", "beta", "--full", "--reason", "healthy")
-				mustRunWithStderr(t, "is kept. Run", "apply", file("true"))
-				mustRunWithStderr(t, "but no user gets it, because the files disable the flag", "apply", file("false"), "--dry-run")
+				require.Contains(t, mustRun(t, "apply", file("true"), "-o", "json"), "is kept. Run")
+				require.Contains(t, mustRun(t, "apply", file("false"), "--dry-run", "-o", "json"),
+					"but no user gets it, because the files disable the flag")
 			}
 			mustRun(t, "apply", file("false"))
 			require.Zero(t, countOf40UsersServedBetaOn(t), "a file can always disable its flag")

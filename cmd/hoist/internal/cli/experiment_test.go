@@ -194,9 +194,9 @@ func TestExperiment_FlagEditsAndRestoresWarnAboutExperiment(t *testing.T) {
 	mustRun(t, "experiment", "start", "dearer")
 	requireOutput(t, "30 hours after", "experiment", "get", "dearer")
 	mustFail(t, failure.ExitConflict, `experiment "dearer" compares variant "new"`, "flag", "set", "price", "--variant", "new=8")
-	notes := runHoist(t, "flag", "set", "price", "--description", "list price").Stderr
-	require.Contains(t, notes, `"spare" is never served`)
-	require.NotContains(t, notes, `"new" is never served`)
+	notes := mustRun(t, "flag", "set", "price", "--description", "list price", "-o", "json")
+	require.Contains(t, notes, `spare\" is never served`)
+	require.NotContains(t, notes, `new\" is never served`)
 	requireOutput(t, "experiment/dearer gets no users while the flag is disabled",
 		"flag", "schedule", "create", "price", "--disable", "--at", "2190-01-01T00:00:00Z")
 

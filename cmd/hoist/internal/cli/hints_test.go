@@ -86,7 +86,7 @@ func TestFlagKill_PrintsOnlyTheResult(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	args := []string{"button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled"}
-	require.Contains(t, runHoist(t, append([]string{"flag", "create"}, args...)...).Stderr, `"blue" is never served`)
+	require.Contains(t, runHoist(t, append([]string{"flag", "create", "--variant", "off=grey"}, args...)...).Stderr, `"off" is never served`)
 	require.Equal(t, "Everyone gets the caller's default instead of red.\n",
 		runHoist(t, "flag", "kill", "button").Stderr)
 }
@@ -98,5 +98,5 @@ func TestFlagSet_ReportsUnservedVariantsOnlyIfUnintended(t *testing.T) {
 		"--default", "red", "--enabled")
 	require.NotContains(t, runHoist(t, "flag", "set", "button", "--default", "blue", "--dry-run").Stderr, "never served")
 	require.Equal(t, "Everyone gets blue instead of red.\n", runHoist(t, "flag", "set", "button", "--default", "blue").Stderr)
-	require.Contains(t, runHoist(t, "flag", "set", "button", "--default", "red", "--variant", "pink=pink").Stderr, `"pink" is never served`)
+	require.Contains(t, runHoist(t, "flag", "set", "button", "--default", "red", "--variant", "off=grey").Stderr, `"off" is never served`)
 }

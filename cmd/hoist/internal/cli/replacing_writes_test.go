@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -56,8 +57,9 @@ func TestReplacingWrites_ListRemovedParts(t *testing.T) {
 		{"apply", "-f", files},
 	} {
 		require.NotContains(t, runHoist(t, "apply", "-f", full).Stderr, "removed:")
-		got := runHoist(t, args...)
+		got := runHoist(t, append(args, "-o", "json")...)
 		require.Zero(t, got.Code, got.Stderr)
-		require.Contains(t, got.Stderr, "warning: removed: "+want, args)
+		require.Contains(t, got.Stdout, "removed: flag pool loses", args)
+		require.Equal(t, args[0] != "apply", strings.Contains(got.Stderr, "warning: removed: "+want), args)
 	}
 }

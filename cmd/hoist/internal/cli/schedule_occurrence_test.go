@@ -41,7 +41,9 @@ func TestFlagDisable_EndsScheduledLaunch(t *testing.T) {
 	require.Regexp(t, `the export omits the active schedule s\d+ \(ENABLE\) of flag launch`, exported.Stderr)
 	require.NoError(t, os.WriteFile(file, []byte(exported.Stdout), 0o600))
 	for _, hidden := range [][]string{{"diff", file}, {"apply", file}, {"flag", "set", "launch", "--default", "on"}} {
-		require.Regexp(t, `flag launch serves on to all users, because schedule s\d+ keeps it enabled`, stderrOf(hidden...), hidden)
+		got := runHoist(t, append(hidden, "-o", "json")...)
+		require.Regexp(t, `flag launch serves on to all users, because schedule s\d+ keeps it enabled`, got.Stdout, hidden)
+		require.Equal(t, hidden[0] == "flag", strings.Contains(got.Stderr, "keeps it enabled"), "unchanged files print no warning")
 	}
 
 	const ends = `ends the occurrence of schedule s\d+ that kept flag launch enabled; schedule s\d+ enables it again at 209[89]-`
@@ -82,7 +84,7 @@ schedules:
 	require.Regexp(t, `a:default .* suspended`, outputOf("flag", "schedule", "list"))
 	require.NotContains(t, outputOf("export"), "omits")
 	for _, verb := range []string{"diff", "apply"} {
-		require.Contains(t, outputOf(verb, file), "to resume it: hoist flag schedule resume a:default")
+		require.Contains(t, outputOf(verb, file, "-o", "json"), "to resume it: hoist flag schedule resume a:default")
 	}
 
 	const resumes = "this edit resumes schedule a:default"

@@ -64,9 +64,9 @@ func TestScope_TwoTeamsShareAnEnvironment(t *testing.T) {
 	require.Equal(t, "fee\nrank\n", mustRun(t, "flag", "list", "-o", "name"))
 
 	const warning = "other teams: segment vip is used by search (rank)"
-	require.Contains(t, output("segment", "add", "vip", "bob", "--dry-run"), warning)
-	require.Contains(t, output("segment", "add", "vip", "bob"), warning)
-	require.Contains(t, output("segment", "set", "vip", "--include", "cy"), warning, "it keeps the owner")
+	require.Contains(t, output("segment", "add", "vip", "bob", "--dry-run", "-o", "json"), warning)
+	require.NotContains(t, output("segment", "add", "vip", "bob"), warning, "it is informational")
+	require.Contains(t, output("segment", "set", "vip", "--include", "cy", "-o", "json"), warning, "it keeps the owner")
 	require.Regexp(t, `key: vip,?\s+owner: payments`, mustRun(t, "export"))
 
 	useToken(t, root)

@@ -78,7 +78,7 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 	return cmd, err
 }
 
-// hasRevokedAuthor reports whether a revoked token blocks a request for good, so that an edit by another user would be wasted.
+// hasRevokedAuthor reports whether a revoked token blocks a request permanently, so that an edit by another user would be wasted.
 func hasRevokedAuthor(state *fsm.State, env *fsm.Environment, c *fsm.Change, editor model.Actor) bool {
 	token, found := state.Token(c.Author.Token)
 	return found && token.RevokedAt > 0 && !model.SameApprover(c.Author, editor) &&

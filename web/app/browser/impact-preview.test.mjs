@@ -171,7 +171,7 @@ test("review: previews segment changes, and does not show disable or unkill as a
   const { page } = await visit(t, browser, own.url, own.admin, `?env=dev&review=${changeId}`);
   assert.match(await page.getByRole("article", { name: "banner" }).innerText(), /Before\s+On\s+After\s+Off/);
   assert.match(await page.getByRole("article", { name: "killed" }).innerText(), /No longer killed/);
-  await page.locator("output", { hasText: /^1$/ }).waitFor();
+  await page.getByText("Affects 1 of 3 recent users").click();
   await page.getByRole("row", { name: "search by the rule beta off → on 1" }).waitFor();
   await page.getByRole("row", { name: "chat by the rule beta off → on 1" }).waitFor();
   assert.equal(await own.evaluateVariant("search"), "off", "nothing is applied yet");

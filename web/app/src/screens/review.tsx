@@ -209,7 +209,7 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
     ? [
         ...(promotion?.validation?.findings ?? []).map(({ message, severity }) => ({ text: describeWarning({ message }), severity })),
         ...warningsOf(change)
-          .filter((w) => !failures.includes(w) && w.code !== "undoes-write") // the item shows the write that it undoes
+          .filter((w) => !failures.includes(w))
           .map((w) => ({ text: describeWarning(w), severity: "warning" })),
       ]
     : [];

@@ -166,7 +166,7 @@ func listWriteCommands(t *testing.T, s *server) (commands []string) {
 		reference = append(reference, text...)
 	}
 	for _, heading := range subcommandPattern.FindAllStringSubmatch(string(reference), -1) {
-		if strings.Contains(s.mustRun(t, "", append(strings.Fields(heading[1]), "--help")...), "  --dry-run ") {
+		if strings.Contains(s.mustRun(t, "", strings.Fields("help "+heading[1])...), "  --dry-run ") {
 			commands = append(commands, heading[1])
 		}
 	}

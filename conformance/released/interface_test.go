@@ -110,15 +110,12 @@ var (
 
 // collectCommands collects the commands, options and variables that the help lists.
 func collectCommands(t *testing.T, offer func(string, ...any)) {
-	var connectionOptions string // the top-level help lists them for all commands that refer to it
 	var visit func(path ...string)
 	visit = func(path ...string) {
-		help, code := runCLI(t, append(path, "--help")...)
+		help, code := runCLI(t, append([]string{"help"}, path...)...)
 		require.Zero(t, code, help)
 		if len(path) == 0 {
-			help, connectionOptions, _ = strings.Cut(help, "\nConnection options")
-		} else if strings.Contains(help, "\nConnection options: ") {
-			help += connectionOptions
+			help, _, _ = strings.Cut(help, "\nConnection options") // they belong to the subcommands
 		}
 		name := strings.Join(append([]string{"hoist"}, path...), " ")
 		offer("command %s", name)
@@ -178,6 +175,7 @@ func hiddenItemWorks(t *testing.T, line string) bool {
 			return strings.ReplaceAll(strings.ReplaceAll(out, file, "file"), word, "WORD")
 		}
 		out, _ := runCLI(t, append(args[1:], "--help")...)
+		out, _, _ = strings.Cut(out, "\n  try: ") // the hint for an unknown word depends on the word
 		return strings.ReplaceAll(out, word, "WORD")
 	}
 	switch {
@@ -186,7 +184,7 @@ func hiddenItemWorks(t *testing.T, line string) bool {
 	case kind == "option" && strings.HasPrefix(last, "--"):
 		return ask(last) != ask("--"+unknown)
 	case kind == "option":
-		return !strings.Contains(ask(last), "unknown shorthand")
+		return !strings.Contains(ask(last), "unknown option")
 	case kind == "variable":
 		path, err := hoistBinary()
 		require.NoError(t, err)

@@ -159,7 +159,8 @@ func (items Items) checkingRecreation(ctx context.Context, put fsm.PutFlag, buil
 }
 
 func revivalError(c fsm.Command, r revival.Targets, remedy string) error {
-	return &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: fsm.TargetOf(c).String(), Detail: r.Summary() + "; " + remedy}
+	return &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: fsm.TargetOf(c).String(), Detail: r.Summary() + "; " + remedy,
+		Advice: []string{remedy}}
 }
 
 // revivedTargetPaths names the revivals of a new write, in the format of fsm.Change.Named. They have passed the checks above, which

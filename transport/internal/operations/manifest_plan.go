@@ -191,13 +191,14 @@ func (m Manifests) recordImmediately(ctx context.Context, caller auth.Caller, p 
 	return nil
 }
 
-// withMoreDetail returns an error of the same kind that ends with another clause.
-func withMoreDetail(err error, clause string) error {
+// withMoreDetail returns an error of the same kind that ends with another clause. advice lists the parts that name a remedy.
+func withMoreDetail(err error, clause string, advice ...string) error {
 	known := apierror.From(err)
 	if known == nil {
 		return err
 	}
 	extended := *known
 	extended.Detail += "; " + clause
+	extended.Advice = slices.Concat(known.Advice, advice)
 	return &extended
 }

@@ -122,7 +122,7 @@ func (r *driftReport) describeAutomaticWrite(flag string, w drift.Write, merged 
 // explainFailure adds to the rejection of an apply the drift that is involved, if any.
 func (r *driftReport) explainFailure(err error) error {
 	if clause := r.involvedDrift(err); clause != "" {
-		return withMoreDetail(err, clause)
+		return withMoreDetail(err, clause, r.updateAdvice())
 	}
 	return err
 }

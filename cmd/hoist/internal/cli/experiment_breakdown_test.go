@@ -39,7 +39,7 @@ func TestExperimentCreate_AnalysisOptions(t *testing.T) {
 	require.Contains(t, mustRun(t, "experiment", "get", "colour"),
 		"planned end at 9000 users\ncovariate: spend\nbreakdown by: country, plan\n")
 
-	mustFail(t, failure.ExitFailed, "minDuration", create("--min-duration", "7")...)
+	mustFail(t, failure.ExitFailed, "--min-duration", create("--min-duration", "7")...)
 	mustFail(t, failure.ExitFailed, "expected 1s to 365d", create("--min-duration", "400d")...)
 	mustRun(t, create("--min-duration", "7d")...)
 	mustRun(t, "experiment", "start", "colour")

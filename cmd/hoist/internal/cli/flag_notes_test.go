@@ -28,7 +28,7 @@ func TestFlagTarget_ReportsDisabledFlagInChangeRequest(t *testing.T) {
 	const note = "flag sale is disabled in dev"
 	require.Contains(t, runForOutput(t, "flag", "target", "sale", "on", "acme", "--change", "Pilot"), note)
 	require.Contains(t, runForOutput(t, "flag", "rule", "add", "sale", "--if", "plan in pro", "--then", "on", "--change", "Pro"), note)
-	require.Contains(t, runForOutput(t, "flag", "target", "sale", "on", "acme"), note)
+	require.NotContains(t, runForOutput(t, "flag", "target", "sale", "on", "acme"), note, "the warning already names --enabled")
 	require.NotContains(t, runForOutput(t, "flag", "target", "other", "off", "acme", "--change", "Opt out"), "disabled in")
 }
 

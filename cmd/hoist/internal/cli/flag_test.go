@@ -107,7 +107,7 @@ func TestFlagWrite_ChecksRevision(t *testing.T) {
 	mustFail(t, failure.ExitNotFound, "try:", "flag", "enable", "nobody")
 	require.Contains(t, mustRun(t, "flag", "enable", "guarded", "--dry-run"), "nothing changed")
 	require.Contains(t, mustRun(t, "flag", "list"), "Nobody", "a dry run changes nothing")
-	mustFail(t, failure.ExitFailed, "/default/variant",
+	mustFail(t, failure.ExitFailed, "--default: ",
 		"flag", "create", "bad", "--type", "string", "--variant", "a=b", "--default", "nope")
 }
 
@@ -150,7 +150,7 @@ func TestParseWeights(t *testing.T) {
 		_, err := input.ParseWeights(bad)
 		require.Error(t, err, bad)
 	}
-	_, err = input.ParseWeights("on=10,off=90")
+	_, err = input.ParseWeights("on=10,off=80")
 	require.ErrorContains(t, err, "for a percentage write on=10%")
 }
 

@@ -4,7 +4,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
@@ -34,26 +33,6 @@ func TestParseWeights_WithoutUnit(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, c.on, weights[0].GetWeight())
 		})
-	}
-}
-
-func TestTimes_AcceptCommonNotations(t *testing.T) {
-	c := &cobra.Command{}
-	inputs := []string{
-		"2040-01-01T09:00:00Z", "2040-01-01T09:00Z", "2040-01-01 09:00Z", "2040-01-01 09:00:00Z", "2040-01-01 09:00 Z",
-		"2040-01-01 10:00 +01:00", "2040-01-01t09:00z", " 2040-01-01 10:00:00+01:00 ",
-	}
-	for _, text := range inputs {
-		at, err := input.ParseTimeOption(c, "at", text, "")
-		require.NoError(t, err, text)
-		require.Equal(t, "2040-01-01T09:00:00Z", at.AsTime().Format("2006-01-02T15:04:05Z07:00"), text)
-	}
-	for _, text := range []string{"2040-01-01 09:00", "2040-01-01 09:00:00", "2040-01-01T09:00"} {
-		_, err := input.ParseTimeOption(c, "at", text, "")
-		require.ErrorContains(t, err, "an offset as in 2040-01-01T09:00", text)
-		at, err := input.ParseTimeOption(c, "at", text, "Europe/Berlin")
-		require.NoError(t, err, text)
-		require.Equal(t, 8, at.AsTime().Hour(), text)
 	}
 }
 

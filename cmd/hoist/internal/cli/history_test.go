@@ -4,12 +4,10 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 )
 
 // runAndGetRevision runs a write and returns its revision.
@@ -150,21 +148,4 @@ func TestEnvRevert_DryRunAndApproverSeeWarnings(t *testing.T) {
 	require.Contains(t, got.Stderr, "may only see the diff")
 	require.Contains(t, mustRun(t, append(revert, "--dry-run", "-o", "json")...), "flag killed is not reverted")
 	require.Equal(t, failure.ExitDenied, runHoist(t, append(revert, "--yes")...).Code)
-}
-
-func TestParsePastTime_AcceptsTimesAndDurations(t *testing.T) {
-	now := time.Date(2026, 11, 21, 23, 30, 0, 0, time.FixedZone("", -5*3600))
-	for text, want := range map[string]string{
-		"14:00": "2026-11-21T19:00:00Z", "9:05:30": "2026-11-21T14:05:30Z", "02:00Z": "2026-11-22T02:00:00Z",
-		"03:00:00+01:00": "2026-11-22T02:00:00Z",
-		"2026-11-20":     "2026-11-20T05:00:00Z", "2026-11-20 14:00": "2026-11-20T19:00:00Z",
-		"2026-11-20 14:00:01+02:00": "2026-11-20T12:00:01Z",
-		"2026-11-20T14:00:01.25Z":   "2026-11-20T14:00:01.25Z", "1d": "2026-11-21T04:30:00Z", "25:00": "", "noon": "", "": "",
-	} {
-		got, ok := input.ParsePastTime(text, now)
-		require.Equal(t, want != "", ok, text)
-		if ok {
-			require.Equal(t, want, got.UTC().Format(time.RFC3339Nano), text)
-		}
-	}
 }

@@ -90,7 +90,7 @@ func TestExamplePipeline_FailsWithUnhealthyCanary_Long(t *testing.T) {
 	}
 }
 
-// The plan and the budget in --help are valid as printed.
+// The plan and the budget in the help are valid as printed.
 func TestHelp_ExamplePlanAndBudgetAreValid(t *testing.T) {
 	indented := func(help, from string) []byte {
 		var out []string
@@ -102,8 +102,8 @@ func TestHelp_ExamplePlanAndBudgetAreValid(t *testing.T) {
 		}
 		return []byte(strings.Join(out, ""))
 	}
-	_, err := rollout.ParsePlan(indented(mustRun(t, "rollout", "start", "--help"), "  kind: RolloutPlan"))
+	_, err := rollout.ParsePlan(indented(mustRun(t, "help", "rollout", "start"), "  kind: RolloutPlan"))
 	require.NoError(t, err)
-	_, err = rollout.ParseBudget(indented(mustRun(t, "env", "budget", "--help"), "  objective:"))
+	_, err = rollout.ParseBudget(indented(mustRun(t, "help", "env", "budget"), "  objective:"))
 	require.NoError(t, err)
 }

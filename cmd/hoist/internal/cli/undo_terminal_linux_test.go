@@ -64,3 +64,13 @@ func TestFlagUndo_AsksAtTerminalAndNamesTheRestore(t *testing.T) {
 		require.Contains(t, served(), `"on"`)
 	}
 }
+
+func TestFlagTarget_AsksAtTerminalBeforePastEndDate(t *testing.T) {
+	startDevServer(t)
+	mustRun(t, "flag", "create", "reports", "--enabled", "--default", "off")
+	mustRun(t, "flag", "target", "reports", "on", "acme")
+	for _, step := range [][2]string{{"n", "true"}, {"y", "false"}} {
+		require.Contains(t, replyOnTerminal(t, step[0], "flag", "target", "reports", "on", "acme", "--until", "2020-01-15"), "has passed")
+		require.Contains(t, mustRun(t, "eval", "reports", "--user", "acme"), step[1])
+	}
+}

@@ -51,16 +51,7 @@ func Group(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return cmd.Help()
 	}
-	message := fmt.Sprintf("unknown command %q for %q", args[0], cmd.CommandPath())
-	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
-		begins := func(name string) bool { return args[0] != "" && name[0] == args[0][0] } // typos rarely affect the first letter
-		return &failure.Error{
-			Code:    failure.ExitUsage,
-			Message: message,
-			Try:     cmd.CommandPath() + " " + near[max(0, slices.IndexFunc(near, begins))],
-		}
-	}
-	return &failure.Error{Code: failure.ExitUsage, Message: message, Try: cmd.CommandPath() + " --help"}
+	return UnknownCommand(cmd, args)
 }
 
 // Noun returns a command that only groups subcommands.
@@ -102,7 +93,7 @@ func (a *App) Remote(c *cobra.Command) *cobra.Command {
 		"tenant; only for tokens created with --everywhere (HOIST_TENANT; default: the tenant of the token)")
 	f.StringVar(&a.Target.Token, "token", "", "authentication token (HOIST_TOKEN)")
 	remote.TrustFlags(f, &a.Target.Trust)
-	f.StringVar(&a.Target.Context, "context", "", "context in ~/.config/hoist/config.yaml that provides these options")
+	f.StringVar(&a.Target.Context, "context", "", "saved connection options to use; see hoist context")
 	input.DurationFlag(f, &a.Timeout, "timeout", time.Millisecond, 10*time.Second, "timeout of a request")
 	return c
 }
@@ -131,7 +122,7 @@ func SubjectOf(c *cobra.Command) (names, options []string) {
 	return names, options
 }
 
-// OldName keeps an option working under a former name, which the help does not show.
+// OldName makes an option also work under a former or a commonly guessed name, which the help does not show.
 func OldName(f *pflag.FlagSet, name, old string) {
 	inner := f.GetNormalizeFunc()
 	f.SetNormalizeFunc(func(f *pflag.FlagSet, given string) pflag.NormalizedName {

@@ -126,7 +126,7 @@ func (a *App) awaitEarlierGuards(ctx context.Context, n *remote.Node, w *Writing
 			return &failure.Error{
 				Code:    failure.ExitPaused,
 				Message: fmt.Sprintf("the write that failed guard %s is served again, and is unverified: %s", id, g.GetReason()),
-				Try:     "hoist guard accept " + id + a.Target.Options + "  # to keep it",
+				Try:     failure.Step("hoist guard accept "+id+a.Target.Options, "to keep it"),
 			}
 		}
 		if err := a.GuardResult(g); err != nil {
@@ -201,13 +201,13 @@ func (a *App) GuardResult(g *hoistv1.Guard) error {
 		a.Notef("%s was %s", name, g.GetReason())
 		return nil
 	case status == model.GuardNotMeasured:
-		a.Notef("%s: not measured: %s\nnext: %s", name, g.GetReason(), a.GuardNextStep(g))
+		a.Notef("%s: not measured: %s\n next: %s", name, g.GetReason(), output.Lines(a.GuardNextStep(g)))
 		return nil
 	case status == model.GuardRunning:
 		show += " --wait"
 		return fail(failure.ExitTimeout, " is still running after the timeout")
 	case status == model.GuardReverted:
-		show += "  # if the write was at fault and came from flag files, also revert its commit"
+		show = failure.Step(show, "if the write was at fault and came from flag files, also revert its commit")
 		return fail(failure.ExitRolledBack, " reverted the write at revision %d: %s", g.GetEndRevision(), g.GetReason())
 	case status == model.GuardConflict:
 		return fail(failure.ExitConflict, " could not revert the write, which is failing and still live: %s; %s",
@@ -226,9 +226,9 @@ func (a *App) GuardResult(g *hoistv1.Guard) error {
 func (a *App) GuardNextStep(g *hoistv1.Guard) string {
 	switch {
 	case g.GetNextCommand() != "":
-		return g.GetNextCommand() + a.Target.Options + "  # " + g.GetNextPurpose()
+		return failure.Step(g.GetNextCommand()+a.Target.Options, g.GetNextPurpose())
 	case g.GetOutcome() == "" && g.GetUnverified(): // a server of an earlier release
-		return "hoist guard measure " + g.GetId() + " --wait" + a.Target.Options + "  # to measure the write again"
+		return failure.Step("hoist guard measure "+g.GetId()+" --wait"+a.Target.Options, "to measure the write again")
 	}
 	return ""
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"strconv"
 	"time"
 
@@ -45,13 +46,13 @@ const HistoryPointHelp = "a time such as 14:00 or 2026-11-21T14:00:00Z, a durati
 const TimeSyntaxHint = "a number is a revision, so write a time as 14:00, or a duration ago as 2h"
 
 // ParseHistoryPoint reads a bare integer as a revision, and anything else as a time.
-func ParseHistoryPoint(cmd *cobra.Command, option, text string) (HistoryPoint, error) {
+func (a *App) ParseHistoryPoint(cmd *cobra.Command, option, text string) (HistoryPoint, error) {
 	revision, err := strconv.ParseUint(text, 0, 64)
 	if err == nil && revision > 0 {
 		return HistoryPoint{Revision: revision}, nil
 	}
-	if at, ok := input.ParsePastTime(text, time.Now()); ok && err != nil {
-		return HistoryPoint{Time: at}, nil
+	if at, timeErr := a.ReadTime(cmd, option, text, input.PastTime); err != nil && !errors.Is(timeErr, input.ErrTimeSyntax) {
+		return HistoryPoint{Time: at}, timeErr
 	}
 	return HistoryPoint{}, failure.Usage(cmd, "invalid --%s %q: expected %s", option, text, HistoryPointHelp)
 }

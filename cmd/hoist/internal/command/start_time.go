@@ -1,10 +1,11 @@
 package command
 
 import (
-	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 )
 
 // startTime is the value of --start-at, as WriteOptions.start_at expects it.
@@ -13,24 +14,25 @@ type startTime string
 const noStartTime = "none"
 
 func (s *startTime) addFlag(c *cobra.Command) {
-	c.Flags().Var(s, "start-at", "apply the write at this time, such as 2030-12-01T06:00+01:00; none removes the time of a request")
+	c.Flags().Var(s, "start-at", "apply the write at this time, such as 2030-12-01T06:00+01:00 or +2h; none removes the time of a request")
+	AddTimezoneOption(c)
 }
 
 func (s *startTime) isSet() bool { return *s != "" && *s != noStartTime }
 
-// Set implements pflag.Value. It requires a UTC offset instead of assuming the time zone of this machine.
+// Set implements pflag.Value. It keeps the text for resolve.
 func (s *startTime) Set(text string) error {
-	if text == noStartTime {
-		*s = noStartTime
+	*s = startTime(text)
+	return nil
+}
+
+func (s *startTime) resolve(a *App, cmd *cobra.Command, option string) error {
+	if *s == noStartTime {
 		return nil
 	}
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00"} {
-		if at, err := time.Parse(layout, text); err == nil {
-			*s = startTime(at.Format(time.RFC3339Nano))
-			return nil
-		}
-	}
-	return errors.New("expected a time with a UTC offset, such as 2030-12-01T06:00Z or 2030-12-01T06:00+01:00, or none")
+	at, err := a.ReadTime(cmd, option, string(*s), input.StartTime)
+	*s = startTime(at.Format(time.RFC3339Nano))
+	return err
 }
 
 // String implements pflag.Value.

@@ -137,7 +137,7 @@ func (w *Writing) rejectWaitForScheduledWrite(cmd *cobra.Command, _ []string) er
 	return nil
 }
 
-// StartOption returns --start-at as it was given, with a leading space, or "".
+// StartOption returns --start-at with its resolved time, with a leading space, or "".
 func (w *Writing) StartOption() string {
 	if w.startAt == "" {
 		return ""

@@ -134,7 +134,7 @@ func showResult(a *command.App, r result) error {
 		}
 	} else {
 		a.Print("\nevaluations   %d, failed %d\nwrites        %d acknowledged, %d lost, %d unknown\n"+
-			"backward      %d\nleader kills  %d\n",
+			"backward      %d reads went back in time\nleader kills  %d\n",
 			r.Evaluations, r.FailedEvaluations, r.AcknowledgedWrites, r.LostWrites, r.UnknownWrites, r.BackwardReads, r.LeaderKills)
 		if r.LeaderKills > 0 {
 			a.Print("failover      p50 %.0f ms, p99 %.0f ms\n", r.FailoverMs.P50, r.FailoverMs.P99)

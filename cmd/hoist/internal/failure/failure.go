@@ -20,7 +20,6 @@ import (
 
 	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
-	"github.com/hoistflags/hoist/internal/format/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -66,6 +65,14 @@ func New(try, format string, args ...any) error {
 	return &Error{Code: ExitFailed, Message: output.Sprintf(format, args...), Try: try}
 }
 
+// Step returns a hint with a command and its purpose. The command has a line of its own, so that it can be pasted into any shell.
+func Step(command, purpose string) string {
+	return output.Escaped(command, "") + StepBreak + output.Escaped(purpose, "")
+}
+
+// StepBreak starts another line of a hint.
+const StepBreak = "\n       "
+
 // DidYouMean returns the end of a message that suggests a name, or "" if the name is empty.
 func DidYouMean(name string) string {
 	if name == "" {
@@ -101,15 +108,7 @@ func From(err error) *Error {
 // fromServer maps the server's error code if it is known, and the Connect code otherwise.
 func fromServer(err *connect.Error) *Error {
 	info := client.Info(err)
-	f := &Error{Code: ExitFailed, Message: output.Escaped(strings.Replace(err.Message(), phrase.RepeatWithRequestID, "", 1), "")}
-	for _, p := range info.GetProblems() {
-		if line := output.Problem(p.GetField(), p.GetMessage()); err.Message() == p.GetField()+": "+p.GetMessage() {
-			f.Message = line // do not repeat the message
-		} else {
-			f.Message += "\n  " + line
-		}
-	}
-	f.Message = output.WithLocalTimes(f.Message, info.GetDetail().GetTimes())
+	f := &Error{Code: ExitFailed, Message: serverMessage(err.Message(), info)}
 	if known, ok := advice[info.GetCode()]; ok {
 		f.Code, f.Try = known.code, known.try
 	} else {
@@ -148,20 +147,17 @@ var advice = map[string]struct {
 	code int
 	try  string
 }{
-	"NO_QUORUM":       {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
-	"NOT_LEADER":      {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
-	"READ_ONLY_DISK":  {ExitUnavailable, "free space on the leader's disk (hoist cluster status shows all disks); no restart is needed"},
-	"NOT_READY":       {ExitUnavailable, ""},
-	"UNKNOWN_OUTCOME": {ExitFailed, checkOutcome},
-	"BEHIND":          {ExitTimeout, "the same command again in a moment, or another server with --addr"},
-	"CONFLICT":        {ExitConflict, ""},
-	"ILLEGAL":         {ExitConflict, ""},
-	"FROZEN":          {ExitConflict, "hoist env budget shows who froze it and until when; aborts and kills still work"},
-	"EXISTS":          {ExitConflict, "set instead of create, or another key"},
-	"ENV_PROTECTED": {
-		ExitConflict,
-		"the same command with --change TITLE, or hoist promotion create; in an emergency, an operator can disable a flag with --comment REASON; see hoist env policy",
-	},
+	"NO_QUORUM":          {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
+	"NOT_LEADER":         {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
+	"READ_ONLY_DISK":     {ExitUnavailable, "free space on the leader's disk (hoist cluster status shows all disks); no restart is needed"},
+	"NOT_READY":          {ExitUnavailable, ""},
+	"UNKNOWN_OUTCOME":    {ExitFailed, checkOutcome},
+	"BEHIND":             {ExitTimeout, "the same command again in a moment, or another server with --addr"},
+	"CONFLICT":           {ExitConflict, ""},
+	"ILLEGAL":            {ExitConflict, ""},
+	"FROZEN":             {ExitConflict, "hoist env budget shows who froze it and until when; aborts and kills still work"},
+	"EXISTS":             {ExitConflict, "set instead of create, or another key"},
+	"ENV_PROTECTED":      {ExitConflict, "the same command with --change TITLE"},
 	"RES_STATE":          {ExitConflict, ""},
 	"PROM_STALE":         {ExitConflict, "hoist promotion validate ID, then have it approved again"},
 	"PROM_DRIFT":         {ExitConflict, "hoist promotion drift ID shows the edits; rollback --force discards them"},
@@ -182,10 +178,6 @@ func (e *Error) applyConnectCode(err *connect.Error) {
 		e.Code, e.Try = ExitDenied, PermissionHint
 	case connect.CodeAborted, connect.CodeAlreadyExists, connect.CodeFailedPrecondition:
 		e.Code, e.Try = ExitConflict, "check the current state, then repeat the command"
-	case connect.CodeInvalidArgument:
-		if len(client.Info(err).GetProblems()) > 0 {
-			e.Try = "correct the fields named above"
-		}
 	case connect.CodeDeadlineExceeded:
 		e.Code, e.Try = ExitTimeout, "a longer --timeout, or hoist health"
 	case connect.CodeUnavailable:

@@ -1,73 +1,130 @@
 package input
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/types/known/timestamppb"
-
-	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/fsm/zone"
 	"github.com/hoistflags/hoist/internal/replay/duration"
-	"github.com/hoistflags/hoist/rollout"
+	"github.com/hoistflags/hoist/internal/schedules/calendar"
 )
 
-// ParseTimeOption parses a time with a UTC offset, or a local time in the given zone. It rejects a local time without a zone instead of
-// assuming the zone of this machine.
-func ParseTimeOption(cmd *cobra.Command, option, text, zone string) (*timestamppb.Timestamp, error) {
+// TimeUse is what an option does with a time. It decides the meaning of a duration and of a date.
+type TimeUse int
+
+const (
+	StartTime TimeUse = iota // a duration counts from now, and a date means the start of that day
+	EndTime                  // a duration counts from now, and a date means the end of that day
+	PastTime                 // a duration counts back from now, even with a plus sign, and a date means the start of that day
+)
+
+// The errors of ParseTime that callers distinguish.
+var (
+	ErrTimeSyntax = errors.New(`expected a date such as 2030-12-24, a time such as "2030-12-24 18:00", or a duration such as 2h or 14d`)
+	ErrNoTimeZone = errors.New("it has no time zone")
+)
+
+var (
+	// clockPattern splits a time into its date, its time of day, its UTC offset and the name of its zone.
+	clockPattern = regexp.MustCompile(`(?i)^(?:(.*?)(?:T|,? +))??(\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?)` +
+		` *(Z|UTC|GMT|[+-] *\d\d(?::?\d\d)?)?(?:[ \[]+([a-z][\w/+-]*)\]?)?$`)
+	// dateLayouts are the formats in which hoist prints a date.
+	dateLayouts  = []string{time.DateOnly, "2 January 2006", "2 Jan 2006", "Mon 2 Jan 2006", "2 January", "Mon 2 Jan"}
+	relativeDays = map[string]int{"yesterday": -1, "": 0, "today": 0, "tomorrow": 1}
+)
+
+// ParseTime reads the value of any option that takes a time. location applies if the text names no zone. If location is nil, such a text
+// is rejected with ErrNoTimeZone, except that a PastTime in ISO 8601 is in the zone of now.
+func ParseTime(text string, use TimeUse, now time.Time, location *time.Location) (time.Time, error) {
+	text = Trim(text)
 	if text == "" {
-		return nil, nil
+		return time.Time{}, ErrTimeSyntax
 	}
-	written := normalizeTime(text)
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00"} {
-		if at, err := time.Parse(layout, written); err == nil {
-			return timestamppb.New(at), nil
+	if length, err := duration.Parse(text); err == nil {
+		if use == PastTime {
+			return now.Add(-length), nil
 		}
+		if length < time.Second {
+			return time.Time{}, errors.New("expected a duration of at least 1s")
+		}
+		return now.Add(length).Round(time.Second), nil
 	}
-	for _, layout := range []string{"2006-01-02T15:04:05", "2006-01-02T15:04"} {
-		shown, err := time.Parse(layout, written)
+	date, clock := text, ""
+	if m := clockPattern.FindStringSubmatch(text); m != nil {
+		named, err := parseZone(m[3], m[4])
 		if err != nil {
-			continue
+			return time.Time{}, err
 		}
-		if zone == "" {
-			return nil, failure.Usage(cmd, "--%s %s has no time zone: add --timezone, or an offset as in %sZ", option, text, written)
-		}
-		at, err := rollout.Local(shown, zone)
-		if err != nil {
-			return nil, failure.Usage(cmd, "--timezone: %v", err)
-		}
-		return timestamppb.New(at), nil
+		date, clock, location = m[1], m[2], cmp.Or(named, location)
 	}
-	return nil, failure.Usage(cmd, "invalid --%s %q: expected a time such as 2030-12-24T18:00:00Z or 2030-12-24T18:00", option, text)
+	if _, isISO := parseLayouts(date, time.DateOnly); location == nil && use == PastTime && (isISO || date == "") {
+		location = now.Location()
+	}
+	day, hasYear, isDate := parseDate(date, now.In(cmp.Or(location, time.UTC)))
+	hour, isClock := parseLayouts(cmp.Or(clock, "00:00"), "15:04:05", "15:04")
+	switch {
+	case !isDate || !isClock:
+		return time.Time{}, ErrTimeSyntax
+	case location == nil:
+		return time.Time{}, ErrNoTimeZone
+	case use == EndTime && clock == "":
+		day = day.AddDate(0, 0, 1)
+	}
+	wallClockIn := func(l *time.Location) time.Time {
+		return time.Date(day.Year(), day.Month(), day.Day(), hour.Hour(), hour.Minute(), hour.Second(), hour.Nanosecond(), l)
+	}
+	if use == PastTime {
+		return wallClockIn(location), nil
+	}
+	// A change of daylight saving time is resolved as for the occurrences of a cron expression.
+	at := calendar.Resolve(wallClockIn(time.UTC).Truncate(time.Second), location).Add(time.Duration(hour.Nanosecond())).In(location)
+	if !hasYear && at.Before(now) {
+		return time.Time{}, fmt.Errorf("%s has passed; write the whole date", at.Format("2006-01-02 15:04Z07:00"))
+	}
+	return at, nil
 }
 
-// ParsePastTime parses a date and time, a time of day, or a duration before now. Without a UTC offset, the time is in the zone of now.
-func ParsePastTime(text string, now time.Time) (time.Time, bool) {
-	if ago, err := duration.Parse(text); err == nil {
-		return now.Add(-ago), true
+// parseZone returns the zone with a UTC offset, or else the zone with an IANA name. It returns nil if both are empty.
+func parseZone(offset, name string) (location *time.Location, err error) {
+	if name != "" {
+		location, err = zone.Load(name)
+		if err != nil || offset == "" && !strings.Contains(name, "/") { // abbreviations are ambiguous
+			return nil, errors.New("expected a 24-hour time, and a zone such as UTC, +01:00 or Europe/Berlin")
+		}
 	}
-	for _, clock := range []string{"15:04:05Z07:00", "15:04Z07:00", "15:04:05", "15:04"} {
-		if at, err := time.ParseInLocation("2006-01-02T"+clock, normalizeTime(text), now.Location()); err == nil {
+	if offset == "" {
+		return location, nil
+	}
+	offset = strings.NewReplacer("UTC", "Z", "GMT", "Z", " ", "").Replace(strings.ToUpper(offset))
+	at, ok := parseLayouts(offset, "Z07:00", "Z0700", "Z07")
+	if !ok {
+		return nil, ErrTimeSyntax
+	}
+	return at.Location(), nil
+}
+
+// parseDate returns the midnight of a date in UTC. The parts that the text omits are those of today.
+func parseDate(text string, today time.Time) (day time.Time, hasYear, ok bool) {
+	if days, isRelative := relativeDays[strings.ToLower(text)]; isRelative {
+		return time.Date(today.Year(), today.Month(), today.Day()+days, 0, 0, 0, 0, time.UTC), false, true
+	}
+	day, ok = parseLayouts(text, dateLayouts...)
+	if day.Year() != 0 {
+		return day, true, ok
+	}
+	thisYear := day.AddDate(today.Year(), 0, 0)
+	return thisYear, false, thisYear.Day() == day.Day() // this year may lack 29 February
+}
+
+func parseLayouts(text string, layouts ...string) (time.Time, bool) {
+	for _, layout := range layouts {
+		if at, err := time.ParseInLocation(layout, text, time.UTC); err == nil {
 			return at, true
 		}
-		if at, err := time.ParseInLocation(clock, normalizeTime(text), time.UTC); err == nil {
-			today := now
-			if strings.HasSuffix(clock, "Z07:00") {
-				today = now.In(at.Location())
-			}
-			return time.Date(today.Year(), today.Month(), today.Day(), at.Hour(), at.Minute(),
-				at.Second(), at.Nanosecond(), today.Location()), true
-		}
 	}
-	at, err := time.ParseInLocation(time.DateOnly, normalizeTime(text), now.Location())
-	return at, err == nil
-}
-
-// normalizeTime converts a time such as 2030-12-24 18:00 +01:00 to RFC 3339 syntax.
-func normalizeTime(text string) string {
-	day, clock, ok := strings.Cut(strings.ToUpper(strings.TrimSpace(text)), " ")
-	if !ok {
-		return day
-	}
-	return day + "T" + strings.ReplaceAll(clock, " ", "")
+	return time.Time{}, false
 }

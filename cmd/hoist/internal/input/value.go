@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protojson"
@@ -51,12 +50,16 @@ func ParseTypedValue(flagType, text string) (*structpb.Value, error) {
 }
 
 // ParseWeights parses on=10%,off=90%, or fractions such as on=0.1, into thousandths of a percent: 10% is 10,000.
-func ParseWeights(text string) ([]*hoistv1.Weight, error) {
+// Numbers that add up to 100 need no percent sign. If variants has exactly two keys, and the text gives a percentage to one of them, the
+// other gets the rest.
+func ParseWeights(text string, variants ...string) ([]*hoistv1.Weight, error) {
+	allPercentages := !strings.Contains(text, "%") && addsUpTo100(text)
 	var weights []*hoistv1.Weight
 	for part := range strings.SplitSeq(text, ",") {
 		variant, share, ok := strings.Cut(strings.TrimSpace(part), "=")
 		number, percent := strings.CutSuffix(share, "%")
-		value, err := strconv.ParseFloat(number, 64)
+		percent = percent || allPercentages
+		value, err := ParsePercent(share)
 		if !ok || err != nil || value < 0 {
 			return nil, fmt.Errorf("invalid weight %q: expected VARIANT=PERCENT%%", part)
 		}
@@ -75,5 +78,19 @@ func ParseWeights(text string) ([]*hoistv1.Weight, error) {
 		}
 		weights = append(weights, &hoistv1.Weight{Variant: variant, Weight: int32(math.Round(units))})
 	}
+	named, rest := slices.Index(variants, weights[0].GetVariant()), 100_000-weights[0].GetWeight()
+	if len(weights) == 1 && len(variants) == 2 && named >= 0 && rest > 0 && strings.Contains(text, "%") {
+		weights = append(weights, &hoistv1.Weight{Variant: variants[1-named], Weight: rest})
+	}
 	return weights, nil
+}
+
+func addsUpTo100(weights string) bool {
+	sum := 0.0
+	for part := range strings.SplitSeq(weights, ",") {
+		_, number, _ := strings.Cut(part, "=")
+		value, _ := ParsePercent(number) // ParseWeights reports the error
+		sum += value
+	}
+	return math.Abs(sum-100) < 1e-6
 }

@@ -31,7 +31,12 @@ func TestHelp_EveryCommandHasSummaryAndExample(t *testing.T) {
 }
 
 func TestHelp_GroupsCommandsByTask(t *testing.T) {
-	help := mustRun(t, "--help")
+	overview := mustRun(t, "--help")
+	require.Less(t, strings.Count(overview, "\n"), 36)
+	for _, common := range commonCommands {
+		require.Contains(t, mustRun(t, strings.Fields(common[0]+" --help")...), "Usage:\n  hoist "+common[0])
+	}
+	help := mustRun(t, "help")
 	require.NotContains(t, help, "Additional Commands")
 	require.Regexp(t, `Release safely:\n(  .*\n)*  rollout `, help)
 	for _, hint := range []string{"hoist token create --kind trigger", "hoist flag schedule", "hoist flag create --kind config"} {
@@ -130,7 +135,7 @@ func TestUsageErrors_SuggestNextStep(t *testing.T) {
 	mustFail(t, failure.ExitUsage, "try: hoist flag", "frag")
 	mustFail(t, failure.ExitUsage, "KEY is missing", "flag", "get")
 	mustFail(t, failure.ExitUsage, "unexpected argument", "flag", "get", "a", "b")
-	mustFail(t, failure.ExitUsage, "unknown flag", "flag", "get", "a", "--nope")
+	mustFail(t, failure.ExitUsage, "unknown option --nope", "flag", "get", "a", "--nope")
 	mustFail(t, failure.ExitUsage, "--threshold much: expected a number such as 0.5",
 		"metric", "put", "a", "--event", "b", "--threshold", "much")
 	mustFail(t, failure.ExitUsage, "--margin 1x: expected a percentage such as 2.5", "metric", "put", "a", "--event", "b", "--margin", "1x")
@@ -143,10 +148,9 @@ func TestUsageErrors_SuggestNextStep(t *testing.T) {
 
 func TestHelp_ListsOwnOptionsFirst(t *testing.T) {
 	help := mustRun(t, "flag", "set", "--help")
-	require.Regexp(t, `(?s)\nOptions:\n.*--split .*\nWrite options:\n +--dry-run .*--wait-for [^\n]*\n\nConnection options: [^\n]*\n$`,
-		help)
+	require.Regexp(t, `(?s)^[^\n]*\n\nExamples:.*\nOptions:\n.*--split .*\nWrite options: --dry-run[^\n]*\nConnection options: `, help)
 	require.NotContains(t, help, "--ca-file")
-	require.Contains(t, mustRun(t, "--help"), "--ca-file")
+	require.Regexp(t, `(?s)With -f the file.*--wait-for .*--ca-file`, mustRun(t, "help", "flag", "set"))
 }
 
 func TestReflow_WrapsOnlyProse(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -25,10 +26,14 @@ func nextCommand(a *command.App, c *cobra.Command, args []string, info *hoistv1.
 		if environment := detail.GetEnvironment(); environment != "" {
 			line += " -e " + output.ShellWord(environment)
 		}
-		return output.Escaped(line+a.Target.Options, "") + "\n       " + output.Escaped(detail.GetRemedy(), "")
+		return failure.Step(line+a.Target.Options, detail.GetRemedy())
 	case info.GetHint() != "":
 	case kind == model.KindProtected && change != nil && !change.Changed && c.Flags().ArgsLenAtDash() < 0:
-		return commandLine(args) + " --change TITLE"
+		hint := commandLine(args) + " --change TITLE"
+		if c.CommandPath() == "hoist flag disable" {
+			hint += "\n   or: hoist flag kill " + output.ShellWord(c.Flags().Arg(0)) + a.ScopedOptions()
+		}
+		return hint
 	case kind == model.KindStale && isAboutPromotion:
 		return "hoist promotion validate " + output.ShellWord(c.Flags().Arg(0)) + a.Target.Options
 	case kind == model.KindDrift && isAboutPromotion:

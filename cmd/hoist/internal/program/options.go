@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -93,8 +92,7 @@ func describeFlagError(err error) string {
 		return err.Error()
 	}
 	option, value := bad.GetFlag(), bad.GetValue()
-	fromStrconv := errors.As(err, new(*strconv.NumError))
-	if want := expectedValues[option.Value.Type()]; want != "" && fromStrconv {
+	if want := expectedValues[option.Value.Type()]; want != "" {
 		return fmt.Sprintf("--%s %s: expected %s", option.Name, value, want)
 	}
 	return fmt.Sprintf("--%s %s: %s", option.Name, value, bad.Unwrap())

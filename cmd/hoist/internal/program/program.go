@@ -45,6 +45,7 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 	if slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd) {
 		addCompletion(a, root)
 	}
+	args = expandShortcut(args)
 	root.SetArgs(args)
 	if found, _, err := root.Find(args); err == nil && found.HasSubCommands() && slices.Contains(args, "--help") {
 		found.FParseErrWhitelist.UnknownFlags = true // options such as --addr belong to its subcommands
@@ -55,6 +56,13 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 		return failure.ExitDone
 	}
 	f, code := failure.From(err), failure.DetailCode(err)
+	if code == "NOT_FOUND" && command.CommandPath() == "hoist rollout start" { // it looks up no rollout
+		code = phrase.CodeUnknownFlag
+	}
+	f.Message = withOptionNames(command, f.Message, client.Info(err))
+	if problems := client.Info(err).GetProblems(); len(problems) == 1 && problems[0].GetField() == "/id" && f.Try == "" {
+		f.Try = notFoundHint(a, command, code)
+	}
 	if f.Code == failure.ExitNotFound {
 		f.Try = cmp.Or(f.Try, notFoundHint(a, command, code))
 		if _, local := errors.AsType[*failure.Error](err); !local {
@@ -126,27 +134,28 @@ func newRootCommand(a *command.App) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "hoist",
 		Short: "Feature flags and progressive delivery in one binary, with embedded Raft",
-		Long: `hoist stores feature flags in a replicated log, serves evaluations from memory on every server, and streams every change.
+		Long: `hoist serves feature flags and rolls them out safely. Commands use the server at 127.0.0.1:7700 and the environment dev, unless
+--addr and -e, HOIST_ADDR and HOIST_ENV, or "hoist context set" specify others.
 
-Try it with "hoist dev", watch a cluster survive leader failures with "hoist demo --chaos", and run it in production with "hoist server". The other
-commands connect to a running server: 127.0.0.1:7700, unless --addr, HOIST_ADDR or ~/.config/hoist/config.yaml specifies another.
+Try it with "hoist dev", watch a cluster survive leader failures with "hoist demo --chaos", and run it in production with "hoist server".
 
 Three features have no top-level command:
   triggers    kill a flag from an alert: hoist token create --kind trigger
   schedules   change a flag at given times: hoist flag schedule
   configs     one value for all users: hoist flag create --kind config ("hoist config" checks server settings)`,
-		Example: `  hoist dev examples/shop
-  hoist eval new-checkout -c targetingKey=user-1 --explain
+		Example: `  hoist flag create new-checkout --split on=10% --enabled
+  hoist eval new-checkout --user alice --explain
   hoist flag kill new-checkout --reason "payment errors"`,
-		SilenceErrors: true,
-		SilenceUsage:  true,
-		Args:          cobra.ArbitraryArgs,
-		RunE:          command.Group,
+		PersistentPreRunE: a.ResolveTimes,
+		SilenceErrors:     true,
+		SilenceUsage:      true,
+		Args:              cobra.ArbitraryArgs,
+		RunE:              command.Group,
 	}
 	root.SuggestionsMinimumDistance = 2
 	root.SetOut(a.Stdout) // cobra's completion command captures the output when it is created
 	root.SetErr(a.Stderr)
-	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return failure.Usage(cmd, "%s", describeFlagError(err)) })
+	root.SetFlagErrorFunc(optionError)
 	group := func(id, title string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: id, Title: title})
 		for _, c := range commands {
@@ -163,13 +172,16 @@ Three features have no top-level command:
 	group("experiment", "Experiment:", experimentcmd.Experiment(a), experimentcmd.Metric(a))
 	group("govern", "Review and track changes:", changecmd.Promotion(a), changecmd.Change(a),
 		accesscmd.Audit(a), clustercmd.Notification(a))
-	group("access", "Manage access:", accesscmd.Token(a), accesscmd.Member(a), envcmd.Tenant(a), accesscmd.Login(a), accesscmd.Logout(a))
+	group("access", "Manage access:", accesscmd.Token(a), accesscmd.Member(a), envcmd.Tenant(a), accesscmd.Context(a),
+		accesscmd.Login(a), accesscmd.Logout(a))
 	group("operate", "Operate a cluster:", clustercmd.Cluster(a), clustercmd.Certificate(a), clustercmd.Health(a), clustercmd.Doctor(a),
 		server.Settings(a), bench.Command(a))
 	group("other", "Other commands:", versionCommand(a))
 	root.SetHelpCommandGroupID("other")
 	root.SetCompletionCommandGroupID("other")
-	root.SetHelpFunc(printHelp)
+	root.SetHelpFunc(func(c *cobra.Command, _ []string) { printHelp(c, false) })
+	root.SetHelpCommand(helpCommand())
+	addAliases(root)
 	addShortNames(a, root)
 	addOptionChecks(root)
 	addSubjectArguments(root) // wraps addOptionChecks, so that options set from arguments are checked too

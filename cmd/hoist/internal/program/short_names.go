@@ -1,4 +1,5 @@
-// This file lets commands take a rollout's flag instead of its ID, and a part of the ID of a change request or a promotion.
+// This file lets commands take a rollout's flag or a token's name instead of its ID, and a part of the ID of a change request or a
+// promotion.
 
 package program
 
@@ -40,6 +41,8 @@ func addShortNames(a *command.App, c *cobra.Command) {
 			find = findChanges
 		case "promotion":
 			find = findPromotions
+		case "token":
+			find, c.Use = findTokens, strings.Replace(c.Use, " ID", " ID|NAME", 1)
 		}
 	}
 	request := c.Flags().Lookup("edit-change")
@@ -110,6 +113,23 @@ func findRollouts(ctx context.Context, n *remote.Node, flag string) (ids []strin
 	}
 	if len(ids) == 0 {
 		return []string{list.GetRollouts()[0].GetId()}
+	}
+	return ids
+}
+
+// findTokens returns the valid tokens with a name, or none if a token has that name as its ID.
+func findTokens(ctx context.Context, n *remote.Node, name string) (ids []string) {
+	if name == "" || strings.Contains(name, "hst_") { // a pasted secret is not sent
+		return nil
+	}
+	if _, err := n.Tokens.Get(ctx, &hoistv1.GetTokenRequest{Id: name}); failure.DetailCode(err) != string(model.KindNotFound) {
+		return nil
+	}
+	list, _ := n.Tokens.List(ctx, &hoistv1.ListTokensRequest{}) // see idFinder
+	for _, token := range list.GetTokens() {
+		if token.GetName() == name {
+			ids = append(ids, token.GetId())
+		}
 	}
 	return ids
 }

@@ -4,9 +4,7 @@ package remote
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"net"
 	"net/http"
 	"os"
@@ -15,7 +13,6 @@ import (
 	"time"
 
 	"connectrpc.com/connect"
-	"go.yaml.in/yaml/v4"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/build"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
@@ -136,19 +133,9 @@ func ContextsPath(vars input.Variables) string {
 // An unknown name is an error.
 func loadContext(vars input.Variables, name string) (SavedContext, error) {
 	path := ContextsPath(vars)
-	data, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) || path == "" {
-		if name != "" {
-			return SavedContext{}, failure.New("create "+path, "context %q not found: %s does not exist", name, path)
-		}
-		return SavedContext{}, nil
-	}
+	file, _, err := ReadContexts(vars)
 	if err != nil {
-		return SavedContext{}, failure.New("", "cannot read the contexts: %v", err)
-	}
-	var file ContextsFile
-	if err := yaml.Load(data, &file, yaml.WithKnownFields()); err != nil {
-		return SavedContext{}, failure.New("correct the file", "%s: %v", path, err)
+		return SavedContext{}, err
 	}
 	name = cmp.Or(name, file.Current)
 	if name == "" {
@@ -156,7 +143,7 @@ func loadContext(vars input.Variables, name string) (SavedContext, error) {
 	}
 	saved, ok := file.Contexts[name]
 	if !ok {
-		return SavedContext{}, failure.New("one of the names under contexts: in that file", "%s has no context %q", path, name)
+		return SavedContext{}, failure.New("hoist context list", "%s has no context %q", path, name)
 	}
 	return saved, nil
 }

@@ -529,6 +529,7 @@ func Settings(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			s.warnOfLikelyMistakes(a)
 			if s.GossipKeyFile != "" {
 				if _, err := s.gossipKey(); err != nil {
 					return err
@@ -567,7 +568,8 @@ func Settings(a *command.App) *cobra.Command {
 		},
 	}
 	settingsFlags(check.Flags())
-	return command.Noun("config", "Check settings", "  hoist config check --config hoist.yaml",
+	return command.Noun("config", "Check the settings of a server; hoist context saves those of the CLI",
+		"  hoist config check --config hoist.yaml",
 		nil, a.Printing(check, "table", "json", "yaml"))
 }
 
@@ -595,4 +597,15 @@ func (s *settings) values() map[string]any {
 		all[fields.Type().Field(i).Tag.Get("koanf")] = fields.Field(i).Interface()
 	}
 	return all
+}
+
+// warnOfLikelyMistakes reports valid settings that probably do not mean what their author intended.
+func (s *settings) warnOfLikelyMistakes(a *command.App) {
+	if retention, _ := s.archiveRetention(); retention > 0 && retention.Hours() < 24 { // an invalid value is an error elsewhere
+		a.Notef("warning: archive_retention %s deletes archived audit events within a day; m means minutes, so write a year as 365d",
+			s.ArchiveRetention)
+	}
+	if strings.HasPrefix(s.DataDir, "~") || strings.Contains(s.DataDir, "$") {
+		a.Notef("warning: hoist does not expand ~ or variables in data_dir %s; write the absolute path", s.DataDir)
+	}
 }

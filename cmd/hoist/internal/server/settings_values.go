@@ -57,7 +57,11 @@ func (s *settings) archiveRetention() (time.Duration, error) {
 // parseSize parses a size in bytes, such as 64MiB, 1GiB or 4096.
 func parseSize(key, text string) (int64, error) {
 	number, unit := text, int64(1)
-	for name, bytes := range map[string]int64{"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40} {
+	for name, bytes := range map[string]int64{
+		"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40,
+		"Ki": 1 << 10, "Mi": 1 << 20, "Gi": 1 << 30, "Ti": 1 << 40,
+		"KB": 1e3, "MB": 1e6, "GB": 1e9, "TB": 1e12,
+	} {
 		if before, ok := strings.CutSuffix(text, name); ok {
 			number, unit = before, bytes
 		}

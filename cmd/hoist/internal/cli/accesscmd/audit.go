@@ -13,10 +13,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
@@ -32,10 +30,10 @@ func Audit(a *command.App) *cobra.Command {
 
 // auditOptions are the filters that list, tail and export share.
 type auditOptions struct {
-	filter             hoistv1.AuditFilter
-	flag, since, until string
-	omitSignIns        bool // unless all is set, or the filter names a verb
-	all                bool
+	filter      hoistv1.AuditFilter
+	flag        string
+	omitSignIns bool // unless all is set, or the filter names a verb
+	all         bool
 }
 
 func (o *auditOptions) addFlags(c *cobra.Command) {
@@ -46,8 +44,9 @@ func (o *auditOptions) addFlags(c *cobra.Command) {
 	f.StringVar(&o.filter.User, "user", "", "only changes by this user: ID, email or token owner")
 	f.StringVar(&o.filter.Verb, "verb", "", "only this verb, for example flag.kill")
 	f.StringVar(&o.filter.CorrelationId, "correlation", "", "only changes made with this X-Correlation-ID")
-	f.StringVar(&o.since, "since", "", "only events from this time on: 2026-11-21T09:00:00Z, or a duration ago, such as 24h or 7d")
-	f.StringVar(&o.until, "until", "", "only events before this time, in the same formats as --since")
+	f.String("since", "", "only events from this time on: a date, a time, or a duration ago, such as 24h or 7d")
+	command.AddTimezoneOption(c)
+	f.String("until", "", "only events before this time, in the same formats as --since")
 }
 
 // addSignInFlag makes a command omit the sign-ins of workloads by default, because each command of a pipeline adds one.
@@ -57,26 +56,15 @@ func (o *auditOptions) addSignInFlag(c *cobra.Command) {
 }
 
 // build converts the options to a filter. A duration such as 24h means that long ago.
-func (o *auditOptions) build(cmd *cobra.Command) (*hoistv1.AuditFilter, error) {
+func (o *auditOptions) build(a *command.App, cmd *cobra.Command) (*hoistv1.AuditFilter, error) {
 	if o.flag != "" {
 		o.filter.Target = "flag/" + o.flag
 	}
 	o.filter.OmitWorkloadSignIns = o.omitSignIns && !o.all && o.filter.GetVerb() == ""
-	for option, to := range map[string]struct {
-		text string
-		at   **timestamppb.Timestamp
-	}{"since": {o.since, &o.filter.Since}, "until": {o.until, &o.filter.Until}} {
-		if to.text == "" {
-			continue
-		}
-		at, ok := input.ParsePastTime(to.text, time.Now())
-		if !ok {
-			return nil, failure.Usage(cmd,
-				"invalid --%s %q: expected a time such as 2026-11-21T09:00:00Z or a duration such as 24h", option, to.text)
-		}
-		*to.at = timestamppb.New(at)
-	}
-	return &o.filter, nil
+	since, sinceErr := a.ReadTimestamp(cmd, "since", input.PastTime)
+	until, untilErr := a.ReadTimestamp(cmd, "until", input.PastTime)
+	o.filter.Since, o.filter.Until = since, until
+	return &o.filter, cmp.Or(sinceErr, untilErr)
 }
 
 // auditListCommand prints one page. Pages are addressed by sequence number instead of offset, so concurrent writes do not shift them.
@@ -91,7 +79,7 @@ func auditListCommand(a *command.App) *cobra.Command {
   hoist audit list --flag new-checkout --since 24h
   hoist audit list --user ada@example.com --key "query.*" -o json`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			filter, err := o.build(cmd)
+			filter, err := o.build(a, cmd)
 			if err != nil {
 				return err
 			}
@@ -120,7 +108,7 @@ func auditListCommand(a *command.App) *cobra.Command {
 				v.Names = append(v.Names, fmt.Sprint(r.GetSeq()))
 				v.Rows = append(v.Rows, []string{
 					fmt.Sprint(r.GetSeq()), output.Time(r.GetAt()), output.ActorDescription(r.GetActor()), r.GetVerb(), r.GetTarget(),
-					r.GetEnvironment(), r.GetReason(), output.Revision(r.GetRevision()), r.GetActor().GetTokenId(), r.GetCorrelationId(),
+					r.GetEnvironment(), auditReason(r), output.Revision(r.GetRevision()), r.GetActor().GetTokenId(), r.GetCorrelationId(),
 				})
 			}
 			if len(response.GetRows()) > 0 && a.Output == "table" && len(response.GetRows()) == int(limit) {
@@ -134,6 +122,15 @@ func auditListCommand(a *command.App) *cobra.Command {
 	c.Flags().Int32Var(&limit, "limit", 50, "maximum number of events, 1 to 1000")
 	c.Flags().Uint64Var(&before, "before", 0, "only events before this sequence number, to fetch the next page")
 	return a.Printing(a.Remote(c), output.ListFormats...)
+}
+
+// auditReason returns the reason of an event. For the write of a change request it adds the author and the title, because the actor is
+// the user who applied the request.
+func auditReason(event *hoistv1.AuditRow) string {
+	if event.GetOrigin() == nil {
+		return event.GetReason()
+	}
+	return strings.TrimPrefix(event.GetReason()+"; by "+output.Attribution(event), "; ")
 }
 
 // forEachAuditEvent calls each for every matching event after the given sequence number, oldest first. It returns the last sequence number
@@ -166,7 +163,7 @@ func auditTailCommand(a *command.App) *cobra.Command {
 		Use: "tail", Annotations: command.Subject("ENV", "env"), Short: "Follow the audit log, one line per event",
 		Args: command.Takes(), Example: "  hoist audit tail --verb flag.kill",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			filter, err := o.build(cmd)
+			filter, err := o.build(a, cmd)
 			if err != nil {
 				return err
 			}
@@ -251,7 +248,7 @@ func auditExportCommand(a *command.App) *cobra.Command {
 export them with --tenant '*' and a token created with --everywhere.`,
 		Example: "  hoist audit export --tenant '*' > audit.jsonl\n  hoist audit export --since 30d --env production",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			filter, err := o.build(cmd)
+			filter, err := o.build(a, cmd)
 			if err != nil {
 				return err
 			}

@@ -95,8 +95,11 @@ func fetchLoginURL(ctx context.Context, a *command.App, n *remote.Node) (string,
 	defer func() { _ = response.Body.Close() }() // the body is fully read
 	var reply struct{ Login string }
 	if err := json.NewDecoder(io.LimitReader(response.Body, 1<<16)).Decode(&reply); err != nil || reply.Login == "" {
-		return "", failure.New("a token with --token or HOIST_TOKEN; to set up sign-in, see docs/operations/sign-in.md",
-			"%s does not support sign-in: it is an edge, or has no oidc_file", n.Addr)
+		return "", failure.New(
+			"save a token with hoist context set --addr URL --token TOKEN; to set up sign-in, see docs/operations/sign-in.md",
+			"%s does not support sign-in: it is an edge, or has no oidc_file",
+			n.Addr,
+		)
 	}
 	return reply.Login, nil
 }

@@ -159,7 +159,7 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 					Code: failure.ExitUsage,
 					Message: fmt.Sprintf("invalid token kind %q: expected admin, server, client, edge, break-glass or trigger",
 						request.Kind),
-					Try: "hoist token --help describes each kind",
+					Try: "hoist help token describes each kind",
 				}
 			}
 			if err := input.CheckGroups("group", request.Groups); err != nil {
@@ -201,7 +201,8 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&request.Kind, "kind", "", "kind of token: admin, server, client, edge, break-glass or trigger")
+	f.StringVar(&request.Kind, "kind", "",
+		"admin (operators and CI; needs --role), server (backend SDKs), client (browsers and apps), edge, break-glass or trigger (alerts)")
 	f.StringVar(&request.Action, "action", "", "action of a trigger token: kill its flags, or pause or abort their rollouts")
 	f.StringSliceVar(&request.Flags, "flag", nil, "flags on which a trigger token acts, repeatable or separated by commas")
 	f.StringVar(&request.Role, "role", "", "role of an admin token: viewer, editor, approver, operator or admin")
@@ -213,7 +214,8 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 		"limit an admin, server or client token to key:PATTERN or owner:NAME, repeatable or separated by commas")
 	f.StringSliceVar(&request.Origins, "origin", nil, "origins that may use a client token, for example https://app.example.com")
 	f.Uint32Var(&request.Rate, "rate", 0, "rate limit of a server or client token, in evaluations per second on each server (0: no limit)")
-	input.DurationFlag(f, &expires, "expires", 0, 0, "lifetime of the token, for example 30d (0: until it is revoked)")
+	input.DurationFlag(f, &expires, "expires", 0, 0, "lifetime of the token, such as 30d, or its last day (0: until it is revoked)")
+	command.AcceptTime(c, "expires", input.EndTime)
 	f.BoolVar(&request.ActAs, "act-as", false, "allow the token to act for the user in X-User-ID; for gateways")
 	f.BoolVar(&request.Everywhere, "everywhere", false, "make the token valid for every tenant and for cluster commands")
 	c, w = a.Changing(c, fsm.CreateToken{})
@@ -270,7 +272,7 @@ func tokenRevokeCommand(a *command.App) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
 		Use: "revoke ID", Short: "Permanently revoke a token; its open streams end within seconds",
-		Example: `  hoist token revoke 4Jk2mPq8sTvX --reason "left the company"`, Args: command.Takes("ID"),
+		Example: `  hoist token revoke checkout-service --reason "leaked"`, Args: command.Takes("ID"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			id := tokenID(args[0])
 			return awaitOwnRevocation(ctx, a, n, w, id, func() error {

@@ -23,7 +23,8 @@ func Change(a *command.App) *cobra.Command {
 	c := command.Noun(
 		"change",
 		"Manage change requests: writes that require approval",
-		"  hoist change list --open\n  hoist change approve ID",
+		"  hoist flag enable new-checkout -e production --change \"Release the checkout\"\n"+
+			"  hoist change list --open\n  hoist change approve ID\n  hoist change apply ID",
 		[]string{"changes"},
 		changeOpenCommand(a),
 		changeEditCommand(a),
@@ -146,12 +147,27 @@ func changeListCommand(a *command.App) *cobra.Command {
 					c.GetEnvironment(), output.ActorName(c.GetAuthor()), c.GetTitle(), c.GetKind(), output.Time(c.GetCreatedAt()),
 				})
 			}
+			if output.IsTerminal(a.Stdout) { // scripts rely on the columns in a pipe
+				addStartColumn(&v, all.GetChanges())
+			}
 			return a.ShowList(v, "No change requests found.")
 		},
 	}
 	c.Flags().BoolVar(&open, "open", false, "only requests that can still be applied")
 	c.Flags().StringVar(&status, "status", "", "only requests with this status, such as PENDING or APPROVED")
 	return a.Printing(a.Scoped(c), output.ListFormats...)
+}
+
+// addStartColumn adds the start times before the titles, if any request has a start time.
+func addStartColumn(v *output.View, changes []*hoistv1.Change) {
+	if !slices.ContainsFunc(changes, func(c *hoistv1.Change) bool { return c.GetScheduledAt() != nil || c.GetStartAt() != nil }) {
+		return
+	}
+	column := slices.Index(v.Header, "TITLE")
+	v.Header = slices.Insert(v.Header, column, "START")
+	for i, c := range changes {
+		v.Rows[i] = slices.Insert(v.Rows[i], column, output.Time(cmp.Or(c.GetScheduledAt(), c.GetStartAt())))
+	}
 }
 
 // statusText returns the status of a request, and marks a scheduled request that cannot run. It is one word, so that columns stay in place.

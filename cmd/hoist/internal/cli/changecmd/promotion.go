@@ -52,13 +52,14 @@ func promotionCreateCommand(a *command.App) *cobra.Command {
 		Use:         "create --from ENV --to ENV",
 		Annotations: command.Subject("FROM", "from", "TO", "to"),
 		Short:       "Create a promotion of all flags, or of selected ones",
-		Long: `Create a draft promotion. By default it includes all flags, and archives the flags of the target that the source lacks. With --flag, --config or
+		Long: `Create a draft promotion, which copies flags to the next environment once it is validated, approved and executed. By default it includes all flags, and archives the flags of the target that the source lacks. With --flag, --config or
 --pattern it adds or updates only the selected ones. --validate also validates the promotion and shows the diff. --execute also executes it if
 the target requires no approval, and warns about edits in the target that it overwrites.
 
 The segments that the flags use are promoted too, and replace those of the target with all their members. --keep-segments leaves the
 target's segments as they are, and only creates missing ones.`,
-		Example: "  hoist promotion create --from dev --to staging --validate\n  hoist promotion create --from staging --to production --flag checkout --config query.timeout\n" +
+		Example: "  hoist promotion create --from dev --to staging --flag checkout --execute\n" +
+			"  hoist promotion create --from staging --to production --flag checkout --config query.timeout --validate\n" +
 			"  hoist promotion create --from staging --to production --pattern \"query.*\" --notes \"verified in staging\"",
 		Args: command.Takes(),
 	}

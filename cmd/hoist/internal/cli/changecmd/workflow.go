@@ -109,12 +109,11 @@ func (workflow) response(request reviewMessage, receipt *hoistv1.Receipt) interf
 // scheduleTransitionCommand returns the "schedule" subcommand of a workflow.
 func scheduleTransitionCommand(a *command.App, kind workflow, short string) *cobra.Command {
 	var w *command.Writing
-	var at, zone string
 	c := &cobra.Command{Use: "schedule ID --at TIME", Short: short, Args: command.Takes("ID"),
 		Example: "  hoist " + kind.noun +
 			" schedule 0192f000-0000-7000-8000-000000000001 --at 2030-12-01T06:00:00 --timezone Europe/Berlin"}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		when, err := input.ParseTimeOption(cmd, "at", at, zone)
+		when, err := a.ReadTimestamp(cmd, "at", input.StartTime)
 		if err != nil {
 			return err
 		}
@@ -127,17 +126,13 @@ func scheduleTransitionCommand(a *command.App, kind workflow, short string) *cob
 			action:    "schedule",
 			pastTense: "scheduled",
 			at:        when,
-			zone:      zone,
+			zone:      cmd.Flag("timezone").Value.String(),
 		})
 	}
-	addTimeFlags(c, &at, &zone)
+	c.Flags().String("at", "", "`time` such as 2030-12-01T06:00Z or +2h, or a local time with --timezone")
+	command.AddTimezoneOption(c)
 	c, w = a.ChangingAnywhere(c, fsm.TransitionChange{Move: fsm.ChangeActionSchedule})
 	return command.Required(c, "at")
-}
-
-func addTimeFlags(c *cobra.Command, at, zone *string) {
-	c.Flags().StringVar(at, "at", "", "time, such as 2030-12-01T06:00:00Z, or a local time with --timezone")
-	c.Flags().StringVar(zone, "timezone", "", "time zone of the local times, for example Europe/Berlin")
 }
 
 // timedRequest is a change request or a promotion.

@@ -53,7 +53,7 @@ func clusterStatusCommand(a *command.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if a.Output != "table" {
+		if !a.ShowsTable() {
 			return a.ShowMessage(s)
 		}
 		leader := "none: writes fail, evaluations keep working"
@@ -62,13 +62,19 @@ func clusterStatusCommand(a *command.App) *cobra.Command {
 				leader = m.GetName() + " (" + m.GetApiAddr() + ")"
 			}
 		}
-		a.Print("cluster    %s (%s)\nserver     %s, %s, hoist %s\nleader     %s\n"+
-			"term       %d\nrevision   %d of epoch %s, %s old\n",
-			s.GetClusterName(), s.GetClusterId(), s.GetNodeName(), s.GetRole(), s.GetVersion(), leader, s.GetTerm(),
-			s.GetApplied(), s.GetPosition().GetEpoch(), ageText(s.GetPosition().GetAgeMs()))
-		a.Print("quorum     %d of %d voters; %s\nhash       %s\n",
-			s.GetQuorum(), countVoters(s.GetMembers()), s.GetMargin(), s.GetDomainHash())
-		if s.GetUpgrade() != "" { // older servers do not report it
+		a.Print("cluster    %s (%s)\nserver     %s, %s, hoist %s\nleader     %s\n",
+			s.GetClusterName(), s.GetClusterId(), s.GetNodeName(), s.GetRole(), s.GetVersion(), leader)
+		if a.ShowsPages() {
+			a.Print("voters     %d; %s\n", countVoters(s.GetMembers()), s.GetMargin())
+			slices.SortStableFunc(s.Members, func(x, y *hoistv1.Member) int { return cmp.Compare(x.GetName(), y.GetName()) })
+		} else {
+			a.Print("term       %d\nrevision   %d of epoch %s, %s old\n",
+				s.GetTerm(), s.GetApplied(), s.GetPosition().GetEpoch(), ageText(s.GetPosition().GetAgeMs()))
+			a.Print("quorum     %d of %d voters; %s\nhash       %s\n",
+				s.GetQuorum(), countVoters(s.GetMembers()), s.GetMargin(), s.GetDomainHash())
+		}
+		isComplete := strings.HasPrefix(describeUpgrade(s), phrase.UpgradeComplete)
+		if s.GetUpgrade() != "" && !(isComplete && a.ShowsPages()) { // older servers do not report it
 			a.Print("upgrade    %s\n", describeUpgrade(s))
 		}
 		if s.GetWaiting() != "" {
@@ -92,7 +98,7 @@ func clusterStatusCommand(a *command.App) *cobra.Command {
 		v := membersView(s.GetMembers())
 		output.Table(a.Stdout, v.Header[:len(v.Header)-v.Wide], v.Rows)
 		return nil
-	}), "table", "json", "yaml")
+	}), "table", "wide", "json", "yaml")
 }
 
 // describeUpgrade returns the upgrade status. A server reports "complete" if it knows of no newer cluster version, which an older release

@@ -233,7 +233,7 @@ func dialLeader(ctx context.Context, a *command.App, n *remote.Node, status *hoi
 	return nil, &failure.Error{
 		Code:    failure.ExitUnavailable,
 		Message: "there is no leader, so the state cannot be replaced",
-		Try:     "hoist cluster status; after quorum loss: hoist cluster recover --help",
+		Try:     "hoist cluster status; after quorum loss: hoist help cluster recover",
 	}
 }
 

@@ -219,7 +219,7 @@ func (d *diagnosis) checkQuorum(s *hoistv1.ClusterStatusResponse) {
 	case s.GetLeader() == "":
 		d.add(
 			cluster.SeverityProblem,
-			"wait a few seconds for an election, then start any missing servers; if a majority is permanently lost: hoist cluster recover --help",
+			"wait a few seconds for an election, then start any missing servers; if a majority is permanently lost: hoist help cluster recover",
 			"there is no leader: writes fail, evaluations keep working (%s)",
 			s.GetMargin(),
 		)
@@ -255,7 +255,7 @@ func (d *diagnosis) checkMember(m *hoistv1.Member, hasLeader bool) {
 	name := cmp.Or(m.GetName(), m.GetId())
 	startOrRemove := "start it; if it never returns: hoist cluster remove " + m.GetId()
 	if !hasLeader { // a removal needs a quorum
-		startOrRemove = "start it; if a majority never returns: hoist cluster recover --help"
+		startOrRemove = "start it; if a majority never returns: hoist help cluster recover"
 	}
 	switch {
 	case m.GetRole() == "gossip-only":

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 )
@@ -45,7 +46,7 @@ With a list of addresses, it prints one line for each, and succeeds only if all 
 			}
 			report, err := awaitReady(ctx, n, path, wait)
 			if report != "" {
-				fmt.Fprintln(a.Stdout, report)
+				fmt.Fprintln(a.Stdout, readinessText(a, report, err))
 			}
 			return err
 		}),
@@ -53,6 +54,14 @@ With a list of addresses, it prints one line for each, and succeeds only if all 
 	c.Flags().BoolVar(&current, "current", false, "also require the server to be up to date with the leader")
 	c.Flags().BoolVar(&wait, "wait", false, "poll until the server is ready or --timeout expires")
 	return a.Remote(c)
+}
+
+// readinessText returns a server's report in JSON, or at a terminal one word if the server is ready.
+func readinessText(a *command.App, report string, err error) string {
+	if err == nil && output.IsTerminal(a.Stdout) {
+		return "ready"
+	}
+	return report
 }
 
 // checkEachServer checks all servers of an address list. It fails if their epochs differ, and otherwise returns the error of the first that
@@ -74,7 +83,7 @@ func checkEachServer(ctx context.Context, a *command.App, n *remote.Node, path s
 		if reports[i] == "" && errs[i] != nil {
 			reports[i] = failure.From(errs[i]).Message
 		}
-		a.Print("%s  %s\n", addr, reports[i])
+		a.Print("%s  %s\n", addr, readinessText(a, reports[i], errs[i]))
 	}
 	if mismatch != nil {
 		return mismatch

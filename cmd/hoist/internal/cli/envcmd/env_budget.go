@@ -56,7 +56,7 @@ the environment is frozen as with "hoist env freeze" until the budget recovers. 
 				budget, err := rollout.ParseBudget(manifest.Text(data))
 				if err != nil {
 					return &failure.Error{Code: failure.ExitUsage, Message: file + ": " + strings.ReplaceAll(err.Error(), "; /", "\n  /"),
-						Try: "correct the fields named above; hoist env budget --help lists all fields"}
+						Try: "hoist help env budget lists all fields"}
 				}
 				if document, err = input.CanonicalJSON(budget); err != nil {
 					return err

@@ -1,6 +1,7 @@
 package envcmd
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -34,6 +35,7 @@ measured. The freeze ends after --for or with "hoist env unfreeze". Every hold i
   hoist env freeze --whole tenant --reason "release day" --window --for 24h`,
 		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			reason = cmp.Or(reason, w.Comment)
 			if reason == "" {
 				return failure.Usage(cmd, "--reason is missing: it is shown to operators whom the freeze blocks")
 			}
@@ -70,11 +72,15 @@ measured. The freeze ends after --for or with "hoist env unfreeze". Every hold i
 			if until := response.GetFreeze().GetUntil(); until != nil {
 				description += " until " + output.Time(until)
 			}
+			if a.ShowsTable() {
+				defer a.Notef("rollouts and scheduled changes wait; edits, hoist change apply, aborts and kills still take effect")
+			}
 			return a.Report(cmd.Context(), n, w, response, description)
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason, shown to operators whom the freeze blocks")
-	input.DurationFlag(c.Flags(), &span, "for", 0, 0, "end the freeze after this duration (0: until hoist env unfreeze)")
+	input.DurationFlag(c.Flags(), &span, "for", 0, 0, "end the freeze after this duration, or at this time (0: until hoist env unfreeze)")
+	command.AcceptTime(c, "for", input.EndTime)
 	c.Flags().BoolVar(&window, "window", false, "mark the freeze as a planned window instead of an incident")
 	scope.addFlags(c)
 	c, w = a.Changing(c, fsm.Freeze{})

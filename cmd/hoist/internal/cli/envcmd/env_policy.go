@@ -118,7 +118,7 @@ A list such as --approvers replaces the stored list. To detect a concurrent save
 		"let editors and approvers kill the flags in their scope; unkill still requires the operator role")
 	f.StringSliceVar(&p.AllowFrom, "allow-from", nil, "environments whose flags may be promoted into this one")
 	f.BoolVar(&p.Protected, "protected", false, "allow flag changes only through change requests and promotions")
-	f.Float64Var(&p.MaxStep, "max-step", 0,
+	input.PercentFlag(f, &p.MaxStep, "max-step",
 		"maximum increase of a variant's weight in one change, in percent; below 100 it prevents a jump from 0 to 100")
 	f.BoolVar(&p.TemporaryOwner, "temporary-owner", false, "require an owner for temporary flags, in addition to their expiry")
 	f.StringVar(

@@ -44,12 +44,13 @@ a warning. A protected environment requires --change.`,
 	c.Flags().StringVar(&r.at, "at", "", "the point to restore: "+command.HistoryPointHelp)
 	c.Flags().BoolVar(&r.yes, "yes", false, "skip the confirmation prompt")
 	c, r.write = a.Changing(c, fsm.Batch{})
+	command.AddTimezoneOption(c)
 	return command.Required(c, "at")
 }
 
 func (r *envRevert) run(cmd *cobra.Command) error {
 	a, w, ctx := r.app, r.write, cmd.Context()
-	at, err := command.ParseHistoryPoint(cmd, "at", r.at)
+	at, err := a.ParseHistoryPoint(cmd, "at", r.at)
 	if err != nil {
 		return err
 	}

@@ -51,21 +51,24 @@ cover the retained audit log, and exit with code 1 if a flag's history cannot be
 
 --at also takes a future time, or a duration from now such as +3d. It then runs the schedules, scheduled requests and rollouts that are due
 by then, and reports which pending change decides and what it assumed.`,
-		Example: `  hoist eval new-checkout -c targetingKey=user-1
-  hoist eval new-checkout -c targetingKey=user-1 -c country=DE -c build:string=42 --explain
-  hoist eval --context-file context.json -o json
-  hoist eval new-checkout -c targetingKey=user-1 --at 4711
-  hoist eval -c targetingKey=user-1 --at 14:00
-  hoist eval new-checkout -c targetingKey=user-1 --at "2030-11-29 09:00"
-  hoist eval -c targetingKey=user-1 --since 2h
-  hoist eval new-checkout -c targetingKey=user-1 --watch`,
+		Example: `  hoist eval new-checkout --user alice
+  hoist eval new-checkout --user alice -c country=DE -c build:string=42 --explain
+  hoist eval --user alice -e production -o json
+  hoist eval new-checkout --user alice --at "2030-11-29 09:00"
+  hoist eval --user alice --since 2h`,
 		Args: command.Between(0, "KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			n, err := a.Connect()
+			if err != nil && strings.ContainsAny(a.Target.Context, "={") {
+				return failure.New(
+					"-c NAME=VALUE for each attribute, or --context-file FILE",
+					"--context selects a saved server, not the attributes of a user",
+				)
+			}
 			if err != nil {
 				return err
 			}
-			evalContext, err := e.buildContext(cmd)
+			evalContext, err := e.buildContext(a, cmd)
 			if err != nil {
 				return err
 			}
@@ -88,13 +91,13 @@ by then, and reports which pending change decides and what it assumed.`,
 			key := strings.Join(args, "")
 			switch {
 			case cmd.Flags().Changed("since"):
-				since, err := command.ParseHistoryPoint(cmd, "since", e.since)
+				since, err := a.ParseHistoryPoint(cmd, "since", e.since)
 				if err != nil {
 					return err
 				}
 				return listResultChanges(ctx, a, n, evalContext, key, since, e.limit)
 			case e.historical:
-				at, err := parseEvaluationPoint(cmd, e.at)
+				at, err := parseEvaluationPoint(a, cmd, e.at)
 				if err != nil {
 					return err
 				}
@@ -112,6 +115,8 @@ by then, and reports which pending change decides and what it assumed.`,
 	}
 	f := c.Flags()
 	f.StringArrayVarP(&e.pairs, "attribute", "c", nil, "attribute of the context, name=value; repeat for more")
+	command.AddTimezoneOption(c)
+	f.String("user", "", "targeting key of the user; short for -c targetingKey=KEY")
 	f.StringVar(&e.file, "context-file", "", "context as a JSON or YAML object; - reads standard input")
 	f.BoolVar(&e.explain, "explain", false, "show why the context gets its result; -o wide adds rule IDs, operators and salts")
 	f.StringVar(&e.at, "at", "", "evaluate as of "+command.HistoryPointHelp+"; also a future time, or +3d")
@@ -137,7 +142,7 @@ func (e *evalOptions) checkCombination(cmd *cobra.Command, args []string) error 
 }
 
 // buildContext merges --context-file and the -c pairs. Pairs take precedence.
-func (e *evalOptions) buildContext(cmd *cobra.Command) (*structpb.Struct, error) {
+func (e *evalOptions) buildContext(a *command.App, cmd *cobra.Command) (*structpb.Struct, error) {
 	evalContext := &structpb.Struct{Fields: map[string]*structpb.Value{}}
 	if e.file != "" {
 		if err := input.ReadDefinition(cmd, e.file, evalContext); err != nil {
@@ -147,12 +152,19 @@ func (e *evalOptions) buildContext(cmd *cobra.Command) (*structpb.Struct, error)
 	if evalContext.Fields == nil {
 		evalContext.Fields = map[string]*structpb.Value{}
 	}
+	if user := cmd.Flag("user"); user.Changed {
+		evalContext.Fields["targetingKey"] = structpb.NewStringValue(user.Value.String())
+	}
 	for _, pair := range e.pairs {
 		name, value, err := parsePair(pair)
 		if err != nil {
 			return nil, failure.Usage(cmd, "-c %s: %s", pair, err)
 		}
 		evalContext.Fields[name] = value
+		if text, isUntyped := strings.CutPrefix(pair, name+"="); isUntyped && value.GetNumberValue() != 0 &&
+			strings.Contains(text, ".") && strings.HasSuffix(text, "0") {
+			a.Notef("note: %s is the number %v; for a version, write -c %[1]s:string=%[3]s", name, value.GetNumberValue(), text)
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(evalContext.GetFields())) {
 		if hasLongInteger(evalContext.GetFields()[name]) {

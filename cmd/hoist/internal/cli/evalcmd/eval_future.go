@@ -2,6 +2,7 @@ package evalcmd
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -17,16 +18,15 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// parseEvaluationPoint parses --at, which also takes a duration from now.
-func parseEvaluationPoint(cmd *cobra.Command, text string) (command.HistoryPoint, error) {
+// parseEvaluationPoint parses --at, in which a plus sign makes a duration count from now.
+func parseEvaluationPoint(a *command.App, cmd *cobra.Command, text string) (command.HistoryPoint, error) {
 	ahead, isRelative := strings.CutPrefix(text, "+")
 	if !isRelative {
-		point, err := command.ParseHistoryPoint(cmd, "at", text)
-		if err != nil {
-			return point, failure.Usage(cmd, "invalid --at %q: expected %s; or a duration from now, such as +3d",
-				text, command.HistoryPointHelp)
+		point, err := a.ParseHistoryPoint(cmd, "at", text)
+		if err != nil && errors.Unwrap(err) == nil {
+			failure.From(err).Try = "for the future, a duration from now, such as +3d"
 		}
-		return point, nil
+		return point, err
 	}
 	d, err := duration.Parse(ahead)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/rollout/experiment"
 )
 
@@ -141,7 +142,7 @@ final test at that size, which needs the fewest users. Without --users-per-day t
 		},
 	}
 	f, q := c.Flags(), &s.input
-	f.Float64Var(&q.Rate, "rate", 0, "percentage of users who have the event today")
+	input.PercentFlag(f, &q.Rate, "rate", "percentage of users who have the event today")
 	f.Float64Var(&q.Mean, "mean", 0, "for a mean or count: the current value per user, including users without the event")
 	f.Float64Var(&q.StdDev, "stddev", 0, "with --mean: the standard deviation of that value")
 	f.Float64Var(
@@ -151,12 +152,12 @@ final test at that size, which needs the fewest users. Without --users-per-day t
 		"with --mean: approximates the metric's cap, for lognormal values among the --rate percent of users who have one; --mean and --stddev of capped data are exact",
 	)
 	f.Float64Var(&q.Correlation, "correlation", 0, "correlation of the experiment's covariate with the metric, such as 0.6")
-	f.Float64Var(&s.Change, "change", 0, "the smallest change worth detecting, in percent of the rate or mean")
+	input.PercentFlag(f, &s.Change, "change", "the smallest change worth detecting, in percent of the rate or mean")
 	f.Float64Var(&s.Days, "days", 0, "the duration, instead of --change: computes the smallest detectable increase")
 	f.IntVar(&q.Treatments, "treatments", 1, "number of variants in addition to the control")
 	f.Float64Var(&q.UsersPerDay, "users-per-day", 0, "users who see the flag for the first time each day")
 	command.OldName(f, "users-per-day", "people-per-day")
-	f.Float64SliceVar(&s.weights, "weights", nil, "percentages of all variants, control first, instead of --treatments: 80,20")
+	input.PercentListFlag(f, &s.weights, "weights", "percentages of all variants, control first, instead of --treatments: 80,20")
 	c.MarkFlagsMutuallyExclusive("weights", "treatments")
 	return a.Printing(c, "table", "json", "yaml")
 }

@@ -1,6 +1,7 @@
 package flagcmd
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -11,17 +12,21 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/internal/replay/duration"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 func addUntilOption(c *cobra.Command) {
-	c.Flags().String("until", "", "end date: a `time` such as 2030-12-01T06:00+01:00, or a duration from now such as 14d; none removes it")
+	c.Flags().String("until", "",
+		"end: a `duration` from now such as 14d, a time, or the last day such as 2030-12-01 (a script needs --timezone); none removes it")
 }
 
-// readUntilOption returns the value of --until as the API expects it, or "" without that option.
-func readUntilOption(cmd *cobra.Command) (string, error) {
+// readUntilOption returns the value of --until as the API expects it, or "" without that option. A time that has passed removes the keys,
+// so an operator at a terminal must confirm it.
+func readUntilOption(a *command.App, cmd *cobra.Command, w *command.Writing) (string, error) {
 	if !cmd.Flags().Changed("until") {
 		return "", nil
 	}
@@ -29,14 +34,57 @@ func readUntilOption(cmd *cobra.Command) (string, error) {
 	if text == evaluator.NoEndDate {
 		return text, nil
 	}
-	if length, err := duration.Parse(text); err == nil && length >= time.Second {
-		return enddate.Format(time.Now().Add(length).Round(time.Second).UnixMilli()), nil
+	at, err := a.ReadTime(cmd, "until", text, input.EndTime)
+	if err != nil {
+		return "", err
 	}
-	if at, err := input.ParseTimeOption(cmd, "until", text, ""); err == nil && at != nil {
-		return enddate.Format(at.AsTime().UnixMilli()), nil
+	if _, err := duration.Parse(text); err == nil && cmd.Flags().Changed("start-at") {
+		a.Notef(
+			"warning: --until %s counts from now, not from --start-at, so it means %s; for another end, give a date",
+			text,
+			output.LocalTime(at),
+		)
 	}
-	return "", failure.Usage(cmd,
-		"invalid --until %q: expected a time with a UTC offset such as 2030-12-01T06:00+01:00, a duration such as 14d, or none", text)
+	if terminal := a.Terminal(cmd); terminal != nil && !w.DryRun && !at.After(time.Now()) {
+		a.Notef("warning: %s has passed, so this command removes the users instead of adding them", output.LocalTime(at))
+		if err := a.AskToContinue(cmd.Context(), terminal, "an --until in the future"); err != nil {
+			return "", err
+		}
+	}
+	return enddate.Format(at.UnixMilli()), nil
+}
+
+// noteSegmentEndDates lists the end dates of all segments. They are not rows of the schedule list, because they have no ID and no flag.
+func noteSegmentEndDates(ctx context.Context, a *command.App, n *remote.Node) {
+	const maxKeys = 10_000 // the dates of a segment can be read only together with all its keys
+	request := &hoistv1.ListSegmentsRequest{Environment: n.Environment}
+	for {
+		page, err := n.Segments.List(ctx, request)
+		if err != nil {
+			a.Notef("note: the end dates of segments are not listed: %s", failure.From(err).Message)
+			return
+		}
+		for _, summary := range page.GetSegments() {
+			key, size := summary.GetState().GetSegment().GetKey(), summary.GetIncluded()+summary.GetExcluded()
+			if size > maxKeys {
+				a.Notef("for the end dates of the large segment %s: hoist segment get %[1]s%[2]s", key, a.ScopedOptions())
+			}
+			if size == 0 || size > maxKeys {
+				continue
+			}
+			response, err := getSegment(ctx, n, key)
+			if err != nil {
+				a.Notef("note: the end dates of segment %s are not listed: %s", key, failure.From(err).Message)
+			}
+			for _, line := range endDateLines(response.GetState().GetSegment().GetUntil()) {
+				a.Notef("segment %s lists %s", key, line)
+			}
+		}
+		request.PageToken = page.GetNextPageToken()
+		if request.PageToken == "" {
+			return
+		}
+	}
 }
 
 // endDateLines words the first end dates of a flag or segment, one line per time.

@@ -21,7 +21,9 @@ import (
 
 // Flag returns the "hoist flag" command, which includes schedules.
 func Flag(a *command.App) *cobra.Command {
-	return command.Noun("flag", "Create, edit, kill and inspect flags", "  hoist flag list", []string{"flags"},
+	return command.Noun("flag", "Create, edit, kill and inspect flags",
+		"  hoist flag create new-checkout --default off --enabled\n  hoist flag target new-checkout on alice\n"+
+			"  hoist flag set new-checkout --split on=10%", []string{"flags"},
 		flagListCommand(a), flagGetCommand(a), flagCreateCommand(a), flagSetCommand(a),
 		flagTargetCommand(a), ruleCommand(a), editCommand(a, "flag", "new-checkout", fsm.PutFlag{}),
 		flagSwitchCommand(a, "enable", "Enable a flag: evaluate its rules", true),
@@ -215,14 +217,18 @@ func overridesText(s *hoistv1.FlagState) string {
 
 func flagGetCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "get KEY", Short: "Show a flag: its rules, upcoming changes, usage and last change",
-		Example: "  hoist flag get new-checkout\n  hoist flag get new-checkout -o yaml", Args: command.Takes("KEY"),
+		Use:     "get KEY",
+		Short:   "Show a flag: its rules, upcoming changes, usage and last change",
+		Long:    "Show a flag: its rules, upcoming changes, usage and last change. In a pipe it prints one row, unless you add -o wide.",
+		Example: "  hoist flag get new-checkout\n  hoist flag get new-checkout -o wide | less\n  hoist flag get new-checkout -o yaml",
+		Args:    command.Takes("KEY"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			response, err := n.Flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: n.Environment, Key: args[0]})
 			if err != nil {
 				return err
 			}
 			if a.ShowsTable() {
+				omitOwnEndDates(response.GetTimeline(), args[0])
 				defer warnOfFailingWrites(ctx, a, n, args[0])
 			}
 			if a.ShowsPages() {
@@ -233,6 +239,10 @@ func flagGetCommand(a *command.App) *cobra.Command {
 			v.Wide-- // show the owner, which is the first wide column
 			if err := a.Show(v); err != nil {
 				return err
+			}
+			if a.Output == "wide" { // the row stays first, for scripts
+				a.Print("\n")
+				return showFlagPage(ctx, a, n, response)
 			}
 			if overrides := overridesText(response.GetState()); overrides != "" && a.Output == "table" {
 				a.Notef("overrides: %s", overrides)

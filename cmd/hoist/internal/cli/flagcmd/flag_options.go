@@ -10,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -31,12 +32,12 @@ func (d *definitionOptions) addFlags(c *cobra.Command) {
 	f.StringVar(&d.name, "name", "", "display name")
 	f.StringVar(&d.description, "description", "", "description of the flag")
 	f.StringVar(&d.owner, "owner", "", "team that owns the flag")
-	f.StringArrayVar(&d.tags, "tag", nil, "tag; repeat for more")
+	f.StringArrayVar(&d.tags, "tag", nil, "tag; repeat for more. They replace the flag's tags")
 	f.StringArrayVar(&d.variants, "variant", nil,
 		"variant as KEY=VALUE; repeat for more. Object values are JSON; KEY alone serves the caller's default")
 	f.StringVar(&d.off, "off", "", "variant served while the flag is disabled or killed")
 	f.StringVar(&d.serve, "default", "", "variant served when no rule matches")
-	f.StringVar(&d.split, "split", "", "percentage split served when no rule matches: on=10%,off=90%")
+	f.StringVar(&d.split, "split", "", "percentage split served when no rule matches: on=10%, or a=20%,b=30%,c=50%")
 	f.StringVar(&d.value, "value", "", "value of a config")
 	f.StringVar(&d.schema, "schema", "", "JSON Schema that every value must match: a YAML or JSON file, or inline JSON; none removes it")
 	f.BoolVar(&d.enabled, "enabled", false, "enable the flag; otherwise a new flag serves its off variant")
@@ -69,6 +70,10 @@ func (d *definitionOptions) apply(cmd *cobra.Command, flag *hoistv1.Flag) error 
 	}
 	if isSet("value") {
 		value, err := input.ParseTypedValue(flag.GetType(), d.value)
+		if err != nil && cmd.Name() == "create" && d.file == "" && !isSet("type") {
+			return &failure.Error{Code: failure.ExitUsage, Message: output.Sprintf("--value: %s", err),
+				Try: "the same command with --type number, string or json"}
+		}
 		if err != nil {
 			return failure.Usage(cmd, "--value: %s", err)
 		}
@@ -146,7 +151,11 @@ func (d *definitionOptions) applyServe(cmd *cobra.Command, flag *hoistv1.Flag) e
 	case isSet("default"):
 		flag.Default = &hoistv1.Serve{Variant: d.serve}
 	case isSet("split"):
-		weights, err := input.ParseWeights(d.split)
+		var variants []string
+		for _, variant := range flag.GetVariants() {
+			variants = append(variants, variant.GetKey())
+		}
+		weights, err := input.ParseWeights(d.split, variants...)
 		if err != nil {
 			return failure.Usage(cmd, "--split: %s", err)
 		}

@@ -78,12 +78,16 @@ func loadFlag(ctx context.Context, n *remote.Node, w *command.Writing, key strin
 	return wire.DecodeFlag(flag)
 }
 
-// requireVariant returns an error with the flag's variants unless key is one of them.
-func requireVariant(flag *evaluator.Flag, key string) error {
-	var keys []string
+func variantKeys(flag *evaluator.Flag) (keys []string) {
 	for _, variant := range flag.Variants {
 		keys = append(keys, variant.Key)
 	}
+	return keys
+}
+
+// requireVariant returns an error with the flag's variants unless key is one of them.
+func requireVariant(flag *evaluator.Flag, key string) error {
+	keys := variantKeys(flag)
 	if slices.Contains(keys, key) {
 		return nil
 	}
@@ -114,7 +118,8 @@ Operators: ` + joinOnTwoLines(
 		) + ".",
 		Example: `  hoist flag rule add new-checkout --if 'plan in pro,team' --then on
   hoist flag rule add new-checkout --if 'segment staff' --then on --position 1
-  hoist flag rule add search-v2 --if 'country not in DE,AT' --then on=10%,off=90%`,
+  hoist flag rule add search-v2 --if 'country not in DE,AT' --then on=10%
+  hoist flag rule add search-v2 --if 'email ends with @acme.com' --if 'app_version >= 3.2.0' --then on`,
 		Args: command.Takes("FLAG"),
 	}
 	f := c.Flags()
@@ -142,6 +147,7 @@ Operators: ` + joinOnTwoLines(
 			if f.Changed("position") && (position < 1 || position > len(flag.Rules)+1) {
 				return "", failure.Usage(cmd, "invalid --position %d: expected 1 to %d", position, len(flag.Rules)+1)
 			}
+			rule.Then, _ = parseServe(then, variantKeys(flag)...) // its syntax was checked above
 			result, err := addRule(flag, rule, position, a.ScopedOptions())
 			if err == nil && position > 0 {
 				if i := slices.IndexFunc(flag.Rules[position-1:], evaluator.Rule.IsTargetList); i >= 0 {
@@ -183,11 +189,11 @@ func suggestSegment(ctx context.Context, a *command.App, rule evaluator.Rule, re
 }
 
 // parseServe parses a variant's key, or the weights of a split.
-func parseServe(text string) (evaluator.Serve, error) {
+func parseServe(text string, variants ...string) (evaluator.Serve, error) {
 	if !strings.Contains(text, "=") {
 		return evaluator.Serve{Variant: text}, nil
 	}
-	weights, err := input.ParseWeights(text)
+	weights, err := input.ParseWeights(text, variants...)
 	split := &evaluator.Split{}
 	for _, w := range weights {
 		split.Weights = append(split.Weights, evaluator.Weight{Variant: w.GetVariant(), Weight: int(w.GetWeight())})

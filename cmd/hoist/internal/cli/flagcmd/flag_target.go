@@ -30,7 +30,9 @@ func flagTargetCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "target FLAG VARIANT USER...",
 		Short: "Serve a variant to individual users, such as one customer",
-		Long: `Serve a variant to the users with these targeting keys. Each variant has one list of targets. A new list precedes all rules, and a
+		Long: `Serve a variant to the users with these targeting keys. The flag must be enabled, and other users still get its rules and its default.
+
+Each variant has one list of targets. A new list precedes all rules, and a
 rule that you later put before a list overrides it. A user who is a target of another variant is moved, and a removal fails if the user would
 stay listed. After a concurrent edit, the command reads the flag again. The USER - reads one key per line from standard input.
 
@@ -39,6 +41,7 @@ With --until, the cluster removes the users at that time. Without it, a user who
 To select users by another attribute, use "hoist flag rule add". For long lists, use a segment.`,
 		Example: `  hoist flag target new-checkout on acme-corp
   hoist flag target new-checkout on acme-corp --until 14d
+  hoist flag target new-checkout on alice bob --until 2030-12-01 --timezone Europe/Berlin
   hoist flag target new-checkout on acme-corp --remove
   hoist flag target new-checkout on acme-corp -e production --change "Acme pilot"`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -49,7 +52,7 @@ To select users by another attribute, use "hoist flag rule add". For long lists,
 	addUntilOption(c)
 	c.MarkFlagsMutuallyExclusive("remove", "until")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		until, err := readUntilOption(cmd)
+		until, err := readUntilOption(a, cmd, w)
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package flagcmd
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
@@ -42,4 +43,13 @@ func upcomingHeading(u *hoistv1.UpcomingChange) string {
 		return heading
 	}
 	return heading + " (" + output.UpcomingCause(u) + ")"
+}
+
+// omitOwnEndDates removes the pending changes that only repeat the list of a flag's end dates.
+func omitOwnEndDates(timeline *hoistv1.FlagTimeline, key string) {
+	if timeline != nil {
+		timeline.Upcoming = slices.DeleteFunc(timeline.Upcoming, func(u *hoistv1.UpcomingChange) bool {
+			return u.GetCause() == "until/flag/"+key
+		})
+	}
 }

@@ -44,7 +44,7 @@ func checkUndoIsIntended(
 			"the last change of flag %s was %s at %s, which follows from an end date and cannot be undone; nothing was written",
 			key, last.GetVerb(), at)
 	case last.GetVerb() == verbGuardRevert:
-		return failure.New(anyway+"  # to restore the change that failed",
+		return failure.New(failure.Step(anyway, "to restore the change that failed"),
 			"a guard already reverted the last change of flag %s at %s (revision %d); nothing to undo", key, at, last.GetRevision())
 	case isKill && (actor.GetKind() == model.ActorTrigger || actor.GetKind() == model.ActorSystem && last.GetOrigin() == nil):
 		if actor.GetKind() == model.ActorSystem {

@@ -83,7 +83,8 @@ says when it is partial.`,
 		return err
 	})
 	f := c.Flags()
-	input.DurationFlag(f, &window, "since", time.Minute, 24*time.Hour, "how far to look back, from 1m to 30d")
+	input.DurationFlag(f, &window, "since", time.Minute, 24*time.Hour, "how far to look back, from 1m to 30d, or a time")
+	command.AcceptTime(c, "since", input.PastTime)
 	input.DurationFlag(f, &step, "step", time.Minute, 0, "length of an interval, such as 1m, 15m, 1h or 1d (default: depends on --since)")
 	f.BoolVar(&unknown, "unknown", false, "list evaluated keys that are not flags")
 	f.BoolVar(&attributes, "attributes", false, "list the context attributes that applications send")

@@ -1,6 +1,7 @@
 package flagcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -56,7 +57,8 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 	if !isIntended && response.GetReceipt().GetChangeId() == "" {
 		hint = writeHint(ctx, a, n, response)
 	}
-	if slices.ContainsFunc(output.WarningCodes(response.GetReceipt()), replacesHint) {
+	isExplained := slices.ContainsFunc(output.WarningCodes(response.GetReceipt()), replacesHint)
+	if isExplained {
 		hint = ""
 	}
 	findings := response.GetState().GetFindings()
@@ -95,7 +97,7 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 	}
 	if hint != "" {
 		a.Notef("%s", output.Lines(output.WrapMessage(a.Stderr, output.Escaped(hint, ""))))
-	} else if write.needsEnabling && response.GetState().GetStatus() == statusOff {
+	} else if write.needsEnabling && (!isExplained || w.GoesIntoRequest()) && response.GetState().GetStatus() == statusOff {
 		a.Notef("note: flag %s is disabled in %s, so its rules and targets have no effect until it is enabled", key, n.Environment)
 	}
 	if write.togglesKill {
@@ -114,13 +116,13 @@ func flagCreateCommand(a *command.App) *cobra.Command {
 A remote config is a flag with one value: --kind config --type string --value 180s.`,
 		Example: `  hoist flag create new-checkout --owner payments --tag checkout
   hoist flag create theme --type string --variant light=bright --variant dark=dusk --off light --default dark --enabled
-  hoist flag create search-v2 --split on=10%,off=90%
+  hoist flag create search-v2 --split on=10% --enabled
   hoist flag create query.timeout --kind config --type string --value 180s`,
 		Args: command.Between(0, "KEY"),
 	}
 	d.addFlags(c)
 	c.Flags().StringVar(&d.kind, "kind", "flag", "flag or config")
-	c.Flags().StringVar(&d.valueType, "type", "boolean", "value type: boolean, string, number or object")
+	c.Flags().StringVar(&d.valueType, "type", "boolean", "value type: boolean, string, number or object (also json)")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		flag, err := d.newFlag(cmd, args)
 		if err != nil {
@@ -132,31 +134,36 @@ A remote config is a flag with one value: --kind config --type string --value 18
 		}
 		w.RequireRevision(0) // create must not replace an existing flag
 		err = writeFlag(cmd.Context(), a, n, w, flag.GetKey(), putFlag(flag, "created"))
-		return suggestUnarchive(cmd.Context(), a, n, flag.GetKey(), err)
+		return explainExistingKey(cmd.Context(), a, n, flag.GetKey(), err)
 	}
 	c, w = a.Changing(c, fsm.PutFlag{})
 	return c
 }
 
-// suggestUnarchive rewords the error of a creation whose key belongs to an archived flag, which lists omit. It returns other errors
-// unchanged.
-func suggestUnarchive(ctx context.Context, a *command.App, n *remote.Node, key string, rejection error) error {
+// explainExistingKey rewords the error of a creation whose key is taken, possibly by an archived flag, which lists omit. It returns other
+// errors unchanged.
+func explainExistingKey(ctx context.Context, a *command.App, n *remote.Node, key string, rejection error) error {
 	if client.Info(rejection).GetCode() != string(model.KindExists) {
 		return rejection
 	}
 	got, _ := n.Flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: n.Environment, Key: key}) // the suggestion is optional
-	if !got.GetState().GetFlag().GetArchived() {
-		return rejection
-	}
 	explained := failure.From(rejection)
+	if !got.GetState().GetFlag().GetArchived() {
+		explained.Message = fmt.Sprintf("flag %s already exists in %s", key, n.Environment)
+		return explained
+	}
 	explained.Message = fmt.Sprintf("flag %s already exists in %s, and is archived; unarchive it, or choose another key",
 		key, n.Environment)
 	explained.Try = "hoist flag archive " + key + " --undo" + a.ScopedOptions()
 	return explained
 }
 
+// typeAliases maps the names that other tools have for a value type to the type.
+var typeAliases = map[string]string{"json": "object", "bool": "boolean"}
+
 // newFlag builds a new flag from the options of create.
 func (d *definitionOptions) newFlag(cmd *cobra.Command, args []string) (*hoistv1.Flag, error) {
+	d.valueType = cmp.Or(typeAliases[d.valueType], d.valueType)
 	flag := &hoistv1.Flag{Type: d.valueType}
 	if d.file != "" {
 		flag = &hoistv1.Flag{}
@@ -172,6 +179,8 @@ func (d *definitionOptions) newFlag(cmd *cobra.Command, args []string) (*hoistv1
 	}
 	if cmd.Flags().Changed("kind") {
 		flag.Kind = d.kind
+	} else if d.file == "" && cmd.Flags().Changed("value") && len(d.variants) == 0 && d.valueType != "boolean" {
+		flag.Kind = "config" // only a config has a value, and a flag of this type would need variants
 	}
 	if cmd.Flags().Changed("type") {
 		flag.Type = d.valueType
@@ -205,7 +214,9 @@ func flagSetCommand(a *command.App) *cobra.Command {
 		Short: "Change fields of a flag, or replace its definition with -f",
 		Long: `Change the fields given as options and keep the others. The write fails if the flag was edited concurrently. With -f the file replaces the whole
 definition, and only --if-revision guards against concurrent edits.`,
-		Example: `  hoist flag set search-v2 --split on=25%,off=75% --comment "quarter"
+		Example: `  hoist flag set search-v2 --split on=25% --comment "quarter"
+  hoist flag set search-v2 --default off --enabled
+  hoist flag set search-v2 --default on -e production --change "Release search"
   hoist flag set query.timeout --value 60s
   hoist flag set quota --field export.maxRows=9000
   hoist flag get theme -o json | jq .state.flag | hoist flag set theme -f -`,
@@ -288,7 +299,9 @@ func readFlagForEdit(ctx context.Context, n *remote.Node, w *command.Writing, ke
 // flagSwitchCommand returns "hoist flag enable" or "hoist flag disable". Both edit the flag, so a protected environment may reject them,
 // unlike "hoist flag kill".
 func flagSwitchCommand(a *command.App, verb, short string, enabled bool) *cobra.Command {
-	c := &cobra.Command{Use: verb + " KEY", Short: short, Example: "  hoist flag " + verb + " new-checkout --wait"}
+	c := &cobra.Command{Use: verb + " KEY", Short: short, Example: fmt.Sprintf(`  hoist flag %s new-checkout
+  hoist flag %[1]s new-checkout -e production --change "Ask for approval"
+  hoist flag %[1]s new-checkout --start-at "2030-12-01 09:00" --timezone Europe/Berlin`, verb)}
 	call := func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
 		return n.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Environment: n.Environment, Key: key, Enabled: enabled, Write: o})
 	}

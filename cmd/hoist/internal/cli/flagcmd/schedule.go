@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -34,9 +33,9 @@ func scheduleCommand(a *command.App) *cobra.Command {
 
 // scheduleOptions holds the options of "schedule create".
 type scheduleOptions struct {
-	name, rule, value, percent, at, until, cron, zone string
-	enable, disable, permanent                        bool
-	metadata                                          []string
+	name, rule, value, percent, cron, zone string
+	enable, disable, permanent             bool
+	metadata                               []string
 }
 
 // scheduleCreateCommand resolves --at and --until to instants locally. A cron expression is sent unresolved, with its time zone, because
@@ -63,8 +62,8 @@ twice means the first occurrence.`,
 	f.BoolVar(&o.disable, "disable", false, "disable the flag")
 	f.StringVar(&o.value, "value", "", "serve this variant; for a config: the new value")
 	f.StringVar(&o.percent, "percentage", "", "serve the on variant, or the variant of --value, to this percentage of users")
-	f.StringVar(&o.at, "at", "", "start time")
-	f.StringVar(&o.until, "until", "", "end time")
+	f.String("at", "", "start: a `time` such as 2030-12-01T06:00Z or +2h, or a date or local time with --timezone")
+	f.String("until", "", "end: a `time` as for --at; a date means the end of that day, and a duration counts from now")
 	f.StringVar(&o.cron, "cron", "", "cron expression: minute, hour, day of month, month, day of week; in UTC without --timezone")
 	f.StringVar(&o.zone, "timezone", "", "time zone of the local times, for example Europe/Berlin")
 	f.StringVar(&o.name, "name", "", "display name")
@@ -73,7 +72,7 @@ twice means the first occurrence.`,
 	command.OldName(f, "permanent", "land")
 	f.StringArrayVar(&o.metadata, "metadata", nil, "NAME=TEXT to store with the schedule; repeat for more")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		schedule, err := o.build(cmd, args[0])
+		schedule, err := o.build(a, cmd, args[0])
 		if err != nil {
 			return err
 		}
@@ -109,7 +108,7 @@ twice means the first occurrence.`,
 	return c
 }
 
-func (o *scheduleOptions) build(cmd *cobra.Command, flag string) (*hoistv1.Schedule, error) {
+func (o *scheduleOptions) build(a *command.App, cmd *cobra.Command, flag string) (*hoistv1.Schedule, error) {
 	m := &hoistv1.Schedule{
 		Flag:     flag,
 		Name:     o.name,
@@ -120,10 +119,10 @@ func (o *scheduleOptions) build(cmd *cobra.Command, flag string) (*hoistv1.Sched
 		Metadata: map[string]string{},
 	}
 	var err error
-	if m.Start, err = input.ParseTimeOption(cmd, "at", o.at, o.zone); err != nil {
+	if m.Start, err = a.ReadTimestamp(cmd, "at", input.StartTime); err != nil {
 		return nil, err
 	}
-	if m.End, err = input.ParseTimeOption(cmd, "until", o.until, o.zone); err != nil {
+	if m.End, err = a.ReadTimestamp(cmd, "until", input.EndTime); err != nil {
 		return nil, err
 	}
 	if m.Start == nil && m.Cron == "" {
@@ -152,7 +151,7 @@ func (o *scheduleOptions) setAction(cmd *cobra.Command, m *hoistv1.Schedule) err
 	case o.enable || o.disable:
 		return failure.Usage(cmd, "use only one of --enable, --disable, --value and --percentage")
 	case o.percent != "":
-		percentage, err := strconv.ParseFloat(strings.TrimSuffix(o.percent, "%"), 64)
+		percentage, err := input.ParsePercent(o.percent)
 		if err != nil {
 			return failure.Usage(cmd, "invalid --percentage %q: expected a number such as 12.5", o.percent)
 		}
@@ -204,6 +203,9 @@ func scheduleListCommand(a *command.App) *cobra.Command {
 					s.GetId(), s.GetFlag(), scheduleActionText(s), scheduleTimeText(s), s.GetStatus(), output.Time(s.GetNext()),
 					s.GetName(), output.ActorDescription(s.GetCreatedBy()),
 				})
+			}
+			if a.ShowsTable() && request.GetFlag()+request.GetStatus() == "" {
+				defer noteSegmentEndDates(ctx, a, n)
 			}
 			return a.ShowList(v, "No schedules found in %s.", n.Environment)
 		}),

@@ -21,13 +21,22 @@ import (
 
 // Segment returns the "hoist segment" command.
 func Segment(a *command.App) *cobra.Command {
-	return command.Noun("segment", "Manage segments: reusable sets of users for flag rules", "  hoist segment list", []string{"segments"},
-		segmentListCommand(a), segmentGetCommand(a), segmentSetCommand(a), editCommand(a, "segment", "beta-users", fsm.PutSegment{}),
+	return command.Noun(
+		"segment",
+		"Manage segments: reusable sets of users for flag rules",
+		"  hoist segment create beta --include alice --include bob\n  hoist flag rule add new-checkout --if 'segment beta' --then on",
+		[]string{"segments"},
+		segmentListCommand(a),
+		segmentGetCommand(a),
+		segmentSetCommand(a),
+		editCommand(a, "segment", "beta-users", fsm.PutSegment{}),
 		segmentMembersCommand(a, "add", "Add users to a segment",
 			func(r *hoistv1.EditMembersRequest, members []string) { r.Add = members }),
 		segmentMembersCommand(a, "remove", "Remove users from a segment",
 			func(r *hoistv1.EditMembersRequest, members []string) { r.Remove = members }),
-		segmentDeleteCommand(a), segmentHistoryCommand(a), segmentRestoreCommand(a),
+		segmentDeleteCommand(a),
+		segmentHistoryCommand(a),
+		segmentRestoreCommand(a),
 	)
 }
 
@@ -87,7 +96,7 @@ func segmentGetCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "get KEY",
 		Short:   "Show a segment: its rules, its members and the flags that use it",
-		Example: "  hoist segment get beta-users\n  hoist segment get beta-users -o yaml",
+		Example: "  hoist segment get beta-users -o wide | less\n  hoist segment get beta-users\n  hoist segment get beta-users -o yaml",
 		Args:    command.Takes("KEY"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			response, err := getSegment(ctx, n, args[0])
@@ -106,7 +115,12 @@ func segmentGetCommand(a *command.App) *cobra.Command {
 				a.ShowPage(func(p *output.Page) { addSegment(p, n.Environment, state, definition) })
 				return nil
 			}
-			defer showEndDates(a, definition.Until)
+			if a.Output == "wide" { // the row stays first, for scripts
+				defer a.ShowPage(func(p *output.Page) { addSegment(p, n.Environment, state, definition) })
+				defer a.Print("\n")
+			} else {
+				defer showEndDates(a, definition.Until)
+			}
 			return a.Show(output.View{Message: response, Names: []string{segment.GetKey()},
 				Header: []string{"KEY", "INCLUDED", "EXCLUDED", "RULES", "REVISION", "OWNER", "USED BY", "UPDATED"}, Wide: 2,
 				Rows: [][]string{{segment.GetKey(), fmt.Sprint(len(segment.GetInclude())), fmt.Sprint(len(segment.GetExclude())),
@@ -273,7 +287,7 @@ func segmentMembersCommand(a *command.App, verb, short string, name func(r *hois
 		c.Example += "\n  hoist segment add beta-users acme-corp --until 14d"
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		until, err := readUntilOption(cmd)
+		until, err := readUntilOption(a, cmd, w)
 		if err != nil {
 			return err
 		}

@@ -117,7 +117,7 @@ not reverted, 10 unverified, cancelled or already failing before the write, and 
 			return err
 		}
 		if next := a.GuardNextStep(response.GetGuard()); next != "" && !a.ShowsPages() && a.Output != "json" && a.Output != "yaml" {
-			a.Notef("next: %s", next)
+			a.Notef(" next: %s", output.Lines(next))
 		}
 		return nil
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -17,7 +18,7 @@ func addGuard(p *output.Page, g *hoistv1.Guard, nextStep string, now time.Time) 
 	p.Title("Guard "+g.GetId()+" in "+g.GetEnvironment(), outcomeStyle(g).Of(command.GuardOutcome(g)))
 	p.Text(output.Plain.Of(g.GetSummary()))
 	if nextStep != "" {
-		p.Commands("Next", nextStep)
+		p.Commands("Next", strings.Split(nextStep, failure.StepBreak)...)
 	}
 	addMetrics(p, g.GetMetrics(), "")
 	if remaining := g.GetUntil().AsTime().Sub(now).Round(time.Second); g.GetEndedAt() != nil {

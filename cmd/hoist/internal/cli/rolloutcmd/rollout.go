@@ -17,7 +17,7 @@ import (
 // Rollout returns the "hoist rollout" command.
 func Rollout(a *command.App) *cobra.Command {
 	return command.Noun("rollout", "Gradually release a variant or a config value, with automatic rollback based on metrics",
-		"  hoist rollout start -f examples/pipeline/checkout.yaml --wait",
+		"  hoist rollout start checkout\n  hoist rollout status checkout\n  hoist rollout abort checkout",
 		[]string{"rollouts"},
 		rolloutStartCommand(a), rolloutStatusCommand(a), rolloutListCommand(a), rolloutGetCommand(a), rolloutWatchCommand(a),
 		rolloutHistoryCommand(a), rolloutExplainCommand(a), rolloutReplayCommand(a), rolloutConvertCommand(a),

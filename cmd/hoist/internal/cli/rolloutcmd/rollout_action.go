@@ -65,7 +65,8 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 				before = got.GetRollout()
 			}
 		}
-		restart := fmt.Sprintf("hoist rollout abort %s -e %s%s  # then retry, to start again", args[0], n.Environment, a.Target.Options)
+		restart := failure.Step(fmt.Sprintf("hoist rollout abort %s -e %s%s", args[0], n.Environment, a.Target.Options),
+			"then retry, to start again")
 		response, err := command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.MoveRolloutResponse, error) {
 			return n.Rollouts.Move(ctx, &hoistv1.MoveRolloutRequest{
 				Environment: n.Environment,
@@ -81,7 +82,8 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 				return f
 			}
 			if f := failure.From(err); before != nil && slices.ContainsFunc(client.Info(err).GetProblems(), isKilledFlag) {
-				f.Try = fmt.Sprintf("hoist flag unkill %s -e %s%s  # then retry", before.GetFlag(), n.Environment, a.Target.Options)
+				f.Try = failure.Step(fmt.Sprintf("hoist flag unkill %s -e %s%s", before.GetFlag(), n.Environment, a.Target.Options),
+					"then retry")
 				return f
 			}
 			if f := failure.From(err); action() == "abort" && f.Code == failure.ExitConflict {

@@ -115,7 +115,7 @@ func convertRollout(a *command.App, in argo.Input, providers map[string]string) 
 	if err != nil {
 		hint := "correct the Rollout, or see docs/reference/rollout-plans.md for the supported fields"
 		if rejected := (argo.FieldErrors)(nil); errors.As(err, &rejected) {
-			hint = "hoist rollout convert --help shows how to supply the missing values"
+			hint = "hoist help rollout convert shows how to supply the missing values"
 		}
 		return &failure.Error{Code: failure.ExitUsage, Message: err.Error(), Try: hint}
 	}

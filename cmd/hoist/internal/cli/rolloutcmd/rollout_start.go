@@ -30,7 +30,7 @@ func readPlan(cmd *cobra.Command, path string) (string, string, error) {
 	plan, err := rollout.ParsePlan(manifest.Text(data))
 	if err != nil {
 		return "", "", &failure.Error{Code: failure.ExitUsage, Message: path + ": " + strings.ReplaceAll(err.Error(), "; /", "\n  /"),
-			Try: "correct the fields named above; docs/reference/rollout-plans.md lists all fields"}
+			Try: "docs/reference/rollout-plans.md lists all fields"}
 	}
 	document, err := input.CanonicalJSON(plan)
 	return document, plan.Environment, err
@@ -78,6 +78,7 @@ A small plan. The flag's default must serve a single variant, which becomes the 
               (sum(increase(flag_request_seconds_count{flag="{{args.flag}}", variant="{{args.cohort}}", code=~"5.."}[5m])) or vector(0))
               / (sum(increase(flag_request_seconds_count{flag="{{args.flag}}", variant="{{args.cohort}}"}[5m])) >= 100)`,
 		Example: "  hoist rollout start checkout --wait\n  hoist rollout start checkout --steps 5,50,100 --hold 10m\n" +
+			"  hoist rollout start checkout --enable --no-analysis\n" +
 			"  hoist rollout start query.timeout --value 60s --template careful --dry-run\n" +
 			"  hoist rollout start -f plan.yaml --wait --timeout 2h",
 		Args: command.Between(0, "FLAG|PLAN"),

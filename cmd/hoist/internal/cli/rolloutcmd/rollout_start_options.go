@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -95,7 +96,8 @@ func (o *templateOptions) message(cmd *cobra.Command, n *remote.Node) (*hoistv1.
 	}
 	for _, step := range o.steps {
 		var weight model.Percent
-		if weight.UnmarshalJSON([]byte(strings.Trim(step, " %"))) != nil {
+		percentage, err := input.ParsePercent(step)
+		if err != nil || weight.UnmarshalJSON(strconv.AppendFloat(nil, percentage, 'f', -1, 64)) != nil {
 			return nil, failure.Usage(cmd, "invalid percentage %q in --steps: expected a list such as 10,50,100", step)
 		}
 		m.Steps = append(m.Steps, sentence.PercentOfWeight(int(weight)))

@@ -83,7 +83,14 @@ func editFile(source manifest.Source, defined, additions []item, wanted map[stri
 		if err != nil {
 			return nil, err
 		}
-		if err := f.update(written, func(n *yaml.Node) { f.mergeNode(it.list, n, before, after) }); err != nil {
+		mergeItem := func(n *yaml.Node) {
+			isShort := it.list == "flags" && hasOnlyShortResults(n)
+			f.mergeNode(it.list, n, before, after)
+			if isShort {
+				shortenResults(n)
+			}
+		}
+		if err := f.update(written, mergeItem); err != nil {
 			return nil, err
 		}
 	}
@@ -211,4 +218,38 @@ func (it item) export() (*yaml.Node, error) {
 		return nil, err
 	}
 	return field(documents[0].Content[0], it.list).Content[0], nil
+}
+
+// resultsOf returns the values of default and then in a flag.
+func resultsOf(flag *yaml.Node) []*yaml.Node {
+	results := []*yaml.Node{field(flag, "default")}
+	if rules := field(flag, "rules"); rules != nil {
+		for _, rule := range rules.Content {
+			results = append(results, field(rule, "then"))
+		}
+	}
+	return slices.DeleteFunc(results, func(n *yaml.Node) bool { return n == nil })
+}
+
+// hasOnlyShortResults reports whether a flag has results, and writes each as a plain variant or as percentages.
+func hasOnlyShortResults(flag *yaml.Node) bool {
+	isLong := func(result *yaml.Node) bool {
+		split := field(result, "split")
+		return result.Kind != yaml.ScalarNode && (split == nil || !isPercentages(cmp.Or(field(split, "weights"), split)))
+	}
+	results := resultsOf(flag)
+	return len(results) > 0 && !slices.ContainsFunc(results, isLong)
+}
+
+// shortenResults converts the results that a merge has added to a flag to the short form.
+func shortenResults(flag *yaml.Node) {
+	for _, result := range resultsOf(flag) {
+		if variant := field(result, "variant"); variant != nil && len(result.Content) == 2 {
+			replaceNode(result, variant)
+		} else if split := field(result, "split"); split != nil {
+			if weights := field(split, "weights"); weights != nil && weights.Kind == yaml.SequenceNode {
+				*weights = *listAsMapping(weights, "variant", "weight", percentage)
+			}
+		}
+	}
 }

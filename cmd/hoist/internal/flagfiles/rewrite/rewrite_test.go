@@ -86,7 +86,7 @@ func TestFiles_ChangesOnlyWhatDiffers(t *testing.T) {
 	for name, pairs := range map[string][]string{
 		"option":         {"true # since", "false # since"},
 		"variant served": {`"off" # fallback`, `"on" # fallback`},
-		"new split":      {`"off" # fallback`, `{split: {weights: [{variant: "on", weight: 100000}]}} # fallback`},
+		"new split":      {`"off" # fallback`, `{split: {weights: {"on": 100%}}} # fallback`},
 		"weights":        {`10%, "off": 90%`, `12.5%, "off": 87.5%`},
 		"values":         {"team, pro", "team, pro, free"},
 		"new field":      {"# fallback\n", "# fallback\n    owner: shop\n"},

@@ -107,7 +107,7 @@ race: ## Run the tests under the race detector, without the long ones (needs a C
 		-skip '^TestSimulation_|^TestOf_FalseAlarmRate' $(PKG)
 
 # Every test, and every hoist process that a test starts, writes its counters into one folder.
-COVERED  ?= ./fsm,./fsm/model,./rollout,./internal/explain/effect,./transport/internal/operations
+COVERED  ?= ./fsm,./fsm/model,./rollout,./internal/explain/effect,./transport/internal/operations,./transport/internal/warnings,./transport/internal/changereview,./transport/internal/routekill
 COUNTERS  = $(CURDIR)/bin/cover/counters
 .PHONY: cover
 cover: ## Measure which statements the tests of all packages run, and list the others: COVERED=./cluster,./transport/... for other packages

@@ -13,8 +13,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/clients"
-	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/internal/tokenexpiry"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 	"github.com/hoistflags/hoist/transport/metrics"
 )
 
@@ -93,7 +93,7 @@ func (s *Server) DescribeUndelivered(scope model.Scope, revision uint64) []strin
 	if !ok {
 		return nil
 	}
-	return operations.UndeliveredWarnings(s.clients, env, revision).Strings()
+	return warnings.Undelivered(s.clients, env, revision).Strings()
 }
 
 // peerMayLag implements ofrep.Config.PeerMayLag. An edge does not know of other edges.

@@ -8,6 +8,8 @@ import (
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/internal/routekill"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
@@ -69,13 +71,13 @@ func encodeRoutes(env *fsm.Environment, encode func(*fsm.Environment, *model.Rou
 
 // encodeAppliedRoute returns a route as edges apply it, with a target for the off variant.
 func encodeAppliedRoute(env *fsm.Environment, route *model.Route) *hoistv1.Route {
-	return wire.EncodeRouteStatus(env, operations.WithOffTarget(env, route))
+	return wire.EncodeRouteStatus(env, routekill.WithOffTarget(env, route))
 }
 
 // encodeRouteStatus returns a route with the targets that an operator has listed, its status and its warnings.
 func encodeRouteStatus(env *fsm.Environment, route *model.Route) *hoistv1.Route {
 	m := encodeAppliedRoute(env, route)
-	m.Targets, m.Warnings = m.GetTargets()[:len(route.Targets)], operations.RouteWarnings(env, route).Encode()
+	m.Targets, m.Warnings = m.GetTargets()[:len(route.Targets)], warnings.OfRoute(env, route).Encode()
 	return m
 }
 

@@ -1,18 +1,14 @@
 package operations
 
 import (
-	"context"
-	"errors"
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
-	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -26,12 +22,12 @@ func (v *ChangeView) Blockers() (out []*hoistv1.ChangeBlocker) {
 	if v.receipt != nil && v.Change.Kind == fsm.ChangePromotion && v.Change.Status != fsm.ChangeScheduled {
 		return nil
 	}
-	blockers := allBlockers(v.State, v.Environment, v.Change, v.caller)
+	blockers := changereview.Blockers(v.State, v.Environment, v.Change, v.caller)
 	if uncovered := v.uncoveredBlocker(); uncovered != nil {
 		blockers = append(blockers, uncovered)
 	}
 	for _, e := range blockers {
-		out = append(out, &hoistv1.ChangeBlocker{Code: string(e.Kind), Message: blockerText(e), Detail: blockerProblem(e).Encode()})
+		out = append(out, &hoistv1.ChangeBlocker{Code: string(e.Kind), Message: changereview.BlockerText(e), Detail: changereview.BlockerProblem(e).Encode()})
 	}
 	return out
 }
@@ -72,107 +68,12 @@ func (v *ChangeView) ReviewPermission() *hoistv1.ReviewPermission {
 	return &hoistv1.ReviewPermission{Allowed: true, Approved: approved}
 }
 
-// allBlockers is State.Blockers, including the leader's check of the plan and the schemas of values. The request's own values were
-// validated when it was written, so only a merged value, or the value of a later rollout or schedule, can violate one.
-func allBlockers(state *fsm.State, env *fsm.Environment, c *fsm.Change, caller auth.Caller) []*model.Error {
-	blockers := state.Blockers(env, c, caller.Actor)
-	for _, e := range blockers {
-		if e.Code == phrase.CodeAuthorLacksPermission {
-			e.Detail = explainInvalidAuthorToken(state, c, e.Detail)
-		}
-	}
-	if len(blockers) > 0 || c.Oversized() || c.Status == fsm.ChangeDraft || c.Status == fsm.ChangeInvalid || !c.Open() {
-		return blockers
-	}
-	if conflict := unscheduledBlocker(state, env, c); conflict != nil {
-		return []*model.Error{conflict}
-	}
-	if !overridesValue(env, c) && !mayMergeUnderSchema(env, c) {
-		return nil
-	}
-	after, err := state.AfterChange(env, c.ID)
-	if _, planned, ok := plannedStart(state, env, c); ok {
-		after, err = planned, nil
-	}
-	if err != nil { // it has ended, or it can only be applied at its scheduled time
-		return nil
-	}
-	if invalid := invalidValues(context.Background(), env, after); invalid != nil {
-		return []*model.Error{invalid}
-	}
-	return nil
-}
-
-// mayMergeUnderSchema reports whether a request puts a flag that has a schema, and may be merged with another write to that flag.
-func mayMergeUnderSchema(env *fsm.Environment, c *fsm.Change) bool {
-	return slices.ContainsFunc(c.Commands(), func(command fsm.Command) bool {
-		put, ok := command.(fsm.PutFlag)
-		if !ok {
-			return false
-		}
-		stored, exists := env.Flag(put.Flag.Key)
-		return exists && (c.StartTime() != 0 || stored.Revision > c.Base) && (put.Flag.Schema != nil || stored.Flag().Schema != nil)
-	})
-}
-
-// overridesValue reports whether a schedule or a rollout can set the value of a flag that a request writes.
-func overridesValue(env *fsm.Environment, c *fsm.Change) bool {
-	setsValue := func(x model.Override) bool { return x.Schedule != nil && x.Schedule.Value != nil }
-	if slices.ContainsFunc(env.LiveRollouts(), func(r *model.Rollout) bool { return r.Plan().Target.Value != nil }) {
-		return true
-	}
-	if c.Footprint == nil { // its flags are not recorded
-		return slices.ContainsFunc(env.Scheduled(), setsValue)
-	}
-	return slices.ContainsFunc(c.Footprint.Writes, func(node string) bool {
-		key, isFlag := strings.CutPrefix(node, string(model.ObjectFlag)+"/")
-		return isFlag && slices.ContainsFunc(env.Overrides(key), setsValue)
-	})
-}
-
-// explainInvalidAuthorToken rewords the detail of a blocker that quotes the error for the author's invalid token: it drops the verb and
-// the target, and adds the remedy for a workload. It returns other details unchanged.
-func explainInvalidAuthorToken(state *fsm.State, c *fsm.Change, detail string) string {
-	invalid, ok := errors.AsType[*model.Error](fsm.Can(state, c.Author, fsm.OpenChange{}.Verb(), model.Target{}))
-	if !ok || invalid.Kind != model.KindUnknownToken {
-		return detail
-	}
-	cause := invalid.Detail
-	if token, found := state.Token(c.Author.Token); found && token.Workload {
-		remedy := "restore the binding, or cancel the request"
-		if token.RevokedAt > 0 {
-			cause, remedy = "workload binding "+token.Name+" was revoked", "cancel the request"
-		}
-		cause += "; an approval does not unblock it, so " + remedy
-	}
-	return phrase.AuthorLacksPermission + cause
-}
-
-// blockerProblem returns a blocker as data.
-func blockerProblem(e *model.Error) problem.Problem {
-	worded := *e
-	worded.Detail = blockerText(e)
-	return problem.FromError(&worded)
-}
-
 // CauseDetail returns why the change request failed, or nil if it has not.
 func (v *ChangeView) CauseDetail() *hoistv1.Problem {
 	if v.Change.Status != fsm.ChangeFailed {
 		return nil
 	}
 	return problem.FromCause(fsm.Reword(v.Change.Cause)).Encode()
-}
-
-// blockerText returns the detail of an error with the object and the first problem, where the detail omits them.
-func blockerText(e *model.Error) string {
-	text := e.Detail
-	if len(e.Problems) > 0 && !strings.Contains(text, e.Problems[0].Message) {
-		text = e.Problems[0].Message
-	}
-	if e.Op == "" && e.Target != "" {
-		text = e.Target + ": " + text
-	}
-	return text
 }
 
 // AllowedActions returns the names of the actions that the request's status allows at the cluster's state version.

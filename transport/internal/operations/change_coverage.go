@@ -1,13 +1,10 @@
 package operations
 
 import (
-	"context"
-	"errors"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/internal/leader/coverage"
 )
 
@@ -46,22 +43,3 @@ func (v *ChangeView) uncoveredBlocker() *model.Error {
 
 // HasUncoveredApprovals reports whether the request is about to lose its approvals.
 func (v *ChangeView) HasUncoveredApprovals() bool { return v.uncoveredBlocker() != nil }
-
-// unscheduledBlocker returns why an approved request cannot be scheduled for its start time. It returns nil for any other request.
-func unscheduledBlocker(state *fsm.State, env *fsm.Environment, c *fsm.Change) *model.Error {
-	now := time.Now()
-	if c.Status != fsm.ChangeApproved || c.StartAt <= now.UnixMilli() {
-		return nil
-	}
-	schedule := fsm.TransitionChange{
-		Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()},
-		ID:    c.ID,
-		Move:  fsm.ChangeActionSchedule,
-		At:    c.StartAt,
-	}
-	_, _, err := changecheck.SimulateAction(context.Background(), state, schedule, now)
-	if conflict, ok := errors.AsType[*model.Error](err); ok && conflict.Kind == model.KindConflict {
-		return conflict
-	}
-	return nil // any other error is a blocker of its own
-}

@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -31,7 +32,7 @@ func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hois
 	if c.Open() {
 		skipped, _ = skippedRollouts(state, env, c.Author, commands) // the request's blockers report the error
 	}
-	before, after, isPlanned := plannedStart(state, env, c)
+	before, after, isPlanned := changereview.PlannedStart(state, env, c)
 	for i, command := range netCommands(env, c) {
 		if command == nil {
 			continue

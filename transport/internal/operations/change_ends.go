@@ -11,7 +11,9 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/effect"
 	"github.com/hoistflags/hoist/internal/leader/coverage"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // This file protects the approved, scheduled requests that take a feature away. In a protected environment, keeping a feature on needs an
@@ -26,7 +28,7 @@ func (wr *writer) checkEndsProtected(ctx context.Context, state *fsm.State, w *c
 	}
 	t := fsm.TargetOf(cmd)
 	env, ok := state.Environment(t.Tenant, t.Environment)
-	if !ok || t.Object != model.ObjectChange && (!mayLaunch(cmd) || w.isUrgent) {
+	if !ok || t.Object != model.ObjectChange && (!warnings.MayLaunch(cmd) || w.IsUrgent) {
 		return nil
 	}
 	policy, _ := state.Governance(t.Tenant, t.Environment)
@@ -40,7 +42,7 @@ func (wr *writer) checkEndsProtected(ctx context.Context, state *fsm.State, w *c
 	isStopped := func(c *fsm.Change) bool {
 		_, isEdit := cmd.(fsm.EditChange) // an edit is the remedy for a conflict
 		return c.ID == t.Key && altersScheduledChange(cmd, c, w.request.Options.GetGuard() != "") &&
-			!(isEdit && hasConflict(state, env, c.ID))
+			!(isEdit && changereview.HasConflict(state, env, c.ID))
 	}
 	format := "%s takes a feature away at %s, and %s is protected, so only an approver may cancel, reschedule or edit it; ask an approver"
 	if t.Object != model.ObjectChange {
@@ -60,7 +62,7 @@ func (wr *writer) checkEndsProtected(ctx context.Context, state *fsm.State, w *c
 	for _, c := range approved {
 		if isStopped(c) && !isApprover(state, w.proposal, policy, env, c.ID) && effect.TakesFeatureAway(state, env, c) {
 			return &model.Error{Kind: model.KindDenied, Op: cmd.Verb(), Target: t.String(),
-				Detail: fmt.Sprintf(format, changeName(c), problem.TimeText(c.NotBefore), env.Key())}
+				Detail: fmt.Sprintf(format, changereview.Name(c), problem.TimeText(c.NotBefore), env.Key())}
 		}
 	}
 	return nil
@@ -95,12 +97,4 @@ func isApprover(state *fsm.State, p fsm.Proposal, policy model.Governance, env *
 		return state.Eligible(p.Actor, policy.Approvers)
 	}
 	return err == nil
-}
-
-// changeName names a change request or a promotion in a message.
-func changeName(c *fsm.Change) string {
-	if c.Kind == fsm.ChangePromotion {
-		return "promotion " + c.ID
-	}
-	return fmt.Sprintf("change request %s (%q)", c.ID, c.Title)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 )
 
 // An object that is sent unchanged with a start time ends a temporary edit: the merge sets back the fields of the older requests. It does
@@ -63,7 +64,7 @@ func requestedFieldEdits(env *fsm.Environment, key, exceptID string, author mode
 	history := env.History(model.ObjectFlag, key) // newest first
 	for _, c := range env.Changes() {
 		base := slices.IndexFunc(history, func(v fsm.Version) bool { return v.Revision <= c.Base })
-		if !isPending(c) || c.ID == exceptID || base < 0 || history[base].Record == nil { // without its base, a request cannot run
+		if !changereview.IsPending(c) || c.ID == exceptID || base < 0 || history[base].Record == nil { // without its base, a request cannot run
 			continue
 		}
 		for _, command := range c.Commands() {

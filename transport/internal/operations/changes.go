@@ -12,10 +12,12 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/zone"
+	"github.com/hoistflags/hoist/internal/explain/effect"
 	"github.com/hoistflags/hoist/internal/leader/coverage"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/source"
 )
@@ -215,4 +217,10 @@ func (changes Changes) Impact(
 		return nil, err
 	}
 	return changes.previews.RunDraft(ctx, caller, caller.Scope(env.Key()), source.Draft{Change: c.ID})
+}
+
+// Review returns the effect of a change request or promotion, and the warnings that applying it would cause now.
+func (changes Changes) Review(ctx context.Context, v *ChangeView) (*hoistv1.Effect, problem.List) {
+	preview := new(changereview.Preview).Of(v.State, v.Environment, v.Change)
+	return previewEffect(preview, effect.Options{}), changes.checker.Review(ctx, preview)
 }

@@ -1,7 +1,6 @@
 package operations
 
 import (
-	"context"
 	"slices"
 	"time"
 
@@ -9,7 +8,6 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/clustertime"
 	"github.com/hoistflags/hoist/transport/apierror"
-	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // schedulesWork reports whether a command sets a time at which something is to happen.
@@ -35,13 +33,6 @@ func (wr *writer) describeTimeOffset(w *checkedWrite) string {
 	}
 	offset, _ := node.TimeOffset()
 	return clustertime.DescribeOffset(offset)
-}
-
-func (wr *writer) clusterTimeWarnings(_ context.Context, w *checkedWrite) problem.List {
-	if offset := wr.describeTimeOffset(w); offset != "" {
-		return problem.List{problem.New(problem.ClusterTime, "%s", offset).WithRemedy(clustertime.Remedy)}
-	}
-	return nil
 }
 
 // withTimeOffsetHint adds a wrong cluster time to the error of an invalid scheduled write, whose time may only seem to be in the past.

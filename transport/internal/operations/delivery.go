@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/clients"
+	"github.com/hoistflags/hoist/transport/internal/routekill"
 	"github.com/hoistflags/hoist/transport/rest"
 	"github.com/hoistflags/hoist/transport/source"
 )
@@ -114,9 +115,9 @@ func assessProxies(env *fsm.Environment, r *hoistv1.WaitForDeliveryRequest) (cur
 	if last, _, _ := env.Snapshot().LastChangeAt(since); last != since && len(r.GetFlags()) == 0 && !writesRoute {
 		since = 0 // the write changed nothing, so it may have repeated the kill of any flag
 	}
-	for _, route := range affectedRoutes(env, since, r.GetFlags()) {
+	for _, route := range routekill.AffectedRoutes(env, since, r.GetFlags()) {
 		for _, o := range route.Outputs {
-			reason := o.Lacks(min(splitRevision(env, route), r.GetRevision()))
+			reason := o.Lacks(min(routekill.SplitRevision(env, route), r.GetRevision()))
 			if reason == "" {
 				current++
 				continue

@@ -12,16 +12,14 @@ import (
 	"github.com/hoistflags/hoist/internal/explain/effect"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 const (
 	// maxQuickFlags limits the flags that an effect examines where it must be quick: for each version of a history, and for a kill, unless
 	// it kills more flags than that.
 	maxQuickFlags = 20
-
-	// How long the response to a committed write waits for its effect, and the response to a kill.
-	effectWait       = 2 * time.Second
-	urgentEffectWait = 250 * time.Millisecond
 )
 
 func encodeEffect(e *effect.Effect) *hoistv1.Effect {
@@ -53,10 +51,10 @@ func receiptOptions(w *checkedWrite, receipt *hoistv1.Receipt) effect.Options {
 	switch {
 	case receipt.GetDryRun():
 		return effect.Options{}
-	case w.isUrgent:
-		return effect.Options{Limit: max(maxQuickFlags, int(receipt.GetItems())), Deadline: time.Now().Add(urgentEffectWait)}
+	case w.IsUrgent:
+		return effect.Options{Limit: max(maxQuickFlags, int(receipt.GetItems())), Deadline: time.Now().Add(warnings.UrgentEffectWait)}
 	}
-	return effect.Options{Deadline: time.Now().Add(effectWait)}
+	return effect.Options{Deadline: time.Now().Add(warnings.EffectWait)}
 }
 
 // receiptEffect returns the effect of a write that changed flags, segments or routes, or of the change request that it leaves pending.
@@ -64,7 +62,7 @@ func receiptEffect(caller auth.Caller, w *checkedWrite, receipt *hoistv1.Receipt
 	if receipt.GetReplayed() {
 		return nil // it is not stored, and the histories may have moved on
 	}
-	t, state := w.target, w.after
+	t, state := w.Target, w.After
 	env, ok := state.Environment(t.Tenant, t.Environment)
 	if !receipt.GetChanged() || caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, t.Environment) != nil {
 		return nil
@@ -74,19 +72,19 @@ func receiptEffect(caller auth.Caller, w *checkedWrite, receipt *hoistv1.Receipt
 	}
 	options := receiptOptions(w, receipt)
 	if receipt.GetItems() == 0 {
-		if c, ok := w.changeRequest(env, receipt); ok && hasPreview(c) && (w.before != nil || c.Kind == fsm.ChangeEdit) {
-			return w.preview.of(state, env, c).effect(options)
+		if c, ok := w.ChangeRequest(env, receipt); ok && changereview.HasPreview(c) && (w.ChecksClients || c.Kind == fsm.ChangeEdit) {
+			return previewEffect(w.Preview.Of(state, env, c), options)
 		}
-		if before, ok := w.environmentBefore(); ok && t.Object == model.ObjectChange && isCancelledWhileScheduled(before, env, t.Key) {
+		if before, ok := w.EnvironmentBefore(); ok && t.Object == model.ObjectChange && isCancelledWhileScheduled(before, env, t.Key) {
 			options.Cancelled = t.Key
-			return encodeEffect(effect.Describe(w.before, fsm.EffectBetween(before, before), options))
+			return encodeEffect(effect.Describe(w.Before, fsm.EffectBetween(before, before), options))
 		}
 		if t.Object != model.ObjectRoute {
 			return nil
 		}
 	}
 	write := env.EffectAt(receipt.GetRevision())
-	if before, ok := w.environmentBefore(); ok && (t.Object == model.ObjectRoute || w.prunedFlagsAlone(before, env)) {
+	if before, ok := w.EnvironmentBefore(); ok && (t.Object == model.ObjectRoute || w.prunedFlagsAlone(before, env)) {
 		// No history has a deleted route, or the overrides of a deleted flag.
 		write = fsm.EffectBetween(before, env)
 	} else if t.Object == model.ObjectFlag && receipt.GetItems() == 1 { // this saves the search for what was written
@@ -106,8 +104,8 @@ func isCancelledWhileScheduled(before, after *fsm.Environment, id string) bool {
 
 // deletedEnvironmentEffect returns the effect of a write that deleted its environment, or nil for any other write.
 func deletedEnvironmentEffect(w *checkedWrite) *hoistv1.Effect {
-	before, existed := w.environmentBefore()
-	if !existed || w.target.Object != model.ObjectEnvironment {
+	before, existed := w.EnvironmentBefore()
+	if !existed || w.Target.Object != model.ObjectEnvironment {
 		return nil
 	}
 	var keys []string
@@ -117,46 +115,24 @@ func deletedEnvironmentEffect(w *checkedWrite) *hoistv1.Effect {
 	return encodeEffect(effect.OfDeletedEnvironment(keys))
 }
 
-// changePreview is an environment with and without a change request. It is computed once for the effect and the warnings.
-type changePreview struct {
-	state         *fsm.State
-	change        *fsm.Change
-	before, after *fsm.Environment // after is nil unless the request is pending and can be applied
-}
-
-// hasPreview reports whether the effect of a request lies ahead: it is pending, or is a promotion that awaits its rollback.
-func hasPreview(c *fsm.Change) bool { return isPending(c) || c.AwaitsRollback() }
-
-// of returns the preview of c, and computes it unless p is already that preview.
-func (p *changePreview) of(state *fsm.State, env *fsm.Environment, c *fsm.Change) *changePreview {
-	if p.change == c && p.before == env {
-		return p
-	}
-	*p = changePreview{state: state, change: c, before: env}
-	if hasPreview(c) && !c.Oversized() {
-		p.after, _ = state.AfterChange(env, c.ID) // its blockers or findings report why it cannot be applied
-	}
-	return p
-}
-
-// effect returns what the request would do now, or what it did, or nil if that is not known.
-func (p *changePreview) effect(options effect.Options) *hoistv1.Effect {
-	c := p.change
+// previewEffect returns what the request would do now, or what it did, or nil if that is not known.
+func previewEffect(p *changereview.Preview, options effect.Options) *hoistv1.Effect {
+	c := p.Change
 	revision := c.Executed
 	switch {
-	case p.after != nil:
+	case p.After != nil:
 		options.Request = c
-		return encodeEffect(effect.Describe(p.state, fsm.EffectBetween(p.before, p.after), options))
-	case isPending(c) && c.Oversized():
+		return encodeEffect(effect.Describe(p.State, fsm.EffectBetween(p.Before, p.After), options))
+	case changereview.IsPending(c) && c.Oversized():
 		return encodeEffect(effect.Unexamined())
 	case c.AwaitsRollback():
 		return nil // the effect of the promotion would be the opposite
 	case c.Kind == fsm.ChangeReview:
 		revision = c.Base
 	}
-	if write := p.before.EffectAt(revision); revision > 0 && write.WroteItems() {
+	if write := p.Before.EffectAt(revision); revision > 0 && write.WroteItems() {
 		options.WrittenAt, options.Promoted = cmp.Or(c.ExecutedAt, c.CreatedAt), c.Kind == fsm.ChangePromotion
-		return encodeEffect(effect.Describe(p.state, write, options))
+		return encodeEffect(effect.Describe(p.State, write, options))
 	}
 	return nil
 }

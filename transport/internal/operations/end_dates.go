@@ -3,17 +3,14 @@ package operations
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"math"
 
 	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/definitions/revival"
 	"github.com/hoistflags/hoist/internal/format/knownfields"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
-	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // resolvingEndDates returns the builder of a put. The state machine adds the stored dates to a direct put, so only two puts read the
@@ -117,48 +114,4 @@ func withoutEndedKeys(env *fsm.Environment, commands []fsm.Command, now int64) (
 func OmitsEndDates(ctx context.Context) bool {
 	call, ok := connect.CallInfoForHandlerContext(ctx)
 	return ok && !knownfields.Has(call.RequestHeader(), knownfields.EndDates)
-}
-
-// endDateWarnings names the keys that a write leaves out, and those that it makes permanent as a side effect. startAt may be empty.
-func endDateWarnings(state *fsm.State, c fsm.Command, startAt string) (warnings problem.List) {
-	const maxItems = 20
-	notices := state.EndDateNotices(c, max(currentTime(state).UnixMilli(), enddate.Parse(startAt)))
-	for _, n := range notices[:min(len(notices), maxItems)] {
-		if len(n.LeftOut) > 0 {
-			warnings = append(warnings, problem.New(problem.EndDatePassed, "%s", leftOutText(n.Node, n.LeftOut)))
-		}
-		if len(n.Revived) > 0 {
-			warnings = append(warnings, problem.New(problem.EndDateRemoved, "%s", revivedText(n.Node, n.Revived)))
-		}
-		if len(n.Removed) > 0 {
-			warnings = append(warnings, problem.New(problem.EndDateRemoved,
-				"%s loses the end date of %s, because the copied version has none; set the date again with --until",
-				nodeText(n.Node), revival.KeysText(n.Removed)))
-		}
-	}
-	if more := len(notices) - maxItems; more > 0 {
-		warnings = append(warnings, problem.New(problem.EndDatePassed, "%d more items lose expired keys or end dates", more))
-	}
-	return append(warnings, forcedRevivalWarnings(state, c)...)
-}
-
-// revivedKeyWarnings names the expired keys that a put adds again without a date. The server cannot distinguish a caller who wants that
-// from a client that repeats an old definition, such as a Terraform provider that does not know end dates.
-func revivedKeyWarnings(state *fsm.State, scope model.Scope, put fsm.Command) problem.List {
-	if env, ok := state.Environment(scope.Tenant, scope.Environment); ok {
-		if keys := env.RevivedKeys(put, currentTime(state).UnixMilli()); len(keys) > 0 {
-			return problem.List{problem.New(problem.EndDateRemoved, "%s", revivedText(targetNode(put), keys))}
-		}
-	}
-	return nil
-}
-
-func revivedText(node string, dates enddate.Dates) string {
-	return fmt.Sprintf("%s gets back a key that has expired, now without an end date: %s; if that is not intended, remove the key",
-		nodeText(node), revival.KeysText(dates))
-}
-
-func leftOutText(node string, dates enddate.Dates) string {
-	return fmt.Sprintf("%s leaves out %s, whose end date is before this write; to add a key again, give it a later date or none",
-		nodeText(node), revival.KeysText(dates))
 }

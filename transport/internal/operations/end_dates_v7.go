@@ -13,7 +13,6 @@ import (
 	"github.com/hoistflags/hoist/internal/replay/enddate"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/transport/internal/history"
-	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // In state version 7, an end date was a schedule, which no version of its flag holds. This file acts on fsm.State.Revivals for a new
@@ -173,18 +172,4 @@ func revivedTargetPaths(state *fsm.State, cmd fsm.Command) (named []string) {
 		named = append(named, "flag/"+r.Flag+"/"+merge.AllTargets)
 	}
 	return named
-}
-
-// forcedRevivalWarnings names the targets that a forced rollback makes permanent. Those whose dates have passed have a notice instead.
-func forcedRevivalWarnings(state *fsm.State, c fsm.Command) (warnings problem.List) {
-	if action, ok := c.(fsm.TransitionChange); !ok || !action.Force {
-		return nil
-	}
-	for _, r := range state.Revivals(c) {
-		passed := r.Dates.Due(currentTime(state).UnixMilli())
-		if r = r.Filter(func(key string) bool { return passed[key] == "" }); !r.IsEmpty() {
-			warnings = append(warnings, problem.New(problem.EndDateRemoved, "%s; remove them, or set their dates again", r.Summary()))
-		}
-	}
-	return warnings.Limit(maxFlagWarnings, "%d more flags get targets without their end dates")
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // Environments holds the operations on environments, their promotion order and their policies.
@@ -36,7 +37,7 @@ func (e Environments) SetPolicy(ctx context.Context, req Request, scope model.Sc
 	receipt, err := e.write(ctx, req, ifPolicy(fsm.SetPolicy{Scope: scope, Policy: policy, Reset: reset}, expected))
 	if err == nil && policy.ApproverScopes != nil {
 		terms := slices.Concat(slices.Collect(maps.Values(*policy.ApproverScopes))...)
-		addWarnings(receipt, scopeWarnings(e.store.State(), scope.Tenant, []string{scope.Environment}, terms)...)
+		addWarnings(receipt, warnings.OfScope(e.store.State(), scope.Tenant, []string{scope.Environment}, terms)...)
 	}
 	return receipt, err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/rest"
 )
 
@@ -55,7 +56,7 @@ func AsInvalid(err error) error {
 // errorText describes a rejection in one line.
 func errorText(err error) string {
 	if known := apierror.From(err); known != nil {
-		return blockerText(known)
+		return changereview.BlockerText(known)
 	}
 	return err.Error()
 }

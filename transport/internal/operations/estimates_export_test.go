@@ -4,11 +4,8 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-// Pure functions whose limits are expensive to reach through an operation.
-var (
-	PromotedSize = promotedSize
-	UndoWarnings = undoWarnings
-)
+// PromotedSize is a pure function whose limits are expensive to reach through an operation.
+var PromotedSize = promotedSize
 
 // EstimateCommand returns the memory that a write reserves for a command.
 func EstimateCommand(state *fsm.State, c fsm.Command) int64 {

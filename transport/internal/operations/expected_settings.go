@@ -6,7 +6,6 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -59,35 +58,6 @@ func budgetDefinition(b *hoistv1.Budget) *hoistv1.Budget {
 		Bad:       b.GetBad(),
 		Total:     b.GetTotal(),
 	}
-}
-
-// revisionWarnings returns a warning if the expected revision of a command cannot detect a concurrent write to the same object. Such
-// objects have no revision of their own. Earlier releases accepted these requests, so they cannot be rejected.
-func revisionWarnings(cmd fsm.Command, expected *uint64) problem.List {
-	if expected == nil {
-		return nil
-	}
-	var object, remedy string
-	switch cmd.(type) {
-	case fsm.SetPolicy:
-		object, remedy = "the policy", "use hoist env policy --if-policy, or SetPolicyRequest.expected"
-	case fsm.PutBudget:
-		object, remedy = "the error budget", "use SetBudgetRequest.expected"
-	case fsm.OrderEnvironments:
-		object = "the order of environments"
-	case fsm.Freeze, fsm.Unfreeze:
-		object = "a freeze"
-	case fsm.PutMetric, fsm.DeleteMetric:
-		if *expected == 0 { // "must not exist" is checked
-			return nil
-		}
-		object = "a metric"
-	default:
-		return nil
-	}
-	warning := problem.New(problem.Ignored, "the expected revision does not detect a concurrent change of %s, which has no revision",
-		object)
-	return problem.List{warning.WithRemedy(remedy)}
 }
 
 func settingConflict(verb string, scope model.Scope, setting string) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/history"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/rest"
@@ -34,7 +35,7 @@ const (
 
 // EvaluateAt evaluates one flag or all flags as of an earlier point or a future time. It counts neither as usage nor as an exposure.
 func (h History) EvaluateAt(ctx context.Context, scope model.Scope, r *hoistv1.EvaluateAtRequest) (*hoistv1.EvaluateAtResponse, error) {
-	if at, err := history.ParsePoint("at", r.GetAt()); err == nil && at.Time.After(currentTime(h.store.State())) {
+	if at, err := history.ParsePoint("at", r.GetAt()); err == nil && at.Time.After(changereview.CurrentTime(h.store.State())) {
 		return h.evaluateFuture(ctx, scope, r, at)
 	}
 	at, subject, err := h.parseQuery("at", r.GetAt(), r.GetContext())
@@ -199,7 +200,7 @@ func (h History) planRevert(
 // parsePoint parses a time or a revision, and rejects a time in the future.
 func (h History) parsePoint(field, text string) (history.Point, error) {
 	p, err := history.ParsePoint(field, text)
-	if err == nil && p.Time.After(currentTime(h.store.State()).Add(clockSkew)) {
+	if err == nil && p.Time.After(changereview.CurrentTime(h.store.State()).Add(clockSkew)) {
 		err = rest.Malformed(field, fmt.Sprintf("%s is in the future; choose an earlier time, and check its time zone", p))
 	}
 	return p, err

@@ -16,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/internal/explain/effect"
 	"github.com/hoistflags/hoist/internal/explain/serving"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -117,13 +118,13 @@ func (items Items) writeDefinition(
 	ctx context.Context, req Request, scope model.Scope, c fsm.Command, builder commandBuilder,
 ) (*hoistv1.Receipt, error) {
 	state := items.store.State()
-	warnings := append(segmentWarnings(state, scope, c), revivedKeyWarnings(state, scope, c)...)
+	found := append(warnings.OfSegmentEdit(state, scope, c), warnings.OfRevivedKeys(state, scope, c)...)
 	receipt, err := items.write(ctx, req, builder)
 	if err != nil {
 		return nil, err
 	}
-	addWarnings(receipt, warnings...)
-	addLintWarnings(receipt, c)
+	addWarnings(receipt, found...)
+	warnings.AddLint(receipt, c)
 	return receipt, nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 func TestItems_DistinguishFlagsFromConfigs(t *testing.T) {
@@ -130,7 +131,7 @@ func TestLintWarnings_CoverDefinitionsWithoutStoredFindings(t *testing.T) {
 
 	for count, summaries := range map[int]int{10: 0, 11: 1} {
 		receipt := &hoistv1.Receipt{}
-		operations.AddFindings(receipt, slices.Repeat([]*hoistv1.Problem{{Field: "/off", Message: "unused"}}, count))
+		warnings.AddFindings(receipt, slices.Repeat([]*hoistv1.Problem{{Field: "/off", Message: "unused"}}, count))
 		requireLines(t, 10, receipt.GetWarnings(), "/off: unused")
 		requireLines(t, summaries, receipt.GetWarnings(), "1 more findings")
 	}

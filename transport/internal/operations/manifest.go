@@ -14,8 +14,10 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/impact"
 	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // Manifests holds the operations on manifests.
@@ -88,7 +90,7 @@ func (m Manifests) Diff(ctx context.Context, state *fsm.State, caller auth.Calle
 		return nil, err
 	}
 	out := &hoistv1.DiffResponse{
-		Changes: p.changes(), Warnings: append(p.warnings(""), diffResumeWarnings(p.env, p.commands)...),
+		Changes: p.changes(), Warnings: append(p.warnings(""), warnings.OfResumedSchedules(p.env, p.commands)...),
 		EnvironmentRevision: p.env.Revision(), Position: m.Position(state), NeedsRecord: len(p.immediateEntries()) > 0,
 	}
 	return out, m.reviewDiff(ctx, caller, &p, r.GetImpact(), out)
@@ -116,27 +118,27 @@ func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, p *filesP
 			after, err = state.AfterCommands(env, caller.Actor, batch.Commands)
 		}
 		if err == nil {
-			if invalid := invalidValues(ctx, env, after); invalid != nil {
+			if invalid := changereview.InvalidValues(ctx, env, after); invalid != nil {
 				err = invalid
 			}
 		}
 		if err == nil {
 			out.Effect = describeEffect(state, fsm.EffectBetween(env, after))
-			warnings = withFlagWarnings(m.checker.Review)(ctx, state, impact.Write{
+			warnings = m.checker.ReviewFiles(ctx, state, impact.Write{
 				Before:   env,
 				After:    after,
 				Revision: state.Index() + 1,
 				Authors:  []model.Actor{caller.Actor},
 			})
-		} else if p.options.KeepsDrift && p.involvedDrift(err) != "" {
+		} else if p.options.KeepsDrift && p.reportDrift().InvolvedDrift(err) != "" {
 			return p.explainFailure(err)
 		} else {
 			warnings = problem.List{problem.New(problem.PartialData,
 				"the changes were not checked against clients, because applying them would fail: %s", errorText(err)).
-				WithRemedy(p.involvedDrift(err))}
+				WithRemedy(p.reportDrift().InvolvedDrift(err))}
 		}
 	}
-	for _, w := range markInformational(warnings, env, writeIntent{isFromFiles: true}) {
+	for _, w := range warnings {
 		out.Warnings = append(out.Warnings, &hoistv1.ManifestWarning{Kind: "clients", Message: w.Error(), Informational: w.IsInformational})
 	}
 	switch {

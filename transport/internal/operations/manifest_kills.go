@@ -72,7 +72,7 @@ func targetNode(c fsm.Command) string {
 
 // prunedFlagsAlone reports whether an apply may have deleted flags, and no other write lies between the two environments.
 func (w *checkedWrite) prunedFlagsAlone(before, after *fsm.Environment) bool {
-	if !w.request.prunesFlags || after.Revision() != w.receipt.GetRevision() {
+	if !w.request.prunesFlags || after.Revision() != w.Receipt.GetRevision() {
 		return false
 	}
 	return slices.Equal(fsm.EffectBetween(before, after).WrittenNodes(), after.EffectAt(after.Revision()).WrittenNodes())

@@ -10,6 +10,8 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 	"github.com/hoistflags/hoist/transport/source"
 )
 
@@ -24,11 +26,15 @@ type filesRequest interface {
 
 // filesPlan is what applying flag files comes to in one state. Diff shows it, and Apply writes it.
 type filesPlan struct {
-	driftReport
-	scope    model.Scope
-	merged   fsm.Content // the files with the drift that is kept
-	commands []fsm.Command
-	unpruned []*hoistv1.ManifestWarning
+	state     *fsm.State
+	env       *fsm.Environment
+	options   drift.Options
+	items     []drift.Item
+	isWritten map[string]bool // by node
+	scope     model.Scope
+	merged    fsm.Content // the files with the drift that is kept
+	commands  []fsm.Command
+	unpruned  []*hoistv1.ManifestWarning
 }
 
 // planFiles merges the files with an environment, and computes the commands that store the result.
@@ -41,7 +47,7 @@ func (m Manifests) planFiles(
 	}
 	apply, _ := r.(*hoistv1.ApplyRequest)
 	p.options = drift.Options{Actor: caller.Actor, Prune: r.GetPrune(), Force: r.GetForce(),
-		Now: currentTime(state).UnixMilli(), OmitsEndDates: OmitsEndDates(ctx),
+		Now: changereview.CurrentTime(state).UnixMilli(), OmitsEndDates: OmitsEndDates(ctx),
 		Applier: drift.Applier{Source: r.GetSource(), KeepsDrift: r.GetKeepDrift(), IsOneTime: apply.GetOneTime()}}
 	if err := p.checkOptions(files); err != nil {
 		return p, err
@@ -136,8 +142,20 @@ func (p *filesPlan) changes() []*hoistv1.ManifestChange {
 func (p *filesPlan) warnings(replacedID string) []*hoistv1.ManifestWarning {
 	comparison := filesComparison{state: p.state, env: p.env, actor: p.options.Actor, files: p.merged, prune: p.options.Prune,
 		keepsDrift: p.options.KeepsDrift, isForced: p.options.Force, isWritten: p.isWritten}
-	return slices.Concat(p.manifestWarnings(p.merged), p.unpruned, manifestScheduleWarnings(p.env, p.merged, p.isWritten),
+	return slices.Concat(p.reportDrift().Warnings(p.merged), p.unpruned, warnings.OfManifestSchedules(p.env, p.merged, p.isWritten),
 		comparison.divergingRequestWarnings(replacedID))
+}
+
+func (p *filesPlan) reportDrift() *warnings.DriftReport {
+	return warnings.NewDriftReport(p.state, p.env, p.options, p.items, p.isWritten)
+}
+
+// explainFailure adds to the rejection of an apply the drift that is involved, if any.
+func (p *filesPlan) explainFailure(err error) error {
+	if clause := p.reportDrift().InvolvedDrift(err); clause != "" {
+		return withMoreDetail(err, clause, p.reportDrift().UpdateAdvice())
+	}
+	return err
 }
 
 // batch returns the write of the plan, which also records the items that it writes. isRequest is set if it becomes a change request.

@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // Limits of the warnings about open requests.
@@ -34,7 +35,7 @@ type filesComparison struct {
 
 // divergingRequestWarnings names the open change requests and promotions that would move the environment away from the files. It skips the
 // request with the ID replacedID, whose content the caller is replacing.
-func (fc filesComparison) divergingRequestWarnings(replacedID string) (warnings []*hoistv1.ManifestWarning) {
+func (fc filesComparison) divergingRequestWarnings(replacedID string) (found []*hoistv1.ManifestWarning) {
 	for _, c := range fc.env.Changes() {
 		if !c.Open() || c.Kind == fsm.ChangeReview || c.ID == replacedID || fc.keepsDrift && !c.Files {
 			continue
@@ -43,14 +44,14 @@ func (fc filesComparison) divergingRequestWarnings(replacedID string) (warnings 
 		if len(items) == 0 {
 			continue
 		}
-		if len(warnings) == maxDivergingRequests {
-			return append(warnings, &hoistv1.ManifestWarning{Kind: "request",
+		if len(found) == maxDivergingRequests {
+			return append(found, &hoistv1.ManifestWarning{Kind: "request",
 				Message: "further open requests differ from the files; to list all open requests: hoist change list --open"})
 		}
-		warnings = append(warnings, &hoistv1.ManifestWarning{Kind: "request", Message: describeDivergingRequest(c, items),
-			Informational: isInformationalRequest(c, items, fc.isWritten, fc.isForced)})
+		found = append(found, &hoistv1.ManifestWarning{Kind: "request", Message: describeDivergingRequest(c, items),
+			Informational: warnings.IsInformationalRequest(c, items, fc.isWritten, fc.isForced)})
 	}
-	return warnings
+	return found
 }
 
 // divergingItems returns the differences from the files that applying a request would add or alter, as names such as "flag checkout".
@@ -123,5 +124,5 @@ func describeDivergingRequest(c *fsm.Change, items []string) string {
 		when = " at " + problem.TimeText(c.NotBefore)
 	}
 	return fmt.Sprintf("open %s would make %s differ from the files%s; make the same edit in the files, or run: hoist %s cancel %s",
-		subject, joinFirst(items, maxDivergingItems), when, command, c.ID)
+		subject, warnings.JoinFirst(items, maxDivergingItems), when, command, c.ID)
 }

@@ -1,7 +1,7 @@
 // Package operations implements each operation of the management API once. The Connect services (package service) and the REST routes
 // (package restapi) decode a request, call an operation and encode its result.
 //
-// An operation owns its checks, its command and its warnings. Every write goes through writer.write, which deduplicates retries by request
+// An operation owns its checks and its command, and package warnings examines the result. Every write goes through writer.write, which deduplicates retries by request
 // ID, validates the command and proposes it to the log. The writer is private, so a protocol cannot build a write of its own.
 package operations
 
@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/impact"
 	"github.com/hoistflags/hoist/transport/internal/peers"
 	"github.com/hoistflags/hoist/transport/internal/usage"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/signon"
 	"github.com/hoistflags/hoist/transport/source"
@@ -72,7 +73,10 @@ type Operations struct {
 func New(cfg Config) *Operations {
 	r := &Reader{store: cfg.Store, source: cfg.Source, auth: cfg.Auth, usage: cfg.Usage, memory: cfg.Memory}
 	w := &writer{Reader: r, node: cfg.Node, plans: cfg.Plans, analyzer: cfg.Analyzer, logger: cfg.Logger, previews: cfg.Previews,
-		directory: cfg.Clients, checker: &impact.Checker{Usage: cfg.Usage.List, Clients: cfg.Clients.Connected}}
+		directory: cfg.Clients, checker: &warnings.Checker{
+			Impact:  &impact.Checker{Usage: cfg.Usage.List, Clients: cfg.Clients.Connected},
+			Clients: cfg.Clients, Auth: cfg.Auth, Analyzer: cfg.Analyzer, DescribeProposal: DescribeProposal,
+		}}
 	audit := &AuditLog{ledger: cfg.Ledger, rollouts: cfg.RolloutLedger, verifying: make(Semaphore, 1), replays: make(Semaphore, 2)}
 	targets := NotificationTargets{w, cfg.Notifications, &peers.Local{}}
 	if cfg.Peers != nil {

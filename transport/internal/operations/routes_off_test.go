@@ -9,8 +9,9 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/internal/operations"
 	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/internal/routekill"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // The route lists the newest version first, and the flag has no off variant.
@@ -68,12 +69,12 @@ func TestWithOffTarget_KillAvoidsCandidate(t *testing.T) {
 			env := f.env(dev)
 			route, _ := env.Route("web")
 			want, fallbacks, _ := strings.Cut(want, " ")
-			require.Equal(t, fallbacks, strings.Join(operations.WithOffTarget(env, route).Fallbacks, " "))
-			applied, err := operations.WithOffTarget(env, route).Split(env.Snapshot())
+			require.Equal(t, fallbacks, strings.Join(routekill.WithOffTarget(env, route).Fallbacks, " "))
+			applied, err := routekill.WithOffTarget(env, route).Split(env.Snapshot())
 			require.NoError(t, err)
 			require.Equal(t, []model.RouteShare{{Target: want, Share: model.All}}, applied.Shares())
 			require.Equal(t, []string{"flag shop of route web has no off variant, so a kill or a disable sends all traffic to " + want +
-				"; to choose one: hoist flag set shop --off VARIANT"}, operations.RouteWarnings(env, route).Strings())
+				"; to choose one: hoist flag set shop --off VARIANT"}, warnings.OfRoute(env, route).Strings())
 		})
 	}
 }
@@ -109,16 +110,16 @@ func TestWithOffTarget_KeepsTargetThatHasServedOffVariant(t *testing.T) {
 	// The route is not stored, because the state machine would reject a default without a target.
 	route := &model.Route{RoutePlan: model.RoutePlan{Key: "web", Flag: "shop", User: "X-User", Targets: targets}}
 	route.Revision = f.state().Index()
-	require.Equal(t, "pool-2", operations.WithOffTarget(f.env(dev), route).Target("v1"))
+	require.Equal(t, "pool-2", routekill.WithOffTarget(f.env(dev), route).Target("v1"))
 	serve("v1")
-	require.Equal(t, "pool-3", operations.WithOffTarget(f.env(dev), route).Target("v1"))
+	require.Equal(t, "pool-3", routekill.WithOffTarget(f.env(dev), route).Target("v1"))
 }
 
 func TestWithOffTarget_LeavesRouteWithoutFlagUnchanged(t *testing.T) {
 	t.Parallel()
 	env, route := newFixture(t).env(dev), &model.Route{RoutePlan: *payRoute("blue")}
-	require.Same(t, route, operations.WithOffTarget(env, route))
-	require.Empty(t, operations.RouteWarnings(env, route))
+	require.Same(t, route, routekill.WithOffTarget(env, route))
+	require.Empty(t, warnings.OfRoute(env, route))
 }
 
 func TestWithOffTarget_EvictedHistoryHidesNoKill(t *testing.T) {
@@ -161,7 +162,7 @@ func TestWithOffTarget_EvictedHistoryHidesNoKill(t *testing.T) {
 			for _, v := range []string{"v0", "v1", "v2", "v3"} {
 				route.Targets = append(route.Targets, model.RouteTarget{Variant: v, Target: v})
 			}
-			require.Equal(t, c.want, operations.WithOffTarget(f.env(dev), route).Fallbacks)
+			require.Equal(t, c.want, routekill.WithOffTarget(f.env(dev), route).Fallbacks)
 		})
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/effect"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/rest"
 	"github.com/hoistflags/hoist/transport/source"
@@ -29,14 +30,9 @@ const bytesPerForecast = 1 << 10
 // tooManyChanges is the reason why a forecast lacks a flag.
 const tooManyChanges = "too many changes are pending until then; choose an earlier time"
 
-// currentTime returns this server's time, unless the leader's clock is ahead of it.
-func currentTime(state *fsm.State) time.Time {
-	return time.UnixMilli(max(time.Now().UnixMilli(), state.Now()))
-}
-
 // FlagTimeline returns what an existing flag serves now and later.
 func FlagTimeline(state *fsm.State, env *fsm.Environment, key string) *hoistv1.FlagTimeline {
-	o := effect.OutlookOf(state, env, key, currentTime(state))
+	o := effect.OutlookOf(state, env, key, changereview.CurrentTime(state))
 	m := &hoistv1.FlagTimeline{Serves: o.Serves, OnlyVariant: o.OnlyVariant, Partial: !o.Complete}
 	for _, u := range o.Upcoming {
 		m.Upcoming = append(m.Upcoming, encodeUpcoming(u))
@@ -63,7 +59,7 @@ func EvaluateFuture(
 	if err != nil {
 		return nil, err
 	}
-	now := currentTime(state)
+	now := changereview.CurrentTime(state)
 	switch text := at.UTC().Format(time.RFC3339); {
 	case at.Before(now.Add(-time.Minute)):
 		return nil, rest.Malformed(field, text+" has passed; choose a later time, and check its time zone")

@@ -7,6 +7,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
@@ -63,7 +64,7 @@ func (tokens Tokens) Create(ctx context.Context, req Request, r *hoistv1.CreateT
 	if err != nil {
 		return nil, err
 	}
-	addWarnings(out.GetReceipt(), scopeWarnings(tokens.store.State(), req.Caller.Tenant, r.GetEnvironments(), r.GetScope())...)
+	addWarnings(out.GetReceipt(), warnings.OfScope(tokens.store.State(), req.Caller.Tenant, r.GetEnvironments(), r.GetScope())...)
 	return out, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/internal/replay/enddate"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 	"github.com/hoistflags/hoist/transport/source"
 )
 
@@ -34,7 +35,7 @@ func (items Items) Restore(ctx context.Context, req Request, item ItemRef, revis
 		return c, err
 	}))
 	if err == nil && len(leftOut) > 0 {
-		addWarnings(receipt, problem.New(problem.EndDatePassed, "%s", leftOutText("flag/"+item.Key, leftOut)))
+		addWarnings(receipt, problem.New(problem.EndDatePassed, "%s", warnings.LeftOutText("flag/"+item.Key, leftOut)))
 	}
 	return receipt, err
 }
@@ -111,14 +112,4 @@ func (items Items) VersionPage(ctx context.Context, env *fsm.Environment, object
 			return found, err
 		}
 	}
-}
-
-// maxUndoWarnings limits the warnings about weakened kills for one write.
-const maxUndoWarnings = 20
-
-func undoWarnings(risks []fsm.UndoRisk) (warnings problem.List) {
-	for _, risk := range risks {
-		warnings = append(warnings, problem.New(problem.WeakenedKill, "%s", risk).About(risk.Object, risk.Key))
-	}
-	return warnings.Limit(maxUndoWarnings, "%d more flags and segments may serve what a kill has turned off")
 }

@@ -173,14 +173,6 @@ func TestRestore_ReadsArchivedVersions(t *testing.T) {
 	}
 }
 
-func TestRestore_LimitsWarningsAboutWeakenedKills(t *testing.T) {
-	t.Parallel()
-	risks := slices.Repeat([]fsm.UndoRisk{{Object: model.ObjectFlag, Key: "checkout"}}, 22)
-	require.Equal(t, slices.Repeat([]string{risks[0].String()}, 20), operations.UndoWarnings(risks[:20]).Strings())
-	require.Equal(t, []string{"2 more flags and segments may serve what a kill has turned off"},
-		operations.UndoWarnings(risks)[20:].Strings())
-}
-
 func TestVersionPage_NamesChangeRequestOfArchivedVersion(t *testing.T) {
 	t.Parallel()
 	f, _, _ := newFixtureWithLedgers(t, fsm.StateVersion)

@@ -16,14 +16,14 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/internal/admission/patternlimit"
-	"github.com/hoistflags/hoist/internal/format/valueschema"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/clients"
-	"github.com/hoistflags/hoist/transport/internal/impact"
 	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 	"github.com/hoistflags/hoist/transport/rest"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/trace"
@@ -37,7 +37,7 @@ type writer struct {
 	plans  Plans // nil: rollouts cannot be started, and templates cannot be written
 
 	analyzer  Analyzer // nil: experiments have no results
-	checker   *impact.Checker
+	checker   *warnings.Checker
 	previews  Previewer
 	directory *clients.Directory
 }
@@ -56,10 +56,10 @@ func (wr *writer) write(ctx context.Context, req Request, builder commandBuilder
 	if w.isFirstCommit() {
 		yieldToDelivery(ctx, result.Items)
 	}
-	w.receipt.Effect = receiptEffect(req.Caller, w, w.receipt)
+	w.Receipt.Effect = receiptEffect(req.Caller, w, w.Receipt)
 	wr.reportGuard(ctx, w)
-	problem.AddWarnings(w.receipt, wr.warningsOf(ctx, w)...)
-	return w.receipt, nil
+	problem.AddWarnings(w.Receipt, wr.warningsOf(ctx, w)...)
+	return w.Receipt, nil
 }
 
 // beginWrite checks the request ID and the caller, and normalizes the comment and the title, so that they cannot fail the write.
@@ -76,6 +76,8 @@ func (wr *writer) beginWrite(req Request, builder commandBuilder) (*checkedWrite
 	w.text.normalizeOptions(req.Options)
 	w.proposal = fsm.Proposal{RequestID: id, Actor: req.Caller.Actor, Fingerprint: req.fingerprint,
 		ExpectedRevision: expectedRevision(req.Options), Comment: req.Options.GetComment(), Correlation: req.Caller.Correlation}
+	w.Write = warnings.Write{Caller: req.Caller, Options: req.Options, ExpectedRevision: w.proposal.ExpectedRevision,
+		OpensRequest: opensRequest(req.Options), IsFromFiles: req.isFromFiles, IsRevert: req.changeNotes != nil}
 	return w, nil
 }
 
@@ -98,7 +100,7 @@ func (wr *writer) executeOnce(ctx context.Context, w *checkedWrite) (fsm.Receipt
 		}
 	}
 	cmd, err := w.buildCommand(state)
-	if policy, _ := state.Governance(w.target.Tenant, w.target.Environment); policy.Protected && w.launch != nil && !w.isUrgent &&
+	if policy, _ := state.Governance(w.Target.Tenant, w.Target.Environment); policy.Protected && w.Launch != nil && !w.IsUrgent &&
 		!w.builder.readsState { // checkEndsProtected must know every end that has been approved
 		if err := wr.awaitAcknowledged(ctx); err != nil {
 			return fsm.Receipt{}, err
@@ -142,12 +144,12 @@ func (wr *writer) executeOnce(ctx context.Context, w *checkedWrite) (fsm.Receipt
 
 // recordResult notes the state after a write, and starts its receipt.
 func (wr *writer) recordResult(w *checkedWrite, result fsm.Receipt) {
-	w.after, w.receipt = cmp.Or(w.simulated, wr.store.State()), receiptMessage(result, w.proposal.RequestID)
-	if w.receipt.DryRun = w.request.Options.GetDryRun(); w.receipt.GetDryRun() {
+	w.After, w.Receipt = cmp.Or(w.simulated, wr.store.State()), receiptMessage(result, w.proposal.RequestID)
+	if w.Receipt.DryRun = w.request.Options.GetDryRun(); w.Receipt.GetDryRun() {
 		return
 	}
-	if w.receipt.ChangeId = wr.changeRequestID(w.request, result.Revision); w.receipt.GetChangeId() == "" && !result.Changed {
-		w.receipt.ChangeId = wr.repeatedChangeID(w)
+	if w.Receipt.ChangeId = wr.changeRequestID(w.request, result.Revision); w.Receipt.GetChangeId() == "" && !result.Changed {
+		w.Receipt.ChangeId = wr.repeatedChangeID(w)
 	}
 }
 
@@ -268,22 +270,12 @@ func (wr *writer) proposeParts(ctx context.Context, p fsm.Proposal, cmd fsm.Comm
 	return receipt, nil
 }
 
-// validationTimeout limits the validation of values against their schemas in requests that propose nothing.
-const validationTimeout = 10 * time.Second
-
-// invalidValues returns the error of a value that does not match its schema after a previewed write, or nil.
-func invalidValues(ctx context.Context, before, after *fsm.Environment) *model.Error {
-	ctx, cancel := context.WithTimeout(ctx, validationTimeout)
-	defer cancel()
-	return fsm.InvalidValues(before, after, valueschema.Compiler(ctx))
-}
-
 // simulate runs a write against the local state without applying it. Large writes are not split, because only the log limits entry size.
 func (wr *writer) simulate(ctx context.Context, p fsm.Proposal, cmd fsm.Command, checked *checkedWrite) (receipt fsm.Receipt, err error) {
 	if p.Command, err = fsm.EncodeCommand(cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, validationTimeout)
+	ctx, cancel := context.WithTimeout(ctx, changereview.ValidationTimeout)
 	defer cancel()
 	checked.simulated, receipt, err = changecheck.Simulate(ctx, wr.store.State(), &p)
 	return receipt, err
@@ -332,4 +324,28 @@ func expectedRevision(opts *hoistv1.WriteOptions) *uint64 {
 		return nil
 	}
 	return opts.ExpectedRevision
+}
+
+// yieldToDelivery delays the checks and the response of a very large write, for at most a twentieth of the caller's remaining time. They
+// would compete for the CPU with the delivery of the write to subscribers, behind which any kill waits.
+func yieldToDelivery(ctx context.Context, items int) {
+	const largeWrite, perItem = 16_384, 5 * time.Microsecond
+	if items < largeWrite {
+		return
+	}
+	pause := time.Duration(items) * perItem
+	if deadline, ok := ctx.Deadline(); ok {
+		pause = min(pause, time.Until(deadline)/20)
+	}
+	select {
+	case <-time.After(pause):
+	case <-ctx.Done():
+	}
+}
+
+// addWarnings adds the warnings of one operation to the receipt of its write, unless that is a replay.
+func addWarnings(receipt *hoistv1.Receipt, warnings ...problem.Problem) {
+	if !receipt.GetReplayed() {
+		problem.AddWarnings(receipt, warnings...)
+	}
 }

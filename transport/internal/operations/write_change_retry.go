@@ -111,7 +111,7 @@ func storesItsDefinitions(state *fsm.State, env *fsm.Environment, c *fsm.Change)
 // request is looked up again.
 func (wr *writer) repeatedChangeID(w *checkedWrite) string {
 	req := w.request
-	if !w.receipt.GetReplayed() || !opensRequest(req.Options) {
+	if !w.Receipt.GetReplayed() || !opensRequest(req.Options) {
 		return w.repeatedChange
 	}
 	state := wr.store.State()

@@ -1,20 +1,18 @@
 package operations
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/leader/guardrule"
 	"github.com/hoistflags/hoist/internal/replay/duration"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // guardNotes is what prepareGuard passes on to the receipt.
@@ -36,7 +34,7 @@ func (wr *writer) prepareGuard(ctx context.Context, w *checkedWrite, p *fsm.Prop
 	}
 	if onlyKillsFlagsOrRollouts(cmd) {
 		if text != model.GuardOff {
-			w.guard.warnings = guardWarnings("", "the guard is ignored: a kill is never reverted automatically")
+			w.guard.warnings = warnings.OfGuard("", "the guard is ignored: a kill is never reverted automatically")
 		}
 		return nil
 	}
@@ -80,7 +78,7 @@ func (wr *writer) prepareGuard(ctx context.Context, w *checkedWrite, p *fsm.Prop
 	} else {
 		probed, err = prober.ProbeGuard(ctx, target.Environment, g)
 	}
-	w.guard.expected, w.guard.warnings = fsm.StartsGuard(cmd), guardWarnings("", probed...)
+	w.guard.expected, w.guard.warnings = fsm.StartsGuard(cmd), warnings.OfGuard("", probed...)
 	if problems, ok := errors.AsType[model.Problems](err); ok {
 		return &model.Error{
 			Kind:     model.KindInvalid,
@@ -141,16 +139,16 @@ func ParseGuardDuration(field, text string) (model.Duration, error) {
 // reportGuard adds the guard that a write started to its receipt, and completes the warnings about guards. So far those hold the results
 // of testing the metrics, which matter only if a guard can revert the write.
 func (wr *writer) reportGuard(ctx context.Context, w *checkedWrite) {
-	m, notes := w.receipt, &w.guard
+	m, notes := w.Receipt, &w.guard
 	if m.GetDryRun() {
-		notes.warnings = append(notes.warnings, simulatedGuardWarnings(w)...)
+		notes.warnings = append(notes.warnings, warnings.OfSimulatedGuard(&w.Write)...)
 		return
 	}
-	if env, g, ok := w.after.Guard(w.request.Caller.Tenant, model.GuardID(m.GetRevision())); ok {
+	if env, g, ok := w.After.Guard(w.request.Caller.Tenant, model.GuardID(m.GetRevision())); ok {
 		if g.EndRevision == g.Revision {
 			notes.warnings = nil
 		}
-		m.GuardId, notes.warnings = g.ID, append(notes.warnings, unmeasuredWarnings(g)...)
+		m.GuardId, notes.warnings = g.ID, append(notes.warnings, warnings.Unmeasured(g)...)
 		if g.Suspect != "" && g.EndRevision != g.Revision && !notes.expected && !m.GetReplayed() { // a requested guard was tested already
 			notes.warnings = append(notes.warnings, wr.suspectWarnings(ctx, env.Key(), g)...)
 		}
@@ -163,80 +161,8 @@ func (wr *writer) reportGuard(ctx context.Context, w *checkedWrite) {
 		reportEarlierGuards(w)
 	}
 	if notes.expected && m.GetChanged() && len(m.GetEarlierGuardIds()) == 0 {
-		notes.warnings = append(notes.warnings, guardWarnings("", "no guard was started: the write changed no flag, config or segment")...)
+		notes.warnings = append(notes.warnings, warnings.OfGuard("", "no guard was started: the write changed no flag, config or segment")...)
 	}
-}
-
-// shortGuardWarnings warns of a guard that is shorter than the window of a metric: the one that the write has started or stored in a
-// request, or the default guard after a write of the policy or of a template.
-func (*writer) shortGuardWarnings(_ context.Context, w *checkedWrite) problem.List {
-	env, readable := w.readableEnvironment()
-	if !readable || !w.receipt.GetChanged() {
-		return nil
-	}
-	revision := w.receipt.GetRevision()
-	if w.simulated != nil {
-		revision = w.simulated.Index()
-	}
-	g, _ := env.Guard(model.GuardID(revision))
-	if options := env.Policy().DefaultGuard(); options.For > 0 && (w.setsPolicy || w.target.Object == model.ObjectTemplate) {
-		if template, err := env.ResolveTemplate(options.Template); err == nil { // the write has checked that the guard can start
-			g, _ = model.NewGuard(template.Key, template.Plan, options.For, 0)
-		}
-	}
-	if g = cmp.Or(g, w.guard.requested); g == nil {
-		return nil
-	}
-	started := *g
-	started.StartVersion = w.after.ClusterVersion() // a prototype has none
-	if warning := guardrule.ShortDurationWarning(&started); warning != "" {
-		return guardWarnings("", warning)
-	}
-	return nil
-}
-
-// guardWarnings returns one warning for each message. id is empty if the guard does not exist yet.
-func guardWarnings(id string, messages ...string) (warnings problem.List) {
-	for _, text := range messages {
-		warning := problem.New(problem.Guard, "%s", text)
-		if id != "" {
-			warning = warning.About(model.ObjectGuard, id)
-		}
-		warnings = append(warnings, warning)
-	}
-	return warnings
-}
-
-// unmeasuredWarnings reports the parts of a write that its guard cannot measure.
-func unmeasuredWarnings(g *model.Guard) problem.List {
-	switch {
-	case len(g.Unmeasured) == 0:
-		return nil
-	case g.EndRevision == g.Revision && g.Status != model.GuardNotMeasured: // clients take that code for a success
-		return guardWarnings(g.ID, fsm.Reword(g.Reason))
-	case g.EndRevision == g.Revision:
-		return problem.List{problem.New(problem.NotMeasured, "%s", fsm.Reword(g.Reason)).About(model.ObjectGuard, g.ID)}
-	}
-	first := slices.Min(slices.Collect(maps.Keys(g.Unmeasured)))
-	return guardWarnings(g.ID, "a part of the write is not measured, because users cannot get it yet: "+fsm.Reword(g.Unmeasured[first]))
-}
-
-// simulatedGuardWarnings returns the warnings about the guard that a dry run has started.
-func simulatedGuardWarnings(w *checkedWrite) problem.List {
-	if w.simulated == nil {
-		return nil
-	}
-	_, g, ok := w.simulated.Guard(w.request.Caller.Tenant, model.GuardID(w.simulated.Index()))
-	if !ok {
-		return nil
-	}
-	warnings := unmeasuredWarnings(g)
-	if g.Suspect != "" && g.Status == model.GuardRunning {
-		warning := problem.New(problem.Guard, "%s, so its guard would revert it even for a metric that is already failing",
-			fsm.Reword(g.Suspect))
-		warnings = append(warnings, warning.WithRemedy("to keep it, write with --guard off"))
-	}
-	return warnings
 }
 
 // suspectProbeTimeout limits how long suspectWarnings delays the response to a write that is already applied.
@@ -250,9 +176,9 @@ func (wr *writer) suspectWarnings(ctx context.Context, environment string, g *mo
 	}
 	ctx, cancel := context.WithTimeout(ctx, suspectProbeTimeout)
 	defer cancel()
-	warnings, err := prober.ProbeGuard(ctx, environment, g)
+	found, err := prober.ProbeGuard(ctx, environment, g)
 	if err != nil {
-		return guardWarnings(g.ID, "the metrics of guard "+g.ID+" could not be tested: "+err.Error())
+		return warnings.OfGuard(g.ID, "the metrics of guard "+g.ID+" could not be tested: "+err.Error())
 	}
-	return guardWarnings(g.ID, warnings...)
+	return warnings.OfGuard(g.ID, found...)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/internal/leader/guardrule"
 	"github.com/hoistflags/hoist/internal/replay/verdict"
 	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // A write that changes nothing starts no guard, but what it asks for may be the result of an earlier write whose guard has not passed. This
@@ -144,14 +145,14 @@ func isVerifiedSince(env *fsm.Environment, g *model.Guard, key string) bool {
 // earlierGuards returns the guards that concern an object of a write without a guard of its own: its last guard, and one whose failed
 // write is served again. For a write that has changed something, the last guard counts only if it is failing and still live.
 func earlierGuards(w *checkedWrite, env *fsm.Environment, kind model.ObjectKind, key string) (last, failed *model.Guard) {
-	last, failed = env.LastGuard(kind, key), env.ServedFailure(kind, key, w.after.Now())
+	last, failed = env.LastGuard(kind, key), env.ServedFailure(kind, key, w.After.Now())
 	if last == nil || last.Settled() {
 		return nil, failed
 	}
 	if failed != nil && last.Revision >= failed.Revision && last.Status != model.GuardNotMeasured {
 		failed = nil // the last guard has measured it, or is doing so
 	}
-	if w.receipt.GetItems() > 0 && (!last.FailingAndLive() || !env.ServesWrite(last, kind, key)) || isVerifiedSince(env, last, key) {
+	if w.Receipt.GetItems() > 0 && (!last.FailingAndLive() || !env.ServesWrite(last, kind, key)) || isVerifiedSince(env, last, key) {
 		last = nil
 	}
 	return last, failed
@@ -160,7 +161,7 @@ func earlierGuards(w *checkedWrite, env *fsm.Environment, kind model.ObjectKind,
 // reportEarlierGuards warns of the guards that have not passed, for a write that started none. If it changed nothing, they are also its
 // result. Guards that have ended matter only if the write would have been guarded.
 func reportEarlierGuards(w *checkedWrite) {
-	state, req, m := w.after, w.request, w.receipt
+	state, req, m := w.After, w.request, w.Receipt
 	if m.GetReplayed() && m.GetItems() == 0 && w.guard.environment == "" {
 		hasUnresolvedGuard := func(e *fsm.Environment) bool { return slices.ContainsFunc(e.Guards(), isUnresolved) }
 		if !slices.ContainsFunc(state.Environments(req.Caller.Tenant), hasUnresolvedGuard) {
@@ -193,16 +194,16 @@ func reportEarlierGuards(w *checkedWrite) {
 			failures[failed] = verdict.Failure{Object: kind, Key: key, At: failed.Ended, Guard: failed}
 		}
 	})
-	var warnings problem.List
+	var found problem.List
 	for _, g := range slices.SortedFunc(maps.Keys(objects), func(a, b *model.Guard) int { return cmp.Compare(a.Revision, b.Revision) }) {
 		if guarded && m.GetItems() == 0 {
 			m.EarlierGuardIds = append(m.EarlierGuardIds, g.ID)
 		}
 		if failure, ok := failures[g]; ok {
-			warnings = append(warnings, failureWarning(failure).WithCommand("to keep it", "hoist guard accept "+g.ID))
+			found = append(found, warnings.OfFailure(failure).WithCommand("to keep it", "hoist guard accept "+g.ID))
 		} else if g.Status == model.GuardRunning {
 			warning := problem.New(problem.Guard, "guard %s of an earlier write is still running, and can revert %s", g.ID, objects[g])
-			warnings = append(warnings,
+			found = append(found,
 				warning.About(model.ObjectGuard, g.ID).WithCommand("to keep that write", "hoist guard cancel "+g.ID))
 		} else if isServed := env.IsServedUnmeasured(g.ID); guarded && (g.Status != model.GuardNotMeasured || isServed) {
 			warning := problem.New(problem.Guard, "the last guard of %s, %s, ended as %s, and its write is %s", objects[g], g.ID, g.Status,
@@ -212,12 +213,12 @@ func reportEarlierGuards(w *checkedWrite) {
 				purpose = servedUnmeasured
 			}
 			command = strings.Replace(command, " -e "+env.Key(), "", 1) // clients add it to the command of a warning
-			warnings = append(warnings, warning.About(model.ObjectGuard, g.ID).WithCommand(purpose, command))
+			found = append(found, warning.About(model.ObjectGuard, g.ID).WithCommand(purpose, command))
 		}
 	}
-	warnings = warnings.Limit(maxGuardWarnings, "%d more guards of earlier writes have not passed")
-	if len(warnings) > maxGuardWarnings {
-		warnings[maxGuardWarnings] = warnings[maxGuardWarnings].WithCommand("to list them", "hoist guard list")
+	found = found.Limit(maxGuardWarnings, "%d more guards of earlier writes have not passed")
+	if len(found) > maxGuardWarnings {
+		found[maxGuardWarnings] = found[maxGuardWarnings].WithCommand("to list them", "hoist guard list")
 	}
-	w.guard.warnings = append(w.guard.warnings, warnings...)
+	w.guard.warnings = append(w.guard.warnings, found...)
 }

@@ -9,11 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/replay/drift"
 	"github.com/hoistflags/hoist/rollout"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 func TestYieldToDelivery_PausesOnlyLargeWrites(t *testing.T) {
@@ -36,37 +35,12 @@ func TestYieldToDelivery_PausesOnlyLargeWrites(t *testing.T) {
 func TestReceiptOptions_LimitWaitOfCommittedWrite(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		require.Zero(t, receiptOptions(&checkedWrite{isUrgent: true}, &hoistv1.Receipt{DryRun: true}))
+		require.Zero(t, receiptOptions(&checkedWrite{Write: warnings.Write{IsUrgent: true}}, &hoistv1.Receipt{DryRun: true}))
 		require.Equal(t, 2*time.Second, time.Until(receiptOptions(&checkedWrite{}, &hoistv1.Receipt{}).Deadline))
-		urgent := receiptOptions(&checkedWrite{isUrgent: true}, &hoistv1.Receipt{Items: 1})
+		urgent := receiptOptions(&checkedWrite{Write: warnings.Write{IsUrgent: true}}, &hoistv1.Receipt{Items: 1})
 		require.Equal(t, 250*time.Millisecond, time.Until(urgent.Deadline))
 		require.Equal(t, 20, urgent.Limit)
 	})
-}
-
-func TestRevisionWarnings_NameObjectsWithoutRevision(t *testing.T) {
-	t.Parallel()
-	for object, command := range map[string]fsm.Command{
-		"the error budget": fsm.PutBudget{}, "the order of environments": fsm.OrderEnvironments{}, "a freeze": fsm.Unfreeze{},
-		"a metric": fsm.PutMetric{},
-	} {
-		require.Contains(t, revisionWarnings(command, new(uint64(7)))[0].Message, "concurrent change of "+object)
-	}
-	require.Empty(t, revisionWarnings(fsm.PutMetric{}, new(uint64(0))))
-	require.Empty(t, revisionWarnings(fsm.PutFlag{}, new(uint64(7))))
-}
-
-func TestDescribeKillResult_StatesWhatUsersGet(t *testing.T) {
-	t.Parallel()
-	for want, results := range map[string][2]model.KillResult{
-		"the default in your code":                       {},
-		"the default in your code (archived)":            {{Archived: true, Variant: "off"}},
-		"off (the default in your code)":                 {{Variant: "off"}},
-		"the default in your code with clientVisible":    {{ClientVisible: true}},
-		"the default in your code without clientVisible": {{}, {ClientVisible: true}},
-	} {
-		require.Equal(t, want, describeKillResult(&results[0], &results[1]))
-	}
 }
 
 func TestErrorText_NamesObjectAndProblem(t *testing.T) {
@@ -78,25 +52,6 @@ func TestErrorText_NamesObjectAndProblem(t *testing.T) {
 		"the key is too long": &model.Error{Kind: model.KindInvalid, Op: "put", Target: "flag pay", Detail: "invalid", Problems: problems},
 	} {
 		require.Equal(t, want, errorText(err))
-	}
-}
-
-func TestManifestWarnings_NameWriteAndWriter(t *testing.T) {
-	t.Parallel()
-	report := driftReport{driftNamer: driftNamer{state: &fsm.State{}, env: &fsm.Environment{}}}
-	authors, ship := []model.Actor{{ID: "ann"}, {ID: "bob"}}, fsm.TransitionExperiment{Move: model.ExperimentShip}.Verb()
-	advance := fsm.AdvanceSchedule{}.Verb()
-	for want, write := range map[string]drift.Write{
-		`flag pay was changed by ann and bob at 1970-01-01T00:00:00Z ("why")`: {Authors: authors, Reason: "why"},
-		"flag pay was deleted by ann":                                         {Authors: authors, Deletes: true},
-		"flag pay was reverted by a guard":                                    {Verb: "guard.revert", IsUndo: true},
-		"flag pay was changed by the end date of a target":                    {Verb: advance, IsAutomatic: true, EndsTarget: true},
-		"flag pay is disabled since a schedule wrote it":                      {Verb: advance, RolloutTarget: model.TargetEnabled, Serve: "disabled"},
-		"rule staff of flag pay serves on since an experiment was shipped":    {Verb: ship, RolloutTarget: model.TargetRule + "staff", Serve: "on"},
-	} {
-		write.Revision = 1
-		report.items = []drift.Item{{Node: "flag/pay", Kept: []drift.Write{write}, IsEdited: true}}
-		require.Contains(t, report.manifestWarnings(fsm.Content{})[0].GetMessage(), want)
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/hoistflags/hoist/internal/admission/freetext"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
-	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 )
 
 // This file handles a direct write that has a start time. It becomes a change request that needs no approval; see fsm.Change.Direct.
@@ -87,7 +87,7 @@ func unreviewedContent(state *fsm.State, cmd fsm.Command) (content fsm.Command, 
 // checkScheduledWriteCanRun rejects a direct write that would fail at its start time. No reviewer would notice that it is blocked.
 func (wr *writer) checkScheduledWriteCanRun(ctx context.Context, p fsm.Proposal, cmd fsm.Command) error {
 	open, _ := cmd.(fsm.OpenChange)
-	if !open.Direct || len(open.Commands) > maxTargetingChecks || fsm.Check(cmd) != nil {
+	if !open.Direct || len(open.Commands) > changereview.MaxCommands || fsm.Check(cmd) != nil {
 		return nil
 	}
 	trial := &checkedWrite{}
@@ -100,21 +100,11 @@ func (wr *writer) checkScheduledWriteCanRun(ctx context.Context, p fsm.Proposal,
 	if !ok {
 		return nil
 	}
-	for _, blocker := range allBlockers(trial.simulated, env, c, auth.Caller{Actor: p.Actor}) {
+	for _, blocker := range changereview.Blockers(trial.simulated, env, c, auth.Caller{Actor: p.Actor}) {
 		if blocker.Kind == model.KindConflict || blocker.Kind == model.KindInvalid { // a freeze can end, and a token can be renewed
 			return &model.Error{Kind: blocker.Kind, Op: cmd.Verb(), Target: fsm.TargetOf(cmd).String(), Problems: blocker.Problems,
 				Detail: "nothing was scheduled, because the write would fail at its start time: " + blocker.Detail}
 		}
 	}
 	return nil
-}
-
-// emptyScheduleWarnings reports a write with a start time that has scheduled nothing, such as flag files that match today's flags.
-func (*writer) emptyScheduleWarnings(_ context.Context, w *checkedWrite) problem.List {
-	options := w.request.Options
-	if !w.isEmptyBatch || !opensRequest(options) || options.GetStartAt() == "" {
-		return nil
-	}
-	warning := problem.New(problem.Ignored, "nothing was scheduled, because the write does not differ from today's flags")
-	return problem.List{warning.WithRemedy("to end a planned change, schedule a command that names the value, such as hoist flag set")}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/hoistflags/hoist/internal/admission/freetext"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // A bulk kill stores its reason once per flag. The reason is shortened so that all copies fit in maxBulkReasons bytes, and cannot make the
@@ -55,7 +56,7 @@ func (n *textNormalizer) normalizeCommand(cmd fsm.Command) fsm.Command {
 	switch c := cmd.(type) {
 	case fsm.Batch:
 		n.normalizeKills(c.Commands)
-		if last := len(c.Commands) - 1; mayLaunch(c) {
+		if last := len(c.Commands) - 1; warnings.MayLaunch(c) {
 			c.Commands[last] = n.normalizeCommand(c.Commands[last])
 		}
 	case fsm.Kill:

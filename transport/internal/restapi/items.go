@@ -16,6 +16,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 	"github.com/hoistflags/hoist/transport/rest"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
@@ -329,7 +330,7 @@ func (c collection) putDefinition(ctx context.Context, r *rest.Call, item itemDe
 	req.KnowsDisabledRules = knownfields.Has(r.HTTP.Header, knownfields.RuleDisabled) || hasDisabledField(r.Body)
 	receipt, err := c.ops.PutFlag(ctx, req, r.Scope, item.flag)
 	if err == nil && receipt.GetChangeId() == "" { // the body has no field for the findings in the state
-		operations.AddFindings(receipt, c.ops.After(c.ref(r), receipt).FlagState().GetFindings())
+		warnings.AddFindings(receipt, c.ops.After(c.ref(r), receipt).FlagState().GetFindings())
 	}
 	return c.replyItem(r, receipt, err)
 }

@@ -9,6 +9,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/operations"
+	"github.com/hoistflags/hoist/transport/internal/routekill"
 	"github.com/hoistflags/hoist/transport/rest"
 )
 
@@ -99,7 +100,7 @@ func routeBodyOf(env *fsm.Environment, r *model.Route, at *rest.Position) routeB
 // routeStatusOf returns a route with its desired split and the status of its proxies.
 func routeStatusOf(env *fsm.Environment, r *model.Route, at *rest.Position) routeBody {
 	out := routeBodyOf(env, r, at)
-	split, since, err := operations.WithOffTarget(env, r).DesiredSplit(env.Snapshot())
+	split, since, err := routekill.WithOffTarget(env, r).DesiredSplit(env.Snapshot())
 	if err != nil {
 		out.Problem = err.Error()
 	} else {

@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"cmp"
@@ -43,7 +43,7 @@ func listValues(prefix string, w drift.Write, describe func(drift.Value) string)
 	for i, v := range w.Values {
 		values[i] = describe(v)
 	}
-	return prefix + joinFirst(values, maxListedDrift)
+	return prefix + JoinFirst(values, maxListedDrift)
 }
 
 func valueLabel(v drift.Value) string { return v.Label }

@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/replay/verdict"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -17,34 +18,35 @@ import (
 const maxFailureWarnings = 5
 
 // failureWarnings reports what a write, or the request or promotion that it leaves open, serves again after it has failed.
-func (*writer) failureWarnings(_ context.Context, w *checkedWrite) problem.List {
+func (*Checker) failureWarnings(_ context.Context, w *Write) problem.List {
 	after, readable := w.readableEnvironment()
-	before, existed := w.environmentIn(w.builtFrom)
-	if !readable || !existed || !w.receipt.GetChanged() || w.before == nil && w.target.Object == model.ObjectChange {
+	before, existed := w.environmentIn(w.Before)
+	if !readable || !existed || !w.Receipt.GetChanged() || !w.ChecksClients && w.Target.Object == model.ObjectChange {
 		return nil
 	}
-	if c, ok := w.changeRequest(after, w.receipt); ok && isPending(c) {
-		return w.preview.of(w.after, after, c).failureWarnings()
+	if c, ok := w.ChangeRequest(after, w.Receipt); ok && changereview.IsPending(c) {
+		return previewFailureWarnings(w.Preview.Of(w.After, after, c))
 	}
-	return repeatedFailureWarnings(before.RepeatedFailures(after, w.after.Now()))
+	return repeatedFailureWarnings(before.RepeatedFailures(after, w.After.Now()))
 }
 
-// failureWarnings reports what a pending request would serve again after it has failed.
-func (p *changePreview) failureWarnings() problem.List {
-	if p.after == nil {
+// previewFailureWarnings reports what a pending request would serve again after it has failed.
+func previewFailureWarnings(p *changereview.Preview) problem.List {
+	if p.After == nil {
 		return nil
 	}
-	return repeatedFailureWarnings(p.before.RepeatedFailures(p.after, p.state.Now()))
+	return repeatedFailureWarnings(p.Before.RepeatedFailures(p.After, p.State.Now()))
 }
 
 func repeatedFailureWarnings(failures []verdict.Failure) (warnings problem.List) {
 	for _, f := range failures {
-		warnings = append(warnings, failureWarning(f))
+		warnings = append(warnings, OfFailure(f))
 	}
 	return warnings.Limit(maxFailureWarnings, "%d more flags and segments have failed before")
 }
 
-func failureWarning(f verdict.Failure) problem.Problem {
+// OfFailure returns the warning for a write that serves a failure again.
+func OfFailure(f verdict.Failure) problem.Problem {
 	return problem.New(problem.FailedBefore, "%s", describeFailure(f)).About(f.Object, f.Key).WithTime(f.At)
 }
 

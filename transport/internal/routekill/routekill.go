@@ -1,17 +1,14 @@
-package operations
+// Package routekill finds the routes that a kill or a disable affects, and the targets to which it sends their traffic.
+package routekill
 
 import (
 	"cmp"
-	"context"
-	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/routetarget"
-	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // A kill or a disable cannot be rejected, so it needs a target even if the route lists none for the off variant, or a proxy lacks that
@@ -23,7 +20,7 @@ func WithOffTarget(env *fsm.Environment, route *model.Route) *model.Route {
 	if _, ok := env.Flag(route.Flag); !ok {
 		return route
 	}
-	off, completed := offVariant(env, route.Flag), *route
+	off, completed := OffVariant(env, route.Flag), *route
 	history := readReleases(env, route, off)
 	if !routetarget.Has(&route.RoutePlan, off) {
 		completed.Targets = append(slices.Clip(route.Targets), model.RouteTarget{Variant: off, Target: history.offTarget(route)})
@@ -32,8 +29,8 @@ func WithOffTarget(env *fsm.Environment, route *model.Route) *model.Route {
 	return &completed
 }
 
-// offVariant returns the variant that a kill of an existing flag serves.
-func offVariant(env *fsm.Environment, key string) string {
+// OffVariant returns the variant that a kill of an existing flag serves.
+func OffVariant(env *fsm.Environment, key string) string {
 	record, _ := env.Flag(key)
 	return model.Effective(record.Flag(), env.Overrides(key)).Off
 }
@@ -174,73 +171,18 @@ func killRevision(overrides []model.Override) uint64 {
 	return 0
 }
 
-// RouteWarnings names the variants without a target that get traffic of a route, or that a kill would serve, and the proxies that
-// lack the target of a kill.
-func RouteWarnings(env *fsm.Environment, route *model.Route) (warnings problem.List) {
-	record, ok := env.Flag(route.Flag)
-	if !ok {
-		return nil
-	}
-	add := func(variant, message string) {
-		command := fmt.Sprintf("hoist route create %s --flag %s --user %s --to %s,%s=TARGET",
-			route.Key, route.Flag, route.User, routetarget.List(&route.RoutePlan), variant)
-		warning := problem.New(problem.NoTarget, "%s", message).WithCommand("to add a target", command)
-		if variant == "" {
-			warning = warning.WithCommand("to choose one", "hoist flag set "+route.Flag+" --off VARIANT")
-		}
-		warnings = append(warnings, warning.About(model.ObjectRoute, route.Key))
-	}
-	applied := WithOffTarget(env, route)
-	for _, variant := range slices.Sorted(maps.Keys(routetarget.Missing(&applied.RoutePlan, record.Flag(), env.Overrides(route.Flag)))) {
-		add(variant, fmt.Sprintf("route %s has no target for variant %s of flag %s, and sends its traffic to %s",
-			route.Key, variant, route.Flag, applied.Target(variant)))
-	}
-	if len(applied.Targets) > len(route.Targets) {
-		off := applied.Targets[len(route.Targets)].Variant
-		cause := fmt.Sprintf("route %s has no target for %s, the off variant of flag %s", route.Key, off, route.Flag)
-		if off == "" {
-			cause = fmt.Sprintf("flag %s of route %s has no off variant", route.Flag, route.Key)
-		}
-		add(off, cause+", so a kill or a disable sends all traffic to "+applied.Target(off))
-	}
-	return append(warnings, missingTargetWarnings(applied, offVariant(env, route.Flag))...)
-}
-
-// missingTargetWarnings names the proxies that lack the target of the off variant, and what a kill does there.
-func missingTargetWarnings(applied *model.Route, off string) (warnings problem.List) {
-	for _, o := range applied.Outputs {
-		target, ok := routetarget.ForKill(applied.Target(off), applied.Fallbacks, o.HasTarget)
-		if target == applied.Target(off) {
-			continue
-		}
-		result := "moves no traffic there"
-		if ok {
-			result = "sends its traffic to " + target
-		}
-		warning := problem.New(problem.NoTarget, "proxy %s of route %s lacks %s, the target of the off variant, so a kill or a disable %s",
-			o.Name, applied.Key, applied.Target(off), result)
-		warnings = append(warnings, warning.About(model.ObjectRoute, applied.Key).WithCommand(
-			"add the target to the proxy, or choose another off variant", "hoist flag set "+applied.Flag+" --off VARIANT"))
-	}
-	return warnings
-}
-
-// routeWarnings returns the warnings of the route that a write has stored, or of the routes of a flag that it has turned off,
-// or whose rollout it has started.
-func (*writer) routeWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
-	env, ok := w.readableEnvironment()
-	if !ok || !w.receipt.GetChanged() || w.receipt.GetChangeId() != "" {
-		return nil
-	}
+// AffectedRoutes returns the routes of some flags, and those whose splits may have changed at or after a revision.
+func AffectedRoutes(env *fsm.Environment, revision uint64, flags []string) (routes []*model.Route) {
 	for _, route := range env.Routes() {
-		if w.target.Object == model.ObjectRoute && w.target.Key == route.Key && route.Revision == w.receipt.GetRevision() ||
-			w.isUrgent && splitRevision(env, route) >= w.revision() && routetarget.IsTurnedOff(env.Snapshot(), route.Flag) {
-			warnings = append(warnings, RouteWarnings(env, route)...)
-		} else if w.launch != nil && slices.ContainsFunc(env.LiveRollouts(), func(r *model.Rollout) bool {
-			return r.Flag == route.Flag && r.Created == w.revision()
-		}) {
-			warnings = append(warnings, missingTargetWarnings(WithOffTarget(env, route), offVariant(env, route.Flag))...)
+		_, exists := env.Flag(route.Flag)
+		if exists && (slices.Contains(flags, route.Flag) || SplitRevision(env, route) >= revision) {
+			routes = append(routes, route)
 		}
 	}
-	return warnings.Limit(maxFlagWarnings, "%d more targets are missing")
+	return routes
+}
+
+// SplitRevision returns the last revision at which the split of a route may have changed.
+func SplitRevision(env *fsm.Environment, route *model.Route) uint64 {
+	return max(route.Revision, env.Snapshot().ClosureRevision(route.Flag))
 }

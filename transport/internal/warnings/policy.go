@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"cmp"
@@ -12,14 +12,14 @@ import (
 
 // defaultPolicyWarnings lists the policies that a new order or the deletion of an environment changes, because their defaults follow from
 // the position of their environment.
-func (*writer) defaultPolicyWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
+func (*Checker) defaultPolicyWarnings(_ context.Context, w *Write) (warnings problem.List) {
 	if !w.movesEnvironments {
 		return nil
 	}
-	for _, env := range w.after.Environments(w.target.Tenant) {
+	for _, env := range w.After.Environments(w.Target.Tenant) {
 		key := env.Key()
-		was, existed := w.builtFrom.Governance(env.Tenant(), key)
-		is, _ := w.after.Governance(env.Tenant(), key)
+		was, existed := w.Before.Governance(env.Tenant(), key)
+		is, _ := w.After.Governance(env.Tenant(), key)
 		add := func(setting string, before, after any) {
 			warning := problem.New(problem.PolicyChanged, "the %s of %s: %v → %v", setting, key, before, after)
 			warnings = append(warnings,

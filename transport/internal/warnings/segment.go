@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"slices"
@@ -9,8 +9,8 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
-// segmentWarnings describes effects of an edit of members that its author is unlikely to intend. state is the state before the write.
-func segmentWarnings(state *fsm.State, scope model.Scope, command fsm.Command) problem.List {
+// OfSegmentEdit describes effects of an edit of members that its author is unlikely to intend. state is the state before the write.
+func OfSegmentEdit(state *fsm.State, scope model.Scope, command fsm.Command) problem.List {
 	c, isEdit := command.(fsm.EditMembers)
 	if env, ok := state.Environment(scope.Tenant, scope.Environment); ok && isEdit {
 		if segment, _, ok := env.Snapshot().Segment(c.Key); ok {

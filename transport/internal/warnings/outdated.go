@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/internal/leader/coverage"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -23,17 +24,17 @@ const (
 )
 
 // outdatedWarnings names those requests for a write or a dry run. The caller of a kill does not wait for that.
-func (*writer) outdatedWarnings(ctx context.Context, w *checkedWrite) problem.List {
+func (*Checker) outdatedWarnings(ctx context.Context, w *Write) problem.List {
 	env, ok := w.readableEnvironment()
-	if !ok || !w.receipt.GetChanged() || w.kills {
+	if !ok || !w.Receipt.GetChanged() || w.kills {
 		return nil
 	}
-	f := recheckForecast{before: w.builtFrom, after: w.after, revision: w.receipt.GetRevision(), subject: "this write", wait: effectWait}
-	if f.env, ok = w.environmentIn(w.builtFrom); !ok {
+	f := recheckForecast{before: w.Before, after: w.After, revision: w.Receipt.GetRevision(), subject: "this write", wait: EffectWait}
+	if f.env, ok = w.environmentIn(w.Before); !ok {
 		return nil
 	}
-	if w.isUrgent {
-		f.wait = urgentEffectWait
+	if w.IsUrgent {
+		f.wait = UrgentEffectWait
 	}
 	approved := slices.DeleteFunc(env.ScheduledChanges(), func(c *fsm.Change) bool { return len(c.Approvals) == 0 })
 	f.unreached = map[string]bool{}
@@ -64,7 +65,7 @@ func applyWarnings(ctx context.Context, state *fsm.State, env *fsm.Environment, 
 		env:      env,
 		revision: receipt.Revision,
 		subject:  "applying this request",
-		wait:     effectWait,
+		wait:     EffectWait,
 	}
 	return f.warnings(ctx)
 }
@@ -104,7 +105,7 @@ func (f recheckForecast) warningAbout(c *fsm.Change) problem.List {
 		return nil
 	}
 	event, earlier := c.Events[len(c.Events)-1], coverage.Of(f.before, f.env, old, time.Now())
-	name := changeName(c) + " by " + cmp.Or(c.Author.ID, c.Author.Email, c.Author.Kind)
+	name := changereview.Name(c) + " by " + cmp.Or(c.Author.ID, c.Author.Email, c.Author.Kind)
 	stillRuns := c.Status == fsm.ChangeApproved || c.Status == fsm.ChangeScheduled // the policy requires no approval
 	switch {
 	case event.Move == eventWeaken:

@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -106,22 +107,22 @@ func describeResume(x *model.Override) string {
 
 // scheduleWarnings reports the occurrences that a write ends, the schedules that hide it or that it resumes, and the
 // planned changes that override it later.
-func (*writer) scheduleWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
-	notes, state, receipt := w.schedules, w.after, w.receipt
+func (*Checker) scheduleWarnings(_ context.Context, w *Write) (warnings problem.List) {
+	notes, state, receipt := w.schedules, w.After, w.Receipt
 	if warnings = notes.resumed; len(notes.keys) == 0 {
 		return warnings
 	}
-	old, existed := w.environmentIn(w.builtFrom)
+	old, existed := w.environmentIn(w.Before)
 	env, exists := w.environmentIn(state)
 	if !existed || !exists {
 		return nil
 	}
 	checksLeft := maxOverridingChecks
-	if c, ok := w.changeRequest(env, receipt); ok && isPending(c) {
+	if c, ok := w.ChangeRequest(env, receipt); ok && changereview.IsPending(c) {
 		if c.StartTime() != 0 { // its effect has the planned changes that follow it
 			checksLeft = 0
 		}
-		if env = w.preview.of(state, env, c).after; env == nil {
+		if env = w.Preview.Of(state, env, c).After; env == nil {
 			return nil
 		}
 	}
@@ -138,9 +139,9 @@ func (*writer) scheduleWarnings(_ context.Context, w *checkedWrite) (warnings pr
 	return warnings.Limit(maxScheduleWarnings, "%d more warnings about schedules")
 }
 
-// manifestScheduleWarnings reports the schedules outside the files that hide what the files declare, and the schedules in
+// OfManifestSchedules reports the schedules outside the files that hide what the files declare, and the schedules in
 // the files that stay paused or suspended.
-func manifestScheduleWarnings(env *fsm.Environment, files fsm.Content, written map[string]bool) (warnings []*hoistv1.ManifestWarning) {
+func OfManifestSchedules(env *fsm.Environment, files fsm.Content, written map[string]bool) (warnings []*hoistv1.ManifestWarning) {
 	for _, f := range files.Flags {
 		for _, warning := range hidingScheduleWarnings(f, env.Overrides(f.Key), false) {
 			warning.Code = ""          // the kind takes the place of the label
@@ -165,8 +166,8 @@ func manifestScheduleWarnings(env *fsm.Environment, files fsm.Content, written m
 	return warnings
 }
 
-// diffResumeWarnings is resumeWarnings for a diff, which has no receipt.
-func diffResumeWarnings(env *fsm.Environment, commands []fsm.Command) (warnings []*hoistv1.ManifestWarning) {
+// OfResumedSchedules is resumeWarnings for a diff, which has no receipt.
+func OfResumedSchedules(env *fsm.Environment, commands []fsm.Command) (warnings []*hoistv1.ManifestWarning) {
 	for _, c := range commands {
 		if x := env.ResumedSchedule(c); x != nil {
 			warnings = append(warnings, &hoistv1.ManifestWarning{Flag: x.Flag, Kind: "scheduled", Message: describeResume(x)})

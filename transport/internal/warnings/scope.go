@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"fmt"
@@ -12,9 +12,9 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
-// scopeWarnings returns a warning for each term that matches no flag or segment in the environments, or in the whole tenant if none are
+// OfScope returns a warning for each term that matches no flag or segment in the environments, or in the whole tenant if none are
 // listed. Such a term is valid, because a team may get its token before its first flag.
-func scopeWarnings(state *fsm.State, tenant string, environments []string, scope model.Selector) (warnings problem.List) {
+func OfScope(state *fsm.State, tenant string, environments []string, scope model.Selector) (warnings problem.List) {
 	unmatched := slices.Compact(slices.Sorted(slices.Values(scope)))
 	owners := map[string]string{} // by lower-case name, so that a difference in case does not count as distance
 	for _, env := range state.Environments(tenant) {

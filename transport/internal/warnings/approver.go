@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"context"
@@ -7,26 +7,27 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // approverWarnings returns a warning if a write saved a policy, or opened or edited a change request or promotion, whose approvals the
 // known users cannot give. Without authentication any caller can approve, so there is none.
-func (wr *writer) approverWarnings(_ context.Context, w *checkedWrite) problem.List {
-	env, ok := w.environmentIn(w.after)
-	if wr.auth.NoAuth || !ok {
+func (checker *Checker) approverWarnings(_ context.Context, w *Write) problem.List {
+	env, ok := w.environmentIn(w.After)
+	if checker.Auth.NoAuth || !ok {
 		return nil
 	}
 	var c *fsm.Change
 	if !w.setsPolicy {
-		if c, ok = env.Change(w.request.Options.GetChangeId()); !ok {
-			c, ok = env.Opened(w.receipt.GetRevision())
+		if c, ok = env.Change(w.Options.GetChangeId()); !ok {
+			c, ok = env.Opened(w.Receipt.GetRevision())
 		}
-		if !ok || !w.receipt.GetChanged() || !isPending(c) || c.Status == fsm.ChangeScheduled {
+		if !ok || !w.Receipt.GetChanged() || !changereview.IsPending(c) || c.Status == fsm.ChangeScheduled {
 			return nil
 		}
 	}
-	required, missing, item := w.after.ApproverShortage(env, c, time.Now().UnixMilli())
+	required, missing, item := w.After.ApproverShortage(env, c, time.Now().UnixMilli())
 	if missing == 0 {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"cmp"
@@ -21,17 +21,22 @@ import (
 // maxListedDrift limits the items or values that one message lists.
 const maxListedDrift = 20
 
-// driftReport describes the drift that an apply keeps or overwrites.
-type driftReport struct {
+// DriftReport describes the drift that an apply keeps or overwrites.
+type DriftReport struct {
 	driftNamer
 	options   drift.Options
 	items     []drift.Item
 	isWritten map[string]bool // by node
 }
 
-// manifestWarnings returns a warning for each write that is overwritten, and for each kept write that may surprise the author of the
+// NewDriftReport returns the report of the merged items of an apply. written has the nodes that the apply writes.
+func NewDriftReport(state *fsm.State, env *fsm.Environment, o drift.Options, items []drift.Item, written map[string]bool) *DriftReport {
+	return &DriftReport{driftNamer: driftNamer{state: state, env: env}, options: o, items: items, isWritten: written}
+}
+
+// Warnings returns a warning for each write that is overwritten, and for each kept write that may surprise the author of the
 // files. The other items with drift share one warning.
-func (r *driftReport) manifestWarnings(merged fsm.Content) (warnings []*hoistv1.ManifestWarning) {
+func (r *DriftReport) Warnings(merged fsm.Content) (warnings []*hoistv1.ManifestWarning) {
 	var unedited []string
 	for _, it := range r.items {
 		kind, key := it.Object()
@@ -43,7 +48,7 @@ func (r *driftReport) manifestWarnings(merged fsm.Content) (warnings []*hoistv1.
 			return warnings[len(warnings)-1]
 		}
 		if len(it.Ended) > 0 {
-			warn(drift.WarningEnded, leftOutText(it.Node, it.Ended)).Informational = isInformationalEnded(it)
+			warn(drift.WarningEnded, LeftOutText(it.Node, it.Ended)).Informational = isInformationalEnded(it)
 		}
 		if len(it.Dated) > 0 {
 			warn(drift.WarningDated, fmt.Sprintf("%s keeps the end date of %s; to make a key permanent, set its date under until to none",
@@ -76,22 +81,23 @@ func (r *driftReport) manifestWarnings(merged fsm.Content) (warnings []*hoistv1.
 	}
 	if unedited = slices.Compact(unedited); len(unedited) > 0 {
 		warnings = append(warnings, &hoistv1.ManifestWarning{Kind: drift.WarningKept, Message: fmt.Sprintf("drift is kept in %s: %s; %s",
-			message.Counted(len(unedited), "item"), joinFirst(unedited, maxListedDrift), r.updateAdvice()), Informational: true})
+			message.Counted(len(unedited), "item"), JoinFirst(unedited, maxListedDrift), r.UpdateAdvice()), Informational: true})
 	}
 	return warnings
 }
 
-// joinFirst lists the first names, and counts the others.
-func joinFirst(names []string, limit int) string {
+// JoinFirst lists the first names, and counts the others.
+func JoinFirst(names []string, limit int) string {
 	if len(names) <= limit {
 		return strings.Join(names, ", ")
 	}
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
 }
 
-func (r *driftReport) filesName() string { return cmp.Or(r.options.Source, "the files") }
+func (r *DriftReport) filesName() string { return cmp.Or(r.options.Source, "the files") }
 
-func (r *driftReport) updateAdvice() string {
+// UpdateAdvice returns how to bring the files up to date.
+func (r *DriftReport) UpdateAdvice() string {
 	if r.options.Source != "" {
 		return "to resolve the drift, make the same edit in " + r.options.Source
 	}
@@ -99,7 +105,7 @@ func (r *driftReport) updateAdvice() string {
 }
 
 // describeAutomaticWrite describes the result of a rollout, an experiment or a schedule that an apply keeps without being asked to.
-func (r *driftReport) describeAutomaticWrite(flag string, w drift.Write, merged fsm.Content) string {
+func (r *DriftReport) describeAutomaticWrite(flag string, w drift.Write, merged fsm.Content) string {
 	served, unserved := fmt.Sprintf("flag %s serves %s", flag, w.Serve), ""
 	if rule, isRule := strings.CutPrefix(w.RolloutTarget, model.TargetRule); isRule {
 		served = fmt.Sprintf("rule %s of %s", rule, served)
@@ -112,24 +118,16 @@ func (r *driftReport) describeAutomaticWrite(flag string, w drift.Write, merged 
 	}
 	advice := fmt.Sprintf(`. Run "hoist export -f FOLDER -e %s" to update the files, or use --force to overwrite it`, r.env.Key())
 	if r.options.Source != "" {
-		advice = "; " + r.updateAdvice()
+		advice = "; " + r.UpdateAdvice()
 	}
 	writer, action := r.automaticWriter(flag, w)
 	return fmt.Sprintf("%s since %s %s on %s; this is newer than %s and is kept%s%s",
 		served, writer, action, time.UnixMilli(w.At).UTC().Format(time.DateOnly), r.filesName(), unserved, advice)
 }
 
-// explainFailure adds to the rejection of an apply the drift that is involved, if any.
-func (r *driftReport) explainFailure(err error) error {
-	if clause := r.involvedDrift(err); clause != "" {
-		return withMoreDetail(err, clause, r.updateAdvice())
-	}
-	return err
-}
-
-// involvedDrift describes the drift of the items that a rejection names, as its target or as the other end of a reference. It returns ""
+// InvolvedDrift describes the drift of the items that a rejection names, as its target or as the other end of a reference. It returns ""
 // if they have none.
-func (r *driftReport) involvedDrift(err error) string {
+func (r *DriftReport) InvolvedDrift(err error) string {
 	rejection := apierror.From(err)
 	if rejection == nil || !slices.Contains([]model.Kind{model.KindInvalid, model.KindConflict, model.KindNotFound}, rejection.Kind) {
 		return ""
@@ -147,5 +145,5 @@ func (r *driftReport) involvedDrift(err error) string {
 	if len(writes) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("this involves drift: %s; %s", joinFirst(writes, maxListedDrift), r.updateAdvice())
+	return fmt.Sprintf("this involves drift: %s; %s", JoinFirst(writes, maxListedDrift), r.UpdateAdvice())
 }

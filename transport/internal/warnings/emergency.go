@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"github.com/hoistflags/hoist/fsm"
@@ -7,13 +7,13 @@ import (
 )
 
 // emergencyWarnings reports that a write was an emergency change, and names its review.
-func emergencyWarnings(w *checkedWrite) problem.List {
-	for _, env := range w.after.Environments(w.request.Caller.Tenant) { // a replay does not know its environment
+func emergencyWarnings(w *Write) problem.List {
+	for _, env := range w.After.Environments(w.Caller.Tenant) { // a replay does not know its environment
 		review, ok := env.Opened(w.revision())
-		if !ok || review.Kind != fsm.ChangeReview || !w.receipt.GetChanged() {
+		if !ok || review.Kind != fsm.ChangeReview || !w.Receipt.GetChanged() {
 			continue
 		}
-		if w.simulated != nil {
+		if w.Receipt.GetDryRun() {
 			return problem.List{
 				problem.New(problem.Emergency, "this would be an emergency change, which skips approval and opens a review"),
 			}

@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/effect"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -43,7 +44,7 @@ func overridingWarning(state *fsm.State, before, after *fsm.Environment, key str
 		if o.Request.Kind == fsm.ChangePromotion {
 			noun = "promotion"
 		}
-		warning := problem.New(problem.Scheduled, "%s %s flag %s at %s", changeName(o.Request), action, key, problem.TimeText(at))
+		warning := problem.New(problem.Scheduled, "%s %s flag %s at %s", changereview.Name(o.Request), action, key, problem.TimeText(at))
 		return problem.List{warning.About(model.ObjectChange, o.Request.ID).WithTime(at).
 			WithCommand(purpose, "hoist "+noun+" cancel "+o.Request.ID)}
 	}
@@ -58,11 +59,11 @@ func overridingWarning(state *fsm.State, before, after *fsm.Environment, key str
 }
 
 // stoppedWarnings names the requests and promotions whose approvals and scheduling a mitigation has cleared.
-func (*writer) stoppedWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
+func (*Checker) stoppedWarnings(_ context.Context, w *Write) (warnings problem.List) {
 	const maxNamed = 10
 	env, ok := w.readableEnvironment()
-	revision := w.receipt.GetRevision()
-	if !ok || !w.receipt.GetChanged() {
+	revision := w.Receipt.GetRevision()
+	if !ok || !w.Receipt.GetChanged() {
 		return nil
 	}
 	stopped := slices.DeleteFunc(env.Changes(), func(c *fsm.Change) bool { return !isStoppedByMitigation(c, revision) })
@@ -73,7 +74,7 @@ func (*writer) stoppedWarnings(_ context.Context, w *checkedWrite) (warnings pro
 			remedy = "scheduled or applied"
 		}
 		warning := problem.New(problem.ApprovalsCleared, "%s does not run until it is %s again, because %s",
-			changeName(c), remedy, c.Events[len(c.Events)-1].Comment)
+			changereview.Name(c), remedy, c.Events[len(c.Events)-1].Comment)
 		warnings = append(warnings, warning.About(model.ObjectChange, c.ID))
 	}
 	return warnings.Limit(maxNamed, "%d more change requests and promotions were stopped")

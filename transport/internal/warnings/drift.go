@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/drift"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -14,37 +15,37 @@ import (
 const maxReviewedDrift = 1000
 
 // driftWarnings compares a write, or the request that it leaves open, with the flag files. An apply has warnings of its own.
-func (*writer) driftWarnings(_ context.Context, w *checkedWrite) problem.List {
-	after, exists := w.environmentIn(w.after)
-	before, existed := w.environmentIn(w.builtFrom)
-	if !exists || !existed || !w.receipt.GetChanged() || w.request.isFromFiles {
+func (*Checker) driftWarnings(_ context.Context, w *Write) problem.List {
+	after, exists := w.environmentIn(w.After)
+	before, existed := w.environmentIn(w.Before)
+	if !exists || !existed || !w.Receipt.GetChanged() || w.IsFromFiles {
 		return nil
 	}
-	c, ok := w.changeRequest(after, w.receipt)
-	if ok && isPending(c) {
-		return w.preview.of(w.after, after, c).driftWarnings(maxFlagWarnings)
+	c, ok := w.ChangeRequest(after, w.Receipt)
+	if ok && changereview.IsPending(c) {
+		return previewDriftWarnings(w.Preview.Of(w.After, after, c), maxFlagWarnings)
 	}
-	isKill := w.isUrgent && (w.target.Object != model.ObjectFlag || model.Killed(after.Overrides(w.target.Key)))
+	isKill := w.IsUrgent && (w.Target.Object != model.ObjectFlag || model.Killed(after.Overrides(w.Target.Key)))
 	if isKill && after.DeclaredRevision() == before.DeclaredRevision() {
 		return nil // no apply undoes it, so its caller need not wait for a comparison
 	}
 	if !ok {
 		c = nil // Opened returns the nearest request
 	}
-	undone, departures := w.after.DriftOf(before, after, c)
+	undone, departures := w.After.DriftOf(before, after, c)
 	departures = slices.DeleteFunc(departures, func(d drift.Departure) bool { // those of concurrent writes
-		return d.Revision != 0 && d.Revision != w.receipt.GetRevision()
+		return d.Revision != 0 && d.Revision != w.Receipt.GetRevision()
 	})
-	return describeDrift(&driftNamer{state: w.after, env: before}, undone, departures, maxFlagWarnings)
+	return describeDrift(&driftNamer{state: w.After, env: before}, undone, departures, maxFlagWarnings)
 }
 
-// driftWarnings compares a pending request with the flag files.
-func (p *changePreview) driftWarnings(limit int) problem.List {
-	if p.after == nil {
+// previewDriftWarnings compares a pending request with the flag files.
+func previewDriftWarnings(p *changereview.Preview, limit int) problem.List {
+	if p.After == nil {
 		return nil
 	}
-	undone, departures := p.state.DriftOf(p.before, p.after, p.change)
-	return describeDrift(&driftNamer{state: p.state, env: p.before}, undone, departures, limit)
+	undone, departures := p.State.DriftOf(p.Before, p.After, p.Change)
+	return describeDrift(&driftNamer{state: p.State, env: p.Before}, undone, departures, limit)
 }
 
 func describeDrift(n *driftNamer, undone []drift.Item, departures []drift.Departure, limit int) problem.List {

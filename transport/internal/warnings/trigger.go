@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -17,17 +18,17 @@ const maxAlertAge = 24 * time.Hour
 
 // unresolvedAlertWarnings reports the flags for which a write, or the request that it leaves open, ends the action of a trigger whose alert
 // is still firing. A trigger acts once for each alert, so it no longer protects them.
-func (*writer) unresolvedAlertWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
+func (*Checker) unresolvedAlertWarnings(_ context.Context, w *Write) (warnings problem.List) {
 	after, readable := w.readableEnvironment()
-	before, existed := w.environmentIn(w.builtFrom)
-	if !readable || !existed || w.isUrgent || !w.receipt.GetChanged() {
+	before, existed := w.environmentIn(w.Before)
+	if !readable || !existed || w.IsUrgent || !w.Receipt.GetChanged() {
 		return nil
 	}
-	if w.target.Object == model.ObjectFlag && w.launch == nil && len(before.Overrides(w.target.Key)) == 0 {
+	if w.Target.Object == model.ObjectFlag && w.Launch == nil && len(before.Overrides(w.Target.Key)) == 0 {
 		return nil // an ordinary edit is spared the search through all tokens
 	}
 	var triggers []*fsm.Token
-	w.after.EachToken(func(t *fsm.Token) {
+	w.After.EachToken(func(t *fsm.Token) {
 		if len(t.Received.Firing) > 0 && t.Tenant == after.Tenant() && slices.Contains(t.Environments, after.Key()) {
 			triggers = append(triggers, t)
 		}
@@ -35,8 +36,8 @@ func (*writer) unresolvedAlertWarnings(_ context.Context, w *checkedWrite) (warn
 	if len(triggers) == 0 {
 		return nil
 	}
-	if c, ok := w.changeRequest(after, w.receipt); ok && isPending(c) {
-		if after = w.preview.of(w.after, after, c).after; after == nil {
+	if c, ok := w.ChangeRequest(after, w.Receipt); ok && changereview.IsPending(c) {
+		if after = w.Preview.Of(w.After, after, c).After; after == nil {
 			return nil
 		}
 	}
@@ -45,7 +46,7 @@ func (*writer) unresolvedAlertWarnings(_ context.Context, w *checkedWrite) (warn
 		since := t.Received.Firing[len(t.Received.Firing)-1].StartsAt
 		for _, key := range t.Flags {
 			kill, _ := before.KillOf(key)
-			isRelevant := w.after.Now()-since < maxAlertAge.Milliseconds() || kill != nil && kill.By.Token == t.ID
+			isRelevant := w.After.Now()-since < maxAlertAge.Milliseconds() || kill != nil && kill.By.Token == t.ID
 			if object := releasedObject(before, after, t.Action, key); isRelevant && object != "" {
 				warning := problem.New(problem.Trigger,
 					"the alert that has been firing since %s has not resolved, and will not %s %s again",

@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"strings"
@@ -14,9 +14,9 @@ import (
 // maxLintWarnings limits the findings in a receipt, because REST returns each in a header.
 const maxLintWarnings = 10
 
-// addLintWarnings adds the findings of "hoist validate" for the definition in an accepted command to its receipt. The findings of a flag
+// AddLint adds the findings of "hoist validate" for the definition in an accepted command to its receipt. The findings of a flag
 // that was stored are part of its state instead, because they depend on its overrides.
-func addLintWarnings(receipt *hoistv1.Receipt, command fsm.Command) {
+func AddLint(receipt *hoistv1.Receipt, command fsm.Command) {
 	var findings evaluator.Problems
 	switch c := command.(type) {
 	case fsm.PutFlag:

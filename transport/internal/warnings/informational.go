@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"slices"
@@ -63,9 +63,9 @@ func isInformationalSchedule(flag string, written map[string]bool) bool {
 	return !written[string(model.ObjectFlag)+"/"+flag]
 }
 
-// isInformationalRequest decides for an open request that would make items, such as "flag checkout", differ from the files. An outdated
+// IsInformationalRequest decides for an open request that would make items, such as "flag checkout", differ from the files. An outdated
 // request from files is always shown, because it would apply a commit that has been withdrawn.
-func isInformationalRequest(c *fsm.Change, items []string, written map[string]bool, isForced bool) bool {
+func IsInformationalRequest(c *fsm.Change, items []string, written map[string]bool, isForced bool) bool {
 	isWritten := func(item string) bool { return written[strings.Replace(item, " ", "/", 1)] }
 	return !c.Files && (isForced || !slices.ContainsFunc(items, isWritten))
 }

@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/priority"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -44,13 +45,13 @@ func killWarnings(before, after *fsm.Environment, key string) (warnings problem.
 }
 
 // haltedByKillWarnings names the rollouts that the kills of a write have paused or aborted.
-func (*writer) haltedByKillWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
-	env, ok := w.environmentIn(w.after)
+func (*Checker) haltedByKillWarnings(_ context.Context, w *Write) (warnings problem.List) {
+	env, ok := w.environmentIn(w.After)
 	if !ok {
 		return nil
 	}
 	isNewKill := func(x model.Override) bool {
-		return x.Owner == model.OwnerKill && x.Revision == w.receipt.GetRevision()
+		return x.Owner == model.OwnerKill && x.Revision == w.Receipt.GetRevision()
 	}
 	for _, r := range env.LiveRollouts() {
 		if r.Phase.Live() && slices.ContainsFunc(env.Overrides(r.Flag), isNewKill) {
@@ -58,11 +59,11 @@ func (*writer) haltedByKillWarnings(_ context.Context, w *checkedWrite) (warning
 		}
 	}
 	warnings = warnings.Limit(maxFlagWarnings, "%d more rollouts are paused")
-	if !w.isUrgent { // other writes are spared the search through all ended rollouts
+	if !w.IsUrgent { // other writes are spared the search through all ended rollouts
 		return warnings
 	}
 	var aborted problem.List
-	for _, id := range rolloutsEndedAt(env, w.receipt.GetRevision()) {
+	for _, id := range RolloutsEndedAt(env, w.Receipt.GetRevision()) {
 		if r, _ := env.Rollout(id); r.Phase == model.PhaseAborted && slices.ContainsFunc(env.Overrides(r.Flag), isNewKill) {
 			warning := problem.New(problem.Killed, "rollout %s of flag %s is aborted, and an unkill does not resume it", id, r.Flag)
 			aborted = append(aborted, warning.About(model.ObjectRollout, id))
@@ -94,4 +95,65 @@ func describeKillResult(r, other *model.KillResult) string {
 		return text + " with clientVisible"
 	}
 	return text + " without clientVisible"
+}
+
+// KeptOff names the rollouts and experiments that the KillRollouts at revision has left in effect, because they keep users off.
+func KeptOff(env *fsm.Environment, revision uint64) (warnings problem.List) {
+	for _, r := range env.LiveRollouts() {
+		if r.Phase.Live() && r.Created < revision && r.WaitsFor(model.ReasonManual) {
+			warnings = append(warnings, pausedRetirementWarning(r))
+		}
+	}
+	for _, x := range env.Experiments() {
+		if x.State == model.ExperimentRunning {
+			warning := problem.New(problem.KeptOff, "experiment %s keeps running, because a pause would serve %s to more users",
+				x.Key, x.Flag)
+			warnings = append(warnings,
+				warning.About(model.ObjectExperiment, x.Key).WithCommand("to pause it", "hoist experiment pause "+x.Key))
+		}
+	}
+	return warnings
+}
+
+// StillScheduled names the scheduled change requests and promotions that may release something after an emergency stop.
+func StillScheduled(state *fsm.State, env *fsm.Environment) (warnings problem.List) {
+	const maxNamed = 5
+	for _, c := range env.ScheduledChanges() {
+		onlyStops := c.Kind == fsm.ChangeEdit && priority.Of(state, fsm.Batch{Commands: c.Commands()}) == priority.Urgent
+		if onlyStops || c.OnlyReducesExposure(env) || env.HoldingFreeze(c) != nil {
+			continue
+		}
+		name := fmt.Sprintf("change request %q", c.Title)
+		if c.Kind == fsm.ChangePromotion {
+			name = "promotion " + c.ID
+		}
+		warning := problem.New(problem.Scheduled, "%s is still applied at %s", name, problem.TimeText(c.NotBefore))
+		warnings = append(warnings, warning.About(model.ObjectChange, c.ID).WithTime(c.NotBefore).
+			WithCommand("to keep it from running", "hoist env freeze --reason incident"))
+	}
+	return warnings.Limit(maxNamed, "%d more change requests and promotions are still scheduled")
+}
+
+// RolloutsEndedAt returns the sorted IDs of the rollouts that the entry at revision ended.
+func RolloutsEndedAt(env *fsm.Environment, revision uint64) (ids []string) {
+	isEnd := func(e model.Event) bool {
+		return e.Revision == revision && (e.Move == model.RolloutActionAbort || e.Move == model.RolloutActionDismiss)
+	}
+	for _, one := range env.Rollouts() {
+		if slices.ContainsFunc(one.History(), isEnd) {
+			ids = append(ids, one.ID)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// maxUndoWarnings limits the warnings about weakened kills for one write.
+const maxUndoWarnings = 20
+
+func undoWarnings(risks []fsm.UndoRisk) (warnings problem.List) {
+	for _, risk := range risks {
+		warnings = append(warnings, problem.New(problem.WeakenedKill, "%s", risk).About(risk.Object, risk.Key))
+	}
+	return warnings.Limit(maxUndoWarnings, "%d more flags and segments may serve what a kill has turned off")
 }

@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"context"
@@ -9,22 +9,23 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/schedules/due"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // changeWarnings reports what a write or a dry run has done to the change request that it opened, edited or moved to another time.
-func (*writer) changeWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
+func (checker *Checker) changeWarnings(_ context.Context, w *Write) (warnings problem.List) {
 	env, ok := w.readableEnvironment()
-	if !ok || w.builtFrom == nil || !w.receipt.GetChanged() {
+	if !ok || w.Before == nil || !w.Receipt.GetChanged() {
 		return nil
 	}
-	c, ok := w.changeRequest(env, w.receipt)
-	if !ok || !isPending(c) {
+	c, ok := w.ChangeRequest(env, w.Receipt)
+	if !ok || !changereview.IsPending(c) {
 		return nil
 	}
-	if _, old, existed := w.builtFrom.Change(w.target.Tenant, c.ID); existed {
-		if options := w.request.Options; options.GetChangeId() != "" && !options.GetReplaceChange() {
-			warnings = replacedWriteWarnings(env, old, c, w.target)
+	if _, old, existed := w.Before.Change(w.Target.Tenant, c.ID); existed {
+		if options := w.Options; options.GetChangeId() != "" && !options.GetReplaceChange() {
+			warnings = checker.replacedWriteWarnings(env, old, c, w.Target)
 		}
 		if (len(old.Approvals) > 0 || old.Status == fsm.ChangeScheduled && c.Required > 0) &&
 			len(c.Approvals) == 0 && c.Status == fsm.ChangePending {
@@ -42,11 +43,11 @@ func (*writer) changeWarnings(_ context.Context, w *checkedWrite) (warnings prob
 	if c.Status == fsm.ChangeScheduled {
 		return warnings // blockedWarnings reports its conflict
 	}
-	if conflict := unscheduledBlocker(w.after, env, c); conflict != nil {
+	if conflict := changereview.UnscheduledBlocker(w.After, env, c); conflict != nil {
 		warning := problem.New(problem.Blocked, "the request is approved, but not scheduled: ")
 		return append(warnings, withBlocker(warning, conflict).About(model.ObjectChange, c.ID))
 	}
-	if conflict := w.after.CertainConflict(env, c); conflict != nil {
+	if conflict := w.After.CertainConflict(env, c); conflict != nil {
 		warning := problem.New(problem.Blocked, "the request will fail at its start time, %s: ", problem.TimeText(c.StartTime()))
 		warnings = append(warnings, withBlocker(warning, conflict).About(model.ObjectChange, c.ID).WithTime(c.StartTime()))
 	}
@@ -55,7 +56,7 @@ func (*writer) changeWarnings(_ context.Context, w *checkedWrite) (warnings prob
 
 // replacedWriteWarnings names the writes that an edit has removed from a request. It omits whole flag definitions, because clients build
 // the new definition from the request's version.
-func replacedWriteWarnings(env *fsm.Environment, old, edited *fsm.Change, written model.Target) (warnings problem.List) {
+func (checker *Checker) replacedWriteWarnings(env *fsm.Environment, old, edited *fsm.Change, written model.Target) (warnings problem.List) {
 	if old.Oversized() || edited.Oversized() {
 		return nil
 	}
@@ -65,7 +66,7 @@ func replacedWriteWarnings(env *fsm.Environment, old, edited *fsm.Change, writte
 			slices.ContainsFunc(edited.Commands(), func(kept fsm.Command) bool { return includesWrite(kept, command) }) {
 			continue
 		}
-		item := DescribeProposal(env, old, command)
+		item := checker.DescribeProposal(env, old, command)
 		warning := problem.New(problem.Replaced, "this write replaces the request's earlier write to %s %s", item.GetKind(), item.GetKey())
 		if lines := item.GetLines(); len(lines) > 0 {
 			warning.Message += " (" + lines[0] + strings.Repeat(", …", min(len(lines)-1, 1)) + ")"

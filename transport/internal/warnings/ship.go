@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"strings"
@@ -9,10 +9,10 @@ import (
 )
 
 // shipWarnings returns why the variants that a change request ships are not safe to ship. They do not prevent applying it.
-func (wr *writer) shipWarnings(state *fsm.State, env *fsm.Environment, c *fsm.Change) (warnings problem.List) {
+func (checker *Checker) shipWarnings(state *fsm.State, env *fsm.Environment, c *fsm.Change) (warnings problem.List) {
 	for _, command := range c.Commands() {
 		ship, ok := command.(fsm.TransitionExperiment)
-		if !ok || ship.Move != model.ExperimentShip || wr.analyzer == nil {
+		if !ok || ship.Move != model.ExperimentShip || checker.Analyzer == nil {
 			continue
 		}
 		x, ok := env.Experiment(ship.Key)
@@ -20,7 +20,7 @@ func (wr *writer) shipWarnings(state *fsm.State, env *fsm.Environment, c *fsm.Ch
 			continue // the request's blockers report that
 		}
 		var reasons []string
-		for _, b := range wr.analyzer.Results(x, state.Now(), false).GetBlockers() {
+		for _, b := range checker.Analyzer.Results(x, state.Now(), false).GetBlockers() {
 			if b.GetVariant() == ship.Variant {
 				reasons = append(reasons, b.GetText())
 			}

@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"context"
@@ -8,14 +8,15 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/effect"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // blockedWarnings describes the scheduled change requests, promotions and flag schedules that could run before a write and cannot
 // after it. It covers all environments that the caller may read, because a write in one environment makes a promotion into another stale.
-func (*writer) blockedWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
-	before, after, caller, launch := w.builtFrom, w.after, w.request.Caller, w.launch
-	if before == nil || !w.receipt.GetChanged() {
+func (*Checker) blockedWarnings(_ context.Context, w *Write) (warnings problem.List) {
+	before, after, caller, launch := w.Before, w.After, w.Caller, w.Launch
+	if before == nil || !w.Receipt.GetChanged() {
 		return nil
 	}
 	for _, env := range after.Environments(caller.Tenant) {
@@ -27,11 +28,11 @@ func (*writer) blockedWarnings(_ context.Context, w *checkedWrite) (warnings pro
 		}
 		warnings = append(warnings, releasedChanges(old, env, after.Now())...)
 		for _, c := range w.reachedChanges(env, scheduled) {
-			now := allBlockers(after, env, c, caller)
+			now := changereview.Blockers(after, env, c, caller)
 			if len(now) == 0 {
 				continue
 			}
-			if was, ok := old.Change(c.ID); !ok || was.Status != fsm.ChangeScheduled || len(allBlockers(before, old, was, caller)) == 0 {
+			if was, ok := old.Change(c.ID); !ok || was.Status != fsm.ChangeScheduled || len(changereview.Blockers(before, old, was, caller)) == 0 {
 				noun := "change request"
 				if c.Kind == fsm.ChangePromotion {
 					noun = "promotion"
@@ -53,66 +54,42 @@ func (*writer) blockedWarnings(_ context.Context, w *checkedWrite) (warnings pro
 }
 
 // conflictWarnings names the open requests that are not scheduled, and that conflict with a write or a dry run.
-func (*writer) conflictWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
+func (*Checker) conflictWarnings(_ context.Context, w *Write) (warnings problem.List) {
 	env, ok := w.readableEnvironment()
-	old, existed := w.environmentIn(w.builtFrom)
-	if !ok || !existed || w.receipt.GetItems() == 0 || w.kills {
+	old, existed := w.environmentIn(w.Before)
+	if !ok || !existed || w.Receipt.GetItems() == 0 || w.kills {
 		return nil
 	}
 	for _, c := range slices.Backward(env.Changes()) {
-		if c.Status == fsm.ChangeScheduled || c.Footprint == nil || c.Footprint.OutdatedAt != w.receipt.GetRevision() || c.Oversized() ||
-			!hasConflict(w.after, env, c.ID) || hasConflict(w.builtFrom, old, c.ID) {
+		if c.Status == fsm.ChangeScheduled || c.Footprint == nil || c.Footprint.OutdatedAt != w.Receipt.GetRevision() || c.Oversized() ||
+			!changereview.HasConflict(w.After, env, c.ID) || changereview.HasConflict(w.Before, old, c.ID) {
 			continue
 		}
-		blockers := w.after.Blockers(env, c, c.Author)
+		blockers := w.After.Blockers(env, c, c.Author)
 		if at := slices.IndexFunc(blockers, func(e *model.Error) bool { return e.Kind == model.KindConflict }); at >= 0 {
-			warning := problem.New(problem.Blocked, "%s can no longer be applied: ", changeName(c))
+			warning := problem.New(problem.Blocked, "%s can no longer be applied: ", changereview.Name(c))
 			warnings = append(warnings, withBlocker(warning, blockers[at]).About(model.ObjectChange, c.ID))
 		}
 	}
 	return warnings.Limit(maxFlagWarnings, "%d more change requests can no longer be applied")
 }
 
-// hasConflict reports whether a request conflicts with a write that has been applied, so that it cannot run unless it is edited.
-func hasConflict(state *fsm.State, env *fsm.Environment, id string) bool {
-	c, ok := env.Change(id)
-	if !ok {
-		return false
-	}
-	v := state.MergeVerdict(env, c, fsm.TransitionChange{Move: fsm.ChangeActionApply})
-	return v != nil && len(v.Conflicts) > 0
-}
-
 // reachedChanges returns those of an environment's scheduled requests that the write may have blocked, and reuses the slice.
 // Checking a request costs a dry run, so a write of flags and segments leaves out the requests that no reference connects with it.
-func (w *checkedWrite) reachedChanges(env *fsm.Environment, scheduled []*fsm.Change) []*fsm.Change {
-	if !w.changesOnlyItems || w.request.Options.GetChangeId() != "" || len(scheduled) == 0 {
+func (w *Write) reachedChanges(env *fsm.Environment, scheduled []*fsm.Change) []*fsm.Change {
+	if !w.changesOnlyItems || w.Options.GetChangeId() != "" || len(scheduled) == 0 {
 		return scheduled
 	}
 	var reached map[string]bool
-	if env.Key() == w.target.Environment {
-		reached = effect.ReachedRequests(w.after, env.EffectAt(w.receipt.GetRevision()))
+	if env.Key() == w.Target.Environment {
+		reached = effect.ReachedRequests(w.After, env.EffectAt(w.Receipt.GetRevision()))
 	}
-	return slices.DeleteFunc(scheduled, func(c *fsm.Change) bool { return !reached[c.ID] && !w.after.Stale(env, c) })
-}
-
-// changesOnlyItems reports whether a command changes nothing but flags and segments, with their schedules and rollouts.
-func changesOnlyItems(cmd fsm.Command) bool {
-	switch c := cmd.(type) {
-	case fsm.Batch:
-		return !slices.ContainsFunc(c.Commands, func(inner fsm.Command) bool { return !changesOnlyItems(inner) })
-	case fsm.KillRollouts, fsm.FireTrigger:
-		return true
-	case fsm.Freeze, fsm.Unfreeze:
-		return false
-	}
-	object := fsm.TargetOf(cmd).Object
-	return object == model.ObjectFlag || object == model.ObjectSegment
+	return slices.DeleteFunc(scheduled, func(c *fsm.Change) bool { return !reached[c.ID] && !w.After.Stale(env, c) })
 }
 
 // withBlocker ends the message of a warning with a blocker, and takes the blocker's remedy.
 func withBlocker(warning problem.Problem, blocker *model.Error) problem.Problem {
-	cause := blockerProblem(blocker)
+	cause := changereview.BlockerProblem(blocker)
 	warning.Message += cause.Message
 	return warning.WithRemedy(cause.Remedy)
 }
@@ -126,17 +103,6 @@ func releasedChanges(before, after *fsm.Environment, now int64) (warnings proble
 		}
 	}
 	return warnings
-}
-
-// mayLaunch reports whether the command can give a rollout or an experiment control of a flag.
-func mayLaunch(cmd fsm.Command) bool {
-	switch c := cmd.(type) {
-	case fsm.StartRollout, fsm.TransitionRollout, fsm.TransitionExperiment, fsm.TransitionChange:
-		return true
-	case fsm.Batch: // launches come last
-		return len(c.Commands) > 0 && mayLaunch(c.Commands[len(c.Commands)-1])
-	}
-	return false
 }
 
 func newlyBlockedSchedules(before, after *fsm.Environment) (warnings problem.List) {

@@ -1,4 +1,4 @@
-package operations
+package warnings
 
 import (
 	"context"
@@ -12,18 +12,18 @@ import (
 const moreUndoneWrites = "the promotion undoes %d more writes"
 
 // promotionWarnings names the writes that the promotion which a write has opened, advanced or executed undoes in its target.
-func (*writer) promotionWarnings(_ context.Context, w *checkedWrite) problem.List {
+func (*Checker) promotionWarnings(_ context.Context, w *Write) problem.List {
 	env, readable := w.readableEnvironment()
-	if !readable || w.builtFrom == nil {
+	if !readable || w.Before == nil {
 		return nil
 	}
-	c, ok := w.changeRequest(env, w.receipt)
+	c, ok := w.ChangeRequest(env, w.Receipt)
 	if !ok || c.Kind != fsm.ChangePromotion {
 		return nil
 	}
-	state, isExecuted := w.after, c.Executed == w.revision()
+	state, isExecuted := w.After, c.Executed == w.revision()
 	if isExecuted { // the items no longer differ
-		state = w.builtFrom
+		state = w.Before
 		if env, c, ok = state.Change(env.Tenant(), c.ID); !ok {
 			return nil
 		}

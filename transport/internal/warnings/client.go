@@ -1,16 +1,15 @@
-package operations
+package warnings
 
 import (
 	"context"
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/explain/effect"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/impact"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
@@ -50,58 +49,41 @@ func withFlagWarnings(check writeCheck) writeCheck {
 	}
 }
 
-// yieldToDelivery delays the checks and the response of a very large write, for at most a twentieth of the caller's remaining time. They
-// would compete for the CPU with the delivery of the write to subscribers, behind which any kill waits.
-func yieldToDelivery(ctx context.Context, items int) {
-	const largeWrite, perItem = 16_384, 5 * time.Microsecond
-	if items < largeWrite {
-		return
-	}
-	pause := time.Duration(items) * perItem
-	if deadline, ok := ctx.Deadline(); ok {
-		pause = min(pause, time.Until(deadline)/20)
-	}
-	select {
-	case <-time.After(pause):
-	case <-ctx.Done():
-	}
-}
-
 // clientWarnings checks a successful write or dry run against what clients report. If the write leaves a change request or promotion open,
 // the content of that is checked instead.
-func (wr *writer) clientWarnings(ctx context.Context, w *checkedWrite) problem.List {
-	if !w.receipt.GetChanged() {
+func (checker *Checker) clientWarnings(ctx context.Context, w *Write) problem.List {
+	if !w.Receipt.GetChanged() {
 		return nil
 	}
-	if w.before == nil {
+	if !w.ChecksClients {
 		return w.urgentWarnings
 	}
-	check := withFlagWarnings(wr.checker.Written)
-	if w.simulated != nil {
-		check = withFlagWarnings(wr.checker.Review)
+	check := withFlagWarnings(checker.Impact.Written)
+	if w.Receipt.GetDryRun() {
+		check = withFlagWarnings(checker.Impact.Review)
 	}
-	before, existed := w.environmentBefore()
-	after, exists := w.environmentIn(w.after)
+	before, existed := w.EnvironmentBefore()
+	after, exists := w.environmentIn(w.After)
 	if !existed || !exists {
 		return nil
 	}
-	c, ok := w.changeRequest(after, w.receipt)
+	c, ok := w.ChangeRequest(after, w.Receipt)
 	intent := writeIntent{
-		isFromFiles: w.request.isFromFiles || ok && c.Files,
-		isReviewed:  w.restores || ok && c.Kind == fsm.ChangeEdit && w.target.Key == c.ID,
+		isFromFiles: w.IsFromFiles || ok && c.Files,
+		isReviewed:  w.restores || ok && c.Kind == fsm.ChangeEdit && w.Target.Key == c.ID,
 	}
-	if ok && isPending(c) {
-		return slices.Concat(duplicateWarnings(after, c, w.receipt), wr.shipWarnings(w.after, after, c),
-			markInformational(w.preview.of(w.after, after, c).warnings(ctx, check, w.after), after, intent))
+	if ok && changereview.IsPending(c) {
+		return slices.Concat(duplicateWarnings(after, c, w.Receipt), checker.shipWarnings(w.After, after, c),
+			markInformational(previewWarnings(ctx, w.Preview.Of(w.After, after, c), check, w.After), after, intent))
 	}
-	authors := []model.Actor{w.request.Caller.Actor}
+	authors := []model.Actor{w.Caller.Actor}
 	var shipped problem.List
 	if ok {
 		if authors = c.Authors(); c.Executed > 0 && c.Executed == c.Revision { // this write applied it
-			shipped = wr.shipWarnings(w.after, after, c)
+			shipped = checker.shipWarnings(w.After, after, c)
 		}
 	}
-	found := check(ctx, w.after, impact.Write{Before: before, After: after, Revision: w.receipt.GetRevision(), Authors: authors})
+	found := check(ctx, w.After, impact.Write{Before: before, After: after, Revision: w.Receipt.GetRevision(), Authors: authors})
 	return append(shipped, markInformational(found, after, intent)...)
 }
 
@@ -112,7 +94,7 @@ func duplicateWarnings(env *fsm.Environment, opened *fsm.Change, receipt *hoistv
 		return nil
 	}
 	for _, c := range env.Changes() {
-		if c.ID != opened.ID && isPending(c) && !c.Oversized() && reflect.DeepEqual(c.Commands(), opened.Commands()) &&
+		if c.ID != opened.ID && changereview.IsPending(c) && !c.Oversized() && reflect.DeepEqual(c.Commands(), opened.Commands()) &&
 			(c.StartTime() == opened.StartTime() || c.StartTime() == 0 || opened.StartTime() == 0) {
 			warning := problem.New(problem.Duplicate, "the open change request %s has the same diff", c.ID)
 			return problem.List{warning.About(model.ObjectChange, c.ID).WithRemedy("cancel one of them")}
@@ -121,15 +103,11 @@ func duplicateWarnings(env *fsm.Environment, opened *fsm.Change, receipt *hoistv
 	return nil
 }
 
-// isPending reports whether a change request or promotion has content that can still be applied.
-func isPending(c *fsm.Change) bool { return c.Open() && c.Kind != fsm.ChangeReview }
-
-// Review returns the effect of a change request or promotion, and the warnings that applying it would cause now.
-func (changes Changes) Review(ctx context.Context, v *ChangeView) (_ *hoistv1.Effect, warnings problem.List) {
-	state, env, c := v.State, v.Environment, v.Change
-	preview := new(changePreview).of(state, env, c)
-	if !isPending(c) {
-		return preview.effect(effect.Options{}), nil
+// Review returns the warnings that applying a change request or promotion would cause now.
+func (checker *Checker) Review(ctx context.Context, preview *changereview.Preview) (warnings problem.List) {
+	state, env, c := preview.State, preview.Before, preview.Change
+	if !changereview.IsPending(c) {
+		return nil
 	}
 	if !c.Oversized() {
 		apply := fsm.TransitionChange{
@@ -139,35 +117,40 @@ func (changes Changes) Review(ctx context.Context, v *ChangeView) (_ *hoistv1.Ef
 		}
 		warnings = append(undoWarnings(state.UndoRisksOf(apply)), scheduleNotesOf(state, apply).resumed...)
 	}
-	warnings = append(preview.driftWarnings(maxReviewedDrift), warnings...)
-	return preview.effect(effect.Options{}), slices.Concat(preview.failureWarnings(), warnings, changes.shipWarnings(state, env, c),
-		markInformational(preview.warnings(ctx, withFlagWarnings(changes.checker.Review), state), env, writeIntent{isFromFiles: c.Files}),
+	warnings = append(previewDriftWarnings(preview, maxReviewedDrift), warnings...)
+	return slices.Concat(previewFailureWarnings(preview), warnings, checker.shipWarnings(state, env, c),
+		markInformational(previewWarnings(ctx, preview, withFlagWarnings(checker.Impact.Review), state), env, writeIntent{isFromFiles: c.Files}),
 		undoneWriteWarnings(state, env, c, false).Limit(maxReviewedDrift, moreUndoneWrites))
 }
 
-// warnings checks a pending request against clients.
-func (p *changePreview) warnings(ctx context.Context, check writeCheck, state *fsm.State) problem.List {
-	if p.change.Oversized() {
+// ReviewFiles returns the warnings that the receipt of an apply would have about its definitions and clients.
+func (checker *Checker) ReviewFiles(ctx context.Context, state *fsm.State, w impact.Write) problem.List {
+	return markInformational(withFlagWarnings(checker.Impact.Review)(ctx, state, w), w.Before, writeIntent{isFromFiles: true})
+}
+
+// previewWarnings checks a pending request against clients.
+func previewWarnings(ctx context.Context, p *changereview.Preview, check writeCheck, state *fsm.State) problem.List {
+	if p.Change.Oversized() {
 		return problem.List{
 			problem.New(problem.PartialData, "the change request is too large to check against clients before it is applied"),
 		}
 	}
-	if p.after == nil {
+	if p.After == nil {
 		return nil
 	}
 	warnings := impact.WithoutFindings(check(ctx, state, impact.Write{
-		Before:    p.before,
-		After:     p.after,
+		Before:    p.Before,
+		After:     p.After,
 		Revision:  state.Index() + 1,
-		Authors:   p.change.Authors(),
-		StartTime: p.change.StartTime(),
-	}), p.change)
-	if before, after, ok := plannedStart(state, p.before, p.change); ok {
-		warnings = withTargetingAtStart(warnings, before, after, p.change)
-		ofValues := replacedValueWarnings(after, p.change)
-		if len(ofValues) > 0 && state.CertainConflict(p.before, p.change) == nil {
+		Authors:   p.Change.Authors(),
+		StartTime: p.Change.StartTime(),
+	}), p.Change)
+	if before, after, ok := changereview.PlannedStart(state, p.Before, p.Change); ok {
+		warnings = withTargetingAtStart(warnings, before, after, p.Change)
+		ofValues := replacedValueWarnings(after, p.Change)
+		if len(ofValues) > 0 && state.CertainConflict(p.Before, p.Change) == nil {
 			warnings = append(warnings, ofValues...)
 		}
 	}
-	return append(applyWarnings(ctx, state, p.before, p.change), warnings...)
+	return append(applyWarnings(ctx, state, p.Before, p.Change), warnings...)
 }

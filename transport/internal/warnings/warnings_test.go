@@ -1,0 +1,64 @@
+package warnings
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/drift"
+)
+
+func TestRevisionWarnings_NameObjectsWithoutRevision(t *testing.T) {
+	t.Parallel()
+	for object, command := range map[string]fsm.Command{
+		"the error budget": fsm.PutBudget{}, "the order of environments": fsm.OrderEnvironments{}, "a freeze": fsm.Unfreeze{},
+		"a metric": fsm.PutMetric{},
+	} {
+		require.Contains(t, revisionWarnings(command, new(uint64(7)))[0].Message, "concurrent change of "+object)
+	}
+	require.Empty(t, revisionWarnings(fsm.PutMetric{}, new(uint64(0))))
+	require.Empty(t, revisionWarnings(fsm.PutFlag{}, new(uint64(7))))
+}
+
+func TestDescribeKillResult_StatesWhatUsersGet(t *testing.T) {
+	t.Parallel()
+	for want, results := range map[string][2]model.KillResult{
+		"the default in your code":                       {},
+		"the default in your code (archived)":            {{Archived: true, Variant: "off"}},
+		"off (the default in your code)":                 {{Variant: "off"}},
+		"the default in your code with clientVisible":    {{ClientVisible: true}},
+		"the default in your code without clientVisible": {{}, {ClientVisible: true}},
+	} {
+		require.Equal(t, want, describeKillResult(&results[0], &results[1]))
+	}
+}
+
+func TestManifestWarnings_NameWriteAndWriter(t *testing.T) {
+	t.Parallel()
+	report := DriftReport{driftNamer: driftNamer{state: &fsm.State{}, env: &fsm.Environment{}}}
+	authors, ship := []model.Actor{{ID: "ann"}, {ID: "bob"}}, fsm.TransitionExperiment{Move: model.ExperimentShip}.Verb()
+	advance := fsm.AdvanceSchedule{}.Verb()
+	for want, write := range map[string]drift.Write{
+		`flag pay was changed by ann and bob at 1970-01-01T00:00:00Z ("why")`: {Authors: authors, Reason: "why"},
+		"flag pay was deleted by ann":                                         {Authors: authors, Deletes: true},
+		"flag pay was reverted by a guard":                                    {Verb: "guard.revert", IsUndo: true},
+		"flag pay was changed by the end date of a target":                    {Verb: advance, IsAutomatic: true, EndsTarget: true},
+		"flag pay is disabled since a schedule wrote it":                      {Verb: advance, RolloutTarget: model.TargetEnabled, Serve: "disabled"},
+		"rule staff of flag pay serves on since an experiment was shipped":    {Verb: ship, RolloutTarget: model.TargetRule + "staff", Serve: "on"},
+	} {
+		write.Revision = 1
+		report.items = []drift.Item{{Node: "flag/pay", Kept: []drift.Write{write}, IsEdited: true}}
+		require.Contains(t, report.Warnings(fsm.Content{})[0].GetMessage(), want)
+	}
+}
+
+func TestUndoWarnings_AreLimited(t *testing.T) {
+	t.Parallel()
+	risks := slices.Repeat([]fsm.UndoRisk{{Object: model.ObjectFlag, Key: "checkout"}}, 22)
+	require.Equal(t, slices.Repeat([]string{risks[0].String()}, 20), undoWarnings(risks[:20]).Strings())
+	require.Equal(t, []string{"2 more flags and segments may serve what a kill has turned off"},
+		undoWarnings(risks)[20:].Strings())
+}

@@ -1,0 +1,161 @@
+package warnings
+
+import (
+	"slices"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/priority"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/changereview"
+	"github.com/hoistflags/hoist/transport/internal/impact"
+	"github.com/hoistflags/hoist/transport/internal/problem"
+)
+
+// Write describes one write for the checks. It does not keep the command, which may be large. It is not safe for concurrent use.
+type Write struct {
+	// The request.
+	Caller           auth.Caller
+	Options          *hoistv1.WriteOptions // may be nil
+	ExpectedRevision *uint64
+	OpensRequest     bool // the write is stored in a new change request instead of being applied
+	IsFromFiles      bool
+	IsRevert         bool // of an environment, whose notes already have its risks
+
+	// Set by SetCommand, which a replay usually skips.
+	Before        *fsm.State // from which the command was built
+	Target        model.Target
+	Launch        fsm.Command // the command, if MayLaunch reports true for it
+	IsUrgent      bool        // its caller must not wait for any check
+	ChecksClients bool        // false for an urgent write, and for the draft of a promotion
+	commandSummary
+
+	// Set once the write has succeeded.
+	After          *fsm.State // the result of a dry run, or a state that contains the write and possibly concurrent ones
+	Receipt        *hoistv1.Receipt
+	RequestedGuard *model.Guard         // a prototype, or nil
+	TimeOffset     string               // describes a wrong cluster time if the write schedules work
+	Preview        changereview.Preview // of the change request that the write leaves pending; computed on first use
+}
+
+// commandSummary is what only the checks need to know about a command.
+type commandSummary struct {
+	setsPolicy        bool
+	movesEnvironments bool // it reorders or deletes environments
+	isStop            bool // an urgent write, or one that reduces a release
+	restores          bool
+	isEmptyBatch      bool
+	changesOnlyItems  bool         // see the function of that name
+	kills             bool         // the command is a kill, or fires a trigger
+	commandWarnings   problem.List // follow from the command alone
+	urgentWarnings    problem.List // replace the checks against clients
+	schedules         scheduleNotes
+}
+
+// SetCommand notes what the checks need to know about a command that was built from a state.
+func (w *Write) SetCommand(state *fsm.State, cmd fsm.Command) {
+	level := priority.Of(state, cmd)
+	w.Before, w.Target, w.IsUrgent, w.isStop = state, fsm.TargetOf(cmd), level == priority.Urgent, level >= priority.Stopping
+	_, w.restores = cmd.(fsm.Restore)
+	_, w.setsPolicy = cmd.(fsm.SetPolicy)
+	w.movesEnvironments = cmd.Verb() == fsm.OrderEnvironments{}.Verb() || cmd.Verb() == fsm.DeleteEnvironment{}.Verb()
+	batch, isBatch := cmd.(fsm.Batch)
+	w.isEmptyBatch = isBatch && len(batch.Commands) == 0
+	w.changesOnlyItems = changesOnlyItems(cmd)
+	switch cmd.(type) {
+	case fsm.Kill, fsm.KillRollouts, fsm.FireTrigger:
+		w.kills = true
+	}
+	if MayLaunch(cmd) {
+		w.Launch = cmd
+	}
+	_, isDraft := cmd.(fsm.OpenPromotion) // a promotion is checked when it is validated
+	if !w.IsUrgent && (w.Options.GetDryRun() || !isDraft) {
+		w.ChecksClients = true
+	} else if env, ok := w.environmentIn(state); ok && w.Target.Object == model.ObjectFlag {
+		w.urgentWarnings = impact.TeamWarning(state, env, w.Caller.Actor, w.Target.Object, w.Target.Key)
+	}
+	w.commandWarnings = revisionWarnings(cmd, w.ExpectedRevision)
+	w.commandWarnings = append(w.commandWarnings, endDateWarnings(state, cmd, w.Options.GetStartAt())...)
+	if !w.IsRevert {
+		w.commandWarnings, w.schedules = append(w.commandWarnings, undoWarnings(state.UndoRisksOf(cmd))...), scheduleNotesOf(state, cmd)
+	}
+}
+
+// SetReplayedCommand is SetCommand for a replay, for which only the state after the write is known.
+func (w *Write) SetReplayedCommand(cmd fsm.Command) {
+	w.Target, w.isStop = fsm.TargetOf(cmd), priority.Of(w.After, cmd) >= priority.Stopping
+}
+
+// How long the response to a committed write waits for its effect or for a check, and the response to a kill.
+const (
+	EffectWait       = 2 * time.Second
+	UrgentEffectWait = 250 * time.Millisecond
+)
+
+// changesOnlyItems reports whether a command changes nothing but flags and segments, with their schedules and rollouts.
+func changesOnlyItems(cmd fsm.Command) bool {
+	switch c := cmd.(type) {
+	case fsm.Batch:
+		return !slices.ContainsFunc(c.Commands, func(inner fsm.Command) bool { return !changesOnlyItems(inner) })
+	case fsm.KillRollouts, fsm.FireTrigger:
+		return true
+	case fsm.Freeze, fsm.Unfreeze:
+		return false
+	}
+	object := fsm.TargetOf(cmd).Object
+	return object == model.ObjectFlag || object == model.ObjectSegment
+}
+
+// MayLaunch reports whether the command can give a rollout or an experiment control of a flag.
+func MayLaunch(cmd fsm.Command) bool {
+	switch c := cmd.(type) {
+	case fsm.StartRollout, fsm.TransitionRollout, fsm.TransitionExperiment, fsm.TransitionChange:
+		return true
+	case fsm.Batch: // launches come last
+		return len(c.Commands) > 0 && MayLaunch(c.Commands[len(c.Commands)-1])
+	}
+	return false
+}
+
+// revision returns the revision that the write has in the state after it, also for a dry run.
+func (w *Write) revision() uint64 {
+	if w.Receipt.GetDryRun() {
+		return w.After.Index()
+	}
+	return w.Receipt.GetRevision()
+}
+
+func (w *Write) environmentIn(state *fsm.State) (*fsm.Environment, bool) {
+	if state == nil {
+		return nil, false
+	}
+	return state.Environment(w.Target.Tenant, w.Target.Environment)
+}
+
+// EnvironmentBefore returns the environment as it was when the command was built. ok is false unless ChecksClients is set.
+func (w *Write) EnvironmentBefore() (_ *fsm.Environment, ok bool) {
+	if !w.ChecksClients {
+		return nil, false
+	}
+	return w.environmentIn(w.Before)
+}
+
+// readableEnvironment returns the environment after the write, if the caller may read it.
+func (w *Write) readableEnvironment() (*fsm.Environment, bool) {
+	env, ok := w.environmentIn(w.After)
+	return env, ok && w.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) == nil
+}
+
+// ChangeRequest returns the change request or promotion that the write opened or acted on.
+func (w *Write) ChangeRequest(after *fsm.Environment, receipt *hoistv1.Receipt) (*fsm.Change, bool) {
+	if id := w.Options.GetChangeId(); id != "" {
+		return after.Change(id)
+	}
+	if c, ok := after.Change(w.Target.Key); ok && w.Target.Object == model.ObjectChange {
+		return c, true
+	}
+	return after.Opened(receipt.GetRevision())
+}

@@ -85,11 +85,12 @@ func (checker *Checker) checkClients(ctx context.Context, state *fsm.State, w Wr
 			}), sync.OnceValue(func() audience { return connected(ctx) }))
 		})
 	}
-	if lacksFeature := c.mayBeUnreadable(); lacksFeature || len(c.scheduled) > 0 || c.mayExceedSizeLimit() {
+	lacksFeature := sync.OnceValue(c.mayBeUnreadable) // it translates the flags for each protocol, so it is called last
+	if len(c.scheduled) > 0 || c.mayExceedSizeLimit() || lacksFeature() {
 		checks = append(checks, func(ctx context.Context) findings {
 			a := connected(ctx)
 			found := checker.checkReaders(state, w.After, c, a)
-			if lacksFeature { // otherwise every write would have a warning while a server is down
+			if len(a.gaps) > 0 && lacksFeature() { // otherwise every write would have a warning while a server is down
 				found.gaps = a.gaps
 			}
 			return found
@@ -105,9 +106,10 @@ func (checker *Checker) checkClients(ctx context.Context, state *fsm.State, w Wr
 	}
 	results := make([]findings, len(checks))
 	var wg sync.WaitGroup
-	for i, check := range checks {
-		wg.Go(func() { results[i] = check(ctx) })
+	for i, check := range checks[1:] {
+		wg.Go(func() { results[i+1] = check(ctx) })
 	}
+	results[0] = checks[0](ctx) // most writes have one check, which needs no goroutine
 	wg.Wait()
 	return mergeFindings(results)
 }

@@ -14,12 +14,16 @@ import (
 type Write struct {
 	Before, After *fsm.Environment
 	Revision      uint64
-	Authors       []model.Actor // only teamWarnings uses them
-	StartTime     int64         // of a pending change request, in unix ms; otherwise 0
+	Authors       []model.Actor    // only teamWarnings uses them
+	StartTime     int64            // of a pending change request, in unix ms; otherwise 0
+	ItemEffect    *fsm.WriteEffect // if not nil, the effect at Revision, which is known to concern one item
 }
 
 // effect returns what the write changed. A preview has no histories, and contains no concurrent writes.
 func (w Write) effect() *fsm.WriteEffect {
+	if w.ItemEffect != nil {
+		return w.ItemEffect
+	}
 	if isPreview := w.After.Revision() == w.Before.Revision(); isPreview {
 		return fsm.EffectBetween(w.Before, w.After)
 	}

@@ -27,7 +27,14 @@ func (v *ChangeView) Blockers() (out []*hoistv1.ChangeBlocker) {
 		blockers = append(blockers, uncovered)
 	}
 	for _, e := range blockers {
-		out = append(out, &hoistv1.ChangeBlocker{Code: string(e.Kind), Message: changereview.BlockerText(e), Detail: changereview.BlockerProblem(e).Encode()})
+		out = append(
+			out,
+			&hoistv1.ChangeBlocker{
+				Code:    string(e.Kind),
+				Message: changereview.BlockerText(e),
+				Detail:  changereview.BlockerProblem(e).Encode(),
+			},
+		)
 	}
 	return out
 }

@@ -64,7 +64,8 @@ func requestedFieldEdits(env *fsm.Environment, key, exceptID string, author mode
 	history := env.History(model.ObjectFlag, key) // newest first
 	for _, c := range env.Changes() {
 		base := slices.IndexFunc(history, func(v fsm.Version) bool { return v.Revision <= c.Base })
-		if !changereview.IsPending(c) || c.ID == exceptID || base < 0 || history[base].Record == nil { // without its base, a request cannot run
+		if !changereview.IsPending(c) || c.ID == exceptID || base < 0 ||
+			history[base].Record == nil { // without its base, a request cannot run
 			continue
 		}
 		for _, command := range c.Commands() {

@@ -87,8 +87,8 @@ func receiptEffect(caller auth.Caller, w *checkedWrite, receipt *hoistv1.Receipt
 	if before, ok := w.EnvironmentBefore(); ok && (t.Object == model.ObjectRoute || w.prunedFlagsAlone(before, env)) {
 		// No history has a deleted route, or the overrides of a deleted flag.
 		write = fsm.EffectBetween(before, env)
-	} else if t.Object == model.ObjectFlag && receipt.GetItems() == 1 { // this saves the search for what was written
-		write = write.Of(t.Object, t.Key)
+	} else if item := w.ItemEffect(); item != nil {
+		write = item
 	} else if c, ok := env.Change(t.Key); ok && t.Object == model.ObjectChange {
 		options.Promoted = c.Kind == fsm.ChangePromotion
 	}

@@ -1,7 +1,8 @@
 // Package operations implements each operation of the management API once. The Connect services (package service) and the REST routes
 // (package restapi) decode a request, call an operation and encode its result.
 //
-// An operation owns its checks and its command, and package warnings examines the result. Every write goes through writer.write, which deduplicates retries by request
+// An operation owns its checks and its command, and package warnings examines the result. Every write goes through writer.write, which
+// deduplicates retries by request
 // ID, validates the command and proposes it to the log. The writer is private, so a protocol cannot build a write of its own.
 package operations
 

@@ -83,56 +83,39 @@ func (wr *writer) beginWrite(req Request, builder commandBuilder) (*checkedWrite
 
 // executeOnce returns the stored result if the request ID was already applied, and otherwise executes the request. If this server has not
 // applied the first attempt yet, fsm.Apply detects the duplicate, because the proposal carries the request ID and fingerprint.
+//
+// The errors of building and shaping the command follow from the request and the state, so they are stored for retries. The errors of the
+// other steps are not stored here, because a retry may succeed.
 func (wr *writer) executeOnce(ctx context.Context, w *checkedWrite) (fsm.Receipt, error) {
-	req, p := w.request, w.proposal
-	state, dryRun := wr.store.State(), req.Options.GetDryRun()
-	if out, known := state.StoredOutcome(&p); known && !dryRun {
-		return out.Receipt, out.Err
-	}
-	// A dry run is evaluated locally, and a change request is compared or merged with the stored ones.
-	if w.builder.readsState || dryRun || goesIntoRequest(req.Options) {
+	state := wr.store.State()
+	outcome, isRetry := w.storedOutcome(state)
+	if !isRetry && w.needsAcknowledgedState() {
 		if err := wr.awaitAcknowledged(ctx); err != nil {
 			return fsm.Receipt{}, err
 		}
 		state = wr.store.State()
-		if out, known := state.StoredOutcome(&p); known && !dryRun {
-			return out.Receipt, out.Err
-		}
+		outcome, isRetry = w.storedOutcome(state)
 	}
+	if isRetry {
+		return outcome.Receipt, outcome.Err
+	}
+
+	p := w.proposal // the steps adjust this copy
 	cmd, err := w.buildCommand(state)
-	if policy, _ := state.Governance(w.Target.Tenant, w.Target.Environment); policy.Protected && w.Launch != nil && !w.IsUrgent &&
-		!w.builder.readsState { // checkEndsProtected must know every end that has been approved
+	if err != nil {
+		return wr.recordRejection(ctx, w.request, p, err)
+	}
+	if w.needsApprovedEnds(state) {
 		if err := wr.awaitAcknowledged(ctx); err != nil {
 			return fsm.Receipt{}, err
 		}
 		state = wr.store.State()
 	}
-	// For a batch of one command, fsm would compare the expected revision of the environment with that of the object.
-	if batch, _ := cmd.(fsm.Batch); len(batch.Commands) == 1 && isBuiltFrom(batch, p.ExpectedRevision) {
-		p.ExpectedRevision = nil
-	}
-	if err == nil {
-		err = checkAddedRevision(state, &p, cmd, req)
-	}
-	if err == nil {
-		cmd, err = asChange(state, cmd, req)
-	}
-	if err == nil {
-		cmd, err = withStartTime(cmd, req.Options.GetStartAt())
-	}
-	if err == nil {
-		err = cmp.Or(checkSetBackIsClear(state, cmd, req), wr.checkEndsProtected(ctx, state, w, cmd))
-	}
-	if err != nil && !dryRun {
-		return wr.recordRejection(ctx, req, p, err)
-	}
+	cmd, err = wr.shapeCommand(ctx, state, w, &p, cmd)
 	if err != nil {
-		return fsm.Receipt{}, err
+		return wr.recordRejection(ctx, w.request, p, err)
 	}
-	if _, direct := cmd.(fsm.PutFlag); direct && p.ExpectedRevision == nil {
-		p.ExpectedRevision = w.builder.flagRevision
-	}
-	cmd = wr.withoutRepeatedChange(ctx, state, w, &p, cmd)
+
 	if err := wr.checkScheduledWriteCanRun(ctx, p, cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
@@ -140,6 +123,59 @@ func (wr *writer) executeOnce(ctx context.Context, w *checkedWrite) (fsm.Receipt
 		return fsm.Receipt{}, err
 	}
 	return wr.submit(ctx, w, p, cmd)
+}
+
+// storedOutcome returns the result of an earlier attempt of the write. A dry run is never a retry.
+func (w *checkedWrite) storedOutcome(state *fsm.State) (_ fsm.Outcome, isRetry bool) {
+	outcome, known := state.StoredOutcome(&w.proposal)
+	return outcome, known && !w.Options.GetDryRun()
+}
+
+// needsAcknowledgedState reports whether this server decides something from its own state, which must then have every acknowledged write:
+// it computes the command, evaluates a dry run, or compares or merges a change request with the stored ones.
+func (w *checkedWrite) needsAcknowledgedState() bool {
+	return w.builder.readsState || w.Options.GetDryRun() || goesIntoRequest(w.Options)
+}
+
+// needsApprovedEnds reports whether the built command is a launch in a protected environment, from a state that may be outdated.
+// checkEndsProtected must know every end that has been approved.
+func (w *checkedWrite) needsApprovedEnds(state *fsm.State) bool {
+	if w.Launch == nil || w.IsUrgent || w.builder.readsState {
+		return false
+	}
+	policy, _ := state.Governance(w.Target.Tenant, w.Target.Environment)
+	return policy.Protected
+}
+
+// shapeCommand returns the command to propose for a built command and the options of its write, and sets the revision that p expects.
+//
+// For example, a PutFlag with a title and a start time becomes an OpenChange with that time. If the caller already has the same open
+// request, it becomes a command that changes nothing.
+func (wr *writer) shapeCommand(
+	ctx context.Context, state *fsm.State, w *checkedWrite, p *fsm.Proposal, cmd fsm.Command,
+) (fsm.Command, error) {
+	// For a batch of one command, fsm would compare the expected revision of the environment with that of the object.
+	if batch, _ := cmd.(fsm.Batch); len(batch.Commands) == 1 && isBuiltFrom(batch, p.ExpectedRevision) {
+		p.ExpectedRevision = nil
+	}
+	if err := checkAddedRevision(state, p, cmd, w.request); err != nil {
+		return nil, err
+	}
+	cmd, err := asChange(state, cmd, w.request)
+	if err != nil {
+		return nil, err
+	}
+	cmd, err = withStartTime(cmd, w.Options.GetStartAt())
+	if err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(checkSetBackIsClear(state, cmd, w.request), wr.checkEndsProtected(ctx, state, w, cmd)); err != nil {
+		return nil, err
+	}
+	if _, isDirect := cmd.(fsm.PutFlag); isDirect && p.ExpectedRevision == nil {
+		p.ExpectedRevision = w.builder.flagRevision
+	}
+	return wr.withoutRepeatedChange(ctx, state, w, p, cmd), nil
 }
 
 // recordResult notes the state after a write, and starts its receipt.
@@ -183,7 +219,7 @@ func (wr *writer) awaitAcknowledged(ctx context.Context) error {
 // already have a different result, which is then returned.
 func (wr *writer) recordRejection(ctx context.Context, req Request, p fsm.Proposal, err error) (fsm.Receipt, error) {
 	known := apierror.From(err)
-	if known == nil || req.Options.GetRequestId() == "" { // a request without an ID cannot be retried
+	if known == nil || req.Options.GetDryRun() || req.Options.GetRequestId() == "" { // a request without an ID cannot be retried
 		return fsm.Receipt{}, err
 	}
 	c, ok := fsm.NewRecordRejection(req.Caller.Tenant, known)

@@ -161,7 +161,9 @@ func (wr *writer) reportGuard(ctx context.Context, w *checkedWrite) {
 		reportEarlierGuards(w)
 	}
 	if notes.expected && m.GetChanged() && len(m.GetEarlierGuardIds()) == 0 {
-		notes.warnings = append(notes.warnings, warnings.OfGuard("", "no guard was started: the write changed no flag, config or segment")...)
+		notes.warnings = append(
+			notes.warnings,
+			warnings.OfGuard("", "no guard was started: the write changed no flag, config or segment")...)
 	}
 }
 

@@ -32,7 +32,10 @@ func (*Checker) blockedWarnings(_ context.Context, w *Write) (warnings problem.L
 			if len(now) == 0 {
 				continue
 			}
-			if was, ok := old.Change(c.ID); !ok || was.Status != fsm.ChangeScheduled || len(changereview.Blockers(before, old, was, caller)) == 0 {
+			if was, ok := old.Change(
+				c.ID,
+			); !ok || was.Status != fsm.ChangeScheduled ||
+				len(changereview.Blockers(before, old, was, caller)) == 0 {
 				noun := "change request"
 				if c.Kind == fsm.ChangePromotion {
 					noun = "promotion"

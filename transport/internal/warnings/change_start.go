@@ -23,8 +23,9 @@ func writtenFlags(c *fsm.Change) (keys []string) {
 // withTargetingAtStart replaces the warnings of targetingWarning with those that hold at the request's start.
 func withTargetingAtStart(warnings problem.List, before, after *fsm.Environment, c *fsm.Change) problem.List {
 	var targeting problem.List
+	write := fsm.EffectBetween(before, after)
 	for _, key := range writtenFlags(c) {
-		targeting = append(targeting, targetingWarning(before, after, key)...)
+		targeting = append(targeting, targetingWarning(newFlagEdit(write, before, after, key))...)
 	}
 	isTargeting := func(p problem.Problem) bool { return p.Code == problem.ServesNobody || p.Code == problem.NoDifference }
 	return append(slices.DeleteFunc(warnings, isTargeting), targeting.Limit(maxFlagWarnings, moreUniformFlags)...)

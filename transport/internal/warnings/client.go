@@ -30,7 +30,11 @@ const (
 func withFlagWarnings(check writeCheck) writeCheck {
 	return func(ctx context.Context, state *fsm.State, w impact.Write) problem.List {
 		var kills, targeting problem.List
-		nodes := fsm.EffectBetween(w.Before, w.After).WrittenNodes()
+		write := w.ItemEffect
+		if write == nil {
+			write = fsm.EffectBetween(w.Before, w.After)
+		}
+		nodes := write.WrittenNodes()
 		for _, node := range nodes {
 			key, isFlag := strings.CutPrefix(node, string(model.ObjectFlag)+"/")
 			if !isFlag {
@@ -38,10 +42,9 @@ func withFlagWarnings(check writeCheck) writeCheck {
 			}
 			kills = append(kills, killWarnings(w.Before, w.After, key)...)
 			if len(nodes) <= maxTargetingChecks {
-				targeting = append(targeting, targetingWarning(w.Before, w.After, key)...)
-				targeting = append(targeting, fullSplitWarning(w.Before, w.After, key)...)
-				targeting = append(targeting, flagClauseWarnings(w.Before, w.After, key)...)
-				targeting = append(targeting, lostLaunchWarning(w.Before, w.After, key, w.StartTime)...)
+				edit := newFlagEdit(write, w.Before, w.After, key)
+				targeting = slices.Concat(targeting, targetingWarning(edit), fullSplitWarning(edit), flagClauseWarnings(edit),
+					lostLaunchWarning(edit, w.StartTime))
 			}
 		}
 		return slices.Concat(kills.Limit(maxFlagWarnings, "%d more warnings about killed flags"),
@@ -83,7 +86,9 @@ func (checker *Checker) clientWarnings(ctx context.Context, w *Write) problem.Li
 			shipped = checker.shipWarnings(w.After, after, c)
 		}
 	}
-	found := check(ctx, w.After, impact.Write{Before: before, After: after, Revision: w.Receipt.GetRevision(), Authors: authors})
+	found := check(ctx, w.After, impact.Write{
+		Before: before, After: after, Revision: w.Receipt.GetRevision(), Authors: authors, ItemEffect: w.ItemEffect(),
+	})
 	return append(shipped, markInformational(found, after, intent)...)
 }
 
@@ -118,9 +123,17 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 		warnings = append(undoWarnings(state.UndoRisksOf(apply)), scheduleNotesOf(state, apply).resumed...)
 	}
 	warnings = append(previewDriftWarnings(preview, maxReviewedDrift), warnings...)
-	return slices.Concat(previewFailureWarnings(preview), warnings, checker.shipWarnings(state, env, c),
-		markInformational(previewWarnings(ctx, preview, withFlagWarnings(checker.Impact.Review), state), env, writeIntent{isFromFiles: c.Files}),
-		undoneWriteWarnings(state, env, c, false).Limit(maxReviewedDrift, moreUndoneWrites))
+	return slices.Concat(
+		previewFailureWarnings(preview),
+		warnings,
+		checker.shipWarnings(state, env, c),
+		markInformational(
+			previewWarnings(ctx, preview, withFlagWarnings(checker.Impact.Review), state),
+			env,
+			writeIntent{isFromFiles: c.Files},
+		),
+		undoneWriteWarnings(state, env, c, false).Limit(maxReviewedDrift, moreUndoneWrites),
+	)
 }
 
 // ReviewFiles returns the warnings that the receipt of an apply would have about its definitions and clients.

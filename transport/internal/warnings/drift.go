@@ -32,7 +32,7 @@ func (*Checker) driftWarnings(_ context.Context, w *Write) problem.List {
 	if !ok {
 		c = nil // Opened returns the nearest request
 	}
-	undone, departures := w.After.DriftOf(before, after, c)
+	undone, departures := w.After.DriftOfEffect(w.compareEnvironments(before, after), c)
 	departures = slices.DeleteFunc(departures, func(d drift.Departure) bool { // those of concurrent writes
 		return d.Revision != 0 && d.Revision != w.Receipt.GetRevision()
 	})

@@ -27,7 +27,7 @@ func (*Checker) failureWarnings(_ context.Context, w *Write) problem.List {
 	if c, ok := w.ChangeRequest(after, w.Receipt); ok && changereview.IsPending(c) {
 		return previewFailureWarnings(w.Preview.Of(w.After, after, c))
 	}
-	return repeatedFailureWarnings(before.RepeatedFailures(after, w.After.Now()))
+	return repeatedFailureWarnings(w.compareEnvironments(before, after).RepeatedFailures(w.After.Now()))
 }
 
 // previewFailureWarnings reports what a pending request would serve again after it has failed.

@@ -11,12 +11,12 @@ import (
 
 // flagClauseWarnings names the rules of a flag that a write has made to expect the off variant of another flag. Such a rule is usually
 // the fallback for that flag, but stops matching exactly when that flag is killed.
-func flagClauseWarnings(before, after *fsm.Environment, key string) (warnings problem.List) {
-	clauses := clausesExpectingOff(after, key)
+func flagClauseWarnings(edit flagEdit) (warnings problem.List) {
+	key, clauses := edit.key, clausesExpectingOff(edit.after, edit.written)
 	if len(clauses) == 0 {
 		return nil
 	}
-	known := clausesExpectingOff(before, key)
+	known := clausesExpectingOff(edit.before, edit.old)
 	for _, c := range clauses {
 		if slices.Contains(known, c) {
 			continue
@@ -39,9 +39,8 @@ func flagClauseWarnings(before, after *fsm.Environment, key string) (warnings pr
 type flagClause struct{ rule, otherFlag string }
 
 // clausesExpectingOff returns the clauses of a flag, at any depth, that accept the off variant of another flag and lack ifMissing.
-func clausesExpectingOff(env *fsm.Environment, key string) (found []flagClause) {
-	record, ok := env.Flag(key)
-	if !ok {
+func clausesExpectingOff(env *fsm.Environment, f *evaluator.Flag) (found []flagClause) {
+	if f == nil {
 		return nil
 	}
 	var visit func(rule string, clauses []evaluator.Clause)
@@ -56,7 +55,7 @@ func clausesExpectingOff(env *fsm.Environment, key string) (found []flagClause) 
 			}
 		}
 	}
-	for _, rule := range record.Flag().WithoutDisabledRules().Rules {
+	for _, rule := range f.WithoutDisabledRules().Rules {
 		visit(rule.ID, rule.If)
 	}
 	return found

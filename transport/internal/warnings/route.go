@@ -78,7 +78,9 @@ func (*Checker) routeWarnings(_ context.Context, w *Write) (warnings problem.Lis
 		} else if w.Launch != nil && slices.ContainsFunc(env.LiveRollouts(), func(r *model.Rollout) bool {
 			return r.Flag == route.Flag && r.Created == w.revision()
 		}) {
-			warnings = append(warnings, missingTargetWarnings(routekill.WithOffTarget(env, route), routekill.OffVariant(env, route.Flag))...)
+			warnings = append(
+				warnings,
+				missingTargetWarnings(routekill.WithOffTarget(env, route), routekill.OffVariant(env, route.Flag))...)
 		}
 	}
 	return warnings.Limit(maxFlagWarnings, "%d more targets are missing")

@@ -14,23 +14,45 @@ import (
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
+// flagEdit is one flag before and after a write.
+type flagEdit struct {
+	key           string
+	before, after *fsm.Environment
+	old, written  *evaluator.Flag // nil if the flag does not exist; they are shared, and must not be modified
+}
+
+// newFlagEdit takes the definitions from the effect of the write, which decodes each of them once.
+func newFlagEdit(write *fsm.WriteEffect, before, after *fsm.Environment, key string) flagEdit {
+	definitionIn := func(env *fsm.Environment, view *fsm.EnvironmentView) *evaluator.Flag {
+		record, exists := env.Flag(key)
+		if !exists {
+			return nil
+		}
+		if f := view.Flag(key).Definition; f != nil {
+			return f
+		}
+		return record.Flag() // the history has already lost it
+	}
+	return flagEdit{key, before, after, definitionIn(before, write.Before), definitionIn(after, write.After)}
+}
+
 // targetingWarning reports that a write has enabled a flag for no users, or that the flag's targets and rules make no difference. It
 // reports the latter when an edit of the rules causes it and when the flag is enabled, now or by a new schedule, but not when
 // a pilot ends with a new default.
-func targetingWarning(before, after *fsm.Environment, key string) problem.List {
-	record, exists := after.Flag(key)
+func targetingWarning(edit flagEdit) problem.List {
+	before, after, key := edit.before, edit.after, edit.key
 	decidesResult := func(x model.Override) bool { return x.Seat != model.TargetEnabled }
-	if !exists || slices.ContainsFunc(after.Overrides(key), decidesResult) {
+	if edit.written == nil || slices.ContainsFunc(after.Overrides(key), decidesResult) {
 		return nil
 	}
-	f := record.Flag().WithoutDisabledRules()
+	f := edit.written.WithoutDisabledRules()
 	variant, isUniform := uniformVariant(f)
 	if !isUniform || f.Archived || len(f.Variants) < 2 {
 		return nil
 	}
 	old, enables := &evaluator.Flag{}, false
-	if earlier, existed := before.Flag(key); existed {
-		old = earlier.Flag().WithoutDisabledRules()
+	if edit.old != nil {
+		old = edit.old.WithoutDisabledRules()
 		enables = f.Enabled && !old.Enabled
 	}
 	plansEnable := !f.Enabled && countEnables(after, key) > countEnables(before, key)
@@ -57,9 +79,9 @@ func targetingWarning(before, after *fsm.Environment, key string) problem.List {
 }
 
 // fullSplitWarning reports that a write has ended a ramp with a split of 100 %, which still fails for users without a targeting key.
-func fullSplitWarning(before, after *fsm.Environment, key string) problem.List {
-	variant := fullSplitVariant(after, key)
-	if variant == "" || variant == fullSplitVariant(before, key) {
+func fullSplitWarning(edit flagEdit) problem.List {
+	key, variant := edit.key, fullSplitVariant(edit.written)
+	if variant == "" || variant == fullSplitVariant(edit.old) {
 		return nil
 	}
 	warning := problem.New(problem.NeedsKey, "the split of flag %s leaves out users without a targeting key, even at 100 %%", key)
@@ -69,18 +91,14 @@ func fullSplitWarning(before, after *fsm.Environment, key string) problem.List {
 }
 
 // fullSplitVariant returns the variant, other than the off variant, that a flag's default split serves only to all users with a key, or "".
-func fullSplitVariant(env *fsm.Environment, key string) string {
-	record, exists := env.Flag(key)
-	if !exists {
-		return ""
-	}
-	f := record.Flag()
-	if f.Default == nil || f.Default.Split == nil {
+func fullSplitVariant(f *evaluator.Flag) string {
+	if f == nil || f.Default == nil || f.Default.Split == nil {
 		return ""
 	}
 	split := f.Default.Split
 	for _, w := range split.Weights {
-		if w.Weight == int(model.All) && w.Variant != f.Off && split.Missing == "" && (split.By == "" || split.By == merge.TargetAttribute) {
+		if w.Weight == int(model.All) && w.Variant != f.Off && split.Missing == "" &&
+			(split.By == "" || split.By == merge.TargetAttribute) {
 			return w.Variant
 		}
 	}
@@ -89,14 +107,13 @@ func fullSplitVariant(env *fsm.Environment, key string) string {
 
 // lostLaunchWarning reports that a write has enabled a flag with its off variant as the new default, while a schedule waits to release the
 // earlier default by enabling the flag. startTime is when the write takes effect, in unix ms, or 0 for now.
-func lostLaunchWarning(before, after *fsm.Environment, key string, startTime int64) problem.List {
-	earlier, existed := before.Flag(key)
-	record, exists := after.Flag(key)
-	if !existed || !exists || countEnables(after, key) == 0 {
+func lostLaunchWarning(edit flagEdit, startTime int64) problem.List {
+	after, key, old, f := edit.after, edit.key, edit.old, edit.written
+	if old == nil || f == nil || countEnables(after, key) == 0 {
 		return nil
 	}
 	defaultsToOff := func(f *evaluator.Flag) bool { return f.Off != "" && f.Default != nil && f.Default.Variant == f.Off }
-	if old, f := earlier.Flag(), record.Flag(); old.Enabled || !f.Enabled || defaultsToOff(old) || !defaultsToOff(f) {
+	if old.Enabled || !f.Enabled || defaultsToOff(old) || !defaultsToOff(f) {
 		return nil
 	}
 	precedesWrite := func(instant string) bool { return instant != "" && instant <= model.Instant(startTime) }
@@ -104,7 +121,7 @@ func lostLaunchWarning(before, after *fsm.Environment, key string, startTime int
 		if x.Schedule == nil || x.Schedule.Action != model.ActionEnable || x.ScheduleStatus() != "waiting" {
 			continue
 		}
-		switch id, off := wire.ScheduleID(x.Schedule), record.Flag().Off; {
+		switch id, off := wire.ScheduleID(x.Schedule), f.Off; {
 		case !precedesWrite(x.Next()):
 			return problem.List{scheduleWarning(x.Schedule,
 				"schedule %s will no longer release flag %s: it only enables the flag, whose default is now %s", id, key, off)}

@@ -38,6 +38,8 @@ type Write struct {
 	RequestedGuard *model.Guard         // a prototype, or nil
 	TimeOffset     string               // describes a wrong cluster time if the write schedules work
 	Preview        changereview.Preview // of the change request that the write leaves pending; computed on first use
+
+	itemEffect *fsm.WriteEffect // the cache of ItemEffect
 }
 
 // commandSummary is what only the checks need to know about a command.
@@ -158,4 +160,24 @@ func (w *Write) ChangeRequest(after *fsm.Environment, receipt *hoistv1.Receipt) 
 		return c, true
 	}
 	return after.Opened(receipt.GetRevision())
+}
+
+// ItemEffect returns the effect of a write that has changed only the flag or segment that it names, or nil for any other write. It saves
+// the search for what was written. The receipt and the checks share the result, and with it the decoded definitions.
+func (w *Write) ItemEffect() *fsm.WriteEffect {
+	isItem := w.Target.Object == model.ObjectFlag || w.Target.Object == model.ObjectSegment
+	if w.itemEffect == nil && isItem && w.Receipt.GetItems() == 1 {
+		if env, ok := w.environmentIn(w.After); ok {
+			w.itemEffect = env.EffectAt(w.Receipt.GetRevision()).Of(w.Target.Object, w.Target.Key)
+		}
+	}
+	return w.itemEffect
+}
+
+// compareEnvironments is fsm.EffectBetween. For the write of one item, it leaves out the items of concurrent writes.
+func (w *Write) compareEnvironments(before, after *fsm.Environment) *fsm.WriteEffect {
+	if w.ItemEffect() == nil {
+		return fsm.EffectBetween(before, after)
+	}
+	return fsm.EffectBetween(before, after).Of(w.Target.Object, w.Target.Key)
 }

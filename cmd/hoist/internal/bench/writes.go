@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/format/knownfields"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
@@ -31,7 +32,7 @@ func benchWritesCommand(a *command.App) *cobra.Command {
 		Long: `Start three server processes on loopback and enable and disable flags through the leader's API, first with one client and then with 64, each
 using its own flag. There is one such cluster per --log-store. The baseline is three processes that run only raft and raft-boltdb with the
 same Raft settings; its leader appends the body of an HTTP POST and responds once it is committed. All clusters run at the same time and are
-measured in alternating rounds.`,
+measured in alternating rounds. A further row replaces a whole flag with five rules, of which each write edits one.`,
 		Example: "  hoist bench writes --compare-baseline",
 		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -65,6 +66,12 @@ func benchWrites(ctx context.Context, a *command.App, b *benchmark, cert testCer
 		}
 		t.name += ", log in " + string(log)
 		targets = append(targets, t)
+		if log == storage.Bolt {
+			puts := t
+			puts.name = "hoist, 3 nodes, put of five rules"
+			puts.requests = func(client int) [][]byte { return [][]byte{putFlagRequest(client, "DE"), putFlagRequest(client, "FR")} }
+			targets = append(targets, puts)
+		}
 	}
 	if b.compare {
 		a.Notef("starting 3 bare Raft servers …")
@@ -104,11 +111,7 @@ func writeTarget(ctx context.Context, children []*processes.Server) (target, err
 		return target{}, failure.New("run the benchmark again", "the cluster has no leader")
 	}
 	for i := range benchClients {
-		flag := &hoistv1.Flag{Key: benchKey(i), Type: "boolean", Off: "off", Default: &hoistv1.Serve{Variant: "on"},
-			Variants: []*hoistv1.Variant{
-				{Key: "on", Value: structpb.NewBoolValue(true)},
-				{Key: "off", Value: structpb.NewBoolValue(false)},
-			}}
+		flag := newBooleanFlag(benchKey(i))
 		if _, err := leader.Node.Flags.Put(ctx, &hoistv1.PutFlagRequest{Environment: remote.DefaultEnvironment, Flag: flag}); err != nil {
 			return target{}, err
 		}
@@ -127,4 +130,32 @@ func setEnabledRequest(client int, enabled bool) []byte {
 		return nil // two strings and a boolean always encode
 	}
 	return rawPost(hoistv1connect.FlagServiceSetEnabledProcedure, "application/proto", body)
+}
+
+func newBooleanFlag(key string) *hoistv1.Flag {
+	return &hoistv1.Flag{Key: key, Type: "boolean", Off: "off", Default: &hoistv1.Serve{Variant: "on"},
+		Variants: []*hoistv1.Variant{
+			{Key: "on", Value: structpb.NewBoolValue(true)},
+			{Key: "off", Value: structpb.NewBoolValue(false)},
+		}}
+}
+
+// putFlagRequest encodes the Put of a flag with five rules, of which the first selects a country, as a Connect request in protobuf.
+func putFlagRequest(client int, country string) []byte {
+	flag := newBooleanFlag(benchKey(client) + "-rules")
+	flag.Enabled, flag.Default.Variant = true, "off"
+	for _, rule := range [][2]string{{"country", country}, {"plan", "pro"}, {"platform", "ios"}, {"company", "acme"}, {"role", "staff"}} {
+		clause := &hoistv1.Clause{Attribute: rule[0], Operator: "in", Values: []*structpb.Value{structpb.NewStringValue(rule[1])}}
+		flag.Rules = append(flag.Rules, &hoistv1.Rule{Id: rule[0], If: []*hoistv1.Clause{clause}, Then: &hoistv1.Serve{Variant: "on"}})
+	}
+	body, err := proto.Marshal(&hoistv1.PutFlagRequest{Environment: remote.DefaultEnvironment, Flag: flag})
+	if err != nil {
+		return nil // ASCII strings and booleans always encode
+	}
+	return rawPostWithHeader(
+		knownfields.Header+": "+knownfields.All+"\r\n",
+		hoistv1connect.FlagServicePutProcedure,
+		"application/proto",
+		body,
+	)
 }

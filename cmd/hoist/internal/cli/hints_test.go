@@ -65,7 +65,11 @@ func TestFlagKill_PrintsOnlyTheResult(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	args := []string{"button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled"}
-	require.Contains(t, runHoist(t, append([]string{"flag", "create", "--variant", "off=grey"}, args...)...).Stderr, `"off" is never served`)
+	require.Contains(
+		t,
+		runHoist(t, append([]string{"flag", "create", "--variant", "off=grey"}, args...)...).Stderr,
+		`"off" is never served`,
+	)
 	require.Equal(t, "Everyone gets the caller's default instead of red.\n",
 		runHoist(t, "flag", "kill", "button").Stderr)
 }

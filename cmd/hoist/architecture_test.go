@@ -126,7 +126,13 @@ var restrictions = []restriction{
 	{
 		folder: "transport/wire",
 		imports: append(
-			[]string{"fsm", "internal/definitions/lint", "internal/explain/sentence", "transport/internal/measurement"},
+			[]string{
+				"fsm",
+				"internal/definitions/lint",
+				"internal/explain/sentence",
+				"internal/format/phrase",
+				"transport/internal/measurement",
+			},
 			sdkPackages...),
 		modules: sdkModules,
 	},

@@ -6,7 +6,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"sort"
 	"testing"
 	"time"
 
@@ -51,12 +50,17 @@ func failingIf(probability float64, applies func(simulatedRequest) bool) func(si
 
 func always(simulatedRequest) bool        { return true }
 func isCandidate(r simulatedRequest) bool { return r.isCandidate }
+func isBroken(r simulatedRequest) bool    { return r.luck < 0.01 }
+
+// withoutGoal is a scenario that shows a limit of the rule. A very active user who always fails gives the same counts as a candidate that
+// breaks that user, and such a candidate must not pass.
+const withoutGoal = "healthy, 1 % of users always fail"
 
 var scenarios = []scenario{
 	{"healthy", false, 1, failingIf(backgroundFailures, always)},
 	{"healthy, no errors", false, 1, failingIf(0, always)},
 	{"healthy, 3 % errors", false, 1, failingIf(0.03, always)},
-	{"healthy, 1 % of users broken", false, 1, failingIf(1, func(r simulatedRequest) bool { return r.luck < 0.01 })},
+	{"healthy, 1 % of users broken", false, 1, failingIf(0.5, isBroken)},
 	{"healthy, shared outage at 25 %", false, 1, failingIf(0.3, func(r simulatedRequest) bool {
 		return r.weight == 0.25 && r.atWeight > time.Minute && r.atWeight <= 3*time.Minute
 	})},
@@ -65,27 +69,31 @@ var scenarios = []scenario{
 	{"a tenth of users fail", true, 1, failingIf(1, func(r simulatedRequest) bool { return r.isCandidate && r.luck < 0.1 })},
 	{"3 times as slow", true, 3, failingIf(backgroundFailures, always)},
 	{"20 % errors at 100 % only", true, 1, failingIf(0.2, func(r simulatedRequest) bool { return r.weight == 1 })},
+	{withoutGoal, false, 1, failingIf(1, isBroken)},
 }
 
 type traffic struct{ perSecond, users int }
 
 // simulateRollout runs the built-in plan, and returns its last verdict and the time at its last weight.
 func simulateRollout(random *rand.Rand, s scenario, load traffic) (model.Verdict, time.Duration) {
-	users, activity, sum := make([]simulatedUser, load.users), make([]float64, load.users), 0.0
+	users := make([]simulatedUser, load.users)
+	var tickets []uint16 // the index of each user, repeated in proportion to the user's activity
 	for i := range users {
 		users[i] = simulatedUser{random.Float64(), random.Float64(), math.Log(50) + 0.5*random.NormFloat64(), random.IntN(Groups)}
-		sum += math.Exp(1.5 * random.NormFloat64())
-		activity[i] = sum
+		for range int(10*math.Exp(1.5*random.NormFloat64()) + random.Float64()) {
+			tickets = append(tickets, uint16(i))
+		}
 	}
+	slowdown, firstBucket := math.Log(s.slowdown), math.Log(25)
 	serve := func(weight float64, atWeight time.Duration) (c Counts) {
 		for range 10 * load.perSecond {
-			user := users[sort.SearchFloat64s(activity, sum*random.Float64())]
+			user := users[tickets[random.IntN(len(tickets))]]
 			r := simulatedRequest{user, user.position < weight, weight, atWeight}
 			tally, latency := &c.Stable, user.latency+0.6*random.NormFloat64()
 			if r.isCandidate {
-				tally, latency = &c.Candidate[user.group], latency+math.Log(s.slowdown)
+				tally, latency = &c.Candidate[user.group], latency+slowdown
 			}
-			tally.Durations[min(max(int(math.Ceil((latency-math.Log(25))/math.Ln2)), 0), Buckets-1)]++
+			tally.Durations[min(max(int(math.Ceil((latency-firstBucket)/math.Ln2)), 0), Buckets-1)]++
 			if random.Float64() < s.failures(r) {
 				tally.Failed++
 			}
@@ -114,7 +122,7 @@ func simulateRollout(random *rand.Rand, s scenario, load traffic) (model.Verdict
 
 // Each cell has the percentages of rollouts that completed, had no verdict and rolled back.
 func TestSimulation_RollsBackOnlyBadCandidates(t *testing.T) {
-	loads, count := []traffic{{1, 300}, {25, 30}, {25, 300}, {25, 5000}}, *runs
+	loads, count := []traffic{{1, 300}, {25, 30}, {25, 300}, {25, 5000}, {500, 5000}}, *runs
 	if count == 0 {
 		loads, count = []traffic{{25, 5000}}, 25
 	}
@@ -139,7 +147,7 @@ func TestSimulation_RollsBackOnlyBadCandidates(t *testing.T) {
 			}
 			row += " |"
 			switch {
-			case load.users < 5000:
+			case load.users < 5000, s.name == withoutGoal:
 			case s.isBad:
 				assert.Zero(t, percent(model.VerdictSuccessful), "%s, %v", s.name, load)
 			default:

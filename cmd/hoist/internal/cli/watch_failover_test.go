@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -49,4 +50,32 @@ func TestWatch_LeavesServerThatMissesKill(t *testing.T) {
 			require.Contains(t, next(), "beta\tfalse\toff")
 		})
 	}
+}
+
+// One address leads to a stale server for the first stream, and to current servers for everything else.
+func TestWatch_LeavesStaleServerBehindOneAddress(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	var streams atomic.Int32
+	mux := http.NewServeMux()
+	mux.HandleFunc("/", func(http.ResponseWriter, *http.Request) {})
+	const watch = hoistv1connect.EvaluationServiceWatchProcedure
+	mux.Handle(watch, connect.NewServerStreamHandlerSimple(watch,
+		func(ctx context.Context, _ *hoistv1.WatchRequest, out *connect.ServerStream[hoistv1.WatchResponse]) error {
+			variant, position := "off", &hoistv1.Position{}
+			if streams.Add(1) == 1 {
+				variant, position.AgeMs = "on", 15_000
+			}
+			err := errors.Join(
+				out.Send(&hoistv1.WatchResponse{Reset_: true, Evaluations: []*hoistv1.Evaluation{{Key: "beta", Variant: variant}}}),
+				out.Send(&hoistv1.WatchResponse{Position: position}))
+			<-ctx.Done()
+			return err
+		}))
+	balancer := httptest.NewServer(mux)
+	t.Cleanup(balancer.Close)
+
+	next := startStreamingCommand(t, "eval", "beta", "--watch", "--addr", balancer.URL)
+	require.Contains(t, next(), "\ton\t")
+	require.Contains(t, next(), "\toff\t")
 }

@@ -48,6 +48,7 @@ func Streamed[M any](ctx context.Context, a *App, n *remote.Node, reached bool,
 			return nil
 		}
 		if errors.Is(err, remote.ErrServerReplaced) {
+			n.CloseIdleConnections()
 			continue
 		}
 		if err := outage.Wait(ctx, err); err != nil {
@@ -57,7 +58,7 @@ func Streamed[M any](ctx context.Context, a *App, n *remote.Node, reached bool,
 }
 
 // receiveMonitored passes the messages of one stream to handle, and reports whether handle needs no more. From the first message on, it
-// also ends the stream for the reasons of remote.Node.Monitor.
+// also ends the stream for the reasons of remote.Node.Monitor, or because its server is stale.
 func receiveMonitored[M any](ctx context.Context, outage *Outage,
 	open func(context.Context) (*connect.ServerStreamForClient[M], error), handle func(*M) (more bool, err error),
 ) (done bool, err error) {
@@ -77,6 +78,11 @@ func receiveMonitored[M any](ctx context.Context, outage *Outage,
 		outage.Reset()
 		if more, err := handle(stream.Msg()); err != nil || !more {
 			return err == nil, err
+		}
+		// Behind a load balancer, Monitor may probe another server than the stream's. Waiting for a heartbeat limits the reconnections
+		// while no server is current.
+		if !first && remote.IsStale(stream.Msg()) {
+			return false, remote.ErrServerReplaced
 		}
 	}
 	return false, cmp.Or(context.Cause(ctx), stream.Err())

@@ -235,5 +235,11 @@ func (c ageCheckingConn) Receive(message any) error {
 	return err
 }
 
+// IsStale reports whether a message has a position that is older than StaleAfter.
+func IsStale(message any) bool {
+	age, _ := messageAge(message)
+	return age > StaleAfter
+}
+
 // ReportAge warns if age is stale. It is for results that carry their age outside of a position, such as a backup.
 func (n *Node) ReportAge(age time.Duration) { n.calls.noteAge(age) }

@@ -14,8 +14,8 @@ import (
 
 const monitorInterval = 2 * time.Second
 
-// ErrServerReplaced reports that Monitor has selected an up-to-date server in place of a stale one.
-var ErrServerReplaced = errors.New("another server is up to date")
+// ErrServerReplaced reports that a stream has left a stale server, and can be opened again at once.
+var ErrServerReplaced = errors.New("the stream has left a stale server")
 
 // Monitor blocks while the current server is the right one for a stream, and then returns the reason to leave it: the server does not
 // respond, ErrServerReplaced, or ctx has ended. It keeps a stale server if no other is up to date.
@@ -43,3 +43,6 @@ func (n *Node) Monitor(ctx context.Context) error {
 	}
 	return ctx.Err()
 }
+
+// CloseIdleConnections makes the next request open a new connection, for which a load balancer can choose another server.
+func (n *Node) CloseIdleConnections() { n.pool.closeIdleConnections() }

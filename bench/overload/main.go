@@ -50,6 +50,7 @@ var measurements = []measurement{
 	{"ofrep", (*benchmark).measureOFREP},
 	{"fanout", (*benchmark).measureFanout},
 	{"watch", (*benchmark).measureWatch},
+	{"quorum", (*benchmark).measureLostQuorum},
 	{"writes", (*benchmark).measureWrites},
 	{"busy", (*benchmark).measureBusyLoops},
 }
@@ -65,7 +66,7 @@ func main() {
 	rows := flag.String("rows", "", "some of "+strings.Join(names, ",")+" (default: all)")
 	flag.IntVar(&b.rounds, "rounds", 5, "rounds of each throughput row; a failover row has twice as many, plus one")
 	flag.IntVar(&b.loops, "loops", 32, "busy loops of the row busy")
-	flag.DurationVar(&b.duration, "duration", time.Minute, "duration of the row busy")
+	flag.DurationVar(&b.duration, "duration", time.Minute, "duration of the rows busy and quorum")
 	spin := flag.Bool("spin", false, "only run a busy loop until standard input is closed")
 	flag.Parse()
 	if *spin {

@@ -1,0 +1,99 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/client"
+)
+
+const quorumSubscribers = 10_000
+
+// measureLostQuorum measures the last of three servers while Go SDKs keep reconnecting to it, and then restores the quorum and kills a
+// flag. It has no baseline, because it depends on the SDK of the checkout.
+func (b *benchmark) measureLostQuorum() ([]row, error) {
+	r := row{what: fmt.Sprintf("a server with 10,000 SDKs and no quorum for %s", b.duration), goal: "below one core; responses within 1 s"}
+	err := withCluster(b.binaries[0], 3, func(c *cluster) error {
+		subscribers, err := c.openSubscribers()
+		defer closeAll(subscribers)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(c.servers[1].process.Kill(), c.servers[2].process.Kill()); err != nil {
+			return err
+		}
+		cores, slowest, err := c.observeLoad(b.duration)
+		if err = errors.Join(err, c.start(c.servers[1]), c.start(c.servers[2])); err != nil {
+			return err
+		}
+		if err := c.writeWithRetry(c.servers[0], time.Minute); err != nil {
+			return err
+		}
+		killed := time.Now()
+		for slices.ContainsFunc(subscribers, func(s *client.Client) bool { return s.Bool(probeFlag, true, &evaluator.Context{}) }) {
+			if time.Since(killed) > time.Minute {
+				return errors.New("the kill has not reached every SDK after a minute")
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+		peak, err := peakMemory(c.servers[0].process.Pid())
+		r.figures[0] = fmt.Sprintf("%.2f cores, %.0f MiB, slowest response %.2f s; the next kill reaches all in %.1f s",
+			cores, peak, slowest.Seconds(), time.Since(killed).Seconds())
+		r.met = cores < 1 && slowest < time.Second
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return []row{r}, nil
+}
+
+// openSubscribers connects SDKs to the first server. The caller closes them, also after an error.
+func (c *cluster) openSubscribers() (subscribers []*client.Client, err error) {
+	token, err := c.run("token", "create", "--kind", "server", "-e", probeEnvironment)
+	if err != nil {
+		return nil, err
+	}
+	var http2 http.Protocols // as with TLS, an SDK then needs only one connection
+	http2.SetUnencryptedHTTP2(true)
+	for i := range quorumSubscribers {
+		subscriber, err := client.Open(context.Background(), client.Config{
+			Addr: c.servers[0].HTTP, Token: token, Instance: fmt.Sprint(i), Logger: slog.New(slog.DiscardHandler),
+			HTTPClient: &http.Client{Transport: &http.Transport{Protocols: &http2}},
+		})
+		if err != nil {
+			return subscribers, err
+		}
+		subscribers = append(subscribers, subscriber)
+	}
+	return subscribers, nil
+}
+
+func closeAll(subscribers []*client.Client) {
+	var closing sync.WaitGroup
+	for _, subscriber := range subscribers {
+		closing.Go(func() { _ = subscriber.Close() }) // its last report is not measured
+	}
+	closing.Wait()
+}
+
+// observeLoad returns the average CPU use of the first server, and the duration of its slowest evaluation.
+func (c *cluster) observeLoad(duration time.Duration) (cores float64, slowest time.Duration, err error) {
+	s, start := c.servers[0], time.Now()
+	body := fmt.Sprintf(`{"environment":%q,"key":%q}`, probeEnvironment, probeFlag)
+	before, err := cpuTime(s.process.Pid())
+	for ; err == nil && time.Since(start) < duration; time.Sleep(200 * time.Millisecond) {
+		sent := time.Now()
+		_, err = c.request(30*time.Second, http.MethodPost, s, "/hoist.v1.EvaluationService/Evaluate", body)
+		slowest = max(slowest, time.Since(sent))
+	}
+	after, cpuErr := cpuTime(s.process.Pid())
+	return (after - before).Seconds() / time.Since(start).Seconds(), slowest, errors.Join(err, cpuErr)
+}

@@ -9,6 +9,9 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/internal/condition"
+	"github.com/hoistflags/hoist/rollout/internal/proposal"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // MeasureBudget queries the current state of an environment's error budget. A failed measurement is reported in Burn.Failing.
@@ -19,7 +22,7 @@ func (s Sources) MeasureBudget(ctx context.Context, environment string, b *model
 	// The burn rate over the whole period equals the fraction of the budget that is spent: 1 means that it is exhausted.
 	spent, err := r.rateOver(ctx, fmt.Sprintf("%ds", int64(b.Span().Of().Seconds())))
 	if err != nil {
-		return model.Burn{Failing: clip(err.Error())}
+		return model.Burn{Failing: safetext.Clip(err.Error())}
 	}
 	if !r.hasSeries { // a renamed metric or a provider that lost its data must not lift a freeze
 		return model.Burn{
@@ -32,10 +35,10 @@ func (s Sources) MeasureBudget(ctx context.Context, environment string, b *model
 	}
 	tier, summary, err := r.firstBurningTier(ctx, burnTiers(b.Span().Of()))
 	if err != nil {
-		return model.Burn{Failing: clip(err.Error())}
+		return model.Burn{Failing: safetext.Clip(err.Error())}
 	}
 	if r.partial != "" && spent < 1 { // the missing data may contain the errors
-		return model.Burn{Failing: clip(partialResponsePrefix + r.partial)}
+		return model.Burn{Failing: safetext.Clip(partialResponsePrefix + r.partial)}
 	}
 	out := model.Burn{
 		Numbers: fmt.Sprintf("%.1f%% of the budget of %s for %g%% spent%s",
@@ -72,7 +75,7 @@ func formatDays(d time.Duration) string {
 // the service may be shorter than the period.
 func (q *burnQuerier) coverageNote(ctx context.Context, period time.Duration) string {
 	total := q.args.Replace(q.gate.Total)
-	if returnsScalar(total) {
+	if condition.ReturnsScalar(total) {
 		return ""
 	}
 	step := period / 30
@@ -104,7 +107,7 @@ type budgetProbe struct {
 func (s *session) checkBudget(now time.Time, env *fsm.Environment) time.Time {
 	b, burn, revision := env.Budget()
 	if b == nil {
-		return now.Add(idle)
+		return now.Add(proposal.IdleInterval)
 	}
 	at := objectKey{tenant: env.Tenant(), environment: env.Key()}
 	s.budgets.mu.Lock()
@@ -129,11 +132,11 @@ func (s *session) checkBudget(now time.Time, env *fsm.Environment) time.Time {
 			Burn:  *probe.burn,
 		})
 		if err != nil {
-			return now.Add(retryAfter)
+			return now.Add(proposal.RetryDelay)
 		}
 		probe.burn = nil
 	case probe.inFlight:
-		return now.Add(idle) // the result wakes the loop
+		return now.Add(proposal.IdleInterval) // the result wakes the loop
 	case !now.Before(probe.next):
 		probe.inFlight, probe.next = true, now.Add(b.Every().Of())
 		s.working.Go(func() { s.runBudgetProbe(at, probe, b) })
@@ -150,5 +153,5 @@ func (s *session) runBudgetProbe(at objectKey, probe *budgetProbe, b *model.Budg
 		probe.burn = &burn
 	}
 	s.budgets.mu.Unlock()
-	s.outbox.wake()
+	s.wake()
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
+	"github.com/hoistflags/hoist/rollout/internal/condition"
 )
 
 // burnTier is one pair of windows of the multi-window burn-rate method (Google, The Site Reliability Workbook, chapter 5). Both windows
@@ -57,7 +58,7 @@ func (q *burnQuerier) rateOver(ctx context.Context, window string) (float64, err
 	if rate, known := q.cache[window]; known {
 		return rate, nil
 	}
-	ratio := strings.ReplaceAll(errorRatio(q.args.Replace(q.gate.Bad), q.args.Replace(q.gate.Total)), "{{window}}", window)
+	ratio := strings.ReplaceAll(condition.ErrorRatio(q.args.Replace(q.gate.Bad), q.args.Replace(q.gate.Total)), "{{window}}", window)
 	reply := q.runQuery(ctx, ratio)
 	if q.query == "" {
 		q.query = reply.text

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/zone"
+	"github.com/hoistflags/hoist/rollout/internal/condition"
 )
 
 // maxArgument is the maximum size of an argument's value, in bytes.
@@ -32,7 +33,7 @@ func Check(p *model.Plan) evaluator.Problems {
 	}
 	for at, m := range p.MetricsAt() {
 		problems = append(problems, checkQuery(at, p, m)...)
-		if m.Outcomes != nil && comparesStable(m) {
+		if m.Outcomes != nil && condition.ComparesStable(m) {
 			problems = append(problems, evaluator.Problem{
 				Field:   at,
 				Code:    "plan.condition",
@@ -66,7 +67,7 @@ func checkQuery(at string, p *model.Plan, m *model.Metric) (problems evaluator.P
 	provider := m.Provider()
 	problems = append(problems, checkArguments(at, p, provider.Templates)...)
 	problems = append(problems, checkWebRequest(at, p, m)...)
-	if _, err := parsePath(provider.JSONPath); err != nil {
+	if _, err := condition.ParsePath(provider.JSONPath); err != nil {
 		problems = append(problems, evaluator.Problem{
 			Field:   at + "/" + provider.Name + "/jsonPath",
 			Code:    "plan.path",
@@ -83,7 +84,7 @@ func checkGate(at string, p *model.Plan, g *model.Gate) evaluator.Problems {
 		if _, err := zone.Load(g.Window.Zone); err != nil {
 			return model.ProblemAt(at+"/window/zone", "plan.gate", err.Error())
 		}
-	case g.Prometheus != nil && !returnsScalar(g.Prometheus.Query) && requiresScalar(g.SuccessCondition):
+	case g.Prometheus != nil && !condition.ReturnsScalar(g.Prometheus.Query) && requiresScalar(g.SuccessCondition):
 		return model.ProblemAt(at+"/successCondition", "plan.condition",
 			"Prometheus returns a list, so the gate would never open; write result[0]")
 	case g.QueriesServer():
@@ -119,10 +120,10 @@ func Warnings(p *model.Plan) (out []string) {
 			out = append(out, fmt.Sprintf(
 				"metric %s waits for requests regardless of noData and noDataTimeout; limit the wait with progressDeadline", m.Name))
 		}
-		for _, condition := range []string{m.SuccessCondition, m.FailureCondition} {
-			if m.Prometheus != nil && !returnsScalar(m.Prometheus.Query) && requiresScalar(condition) {
+		for _, text := range []string{m.SuccessCondition, m.FailureCondition} {
+			if m.Prometheus != nil && !condition.ReturnsScalar(m.Prometheus.Query) && requiresScalar(text) {
 				out = append(out, fmt.Sprintf("metric %s: Prometheus returns a list, so %s does not evaluate to a boolean; write result[0]",
-					m.Name, condition))
+					m.Name, text))
 			}
 		}
 	}
@@ -160,12 +161,12 @@ func configWarning(p *model.Plan) string {
 }
 
 // requiresScalar reports whether a condition can be evaluated for a number but not for a list.
-func requiresScalar(condition string) bool {
-	if condition == "" {
+func requiresScalar(text string) bool {
+	if text == "" {
 		return false
 	}
-	_, list := evaluate(condition, []float64{1}, []float64{1})
-	_, number := evaluate(condition, 1.0, 1.0)
+	_, list := condition.Evaluate(text, []float64{1}, []float64{1})
+	_, number := condition.Evaluate(text, 1.0, 1.0)
 	return list != nil && number == nil
 }
 
@@ -173,7 +174,7 @@ func checkCondition(at, text string) evaluator.Problems {
 	if text == "" {
 		return nil
 	}
-	if _, err := compileCondition(text); err != nil {
+	if _, err := condition.Compile(text); err != nil {
 		if use := regexp.MustCompile(argumentPattern).FindString(text); use != "" {
 			return evaluator.Problems{{Field: at, Code: "plan.condition", Message: fmt.Sprintf(
 				"a condition cannot contain %s; write the value here, or subtract the argument in the query and compare the result with 0",

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/internal/condition"
 )
 
 // missingStableWarnings names the metrics that run at 100 % and can have no earlier stable result to compare with.
@@ -27,7 +28,7 @@ func missingStableWarnings(p *model.Plan) (out []string) {
 			warning := fmt.Sprintf("metric %s compares with the stable variant, which has no requests at 100%%, so it may wait for "+
 				"data there; measure the same metric below 100%% too, or use a fixed limit", m.Name)
 			switch {
-			case !comparesStable(&m):
+			case !condition.ComparesStable(&m):
 			case weight < model.All:
 				lastQuery[m.Name] = queryDigest(&m)
 			case lastQuery[m.Name] != queryDigest(&m) && !slices.Contains(out, warning):

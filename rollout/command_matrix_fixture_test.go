@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/verdict"
+	"github.com/hoistflags/hoist/rollout/internal/notify"
 )
 
 const (
@@ -38,9 +39,7 @@ func (s subscription) Listeners(e *Event) []string {
 
 // webhooksAfter returns the types of the messages that the audit events after seq cause for a subscription.
 func (f *matrixFixture) webhooksAfter(seq uint64, pattern subscription) (types []string) {
-	_, notifications, _ := (&changeNotifier{outbox: &outbox{controller: &Controller{Audience: pattern}}, next: seq + 1}).buildBatch(
-		f.state())
-	for _, n := range notifications {
+	for _, n := range notify.After(f.state(), seq, pattern) {
 		types = append(types, n.Notice.Kind)
 	}
 	return types

@@ -48,10 +48,9 @@ type Controller struct {
 
 // Rate limits and timeouts of the controller.
 const (
-	measurementCommitInterval = time.Second            // minimum time between log entries with measurements
-	minPassInterval           = 10 * time.Millisecond  // minimum time between passes
-	proposeTimeout            = 10 * time.Second       // timeout of a proposal
-	retryAfter                = 200 * time.Millisecond // delay after a rejected or lost proposal
+	measurementCommitInterval = time.Second           // minimum time between log entries with measurements
+	minPassInterval           = 10 * time.Millisecond // minimum time between passes
+	proposeTimeout            = 10 * time.Second      // timeout of a proposal
 )
 
 // Run drives rollouts until ctx is done, and then returns nil. It returns an error only if a required field is unset.
@@ -123,18 +122,4 @@ func systemActor() model.Actor { return model.Actor{Kind: model.ActorSystem, ID:
 func (ctl *Controller) propose(ctx context.Context, term uint64, revision *uint64, c fsm.Command) error {
 	_, err := ctl.proposeWithID(ctx, "", term, revision, c)
 	return err
-}
-
-// isExpectedRejection reports whether an error results from a concurrent change, a shutdown or a full disk. Such errors are not logged,
-// because the next pass decides again on the new state, and the cluster has already logged the full disk.
-func isExpectedRejection(err error) bool {
-	var e *model.Error
-	if !errors.As(err, &e) {
-		return errors.Is(err, context.Canceled)
-	}
-	switch e.Kind {
-	case model.KindConflict, model.KindFenced, model.KindIllegal, model.KindState, model.KindFrozen, model.KindReadOnlyDisk:
-		return true
-	}
-	return false
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/internal/admission/priority"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/schedules/due"
+	"github.com/hoistflags/hoist/rollout/internal/proposal"
 )
 
 // This file runs an environment's due schedules, expiries, change requests and promotions, in the order of package due.
@@ -46,7 +47,7 @@ func (s *session) dueCacheOf(now time.Time, env *fsm.Environment) *dueCache {
 
 // runDueSteps executes the steps that are due, and returns when to check again.
 func (s *session) runDueSteps(now time.Time, env *fsm.Environment) time.Time {
-	wake := earliest(now.Add(idle), s.dueCacheOf(now, env).nextSchedule)
+	wake := earliest(now.Add(proposal.IdleInterval), s.dueCacheOf(now, env).nextSchedule)
 	if next, ok := env.NextChange(); ok {
 		wake = earliest(wake, next.At)
 	}
@@ -68,7 +69,7 @@ func (s *session) runDueSteps(now time.Time, env *fsm.Environment) time.Time {
 // A rejected step holds the later steps that write or use one of its items, unless they take a feature away.
 func (s *session) runListedSteps(now time.Time, env *fsm.Environment, limit int) (executed int, wake time.Time) {
 	steps, next := due.List(env, now.UnixMilli())
-	wake = time.UnixMilli(min(next, now.Add(idle).UnixMilli()))
+	wake = time.UnixMilli(min(next, now.Add(proposal.IdleInterval).UnixMilli()))
 	retryAt, waiting := s.dueCacheOf(now, env).retryAt, map[string]bool{}
 	for i, step := range steps {
 		id, nodes := stepID(step), stepNodes(step)

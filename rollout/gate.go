@@ -10,6 +10,9 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/zone"
 	"github.com/hoistflags/hoist/internal/schedules/calendar"
+	"github.com/hoistflags/hoist/rollout/internal/condition"
+	"github.com/hoistflags/hoist/rollout/internal/proposal"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // gateInterval is the default polling interval of a URL or query gate.
@@ -56,10 +59,10 @@ func (s *session) checkGates(now time.Time, at objectKey, r *model.Rollout) (cur
 		return current, wake
 	}
 	revision := r.Revision
-	if err := s.controller.propose(s.ctx, s.term, &revision, c); err != nil && !isExpectedRejection(err) {
+	if err := s.controller.propose(s.ctx, s.term, &revision, c); err != nil && !proposal.IsExpectedRejection(err) {
 		s.controller.Logger.Warn("cannot record gate verdicts; they will be evaluated again", "rollout", r.ID, "error", err)
 	}
-	return false, now.Add(retryAfter)
+	return false, now.Add(proposal.RetryDelay)
 }
 
 // pollGate collects a probe's result, and starts the next poll when due. It returns the time of the next poll, or the zero time while a
@@ -87,7 +90,7 @@ func (s *session) pollGate(now time.Time, p *gateProbe, at objectKey, r *model.R
 			} else {
 				response <- s.controller.queryGate(s.ctx, at.environment, r, g)
 			}
-			s.outbox.wake()
+			s.wake()
 		})
 	}
 	return p.due
@@ -99,10 +102,10 @@ func (ctl *Controller) queryGate(ctx context.Context, environment string, r *mod
 	spec := g.Metric()
 	response := ctl.Sources.query(ctx, argumentReplacer(environment, r, r.Candidate), spec)
 	if spec.SuccessCondition == "" && response.err == nil {
-		return model.GateObservation{Name: g.Name, Open: true, Why: clip(response.text + " responds")}
+		return model.GateObservation{Name: g.Name, Open: true, Why: safetext.Clip(response.text + " responds")}
 	}
 	var stable queryResult
-	if comparesStable(spec) {
+	if condition.ComparesStable(spec) {
 		stable = ctl.Sources.query(ctx, argumentReplacer(environment, r, r.Stable), spec)
 	}
 	m := evaluateMetric(spec, response, stable)
@@ -116,7 +119,7 @@ func (ctl *Controller) queryGate(ctx context.Context, environment string, r *mod
 			why += "; " + m.Detail
 		}
 	}
-	return model.GateObservation{Name: g.Name, Open: m.Verdict == model.VerdictSuccessful, Why: sanitize(why, 900)}
+	return model.GateObservation{Name: g.Name, Open: m.Verdict == model.VerdictSuccessful, Why: safetext.Sanitize(why, 900)}
 }
 
 // evaluateWindow reports whether a time window is open, and when that changes. Skipped and repeated local times are resolved as in
@@ -124,7 +127,7 @@ func (ctl *Controller) queryGate(ctx context.Context, environment string, r *mod
 func evaluateWindow(w *model.WindowGate, now time.Time) (open bool, why string, changes time.Time) {
 	location, err := zone.Load(w.Zone)
 	if err != nil {
-		return false, clip(err.Error()), now.Add(idle)
+		return false, safetext.Clip(err.Error()), now.Add(proposal.IdleInterval)
 	}
 	const day, layout = 24 * time.Hour, "Mon 2 Jan 15:04 MST"
 	from, until := w.Minutes()

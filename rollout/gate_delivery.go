@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // Clients confirms that changes have reached the clients of an environment.
@@ -30,5 +31,5 @@ func (ctl *Controller) checkDelivery(
 	}
 	waited := min(max(now.Sub(time.UnixMilli(r.Since)), 0), maxDeliveryPatience)
 	confirmed, why := ctl.Clients.AwaitFlag(ctx, model.Scope{Tenant: at.tenant, Environment: at.environment}, r.Flag, waited)
-	return model.GateObservation{Name: g.Name, Open: confirmed, Why: sanitize(why, 900)}
+	return model.GateObservation{Name: g.Name, Open: confirmed, Why: safetext.Sanitize(why, 900)}
 }

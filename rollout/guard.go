@@ -3,13 +3,14 @@ package rollout
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/leader/guardrule"
 	"github.com/hoistflags/hoist/internal/replay/verdict"
+	"github.com/hoistflags/hoist/rollout/internal/proposal"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // guardRun is the run ID in the metricKey of a guard's metric. The runs of rollouts count from 1.
@@ -17,7 +18,7 @@ const guardRun = 0
 
 // reconcileGuards ends the guards that have a result, newest first, and starts the measurements that are due for the others.
 func (s *session) reconcileGuards(now time.Time, env *fsm.Environment) time.Time {
-	next, guards := now.Add(idle), env.RunningGuards()
+	next, guards := now.Add(proposal.IdleInterval), env.RunningGuards()
 	if len(guards) == 0 {
 		return next
 	}
@@ -49,7 +50,7 @@ func (s *session) reconcileGuards(now time.Time, env *fsm.Environment) time.Time
 			continue
 		case step.Wait != "" && g.Reason == "", step.Blocked && !g.Blocked:
 			next = earliest(next, s.proposeObservations(now, env, []fsm.GuardObservation{{Scope: scopeOfEnvironment(env), ID: g.ID,
-				Revision: g.Exposure.Revision, Wait: sanitize(step.Wait, maxGuardReason), Blocked: step.Blocked}}))
+				Revision: g.Exposure.Revision, Wait: safetext.Sanitize(step.Wait, maxGuardReason), Blocked: step.Blocked}}))
 			continue
 		case end != nil || g.Decided(now.UnixMilli()): // the wait for clients or for later guards is limited
 			next = earliest(next, now.Add(time.Second))
@@ -84,15 +85,15 @@ func endOfGuard(env *fsm.Environment, g *model.Guard, now time.Time) (end *fsm.E
 	if v == nil {
 		return nil, step
 	}
-	v.Reason, v.Conflict, end.Verdict = sanitize(v.Reason, maxGuardReason), sanitize(v.Conflict, maxGuardReason), v
-	v.Concurrent = sanitize(v.Concurrent, maxGuardReason)
+	v.Reason, v.Conflict, end.Verdict = safetext.Sanitize(v.Reason, maxGuardReason), safetext.Sanitize(v.Conflict, maxGuardReason), v
+	v.Concurrent = safetext.Sanitize(v.Concurrent, maxGuardReason)
 	return end, step
 }
 
 // postponeRevert stores that failed metrics of a guard get time to recover, and returns when to continue.
 func (s *session) postponeRevert(now time.Time, env *fsm.Environment, g *model.Guard, list []verdict.Postponement) time.Time {
 	for i := range list {
-		list[i].Reason = sanitize(list[i].Reason, maxGuardReason)
+		list[i].Reason = safetext.Sanitize(list[i].Reason, maxGuardReason)
 	}
 	x := fsm.GuardObservation{Scope: scopeOfEnvironment(env), ID: g.ID, Revision: g.Exposure.Revision, Postponed: list}
 	return s.proposeObservations(now, env, []fsm.GuardObservation{x})
@@ -101,10 +102,10 @@ func (s *session) postponeRevert(now time.Time, env *fsm.Environment, g *model.G
 // endGuard proposes the end of a guard. The state machine rejects a second attempt.
 func (s *session) endGuard(now time.Time, at objectKey, end fsm.EndGuard) time.Time {
 	if err := s.controller.propose(s.ctx, s.term, nil, end); err != nil {
-		if !isExpectedRejection(err) {
+		if !proposal.IsExpectedRejection(err) {
 			s.controller.Logger.Warn("cannot end a guard; trying again", "guard", at.id, "error", err)
 		}
-		return now.Add(retryAfter)
+		return now.Add(proposal.RetryDelay)
 	}
 	if _, g, ok := s.controller.Store.State().Guard(at.tenant, at.id); ok {
 		log := s.controller.Logger.Warn
@@ -155,37 +156,4 @@ func (s *session) measureGuardIfDue(now time.Time, env *fsm.Environment, q metri
 // failsGuard reports whether the measurement may revert a write. It is committed without waiting for others.
 func (p pendingMeasurement) failsGuard() bool {
 	return p.run == guardRun && p.failed()
-}
-
-func isGuardEvent(r *model.Audit) bool {
-	return strings.HasPrefix(r.Target, string(model.ObjectGuard)+"/")
-}
-
-// notificationsForGuard returns the notification for a guard's audit event. It omits the receivers that the template names, because the
-// state machine has already notified them.
-func (n *changeNotifier) notificationsForGuard(state *fsm.State, row *model.Audit) []fsm.AddressedNotification {
-	_, id, _ := strings.Cut(row.Target, "/")
-	env, g, ok := state.Guard(row.Tenant, id)
-	if !ok {
-		return nil
-	}
-	notification := fsm.GuardNotification(g, row)
-	listeners := n.listeners(state, row, &Event{
-		Type:        notification.Kind,
-		Subject:     notification.Subject,
-		Tenant:      row.Tenant,
-		Environment: row.Environment,
-		Tags: func() (tags []string) {
-			for _, object := range g.Objects {
-				if key, ok := strings.CutPrefix(object, string(model.ObjectFlag)+"/"); ok {
-					tags = append(tags, tagsOf(env, key)...)
-				}
-			}
-			return tags
-		},
-	})
-	if listeners = slices.DeleteFunc(listeners, func(name string) bool { return slices.Contains(g.Notify, name) }); len(listeners) == 0 {
-		return nil
-	}
-	return []fsm.AddressedNotification{{To: listeners, Notice: notification}}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/internal/leader/guardrule"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/rollout/internal/proposal"
 )
 
 // A guard needs to know whether a metric was failing before its write. The leader therefore samples the metrics of the guards that can
@@ -118,7 +119,7 @@ func (s *session) sampleBaselines(now time.Time, env *fsm.Environment) time.Time
 
 // upcomingGuards returns the guards that need samples now, and when another one may begin to.
 func (s *session) upcomingGuards(now time.Time, env *fsm.Environment) (upcoming []model.GuardOptions, next time.Time) {
-	next = now.Add(idle)
+	next = now.Add(proposal.IdleInterval)
 	if s.version < stateversion.GuardExposure {
 		return nil, next
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/rollout/internal/proposal"
 )
 
 // resumeGuards starts the guards again whose write reaches users now that an override has ended. It returns when to try again.
@@ -22,11 +23,11 @@ func (s *session) resumeGuards(now time.Time, env *fsm.Environment) time.Time {
 		w.resumedRevision = env.Revision()
 		return time.Time{}
 	}
-	w.resuming, w.nextResume = true, now.Add(retryAfter)
+	w.resuming, w.nextResume = true, now.Add(proposal.RetryDelay)
 	s.working.Go(func() {
 		defer s.wake()
 		for _, id := range ids {
-			if err := s.resumeGuard(env, id); err != nil && !isExpectedRejection(err) {
+			if err := s.resumeGuard(env, id); err != nil && !proposal.IsExpectedRejection(err) {
 				s.controller.Logger.Warn("cannot resume a guard; trying again", "guard", id, "error", err)
 			}
 		}

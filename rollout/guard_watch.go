@@ -11,6 +11,9 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/leader/guardrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/rollout/internal/notify"
+	"github.com/hoistflags/hoist/rollout/internal/proposal"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // Measurements alone do not show whether a write is at fault. This file adds whether users get the write, and stores that
@@ -23,20 +26,13 @@ type revisionWaiter interface {
 	AwaitRevision(ctx context.Context, scope model.Scope, revision uint64, age time.Duration) (lagging bool, err error)
 }
 
-// lagDescriber is an optional interface of a revisionWaiter.
-type lagDescriber interface {
-	// DescribeLag is AwaitRevision, but names what lacks the revision, in words that stay the same while nothing changes. It returns "" if
-	// the revision is delivered.
-	DescribeLag(ctx context.Context, scope model.Scope, revision uint64, age time.Duration) (string, error)
-}
-
 // deliveryGrace is how long after its end a guard waits for a check of the clients to succeed.
 const deliveryGrace = 10 * time.Second
 
 // delivery is the result of a check of the clients.
 type delivery struct {
 	state   model.GuardDelivery
-	lagging string // see lagDescriber
+	lagging string // see notify.LagDescriber
 }
 
 // guardWatch is the volatile state for the guards of one environment. The fields after mu are also written by queries in flight.
@@ -89,13 +85,13 @@ func (s *session) storeObservations(now time.Time, env *fsm.Environment, guards 
 	for _, g := range guards {
 		d := w.deliveries[deliveryKeyOf(g)]
 		x := fsm.GuardObservation{Scope: scopeOfEnvironment(env), ID: g.ID, Delivery: d.state, Revision: g.Exposure.Revision}
-		if lagging := sanitize(d.lagging, maxGuardReason); guardrule.Applies(g) && lagging != g.Exposure.Lagging {
+		if lagging := safetext.Sanitize(d.lagging, maxGuardReason); guardrule.Applies(g) && lagging != g.Exposure.Lagging {
 			x.Lagging = lagging
 		}
 		w.addBaselines(env, g, &x)
 		failure, relapse, dataStopped := guardrule.Alarms(env, g)
-		x.Failure, x.Relapse = sanitize(failure, maxGuardReason), sanitize(relapse, maxGuardReason)
-		x.DataStopped = sanitize(dataStopped, maxGuardReason)
+		x.Failure, x.Relapse = safetext.Sanitize(failure, maxGuardReason), safetext.Sanitize(relapse, maxGuardReason)
+		x.DataStopped = safetext.Sanitize(dataStopped, maxGuardReason)
 		mask := g.Exposure.Mask
 		if w.maskRevision != env.Revision() {
 			mask = env.GuardMask(g.ID)
@@ -117,10 +113,10 @@ func (s *session) storeObservations(now time.Time, env *fsm.Environment, guards 
 // proposeObservations stores observations, and returns when to continue.
 func (s *session) proposeObservations(now time.Time, env *fsm.Environment, observations []fsm.GuardObservation) time.Time {
 	if err := s.controller.propose(s.ctx, s.term, nil, fsm.Measured{Observations: observations}); err != nil {
-		if !isExpectedRejection(err) {
+		if !proposal.IsExpectedRejection(err) {
 			s.controller.Logger.Warn("cannot record the exposure of guarded writes; trying again", "environment", env.Key(), "error", err)
 		}
-		return now.Add(retryAfter)
+		return now.Add(proposal.RetryDelay)
 	}
 	return now
 }
@@ -190,7 +186,7 @@ func checkClients(
 	age time.Duration,
 ) (d delivery, err error) {
 	var lags bool
-	if describer, ok := clients.(lagDescriber); ok {
+	if describer, ok := clients.(notify.LagDescriber); ok {
 		d.lagging, err = describer.DescribeLag(ctx, scope, revision, age)
 		lags = d.lagging != ""
 	} else {

@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // imposedWait is a time during which hoist itself may withhold the verdict of a metric. It is no lack of progress.
@@ -73,7 +74,7 @@ func announceWait(r, predecessor *model.Rollout, spec *model.Metric, now time.Ti
 	}
 	if w := imposedWaitOf(r, predecessor, spec); now.Before(w.until) && (spec.Outcomes == nil || w.until.UnixMilli() > r.HoldEnd) {
 		text := fmt.Sprintf("%s%s at the latest for %s; %s", phrase.WaitingUntil, w.until.UTC().Format(time.RFC3339), w.subject, m.Detail)
-		m.Detail = sanitize(strings.TrimSuffix(text, "; "), maxOutcomesDetail)
+		m.Detail = safetext.Sanitize(strings.TrimSuffix(text, "; "), maxOutcomesDetail)
 	}
 }
 

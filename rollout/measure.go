@@ -5,19 +5,18 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/leader/guardrule"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
+	"github.com/hoistflags/hoist/rollout/internal/condition"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // Source is the client of one kind of metric provider.
@@ -130,7 +129,7 @@ func (s Sources) queryMetric(ctx context.Context, in queryScope, spec *model.Met
 	candidate := s.query(ctx, in.args, spec)
 	out.Query = candidate.text
 	var stable queryResult
-	if spec.GuardStable || comparesStable(spec) {
+	if spec.GuardStable || condition.ComparesStable(spec) {
 		stable = s.query(ctx, in.stableArgs, spec)
 	}
 	whole := *in.metric // a stable reference belongs to the query with the whole window
@@ -194,13 +193,6 @@ func argumentReplacer(environment string, r *model.Rollout, cohort string) *stri
 	return querywindow.NewArgumentReplacer(values, r.Plan().Analysis.Args)
 }
 
-var stableVariable = regexp.MustCompile(`\bstable\b`)
-
-// comparesStable reports whether a condition of the metric uses the variable stable.
-func comparesStable(m *model.Metric) bool {
-	return stableVariable.MatchString(m.SuccessCondition) || stableVariable.MatchString(m.FailureCondition)
-}
-
 // partialResponsePrefix starts the detail of a measurement that would have succeeded with a complete response. Replay recognizes stored
 // measurements by this prefix, so it must not change.
 const partialResponsePrefix = "the answer is partial: "
@@ -216,10 +208,10 @@ func evaluateMetric(m *model.Metric, candidate, stable queryResult) model.Measur
 
 // evaluateResults applies the conditions once. Missing stable data does not hide a failure that is independent of it.
 func evaluateResults(m *model.Metric, candidate, stable queryResult) model.Measurement {
-	out := evaluateMetricWith(checkedConditions, m, candidate, stable)
-	lacksStable := comparesStable(m) && (stable.err != nil || isEmptyResult(stable.Value))
-	if lacksStable && candidate.err == nil && !isEmptyResult(candidate.Value) && failsWithAnyStable(m, candidate.Value) {
-		out.Verdict, out.Value, out.Detail = model.VerdictFailed, formatValue(candidate.Value), "it fails whatever the stable value is"
+	out := evaluateMetricWith(condition.CheckedVerdict, m, candidate, stable)
+	lacksStable := condition.ComparesStable(m) && (stable.err != nil || isEmptyResult(stable.Value))
+	if lacksStable && candidate.err == nil && !isEmptyResult(candidate.Value) && condition.FailsWithAnyStable(m, candidate.Value) {
+		out.Verdict, out.Value, out.Detail = model.VerdictFailed, condition.FormatValue(candidate.Value), "it fails whatever the stable value is"
 	}
 	return out
 }
@@ -229,12 +221,12 @@ func evaluateResults(m *model.Metric, candidate, stable queryResult) model.Measu
 type conditionRule func(m *model.Metric, value, stable any) (v model.Verdict, why, missing string)
 
 func evaluateMetricWith(rule conditionRule, m *model.Metric, candidate, stable queryResult) model.Measurement {
-	out := model.Measurement{Value: formatValue(candidate.Value), Digest: responseDigest(candidate.Raw)}
+	out := model.Measurement{Value: condition.FormatValue(candidate.Value), Digest: responseDigest(candidate.Raw)}
 	if stable.queried && stable.err == nil {
-		out.Stable = formatValue(stable.Value)
+		out.Stable = condition.FormatValue(stable.Value)
 	}
 	out.Verdict, out.Detail = cohortVerdict(rule, m, candidate, stable.Value)
-	if comparesStable(m) && candidate.err == nil && out.Verdict != model.VerdictNoData {
+	if condition.ComparesStable(m) && candidate.err == nil && out.Verdict != model.VerdictNoData {
 		switch {
 		case stable.err != nil:
 			out.Verdict, out.Detail = model.VerdictError, errorDetail("the stable cohort: ", stable.err)
@@ -268,10 +260,10 @@ func applyWarnings(m *model.Metric, out model.Measurement, missing, note string)
 		out.Value = ""
 	case missing != "" && out.Verdict == model.VerdictSuccessful && m.NoData != model.NoDataPass:
 		out.Verdict, out.Detail =
-			model.VerdictNoData, clip(fmt.Sprintf("%s%s; the rest gives %s", partialResponsePrefix, missing, out.Value))
+			model.VerdictNoData, safetext.Clip(fmt.Sprintf("%s%s; the rest gives %s", partialResponsePrefix, missing, out.Value))
 		out.Value = ""
 	case missing != "" || note != "":
-		out.Detail = clip(
+		out.Detail = safetext.Clip(
 			strings.Join(slices.DeleteFunc([]string{out.Detail, missing, note}, func(s string) bool { return s == "" }), "; "))
 	}
 	return out
@@ -284,7 +276,7 @@ func cohortVerdict(rule conditionRule, m *model.Metric, r queryResult, stable an
 		return model.VerdictError, errorDetail("", r.err)
 	}
 	if m.NoData == model.NoDataEvaluate {
-		return evaluateConditions(m, r.Value, stable)
+		return condition.Verdict(m, r.Value, stable)
 	}
 	if isEmptyResult(r.Value) {
 		return noDataVerdict(m, "the response has no value")
@@ -294,26 +286,6 @@ func cohortVerdict(rule conditionRule, m *model.Metric, r queryResult, stable an
 		return noDataVerdict(m, missing)
 	}
 	return v, why
-}
-
-// checkedConditions is the current conditionRule. A condition that encounters NaN, an infinity or null cannot succeed. Any other verdict is
-// kept if it is the same whether the comparisons with NaN or null are true or false, as when another series is above the limit.
-func checkedConditions(m *model.Metric, value, stable any) (v model.Verdict, why, missing string) {
-	seen := &missingValues{}
-	v, why = observedConditions(m, value, stable, seen)
-	if seen.first == "" || v == model.VerdictError {
-		return v, why, ""
-	}
-	missing = clip(seen.first + ", so the condition cannot be evaluated")
-	if v == model.VerdictSuccessful {
-		return v, why, missing
-	}
-	for _, assume := range []bool{false, true} {
-		if other, _ := observedConditions(m, value, stable, &missingValues{assume: &assume}); other != v {
-			return v, why, missing
-		}
-	}
-	return v, why, ""
 }
 
 // withoutData is the detail of a verdict that the metric's noData setting has assigned.
@@ -330,36 +302,6 @@ func noDataVerdict(m *model.Metric, why string) (model.Verdict, string) {
 		return model.VerdictSuccessful, withoutData
 	}
 	return model.VerdictNoData, why
-}
-
-// evaluateConditions applies a metric's conditions to a value. With one condition the verdict is successful or failed. With both, a true
-// failure condition takes precedence, and the verdict is inconclusive if neither is true.
-func evaluateConditions(m *model.Metric, value, stable any) (model.Verdict, string) {
-	return observedConditions(m, value, stable, nil)
-}
-
-func observedConditions(m *model.Metric, value, stable any, missing *missingValues) (model.Verdict, string) {
-	var failed, succeeded bool
-	var err error
-	if m.FailureCondition != "" {
-		if failed, err = evaluateExplained(m.FailureCondition, value, stable, missing); err != nil {
-			return model.VerdictError, clip(err.Error())
-		}
-	}
-	if m.SuccessCondition != "" {
-		if succeeded, err = evaluateExplained(m.SuccessCondition, value, stable, missing); err != nil {
-			return model.VerdictError, clip(err.Error())
-		}
-	}
-	switch {
-	case failed:
-		return model.VerdictFailed, ""
-	case succeeded, m.SuccessCondition == "":
-		return model.VerdictSuccessful, ""
-	case m.FailureCondition == "":
-		return model.VerdictFailed, ""
-	}
-	return model.VerdictInconclusive, "neither condition holds"
 }
 
 // isEmptyResult reports whether a result is nil, an empty list, or only NaN.
@@ -380,44 +322,4 @@ func isEmptyResult(v any) bool {
 		return len(v) == 0
 	}
 	return false
-}
-
-// formatValue returns a value in the form in which a measurement stores it. parseRecordedValue is the inverse.
-func formatValue(v any) string {
-	switch v := v.(type) {
-	case nil:
-		return ""
-	case float64:
-		return strconv.FormatFloat(v, 'g', -1, 64)
-	case []float64:
-		parts := make([]string, len(v))
-		for i, f := range v {
-			parts[i] = strconv.FormatFloat(f, 'g', -1, 64)
-		}
-		return clip("[" + strings.Join(parts, " ") + "]")
-	}
-	data, err := json.Marshal(v)
-	if err != nil {
-		return clip(fmt.Sprint(v))
-	}
-	return clip(string(data))
-}
-
-// clip sanitizes external text and truncates it to the size of a measurement's detail.
-func clip(s string) string { return sanitize(s, 300) }
-
-// sanitize turns external text into one line of at most the given number of bytes, plus an ellipsis if it was truncated. The state machine
-// rejects control and bidi characters, and a rollback must not fail because of the text of its reason.
-func sanitize(s string, most int) string {
-	s = strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) && !unicode.IsSpace(r) || unicode.Is(unicode.Bidi_Control, r) {
-			return '?'
-		}
-		return r
-	}, strings.ToValidUTF8(s, "?"))
-	s = strings.Join(strings.Fields(s), " ")
-	if len(s) > most {
-		return strings.ToValidUTF8(s[:most], "") + "…"
-	}
-	return s
 }

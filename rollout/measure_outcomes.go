@@ -9,6 +9,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/rollout/experiment"
+	"github.com/hoistflags/hoist/rollout/internal/condition"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 	"github.com/hoistflags/hoist/rollout/internal/sequential"
 	"github.com/hoistflags/hoist/rollout/outcomes"
 )
@@ -25,7 +27,7 @@ func measureOutcomes(r *model.Rollout, spec *model.Metric, now time.Time) model.
 	if spec.NoData == model.NoDataPass {
 		w = w.ExpectingNoEvents()
 	}
-	out := model.Measurement{Verdict: model.VerdictUndecided, Detail: sanitize(w.Words, maxOutcomesDetail)}
+	out := model.Measurement{Verdict: model.VerdictUndecided, Detail: safetext.Sanitize(w.Words, maxOutcomesDetail)}
 	if w.ExposureMismatch {
 		out.Verdict = model.VerdictNoData
 		return out
@@ -55,9 +57,9 @@ func measureOutcomes(r *model.Rollout, spec *model.Metric, now time.Time) model.
 		return out
 	}
 	if limited {
-		if v, why := evaluateConditions(spec, w.Candidate, nil); v != model.VerdictSuccessful {
+		if v, why := condition.Verdict(spec, w.Candidate, nil); v != model.VerdictSuccessful {
 			out.Verdict, out.Detail =
-				v, out.Detail+"; "+clip(cmp.Or(why, "checked against "+cmp.Or(spec.FailureCondition, spec.SuccessCondition)))
+				v, out.Detail+"; "+safetext.Clip(cmp.Or(why, "checked against "+cmp.Or(spec.FailureCondition, spec.SuccessCondition)))
 			return out
 		}
 	}

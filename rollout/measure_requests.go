@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/internal/leader/requesthealth"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // requestHealthReader is implemented by Clients that collect the request counts and the crashes of SDKs.
@@ -44,7 +45,7 @@ func (s *session) measureRequests(q metricKey, r *model.Rollout, spec *model.Met
 		AtFullWeight: r.Weight == model.All,
 		Reference:    requesthealth.DecodeReference(r.Reference(spec.Name)),
 	}, evidence)
-	result.Detail = sanitize(result.Detail, maxOutcomesDetail)
+	result.Detail = safetext.Sanitize(result.Detail, maxOutcomesDetail)
 
 	isCrashing := s.withholdDuringCrashes(q.objectKey, r, spec, evidence.Crashes, &result.Measurement)
 	if result.NeedsAttention && !isCrashing {
@@ -61,7 +62,7 @@ func (s *session) withholdDuringCrashes(
 	at objectKey, r *model.Rollout, spec *model.Metric, crashes []requesthealth.Crash, m *model.Measurement,
 ) (withheld bool) {
 	describe := func(application string) string {
-		return sanitize(fmt.Sprintf("%s%s. If the variant %s is the cause, run %s",
+		return safetext.Sanitize(fmt.Sprintf("%s%s. If the variant %s is the cause, run %s",
 			phrase.Crashing, application, r.Candidate, rolloutCommand("abort", at)), maxOutcomesDetail)
 	}
 	alarm := func(application string) string {

@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/leader/guardrule"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // A query still sees the errors of the previous attempt for as long as its window reaches back to them. That attempt belongs to the same
@@ -96,7 +97,7 @@ func excludePreviousAttempt(
 	}
 	window, age := querywindow.Of(r.Plan().Analysis.Args, spec), now.Sub(previous.end)
 	if window.Length == 0 && age < window.PresumedLength() {
-		m.Detail = clip(strings.TrimPrefix(fmt.Sprintf("%s; this may include errors of %s, because the query states no window; "+
+		m.Detail = safetext.Clip(strings.TrimPrefix(fmt.Sprintf("%s; this may include errors of %s, because the query states no window; "+
 			"if the source aggregates over time, retry later or set initialDelay", m.Detail, previous.name), "; "))
 	}
 	excludeEarlier(window, previous.name, age, spec, query, out)

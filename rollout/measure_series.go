@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/rollout/internal/condition"
 )
 
 // Prometheus does not define the order of series, so a condition on result[0] is applied to each of them.
@@ -126,7 +127,7 @@ func evaluateEachSeries(m *model.Metric, candidate, stable queryResult) model.Me
 			other.Value = []float64{stable.series()[pairs[i]]}
 		}
 		x := evaluateResults(&single, queryResult{queried: true, Response: Response{Value: []float64{value}}}, other)
-		if isPaired && pairs[i] < 0 && comparesStable(m) && x.Verdict != model.VerdictFailed {
+		if isPaired && pairs[i] < 0 && condition.ComparesStable(m) && x.Verdict != model.VerdictFailed {
 			unpaired = append(unpaired, value)
 			continue
 		}
@@ -146,9 +147,9 @@ func evaluateEachSeries(m *model.Metric, candidate, stable queryResult) model.Me
 	case checked > 1:
 		note = fmt.Sprintf("the worst of %d series", checked)
 	}
-	worst.Value, worst.Digest = formatValue(moveToFront(candidate.series(), worstAt)), responseDigest(candidate.Raw)
+	worst.Value, worst.Digest = condition.FormatValue(moveToFront(candidate.series(), worstAt)), responseDigest(candidate.Raw)
 	if isPaired && checked > 0 && pairs[worstAt] >= 0 {
-		worst.Stable = formatValue(moveToFront(stable.series(), pairs[worstAt]))
+		worst.Stable = condition.FormatValue(moveToFront(stable.series(), pairs[worstAt]))
 	}
 	return applyWarnings(m, worst, cmp.Or(candidate.Partial, stable.Partial), cmp.Or(candidate.Note, note))
 }
@@ -159,7 +160,7 @@ func describeUnpaired(m *model.Metric, unpaired, stable []float64, checked int) 
 	stable = slices.DeleteFunc(slices.Clone(stable), math.IsNaN)
 	for _, other := range []float64{slices.Min(stable), slices.Max(stable)} {
 		for _, value := range unpaired {
-			if v, _ := evaluateConditions(m, []float64{value}, []float64{other}); v == model.VerdictFailed {
+			if v, _ := condition.Verdict(m, []float64{value}, []float64{other}); v == model.VerdictFailed {
 				return fmt.Sprintf("a series with the value %.3g %s", value, phrase.UnpairedSeries)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/internal/condition"
 )
 
 // At 100 % the stable variant has no requests, so a metric compares with its last stable result from a lower weight.
@@ -40,7 +41,7 @@ func queryDigest(m *model.Metric) string {
 func evaluateAtWeight(r *model.Rollout, m *model.Metric, candidate, stable queryResult) (out model.Measurement, reference string) {
 	out = evaluateMetric(m, candidate, stable)
 	switch {
-	case r == nil || !comparesStable(m) || stable.err != nil:
+	case r == nil || !condition.ComparesStable(m) || stable.err != nil:
 		return out, ""
 	case r.Weight < model.All:
 		return out, encodeStableReference(m, stable)
@@ -109,7 +110,7 @@ func encodeStableReference(m *model.Metric, stable queryResult) string {
 		reference.Keys, series = keys[:min(len(keys), maxReferenceSeries)], series[:min(len(series), maxReferenceSeries)]
 	}
 	for _, value := range series {
-		reference.Series = append(reference.Series, formatValue(value))
+		reference.Series = append(reference.Series, condition.FormatValue(value))
 	}
 	encoded, err := json.Marshal(reference)
 	if err != nil || len(encoded) > model.MaxReference { // an infinite scalar cannot be encoded, and is no basis for a comparison

@@ -7,9 +7,10 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/internal/notify"
 )
 
-func TestEventOf_FailedChangeCarriesTheErrorMessage(t *testing.T) {
+func TestNotification_FailedChangeCarriesTheErrorMessage(t *testing.T) {
 	f := newMatrixFixtureWithFlagF(t)
 	flag := matrixFlag("new")
 	id := f.openChange(fsm.OpenChange{
@@ -28,7 +29,7 @@ func TestEventOf_FailedChangeCarriesTheErrorMessage(t *testing.T) {
 	seq, _ := f.state().AuditHead()
 	row := f.state().Audit(seq-1, 1)[0]
 	require.Equal(t, "CONFLICT: change.moved", row.Reason)
-	event := eventOf(f.state(), &row)
-	require.Equal(t, "change.failed", event.Type)
-	require.Contains(t, event.Reason, "the request is based on revision")
+	notification := notify.After(f.state(), seq-1, subscription("*"))[0].Notice
+	require.Equal(t, "change.failed", notification.Kind)
+	require.Contains(t, string(notification.Data), "the request is based on revision")
 }

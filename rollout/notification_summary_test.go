@@ -41,7 +41,7 @@ func (s *subscriber) newestNotification(t *testing.T, kind string) (data notific
 
 func TestNotifier_DescribesAndLinksRollouts(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
-		w.controller.PublicURL = "https://example.com/flags"
+		w.whileStopped(func() { w.controller.PublicURL = "https://example.com/flags" })
 		w.createFlagServingOff("f")
 		w.setMetricProvider(constantProvider(0.01))
 		id := w.startRollout(canaryPlan)
@@ -231,7 +231,7 @@ func TestNotifier_NamesEdgeThatLacksCompletion(t *testing.T) {
 		"not confirmed by edge eu-1": ` by default\. Some users may still get an earlier step: not confirmed by edge eu-1\.$`,
 	} {
 		withSubscriber(t, func(w *world, c *subscriber) {
-			w.controller.Clients = laggingClients{w, lag}
+			w.whileStopped(func() { w.controller.Clients = laggingClients{w, lag} })
 			w.createFlagServingOff("f")
 			w.setMetricProvider(constantProvider(0.01))
 			w.startRollout(canaryPlan)
@@ -243,7 +243,7 @@ func TestNotifier_NamesEdgeThatLacksCompletion(t *testing.T) {
 
 func TestNotifier_NamesEdgeThatLacksRevert(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
-		w.controller.Clients = laggingClients{w, "not confirmed by edge eu-1"}
+		w.whileStopped(func() { w.controller.Clients = laggingClients{w, "not confirmed by edge eu-1"} })
 		w.guardAllWritesForOneMinute()
 		w.holdRatio(0)
 		w.writeTimeout("1ms", "", 0.5)

@@ -17,7 +17,7 @@ func (partitionedClients) DescribeUndelivered(model.Scope, uint64) []string {
 
 func TestNotifier_NamesServerThatMayLackRollback(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
-		w.controller.Clients = partitionedClients{laggingClients{w, ""}}
+		w.whileStopped(func() { w.controller.Clients = partitionedClients{laggingClients{w, ""}} })
 		w.createFlagServingOff("f")
 		w.setMetricProvider(constantProvider(0.9))
 		w.startRollout(canaryPlan)

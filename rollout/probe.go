@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/internal/condition"
 )
 
 // Probe measures each metric once, concurrently, and returns the results in order. r supplies the arguments of the queries, and need not be
@@ -57,7 +58,7 @@ func (s Sources) probeStable(ctx context.Context, environment string, r *model.R
 	case stable.Verdict == model.VerdictError:
 		into.Detail = strings.TrimPrefix(into.Detail+"; the query of the stable variant failed: "+stable.Detail, "; ")
 	case stable.Verdict != model.VerdictNoData:
-		into.Stable, into.StableUnhealthy = stable.Value, stable.Verdict == model.VerdictFailed && !comparesStable(&spec)
+		into.Stable, into.StableUnhealthy = stable.Value, stable.Verdict == model.VerdictFailed && !condition.ComparesStable(&spec)
 	case into.Verdict == model.VerdictNoData && into.Detail == stable.Detail:
 		into.Detail += ", also for the stable variant " + r.Stable
 	}

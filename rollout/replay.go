@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
+	"github.com/hoistflags/hoist/rollout/internal/condition"
 )
 
 // Replayed is the result of re-evaluating one rollout event from its record alone.
@@ -192,12 +193,12 @@ func reevaluateRecorded(spec *model.Metric, m *model.Measurement) (model.Measure
 	if usedEarlierStable(m) {
 		spec = withoutStableGuard(spec)
 	}
-	queriesStable := spec.GuardStable || comparesStable(spec)
+	queriesStable := spec.GuardStable || condition.ComparesStable(spec)
 	return reevaluate(m.Verdict, spec, queryResult{queried: true, Response: Response{Value: value}},
 		queryResult{queried: queriesStable, Response: Response{Value: stable}}), true
 }
 
-// parseRecordedValue parses the output of formatValue.
+// parseRecordedValue parses the output of condition.FormatValue.
 func parseRecordedValue(spec *model.Metric, text string) (any, bool) {
 	switch inner, list := strings.CutPrefix(strings.TrimSuffix(text, "]"), "["); {
 	case text == "":

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/internal/condition"
 )
 
 // reevaluate derives a recorded verdict again. A measurement does not record which release took it, so a verdict that only the rule of
@@ -18,11 +19,11 @@ func reevaluate(recorded model.Verdict, m *model.Metric, candidate, stable query
 		return current
 	}
 	// Releases up to 987a192 evaluated only the first series, and nothing without a stable result.
-	if legacy := evaluateMetricWith(checkedConditions, m, candidate, stable); legacy.Verdict == recorded {
+	if legacy := evaluateMetricWith(condition.CheckedVerdict, m, candidate, stable); legacy.Verdict == recorded {
 		return legacy
 	}
 	candidate, stable = rejectPlainText(candidate), rejectPlainText(stable)
-	for _, rule := range []conditionRule{checkedConditions, legacyConditions} {
+	for _, rule := range []conditionRule{condition.CheckedVerdict, legacyConditions} {
 		if legacy := evaluateMetricWith(rule, m, candidate, stable); legacy.Verdict == recorded {
 			return legacy
 		}
@@ -44,7 +45,7 @@ var indexedOperand = regexp.MustCompile(`\b(result|stable)\s*\[\s*(\d+)\s*\]`)
 // legacyConditions is the conditionRule of releases up to 5d88b90, and must not change. It finds NaN only in an element that a condition
 // indexes with a literal.
 func legacyConditions(m *model.Metric, value, stable any) (v model.Verdict, why, missing string) {
-	v, why = evaluateConditions(m, value, stable)
+	v, why = condition.Verdict(m, value, stable)
 	source := m.SuccessCondition + " " + m.FailureCondition
 	if v != model.VerdictSuccessful || strings.Contains(source, "isNaN") {
 		return v, why, ""

@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/schedules/calendar"
 	"github.com/hoistflags/hoist/internal/schedules/due"
+	"github.com/hoistflags/hoist/rollout/internal/proposal"
 )
 
 // dueScheduleOf returns the next run of a running schedule.
@@ -67,15 +68,15 @@ func (s *session) retryDelay(env *fsm.Environment, step string, item slog.Attr, 
 	var e *model.Error
 	switch {
 	case err == nil:
-	case errors.As(err, &e) && e.Kind == model.KindNotFound, isExpectedRejection(err):
+	case errors.As(err, &e) && e.Kind == model.KindNotFound, proposal.IsExpectedRejection(err):
 	case e != nil && (e.Kind == model.KindInvalid || e.Kind == model.KindDenied || e.Kind == model.KindInternal):
 		s.controller.Logger.Error("cannot execute "+step+"; it will be retried", item,
 			slog.String("environment", env.Key()), slog.Any("error", err))
-		return idle // every attempt costs a log entry
+		return proposal.IdleInterval // every attempt costs a log entry
 	default:
 		s.controller.Logger.Warn(step+" could not be executed", item, slog.String("environment", env.Key()), slog.Any("error", err))
 	}
-	return retryAfter
+	return proposal.RetryDelay
 }
 
 // withOccurrences sets the latest due occurrence and the next occurrence of a recurring schedule. An invalid cron expression, which the API
@@ -142,9 +143,9 @@ func (s *session) applyScheduledChange(env *fsm.Environment, c *fsm.Change) (aga
 	if err == nil {
 		return 0
 	}
-	if !isExpectedRejection(err) {
+	if !proposal.IsExpectedRejection(err) {
 		s.controller.Logger.Warn("a scheduled change could not be applied", slog.String("change", c.ID),
 			slog.String("environment", env.Key()), slog.Any("error", err))
 	}
-	return retryAfter
+	return proposal.RetryDelay
 }

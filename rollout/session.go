@@ -15,6 +15,9 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/rollout/internal/notify"
+	"github.com/hoistflags/hoist/rollout/internal/proposal"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // session is the controller's volatile state for one term and epoch: cached decisions, queries in flight and uncommitted measurements.
@@ -41,8 +44,7 @@ type session struct {
 	arrived                        chan struct{}        // capacity 1; signals a query result or a finished delivery
 	pending                        []pendingMeasurement // results that are not committed yet
 	lastSent                       time.Time            // when measurements were last committed
-	outbox                         *outbox
-	notifier                       *changeNotifier
+	notifications                  *notify.Session
 	changeChecker                  changeChecker
 	budgets                        struct {
 		mu     sync.Mutex // guards probes and its elements
@@ -80,7 +82,6 @@ func (p pendingMeasurement) failed() bool {
 }
 
 func newSession(ctx context.Context, p *Controller, term uint64) *session {
-	arrived := make(chan struct{}, 1)
 	s := &session{
 		ctx:         ctx,
 		controller:  p,
@@ -91,10 +92,13 @@ func newSession(ctx context.Context, p *Controller, term uint64) *session {
 		rejectedIDs: map[string]bool{},
 		inFlight:    map[metricKey]bool{},
 		results:     make(chan pendingMeasurement, 1024),
-		arrived:     arrived,
-		outbox:      newOutbox(ctx, p, term, arrived),
+		arrived:     make(chan struct{}, 1),
 	}
-	s.notifier = &changeNotifier{outbox: s.outbox}
+	s.notifications = notify.NewSession(ctx, notify.Config{
+		Store: p.Store, Now: func() time.Time { return p.Cluster.Now() }, Wake: s.wake,
+		Propose:  func(c fsm.Command) error { return p.propose(ctx, term, nil, c) },
+		Notifier: p.Messenger, Audience: p.Audience, Clients: p.Clients, Meters: p.Meters, Logger: p.Logger, PublicURL: p.PublicURL,
+	})
 	s.budgets.probes = map[objectKey]*budgetProbe{}
 	return s
 }
@@ -102,16 +106,13 @@ func newSession(ctx context.Context, p *Controller, term uint64) *session {
 // wait blocks until all queries and senders have ended. Uncommitted results are lost, and the next leader repeats their queries.
 func (s *session) wait() {
 	s.working.Wait()
-	s.outbox.working.Wait()
+	s.notifications.Wait()
 }
-
-// idle is the maximum time between two passes. A state change starts a pass earlier.
-const idle = time.Minute
 
 // runPass commits pending measurements, runs every task once, and returns the time until more work is due.
 func (s *session) runPass() time.Duration {
 	now := s.controller.Cluster.Now()
-	next := now.Add(idle)
+	next := now.Add(proposal.IdleInterval)
 	s.collectResults()
 	s.dropOutdated()
 	if len(s.pending) > 0 {
@@ -120,13 +121,13 @@ func (s *session) runPass() time.Duration {
 			next = earliest(next, now.Add(wait))
 		} else if !s.commit(now) {
 			s.keepFailures(now)
-			next = earliest(next, now.Add(retryAfter))
+			next = earliest(next, now.Add(proposal.RetryDelay))
 		}
 	}
 	state := s.controller.Store.State()
 	s.version = state.ClusterVersion()
-	next = earliest(next, s.notifier.runPass(now, state))
-	next = earliest(next, s.outbox.runPass(now, state))
+	next = earliest(next, s.notifications.Queue(now, state))
+	next = earliest(next, s.notifications.Deliver(now, state))
 	next = earliest(next, s.recheckChanges(now, state))
 	s.watched, s.watching = s.watching, map[objectKey]*gateWatch{}
 	s.lastGuardQueries, s.guardQueries = s.guardQueries, map[metricKey]time.Time{}
@@ -157,21 +158,21 @@ func (s *session) tasks() []func(now time.Time, env *fsm.Environment) time.Time 
 func (s *session) expireFreezes(now time.Time, env *fsm.Environment) time.Time {
 	at := env.NextUnfreeze()
 	if at == 0 {
-		return now.Add(idle)
+		return now.Add(proposal.IdleInterval)
 	}
 	if until := time.UnixMilli(at); now.Before(until) {
 		return until
 	}
 	unfreeze := fsm.Unfreeze{Expired: true, Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}}
 	if err := s.controller.propose(s.ctx, s.term, nil, unfreeze); err != nil {
-		return now.Add(retryAfter)
+		return now.Add(proposal.RetryDelay)
 	}
-	return now.Add(idle) // the state change wakes the loop for the next freeze
+	return now.Add(proposal.IdleInterval) // the state change wakes the loop for the next freeze
 }
 
 // reconcileRollouts decides on each live rollout that is new, has changed or is due.
 func (s *session) reconcileRollouts(now time.Time, env *fsm.Environment) time.Time {
-	next := now.Add(idle)
+	next := now.Add(proposal.IdleInterval)
 	_, burn, _ := env.Budget()
 	rollouts := sync.OnceValue(env.Rollouts)
 	for _, r := range env.LiveRollouts() {
@@ -203,16 +204,16 @@ func (s *session) reconcileRollout(now time.Time, at objectKey, r, predecessor *
 		if s.proposeTransition(at, r, d) {
 			return now // the next step may be due already
 		}
-		wake = now.Add(retryAfter) // measuring continues meanwhile, because a rollback is accepted even if this transition is not
+		wake = now.Add(proposal.RetryDelay) // measuring continues meanwhile, because a rollback is accepted even if this transition is not
 	}
 	if wake.IsZero() {
-		wake = now.Add(idle)
+		wake = now.Add(proposal.IdleInterval)
 	}
 	if r.WaitsFor(model.ReasonUnseen) { // no user gets the candidate, so a measurement would be meaningless
 		if d.Move != "" {
 			return wake
 		}
-		return now.Add(idle)
+		return now.Add(proposal.IdleInterval)
 	}
 	for _, run := range r.OpenRuns() {
 		for i := range run.Metrics {
@@ -230,7 +231,7 @@ func (s *session) reconcileRollout(now time.Time, at objectKey, r, predecessor *
 		}
 	}
 	if !wake.After(now) { // the due measurement is in flight, and its result wakes the loop
-		wake = now.Add(idle)
+		wake = now.Add(proposal.IdleInterval)
 		for _, run := range r.OpenRuns() {
 			for i := range run.Metrics {
 				if due, open := Due(r, run, &run.Metrics[i]); open && due.After(now) {
@@ -262,7 +263,7 @@ func (s *session) proposeTransition(at objectKey, r *model.Rollout, d Decision) 
 		Seq:    r.Seq + 1,
 		Pause:  d.Pause,
 		Rule:   d.Rule,
-		Reason: sanitize(d.Why, 900),
+		Reason: safetext.Sanitize(d.Why, 900),
 	})
 	if err == nil {
 		if s.controller.Meters != nil {
@@ -277,7 +278,7 @@ func (s *session) proposeTransition(at objectKey, r *model.Rollout, d Decision) 
 		return true
 	}
 	span.SetStatus(codes.Error, err.Error())
-	if !isExpectedRejection(err) {
+	if !proposal.IsExpectedRejection(err) {
 		s.controller.Logger.Warn("cannot propose a rollout transition; it will be decided again",
 			"rollout", r.ID, "move", d.Move.Text(), "error", err)
 	}
@@ -380,12 +381,9 @@ func (s *session) commit(now time.Time) bool {
 	return true
 }
 
-// entryBytes is the payload budget of one log entry. It leaves headroom below the log's limit of 128 KiB.
-const entryBytes = 96 << 10
-
 // countFitting returns how many leading measurements fit into one log entry, and at least one.
 func countFitting(list []pendingMeasurement) int {
-	remaining := entryBytes
+	remaining := proposal.MaxPayloadBytes
 	for i, a := range list {
 		if remaining -= a.size(); remaining < 0 && i > 0 {
 			return i
@@ -427,7 +425,7 @@ func (s *session) commitEntry(batch []pendingMeasurement) bool {
 		(*list)[at].Metrics = append((*list)[at].Metrics, a.measured)
 	}
 	if err := s.controller.propose(s.ctx, s.term, nil, c); err != nil {
-		if !isExpectedRejection(err) {
+		if !proposal.IsExpectedRejection(err) {
 			s.controller.Logger.Warn("measurements could not be recorded and will be sent again", "error", err)
 		}
 		return false

@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/rollout/internal/outage"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // throttledPrefix starts the detail of a measurement that the source rejected because of a rate limit. A new leader and replay recognize
@@ -17,12 +18,12 @@ const throttledPrefix = "throttled: "
 // errorDetail returns the detail of a measurement whose query failed. context precedes the error.
 func errorDetail(context string, err error) string {
 	if busy, ok := errors.AsType[*RetryAfterError](err); ok {
-		return clip(fmt.Sprintf("%s%sno query is sent for %s, because %v", throttledPrefix, context, busy.For, busy.Err))
+		return safetext.Clip(fmt.Sprintf("%s%sno query is sent for %s, because %v", throttledPrefix, context, busy.For, busy.Err))
 	}
 	if errors.As(err, new(outage.Error)) {
 		context = phrase.SourceUnavailable + context
 	}
-	return clip(context + err.Error())
+	return safetext.Clip(context + err.Error())
 }
 
 // isThrottled reports whether a measurement, which may be nil, was rejected because of a rate limit.

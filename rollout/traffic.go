@@ -11,6 +11,8 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/internal/condition"
+	"github.com/hoistflags/hoist/rollout/internal/proposal"
 )
 
 // minRequests is the default number of requests that a traffic metric needs for a verdict.
@@ -45,7 +47,7 @@ func (s *session) measure(q metricKey, r, predecessor *model.Rollout, run *model
 			return out
 		}
 		select {
-		case <-time.After(retryAfter):
+		case <-time.After(proposal.RetryDelay):
 		case <-ctx.Done():
 			return out
 		}
@@ -60,7 +62,7 @@ func (s *session) measureTraffic(at objectKey, r *model.Rollout, spec *model.Met
 		return queryResult{queried: true, Response: response, err: err}
 	}
 	candidate, stable := read(r.Candidate), queryResult{}
-	if spec.GuardStable || comparesStable(spec) {
+	if spec.GuardStable || condition.ComparesStable(spec) {
 		stable = read(r.Stable)
 	}
 	out.Measurement, out.Reference = evaluateAtWeight(r, spec, candidate, stable)

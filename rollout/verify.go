@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/internal/condition"
 )
 
 // Reader extracts the value from a provider's raw response. It returns a Response if the response was partial.
@@ -75,7 +76,7 @@ func (v *Verifier) reevaluateRaw(spec *model.Metric, x *model.MeasuredRecord) (m
 	if spec.Web != nil && strings.HasPrefix(x.Measurement.Detail, partialResponsePrefix) { // web.Read returns only the value
 		return model.Measurement{}, false
 	}
-	queriesStable := spec.GuardStable || comparesStable(spec)
+	queriesStable := spec.GuardStable || condition.ComparesStable(spec)
 	if queriesStable && x.StableRaw == nil {
 		return model.Measurement{}, false
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/internal/condition"
 )
 
 // timePlaceholder matches {{time.FORMAT}} and {{time.FORMAT - DURATION}}, for APIs that need an absolute time range.
@@ -64,3 +65,6 @@ func checkWebRequest(at string, p *model.Plan, m *model.Metric) evaluator.Proble
 	}
 	return nil
 }
+
+// Select returns the part of a decoded JSON value that a path selects, or nil if the path matches nothing.
+func Select(value any, path string) (any, error) { return condition.Select(value, path) }

@@ -1,4 +1,4 @@
-package rollout
+package notify
 
 import (
 	"bytes"
@@ -12,6 +12,8 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/message"
+	"github.com/hoistflags/hoist/rollout/internal/proposal"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // Audience selects the receivers that subscribe to events, independently of rollout plans.
@@ -67,7 +69,7 @@ type changeNotifier struct {
 func (n *changeNotifier) runPass(now time.Time, state *fsm.State) time.Time {
 	newest, _ := state.AuditHead()
 	c := fsm.EnqueueNotifications{From: state.NextToNotify(), Next: newest + 1}
-	listens := len(state.AllNotificationTargets()) > 0 || n.controller.Audience != nil && n.controller.Audience.Listens()
+	listens := len(state.AllNotificationTargets()) > 0 || n.Audience != nil && n.Audience.Listens()
 	n.next = max(n.next, c.From)
 	every := notifyInterval
 	if listens && c.From > 0 && n.next > newest {
@@ -76,7 +78,7 @@ func (n *changeNotifier) runPass(now time.Time, state *fsm.State) time.Time {
 	switch wait := every - now.Sub(n.lastProposed); {
 	case !listens && c.From == 0 || listens && c.From == c.Next || state.CheckSupported(c) != nil:
 		// an older cluster starts notifying after its upgrade
-		return now.Add(idle)
+		return now.Add(proposal.IdleInterval)
 	case wait > 0 && wait <= every:
 		return now.Add(wait)
 	case !listens:
@@ -90,11 +92,11 @@ func (n *changeNotifier) runPass(now time.Time, state *fsm.State) time.Time {
 			return now
 		}
 	}
-	if err := n.controller.propose(n.ctx, n.term, nil, c); err != nil {
-		if !isExpectedRejection(err) {
-			n.controller.Logger.Warn("changes could not be queued for webhooks; trying again", "error", err)
+	if err := n.Propose(c); err != nil {
+		if !proposal.IsExpectedRejection(err) {
+			n.Logger.Warn("changes could not be queued for webhooks; trying again", "error", err)
 		}
-		return now.Add(retryAfter)
+		return now.Add(proposal.RetryDelay)
 	}
 	if c.Partial || c.Next != 0 && c.Next <= n.newestKill { // a kill does not wait for the interval behind large notifications
 		return now
@@ -110,7 +112,7 @@ func (n *changeNotifier) buildBatch(state *fsm.State) (next uint64, notification
 	rows := state.Audit(n.next-1, auditBatchSize)
 	lost := rows[0].Seq > n.next
 	if lost {
-		n.controller.Logger.Warn("too many changes at once to send to webhooks; the audit log has all of them",
+		n.Logger.Warn("too many changes at once to send to webhooks; the audit log has all of them",
 			"changes", rows[0].Seq-n.next)
 	}
 	n.ownersOf = state.OwnerFinder()
@@ -121,7 +123,7 @@ func (n *changeNotifier) buildBatch(state *fsm.State) (next uint64, notification
 			n.newestKill, n.effectDeadline = rows[i].Seq, time.Now().Add(urgentEffectBudget)
 		}
 	}
-	budget := entryBytes
+	budget := proposal.MaxPayloadBytes
 	for len(rows) > 0 {
 		write := rows[:sameWriteCount(rows)]
 		made := withoutNotifiedTargets(state, n.notificationsForWrite(state, write, maxListedChanges, lost), write[0].Seq)
@@ -245,7 +247,7 @@ func newChangeNotification(state *fsm.State, row *model.Audit, events []*Event, 
 			data.Changes = append(data.Changes, NotifiedChange{
 				Type:    e.Type,
 				Subject: e.Subject,
-				Reason:  sanitize(e.Reason, maxReasonBytes),
+				Reason:  safetext.Sanitize(e.Reason, maxReasonBytes),
 			})
 		}
 	}
@@ -311,7 +313,7 @@ func neededApprovals(state *fsm.State, row *model.Audit, id string) string {
 		needs = append(needs, message.Counted(missing, "more approval"))
 	}
 	if teams := state.MissingTeams(env, c); len(teams) > 0 {
-		needs = append(needs, "the approval of each of these teams: "+clip(strings.Join(teams, ", ")))
+		needs = append(needs, "the approval of each of these teams: "+safetext.Clip(strings.Join(teams, ", ")))
 	}
 	if state.NeedsOperator(env, c, model.Actor{Kind: model.ActorSystem}) {
 		needs = append(needs, "an operator to approve or apply the unkill")
@@ -333,8 +335,41 @@ func neededApprovals(state *fsm.State, row *model.Audit, id string) string {
 func changeTitle(state *fsm.State, row *model.Audit, id string) string {
 	if env, ok := state.Environment(row.Tenant, row.Environment); ok {
 		if change, ok := env.Change(id); ok {
-			return clip(change.Title)
+			return safetext.Clip(change.Title)
 		}
 	}
 	return ""
+}
+
+func isGuardEvent(r *model.Audit) bool {
+	return strings.HasPrefix(r.Target, string(model.ObjectGuard)+"/")
+}
+
+// notificationsForGuard returns the notification for a guard's audit event. It omits the receivers that the template names, because the
+// state machine has already notified them.
+func (n *changeNotifier) notificationsForGuard(state *fsm.State, row *model.Audit) []fsm.AddressedNotification {
+	_, id, _ := strings.Cut(row.Target, "/")
+	env, g, ok := state.Guard(row.Tenant, id)
+	if !ok {
+		return nil
+	}
+	notification := fsm.GuardNotification(g, row)
+	listeners := n.listeners(state, row, &Event{
+		Type:        notification.Kind,
+		Subject:     notification.Subject,
+		Tenant:      row.Tenant,
+		Environment: row.Environment,
+		Tags: func() (tags []string) {
+			for _, object := range g.Objects {
+				if key, ok := strings.CutPrefix(object, string(model.ObjectFlag)+"/"); ok {
+					tags = append(tags, tagsOf(env, key)...)
+				}
+			}
+			return tags
+		},
+	})
+	if listeners = slices.DeleteFunc(listeners, func(name string) bool { return slices.Contains(g.Notify, name) }); len(listeners) == 0 {
+		return nil
+	}
+	return []fsm.AddressedNotification{{To: listeners, Notice: notification}}
 }

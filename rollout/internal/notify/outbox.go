@@ -1,4 +1,4 @@
-package rollout
+package notify
 
 import (
 	"context"
@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/rollout/internal/proposal"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // Notifier delivers a notification to its receiver. Deliver returns nil if the receiver accepted it. Its errors are visible to all readers
@@ -53,11 +55,9 @@ const (
 // across receivers. Results are committed once per second. If the leader fails before that, the next leader sends the notifications
 // again with the same IDs.
 type outbox struct {
-	ctx        context.Context
-	controller *Controller
-	term       uint64
-	arrived    chan struct{} // wakes the controller loop
-	working    sync.WaitGroup
+	Config
+	ctx     context.Context
+	working sync.WaitGroup
 
 	mu       sync.Mutex           // guards the next four fields
 	busy     map[string]bool      // receivers that have a sender goroutine
@@ -68,17 +68,10 @@ type outbox struct {
 	lastSent time.Time // when results were last committed; used only by the controller loop
 }
 
-func newOutbox(ctx context.Context, p *Controller, term uint64, arrived chan struct{}) *outbox {
-	return &outbox{
-		ctx: ctx, controller: p, term: term, arrived: arrived,
-		busy: map[string]bool{}, through: map[string]uint64{}, outcomes: map[string][]uint64{},
-	}
-}
-
 // runPass starts senders and commits their delivery results. It returns when to run again.
 func (o *outbox) runPass(now time.Time, state *fsm.State) time.Time {
-	next := now.Add(idle)
-	if o.controller.Messenger == nil {
+	next := now.Add(proposal.IdleInterval)
+	if o.Notifier == nil {
 		return next
 	}
 	for _, r := range state.Receivers() {
@@ -96,7 +89,7 @@ func (o *outbox) commit(now time.Time) time.Time {
 	defer o.mu.Unlock()
 	switch {
 	case len(o.results) == 0:
-		return now.Add(idle)
+		return now.Add(proposal.IdleInterval)
 	case wait > 0 && wait <= resultCommitInterval:
 		return now.Add(wait)
 	}
@@ -105,7 +98,7 @@ func (o *outbox) commit(now time.Time) time.Time {
 	// Release the lock during the proposal, so that senders can continue. Results that they add meanwhile are ordered after these.
 	o.results = nil
 	o.mu.Unlock()
-	err := o.controller.propose(o.ctx, o.term, nil, fsm.RecordDeliveries{Settled: list})
+	err := o.Propose(fsm.RecordDeliveries{Settled: list})
 	o.mu.Lock()
 	if err == nil && len(rest) > 0 { // results must not accumulate, or full queues would count delivered notifications as dropped
 		o.results = slices.Concat(rest, o.results)
@@ -115,11 +108,11 @@ func (o *outbox) commit(now time.Time) time.Time {
 		o.lastSent = now
 		return now.Add(resultCommitInterval)
 	}
-	if !isExpectedRejection(err) {
-		o.controller.Logger.Warn("webhook deliveries could not be recorded; trying again", "error", err)
+	if !proposal.IsExpectedRejection(err) {
+		o.Logger.Warn("webhook deliveries could not be recorded; trying again", "error", err)
 	}
 	o.results = slices.Concat(list, rest, o.results)
-	return now.Add(retryAfter)
+	return now.Add(proposal.RetryDelay)
 }
 
 // claim reports whether the receiver needs a new sender goroutine, and if so marks it as having one.
@@ -152,7 +145,7 @@ func (o *outbox) next(state *fsm.State, to string) (n *fsm.Notification, failing
 
 // lastQueuedSeq returns the sequence number of the receiver's last queued notification, and at least seq.
 func (o *outbox) lastQueuedSeq(to string, seq uint64) uint64 {
-	if r, ok := o.controller.Store.State().Receiver(to); ok && len(r.Waiting()) > 0 {
+	if r, ok := o.Store.State().Receiver(to); ok && len(r.Waiting()) > 0 {
 		seq = max(seq, r.Waiting()[len(r.Waiting())-1].Seq)
 	}
 	return seq
@@ -163,13 +156,13 @@ func (o *outbox) lastQueuedSeq(to string, seq uint64) uint64 {
 // A notification that is accepted, permanently rejected or expired is settled, and the next one follows immediately. After any other error
 // the same notification is retried with exponential backoff.
 func (o *outbox) send(to string) {
-	defer o.wake()
+	defer o.Wake()
 	defer o.release(to)
 	pause, attempt := initialBackoff, fsm.Attempt{}
 	// reported means that the failure was already recorded, so a long outage costs one log entry instead of one per attempt. A notification
 	// target records every attempt, because its admins cannot read the leader's log.
 	for reported := false; ; {
-		state := o.controller.Store.State()
+		state := o.Store.State()
 		n, failing := o.next(state, to)
 		if n == nil || o.ctx.Err() != nil {
 			return
@@ -179,10 +172,10 @@ func (o *outbox) send(to string) {
 		if o.ctx.Err() != nil {
 			return
 		}
-		if m := o.controller.Meters; m != nil && !isTestQueue(version.target, to) {
+		if m := o.Meters; m != nil && !isTestQueue(version.target, to) {
 			m.Delivered(to, err != nil)
 		}
-		if now, _ := o.controller.Store.State().TargetOfQueue(to); err != nil && now != version.target {
+		if now, _ := o.Store.State().TargetOfQueue(to); err != nil && now != version.target {
 			pause = initialBackoff
 			continue // the failure says nothing about the target's new URL or secret
 		}
@@ -191,7 +184,7 @@ func (o *outbox) send(to string) {
 			if attempt.Seq != n.Seq {
 				attempt = fsm.Attempt{Seq: n.Seq}
 			}
-			attempt.Count, attempt.Status, attempt.At = attempt.Count+1, status, o.controller.Cluster.Now().UnixMilli()
+			attempt.Count, attempt.Status, attempt.At = attempt.Count+1, status, o.Now().UnixMilli()
 			x.Attempt = attempt
 		}
 		if x.Through > 0 || version.target != nil || !reported && !failing {
@@ -205,7 +198,7 @@ func (o *outbox) send(to string) {
 		if x.Through > 0 {
 			continue
 		}
-		o.controller.Logger.Warn("a notification could not be delivered and will be sent again",
+		o.Logger.Warn("a notification could not be delivered and will be sent again",
 			"receiver", to, "notice", n.ID, "error", err)
 		changed := o.awaitRetry(to, version, retryDelay(pause, err))
 		if pause = min(2*pause, maxBackoff); changed {
@@ -220,13 +213,13 @@ func (o *outbox) resultOf(target *fsm.NotificationTarget, n *fsm.Notification, e
 	case err == nil:
 		return fsm.DeliveryResult{To: n.To, Through: n.Seq}
 	case errors.Is(err, ErrRejected) || isTestQueue(target, n.To):
-		return fsm.DeliveryResult{To: n.To, Through: n.Seq, GaveUp: true, Why: clip(err.Error())}
+		return fsm.DeliveryResult{To: n.To, Through: n.Seq, GaveUp: true, Why: safetext.Clip(err.Error())}
 	case errors.Is(err, ErrGone):
-		return fsm.DeliveryResult{To: n.To, Through: o.lastQueuedSeq(n.To, n.Seq), GaveUp: true, Why: clip(err.Error())}
-	case o.controller.Cluster.Now().Sub(time.UnixMilli(n.At)) > giveUpAfter:
-		return fsm.DeliveryResult{To: n.To, Through: n.Seq, GaveUp: true, Why: clip(fmt.Sprintf("tried for %s: %v", giveUpAfter, err))}
+		return fsm.DeliveryResult{To: n.To, Through: o.lastQueuedSeq(n.To, n.Seq), GaveUp: true, Why: safetext.Clip(err.Error())}
+	case o.Now().Sub(time.UnixMilli(n.At)) > giveUpAfter:
+		return fsm.DeliveryResult{To: n.To, Through: n.Seq, GaveUp: true, Why: safetext.Clip(fmt.Sprintf("tried for %s: %v", giveUpAfter, err))}
 	}
-	return fsm.DeliveryResult{To: n.To, Why: clip(err.Error())}
+	return fsm.DeliveryResult{To: n.To, Why: safetext.Clip(err.Error())}
 }
 
 // retryDelay returns a jittered delay of at most pause, or the longer one that the receiver requested.
@@ -249,11 +242,11 @@ func (o *outbox) awaitRetry(to string, version targetVersion, delay time.Duratio
 	for {
 		select {
 		case <-poll:
-			if targetVersionOf(o.controller.Store.State(), to) != version {
+			if targetVersionOf(o.Store.State(), to) != version {
 				return true
 			}
 		case <-timer.C:
-			return targetVersionOf(o.controller.Store.State(), to) != version
+			return targetVersionOf(o.Store.State(), to) != version
 		case <-o.ctx.Done():
 			return false
 		}
@@ -270,18 +263,11 @@ func (o *outbox) recordResult(x fsm.DeliveryResult) {
 		o.results = append(o.results, x)
 	}
 	o.mu.Unlock()
-	o.wake()
+	o.Wake()
 }
 
 func (o *outbox) release(to string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.busy[to] = false
-}
-
-func (o *outbox) wake() {
-	select {
-	case o.arrived <- struct{}{}:
-	default:
-	}
 }

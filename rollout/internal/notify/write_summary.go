@@ -1,4 +1,4 @@
-package rollout
+package notify
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/effect"
 	"github.com/hoistflags/hoist/rollout/experiment"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // Limits of the effect in a change notification.
@@ -91,7 +92,7 @@ func (n *changeNotifier) withinBudget(describe func() writeSummary) writeSummary
 		result := unexamined
 		defer func() {
 			if cause := recover(); cause != nil {
-				n.controller.Logger.Error("cannot describe the effect of a write; its notification is sent without it", "cause", cause)
+				n.Logger.Error("cannot describe the effect of a write; its notification is sent without it", "cause", cause)
 			}
 			n.describing.Store(false)
 			done <- result
@@ -132,7 +133,7 @@ func (s summarizer) describe(view *receiverView) (out writeSummary) {
 	lines := strings.Split(out.text, "\n") // the effect escapes the line breaks of user text, and limits its own length
 	lines[len(lines)-1] += s.experimentSummary(view)
 	for i, line := range lines {
-		lines[i] = sanitize(line, maxSummaryBytes)
+		lines[i] = safetext.Sanitize(line, maxSummaryBytes)
 	}
 	out.text = strings.Join(lines, "\n")
 	if rows, notes := (effect.Format{MaxRows: maxEffectRows}).Select(e.Rows(), e.Notes); len(rows) > 0 {
@@ -141,7 +142,7 @@ func (s summarizer) describe(view *receiverView) (out writeSummary) {
 		}
 		out.rows, out.notes = rows, notes
 		if text := s.experimentSummary(view); text != "" {
-			out.notes = append(slices.Clip(notes), sanitize(strings.TrimSpace(text), maxSummaryBytes))
+			out.notes = append(slices.Clip(notes), safetext.Sanitize(strings.TrimSpace(text), maxSummaryBytes))
 		}
 	}
 	out.diff, out.moreDiff = diffOf(write, view)
@@ -208,7 +209,7 @@ func (s summarizer) newReceiverView(env *fsm.Environment, to string, events []*E
 	if t, ok := s.state.TargetOfQueue(to); ok {
 		v.owners = t.Settings.Owners
 	} else {
-		v.receiver, v.audience = to, s.controller.Audience
+		v.receiver, v.audience = to, s.Audience
 	}
 	onlyItems := true
 	for _, e := range events {

@@ -1,4 +1,4 @@
-package rollout
+package notify
 
 import (
 	"slices"
@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // diffOf returns the first lines of the diff of the items that a receiver sees, as "hoist apply" prints them, and whether there may be
@@ -38,7 +39,7 @@ func diffOf(write *fsm.WriteEffect, view *receiverView) (lines []string, more bo
 			if len(lines) == maxDiffLines {
 				return lines, true
 			}
-			lines = append(lines, sanitize(line, maxDiffLineBytes))
+			lines = append(lines, safetext.Sanitize(line, maxDiffLineBytes))
 		}
 	}
 	return lines, false

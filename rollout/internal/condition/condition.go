@@ -1,4 +1,6 @@
-package rollout
+// Package condition evaluates the success and failure conditions of metrics. It also reads the JSON paths and the PromQL queries that
+// provide their values.
+package condition
 
 import (
 	"cmp"
@@ -19,8 +21,8 @@ import (
 // maxCondition is the maximum length of a condition in bytes. It bounds the cost, because each variable may refer to a megabyte.
 const maxCondition = 1 << 10
 
-// compileCondition compiles an expression over the variables result and stable. It rejects constructs whose time or memory is unbounded.
-func compileCondition(text string) (*vm.Program, error) {
+// Compile compiles an expression over the variables result and stable. It rejects constructs whose time or memory is unbounded.
+func Compile(text string) (*vm.Program, error) {
 	if len(text) > maxCondition {
 		return nil, fmt.Errorf("a condition has at most %d bytes", maxCondition)
 	}
@@ -165,7 +167,7 @@ func asInt(v any) (int64, error) {
 // evaluateExplained evaluates a condition. Its error states the cause of a failed evaluation and, if known, the remedy. If missing is not
 // nil, it records the missing operands.
 func evaluateExplained(condition string, result, stable any, missing *missingValues) (bool, error) {
-	yes, err := evaluate(condition, result, stable)
+	yes, err := Evaluate(condition, result, stable)
 	if err == nil && missing != nil {
 		yes, err = evaluateObserved(condition, result, stable, missing)
 	}
@@ -175,7 +177,7 @@ func evaluateExplained(condition string, result, stable any, missing *missingVal
 	return yes, nil
 }
 
-// evaluateObserved runs a condition that compileCondition has accepted, with instrumentation.
+// evaluateObserved runs a condition that Compile has accepted, with instrumentation.
 func evaluateObserved(condition string, result, stable any, missing *missingValues) (bool, error) {
 	program, err := expr.Compile(condition, append(missing.options(), expr.Env(newConditionEnv(nil, nil)), expr.Timezone("UTC"))...)
 	if err != nil {
@@ -184,9 +186,9 @@ func evaluateObserved(condition string, result, stable any, missing *missingValu
 	return runCondition(program, result, stable)
 }
 
-// evaluate compiles and runs a condition. A result that is not a boolean is an error and never counts as false.
-func evaluate(condition string, result, stable any) (bool, error) {
-	program, err := compileCondition(condition)
+// Evaluate compiles and runs a condition. A result that is not a boolean is an error and never counts as false.
+func Evaluate(condition string, result, stable any) (bool, error) {
+	program, err := Compile(condition)
 	if err != nil {
 		return false, err
 	}
@@ -200,7 +202,7 @@ func runCondition(program *vm.Program, result, stable any) (bool, error) {
 	}
 	yes, ok := value.(bool)
 	if !ok {
-		return false, fmt.Errorf("it returns %s", formatValue(value))
+		return false, fmt.Errorf("it returns %s", FormatValue(value))
 	}
 	return yes, nil
 }
@@ -216,14 +218,14 @@ func explainConditionError(condition string, err error, result, stable any) stri
 		}
 		return n
 	}
-	if _, still := evaluate(condition, number("result", result), number("stable", stable)); still == nil && len(hints) > 0 {
+	if _, still := Evaluate(condition, number("result", result), number("stable", stable)); still == nil && len(hints) > 0 {
 		return strings.Join(hints, "; ")
 	}
 	why := err.Error()
 	if at := (*file.Error)(nil); errors.As(err, &at) {
 		why = at.Message // omit the source excerpt with its position marker
 	}
-	return fmt.Sprintf("%s; result is %s", why, cmp.Or(formatValue(result), "null"))
+	return fmt.Sprintf("%s; result is %s", why, cmp.Or(FormatValue(result), "null"))
 }
 
 // coerceToNumber extracts a number from a list or a string, and returns a hint on how a condition can do the same. Other values are
@@ -232,15 +234,15 @@ func coerceToNumber(name string, v any) (any, string) {
 	switch v := v.(type) {
 	case []float64:
 		if len(v) > 0 {
-			return v[0], fmt.Sprintf("%s is a list of %s, %s; write %s[0]", name, formatNumberCount(len(v)), formatValue(v), name)
+			return v[0], fmt.Sprintf("%s is a list of %s, %s; write %s[0]", name, formatNumberCount(len(v)), FormatValue(v), name)
 		}
 	case []any:
 		if len(v) > 0 {
-			return v[0], fmt.Sprintf("%s is a list of length %d, %s; write %s[0]", name, len(v), formatValue(v), name)
+			return v[0], fmt.Sprintf("%s is a list of length %d, %s; write %s[0]", name, len(v), FormatValue(v), name)
 		}
 	case string:
 		if f, err := asFloat(v); err == nil {
-			return f, fmt.Sprintf("%s is a string, %s; write asFloat(%s)", name, formatValue(v), name)
+			return f, fmt.Sprintf("%s is a string, %s; write asFloat(%s)", name, FormatValue(v), name)
 		}
 	}
 	return v, ""

@@ -1,4 +1,4 @@
-package rollout
+package notify
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/rollout/experiment"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // Event is a change that webhook receivers can subscribe to. Its type has the form OBJECT.ACTION, such as flag.killed.
@@ -240,10 +241,10 @@ func reasonOf(state *fsm.State, row *model.Audit) string {
 	if env, ok := state.Environment(row.Tenant, row.Environment); ok && strings.HasSuffix(row.Verb, ".fail") {
 		_, id, _ := strings.Cut(row.Target, "/")
 		if c, ok := env.Change(id); ok && c.Status == fsm.ChangeFailed {
-			return clip(fsm.Reword(c.Cause))
+			return safetext.Clip(fsm.Reword(c.Cause))
 		}
 	}
-	reasons := slices.DeleteFunc(append([]string{clip(row.Reason)}, shipWarnings(state, row)...),
+	reasons := slices.DeleteFunc(append([]string{safetext.Clip(row.Reason)}, shipWarnings(state, row)...),
 		func(text string) bool { return text == "" })
 	return strings.Join(reasons, "; ")
 }

@@ -1,4 +1,4 @@
-package rollout
+package condition
 
 import (
 	"fmt"
@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// parsePath parses a JSON path such as $.data.items[0].ok or $['a b'].c, with or without enclosing braces.
-func parsePath(text string) ([]any, error) {
+// ParsePath parses a JSON path such as $.data.items[0].ok or $['a b'].c, with or without enclosing braces.
+func ParsePath(text string) ([]any, error) {
 	text = strings.TrimSpace(text)
 	text = strings.TrimSuffix(strings.TrimPrefix(text, "{"), "}")
 	rest, ok := strings.CutPrefix(text, "$")
@@ -55,7 +55,7 @@ func cutPathSegment(rest string) (part any, left string, err error) {
 
 // Select returns the part of a decoded JSON value that a path selects, or nil if the path matches nothing.
 func Select(value any, path string) (any, error) {
-	parts, err := parsePath(path)
+	parts, err := ParsePath(path)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package rollout
+package condition
 
 import (
 	"strings"
@@ -11,11 +11,11 @@ func TestCondition_RejectsUnboundedRunTime(t *testing.T) {
 	for _, text := range []string{
 		"any(result, # > 1)", "any(result, # > 1) && count(result, # > 2) < 3", "all(filter(result, # > 0), # < 5)",
 	} {
-		_, err := compileCondition(text)
+		_, err := Compile(text)
 		require.NoError(t, err, text)
 	}
 	for _, text := range []string{"any(result, any(result, # > 1))", "1 + count(result, # > sum(map(result, # + 1))) > 2"} {
-		_, err := compileCondition(text)
+		_, err := Compile(text)
 		require.ErrorIs(t, err, errNested, text)
 	}
 }
@@ -26,7 +26,7 @@ func TestCondition_RejectsUnboundedMemory(t *testing.T) {
 		"all(result, !isNaN(#) && # < 0.05)", "any(result, .code == 500) || len(result) == 0", "max(result) - min(result) < 1",
 		"default(result, 0) < stable * 1.2", `result.status matches "^ok"`, "result[0] >= 0.95", "mean(map(result, .value)) > 1",
 	} {
-		_, err := compileCondition(text)
+		_, err := Compile(text)
 		require.NoError(t, err, text)
 	}
 	for _, text := range []string{
@@ -36,7 +36,7 @@ func TestCondition_RejectsUnboundedMemory(t *testing.T) {
 		`len(map(result, $env.result)) > 1`, `any(result, # == stable)`,
 		"result.text matches result.pattern", `result matches "(([a-z]{100}){10})*"`, "result > 0" + strings.Repeat(" && result > 0", 100),
 	} {
-		_, err := compileCondition(text)
+		_, err := Compile(text)
 		require.Error(t, err, text)
 	}
 }

@@ -1,4 +1,4 @@
-package rollout
+package notify
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/internal/explain/effect"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/leader/guardrule"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
 // The state machine queues the notifications of rollouts and guards itself, and must not depend on wording or on a server's settings.
@@ -20,19 +21,19 @@ import (
 
 // withSummaryAndLink returns a copy of a notification whose Data begins with the fields summary, url and followUp, where they apply.
 func (o *outbox) withSummaryAndLink(n *fsm.Notification) (*fsm.Notification, error) {
-	ctl, state := o.controller, o.controller.Store.State()
+	state := o.Store.State()
 	summary := o.summaryOf(state, n)
 	if replaced, ok := replacedResults[n.Kind]; ok && summary != "" {
-		summary += ctl.deliveryWarning(o.ctx, n, replaced)
+		summary += o.deliveryWarning(o.ctx, n, replaced)
 	}
 	if summary != "" {
-		summary += ctl.undeliveredWarnings(n)
+		summary += o.undeliveredWarnings(n)
 	}
 	added, err := json.Marshal(struct {
 		Summary  string `json:"summary,omitempty"`
 		URL      string `json:"url,omitempty"`
 		FollowUp bool   `json:"followUp,omitempty"`
-	}{summary, linkTo(state, n, ctl.PublicURL), o.isFollowUp(n)})
+	}{summary, linkTo(state, n, o.PublicURL), o.isFollowUp(n)})
 	if err != nil || len(added) == len("{}") {
 		return n, err
 	}
@@ -49,8 +50,8 @@ var replacedResults = map[string]string{
 }
 
 // deliveryWarning returns a sentence, after a space, if the write of a notification has not reached its users, and otherwise "".
-func (ctl *Controller) deliveryWarning(ctx context.Context, n *fsm.Notification, replaced string) string {
-	clients, ok := ctl.Clients.(lagDescriber)
+func (o *outbox) deliveryWarning(ctx context.Context, n *fsm.Notification, replaced string) string {
+	clients, ok := o.Clients.(LagDescriber)
 	if !ok {
 		return ""
 	}
@@ -157,7 +158,7 @@ func (o *outbox) describeRevert(state *fsm.State, env *fsm.Environment, g *model
 		if len(e.Flags) == 0 {
 			return writeSummary{}
 		}
-		return writeSummary{text: sanitize(e.Flags[0].Sentence, maxSummaryBytes)}
+		return writeSummary{text: safetext.Sanitize(e.Flags[0].Sentence, maxSummaryBytes)}
 	}).text, " ")
 }
 

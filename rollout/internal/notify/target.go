@@ -1,4 +1,4 @@
-package rollout
+package notify
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/internal/proposal"
 )
 
 // TargetNotifier is a Notifier that also delivers to the notification targets in the state. With any other Notifier, those
@@ -26,9 +27,9 @@ func (o *outbox) deliver(target *fsm.NotificationTarget, n *fsm.Notification) (s
 	ctx, cancel := context.WithTimeout(o.ctx, deliveryTimeout)
 	defer cancel()
 	if target == nil {
-		return 0, o.controller.Messenger.Deliver(ctx, n)
+		return 0, o.Notifier.Deliver(ctx, n)
 	}
-	if m, ok := o.controller.Messenger.(TargetNotifier); ok {
+	if m, ok := o.Notifier.(TargetNotifier); ok {
 		return m.DeliverTo(ctx, target, n)
 	}
 	return 0, errors.New("the leader does not support notification targets")
@@ -36,8 +37,8 @@ func (o *outbox) deliver(target *fsm.NotificationTarget, n *fsm.Notification) (s
 
 // listeners returns the names of the receivers and target queues that subscribe to an event, which derives from the audit event row.
 func (n *changeNotifier) listeners(state *fsm.State, row *model.Audit, e *Event) (names []string) {
-	if n.controller.Audience != nil {
-		names = slices.Clip(n.controller.Audience.Listeners(e))
+	if n.Audience != nil {
+		names = slices.Clip(n.Audience.Listeners(e))
 	}
 	owners := sync.OnceValue(func() []string { return n.ownersOf(row) }) // lazy, because it decodes definitions
 	for _, t := range state.NotificationTargets(row.Tenant) {
@@ -90,7 +91,7 @@ func partForTargets(state *fsm.State, list []fsm.AddressedNotification) []fsm.Ad
 	}
 	for names := slices.Sorted(maps.Keys(targets)); ; names = names[:len(names)*3/4] {
 		part := keepReceivers(list, func(name string) bool { return slices.Contains(names, name) })
-		if len(names) <= 1 || estimateNotificationBytes(part) <= entryBytes {
+		if len(names) <= 1 || estimateNotificationBytes(part) <= proposal.MaxPayloadBytes {
 			return part
 		}
 	}

@@ -1,4 +1,4 @@
-package rollout
+package condition
 
 import (
 	"regexp"
@@ -12,9 +12,9 @@ var (
 	constants = regexp.MustCompile(`(?i)\b(0x[0-9a-f]+|[0-9][0-9_.]*(e[+-]?[0-9]+)?|inf|nan|bool|atan2)\b`)
 )
 
-// returnsScalar reports whether a query consists only of numbers, scalar(…), time(), pi() and arithmetic on them. Any other query returns a
+// ReturnsScalar reports whether a query consists only of numbers, scalar(…), time(), pi() and arithmetic on them. Any other query returns a
 // vector. PromQL does not accept the two types in the same positions.
-func returnsScalar(query string) bool {
+func ReturnsScalar(query string) bool {
 	for at := scalarFunctions.FindStringIndex(query); at != nil; at = scalarFunctions.FindStringIndex(query) {
 		query = query[:at[0]] + "1" + query[at[1]+callLength(query[at[1]:]):]
 	}
@@ -47,15 +47,15 @@ func callLength(rest string) int {
 	return len(rest)
 }
 
-// errorRatio returns a query for the fraction of requests that fail. Both arguments are user-written PromQL. They may keep labels, which
+// ErrorRatio returns a query for the fraction of requests that fail. Both arguments are user-written PromQL. They may keep labels, which
 // would have to match in a division, and may end in a comment.
 //
 //	(sum(rate(errors_total[1h])) or vector(0)) / (sum(rate(requests_total[1h])))
-func errorRatio(bad, total string) string {
-	if returnsScalar(bad) {
+func ErrorRatio(bad, total string) string {
+	if ReturnsScalar(bad) {
 		bad = "vector(" + bad + "\n)"
 	}
-	if !returnsScalar(total) {
+	if !ReturnsScalar(total) {
 		total = "sum(" + total + "\n)"
 	}
 	// The error series may not exist before the first error. That means 0 errors and not missing data. The total has no such default.

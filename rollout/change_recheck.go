@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
+	"github.com/hoistflags/hoist/rollout/internal/proposal"
 )
 
 // This file checks the open change requests and promotions again after commits, so that their authors learn at once that a request needs
@@ -33,7 +34,7 @@ type checkedEnvironment struct {
 func (s *session) recheckChanges(now time.Time, state *fsm.State) time.Time {
 	c := &s.changeChecker
 	if c.isRunning.Load() {
-		return now.Add(idle) // the end of the round wakes the loop
+		return now.Add(proposal.IdleInterval) // the end of the round wakes the loop
 	}
 	if now.Before(c.nextRound) {
 		return c.nextRound
@@ -50,14 +51,14 @@ func (s *session) recheckChanges(now time.Time, state *fsm.State) time.Time {
 		}
 	}
 	if c.checked = checked; len(changed) == 0 {
-		return now.Add(idle)
+		return now.Add(proposal.IdleInterval)
 	}
 	c.isRunning.Store(true)
 	s.working.Go(func() {
 		started, pause := time.Now(), minRoundPause
 		for _, env := range changed {
 			if !s.recheckEnvironment(now, state, env, checked[objectKey{tenant: env.Tenant(), environment: env.Key()}]) {
-				pause = retryAfter
+				pause = proposal.RetryDelay
 			}
 		}
 		took := time.Since(started)
@@ -65,7 +66,7 @@ func (s *session) recheckChanges(now time.Time, state *fsm.State) time.Time {
 		c.isRunning.Store(false)
 		s.wake()
 	})
-	return now.Add(idle)
+	return now.Add(proposal.IdleInterval)
 }
 
 // recheckEnvironment proposes the action "recheck" for each request that needs it, and reports whether all proposals succeeded.
@@ -75,7 +76,7 @@ func (s *session) recheckEnvironment(now time.Time, state *fsm.State, env *fsm.E
 		recheck := fsm.TransitionChange{
 			Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: c.ID, Move: fsm.ChangeActionRecheck}
 		if err := s.controller.propose(s.ctx, s.term, nil, recheck); err != nil {
-			if result.env = nil; !isExpectedRejection(err) {
+			if result.env = nil; !proposal.IsExpectedRejection(err) {
 				s.controller.Logger.Warn("the result of checking a change request could not be recorded; it will be retried",
 					slog.String("change", c.ID), slog.String("environment", env.Key()), slog.Any("error", err))
 			}

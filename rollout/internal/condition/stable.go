@@ -1,6 +1,7 @@
-package rollout
+package condition
 
 import (
+	"regexp"
 	"slices"
 
 	"github.com/expr-lang/expr/ast"
@@ -18,8 +19,8 @@ const (
 	alwaysTrue
 )
 
-// failsWithAnyStable reports whether a result fails the conditions of a metric whatever the value of the stable cohort is.
-func failsWithAnyStable(m *model.Metric, result any) bool {
+// FailsWithAnyStable reports whether a result fails the conditions of a metric whatever the value of the stable cohort is.
+func FailsWithAnyStable(m *model.Metric, result any) bool {
 	condition, failure := m.FailureCondition, alwaysTrue
 	if condition == "" {
 		condition, failure = m.SuccessCondition, alwaysFalse
@@ -78,4 +79,11 @@ func expandExtremum(n *ast.BinaryNode) *ast.BinaryNode {
 		expanded.Operator = "||"
 	}
 	return expanded
+}
+
+var stableVariable = regexp.MustCompile(`\bstable\b`)
+
+// ComparesStable reports whether a condition of the metric uses the variable stable.
+func ComparesStable(m *model.Metric) bool {
+	return stableVariable.MatchString(m.SuccessCondition) || stableVariable.MatchString(m.FailureCondition)
 }

@@ -27,11 +27,11 @@ func checkExposureAttributes(names []string) error {
 }
 
 // allowedAttributes returns copies of the context's attributes that the application has allowed, or nil. Lists and objects are omitted.
-func (rep *Reporter) allowedAttributes(about *evaluator.Context) (values map[string]string) {
+func (rep *Reporter) allowedAttributes(evalContext *evaluator.Context) (values map[string]string) {
 	if len(rep.allowed) == 0 {
 		return nil
 	}
-	for _, a := range about.Attributes {
+	for _, a := range evalContext.Attributes {
 		if !slices.Contains(rep.allowed, a.Name) {
 			continue
 		}

@@ -25,8 +25,8 @@ type clientFlag struct {
 //
 // ClientFlags records no exposures and calls no hooks, because the browser reports the flags that it reads. It fails if no flags have
 // arrived, or if they are stale and Config.WhenStale is not ServeStale; render the page without a bootstrap value then.
-func (c *Client) ClientFlags(about *evaluator.Context) (json.RawMessage, error) {
-	about = cmp.Or(about, &c.emptyContext)
+func (c *Client) ClientFlags(evalContext *evaluator.Context) (json.RawMessage, error) {
+	evalContext = cmp.Or(evalContext, &c.emptyContext)
 	if c.closed.Load() {
 		c.warnIfStale()
 	}
@@ -40,8 +40,8 @@ func (c *Client) ClientFlags(about *evaluator.Context) (json.RawMessage, error) 
 	flags := []clientFlag{}
 	for _, flag := range s.Flags() {
 		if flag.ClientVisible() && !flag.Archived() {
-			r := s.Outcome(flag, about)
-			c.counter.Evaluated(flag, r.Variant, about)
+			r := s.Outcome(flag, evalContext)
+			c.counter.Evaluated(flag, r.Variant, evalContext)
 			flags = append(flags, newClientFlag(flag, r))
 		}
 	}

@@ -46,63 +46,63 @@ type Exposure struct {
 	Revision  uint64
 }
 
-// Bool evaluates a boolean flag for the context about, which may be nil. It returns otherwise if the evaluation fails or yields no value.
-func (c *Client) Bool(key string, otherwise bool, about *evaluator.Context) bool {
-	return get(c, key, otherwise, about, asBool).Value
+// Bool evaluates a boolean flag for evalContext, which may be nil. It returns defaultValue if the evaluation fails or yields no value.
+func (c *Client) Bool(key string, defaultValue bool, evalContext *evaluator.Context) bool {
+	return get(c, key, defaultValue, evalContext, asBool).Value
 }
 
-// String evaluates a string flag. It returns otherwise if the evaluation fails or yields no value.
-func (c *Client) String(key, otherwise string, about *evaluator.Context) string {
-	return get(c, key, otherwise, about, asString).Value
+// String evaluates a string flag. It returns defaultValue if the evaluation fails or yields no value.
+func (c *Client) String(key, defaultValue string, evalContext *evaluator.Context) string {
+	return get(c, key, defaultValue, evalContext, asString).Value
 }
 
-// Int evaluates a number flag. It returns otherwise if the evaluation fails or does not yield an integer.
-func (c *Client) Int(key string, otherwise int64, about *evaluator.Context) int64 {
-	return get(c, key, otherwise, about, asInt).Value
+// Int evaluates a number flag. It returns defaultValue if the evaluation fails or does not yield an integer.
+func (c *Client) Int(key string, defaultValue int64, evalContext *evaluator.Context) int64 {
+	return get(c, key, defaultValue, evalContext, asInt).Value
 }
 
-// Float evaluates a number flag. It returns otherwise if the evaluation fails or yields no value.
-func (c *Client) Float(key string, otherwise float64, about *evaluator.Context) float64 {
-	return get(c, key, otherwise, about, asFloat).Value
+// Float evaluates a number flag. It returns defaultValue if the evaluation fails or yields no value.
+func (c *Client) Float(key string, defaultValue float64, evalContext *evaluator.Context) float64 {
+	return get(c, key, defaultValue, evalContext, asFloat).Value
 }
 
-// Object evaluates an object flag. It returns otherwise if the evaluation fails or yields no value.
-func (c *Client) Object(key string, otherwise evaluator.Value, about *evaluator.Context) evaluator.Value {
-	return get(c, key, otherwise, about, asObject).Value
+// Object evaluates an object flag. It returns defaultValue if the evaluation fails or yields no value.
+func (c *Client) Object(key string, defaultValue evaluator.Value, evalContext *evaluator.Context) evaluator.Value {
+	return get(c, key, defaultValue, evalContext, asObject).Value
 }
 
-// ObjectAs evaluates an object flag, and decodes its value into a new T as encoding/json does. It returns otherwise if the evaluation fails
+// ObjectAs evaluates an object flag, and decodes its value into a new T as encoding/json does. It returns defaultValue if the evaluation fails
 // or yields no value. A value that does not fit T is a type mismatch.
-func ObjectAs[T any](c *Client, key string, otherwise T, about *evaluator.Context) T {
-	return get(c, key, otherwise, about, func(v evaluator.Value) (decoded T, ok bool) {
+func ObjectAs[T any](c *Client, key string, defaultValue T, evalContext *evaluator.Context) T {
+	return get(c, key, defaultValue, evalContext, func(v evaluator.Value) (decoded T, ok bool) {
 		ok = v.Kind() == evaluator.KindObject && json.Unmarshal(v.AppendJSON(nil), &decoded) == nil
 		return decoded, ok
 	}).Value
 }
 
 // BoolDetails is like Bool but returns the evaluation details.
-func (c *Client) BoolDetails(key string, otherwise bool, about *evaluator.Context) Details[bool] {
-	return withAge(c, get(c, key, otherwise, about, asBool))
+func (c *Client) BoolDetails(key string, defaultValue bool, evalContext *evaluator.Context) Details[bool] {
+	return withAge(c, get(c, key, defaultValue, evalContext, asBool))
 }
 
 // StringDetails is like String but returns the evaluation details.
-func (c *Client) StringDetails(key, otherwise string, about *evaluator.Context) Details[string] {
-	return withAge(c, get(c, key, otherwise, about, asString))
+func (c *Client) StringDetails(key, defaultValue string, evalContext *evaluator.Context) Details[string] {
+	return withAge(c, get(c, key, defaultValue, evalContext, asString))
 }
 
 // IntDetails is like Int but returns the evaluation details.
-func (c *Client) IntDetails(key string, otherwise int64, about *evaluator.Context) Details[int64] {
-	return withAge(c, get(c, key, otherwise, about, asInt))
+func (c *Client) IntDetails(key string, defaultValue int64, evalContext *evaluator.Context) Details[int64] {
+	return withAge(c, get(c, key, defaultValue, evalContext, asInt))
 }
 
 // FloatDetails is like Float but returns the evaluation details.
-func (c *Client) FloatDetails(key string, otherwise float64, about *evaluator.Context) Details[float64] {
-	return withAge(c, get(c, key, otherwise, about, asFloat))
+func (c *Client) FloatDetails(key string, defaultValue float64, evalContext *evaluator.Context) Details[float64] {
+	return withAge(c, get(c, key, defaultValue, evalContext, asFloat))
 }
 
 // ObjectDetails is like Object but returns the evaluation details.
-func (c *Client) ObjectDetails(key string, otherwise evaluator.Value, about *evaluator.Context) Details[evaluator.Value] {
-	return withAge(c, get(c, key, otherwise, about, asObject))
+func (c *Client) ObjectDetails(key string, defaultValue evaluator.Value, evalContext *evaluator.Context) Details[evaluator.Value] {
+	return withAge(c, get(c, key, defaultValue, evalContext, asObject))
 }
 
 // Error messages are constants, so that a failed evaluation does not allocate.
@@ -126,26 +126,26 @@ var (
 
 // get evaluates a flag, converts its value to T with read, counts the call and calls the hooks. read reports false for a value of another
 // type. On any error, the result holds the caller's default.
-func get[T any](c *Client, key string, otherwise T, about *evaluator.Context, read func(evaluator.Value) (T, bool)) Details[T] {
-	if about == nil {
-		about = &c.emptyContext
+func get[T any](c *Client, key string, defaultValue T, evalContext *evaluator.Context, read func(evaluator.Value) (T, bool)) Details[T] {
+	if evalContext == nil {
+		evalContext = &c.emptyContext
 	}
 	if c.closed.Load() {
 		c.warnIfStale()
 	}
 	s := c.evaluated.Snapshot()
 	flag, _, known := s.Flag(key)
-	r, evaluated := c.evaluate(s, flag, about)
-	value, variant, typed := otherwise, r.Variant, true
+	r, evaluated := c.evaluate(s, flag, evalContext)
+	value, variant, typed := defaultValue, r.Variant, true
 	if r.HasValue {
 		if value, typed = read(r.Value); !typed {
-			value, variant = otherwise, ""
+			value, variant = defaultValue, ""
 		}
 	}
 	if known {
-		c.counter.Evaluated(flag, variant, about)
+		c.counter.Evaluated(flag, variant, evalContext)
 	} else if r != resultNotReady {
-		c.counter.Unknown(key, about)
+		c.counter.Unknown(key, evalContext)
 	}
 	d := Details[T]{
 		Key: key, Value: value, Variant: variant, Reason: r.Reason, RuleID: r.RuleID,
@@ -165,14 +165,14 @@ func get[T any](c *Client, key string, otherwise T, about *evaluator.Context, re
 			c.warnings.evaluationFailed(key, d.ErrorCode, d.Detail)
 		}
 	} else if evaluated { // after an error the user got the caller's default, not a variant
-		c.events.Exposed(flag, r, about)
+		c.events.Exposed(flag, r, evalContext)
 		if c.request != nil {
-			c.assignRequest(s, flag, r, about)
+			c.assignRequest(s, flag, r, evalContext)
 		}
 	}
 	for _, hook := range c.hooks {
 		e := Exposure{
-			Key: key, Context: about, Variant: d.Variant, Reason: d.Reason, RuleID: d.RuleID,
+			Key: key, Context: evalContext, Variant: d.Variant, Reason: d.Reason, RuleID: d.RuleID,
 			Label: d.Label, ErrorCode: d.ErrorCode, Revision: d.Revision,
 		}
 		if typed {
@@ -184,7 +184,7 @@ func get[T any](c *Client, key string, otherwise T, about *evaluator.Context, re
 }
 
 // evaluate returns a shared result, and whether it comes from the flag's definition. flag is nil for an unknown key.
-func (c *Client) evaluate(s *evaluator.Snapshot, flag *evaluator.Compiled, about *evaluator.Context) (r *evaluator.Result, evaluated bool) {
+func (c *Client) evaluate(s *evaluator.Snapshot, flag *evaluator.Compiled, evalContext *evaluator.Context) (r *evaluator.Result, evaluated bool) {
 	switch {
 	case s.Epoch() == "":
 		return resultNotReady, false
@@ -196,7 +196,7 @@ func (c *Client) evaluate(s *evaluator.Snapshot, flag *evaluator.Compiled, about
 	case flag == nil || flag.Archived():
 		return resultNotFound, false
 	}
-	return s.Outcome(flag, about), true
+	return s.Outcome(flag, evalContext), true
 }
 
 func (c *Client) isUnreadable(key string) bool {

@@ -39,14 +39,14 @@ func FailRequest(ctx context.Context) {
 }
 
 // assignRequest attributes an evaluation, and those of its prerequisites, to c.request.
-func (c *Client) assignRequest(s *evaluator.Snapshot, flag *evaluator.Compiled, r *evaluator.Result, about *evaluator.Context) {
+func (c *Client) assignRequest(s *evaluator.Snapshot, flag *evaluator.Compiled, r *evaluator.Result, evalContext *evaluator.Context) {
 	request, counts := c.request, c.reports.Requests()
 	if counts == nil || !counts.Needed(c.evaluated) {
 		return
 	}
-	request.Evaluated(counts, flag, r, about)
-	s.VisitPrerequisites(flag, about, func(prerequisite *evaluator.Compiled, r *evaluator.Result) {
-		request.Evaluated(counts, prerequisite, r, about)
+	request.Evaluated(counts, flag, r, evalContext)
+	s.VisitPrerequisites(flag, evalContext, func(prerequisite *evaluator.Compiled, r *evaluator.Result) {
+		request.Evaluated(counts, prerequisite, r, evalContext)
 	})
 }
 

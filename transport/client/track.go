@@ -22,14 +22,14 @@ import (
 
 // Track records an outcome for experiments. event is the name that metrics refer to, such as "purchase", and value is its amount, if the
 // metric uses one. Track does not block; events are batched and sent within a second. The getters record exposures automatically.
-func (c *Client) Track(event string, about *evaluator.Context, value float64) {
+func (c *Client) Track(event string, evalContext *evaluator.Context, value float64) {
 	switch {
 	case c.closed.Load():
 		c.warnings.eventDropped(event, errClosed.Error())
-	case about == nil:
+	case evalContext == nil:
 		c.warnings.eventDropped(event, "the user's context is required")
 	default:
-		c.events.Track(event, about, value)
+		c.events.Track(event, evalContext, value)
 	}
 }
 
@@ -96,22 +96,22 @@ func newReporter(live *evaluator.Live, servers func() []*Services, logger *slog.
 }
 
 // Exposed queues an exposure for the flag, and for each prerequisite that its evaluation reached, if an experiment decided the variant.
-func (rep *Reporter) Exposed(flag *evaluator.Compiled, r *evaluator.Result, about *evaluator.Context) {
+func (rep *Reporter) Exposed(flag *evaluator.Compiled, r *evaluator.Result, evalContext *evaluator.Context) {
 	if rep == nil || r.ErrorCode != "" {
 		return
 	}
-	rep.queueExposure(flag, r, about)
-	rep.live.Snapshot().VisitPrerequisites(flag, about, func(prerequisite *evaluator.Compiled, r *evaluator.Result) {
-		rep.queueExposure(prerequisite, r, about)
+	rep.queueExposure(flag, r, evalContext)
+	rep.live.Snapshot().VisitPrerequisites(flag, evalContext, func(prerequisite *evaluator.Compiled, r *evaluator.Result) {
+		rep.queueExposure(prerequisite, r, evalContext)
 	})
 }
 
-func (rep *Reporter) queueExposure(flag *evaluator.Compiled, r *evaluator.Result, about *evaluator.Context) {
+func (rep *Reporter) queueExposure(flag *evaluator.Compiled, r *evaluator.Result, evalContext *evaluator.Context) {
 	if r.Variant == "" || !strings.HasPrefix(r.Label, experimentLabelPrefix) {
 		return
 	}
 	for _, name := range flag.SplitsBy(r.Label) {
-		key, ok := about.Key(name)
+		key, ok := evalContext.Key(name)
 		sum := exposureHash(r.Label, r.Variant, key)
 		if !ok || rep.recentlyQueued(sum) {
 			continue
@@ -122,7 +122,7 @@ func (rep *Reporter) queueExposure(flag *evaluator.Compiled, r *evaluator.Result
 			Label:      r.Label,
 			Units:      map[string]string{name: sendable(key)},
 			At:         timestamppb.Now(),
-			Attributes: rep.allowedAttributes(about),
+			Attributes: rep.allowedAttributes(evalContext),
 		}
 		if rep.enqueue(e, nil) { // a dropped exposure is reported by the user's next evaluation
 			rep.markQueued(sum)
@@ -167,13 +167,13 @@ func (rep *Reporter) rotateSeen() {
 }
 
 // Track queues an outcome event. See Client.Track.
-func (rep *Reporter) Track(event string, about *evaluator.Context, value float64) {
-	if rep == nil || about == nil {
+func (rep *Reporter) Track(event string, evalContext *evaluator.Context, value float64) {
+	if rep == nil || evalContext == nil {
 		return
 	}
 	units := map[string]string{}
 	for _, name := range rep.unitNames() {
-		if key, ok := about.Key(name); ok {
+		if key, ok := evalContext.Key(name); ok {
 			units[name] = sendable(key)
 		}
 	}

@@ -64,14 +64,23 @@ func (c *cluster) openSubscribers() (subscribers []*client.Client, err error) {
 	var http2 http.Protocols // as with TLS, an SDK then needs only one connection
 	http2.SetUnencryptedHTTP2(true)
 	for i := range quorumSubscribers {
+		time.Sleep(3 * time.Millisecond) // applications do not all start together
 		subscriber, err := client.Open(context.Background(), client.Config{
-			Addr: c.servers[0].HTTP, Token: token, Instance: fmt.Sprint(i), Logger: slog.New(slog.DiscardHandler),
+			Addr: c.servers[0].HTTP, Token: token, StartEmpty: true,
+			Instance: fmt.Sprint(i), Logger: slog.New(slog.DiscardHandler),
 			HTTPClient: &http.Client{Transport: &http.Transport{Protocols: &http2}},
 		})
 		if err != nil {
 			return subscribers, err
 		}
 		subscribers = append(subscribers, subscriber)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	for _, subscriber := range subscribers {
+		if err := subscriber.Ready(ctx); err != nil {
+			return subscribers, err
+		}
 	}
 	return subscribers, nil
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/hoistflags/hoist/internal/replay/stringop"
 )
 
 // LintExpiry returns a warning if a temporary flag has expired at now. It is separate from Lint because it is the only warning that depends
@@ -221,26 +223,26 @@ var javaScriptPattern = regexp.MustCompile(`^/(.+/[dgimsuy]+|\^.*/|.*\$/)$`)
 // lintValue returns why a value is unlikely to match or is probably a timestamp in the wrong unit, or "" if it looks correct.
 func (c *Clause) lintValue(v Value) string {
 	quoted := func() string { return string(String(v.text).AppendJSON(nil)) }
-	switch c.Operator {
-	case OpIn, OpStartsWith, OpEndsWith, OpContains:
+	switch {
+	case stringop.Has(c.Operator, stringop.Literal):
 		if v.kind != KindString {
 			return ""
 		}
-		if why := describeInvisible(v.text, c.Operator == OpIn || c.Operator == OpStartsWith, c.Operator == OpIn ||
-			c.Operator == OpEndsWith); why != "" {
+		atStart, atEnd := stringop.Has(c.Operator, stringop.AtStart), stringop.Has(c.Operator, stringop.AtEnd)
+		if why := describeInvisible(v.text, atStart, atEnd); why != "" {
 			return quoted() + " " + why + ", so it hardly ever matches"
 		}
 		if len(v.text) > 2 && (v.text[0] == '*' || v.text[len(v.text)-1] == '*') {
 			return quoted() + ": * is not a wildcard here; use starts-with, ends-with or matches"
 		}
-	case OpMatches:
+	case stringop.Has(c.Operator, stringop.Pattern):
 		if javaScriptPattern.MatchString(v.text) {
 			return quoted() + " looks like a JavaScript regular expression; remove the slashes, and use ignoreCase: true for the flag i"
 		}
 		if strings.HasSuffix(v.text, "\n") {
 			return quoted() + " ends with a line break, so it hardly ever matches"
 		}
-	case OpBefore, OpAfter:
+	case findOperator(c.Operator).values == timeValues:
 		if size := math.Abs(v.num); v.kind == KindNumber && (size >= minSeconds && size < maxSeconds || size >= minMicros) {
 			unit, meant := "seconds", v.num*1000
 			if size >= minMicros {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/internal/replay/stringop"
 )
 
 func TestOperators_RowsAreComplete(t *testing.T) {
@@ -55,16 +57,28 @@ func TestOperators_AreKnownOutsideGo(t *testing.T) {
 				"%s: %s (%s)", name, location.step, location.files)
 		}
 	}
+}
 
-	var numeric []string
-	for _, o := range operators {
-		if o.values == numberValues {
-			numeric = append(numeric, `"`+o.name+`"`)
+func TestOperators_AreListedByKind(t *testing.T) {
+	names := func(has func(operator) bool) (names []string) {
+		for _, o := range operators {
+			if has(o) {
+				names = append(names, o.name)
+			}
 		}
+		return names
 	}
-	want := "new Set([" + strings.Join(numeric, ", ") + "])"
-	assert.True(t, strings.Contains(readFiles(t, "../web/app/src/context.ts"), want),
-		"web/app/src/context.ts must list the numeric operators: %s", want)
+	comparesStrings := func(o operator) bool { return o.accepts(optIgnoreCase) }
+	assert.Equal(t, names(comparesStrings), stringop.With(stringop.Literal|stringop.Pattern), "add a row in internal/replay/stringop")
+
+	for file, has := range map[string]func(operator) bool{
+		"context.ts":                func(o operator) bool { return o.values == numberValues },
+		"clause-types.ts":           func(o operator) bool { return o.values == stringValues || o.values == patternValues },
+		"screens/clause-editor.tsx": comparesStrings,
+	} {
+		want := `new Set(["` + strings.Join(names(has), `", "`) + `"])`
+		assert.True(t, strings.Contains(readFiles(t, "../web/app/src/"+file), want), "web/app/src/%s must have the list %s", file, want)
+	}
 }
 
 func readFiles(t *testing.T, pattern string) string {

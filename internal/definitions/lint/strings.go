@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/replay/stringop"
 )
 
 const quotationMarks = "\"'`“”„‘’‚«»"
@@ -21,9 +22,9 @@ const (
 
 var (
 	wholeValueOperators = []string{evaluator.OpIn}
-	anchoredOperators   = []string{evaluator.OpIn, evaluator.OpStartsWith, evaluator.OpEndsWith}
-	literalOperators    = []string{evaluator.OpIn, evaluator.OpStartsWith, evaluator.OpEndsWith, evaluator.OpContains}
-	patternOperators    = []string{evaluator.OpMatches}
+	anchoredOperators   = stringop.With(stringop.AtStart | stringop.AtEnd)
+	literalOperators    = stringop.With(stringop.Literal)
+	patternOperators    = stringop.With(stringop.Pattern)
 
 	percentagePattern = anyOf(`[\d.]+\s?%`)
 )

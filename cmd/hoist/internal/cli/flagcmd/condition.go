@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/internal/definitions/lint"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/internal/replay/stringop"
 )
 
 const conditionExample = "--if 'plan in pro,team' --if 'app_version semver-gte 3.2.0' --if 'segment beta-testers'"
@@ -67,7 +68,7 @@ var (
 	}
 	thresholdOperators = []string{evaluator.OpLess, evaluator.OpLessEqual, evaluator.OpGreater, evaluator.OpGreaterEqual}
 
-	stringOperators = []string{evaluator.OpIn, evaluator.OpStartsWith, evaluator.OpEndsWith, evaluator.OpContains, evaluator.OpMatches}
+	stringOperators = stringop.With(stringop.Literal | stringop.Pattern)
 	numberOperators = []string{
 		evaluator.OpLess, evaluator.OpLessEqual, evaluator.OpGreater, evaluator.OpGreaterEqual, evaluator.OpModulo,
 		evaluator.OpBefore, evaluator.OpAfter,

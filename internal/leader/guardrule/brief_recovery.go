@@ -53,6 +53,9 @@ func sampleBackwards(query PastQuery, scrape time.Duration, from, to time.Time) 
 
 // isBeyondScatter reports whether a healthy sample differs from the longer of two steady incidents by more than chance explains. Each list
 // of samples is newest first, and may reach back to before its incident. A metric that crosses its limit more often is noisy.
+//
+// For example, with a limit of 5 %, a sample of 1 % between samples of about 20 % is a recovery. A sample of 4.9 % between samples of 5.1
+// to 6 % is scatter.
 func isBeyondScatter(spec *model.Metric, low *model.Measurement, before, after []model.Measurement) bool {
 	fails := func(x model.Measurement) bool { return x.Verdict == model.VerdictFailed }
 	var longest []model.Measurement

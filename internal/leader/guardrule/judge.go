@@ -33,6 +33,11 @@ type Decision struct {
 }
 
 // Judge returns the next step of a running guard. now is in unix ms.
+//
+// For example, a write has a guard of ten minutes, and its error rate, which was healthy, fails after two. checkMetrics finds a row of the
+// table that reverts, so the guard need not run to its end. If another release is the likelier cause, stageOf makes the guard wait for
+// that release's revert, and then gives the metric time to recover. If it still fails, withRevert plans the revert of this write, and
+// attributeFailure keeps the write from being remembered as the cause.
 func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 	if v := verdictOnWithdrawnWrite(env, g); v != nil {
 		return Decision{Verdict: v}
@@ -40,26 +45,10 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 	if end := earliestEnd(g); end > g.Until && g.Failed == 0 {
 		return Decision{ExtendTo: end}
 	}
-	v := &verdict.Guard{Started: g.Started, Revision: env.Revision()}
-	var row Row
-	var postponed []verdict.Postponement
-	for i := range g.Metrics {
-		m := &g.Metrics[i]
-		own := Decide(factsOf(env, g, m))
-		if m.State.DryRun || own == NoFailure || awaitsRecovery(*m) {
-			continue
-		}
-		if own.Reverts() {
-			if p, ok := postponementOf(env, g, i, now); ok {
-				postponed = append(postponed, p)
-				continue
-			}
-		}
-		if v.Failing = append(v.Failing, i); row == NoFailure || own.Reverts() && !row.Reverts() {
-			row, v.Reason, v.Blamed = own, reasonOf(own, g, m), own.Reverts() && hasEvidence(g, m)
-		}
-	}
-	if !row.Reverts() && (len(postponed) > 0 || !g.Decided(now)) {
+
+	v, row, postponed := checkMetrics(env, g, now)
+	needsMoreTime := len(postponed) > 0 || !g.Decided(now)
+	if needsMoreTime && !row.Reverts() {
 		return Decision{Postponed: postponed}
 	}
 	result, running := env.GuardResult(g.ID)
@@ -70,15 +59,11 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 	if !result.Undone && (stage.waits || stage.recheck != nil) {
 		return Decision{Recheck: stage.recheck}
 	}
-	if v.Failed, v.Concurrent = row.Reverts(), describeConcurrent(env, g, row != NoFailure); v.Failed && stage != (revertStage{}) {
-		v.SecondStage, v.Blamed, v.Reason = true, false, v.Reason+"; "+stage.reason
-		if v.Cleared = clearedGuards(env, g); len(v.Cleared) > 0 {
-			v.Reason += ", so the writes that were reverted first are no longer remembered as having failed"
-		}
-	}
-	if cause := findLiveUnguardedCause(env, g, now); v.Failed && cause.name != "" {
-		v.SecondStage, v.Blamed, v.StopCommand = true, false, cause.stopCommand
-		v.Reason += "; the likelier cause is " + cause.name + ", which hoist does not revert"
+
+	v.Concurrent = describeConcurrent(env, g, row != NoFailure)
+	if row.Reverts() {
+		v.Failed = true
+		attributeFailure(v, env, g, stage, now)
 	}
 	switch {
 	case result.Undone:
@@ -88,13 +73,64 @@ func Judge(env *fsm.Environment, g *model.Guard, now int64) Decision {
 	case row != NoFailure:
 		v.Status = model.GuardInconclusive
 	default:
-		v.Status, v.Reason = result.Status, cmp.Or(otherFailureReason(result), result.Reason)
-		v.Failing = unrefutedFailures(result)
-		if reason, failing := doubtShortGuard(result); reason != "" {
-			v.Status, v.Reason, v.Failing = model.GuardInconclusive, reason, failing
-		}
+		concludeWithoutFailure(v, result)
 	}
 	return Decision{Verdict: v}
+}
+
+// checkMetrics looks up each metric in the table, and begins a verdict with the failing ones. The decisive row is the first that reverts,
+// or else the first that fails. A metric that gets time to recover is postponed, and does not count as failing.
+func checkMetrics(env *fsm.Environment, g *model.Guard, now int64) (v *verdict.Guard, decisive Row, postponed []verdict.Postponement) {
+	v = &verdict.Guard{Started: g.Started, Revision: env.Revision()}
+	for i := range g.Metrics {
+		m := &g.Metrics[i]
+		row := Decide(factsOf(env, g, m))
+		if m.State.DryRun || row == NoFailure || awaitsRecovery(*m) {
+			continue
+		}
+		if row.Reverts() {
+			if p, ok := postponementOf(env, g, i, now); ok {
+				postponed = append(postponed, p)
+				continue
+			}
+		}
+		v.Failing = append(v.Failing, i)
+		if decisive == NoFailure || row.Reverts() && !decisive.Reverts() {
+			decisive = row
+			v.Reason = reasonOf(row, g, m)
+			v.Blamed = row.Reverts() && hasEvidence(g, m)
+		}
+	}
+	return v, decisive, postponed
+}
+
+// attributeFailure removes the blame from a failed write if another release was the likelier cause, and adds that to the reason.
+func attributeFailure(v *verdict.Guard, env *fsm.Environment, g *model.Guard, stage revertStage, now int64) {
+	if stage != (revertStage{}) {
+		v.SecondStage, v.Blamed = true, false
+		v.Reason += "; " + stage.reason
+		v.Cleared = clearedGuards(env, g)
+		if len(v.Cleared) > 0 {
+			v.Reason += ", so the writes that were reverted first are no longer remembered as having failed"
+		}
+	}
+	if cause := findLiveUnguardedCause(env, g, now); cause.name != "" {
+		v.SecondStage, v.Blamed = true, false
+		v.StopCommand = cause.stopCommand
+		v.Reason += "; the likelier cause is " + cause.name + ", which hoist does not revert"
+	}
+}
+
+// concludeWithoutFailure completes the verdict on a guard in which no metric has a failing row. It adopts the state machine's result,
+// unless the guard was too short to show the write.
+func concludeWithoutFailure(v *verdict.Guard, result *model.Guard) {
+	if reason, failing := doubtShortGuard(result); reason != "" {
+		v.Status, v.Reason, v.Failing = model.GuardInconclusive, reason, failing
+		return
+	}
+	v.Status = result.Status
+	v.Reason = cmp.Or(otherFailureReason(result), result.Reason)
+	v.Failing = unrefutedFailures(result)
 }
 
 // unrefutedFailures returns the indexes of the metrics whose whole window fails at the end of a guard, while the time since the write has

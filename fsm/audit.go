@@ -30,7 +30,7 @@ type auditTail struct {
 func (a *auditTail) append(row model.Audit) { a.write(&row, nil) }
 
 // write assigns the event its sequence number and chained hash, and stores it. record is the definition that the event wrote. It is passed
-// to archivers through news, and is not kept in rows.
+// to archivers through newEvents, and is not kept in rows.
 func (a *auditTail) write(row *model.Audit, record []byte) {
 	a.seq++
 	row.Seq = a.seq

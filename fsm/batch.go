@@ -31,6 +31,7 @@ type Batch struct {
 
 var batchDescriptor = commandDescriptor{
 	number:      15,
+	startsGuard: true,
 	decode:      decodeBatch,
 	permissions: verbPermissions{verbBatch: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
 }

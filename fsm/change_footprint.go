@@ -189,7 +189,7 @@ func (s *State) nodesOfChange(e *Environment, c *Change) (writes, uses []string)
 	}
 	var indirect []Command // those whose items must be looked up, which every write would otherwise do for every request
 	for _, command := range c.Commands() {
-		if isMergeable(command) {
+		if command.descriptor().isMergeable {
 			writes = append(writes, nodeOf(command))
 		} else {
 			indirect = append(indirect, command)

@@ -6,11 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -42,7 +40,7 @@ func (d *draft) precedes(c *Change, t relatedEdit) bool {
 // overlooksEdit reports whether storing a whole flag would undo a part of the edit from before to after as a side effect. A flag that
 // has no change of its own, because each field is as in before or in after, undoes that part on purpose.
 func overlooksEdit(flag, before, after *evaluator.Flag) bool {
-	own, previous, now := flagFields(flag), flagFields(before), flagFields(after)
+	own, previous, now := flagrule.Fields(flag), flagrule.Fields(before), flagrule.Fields(after)
 	var hasOwnChange, undoes bool
 	for _, fields := range []map[string]string{own, previous, now} {
 		for name := range fields {
@@ -51,20 +49,6 @@ func overlooksEdit(flag, before, after *evaluator.Flag) bool {
 		}
 	}
 	return hasOwnChange && undoes
-}
-
-// flagFields returns the JSON of each field and of each rule of a flag, without bucket ranges.
-func flagFields(f *evaluator.Flag) map[string]string {
-	rest, fields := *withoutRanges(f), map[string]string{}
-	for _, rule := range rest.Rules {
-		fields[model.TargetRule+rule.ID] = string((&evaluator.Flag{Rules: []evaluator.Rule{rule}}).Canonical())
-	}
-	rest.Rules = nil
-	object := &map[string]jsontext.Value{}
-	for name, value := range *mustDecode(object, json.Unmarshal(rest.Canonical(), object)) {
-		fields[name] = string(value)
-	}
-	return fields
 }
 
 // maxEarlierChanges limits the requests that checkEarlierChanges tries.

@@ -156,13 +156,4 @@ func (c *Change) keepsStrictConflicts() bool {
 // mergesFreely reports whether only a merge can find the conflicts of the request.
 func (c *Change) mergesFreely() bool { return c.merges() && !c.keepsStrictConflicts() }
 
-// isMergeable reports whether every command of this type is merged with the later versions of its item.
-func isMergeable(c Command) bool {
-	switch c.(type) {
-	case PutFlag, SetEnabled, SetArchived, DeleteFlag, Kill, Unkill, PutSegment, EditMembers, DeleteSegment:
-		return true
-	}
-	return false
-}
-
 func isPut(c Command) bool { return c.Verb() == verbPutFlag || c.Verb() == verbPutSegment }

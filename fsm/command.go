@@ -27,6 +27,8 @@ type commandDescriptor struct {
 	number           uint64                             // type number in the log; a released number never changes its meaning
 	permissions      verbPermissions                    // required permission for each verb that the command can have
 	editsEnvironment bool                               // changes definitions or increases exposure, so a protected environment rejects it
+	startsGuard      bool                               // can be guarded, and the guard starts in its own entry
+	isMergeable      bool                               // in a change request, it is merged with the later versions of its item
 	system           bool                               // cluster housekeeping, with no request row and no audit event
 	decode           func(body []byte) (Command, error) // decodes the body in the log
 }
@@ -41,6 +43,12 @@ type (
 		Command
 		scopedTo(s model.Scope) batchable      // returns the command with the given scope
 		diff(env *Environment, d *CommandDiff) // completes the description that DiffCommand began
+	}
+	// flagSwitch is a command that sets one boolean field of a flag. Change requests merge and combine all such commands alike.
+	flagSwitch interface {
+		Command
+		switchPath() string                     // returns the field's path in package merge
+		setIn(f *evaluator.Flag) (changed bool) // sets the field
 	}
 	// environmentSpanner is a command that acts on several environments or on none. The draft opens no environment for it.
 	environmentSpanner interface{ spansEnvironments() bool }

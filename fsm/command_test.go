@@ -29,12 +29,7 @@ func TestCommands_HaveUniqueDescriptors(t *testing.T) {
 	rows := map[uint64]string{}
 	verbs := map[string]string{}
 	for _, r := range commandDescriptors() {
-		c, err := r.decode([]byte("{}"))
-		if err != nil { // the zero command lacks its definition
-			c = map[uint64]Command{6: PutFlag{}, 12: PutSegment{}}[r.number]
-		}
-		require.NotNil(t, c, "number %d", r.number)
-		name := strings.TrimPrefix(fmt.Sprintf("%T", c), "fsm.")
+		c, name := zeroCommand(t, r)
 		require.Empty(t, rows[r.number], "%s has the number %d of another command", name, r.number)
 		require.Same(t, r, c.descriptor(), "%s is decoded from the number of another command", name)
 		require.NotEmpty(t, r.permissions, "%s has no right", name)
@@ -48,6 +43,39 @@ func TestCommands_HaveUniqueDescriptors(t *testing.T) {
 		rows[r.number] = name
 	}
 	require.ElementsMatch(t, declaredCommands(t), slices.Collect(maps.Values(rows)), "a line in commandDescriptors for each")
+}
+
+func zeroCommand(t *testing.T, r *commandDescriptor) (c Command, name string) {
+	c, err := r.decode([]byte("{}"))
+	if err != nil { // the zero command lacks its definition
+		c = map[uint64]Command{6: PutFlag{}, 12: PutSegment{}}[r.number]
+	}
+	require.NotNil(t, c, "number %d", r.number)
+	return c, strings.TrimPrefix(fmt.Sprintf("%T", c), "fsm.")
+}
+
+// Reports what a new command for change requests lacks.
+func TestCommands_DeclareHowRequestsTreatThem(t *testing.T) {
+	editsNoDefinition := []string{"Kill", "Unkill", "StartRollout", "TransitionRollout", "TransitionExperiment", "PutRoute", "DeleteRoute",
+		"PutSchedule", "DropSchedule", "SwitchSchedule", "PutTemplate", "DeleteTemplate"}
+	undoesWrites := []string{"Restore", "Revert"}
+	mentions := func(file, name string) bool {
+		source, err := os.ReadFile(file)
+		require.NoError(t, err)
+		return bytes.Contains(source, []byte(name))
+	}
+	for _, r := range commandDescriptors() {
+		c, name := zeroCommand(t, r)
+		if _, ok := c.(batchable); !ok || slices.Contains(editsNoDefinition, name) || slices.Contains(undoesWrites, name) {
+			continue
+		}
+		assert.True(t, r.startsGuard && r.isMergeable, "%s: set startsGuard and isMergeable, or list it in this test", name)
+		assert.True(t, mentions("../transport/internal/operations/change_net.go", name), "%s: add it to netCommands and followedBy", name)
+		if _, isSwitch := c.(flagSwitch); !isSwitch && !strings.HasPrefix(name, "Delete") {
+			assert.True(t, mentions("leader_change_merge.go", name) && mentions("leader_change_extend.go", name),
+				"%s: implement flagSwitch, or add it to mergeFlagCommand or mergeSegmentCommand, pathsSetBy and supersedes", name)
+		}
+	}
 }
 
 // Every later release replays the sample log, so a command that is missing there could change its meaning unnoticed.

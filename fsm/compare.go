@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 )
 
 // Comparison lists the differences between the definitions of two environments. It ignores the bucket ranges of splits, which are specific
@@ -190,7 +191,7 @@ func equivalentItems(kind model.ObjectKind, a, b *item) bool {
 	if !bytes.Equal(cutRanges(a.Record), cutRanges(b.Record)) {
 		return false
 	}
-	return bytes.Equal(withoutRanges(a.Flag()).Canonical(), withoutRanges(b.Flag()).Canonical())
+	return bytes.Equal(flagrule.WithoutRanges(a.Flag()).Canonical(), flagrule.WithoutRanges(b.Flag()).Canonical())
 }
 
 // equivalentServes reports whether two flag records have the same rules and default, which are the last fields. If a marker also occurs in
@@ -224,29 +225,6 @@ const rangesField = `"ranges":[`
 
 func hasRanges(record []byte) bool { return bytes.Contains(record, []byte(rangesField)) }
 
-// withoutRanges returns a copy of the flag whose splits have no bucket ranges, like a hand-written definition.
-func withoutRanges(f *evaluator.Flag) *evaluator.Flag {
-	open := func(s *evaluator.Split) *evaluator.Split {
-		if s == nil {
-			return nil
-		}
-		opened := *s
-		opened.Ranges = nil
-		return &opened
-	}
-	out := *f
-	out.Rules = slices.Clone(f.Rules)
-	for i := range out.Rules {
-		out.Rules[i].Then.Split = open(out.Rules[i].Then.Split)
-	}
-	if f.Default != nil {
-		serve := *f.Default
-		serve.Split = open(serve.Split)
-		out.Default = &serve
-	}
-	return &out
-}
-
 // Meaning returns a record as a comparison displays it, without the derived bucket ranges.
 func (d ItemDiff) Meaning(record []byte) []byte {
 	if record == nil || d.Kind == ItemSegment {
@@ -255,7 +233,7 @@ func (d ItemDiff) Meaning(record []byte) []byte {
 	if !hasRanges(record) {
 		return record
 	}
-	return withoutRanges(mustDecode(evaluator.FlagOf(record))).Canonical()
+	return flagrule.WithoutRanges(mustDecode(evaluator.FlagOf(record))).Canonical()
 }
 
 // kindAndValueType returns the kind and the value type of a flag record. In canonical JSON they follow the key.

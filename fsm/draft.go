@@ -290,10 +290,10 @@ type itemEdit struct {
 	verb            string             // audit verb of the last definition change
 	overrideVerb    string             // audit verb of the last override change
 	reason          string             // reason given for that override change
-	flag            *evaluator.Flag    // now, decoded lazily
-	segment         *evaluator.Segment // now, decoded lazily
+	flag            *evaluator.Flag    // after, decoded lazily
+	segment         *evaluator.Segment // after, decoded lazily
 	exactlyDecoded  bool               // flag is exactly what the record decodes to, not merely equivalent
-	precomputed     precomputedItem    // precomputed results for now
+	precomputed     precomputedItem    // precomputed results for after
 	precomputeCache *precomputeCache   // see State.Precompute; nil for a flag
 	restoration     *restoration       // set by an undo; see isRestored
 	keptWrites      []string           // see PutFlag.Kept

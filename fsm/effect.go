@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/canonical"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 )
 
 // WriteEffect answers what a write changes, and for which flags. It compares the environment before and after the write, so it does not
@@ -179,16 +180,16 @@ func (w *WriteEffect) owners(kind model.ObjectKind, key string) []string {
 // Changes reports whether the write changed anything about a flag or segment that an evaluation reads, now or later. It ignores what the
 // item depends on. It is true if the history no longer tells.
 func (w *WriteEffect) Changes(kind model.ObjectKind, key string) bool {
-	return w.changesBy(sameResults, kind, key)
+	return w.changesBy(flagrule.SameResults, kind, key)
 }
 
-// changesAssignedResults is Changes by sameAssignedResults. It decides whether the dependents of an item are affected.
+// changesAssignedResults is Changes by flagrule.SameAssignedResults. It decides whether the dependents of an item are affected.
 func (w *WriteEffect) changesAssignedResults(kind model.ObjectKind, key string) bool {
-	return w.changesBy(sameAssignedResults, kind, key)
+	return w.changesBy(flagrule.SameAssignedResults, kind, key)
 }
 
 // changesBy implements Changes. Apply uses it, so changing its result needs a gate.
-func (w *WriteEffect) changesBy(same flagComparison, kind model.ObjectKind, key string) bool {
+func (w *WriteEffect) changesBy(same flagrule.Comparison, kind model.ObjectKind, key string) bool {
 	before, knownBefore := w.Before.version(kind, key)
 	after, knownAfter := w.After.version(kind, key)
 	if before == nil || after == nil { // an unknown version is nil too

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -39,8 +40,8 @@ func (e *Environment) AllowsInEmergency(c Command) bool {
 }
 
 // emergencyRule returns the rule for emergency changes. Guards and requests keep the stricter rule.
-func emergencyRule(stateVersion int) exposureRule {
-	return exposureRule{version: stateVersion, allowsNarrowing: stateVersion >= stateversion.EmergencyNarrowing}
+func emergencyRule(stateVersion int) flagrule.ExposureRule {
+	return flagrule.ExposureRule{Version: stateVersion, AllowsNarrowing: stateVersion >= stateversion.EmergencyNarrowing}
 }
 
 // reducesExposureInEmergency is reducesExposure under emergencyRule.
@@ -48,7 +49,7 @@ func (ie *itemEdit) reducesExposureInEmergency(stateVersion int) bool {
 	if stateVersion < stateversion.EmergencyNarrowing {
 		return ie.reducesExposure(stateVersion)
 	}
-	return ie.editsExistingFlag() && emergencyRule(stateVersion).onlyMovesUsersOff(ie.before.Flag(), ie.flagDefinition(), ie.overrides)
+	return ie.editsExistingFlag() && emergencyRule(stateVersion).OnlyMovesUsersOff(ie.before.Flag(), ie.flagDefinition(), ie.overrides)
 }
 
 // movesUsersToLargestVariant reports whether an edit only reduces exposure, except that splits without the off variant move users to
@@ -65,42 +66,14 @@ func (ie *itemEdit) movesUsersToLargestVariant(stateVersion int) bool {
 	for i, rule := range moved.Rules {
 		serve := model.ServeAt(after, model.TargetRule+rule.ID)
 		if serve != nil && !rule.Disabled &&
-			onlyGrowsLargestVariant(rule.Then.Split, *serve, moved.Off, servesOnlyFrom(&moved, i+1, serve.Variant)) {
+			flagrule.OnlyGrowsLargestVariant(rule.Then.Split, *serve, moved.Off, flagrule.ServesOnlyFrom(&moved, i+1, serve.Variant)) {
 			moved.Rules[i].Then = *serve
 		}
 	}
-	if moved.Default != nil && after.Default != nil && onlyGrowsLargestVariant(moved.Default.Split, *after.Default, moved.Off, true) {
+	if moved.Default != nil && after.Default != nil && flagrule.OnlyGrowsLargestVariant(moved.Default.Split, *after.Default, moved.Off, true) {
 		moved.Default = after.Default
 	}
-	return onlyMovesUsersOff(stateVersion, &moved, after, ie.overrides)
-}
-
-// onlyGrowsLargestVariant reports whether before is a split without the off variant, and each of its users keeps the variant or gets the
-// largest one, which is the first if several are equal. The same users must continue with the next rule, except that
-// mayGainKeyless lets a single variant also cover the users who lack the bucketing attribute.
-func onlyGrowsLargestVariant(before *evaluator.Split, after evaluator.Serve, off string, mayGainKeyless bool) bool {
-	if before == nil {
-		return false
-	}
-	var largest evaluator.Weight
-	for _, w := range before.Weights {
-		if w.Variant != "" && w.Variant == off {
-			return false
-		}
-		if w.Variant != "" && w.Weight > largest.Weight {
-			largest = w
-		}
-	}
-	mayMove := func(from, to string) bool {
-		return from == to || from != "" && from != off && to != "" && to == largest.Variant
-	}
-	current := after.Split
-	if current == nil {
-		return (mayMove(before.Missing, after.Variant) || before.Missing == "" && mayGainKeyless) &&
-			!slices.ContainsFunc(before.Ranges, func(r evaluator.Range) bool { return r.From < r.To && !mayMove(r.Variant, after.Variant) })
-	}
-	return before.By == current.By && before.Salt == current.Salt && before.Hash == current.Hash &&
-		mayMove(before.Missing, current.Missing) && onlyReassigns(before, current, mayMove)
+	return flagrule.OnlyMovesUsersOff(stateVersion, &moved, after, ie.overrides)
 }
 
 // undoesConfigValue reports whether an undo gives a config its previous value. A config cannot be killed, so this is its emergency remedy.
@@ -126,11 +99,11 @@ func (ie *itemEdit) previousConfigValue() *itemVersion {
 	history, current := ie.before.versions, *ie.before.Flag()
 	for n := len(history) - 1; n > 0 && history[n-1].Record != nil; n-- {
 		earlier := mustDecode(evaluator.FlagOf(history[n-1].Record))
-		if sameResults(&current, earlier) {
+		if flagrule.SameResults(&current, earlier) {
 			continue
 		}
 		current.Value = earlier.Value
-		if history[n].Verb == verbRestoreFlag || history[n].firstRevision() != history[n].Revision || !sameResults(&current, earlier) ||
+		if history[n].Verb == verbRestoreFlag || history[n].firstRevision() != history[n].Revision || !flagrule.SameResults(&current, earlier) ||
 			current.Owner != earlier.Owner {
 			return nil
 		}

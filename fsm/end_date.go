@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/canonical"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -213,35 +214,15 @@ func (v *itemVersion) datedRecord() []byte {
 
 func (it *item) endDates() enddate.Dates { return enddate.InRecord(it.datedRecord()) }
 
-// datesOnlyMoveUsersOff reports whether each date that differs between two flags is set or moved earlier, for a target that has a feature
-// and then gets the off variant. The dates of removed targets do not matter.
-func (er exposureRule) datesOnlyMoveUsersOff(before, after *evaluator.Flag, overrides []model.Override) bool {
-	was, is, it := enddate.Dates(before.Until), enddate.Dates(after.Until), enddate.Of(after)
-	changed := changedEndDates(before, after)
-	for key, variant := range it.Listings(changed) {
-		isLater := is.At(key) == 0 || was.At(key) != 0 && is.At(key) > was.At(key)
-		if isLater || hasOffValue(after, variant) {
-			return false
-		}
-	}
-	return len(changed) == 0 || er.onlyMovesUsersOff(after, it.WithoutKeys(changed).Flag, overrides)
-}
-
-// changedEndDates returns the targets of after whose dates are set, changed or removed.
-func changedEndDates(before, after *evaluator.Flag) enddate.Dates {
-	was, is := enddate.Dates(before.Until), enddate.Dates(after.Until)
-	return enddate.Of(after).Listed(was.With(is).Filter(func(key string) bool { return was.At(key) != is.At(key) }))
-}
-
 // withEndDateRemedy adds to the error for an emergency change that its end dates are the reason, if it would be accepted without them.
 func (d *draft) withEndDateRemedy(t *itemEdit, detail messageText) messageText {
 	if !t.editsExistingFlag() {
 		return detail
 	}
 	before, after := t.before.Flag(), t.datedItem()
-	keys := changedEndDates(before, after.Flag).Keys()
+	keys := flagrule.ChangedEndDates(before, after.Flag).Keys()
 	withStoredDates := after.WithDates(after.Listed(before.Until)).Flag
-	if len(keys) == 0 || !emergencyRule(d.state.version).onlyMovesUsersOff(before, withStoredDates, t.overrides) {
+	if len(keys) == 0 || !emergencyRule(d.state.version).OnlyMovesUsersOff(before, withStoredDates, t.overrides) {
 		return detail
 	}
 	return textf("%s; this write changes the end date of %q, and a changed date can expose a user later: "+

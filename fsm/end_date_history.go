@@ -7,6 +7,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 )
 
 // An item can have more expiries than its history has versions. Each version therefore carries what requests and flag files need to know
@@ -98,29 +99,55 @@ func expiriesOf(history []*itemVersion) expiryHistory {
 	return *history[len(history)-1].expiries
 }
 
-// nextExpiryHistory returns the expiryHistory of the version that the edit adds to a history.
+// nextExpiryHistory returns the expiryHistory of the version that the edit adds to a history, or nil if that version needs none.
+//
+// For example, the flag files list the customer acme without a date, and an operator gives acme the end date 1 March:
+//
+//	revision  write                editRevision  ended
+//	10        the date is set      no expiryHistory
+//	11        acme expires         10            acme: 1 March
+//	12        a rule is edited     0             acme: 1 March
+//	13        acme is added again  0             none
+//
+// At revision 11, a request that is based on revision 10 has no conflict. At 11 and 12, an apply of the files leaves acme out.
 func (ie *itemEdit) nextExpiryHistory(history []*itemVersion) *expiryHistory {
 	h := expiriesOf(history)
-	if h.editRevision, h.editDigest = 0, (digest{}); isExpiry(ie.verb) {
+	h.rememberRemovedKeys(ie, history)
+	if isExpiry(ie.verb) {
 		h.editRevision, _ = ie.before.newestVersion().lastEdit()
 		h.editDigest = ie.before.editedDigest()
+		return new(h)
 	}
+	if !h.hasKeys() && h.migratedAt == 0 {
+		return nil
+	}
+	h.editRevision, h.editDigest = 0, digest{}
+	h.forgetAddedKeys(ie)
+	return new(h)
+}
+
+func (h *expiryHistory) hasKeys() bool { return len(h.ended)+len(h.unversioned) > 0 }
+
+// rememberRemovedKeys adds the dates of the keys that an edit removes.
+func (h *expiryHistory) rememberRemovedKeys(ie *itemEdit, history []*itemVersion) {
 	unversioned := ie.unversionedDates(history)
 	if len(unversioned) > 0 {
 		h.unversioned = h.unversioned.With(unversioned).Latest(maxUnversionedDates)
 	}
-	if removed := ie.removedDatedKeys().Filter(func(key string) bool { return unversioned[key] == "" }); len(removed) > 0 {
+	removed := ie.removedDatedKeys().Filter(func(key string) bool { return unversioned[key] == "" })
+	if len(removed) > 0 {
 		h.ended = h.listedInFiles(ie.kind, fileRecordOf(history), h.ended.With(removed))
 	}
-	switch {
-	case isExpiry(ie.verb): // it lists no key again
-	case len(h.ended)+len(h.unversioned) == 0 && h.migratedAt == 0:
-		return nil
-	case len(h.ended)+len(h.unversioned) > 0 && ie.after != nil:
-		added := ie.addedKeys()
-		h.ended, h.unversioned = added.Unlisted(h.ended), added.Unlisted(h.unversioned)
+}
+
+// forgetAddedKeys removes the keys that an edit lists again.
+func (h *expiryHistory) forgetAddedKeys(ie *itemEdit) {
+	if !h.hasKeys() || ie.after == nil {
+		return
 	}
-	return new(h)
+	added := ie.addedKeys()
+	h.ended = added.Unlisted(h.ended)
+	h.unversioned = added.Unlisted(h.unversioned)
 }
 
 // unversionedDates returns the dates of the keys that the edit removes by giving them a past date, or by undoing their return.
@@ -230,7 +257,7 @@ func (s *promotionStep) differsOnlyInEndedKeys(now int64) bool {
 	afterExpiry := func(it *item) []byte {
 		rest := decodeDatedItem(s.kind, it.fullVersion().Record).WithoutKeys(it.endDates().Due(now))
 		if rest.Flag != nil {
-			rest.Flag = withoutRanges(rest.Flag)
+			rest.Flag = flagrule.WithoutRanges(rest.Flag)
 		}
 		return rest.Canonical()
 	}

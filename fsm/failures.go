@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
@@ -190,7 +191,7 @@ func (f *failureFinder) markingGuard(change objectChange) (found *model.Guard) {
 	before, after := itemResults(change.kind, change.before), f.results(change.node)
 	if !change.endsKill() && (after.digest == before.digest ||
 		change.kind == model.ObjectFlag && change.before != nil && change.after != nil &&
-			onlyMovesUsersOff(f.version, change.before.Flag(), change.after.Flag(), change.overrides)) {
+			flagrule.OnlyMovesUsersOff(f.version, change.before.Flag(), change.after.Flag(), change.overrides)) {
 		return nil
 	}
 	for _, g := range f.env.marking {

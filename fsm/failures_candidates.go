@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 )
 
 // maxMarkedCandidates limits the Candidates of a mark.
@@ -32,7 +33,7 @@ func candidateOf(r *model.Rollout) string {
 
 // candidateDigest identifies a candidate by its value.
 func candidateDigest(f *evaluator.Flag, name string) string {
-	return shortDigest(ifElse(f.Kind == evaluator.KindConfig, name, variantValue(f, name)))
+	return flagrule.ShortDigest(ifElse(f.Kind == evaluator.KindConfig, name, flagrule.VariantValue(f, name)))
 }
 
 // candidateWeights returns how much of one part of a flag gets each candidate. The flag may be nil.
@@ -44,7 +45,7 @@ func candidateWeights(f *evaluator.Flag, rolloutTarget string) map[string]int {
 		return map[string]int{string(f.Value.AppendJSON(nil)): int(model.All)}
 	}
 	if serve := model.ServeAt(model.Effective(f, nil), rolloutTarget); serve != nil && f.Enabled {
-		return weightsOf(*serve)
+		return flagrule.WeightsOf(*serve)
 	}
 	return nil
 }
@@ -54,7 +55,7 @@ func raisedCandidates(before, after *evaluator.Flag) string {
 	var entries []string
 	keepsValue := map[string]bool{}
 	for _, v := range after.Variants {
-		keepsValue[v.Key] = before != nil && variantValue(before, v.Key) == variantValue(after, v.Key)
+		keepsValue[v.Key] = before != nil && flagrule.VariantValue(before, v.Key) == flagrule.VariantValue(after, v.Key)
 	}
 	for _, part := range rolloutTargets(after) {
 		weights := candidateWeights(after, part)
@@ -145,7 +146,7 @@ func (change *candidateChange) extends(stateVersion int, c failedCandidate) bool
 	}
 	return slices.ContainsFunc(rolloutTargets(after), func(part string) bool {
 		return candidateWeights(after, part)[c.name] > max(c.healthy, candidateWeights(before, part)[c.name])
-	}) && (before == nil || c.name == after.Off || !onlyMovesUsersOff(stateVersion, before, after, change.overrides))
+	}) && (before == nil || c.name == after.Off || !flagrule.OnlyMovesUsersOff(stateVersion, before, after, change.overrides))
 }
 
 // definitionAt returns the flag at a revision, or nil if it did not exist or its history does not reach back that far.

@@ -38,10 +38,17 @@ type PutFlag struct {
 	Kept string `json:"kept,omitzero"`
 }
 
-var putFlagDescriptor = commandDescriptor{number: 6, editsEnvironment: true, decode: decodePutFlag, permissions: verbPermissions{
-	// break-glass may only reduce exposure; see protection.go
-	verbPutFlag: {Role: model.RoleEditor, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenBreakGlass}},
-}}
+var putFlagDescriptor = commandDescriptor{
+	number:           6,
+	editsEnvironment: true,
+	startsGuard:      true,
+	isMergeable:      true,
+	decode:           decodePutFlag,
+	permissions: verbPermissions{
+		// break-glass may only reduce exposure; see protection.go
+		verbPutFlag: {Role: model.RoleEditor, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenBreakGlass}},
+	},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (PutFlag) Verb() string { return verbPutFlag }
@@ -147,6 +154,8 @@ type DeleteFlag struct {
 var deleteFlagDescriptor = commandDescriptor{
 	number:           7,
 	editsEnvironment: true,
+	startsGuard:      true,
+	isMergeable:      true,
 	decode:           decode[DeleteFlag],
 	permissions:      verbPermissions{verbDeleteFlag: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
 }
@@ -173,10 +182,17 @@ type SetEnabled struct {
 	Enabled bool   `json:"enabled"`
 }
 
-var setEnabledDescriptor = commandDescriptor{number: 8, editsEnvironment: true, decode: decode[SetEnabled], permissions: verbPermissions{
-	verbEnable:  {Role: model.RoleEditor, Reach: model.ReachEnvironment},
-	verbDisable: {Role: model.RoleEditor, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenBreakGlass}},
-}}
+var setEnabledDescriptor = commandDescriptor{
+	number:           8,
+	editsEnvironment: true,
+	startsGuard:      true,
+	isMergeable:      true,
+	decode:           decode[SetEnabled],
+	permissions: verbPermissions{
+		verbEnable:  {Role: model.RoleEditor, Reach: model.ReachEnvironment},
+		verbDisable: {Role: model.RoleEditor, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenBreakGlass}},
+	},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (set SetEnabled) Verb() string { return ifElse(set.Enabled, verbEnable, verbDisable) }
@@ -205,10 +221,17 @@ type SetArchived struct {
 	Archived bool   `json:"archived"`
 }
 
-var setArchivedDescriptor = commandDescriptor{number: 9, editsEnvironment: true, decode: decode[SetArchived], permissions: verbPermissions{
-	verbArchive:   {Role: model.RoleEditor, Reach: model.ReachEnvironment},
-	verbUnarchive: {Role: model.RoleEditor, Reach: model.ReachEnvironment},
-}}
+var setArchivedDescriptor = commandDescriptor{
+	number:           9,
+	editsEnvironment: true,
+	startsGuard:      true,
+	isMergeable:      true,
+	decode:           decode[SetArchived],
+	permissions: verbPermissions{
+		verbArchive:   {Role: model.RoleEditor, Reach: model.ReachEnvironment},
+		verbUnarchive: {Role: model.RoleEditor, Reach: model.ReachEnvironment},
+	},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (set SetArchived) Verb() string { return ifElse(set.Archived, verbArchive, verbUnarchive) }
@@ -234,6 +257,8 @@ type PutSegment struct {
 var putSegmentDescriptor = commandDescriptor{
 	number:           12,
 	editsEnvironment: true,
+	startsGuard:      true,
+	isMergeable:      true,
 	decode:           decodePutSegment,
 	permissions:      verbPermissions{verbPutSegment: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
 }
@@ -304,6 +329,8 @@ type DeleteSegment struct {
 var deleteSegmentDescriptor = commandDescriptor{
 	number:           13,
 	editsEnvironment: true,
+	startsGuard:      true,
+	isMergeable:      true,
 	decode:           decode[DeleteSegment],
 	permissions:      verbPermissions{verbDeleteSegment: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
 }

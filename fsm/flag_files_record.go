@@ -153,6 +153,9 @@ func (d *draft) updatedRecord(old fileRecord, entry drift.Entry, stored func() *
 }
 
 // annotateVersion gives a new version its record, and what a later apply needs to name the write. history holds the earlier versions.
+//
+// For example, after an edit in the web UI, the version keeps the record of the last apply, and has the writer writerOther and the edit's
+// comment. The next apply can then report whose edit it reverts. After an apply, the record is what the files specified.
 func (d *draft) annotateVersion(t *itemEdit, v *itemVersion, history []*itemVersion) {
 	if d.state.version < stateversion.FileRecords {
 		return

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -114,7 +115,7 @@ func (g *killGraph) flagMask(m *undoImage, guard *storedGuard, onlyKills bool) s
 	}
 	switch killed := g.turnedOffBy(m.key); {
 	case killed == "":
-	case previous != nil && !sameOffVariant(previous, now) && (killed != m.key || killServesCurrentOff(guard)):
+	case previous != nil && !flagrule.SameOffVariant(previous, now) && (killed != m.key || killServesCurrentOff(guard)):
 	case killed == m.key && !changesOverrides && g.killServesWrite(guard, now):
 		return ""
 	case killed == m.key:
@@ -140,7 +141,7 @@ func maskingSplit(guard *storedGuard, previous, now *evaluator.Flag, overrides [
 	if guard.StartVersion < stateversion.StagedReverts {
 		return ""
 	}
-	return maskingOverride(sameWeightedResults, previous, now, overrides)
+	return maskingOverride(flagrule.SameWeightedResults, previous, now, overrides)
 }
 
 // reachesKill reports whether an object's current or earlier definition depends on a killed flag.
@@ -166,13 +167,13 @@ func waitingSchedules(overrides []model.Override, undo overrideUndo) (waiting []
 
 // maskingOverride returns a reason if an override replaces a part of a flag that the write has changed, or leaves the write or its
 // rules without effect.
-func maskingOverride(same flagComparison, previous, now *evaluator.Flag, overrides []model.Override) string {
+func maskingOverride(same flagrule.Comparison, previous, now *evaluator.Flag, overrides []model.Override) string {
 	if previous == nil || kindOf(previous) != kindOf(now) {
 		return ""
 	}
 	hides := func(earlier *evaluator.Flag) bool {
-		return !same(withoutRedundantRules(earlier), withoutRedundantRules(now)) &&
-			same(withoutRedundantRules(model.Effective(earlier, overrides)), withoutRedundantRules(model.Effective(now, overrides)))
+		return !same(flagrule.WithoutRedundantRules(earlier), flagrule.WithoutRedundantRules(now)) &&
+			same(flagrule.WithoutRedundantRules(model.Effective(earlier, overrides)), flagrule.WithoutRedundantRules(model.Effective(now, overrides)))
 	}
 	withEarlierRules := *now
 	withEarlierRules.Rules = previous.Rules

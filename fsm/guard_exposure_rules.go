@@ -6,13 +6,15 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // A kill also masks a write that only changes rules which need the killed flag. This file finds the rules that match no user for that
 // reason.
 
 // ruleMask returns a reason if two definitions of a flag differ only in rules that kills keep from matching.
-func (g *killGraph) ruleMask(same flagComparison, previous, now *evaluator.Flag) string {
+func (g *killGraph) ruleMask(same flagrule.Comparison, previous, now *evaluator.Flag) string {
 	if previous == nil {
 		return ""
 	}
@@ -115,16 +117,10 @@ func keysOf(values []evaluator.Value) (keys []string) {
 	return keys
 }
 
-// withoutRedundantRules returns a flag without the last rules that serve the only variant of its default.
-func withoutRedundantRules(f *evaluator.Flag) *evaluator.Flag {
-	if f.Default == nil {
-		return f
+// guardComparison returns the comparison for a guard that started in a state version.
+func guardComparison(version int) flagrule.Comparison {
+	if version < stateversion.GuardMarks {
+		return flagrule.SameAssignedResults
 	}
-	out := *f.WithoutDisabledRules()
-	for variant, weight := range weightsOf(*f.Default) {
-		for n := len(out.Rules); weight == int(model.All) && n > 0 && weightsOf(out.Rules[n-1].Then)[variant] == weight; n-- {
-			out.Rules = out.Rules[:n-1]
-		}
-	}
-	return &out
+	return flagrule.SameResults
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 )
 
 // A later write masks a guarded one if it turns the flag off, or replaces a part that the guarded write changed.
@@ -23,7 +24,7 @@ func (e *Environment) laterWriteMask(m *undoImage, g *storedGuard) string {
 		return ""
 	}
 	previous, written := m.flag(), mustDecode(evaluator.FlagOf(history[at].Record))
-	if sameResults(previous, written) {
+	if flagrule.SameResults(previous, written) {
 		return ""
 	}
 	if newest.Record == nil {
@@ -63,27 +64,8 @@ func (e *Environment) disabledSince(key string, revision uint64) uint64 {
 // replacesChanges reports whether a part in which written differs from previous is different again in now. Variants that written does not
 // serve are ignored.
 func replacesChanges(previous, written, now *evaluator.Flag) bool {
-	before, after, current, served := flagParts(previous), flagParts(written), flagParts(now), flagParts(evaluatedParts(written))
+	before, after, current, served := flagrule.Parts(previous), flagrule.Parts(written), flagrule.Parts(now), flagrule.Parts(flagrule.EvaluatedParts(written))
 	return slices.ContainsFunc(slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after)), func(name string) bool {
 		return before[name] != after[name] && after[name] != current[name] && (served[name] != "" || !strings.HasPrefix(name, "variant/"))
 	})
-}
-
-// flagParts returns the encoded parts of a flag that a write can change independently, by name.
-func flagParts(f *evaluator.Flag) map[string]string {
-	parts := map[string]string{}
-	for name, part := range map[string]any{
-		"enabled": f.Enabled, "archived": f.Archived, "clientVisible": f.ClientVisible, "value": f.Value, "off": f.Off,
-		"prerequisites": f.Prerequisites, "default": f.Default,
-	} {
-		parts[name] = string(mustEncode(part))
-	}
-	for _, r := range f.WithoutDisabledRules().Rules {
-		r.Description = ""
-		parts["rule/"+r.ID] = string(mustEncode(r))
-	}
-	for _, v := range f.Variants {
-		parts["variant/"+v.Key] = string(mustEncode(v))
-	}
-	return parts
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -25,7 +26,7 @@ func resultsDigest(kind model.ObjectKind, record []byte) string {
 	switch {
 	case record == nil:
 	case kind == model.ObjectFlag:
-		record = mustEncode(normalizeResults(mustDecode(evaluator.FlagOf(record))))
+		record = mustEncode(flagrule.NormalizeResults(mustDecode(evaluator.FlagOf(record))))
 	case len(record) <= maxComparedSegment:
 		s := mustDecode(evaluator.SegmentOf(record))
 		record = mustEncode(&evaluator.Segment{
@@ -34,41 +35,6 @@ func resultsDigest(kind model.ObjectKind, record []byte) string {
 	}
 	sum := digestOf(record)
 	return hex.EncodeToString(sum[:16])
-}
-
-// normalizeResults returns the evaluated parts of a flag with values in place of variant keys. It omits rule IDs, metadata and the
-// assignment of users to the weights of a split, which can differ when the same file is applied again.
-func normalizeResults(f *evaluator.Flag) *evaluator.Flag {
-	out, values := evaluatedParts(withoutRedundantRules(f)), map[string]string{}
-	out.Until = nil // a failed definition is the same with another end date
-	for _, v := range f.Variants {
-		values[v.Key] = string(mustEncode(v.Value))
-	}
-	normalize := func(s evaluator.Serve) evaluator.Serve {
-		weights, split := map[string]int{}, &evaluator.Split{}
-		if s.Split != nil {
-			split.Missing = values[s.Split.Missing]
-		}
-		for variant, weight := range weightsOf(s) {
-			weights[values[variant]] += weight
-		}
-		for _, value := range slices.Sorted(maps.Keys(weights)) {
-			if weights[value] > 0 {
-				split.Weights = append(split.Weights, evaluator.Weight{Variant: value, Weight: weights[value]})
-			}
-		}
-		return evaluator.Serve{Split: split}
-	}
-	if out.Default != nil {
-		out.Default = new(normalize(*out.Default))
-	}
-	for i, r := range out.Rules {
-		out.Rules[i] = evaluator.Rule{If: r.If, Then: normalize(r.Then)}
-	}
-	if out.Off, out.Variants, out.Metadata = values[f.Off], nil, nil; out.Enabled && len(out.Prerequisites) == 0 {
-		out.Off = "" // no user gets it
-	}
-	return out
 }
 
 // itemResults returns the results of a stored item, which may be nil.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -210,7 +211,7 @@ func (d guardDraft) restoreObject(c Command, g *storedGuard, m *undoImage) error
 	undo := g.undo.overridesOf(m.key, t.overrides)
 	reschedules := !sameSchedules(undo.Before, undo.After)
 	switch kill := findKill(t.overrides); {
-	case kill != nil && kill.Revision >= g.Revision && (m.before == nil || !sameOffValue(t.flagDefinition(), m.flag())):
+	case kill != nil && kill.Revision >= g.Revision && (m.before == nil || !flagrule.SameOffValue(t.flagDefinition(), m.flag())):
 		return d.revertConflict(t, textf("it was killed at revision %d, and the revert would change what the kill serves", kill.Revision))
 	case kill == nil && undo.Kill != nil && d.before.killedSince(m.key, g.Revision):
 		return d.revertConflict(t, textf("it was killed and unkilled again"))

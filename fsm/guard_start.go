@@ -24,13 +24,10 @@ func Guardable(c Command) bool { return StartsGuard(c) || storesGuard(c) }
 
 // StartsGuard reports whether a guard for the command starts in the command's own entry.
 func StartsGuard(c Command) bool {
-	switch c := c.(type) {
-	case PutFlag, DeleteFlag, SetEnabled, SetArchived, Unkill, PutSegment, DeleteSegment, EditMembers, Restore, Batch, Commit:
-		return true
-	case TransitionChange:
-		return c.Move == ChangeActionApply || c.Move == ChangeActionDue
+	if transition, ok := c.(TransitionChange); ok {
+		return transition.Move == ChangeActionApply || transition.Move == ChangeActionDue
 	}
-	return false
+	return c != nil && c.descriptor().startsGuard
 }
 
 // storesGuard reports whether the command stores the guard options in a change request, for the entry that applies the request.

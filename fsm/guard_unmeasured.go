@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -64,7 +65,7 @@ func (d guardDraft) hasNothingToMeasure(g *storedGuard) bool {
 		}
 		// A waiting schedule replaces the default with a split that serves the same.
 		f := t.flagDefinition()
-		return !sameEncoding(normalizeResults(model.Effective(f, t.oldOverrides)), normalizeResults(model.Effective(f, t.overrides)))
+		return !sameEncoding(flagrule.NormalizeResults(model.Effective(f, t.oldOverrides)), flagrule.NormalizeResults(model.Effective(f, t.overrides)))
 	})
 }
 
@@ -92,5 +93,5 @@ func (e *Environment) servesOnlyKillResult(f *evaluator.Flag, revision uint64) b
 	if hasDependents || kill == nil || kill.Revision >= revision || !kill.Result.Equal(model.KillResultOf(f)) {
 		return false
 	}
-	return !slices.ContainsFunc(evaluatedParts(f).Variants, func(v evaluator.Variant) bool { return v.Key != f.Off })
+	return !slices.ContainsFunc(flagrule.EvaluatedParts(f).Variants, func(v evaluator.Variant) bool { return v.Key != f.Off })
 }

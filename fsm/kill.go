@@ -18,9 +18,14 @@ type Kill struct {
 	Update bool `json:"update,omitzero"`
 }
 
-var killDescriptor = commandDescriptor{number: 10, decode: decode[Kill], permissions: verbPermissions{
-	verbKill: {Role: model.RoleOperator, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenBreakGlass}},
-}}
+var killDescriptor = commandDescriptor{
+	number:      10,
+	isMergeable: true,
+	decode:      decode[Kill],
+	permissions: verbPermissions{
+		verbKill: {Role: model.RoleOperator, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenBreakGlass}},
+	},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (Kill) Verb() string { return verbKill }
@@ -89,6 +94,8 @@ type Unkill struct {
 var unkillDescriptor = commandDescriptor{
 	number:           11,
 	editsEnvironment: true,
+	startsGuard:      true,
+	isMergeable:      true,
 	decode:           decode[Unkill],
 	permissions:      verbPermissions{verbUnkill: {Role: model.RoleOperator, Reach: model.ReachEnvironment}},
 }

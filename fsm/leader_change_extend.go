@@ -31,7 +31,7 @@ func (c *Change) With(e *Environment, more Command) (Batch, error) {
 	}
 	var kept []Command
 	for _, held := range c.Commands() {
-		isHeld[nodeOf(held)] = isHeld[nodeOf(held)] || isMergeable(held)
+		isHeld[nodeOf(held)] = isHeld[nodeOf(held)] || held.descriptor().isMergeable
 		if !slices.ContainsFunc(addedByNode[nodeOf(held)], func(a Command) bool { return supersedes(a, held) }) {
 			kept = append(kept, held)
 		}
@@ -82,10 +82,8 @@ func (c *Change) With(e *Environment, more Command) (Batch, error) {
 func pathsSetBy(c Command) (paths []string) {
 	node := nodeOf(c) + "/"
 	switch c := c.(type) {
-	case SetEnabled:
-		return []string{node + merge.PathEnabled}
-	case SetArchived:
-		return []string{node + merge.PathArchived}
+	case flagSwitch:
+		return []string{node + c.switchPath()}
 	case EditMembers:
 		for _, key := range slices.Concat(c.Add, c.Remove) {
 			paths = append(paths, node+merge.KeyPath(key))
@@ -103,12 +101,8 @@ func supersedes(later, earlier Command) bool {
 	put, isFlag := later.(PutFlag)
 	isFlag = isFlag && put.Flag != nil
 	switch earlier := earlier.(type) {
-	case SetEnabled:
-		_, isSwitch := later.(SetEnabled)
-		return isSwitch || later.Verb() == verbDeleteFlag || isFlag && put.Flag.Enabled != earlier.Enabled
-	case SetArchived:
-		_, isSwitch := later.(SetArchived)
-		return isSwitch || later.Verb() == verbDeleteFlag || isFlag && put.Flag.Archived != earlier.Archived
+	case flagSwitch:
+		return later.descriptor() == earlier.descriptor() || later.Verb() == verbDeleteFlag || isFlag && earlier.setIn(new(*put.Flag))
 	case EditMembers: // edits of keys add up
 		return later.Verb() == verbPutSegment || later.Verb() == verbDeleteSegment
 	case PutSchedule:

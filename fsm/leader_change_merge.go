@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/internal/definitions/merge"
 	"github.com/hoistflags/hoist/internal/definitions/valuediff"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
@@ -104,7 +105,7 @@ func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []stri
 // isDecidedByMerge reports whether mergeCommand decides if a command conflicts with a later version of its item.
 func (e *Environment) isDecidedByMerge(c Command) bool {
 	_, setsDate := e.endDatesSetBy(c)
-	return setsDate || isMergeable(c)
+	return setsDate || c.descriptor().isMergeable
 }
 
 // maxQuotedDefinitionBytes is the size up to which a conflict quotes both definitions. Longer ones would hide its reason.
@@ -250,7 +251,7 @@ func (c *Change) setsScheduledPart(e *Environment, s *model.Schedule) bool {
 	switch {
 	case s.RolloutTarget() == model.TargetEnabled:
 		path = merge.PathEnabled
-	case endsTarget(s):
+	case flagrule.EndsTarget(s):
 		path = merge.TargetPath(s.TargetingKey)
 	case stored.Kind == evaluator.KindConfig:
 		path = merge.PathValue
@@ -260,7 +261,7 @@ func (c *Change) setsScheduledPart(e *Environment, s *model.Schedule) bool {
 	isPart := func(other string) bool {
 		return other == path || other == path+"/then" || path == merge.PathValue && merge.IsValuePath(other)
 	}
-	isEdit := !endsTarget(s) || stored.Until[s.TargetingKey] == "" // as opposed to an expiry
+	isEdit := !flagrule.EndsTarget(s) || stored.Until[s.TargetingKey] == "" // as opposed to an expiry
 	return isEdit && c.keepsStrictConflicts() || slices.ContainsFunc(c.namedPaths(node), isPart) ||
 		slices.ContainsFunc(c.Commands(), func(command Command) bool {
 			put, ok := command.(PutFlag)
@@ -274,10 +275,9 @@ func (e *Environment) mergeFlagCommand(c *Change, command Command, history []mer
 	edited := *history[0].Definition
 	edit := merge.Edit[evaluator.Flag]{Base: history[0].Definition, Edited: &edited}
 	switch command := command.(type) {
-	case SetEnabled:
-		edited.Enabled, edit.Named = command.Enabled, []string{merge.PathEnabled}
-	case SetArchived:
-		edited.Archived, edit.Named = command.Archived, []string{merge.PathArchived}
+	case flagSwitch:
+		command.setIn(&edited)
+		edit.Named = []string{command.switchPath()}
 	case PutSchedule, DropSchedule:
 		dates, _ := e.endDatesSetBy(command) // no other schedule command is merged
 		base := enddate.Of(edit.Base)
@@ -298,11 +298,8 @@ func (e *Environment) mergeFlagCommand(c *Change, command Command, history []mer
 func (c *Change) withSwitches(put PutFlag) *evaluator.Flag {
 	flag := *put.Flag
 	for _, command := range c.Commands() {
-		if enable, ok := command.(SetEnabled); ok && enable.Key == flag.Key {
-			flag.Enabled = enable.Enabled
-		}
-		if archive, ok := command.(SetArchived); ok && archive.Key == flag.Key {
-			flag.Archived = archive.Archived
+		if set, ok := command.(flagSwitch); ok && set.target().Key == flag.Key {
+			set.setIn(&flag)
 		}
 	}
 	return &flag
@@ -340,7 +337,7 @@ func (e *Environment) editsUnmigratedEnd(stateVersion int, c *Change, command Co
 // endDatesSetBy returns the date that a schedule command sets or removes. ok is false for any other command. The deletion of a schedule
 // that no longer exists counts, but has no date, because an end date disappears with its target.
 func (e *Environment) endDatesSetBy(c Command) (dates enddate.Dates, ok bool) {
-	if put, isPut := c.(PutSchedule); isPut && endsTarget(put.Schedule) {
+	if put, isPut := c.(PutSchedule); isPut && flagrule.EndsTarget(put.Schedule) {
 		return enddate.Dates{put.Schedule.TargetingKey: put.Schedule.Start}, true
 	}
 	drop, isDrop := c.(DropSchedule)
@@ -353,4 +350,20 @@ func (e *Environment) endDatesSetBy(c Command) (dates enddate.Dates, ok bool) {
 		return enddate.Dates{schedules[at].Schedule.TargetingKey: evaluator.NoEndDate}, true
 	}
 	return nil, at < 0 || isEndSchedule(schedules[at])
+}
+
+func (SetEnabled) switchPath() string { return merge.PathEnabled }
+
+func (set SetEnabled) setIn(f *evaluator.Flag) (changed bool) {
+	changed = f.Enabled != set.Enabled
+	f.Enabled = set.Enabled
+	return changed
+}
+
+func (SetArchived) switchPath() string { return merge.PathArchived }
+
+func (set SetArchived) setIn(f *evaluator.Flag) (changed bool) {
+	changed = f.Archived != set.Archived
+	f.Archived = set.Archived
+	return changed
 }

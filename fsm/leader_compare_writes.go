@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 )
 
 // ItemWrite identifies a write to a flag or segment.
@@ -105,7 +106,9 @@ func differingPaths(a, b *itemVersion) []string {
 	if a.Record == nil || b.Record == nil {
 		return []string{""}
 	}
-	flagOf := func(v *itemVersion) *evaluator.Flag { return withoutRanges(mustDecode(evaluator.FlagOf(v.Record))) }
+	flagOf := func(v *itemVersion) *evaluator.Flag {
+		return flagrule.WithoutRanges(mustDecode(evaluator.FlagOf(v.Record)))
+	}
 	return merge.ChangedFlagPaths(flagOf(a), flagOf(b))
 }
 

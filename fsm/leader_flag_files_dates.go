@@ -33,32 +33,90 @@ type datedFiles struct {
 }
 
 // resolveEndDates returns the files and their record, which may be nil, with the stored dates that they omit and without the ended keys.
+//
+// For example, on 1 June the files list three customers, of whom the last apply has recorded the first two:
+//
+//	key    in the files  on the server                 result
+//	acme   no date       expired on 1 May              left out, because its line has not changed
+//	beta   no date       until 1 July, set in the CLI  until 1 July
+//	gamma  until 1 May   not listed                    left out, because its date has passed
+//
+// The record also loses acme, and gains the date of beta. With Force, acme is listed again without a date, and reported as revived.
 func (h itemHistory) resolveEndDates(files, record []byte, o drift.Options) datedFiles {
 	if !h.hasEndDates() && len(enddate.InRecord(files))+len(enddate.InRecord(record)) == 0 {
 		return datedFiles{files: files, record: record}
 	}
-	own, recorded := decodeDatedItem(h.kind, files), decodeDatedItem(h.kind, record)
-	current := decodeDatedItem(h.kind, h.lastDefinition())
-	expiries := expiriesOf(h.versions)
-	unversioned := own.Unedited(recorded.WithDates(nil), expiries.unversioned) // a date in the files takes precedence
-	expiries.ended = expiries.ended.With(unversioned)
-	expired := expiries.ended.With(h.unmigrated).Due(o.Now)
-	pending := expiries.ended.Filter(func(key string) bool { return expired[key] == "" }) // of the keys that were removed early
-	stored := cmp.Or(recorded, own).Listed(pending).With(current.Dates())
-	var ended enddate.Dates
-	if !o.Force {
-		ended = own.Unedited(cmp.Or(recorded, own.WithDates(nil)), expired).With(unversioned.Due(o.Now))
-		ended = ended.With(own.Undated(recorded.Unlisted(expiries.endedInVersion7().With(h.unmigrated).Due(o.Now))))
+	r := h.newDateResolver(files, record, o)
+	dated := r.filesWithOmittedDates()
+	ended := r.keysThatStayExpired().With(dated.Dates().LeftOut(r.stored, o.Now))
+	resolved := dated.WithoutKeys(ended, emptyTargetLists(r.current)...)
+	return datedFiles{
+		files:   resolved.Canonical(),
+		record:  r.recordAsOfNow().Canonical(),
+		ended:   ended,
+		revived: resolved.Listed(r.expiredKeysWithoutDate()),
 	}
-	revived := current.Unlisted(own.Undated(recorded.Dates().Due(o.Now).With(expired)))
-	undeclared := stored.Filter(func(key string) bool { return o.OmitsEndDates || recorded.Dates()[key] != stored[key] })
-	own = own.Inherit(current.WithDates(undeclared))
-	ended = ended.With(own.Dates().LeftOut(stored, o.Now))
-	own = own.WithoutKeys(ended, emptyTargetLists(current)...)
+}
 
-	expired = expired.With(recorded.Dates().LeftOut(stored, o.Now))
-	recorded = recorded.WithDates(recorded.Listed(stored).With(recorded.Dates())).WithoutKeys(expired, emptyTargetLists(current)...)
-	return datedFiles{files: own.Canonical(), record: recorded.Canonical(), ended: ended, revived: own.Listed(revived)}
+// dateResolver holds the three definitions that resolveEndDates compares, and the dates that the server knows.
+type dateResolver struct {
+	drift.Options
+	files, recorded, current enddate.Item
+
+	stored            enddate.Dates // of the listed keys, and of those that a write has removed before their date
+	expired           enddate.Dates // of the removed keys whose dates have passed
+	expiredByWrite    enddate.Dates // the part of expired that comes from expiryHistory.unversioned
+	expiredInVersion7 enddate.Dates // the part of expired that state version 7 had scheduled
+}
+
+func (h itemHistory) newDateResolver(files, record []byte, o drift.Options) dateResolver {
+	r := dateResolver{
+		Options:  o,
+		files:    decodeDatedItem(h.kind, files),
+		recorded: decodeDatedItem(h.kind, record),
+		current:  decodeDatedItem(h.kind, h.lastDefinition()),
+	}
+	expiries := expiriesOf(h.versions)
+	unversioned := r.files.Unedited(r.recorded.WithDates(nil), expiries.unversioned) // a date in the files takes precedence
+	expiries.ended = expiries.ended.With(unversioned)
+
+	r.expired = expiries.ended.With(h.unmigrated).Due(o.Now)
+	r.expiredByWrite = unversioned.Due(o.Now)
+	r.expiredInVersion7 = expiries.endedInVersion7().With(h.unmigrated).Due(o.Now)
+
+	removedEarly := expiries.ended.Filter(func(key string) bool { return r.expired[key] == "" })
+	r.stored = cmp.Or(r.recorded, r.files).Listed(removedEarly).With(r.current.Dates())
+	return r
+}
+
+// filesWithOmittedDates returns the files with the stored dates that they never declared. A date that a commit has deleted stays deleted.
+func (r dateResolver) filesWithOmittedDates() enddate.Item {
+	undeclared := r.stored.Filter(func(key string) bool { return r.OmitsEndDates || r.recorded.Dates()[key] != r.stored[key] })
+	return r.files.Inherit(r.current.WithDates(undeclared))
+}
+
+// keysThatStayExpired returns the expired keys that the files still list only because no commit has removed them.
+func (r dateResolver) keysThatStayExpired() enddate.Dates {
+	if r.Force {
+		return nil
+	}
+	lastApplied := cmp.Or(r.recorded, r.files.WithDates(nil))
+	unedited := r.files.Unedited(lastApplied, r.expired)
+	unrecorded := r.files.Undated(r.recorded.Unlisted(r.expiredInVersion7)) // that version did not record every apply
+	return unedited.With(r.expiredByWrite).With(unrecorded)
+}
+
+// expiredKeysWithoutDate returns the expired keys that the files list without a date.
+func (r dateResolver) expiredKeysWithoutDate() enddate.Dates {
+	passed := r.recorded.Dates().Due(r.Now).With(r.expired)
+	return r.current.Unlisted(r.files.Undated(passed))
+}
+
+// recordAsOfNow returns the record with the stored dates that it lacks, and without the keys that have expired since.
+func (r dateResolver) recordAsOfNow() enddate.Item {
+	dates := r.recorded.Listed(r.stored).With(r.recorded.Dates())
+	expired := r.expired.With(r.recorded.Dates().LeftOut(r.stored, r.Now))
+	return r.recorded.WithDates(dates).WithoutKeys(expired, emptyTargetLists(r.current)...)
 }
 
 // datesOfNewKeys examines the keys that the files have added or edited since their record. remaining has the dates that the result of the

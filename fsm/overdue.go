@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -24,7 +25,7 @@ func (d *draft) stopOvertakenByChange(due int64) {
 		flags = append(flags, t)
 		disables := t.switched && t.after != nil && !t.flagDefinition().Enabled
 		d.schedules().skipOverdueRuns(t, model.Instant(due), func(s *model.Schedule) bool {
-			return s.Land && s.Action != model.ActionDisable && !endsTarget(s) || disables && s.Action == model.ActionEnable
+			return s.Land && s.Action != model.ActionDisable && !flagrule.EndsTarget(s) || disables && s.Action == model.ActionEnable
 		})
 	}
 	d.stopOverdueChanges(due, flags...)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/message"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
@@ -345,7 +346,7 @@ func (s *promotionStep) withTargetRanges(state *State) *evaluator.Flag {
 		equivalentServes(s.source.Record, s.target.Record) {
 		return nil
 	}
-	return state.inheritRanges(withoutRanges(s.source.Flag()), s.target.Flag())
+	return state.inheritRanges(flagrule.WithoutRanges(s.source.Flag()), s.target.Flag())
 }
 
 // hash identifies the diff by the digests of its items before and after. Approvals are bound to this hash.

@@ -2,12 +2,12 @@ package fsm
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -163,18 +163,6 @@ func (ie *itemEdit) definitionUnchanged() bool {
 	return ie.before == ie.after || ie.before != nil && ie.after != nil && ie.precomputed.delta == nil && ie.before.digest() == ie.digest()
 }
 
-// weightsOf returns the weight of each variant, in thousandths of a percent.
-func weightsOf(s evaluator.Serve) map[string]int {
-	if s.Split == nil {
-		return map[string]int{s.Variant: int(model.All)}
-	}
-	out := make(map[string]int, len(s.Split.Weights))
-	for _, w := range s.Split.Weights {
-		out[w.Variant] += w.Weight
-	}
-	return out
-}
-
 // checkFlag rejects a flag change that violates the policy: a step above maxStep, or a temporary flag without an owner.
 func (d policyDraft) checkFlag(t *itemEdit) error {
 	p := d.env.policy
@@ -191,7 +179,7 @@ func (d policyDraft) checkFlag(t *itemEdit) error {
 	}
 	if g.MaxStep < int(model.All) && t.before != nil {
 		for _, edit := range t.editsBesideCompletions() {
-			if field, text := findExcessiveStep(edit.before, edit.after, g.MaxStep); text != (messageText{}) {
+			if field, text := flagrule.FindExcessiveStep(edit.before, edit.after, g.MaxStep); text != (messageText{}) {
 				problems = append(problems, problem(field, "policy.max-step", text)...)
 			}
 		}
@@ -201,91 +189,4 @@ func (d policyDraft) checkFlag(t *itemEdit) error {
 	}
 	return withDetail(&model.Error{Kind: model.KindInvalid, Target: d.targetName(t), Problems: problems},
 		textf("the policy of %s rejects it: %s", d.env.key, problemText(problems[0])))
-}
-
-// findExcessiveStep returns the first rule or default where a variant gains more than step, in thousandths of a percent. The off variant
-// may always gain. A rule that is new or was disabled is compared with the old default. A disabled flag served its off variant to all
-// users, so enabling it counts as an increase from zero.
-//
-// With a step of 20 %, a variant may go from 10 % to 30 %, but not to 40 %.
-func findExcessiveStep(previous, current *evaluator.Flag, step int) (field string, text messageText) {
-	if !current.Enabled || current.Archived || current.Kind == evaluator.KindConfig {
-		return "", messageText{}
-	}
-	previous = previous.WithoutDisabledRules()
-	// fractionBefore and fractionAfter are the fractions of all users that the rule covers.
-	compare := func(field string, old, now *evaluator.Serve, fractionBefore, fractionAfter int) (string, messageText) {
-		if now == nil {
-			return "", messageText{}
-		}
-		before := map[string]int{previous.Off: int(model.All)}
-		if previous.Enabled && !previous.Archived && old != nil {
-			before = weightsOf(*old)
-		}
-		for _, key := range model.ServedBy(*now) {
-			if key == "" { // these users fall through to the next rule, which is compared separately
-				continue
-			}
-			more := (weightsOf(*now)[key]*fractionAfter - before[key]*fractionBefore) / int(model.All)
-			if key != current.Off && more > step {
-				return field, textf("%q would rise by %g%% at once, %g%% are allowed; raise it with a rollout, or in several steps",
-					key, float64(more)/1000, float64(step)/1000)
-			}
-		}
-		return "", messageText{}
-	}
-	for i := range current.Rules {
-		if current.Rules[i].Disabled {
-			continue
-		}
-		old, now := cmp.Or(model.ServeAt(previous, model.TargetRule+current.Rules[i].ID), previous.Default), current.Rules[i].If
-		before := now
-		if at := slices.IndexFunc(previous.Rules, func(r evaluator.Rule) bool { return r.ID == current.Rules[i].ID }); at >= 0 {
-			before = previous.Rules[at].If
-		}
-		// "Staff, or 10 %" may match all users, regardless of the percentage. So the rule is also checked for users who are not staff.
-		// Before state version 3 there are no share clauses, and both checks are the same.
-		for _, unmet := range [][]string{nil, alternativesToShares(slices.Concat(before, now), false, false)} {
-			fractionBefore, fractionAfter :=
-				evaluator.SelectedFraction(assumeUnmet(before, unmet, false)), evaluator.SelectedFraction(assumeUnmet(now, unmet, false))
-			pointer := fmt.Sprintf("/rules/%d/then", i)
-			field, text = compare(pointer, old, &current.Rules[i].Then, fractionBefore, fractionAfter)
-			if text != (messageText{}) {
-				return field, text
-			}
-		}
-	}
-	return compare("/default", previous.Default, current.Default, int(model.All), int(model.All))
-}
-
-// alternativesToShares returns the encoded clauses, at any depth, that are alternatives to a share clause. alternatives is true if any one
-// of the clauses suffices, and negated if the enclosing groups negate them.
-func alternativesToShares(clauses []evaluator.Clause, alternatives, negated bool) (found []string) {
-	for _, c := range clauses {
-		c.Negate = c.Negate != negated
-		if hasShare(c) {
-			found = append(found, alternativesToShares(c.Clauses, (c.Operator == evaluator.OpAny) != c.Negate, c.Negate)...)
-		} else if alternatives {
-			found = append(found, string(mustEncode(c)))
-		}
-	}
-	return found
-}
-
-func hasShare(c evaluator.Clause) bool {
-	return c.Operator == evaluator.OpShare || slices.ContainsFunc(c.Clauses, hasShare)
-}
-
-// assumeUnmet returns a copy of clauses in which those listed in unmet never match.
-func assumeUnmet(clauses []evaluator.Clause, unmet []string, negated bool) []evaluator.Clause {
-	out := slices.Clone(clauses)
-	for i, c := range clauses {
-		c.Negate = c.Negate != negated
-		if len(unmet) > 0 && slices.Contains(unmet, string(mustEncode(c))) {
-			out[i] = evaluator.Clause{Operator: evaluator.OpAny, Negate: negated} // an empty any never matches
-		} else {
-			out[i].Clauses = assumeUnmet(c.Clauses, unmet, c.Negate)
-		}
-	}
-	return out
 }

@@ -362,7 +362,7 @@ func (RecordRejection) spansEnvironments() bool        { return true }
 func (record RecordRejection) reason() string          { return record.Detail }
 func (record RecordRejection) apply(d *draft) error    { return record.toError() }
 
-// maxRejectionProblems limits the problems in a Refuse command.
+// maxRejectionProblems limits the problems in a RecordRejection command.
 const maxRejectionProblems = 100
 
 // NewRecordRejection returns the command that stores an API error. It returns false for errors that are not stored: authorization errors

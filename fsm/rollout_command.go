@@ -100,7 +100,7 @@ type TransitionRollout struct {
 	ID     string              `json:"id"`
 	Move   model.RolloutAction `json:"move"`
 	Seq    uint64              `json:"seq,omitzero"`     // expected sequence number of this action; 0 skips the check
-	Pause  model.Reason        `json:"pause,omitempty"`  // for MoveHold: what the rollout waits for
+	Pause  model.Reason        `json:"pause,omitempty"`  // for RolloutActionHold: what the rollout waits for
 	Rule   string              `json:"rule,omitempty"`   // the rule by which the controller decided
 	Reason string              `json:"reason,omitempty"` // free text; required if the action overrides the plan
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -72,7 +73,7 @@ func (d rolloutDraft) retiresFeature(r *model.Rollout) bool {
 		return false
 	}
 	t := d.editOf(model.ObjectFlag, r.Flag)
-	return t.after != nil && isMoreOff(t.flagDefinition(), evaluator.Serve{Variant: r.Candidate}, evaluator.Serve{Variant: r.Stable})
+	return t.after != nil && flagrule.IsMoreOff(t.flagDefinition(), evaluator.Serve{Variant: r.Candidate}, evaluator.Serve{Variant: r.Stable})
 }
 
 // isRetirement reports whether an override belongs to a rollout that retires a feature.
@@ -88,10 +89,5 @@ func (d rolloutDraft) servesMoreOff(t *itemEdit, x model.Override) bool {
 		return false
 	}
 	own := model.ServeAt(t.flagDefinition(), x.Seat)
-	return own != nil && x.Effect != nil && isMoreOff(t.flagDefinition(), x.Effect.Serve, *own)
-}
-
-// isMoreOff reports whether a serves off to more users than b. A config has no off value.
-func isMoreOff(f *evaluator.Flag, a, b evaluator.Serve) bool {
-	return f.Kind != evaluator.KindConfig && offWeight(f, a) > offWeight(f, b)
+	return own != nil && x.Effect != nil && flagrule.IsMoreOff(t.flagDefinition(), x.Effect.Serve, *own)
 }

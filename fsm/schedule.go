@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -145,7 +146,7 @@ func (put PutSchedule) minStateVersion() int {
 	if put.Schedule == nil {
 		return OldestStateVersion
 	}
-	if endsTarget(put.Schedule) {
+	if flagrule.EndsTarget(put.Schedule) {
 		return stateversion.TargetEnds
 	}
 	return evaluator.HashSchemaVersion(put.Schedule.Hash)
@@ -439,7 +440,7 @@ func (d scheduleDraft) writeDefinition(t *itemEdit, s *model.Schedule) error {
 	switch {
 	case s.RolloutTarget() == model.TargetEnabled:
 		f.Enabled = s.Action == model.ActionEnable
-	case endsTarget(s):
+	case flagrule.EndsTarget(s):
 		if d.state.version < stateversion.EndDates { // later versions run no such schedule
 			f = *withoutTargetInVersion7(t, s)
 		}

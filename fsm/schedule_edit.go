@@ -6,6 +6,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -68,7 +69,7 @@ func (d scheduleDraft) add(c PutSchedule, t *itemEdit) error {
 	}
 	// A target has one end date, so a new one replaces it.
 	list := slices.DeleteFunc(slices.Clone(t.overrides),
-		func(x model.Override) bool { return endsTarget(&s) && x.Seat == s.RolloutTarget() })
+		func(x model.Override) bool { return flagrule.EndsTarget(&s) && x.Seat == s.RolloutTarget() })
 	// One batch may add several schedules to a flag at the same revision.
 	for nth := 1; s.ID == "" || slices.ContainsFunc(list, ownedBy(s.Owner())); nth++ {
 		s.ID = model.ScheduleID(d.state.index, nth)
@@ -135,7 +136,7 @@ func (d scheduleDraft) checkNew(s *model.Schedule, t *itemEdit) evaluator.Proble
 		return withField(changed.Check(), "/schedule/targetValue")
 	case s.Value != nil:
 		return problem("/schedule/targetValue", "schedule.value", "a flag serves variants: name one of them")
-	case endsTarget(s):
+	case flagrule.EndsTarget(s):
 		it := enddate.Of(f)
 		dated := it.WithDates(it.Listed(it.Dates().With(enddate.Dates{s.TargetingKey: s.Start})))
 		return ifElse(len(f.Until) > 0, withField(dated.Flag.Check(), "/schedule/targetValue"), nil) // for the limit of dates
@@ -327,7 +328,7 @@ func (d scheduleDraft) allowsAnyEdit(x *model.Override) bool {
 func (d scheduleDraft) checkFlagEdit(t *itemEdit) error {
 	for i := range t.overrides {
 		s := t.overrides[i].Schedule
-		if s == nil || s.RolloutTarget() == model.TargetEnabled || endsTarget(s) {
+		if s == nil || s.RolloutTarget() == model.TargetEnabled || flagrule.EndsTarget(s) {
 			continue
 		}
 		if d.allowsAnyEdit(&t.overrides[i]) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -32,7 +33,7 @@ func (d scheduleDraft) halt(t *itemEdit, x model.Override) model.Override {
 	switch {
 	case x.Schedule == nil || x.Progress.State == model.ScheduleSuspended:
 		return x
-	case endsTarget(x.Schedule) && !excludesTarget(t.flagDefinition(), x.Schedule.TargetingKey):
+	case flagrule.EndsTarget(x.Schedule) && !excludesTarget(t.flagDefinition(), x.Schedule.TargetingKey):
 		return x
 	case x.Progress.On && !d.keepsOff(t.flagDefinition(), x):
 		return d.withState(x, model.ScheduleSuspended)
@@ -49,11 +50,7 @@ func (d scheduleDraft) halt(t *itemEdit, x model.Override) model.Override {
 
 // excludesTarget reports whether an individual target gets the value of the off variant.
 func excludesTarget(f *evaluator.Flag, key string) bool {
-	return hasOffValue(f, TargetedVariant(f, key))
-}
-
-func hasOffValue(f *evaluator.Flag, variant string) bool {
-	return offWeight(f, evaluator.Serve{Variant: variant}) > 0
+	return flagrule.HasOffValue(f, TargetedVariant(f, key))
 }
 
 // haltReason returns the text with which a schedule's history records that halt paused it.
@@ -88,22 +85,7 @@ func (d scheduleDraft) keepsOff(f *evaluator.Flag, x model.Override) bool {
 	case d.state.version < stateversion.UniformHalts:
 		return keepsOffInVersion6(f, x, *own)
 	}
-	return isMoreOff(f, x.Effect.Serve, *own)
-}
-
-// offWeight returns the weight of the users to whom a serve gives the value of the off variant, under whichever key. If a kill would serve
-// the caller's default, that and false count as off.
-func offWeight(f *evaluator.Flag, serve evaluator.Serve) (sum int) {
-	off, weights := model.KillResultOf(f).Value, weightsOf(serve)
-	for _, v := range f.Variants {
-		switch {
-		case v.Value == nil && off == nil,
-			v.Value != nil && off != nil && v.Value.Equal(*off),
-			v.Value != nil && off == nil && v.Value.Equal(evaluator.Bool(false)):
-			sum += weights[v.Key]
-		}
-	}
-	return sum
+	return flagrule.IsMoreOff(f, x.Effect.Serve, *own)
 }
 
 // killConfig suspends the schedules of a config if one of them serves its value, and reports whether it did.

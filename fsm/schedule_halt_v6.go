@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 )
 
 // keepsOffInVersion6 reports whether a schedule gives the off variant, and no other, a higher weight than own, which the definition serves.
@@ -11,7 +12,7 @@ func keepsOffInVersion6(f *evaluator.Flag, x model.Override, own evaluator.Serve
 	if x.Schedule.Declared() {
 		return false
 	}
-	before, after := weightsOf(own), weightsOf(x.Effect.Serve)
+	before, after := flagrule.WeightsOf(own), flagrule.WeightsOf(x.Effect.Serve)
 	for key, weight := range after {
 		if key != f.Off && weight > before[key] {
 			return false

@@ -7,6 +7,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -27,10 +28,7 @@ func TargetedVariant(f *evaluator.Flag, key string) string {
 	return ""
 }
 
-// endsTarget reports whether s is the end date of an individual target. s may be nil.
-func endsTarget(s *model.Schedule) bool { return s != nil && s.Action == model.ActionRemoveTarget }
-
-func isEndSchedule(x model.Override) bool { return endsTarget(x.Schedule) }
+func isEndSchedule(x model.Override) bool { return flagrule.EndsTarget(x.Schedule) }
 
 // RunsSchedule reports whether an override is a schedule that the leader advances, as opposed to one that describes an end date.
 func (e *Environment) RunsSchedule(x model.Override) bool {
@@ -52,10 +50,12 @@ func selectOverrides(overrides []model.Override, keep func(model.Override) bool)
 	return slices.DeleteFunc(slices.Clone(overrides), func(x model.Override) bool { return !keep(x) })
 }
 
-func isPendingEnd(x model.Override) bool { return endsTarget(x.Schedule) && x.Progress.Reached == 0 }
+func isPendingEnd(x model.Override) bool {
+	return flagrule.EndsTarget(x.Schedule) && x.Progress.Reached == 0
+}
 
 func isDerivedEnd(x model.Override) bool {
-	return endsTarget(x.Schedule) && strings.HasPrefix(x.Schedule.ID, derivedIDPrefix)
+	return flagrule.EndsTarget(x.Schedule) && strings.HasPrefix(x.Schedule.ID, derivedIDPrefix)
 }
 
 // scheduledEnds returns the dates of the pending REMOVE_TARGET schedules among some overrides.
@@ -143,12 +143,12 @@ func (d scheduleDraft) deletedEnds(t *itemEdit) []model.Override {
 // exclusionDates returns the dates of the targets that get the off value.
 func exclusionDates(f *evaluator.Flag) enddate.Dates {
 	dates := enddate.Dates{}
-	isOffList := func(r evaluator.Rule) bool { return r.IsTargetList() && hasOffValue(f, r.Then.Variant) }
+	isOffList := func(r evaluator.Rule) bool { return r.IsTargetList() && flagrule.HasOffValue(f, r.Then.Variant) }
 	if len(f.Until) == 0 || !slices.ContainsFunc(f.Rules, isOffList) {
 		return nil
 	}
 	for key, variant := range enddate.Of(f).Listings(f.Until) {
-		if hasOffValue(f, variant) {
+		if flagrule.HasOffValue(f, variant) {
 			dates[key] = f.Until[key]
 		}
 	}
@@ -222,7 +222,7 @@ func (d scheduleDraft) describesEndDate(s *model.Schedule) bool {
 	if d.state.version < stateversion.EndDates {
 		return false
 	}
-	return endsTarget(s)
+	return flagrule.EndsTarget(s)
 }
 
 // isNeedlesslySuspended reports whether a kill has suspended the date of an off target, and the edit gives that target a feature.

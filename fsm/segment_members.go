@@ -31,6 +31,8 @@ const verbEditMembers = "segment.members"
 var editMembersDescriptor = commandDescriptor{
 	number:           59,
 	editsEnvironment: true,
+	startsGuard:      true,
+	isMergeable:      true,
 	decode:           decode[EditMembers],
 	permissions:      verbPermissions{verbEditMembers: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
 }

@@ -327,6 +327,7 @@ type Commit struct {
 
 var commitDescriptor = commandDescriptor{
 	number:      17,
+	startsGuard: true,
 	decode:      decode[Commit],
 	permissions: verbPermissions{verbCommit: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
 }

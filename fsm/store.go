@@ -19,7 +19,7 @@ type Store struct {
 	deletedEnvironments map[model.Scope]*evaluator.Live // pointers of deleted environments; used only by the writer
 }
 
-// publishedState is a published state with a channel that is closed when the state is replaced. Generations form a linked list for Trail.
+// publishedState is a published state with a channel that is closed when the state is replaced. They form a linked list for Trail.
 type publishedState struct {
 	state    *State
 	replaced chan struct{}
@@ -80,7 +80,7 @@ func (s *Store) Apply(entries []Entry) []Outcome {
 	outcomes := make([]Outcome, len(entries))
 	old := s.State()
 	start := *old
-	// news holds only the events of one publish.
+	// newEvents holds only the events of one publish.
 	start.audit.newEvents, start.rolloutLog.newEvents = nil, nil
 	if len(entries) > 1 {
 		// The states between entries are never published, so they can edit their own index pages in place.

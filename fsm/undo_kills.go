@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 )
 
 // A kill turns off more than its flag: every flag that refers to it, directly or through segments and other flags, may serve less. This
@@ -200,7 +201,7 @@ func (p *undoPlan) staysOff(key string) bool {
 	if kill := findKill(p.beforeUndo.env.Overrides(key)); kill != nil && kill.Result != nil && then != nil {
 		return true
 	}
-	if now == nil || then == nil || !sameOffVariant(now, then) {
+	if now == nil || then == nil || !flagrule.SameOffVariant(now, then) {
 		return false
 	}
 	return p.afterUndo.turnedOffBy(key) != "" ||
@@ -229,7 +230,7 @@ func (p *undoPlan) changedDependencies(node string, seen map[string]bool) (chang
 // flag whose definitions are both disabled.
 func (p *undoPlan) changesResults(now, then *evaluator.Flag) bool {
 	overrides := p.beforeUndo.env.Overrides(now.Key)
-	return !sameAssignedResults(now, then) || !sameAssignedResults(model.Effective(now, overrides), model.Effective(then, overrides))
+	return !flagrule.SameAssignedResults(now, then) || !flagrule.SameAssignedResults(model.Effective(now, overrides), model.Effective(then, overrides))
 }
 
 // checkReferences records a risk, and returns true, if the undo removes or changes a reference through which a node depends on a kill.
@@ -296,18 +297,4 @@ func evaluatedReferences(kind model.ObjectKind, record []byte) map[string]refere
 		}
 	}
 	return referenceUses(kind, record)
-}
-
-// sameOffVariant reports whether a kill serves the same variant and value under both definitions.
-func sameOffVariant(a, b *evaluator.Flag) bool { return a.Off == b.Off && sameOffValue(a, b) }
-
-func sameOffValue(a, b *evaluator.Flag) bool {
-	off := func(f *evaluator.Flag) string {
-		at := slices.IndexFunc(f.Variants, func(v evaluator.Variant) bool { return v.Key == f.Off })
-		if at < 0 {
-			return ""
-		}
-		return string(mustEncode(f.Variants[at].Value))
-	}
-	return a.Archived == b.Archived && off(a) == off(b)
 }

@@ -24,10 +24,16 @@ type Restore struct {
 	Record string `json:"record,omitzero"`
 }
 
-var restoreDescriptor = commandDescriptor{number: 14, editsEnvironment: true, decode: decode[Restore], permissions: verbPermissions{
-	verbRestoreFlag:    {Role: model.RoleEditor, Reach: model.ReachEnvironment},
-	verbRestoreSegment: {Role: model.RoleEditor, Reach: model.ReachEnvironment},
-}}
+var restoreDescriptor = commandDescriptor{
+	number:           14,
+	editsEnvironment: true,
+	startsGuard:      true,
+	decode:           decode[Restore],
+	permissions: verbPermissions{
+		verbRestoreFlag:    {Role: model.RoleEditor, Reach: model.ReachEnvironment},
+		verbRestoreSegment: {Role: model.RoleEditor, Reach: model.ReachEnvironment},
+	},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (restore Restore) Verb() string {

@@ -25,7 +25,7 @@ type Gates struct {
 // Decision is the result of Decide. Move, the transition to propose, is empty if nothing is to be done before Wake.
 type Decision struct {
 	Move       model.RolloutAction
-	Pause      model.Reason // set with MoveHold
+	Pause      model.Reason // set with RolloutActionHold
 	Rule       string       // the decision rule that applied, D1 to D11; see Decide
 	Why        string       // human-readable reason
 	Wake       time.Time    // when to decide again unless the state changes earlier; zero: only after a change

@@ -26,7 +26,7 @@ var layers = [][]string{
 	{"evaluator"},
 	{"fsm/model"},
 	// These parts of internal/replay use the types of the two layers below.
-	{"internal/replay/drift", "internal/replay/enddate", "internal/replay/renames",
+	{"internal/replay/drift", "internal/replay/enddate", "internal/replay/flagrule", "internal/replay/renames",
 		"internal/replay/routetarget", "internal/replay/verdict"},
 	{"internal/definitions"},
 	{"fsm"},
@@ -84,6 +84,7 @@ var (
 var restrictions = []restriction{
 	// Evaluation, the state machine and the statistics give the same result on every server.
 	{folder: "internal/replay", modules: noImports, pure: true},
+	{folder: "internal/replay/flagrule", modules: []string{strictJSONModule}, pure: true},
 	{folder: "internal/replay/message", pure: true},
 	{folder: "evaluator", imports: []string{"evaluator", "internal/replay"},
 		modules: []string{semverModule, strictJSONModule, "github.com/twmb/murmur3"}, pure: true},

@@ -105,7 +105,9 @@ func (r *Results) treatmentSummary(metric int, variant string) summary {
 	return summary{variant + " is " + string(d.Verdict), ": ", text}
 }
 
-// plannedEndText returns a suffix with a treatment's result at the planned end, unless the summary of the metric with an index has it.
+// plannedEndText returns a treatment's result for the primary metric at the planned end, as in "; purchases at the planned end: no
+// significant difference …". It returns "" before that end, and if the summary already states that result. summarized is the index of
+// the metric that the summary is about.
 func (r *Results) plannedEndText(variant string, summarized int) string {
 	m, d := r.Metrics[0], r.arm(0, variant).Difference
 	if d != nil && (!d.Final || summarized == 0) {

@@ -13,7 +13,8 @@ import (
 )
 
 // Each end date costs a timeline one rewrite of its flag or segment, and an item can have a thousand. This file selects the dates that a
-// timeline plays. The keys of the other dates stay listed on both sides.
+// timeline plays. For example, if a write extends one of 1,000 trials, the dates that are not played leave their keys listed both
+// with and without the write, so those keys cause no difference.
 
 // ownerExpiry precedes the node in the owner of an expiry, as in "until/segment/trials".
 const ownerExpiry = "until/"

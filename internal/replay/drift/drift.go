@@ -36,7 +36,8 @@ type Applier struct {
 // exactly the written definition. It is part of the log.
 type Record struct {
 	Applier Applier `json:"applier,omitzero"`
-	// Base is the revision at which the items of a write without commands were compared. An item that was recorded since is skipped.
+	// Base is the revision at which the items of a write without commands were compared. For example, an apply finds no difference at
+	// revision 10, and another apply records one of its items at 11. That item keeps the newer record.
 	Base    uint64  `json:"base,omitzero"`
 	Entries []Entry `json:"entries,omitempty"`
 }

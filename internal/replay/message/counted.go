@@ -15,11 +15,3 @@ func Counted[N int | int32 | int64 | uint32 | uint64](n N, noun string) string {
 	}
 	return strconv.FormatInt(int64(n), 10) + " " + noun + "s"
 }
-
-// Agreeing returns the words that agree with a count, such as "is" for 1 and "are" otherwise.
-func Agreeing[N int | int32 | int64 | uint32 | uint64](n N, singular, plural string) string {
-	if n == 1 {
-		return singular
-	}
-	return plural
-}

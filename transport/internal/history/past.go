@@ -270,7 +270,8 @@ func (p *Past) findRecord(n node, digest string) ([]byte, error) {
 		return record, nil
 	}
 	want := model.AuditFilter{Tenant: p.env.Tenant(), Environment: p.env.Key(), Target: n.String()}
-	// The first page has one event, because a segment can be large. Only the events of overrides require further pages.
+	// The newest event usually has the definition, which can be large, so the first page has only that event. An event such as a kill
+	// leaves the definition unchanged, and the search then continues with larger pages.
 	for before, limit := p.seq+1, 1; ; limit = 64 {
 		events, err := p.log.archive.Find(want, before, limit)
 		if err != nil || len(events) == 0 {

@@ -162,8 +162,9 @@ func revivalError(c fsm.Command, r revival.Targets, remedy string) error {
 		Advice: []string{remedy}}
 }
 
-// revivedTargetPaths names the revivals of a new write, in the format of fsm.Change.Named. They have passed the checks above, which
-// distinguishes its change request from a request of the release that lacks them.
+// revivedTargetPaths returns a path in the format of fsm.Change.Named for each flag in which a write lists an expired target again. For
+// example, a write that adds acme to checkout after its trial names all targets of checkout. The path shows that the checks above have
+// accepted this. A request that a server without those checks has opened has no such path.
 func revivedTargetPaths(state *fsm.State, cmd fsm.Command) (named []string) {
 	if state.ClusterVersion() >= stateversion.EndDates {
 		return nil

@@ -68,7 +68,8 @@ type snapshot struct {
 type memo struct {
 	// Unknown is set if the object has a field that this release of the provider would erase.
 	Unknown bool `json:"unknown,omitzero"`
-	// Results holds the results of rollouts that the state does not show, by the part of the flag. See flag_results.go.
+	// Results holds the results of rollouts that the state does not show, by the part of the flag. For example, a rollout has
+	// changed the default to on, while the configuration and the state still have off. See flag_results.go.
 	Results map[string]result `json:"results,omitempty"`
 	// Imported is set from an import until the first update. The state then shows the server's object, and not an earlier configuration.
 	Imported bool `json:"imported,omitzero"`

@@ -131,7 +131,8 @@ func (c *guardCheck) checkEnd(g *model.Guard, old, env *fsm.Environment, bad rep
 	case reverts || g.Undone:
 		c.checkRevert(g, old, env, bad)
 	}
-	if w.ended = g.EndRevision; g.Failed > 0 {
+	w.ended = g.EndRevision
+	if g.Failed > 0 {
 		c.failed = append(c.failed, w)
 	}
 }

@@ -119,7 +119,8 @@ func (w *rolloutWatch) checkEvent(e Entry, event model.Event, r *model.Rollout, 
 	case model.EventHolding: // a hold is timed from its stamp, which a leader assigns only after applying the held weight
 		w.holdStarts[event.Step] = w.live
 	case model.EventRolledBack:
-		if w.rollbacks[event.Attempt]++; w.rollbacks[event.Attempt] > 1 {
+		w.rollbacks[event.Attempt]++
+		if w.rollbacks[event.Attempt] > 1 {
 			bad(OneRollback, "attempt %d was rolled back %d times", event.Attempt, w.rollbacks[event.Attempt])
 		}
 	case model.EventStep, model.EventCompleted:

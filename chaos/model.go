@@ -232,7 +232,8 @@ func (m *referenceModel) execute(index uint64, p *fsm.Proposal, c fsm.Command, a
 	a.auditEvents = w.commit()
 	a.changed = a.auditEvents > 0
 	// A receipt carries the flag's revision; for a batch, the environment's revision; for a deletion, the entry's index.
-	if a.object = w.env.newest(key).revision; key == "" {
+	a.object = w.env.newest(key).revision
+	if key == "" {
 		a.object = w.env.revision
 	} else if !w.env.newest(key).exists {
 		a.object = index

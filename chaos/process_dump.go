@@ -85,7 +85,8 @@ func (ps *Processes) Finish() error {
 		}
 	}
 	var err error
-	if d.Entries, err = wholeLog(entries); err != nil {
+	d.Entries, err = wholeLog(entries)
+	if err != nil {
 		return err
 	}
 	ps.mu.Lock()

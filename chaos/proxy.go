@@ -82,7 +82,8 @@ func openProxy(l *linkTable, from, to string, protocol clustertest.Protocol, tar
 		return nil, err
 	}
 	if packets {
-		if p.packets, err = net.ListenPacket("udp", p.address); err != nil {
+		p.packets, err = net.ListenPacket("udp", p.address)
+		if err != nil {
 			return nil, errors.Join(err, p.Close())
 		}
 		p.wg.Go(p.relay)

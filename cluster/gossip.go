@@ -67,7 +67,8 @@ func openGossip(n *Node) error {
 			"no gossip key is set: any process that can connect to the peer and gossip ports can join the cluster; set the same gossip key on every server",
 		)
 	}
-	if g.list, err = memberlist.Create(c); err != nil {
+	g.list, err = memberlist.Create(c)
+	if err != nil {
 		return fmt.Errorf("start gossip: %w", err)
 	}
 	return nil
@@ -124,12 +125,14 @@ func (g *gossip) config() (*memberlist.Config, error) {
 	}
 	c.BindAddr, c.BindPort, c.AdvertisePort = host, port, port
 	if cfg.GossipAdvertise != "" {
-		if c.AdvertiseAddr, c.AdvertisePort, err = g.resolveAddress("gossip_advertise", cfg.GossipAdvertise); err != nil {
+		c.AdvertiseAddr, c.AdvertisePort, err = g.resolveAddress("gossip_advertise", cfg.GossipAdvertise)
+		if err != nil {
 			return nil, err
 		}
 	}
 	if len(cfg.DialVia) > 0 {
-		if c.Transport, err = newRedirectTransport(c, cfg.DialVia); err != nil {
+		c.Transport, err = newRedirectTransport(c, cfg.DialVia)
+		if err != nil {
 			return nil, fmt.Errorf("start gossip: %w", err)
 		}
 	}

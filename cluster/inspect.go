@@ -160,7 +160,8 @@ func (i *Inspection) read(stores *storage.Stores) error {
 	}
 	i.Applied = max(p.Index, stores.Marked)
 	// A server that never took part in an election has no term. Raft's stores report a missing key only by this text.
-	if i.VoteTerm, err = stores.Stable.GetUint64([]byte("CurrentTerm")); err != nil && err.Error() != "not found" {
+	i.VoteTerm, err = stores.Stable.GetUint64([]byte("CurrentTerm"))
+	if err != nil && err.Error() != "not found" {
 		return storage.Corrupted("the term", err)
 	}
 	if err := i.readSnapshots(stores.Snapshots); err != nil {
@@ -220,10 +221,12 @@ func (i *Inspection) readSnapshots(all raft.SnapshotStore) error {
 
 // readLog decodes every entry, and lists those that were not applied.
 func (i *Inspection) readLog(log raft.LogStore) (err error) {
-	if i.First, err = log.FirstIndex(); err != nil {
+	i.First, err = log.FirstIndex()
+	if err != nil {
 		return storage.Corrupted("the log", err)
 	}
-	if i.Last, err = log.LastIndex(); err != nil {
+	i.Last, err = log.LastIndex()
+	if err != nil {
 		return storage.Corrupted("the log", err)
 	}
 	unneeded := 0

@@ -85,7 +85,8 @@ func (k *keyring) open() error {
 	if err != nil {
 		return err
 	}
-	if k.gossip, err = memberlist.NewKeyring(keys, keys[0]); err != nil {
+	k.gossip, err = memberlist.NewKeyring(keys, keys[0])
+	if err != nil {
 		return fmt.Errorf("%w: gossip key: %w", ErrConfig, err)
 	}
 	k.peers, err = peer.NewKeys(keys)

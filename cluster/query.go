@@ -100,7 +100,8 @@ func (m *peerMonitor) query(ctx context.Context, id, topic string, request []byt
 		short, cancel := context.WithTimeout(ctx, pollTimeout/4)
 		defer cancel()
 		var err error
-		if report.state, err = m.requestState(short, id); err != nil {
+		report.state, err = m.requestState(short, id)
+		if err != nil {
 			return nil, errNoQueryResponse
 		}
 	}

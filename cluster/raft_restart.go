@@ -130,7 +130,8 @@ func (rr *raftRunner) restartRaft() error {
 			recent = append(recent, at)
 		}
 	}
-	if rr.restarts = append(recent, now); len(rr.restarts) > maxRestarts {
+	rr.restarts = append(recent, now)
+	if len(rr.restarts) > maxRestarts {
 		return fmt.Errorf("it was restarted %d times within a minute, and the fault persists", len(rr.restarts)-1)
 	}
 	if err := rr.instance.Load().stop(); err != nil {

@@ -77,7 +77,8 @@ func RecoverWith(dir string, options RecoverOptions) (r Recovery, err error) {
 	if err := r.buildState(offlineReplay{stores, options.RecomputeHash}, last, before, options); err != nil {
 		return r, err
 	}
-	if r.Revision = r.State.Index(); options.DryRun {
+	r.Revision = r.State.Index()
+	if options.DryRun {
 		return r, nil
 	}
 	if err := rewriteAsSingleVoter(stores, id, r.State, logger); err != nil {
@@ -109,8 +110,11 @@ func (r *Recovery) buildState(log offlineReplay, last uint64, progress storage.P
 	if options.StopBefore == 0 {
 		cause := restore.FromSurvivor(lastCurrent(progress, survived))
 		r.State, err = restore.Amend(base, survived, cause, restore.Options{Freeze: options.Freeze}, now)
-	} else if r.Rewind, err = log.discardRest(m, options.StopBefore, last); err == nil {
-		r.State, err = r.Rewind.Amend(base, options.StopBefore, now)
+	} else {
+		r.Rewind, err = log.discardRest(m, options.StopBefore, last)
+		if err == nil {
+			r.State, err = r.Rewind.Amend(base, options.StopBefore, now)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("recover: %w", err)

@@ -103,7 +103,8 @@ func (s startup) openStores() (err error) {
 	case s.cfg.DataDir == "":
 		s.stores = storage.MemoryStores()
 	default:
-		if s.stores, log, err = storage.Open(s.cfg.DataDir, s.cfg.LogStore, s.raftLog); err != nil {
+		s.stores, log, err = storage.Open(s.cfg.DataDir, s.cfg.LogStore, s.raftLog)
+		if err != nil {
 			var other *storage.OtherLogError
 			if errors.As(err, &other) {
 				return fmt.Errorf("%w: %w", ErrConfig, err)
@@ -215,7 +216,8 @@ func (s startup) openNetwork() error {
 		cfg.Listener, cfg.Dial = hooks.Listener, hooks.Dial
 	} else {
 		var err error
-		if cfg.Listener, cfg.Dial, err = peer.Listen(s.cfg.PeerAddr, s.keyring.peers, s.cfg.DialVia); err != nil {
+		cfg.Listener, cfg.Dial, err = peer.Listen(s.cfg.PeerAddr, s.keyring.peers, s.cfg.DialVia)
+		if err != nil {
 			return err
 		}
 	}

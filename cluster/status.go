@@ -104,7 +104,8 @@ func (n *Node) Status() Status {
 		s.CanLose = max(healthy-s.Quorum, 0)
 	}
 	s.Margin = describeMargin(voters, healthy, s.Quorum)
-	if s.Waiting = n.Waiting(); voters == 0 && s.Waiting != "" {
+	s.Waiting = n.Waiting()
+	if voters == 0 && s.Waiting != "" {
 		s.Margin = s.Waiting
 	}
 	if s.Leader == "" && healthy >= s.Quorum && voters > 1 { // a server that died in the last seconds still counts as healthy

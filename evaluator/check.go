@@ -364,7 +364,8 @@ func (c *checker) checkRuleID(at fieldPath, r *Rule, earlier []Rule) {
 
 // checkPattern validates a regular expression and adds its cost to the definition's total.
 func (c *checker) checkPattern(at fieldPath, text string, ignoreCase bool) {
-	if c.parsed++; c.parsed > maxParsedPatterns { // the definition has a problem already
+	c.parsed++
+	if c.parsed > maxParsedPatterns { // the definition has a problem already
 		return
 	}
 	if len(text) > MaxPatternBytes {

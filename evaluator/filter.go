@@ -81,7 +81,8 @@ func (f *filter) advance(old, source *Snapshot) *Snapshot {
 	u := filterUpdate{filter: f, source: source}
 	var changed []string
 	ok := false
-	if u.restarted = !old.SameHistory(source) || source.revision < old.revision; u.restarted {
+	u.restarted = !old.SameHistory(source) || source.revision < old.revision
+	if u.restarted {
 		clear(f.members)
 		old = RestoreSnapshot(Parts{Epoch: source.epoch, Branch: source.branch, Revision: source.revision, ChangedAt: source.changedAt,
 			Floor: source.revision, ScopeRevision: source.revision, ClientRevision: source.revision})

@@ -83,7 +83,8 @@ func (f *Flag) WithoutDisabledRules() *Flag {
 		return f
 	}
 	active := *f
-	if active.Rules = slices.DeleteFunc(slices.Clone(f.Rules), isDisabled); len(active.Rules) == 0 {
+	active.Rules = slices.DeleteFunc(slices.Clone(f.Rules), isDisabled)
+	if len(active.Rules) == 0 {
 		active.Rules = nil // as in a decoded flag
 	}
 	return &active

@@ -128,7 +128,8 @@ func parseLooseInstant(s string) (instant, bool) {
 			return instant{}, false
 		}
 		at.seconds += second
-		if at.nanos, s, ok = parseFraction(s[3:]); !ok {
+		at.nanos, s, ok = parseFraction(s[3:])
+		if !ok {
 			return instant{}, false
 		}
 	}

@@ -42,7 +42,8 @@ func (d experimentDraft) acceptEvents(names []string) {
 	d.state.restSum.add(acceptedEventsLeaf(d.env))
 	for _, r := range d.env.LiveRollouts() {
 		marked := *r
-		if marked.Compared = slices.Clone(r.Compared); d.env.markAccepted(marked.Compared) {
+		marked.Compared = slices.Clone(r.Compared)
+		if d.env.markAccepted(marked.Compared) {
 			for i, before := range r.Compared {
 				counted := before.Seq > 0 || r.AtWeight != nil && r.AtWeight.Metrics[i].Seq > 0
 				if m := &marked.Compared[i]; m.Accepted && !before.Accepted && counted {

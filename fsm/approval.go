@@ -170,7 +170,8 @@ func (ct *changeTransition) collectRollbackApproval(c TransitionChange) bool {
 	}
 	same := func(a ChangeApproval) bool { return a.Hash == currentHash && s.sameApprover(a.By, ct.actor()) }
 	isDuplicate := func(a ChangeApproval) bool { return a.Hash == currentHash && a.By == ct.actor() }
-	if ct.noop = slices.ContainsFunc(ct.change.Undo, isDuplicate); !ct.noop {
+	ct.noop = slices.ContainsFunc(ct.change.Undo, isDuplicate)
+	if !ct.noop {
 		ct.change.Undo = append(slices.DeleteFunc(slices.Clone(ct.change.Undo), same),
 			ChangeApproval{By: ct.actor(), At: s.now, Comment: c.Comment, Hash: currentHash})
 	}

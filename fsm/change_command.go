@@ -128,7 +128,8 @@ func (c EditChange) apply(d *draft) error {
 	}
 	m.change.Title, m.change.Notes = cmp.Or(c.Title, m.previous.Title), cmp.Or(c.Notes, d.notesWithComment(m.previous.Notes))
 	m.change.Files, m.change.Named = c.Files, c.Named
-	if m.change.StartAt, m.change.NotBefore = m.change.StartTime(), 0; c.StartAt != nil {
+	m.change.StartAt, m.change.NotBefore = m.change.StartTime(), 0
+	if c.StartAt != nil {
 		if err := m.setStartTime(*c.StartAt); err != nil {
 			return err
 		}

@@ -33,7 +33,8 @@ func (e *Environment) effectOfEdits(edits []*itemEdit) *WriteEffect {
 		make(map[string]*itemEdit, len(edits)), make(map[string]bool, len(edits)), map[string][]string{}
 	for _, t := range edits {
 		own := *t
-		if own.overrides = nil; t.kind == model.ObjectFlag {
+		own.overrides = nil
+		if t.kind == model.ObjectFlag {
 			own.overrides = e.Overrides(t.key)
 		}
 		w.After.edits[t.node], w.rewritten[t.node] = &own, true
@@ -166,7 +167,8 @@ func (s *State) staleReason(e *Environment, c *Change) messageText {
 	}
 	now := e.dependenciesOf(p.edits())
 	if c.hasCoveredApprovals() { // the leader compares its effect instead
-		if now.Definitions = c.Dependencies.Definitions; !e.needsTeamApproval() {
+		now.Definitions = c.Dependencies.Definitions
+		if !e.needsTeamApproval() {
 			now.Affected, now.ThroughRings = c.Dependencies.Affected, nil
 		}
 	}

@@ -33,7 +33,8 @@ const maxFootprintSteps = 1000
 func (d *draft) footprint() *changeFootprint {
 	f, w := &changeFootprint{}, d.effect()
 	for _, t := range d.edits {
-		if f.Writes = append(f.Writes, t.node); t.changesResults(w) {
+		f.Writes = append(f.Writes, t.node)
+		if t.changesResults(w) {
 			f.Changes = append(f.Changes, t.node)
 		}
 		if !t.servesOnlyOff(d.state.version) {

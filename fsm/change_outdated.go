@@ -206,7 +206,8 @@ func (ct *changeTransition) clearApprovals(reason string) {
 
 // markUnapproved returns an approved or scheduled request to the status in which it waits for approvals. c must be a private copy.
 func (c *Change) markUnapproved() {
-	if c.Status, c.StartAt, c.NotBefore = ChangePending, max(c.StartAt, c.NotBefore), 0; c.Kind == ChangePromotion {
+	c.Status, c.StartAt, c.NotBefore = ChangePending, max(c.StartAt, c.NotBefore), 0
+	if c.Kind == ChangePromotion {
 		c.Status, c.Footprint = ChangeValidated, nil
 	}
 }

@@ -47,7 +47,8 @@ func (ct *changeTransition) shownNow(rows string) verdict.Shown {
 // setOpenedEffect stores the effect of new content. rows is nil if the proposer has not computed it. A request that only kills needs none.
 func (ct *changeTransition) setOpenedEffect(rows *string) {
 	c := ct.change
-	if c.Shown = nil; rows != nil && (c.Kind == ChangePromotion || c.Footprint != nil) {
+	c.Shown = nil
+	if rows != nil && (c.Kind == ChangePromotion || c.Footprint != nil) {
 		c.Shown = &shownEffects{Opened: ct.shownNow(*rows)}
 	}
 }

@@ -44,7 +44,8 @@ func (ct *changeTransition) checkFuture(field string, at int64) error {
 
 // setStartTime proposes a start time, or removes it if at is 0.
 func (ct *changeTransition) setStartTime(at int64) error {
-	if ct.change.StartAt = at; at == 0 {
+	ct.change.StartAt = at
+	if at == 0 {
 		return nil
 	}
 	return ct.checkFuture("/startAt", at)

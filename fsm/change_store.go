@@ -97,7 +97,8 @@ func (ct *changeTransition) setCommands(commands []Command, record *drift.Record
 	if err != nil {
 		return err
 	}
-	if ct.change.Footprint = nil; ct.needsFootprint(commands) {
+	ct.change.Footprint = nil
+	if ct.needsFootprint(commands) {
 		ct.change.Footprint = trial.footprint()
 		ct.change.Footprint.Merges = ct.canMerge(commands)
 	}
@@ -237,7 +238,8 @@ func storeChange(s *State, e *Environment, old, c *Change) {
 		s.restSum.remove(changeLeaf(e, old))
 		indexed = old.Footprint
 	}
-	if c.merge = nil; !c.Open() {
+	c.merge = nil
+	if !c.Open() {
 		c.Footprint = nil
 	}
 	c.trimShown()
@@ -361,7 +363,8 @@ func (l *snapshotLoader) loadChange(r *recordReader) error {
 	if err := json.Unmarshal(record, c, json.RejectUnknownMembers(true)); err != nil {
 		return fmt.Errorf("invalid change request record: %w", err)
 	}
-	if c.errorTextUnhashed = l.readUnhashed(r); c.errorTextUnhashed {
+	c.errorTextUnhashed = l.readUnhashed(r)
+	if c.errorTextUnhashed {
 		record = mustEncode(c.withoutErrorText())
 	}
 	c.digest = digestOf(record)

@@ -122,7 +122,8 @@ func (w *WriteEffect) addEarlierReferrers() {
 	w.rewritten, w.extraReferrers = map[string]bool{}, map[string][]string{}
 	w.After.env.historiesSince(w.After.revision, func(kind model.ObjectKind, key string, _ []*itemVersion) {
 		version, known := w.After.version(kind, key)
-		if w.rewritten[nodeName(kind, key)] = known; version == nil {
+		w.rewritten[nodeName(kind, key)] = known
+		if version == nil {
 			return
 		}
 		for target := range version.references(kind) {

@@ -70,7 +70,8 @@ func (ie *itemEdit) movesUsersToLargestVariant(stateVersion int) bool {
 			moved.Rules[i].Then = *serve
 		}
 	}
-	if moved.Default != nil && after.Default != nil && flagrule.OnlyGrowsLargestVariant(moved.Default.Split, *after.Default, moved.Off, true) {
+	if moved.Default != nil && after.Default != nil &&
+		flagrule.OnlyGrowsLargestVariant(moved.Default.Split, *after.Default, moved.Off, true) {
 		moved.Default = after.Default
 	}
 	return flagrule.OnlyMovesUsersOff(stateVersion, &moved, after, ie.overrides)
@@ -103,7 +104,8 @@ func (ie *itemEdit) previousConfigValue() *itemVersion {
 			continue
 		}
 		current.Value = earlier.Value
-		if history[n].Verb == verbRestoreFlag || history[n].firstRevision() != history[n].Revision || !flagrule.SameResults(&current, earlier) ||
+		if history[n].Verb == verbRestoreFlag || history[n].firstRevision() != history[n].Revision ||
+			!flagrule.SameResults(&current, earlier) ||
 			current.Owner != earlier.Owner {
 			return nil
 		}

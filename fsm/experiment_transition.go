@@ -439,7 +439,8 @@ func (d experimentDraft) recordOutcomes(c RecordOutcomes) error {
 		if at < 0 {
 			continue
 		}
-		if next.Metrics[at], ok = next.Metrics[at].With(b, d.state.now); !ok {
+		next.Metrics[at], ok = next.Metrics[at].With(b, d.state.now)
+		if !ok {
 			return c.overflowError(&b, old.Revision)
 		}
 		if c.History {

@@ -10,7 +10,8 @@ import (
 // This file has the comparison of weights that state versions up to 7 use for a reduction of exposure. It ignores salts, attributes and
 // the users who continue with the next rule, and is kept only so that old logs replay.
 
-// onlyFavorsSafeVariant reports whether the flag was only disabled, or its default and rules changed only as flagrule.FavorsSafeVariant allows.
+// onlyFavorsSafeVariant reports whether the flag was only disabled, or its default and rules changed only as flagrule.FavorsSafeVariant
+// allows.
 //
 // It copies each such change into the old flag. Any remaining difference is another kind of change.
 func (ie *itemEdit) onlyFavorsSafeVariant() bool {

@@ -31,7 +31,8 @@ func (w *WriteEffect) RepeatedFailures(now int64) (failures []verdict.Failure) {
 	for _, node := range w.WrittenNodes() {
 		kind, key, _ := strings.Cut(node, "/")
 		change := objectChange{kind: model.ObjectKind(kind), key: key, node: node}
-		if change.before, _ = e.itemByNode(node); change.kind == model.ObjectFlag {
+		change.before, _ = e.itemByNode(node)
+		if change.kind == model.ObjectFlag {
 			change.oldOverrides, change.overrides = e.Overrides(key), after.Overrides(key)
 		}
 		change.after, _ = after.itemByNode(node)

@@ -39,7 +39,8 @@ func (d *draft) markFileVersions() {
 			continue
 		}
 		held, it := *old, *t.before
-		if held.Files = true; old.origin != nil {
+		held.Files = true
+		if old.origin != nil {
 			held.origin = &definitionOrigin{revision: old.origin.revision, matchesFiles: true}
 		}
 		it.versions = append(slices.Clone(it.versions[:last]), &held)

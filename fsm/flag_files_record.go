@@ -214,7 +214,8 @@ func (d *draft) recordInNewestVersion(entry drift.Entry) {
 		return
 	}
 	old, v := fileRecordOf(history), *history[len(history)-1]
-	if v.fileRecord = d.updatedRecord(old, entry, compared[len(compared)-1].fullVersion); d.replacesRecord(old, v.fileRecord) {
+	v.fileRecord = d.updatedRecord(old, entry, compared[len(compared)-1].fullVersion)
+	if d.replacesRecord(old, v.fileRecord) {
 		d.replaceNewestVersion(kind, key, &v)
 	}
 }

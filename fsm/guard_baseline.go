@@ -44,7 +44,8 @@ func keepBaselines(g, earlier *model.Guard) {
 		if at := slices.IndexFunc(earlier.Metrics, func(old model.GuardMetric) bool { return old.Spec.Name == m.Spec.Name }); at >= 0 {
 			old := &earlier.Metrics[at]
 			m.Before, m.FailingBefore, m.Rising, m.Lingering = old.Before, old.FailingBefore && g.Suspect == "", old.Rising, old.Lingering
-			if m.Repaired = old.Repaired; m.Repaired {
+			m.Repaired = old.Repaired
+			if m.Repaired {
 				m.RecoverBy, m.EarlierEdit = old.RecoverBy, old.EarlierEdit
 			}
 		}

@@ -173,7 +173,10 @@ func maskingOverride(same flagrule.Comparison, previous, now *evaluator.Flag, ov
 	}
 	hides := func(earlier *evaluator.Flag) bool {
 		return !same(flagrule.WithoutRedundantRules(earlier), flagrule.WithoutRedundantRules(now)) &&
-			same(flagrule.WithoutRedundantRules(model.Effective(earlier, overrides)), flagrule.WithoutRedundantRules(model.Effective(now, overrides)))
+			same(
+				flagrule.WithoutRedundantRules(model.Effective(earlier, overrides)),
+				flagrule.WithoutRedundantRules(model.Effective(now, overrides)),
+			)
 	}
 	withEarlierRules := *now
 	withEarlierRules.Rules = previous.Rules

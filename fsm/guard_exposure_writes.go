@@ -64,7 +64,15 @@ func (e *Environment) disabledSince(key string, revision uint64) uint64 {
 // replacesChanges reports whether a part in which written differs from previous is different again in now. Variants that written does not
 // serve are ignored.
 func replacesChanges(previous, written, now *evaluator.Flag) bool {
-	before, after, current, served := flagrule.Parts(previous), flagrule.Parts(written), flagrule.Parts(now), flagrule.Parts(flagrule.EvaluatedParts(written))
+	before, after, current, served := flagrule.Parts(
+		previous,
+	), flagrule.Parts(
+		written,
+	), flagrule.Parts(
+		now,
+	), flagrule.Parts(
+		flagrule.EvaluatedParts(written),
+	)
 	return slices.ContainsFunc(slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after)), func(name string) bool {
 		return before[name] != after[name] && after[name] != current[name] && (served[name] != "" || !strings.HasPrefix(name, "variant/"))
 	})

@@ -143,7 +143,8 @@ func (ie *itemEdit) servesOtherResults(stateVersion int, results *objectResults)
 // settleMarks turns the Definitions of a guard that ends into marks, or else drops them. A pass ends the marks of its definitions.
 func (d guardDraft) settleMarks(g *model.Guard, undo *guardUndo) {
 	written := g.Definitions
-	if g.Definitions = nil; len(written) == 0 {
+	g.Definitions = nil
+	if len(written) == 0 {
 		return
 	}
 	results := cacheResults(d.env.resultsOf)
@@ -232,7 +233,8 @@ func (d guardDraft) updateMarks(update func(node string, mark model.GuardDefinit
 		if !maps.Equal(marks, g.Definitions) {
 			old, _ := d.env.guards.get(g.ID)
 			next := *g
-			if next.Definitions = nil; len(marks) > 0 {
+			next.Definitions = nil
+			if len(marks) > 0 {
 				next.Definitions = marks
 			}
 			putGuard(d.state, d.env, old, &storedGuard{Guard: &next, undo: old.undo})

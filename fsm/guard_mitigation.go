@@ -52,7 +52,8 @@ func setMitigationTime(s *State, e *Environment, at int64) {
 	if e.mitigatedAt > 0 {
 		s.restSum.remove(leaf())
 	}
-	if e.mitigatedAt = at; at > 0 {
+	e.mitigatedAt = at
+	if at > 0 {
 		s.restSum.add(leaf())
 	}
 }

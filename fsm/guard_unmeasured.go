@@ -65,7 +65,10 @@ func (d guardDraft) hasNothingToMeasure(g *storedGuard) bool {
 		}
 		// A waiting schedule replaces the default with a split that serves the same.
 		f := t.flagDefinition()
-		return !sameEncoding(flagrule.NormalizeResults(model.Effective(f, t.oldOverrides)), flagrule.NormalizeResults(model.Effective(f, t.overrides)))
+		return !sameEncoding(
+			flagrule.NormalizeResults(model.Effective(f, t.oldOverrides)),
+			flagrule.NormalizeResults(model.Effective(f, t.overrides)),
+		)
 	})
 }
 

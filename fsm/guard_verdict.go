@@ -173,7 +173,8 @@ func (d guardDraft) storeAssessment(e *Environment, old *storedGuard, x GuardObs
 		g.Exposure.Lagging, changed = x.Lagging, true
 	}
 	if x.Wait != "" && g.Reason == "" {
-		if g.Reason, changed = x.Wait, true; g.Failed == 0 {
+		g.Reason, changed = x.Wait, true
+		if g.Failed == 0 {
 			g.Failed = d.state.now
 		}
 		if g.StartVersion < stateversion.StagedReverts { // otherwise the leader decides that; see storeAlarms

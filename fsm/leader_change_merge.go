@@ -53,7 +53,8 @@ func (e *Environment) shortened(c Command) Command {
 	}
 	record, _ := e.Segment(put.Segment.Key) // it was merged, so it exists
 	stored, rest := record.Segment(), *put.Segment
-	if rest.Include = stored.Include; !bytes.Equal(rest.Canonical(), record.Record) {
+	rest.Include = stored.Include
+	if !bytes.Equal(rest.Canonical(), record.Record) {
 		return c
 	}
 	common := commonKeys(stored.Include, put.Segment.Include)

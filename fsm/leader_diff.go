@@ -128,7 +128,8 @@ func (cd *contentDiffer) storedItem(kind model.ObjectKind, key string) (*item, b
 
 func (cd *contentDiffer) addPut(node string, c Command, refs evaluator.References) {
 	cd.names = append(cd.names, node)
-	if cd.puts[node] = c; len(refs.Flags)+len(refs.Segments) > 0 {
+	cd.puts[node] = c
+	if len(refs.Flags)+len(refs.Segments) > 0 {
 		cd.refs[node] = refs
 	}
 }

@@ -114,7 +114,8 @@ func (m *filesMerger) mergeItem(h itemHistory, r fileRecord, files []byte) (resu
 		}
 		return files
 	}
-	if it.IsEdited = !h.matches(files, record); !it.IsEdited {
+	it.IsEdited = !h.matches(files, record)
+	if !it.IsEdited {
 		recorded = record
 	}
 	declared, lastDeclared, dated := files, record, h.resolveEndDates(files, record, m.Options)
@@ -145,7 +146,10 @@ func (m *filesMerger) mergeItem(h itemHistory, r fileRecord, files []byte) (resu
 	if isWritten {
 		it.Overwritten = h.overwrittenWrites(h.driftBase(m.Applier, declared), result)
 		it.Kept = slices.DeleteFunc(it.Kept, func(kept drift.Write) bool {
-			return slices.ContainsFunc(it.Overwritten, func(w drift.Write) bool { return w.PrecedingRule != "" && w.Revision == kept.Revision })
+			return slices.ContainsFunc(
+				it.Overwritten,
+				func(w drift.Write) bool { return w.PrecedingRule != "" && w.Revision == kept.Revision },
+			)
 		})
 		it.Merged = ifElse(hasDrift, result, nil)
 	}
@@ -201,7 +205,8 @@ func (m *filesMerger) mergeAbsentItem(h itemHistory) {
 		if f != nil && f.isRemoved && f.Source == m.Source {
 			_, it.Reverts = h.withoutRevertedApplies(nil, m.Applier)
 		}
-		if it.IsRetained, it.NeedsStart = true, false; it.Reverts == nil {
+		it.IsRetained, it.NeedsStart = true, false
+		if it.Reverts == nil {
 			it.Kept = []drift.Write{h.writeAt(len(h.versions) - 1)}
 		}
 	}
@@ -253,7 +258,8 @@ func withoutDescriptionsOfRemovedRules(base, edited, current *evaluator.Flag) *e
 		if at < 0 || slices.ContainsFunc(current.Rules, hasSameID) {
 			continue
 		}
-		if r.Description = base.Rules[at].Description; bytes.Equal(mustEncode(r), mustEncode(base.Rules[at])) {
+		r.Description = base.Rules[at].Description
+		if bytes.Equal(mustEncode(r), mustEncode(base.Rules[at])) {
 			edited.Rules[i].Description = r.Description
 		}
 	}

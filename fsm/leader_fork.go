@@ -36,7 +36,8 @@ func (s *State) Fork(v *EnvironmentView, now int64, nodes []string, changes []*C
 	env := f.Environment()
 	d := &draft{state: &f.state, proposal: &Proposal{}, before: env, env: env.clone(), editsByNode: map[string]*itemEdit{}}
 	for _, node := range nodes {
-		if f.nodes[node] = true; v.revision < env.revision && !d.rewindItem(v, node) {
+		f.nodes[node] = true
+		if v.revision < env.revision && !d.rewindItem(v, node) {
 			return nil, false
 		}
 		if key, isFlag := flagKey(node); isFlag {

@@ -60,7 +60,8 @@ func (e *Environment) PlanRevert(id string) (plan verdict.RevertPlan) {
 	}
 	plan.KeepsPart = slices.ContainsFunc(list, (*reversal).keepsPartOfValue)
 	var err error
-	if plan.Revert, err = e.encodeRevert(g, list); err == nil {
+	plan.Revert, err = e.encodeRevert(g, list)
+	if err == nil {
 		err = e.addSnapshots(&plan, list)
 	}
 	if err != nil {
@@ -86,7 +87,8 @@ func (e *Environment) reverseObject(g *storedGuard, index int, failed []*storedG
 	r := &reversal{undoImage: m, node: nodeName(m.kind, m.key), present: e.currentRecord(m), written: e.writtenRecord(g, index),
 		earlier: [][]byte{m.record()}}
 	reverted, left, err := reverseEdit(m.kind, m.record(), r.written, r.present)
-	if r.reverted = reverted; left != "" {
+	r.reverted = reverted
+	if left != "" {
 		r.left = fmt.Sprintf("revision %d has %s", e.lastRevision(m), left)
 	}
 	for _, other := range failed {

@@ -142,7 +142,8 @@ func (f flagValues) validate(compile SchemaCompiler) *model.Error {
 			if v.source != "" {
 				p.Message = strings.TrimSuffix(v.source+" at "+p.Field, " at ") + ": " + p.Message
 			}
-			if p.Field = v.field + p.Field; v.field == "" { // the write changed the schema, not this value
+			p.Field = v.field + p.Field
+			if v.field == "" { // the write changed the schema, not this value
 				p.Field, e.Hint = "/schema", "end the rollout or schedule before you change the schema"
 			}
 			e.Problems = append(e.Problems, p)

@@ -87,7 +87,8 @@ func (put PutNotificationTarget) apply(d *draft) error {
 		t.URL, t.URLRevision = *put.URL, s.index
 	}
 	if put.Secret != nil {
-		if t.Secret, t.SecretRevision = *put.Secret, s.index; t.Secret == (Encrypted{}) {
+		t.Secret, t.SecretRevision = *put.Secret, s.index
+		if t.Secret == (Encrypted{}) {
 			t.SecretRevision = 0
 		}
 	}
@@ -104,7 +105,8 @@ func (put PutNotificationTarget) apply(d *draft) error {
 		if old != nil {
 			t.URLSetBy, t.SecretSetBy = old.Authors()
 		}
-		if t.URLSetBy, t.SecretSetBy = t.Authors(); t.SecretRevision == 0 {
+		t.URLSetBy, t.SecretSetBy = t.Authors()
+		if t.SecretRevision == 0 {
 			t.SecretSetBy = model.Actor{}
 		}
 	}

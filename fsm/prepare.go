@@ -112,7 +112,8 @@ func prepareFlagOn(base *item, put PutFlag) *preparedFlag {
 		noSchema:  !mayHaveSchema(r.item.Record),
 	}
 	var err error
-	if r.compiled, err = evaluator.CompileOf(f, r.item.Record); err != nil {
+	r.compiled, err = evaluator.CompileOf(f, r.item.Record)
+	if err != nil {
 		return nil // the commit reports the error
 	}
 	return r

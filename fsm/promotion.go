@@ -414,7 +414,8 @@ func (ct *changeTransition) promoteItem(p *promotionPlan, s *promotionStep) (und
 		t = ct.draft.newEdit(s.kind, s.key, node, s.target)
 	}
 	out := ct.draft.imageBefore(t)
-	if out.change = s.change; s.change == ChangeRemoved {
+	out.change = s.change
+	if s.change == ChangeRemoved {
 		return out, ct.removeItem(s, t, &out)
 	}
 	if err := ct.checkPromotable(s, t); err != nil {

@@ -61,7 +61,8 @@ func (ct *changeTransition) reviewRollback(c TransitionChange, permitted bool) (
 		case !isCurrent:
 			request.action, request.reason, own.Status = ChangeActionCancel, recordf("a new request replaces it"), ChangeCancelled
 		}
-		if request.noop = request.action == ""; !own.Open() {
+		request.noop = request.action == ""
+		if !own.Open() {
 			own.NotBefore, ct.change.RevertedBy, ct.noop = 0, "", false
 		}
 		request.commit()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -164,7 +165,7 @@ func (c referenceChecker) checkUnreferenced(t *itemEdit, done string) error {
 // when it is unarchived.
 func (c referenceChecker) isArchived(node string) bool {
 	it, ok := c.env.itemByNode(node)
-	return ok && strings.HasPrefix(node, string(model.ObjectFlag)+"/") && archivedRecord(it.Record)
+	return ok && strings.HasPrefix(node, itemnode.FlagPrefix) && archivedRecord(it.Record)
 }
 
 // checkEdges checks that a definition's references exist, have no cycle and are within the limits. Unchanged references were validated
@@ -334,9 +335,9 @@ func (d referenceDepth) combine(b referenceDepth) referenceDepth {
 // edge from a flag to a segment adds nothing.
 func edgeDepth(from, to string) referenceDepth {
 	switch {
-	case strings.HasPrefix(to, "flag/"):
+	case strings.HasPrefix(to, itemnode.FlagPrefix):
 		return referenceDepth{flags: 1}
-	case strings.HasPrefix(from, "segment/"):
+	case strings.HasPrefix(from, itemnode.SegmentPrefix):
 		return referenceDepth{segments: 1}
 	}
 	return referenceDepth{}

@@ -73,7 +73,8 @@ func (d rolloutDraft) retiresFeature(r *model.Rollout) bool {
 		return false
 	}
 	t := d.editOf(model.ObjectFlag, r.Flag)
-	return t.after != nil && flagrule.IsMoreOff(t.flagDefinition(), evaluator.Serve{Variant: r.Candidate}, evaluator.Serve{Variant: r.Stable})
+	return t.after != nil &&
+		flagrule.IsMoreOff(t.flagDefinition(), evaluator.Serve{Variant: r.Candidate}, evaluator.Serve{Variant: r.Stable})
 }
 
 // isRetirement reports whether an override belongs to a rollout that retires a feature.

@@ -71,7 +71,8 @@ func (d rolloutDraft) recordOutcomes(c RecordOutcomes) error {
 		if round < 0 {
 			return c.errorf(model.KindInvalid, old.Revision, "no user had been exposed by then")
 		}
-		if next.Compared[at], ok = next.Before(at, &b).With(b, d.state.now); !ok {
+		next.Compared[at], ok = next.Before(at, &b).With(b, d.state.now)
+		if !ok {
 			return c.overflowError(&b, old.Revision)
 		}
 		if at == 0 { // the other metrics count the same users
@@ -110,7 +111,8 @@ func (d rolloutDraft) addWeightReport(c RecordOutcomes, r *model.Rollout) (*mode
 			continue
 		}
 		var ok bool
-		if next.Metrics[at], ok = next.Metrics[at].With(b, d.state.now); !ok {
+		next.Metrics[at], ok = next.Metrics[at].With(b, d.state.now)
+		if !ok {
 			return nil, c.overflowError(&b, r.Revision)
 		}
 	}

@@ -51,7 +51,8 @@ func (e *Environment) NextSchedule() (next DueSchedule, ok bool) {
 	})
 	if earliest != "" {
 		var err error
-		if next.At, err = time.Parse(model.InstantLayout, earliest); err != nil {
+		next.At, err = time.Parse(model.InstantLayout, earliest)
+		if err != nil {
 			panic("fsm: invalid time in a stored schedule: " + err.Error()) // model.CheckSchedule has validated it
 		}
 	}
@@ -358,7 +359,8 @@ func (d scheduleDraft) runRecurring(c AdvanceSchedule, t *itemEdit, at int) mode
 		p.Reached++
 		p = d.executeRun(t, at, p, c.At)
 	}
-	if p.Next = c.Next; c.Next == "" || s.End != "" && c.Next > s.End {
+	p.Next = c.Next
+	if c.Next == "" || s.End != "" && c.Next > s.End {
 		p.Next, p.Over = ifElse(p.On, d.recurrenceEnd(s), ""), true
 		if c.At == "" && (p.Reached == 0 || d.recurrenceEnd(s) == "") {
 			p = p.Note(d.newOccurrence(model.Instant(d.state.now), 1, recordf("its cron line matches no date")))

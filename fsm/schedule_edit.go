@@ -89,7 +89,8 @@ func (d scheduleDraft) continueDropped(s *model.Schedule, t *itemEdit) (_ model.
 		return model.Progress{}, false
 	}
 	now, completed := model.Instant(d.state.now), *s
-	if completed.Start = ""; s.Land || s.Start > now || len(d.checkNew(&completed, t)) > 0 {
+	completed.Start = ""
+	if s.Land || s.Start > now || len(d.checkNew(&completed, t)) > 0 {
 		return model.Progress{}, false
 	}
 	completed.Start = s.Start
@@ -99,7 +100,8 @@ func (d scheduleDraft) continueDropped(s *model.Schedule, t *itemEdit) (_ model.
 		}
 		old, p := *x.Schedule, *x.Progress
 		hasEnded := old.End != "" && old.End <= now
-		if old.ID, old.End = "", s.End; hasEnded || !old.Equal(&completed) {
+		old.ID, old.End = "", s.End
+		if hasEnded || !old.Equal(&completed) {
 			continue
 		}
 		if p.Over || s.End != "" && p.Next > s.End {
@@ -171,7 +173,8 @@ func fillDefaults(s *model.Schedule, f *evaluator.Flag) evaluator.Problems {
 		if s.Variant == "" || s.Base == "" || s.Variant == s.Base {
 			return problem("/schedule/targetValue", "schedule.value", "cannot infer the variant that the percentage applies to; specify it")
 		}
-		if s.Salt = f.Key; serve.Split != nil {
+		s.Salt = f.Key
+		if serve.Split != nil {
 			s.By, s.Salt, s.Hash = serve.Split.By, serve.Split.Salt, serve.Split.Hash
 		}
 	}

@@ -18,7 +18,8 @@ func (d scheduleDraft) endOccurrences(t *itemEdit, reason string, matches func(m
 			continue
 		}
 		p := *x.Progress
-		if p.On = false; reason != "" {
+		p.On = false
+		if reason != "" {
 			p = p.Note(d.newOccurrence(model.Instant(d.state.now), 0, reason))
 		}
 		list[i], owners = d.override(x.Schedule, p, x.By), append(owners, x.Owner)

@@ -269,12 +269,14 @@ func (d *draft) checkEditedScope(c Command) error {
 	for _, t := range d.changedEdits {
 		x := scopeSubject{kind: t.kind, key: t.key}
 		if t.before != nil {
-			if x.owner = t.before.owner(); !x.inScope(scope) {
+			x.owner = t.before.owner()
+			if !x.inScope(scope) {
 				return deniedError(c.Verb(), c.target(), x.outOfScopeText(scope))
 			}
 		}
 		if t.after != nil && t.after != t.before && t.precomputed.delta == nil { // an edit of members keeps the owner
-			if x.owner, x.isNewOwner = t.after.owner(), true; !x.inScope(scope) {
+			x.owner, x.isNewOwner = t.after.owner(), true
+			if !x.inScope(scope) {
 				return deniedError(c.Verb(), c.target(), x.outOfScopeText(scope))
 			}
 		}

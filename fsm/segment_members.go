@@ -299,7 +299,8 @@ func (v *itemVersion) decodeSegment(m *precomputeCache) *evaluator.Segment {
 
 // setVersions sets the history of a new item.
 func (it *item) setVersions(history []*itemVersion) {
-	if it.versions = history; it.newestVersion().delta != nil {
+	it.versions = history
+	if it.newestVersion().delta != nil {
 		it.buildFullVersion = sync.OnceValue(it.newestVersion().fullVersion)
 	}
 }

@@ -112,10 +112,12 @@ func (l *snapshotLoader) drainItems() error {
 // finish links, compiles and hashes the item. It runs concurrently, and reads only immutable fields of e. The definition is decoded once,
 // for both its references and its compiled form.
 func (i *pendingItem) finish(e *Environment) {
-	if i.err = i.link(); i.err != nil {
+	i.err = i.link()
+	if i.err != nil {
 		return
 	}
-	if i.err = i.compile(); i.err == nil {
+	i.err = i.compile()
+	if i.err == nil {
 		i.computeSums(e)
 	}
 }
@@ -214,7 +216,8 @@ func (i *pendingItem) compile() error {
 		if err != nil {
 			return err
 		}
-		if i.segment, err = evaluator.CompileSegment(s); err != nil {
+		i.segment, err = evaluator.CompileSegment(s)
+		if err != nil {
 			return err
 		}
 		refs = s.References()
@@ -223,7 +226,8 @@ func (i *pendingItem) compile() error {
 		if err != nil {
 			return err
 		}
-		if i.flag, err = evaluator.CompileOf(f, i.item.Record); err != nil {
+		i.flag, err = evaluator.CompileOf(f, i.item.Record)
+		if err != nil {
 			return err
 		}
 		refs = f.References()

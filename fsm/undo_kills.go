@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/flagrule"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // A kill turns off more than its flag: every flag that refers to it, directly or through segments and other flags, may serve less. This
@@ -39,7 +40,7 @@ func (e *Environment) killGraph(earlier map[string]*undoImage) *killGraph {
 
 // flagKey returns the key of a node, and whether the node is a flag.
 func flagKey(node string) (string, bool) {
-	return strings.CutPrefix(node, string(model.ObjectFlag)+"/")
+	return itemnode.CutFlag(node)
 }
 
 func (g *killGraph) isKilled(node string) bool {
@@ -91,7 +92,8 @@ func (g *killGraph) turnedOffBy(key string) string {
 	if known {
 		return killed
 	}
-	if g.turnedOffCache[key] = ""; model.Killed(g.env.Overrides(key)) {
+	g.turnedOffCache[key] = ""
+	if model.Killed(g.env.Overrides(key)) {
 		g.turnedOffCache[key] = key
 	} else if f := g.flag(key); f != nil {
 		g.turnedOffCache[key] = g.killedPrerequisite(f)
@@ -230,7 +232,8 @@ func (p *undoPlan) changedDependencies(node string, seen map[string]bool) (chang
 // flag whose definitions are both disabled.
 func (p *undoPlan) changesResults(now, then *evaluator.Flag) bool {
 	overrides := p.beforeUndo.env.Overrides(now.Key)
-	return !flagrule.SameAssignedResults(now, then) || !flagrule.SameAssignedResults(model.Effective(now, overrides), model.Effective(then, overrides))
+	return !flagrule.SameAssignedResults(now, then) ||
+		!flagrule.SameAssignedResults(model.Effective(now, overrides), model.Effective(then, overrides))
 }
 
 // checkReferences records a risk, and returns true, if the undo removes or changes a reference through which a node depends on a kill.

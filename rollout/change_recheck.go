@@ -50,7 +50,8 @@ func (s *session) recheckChanges(now time.Time, state *fsm.State) time.Time {
 			changed = append(changed, env)
 		}
 	}
-	if c.checked = checked; len(changed) == 0 {
+	c.checked = checked
+	if len(changed) == 0 {
 		return now.Add(proposal.IdleInterval)
 	}
 	c.isRunning.Store(true)
@@ -76,7 +77,8 @@ func (s *session) recheckEnvironment(now time.Time, state *fsm.State, env *fsm.E
 		recheck := fsm.TransitionChange{
 			Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: c.ID, Move: fsm.ChangeActionRecheck}
 		if err := s.controller.propose(s.ctx, s.term, nil, recheck); err != nil {
-			if result.env = nil; !proposal.IsExpectedRejection(err) {
+			result.env = nil
+			if !proposal.IsExpectedRejection(err) {
 				s.controller.Logger.Warn("the result of checking a change request could not be recorded; it will be retried",
 					slog.String("change", c.ID), slog.String("environment", env.Key()), slog.Any("error", err))
 			}

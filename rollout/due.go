@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/priority"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/internal/schedules/due"
 	"github.com/hoistflags/hoist/rollout/internal/proposal"
@@ -139,18 +140,17 @@ func stepID(step due.Step) string {
 
 // stepNodes returns the flags and segments that a step writes or uses, as far as they are known.
 func stepNodes(step due.Step) (nodes []string) {
-	flagNode := func(key string) string { return string(model.ObjectFlag) + "/" + key }
 	switch c := step.Change; {
 	case step.Expiry != "":
 		return []string{step.Expiry}
 	case c == nil:
-		return []string{flagNode(step.Schedule.Flag)}
+		return []string{itemnode.Flag(step.Schedule.Flag)}
 	case c.Footprint != nil:
 		return slices.Concat(c.Footprint.Writes, c.Footprint.Uses)
 	}
 	for _, command := range step.Change.Commands() {
 		if t := fsm.TargetOf(command); t.Object == model.ObjectFlag {
-			nodes = append(nodes, flagNode(t.Key))
+			nodes = append(nodes, itemnode.Flag(t.Key))
 		}
 	}
 	return nodes

@@ -209,7 +209,8 @@ func addBaselineOfVersion6(g *model.Guard, index int, sample *model.Measurement,
 // historyOf collects what is known about a guard's metric before its write.
 func (w *guardWatch) historyOf(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) (h guardrule.History) {
 	b := w.baselineOf(g, m)
-	if h.Baseline = m.Before; h.Baseline == nil {
+	h.Baseline = m.Before
+	if h.Baseline == nil {
 		h.Baseline = newerMeasurement(b.before(g.Started), lastFailureBefore(env, g, m))
 	}
 	if h.Baseline == nil || h.Baseline.Verdict != model.VerdictFailed {

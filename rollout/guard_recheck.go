@@ -54,7 +54,8 @@ func (s *session) checkRevertDelivery(now time.Time, env *fsm.Environment, r *gu
 		}
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if d.checking = false; err == nil && found.state == model.GuardDelivered {
+		d.checking = false
+		if err == nil && found.state == model.GuardDelivered {
 			d.delivered = revision
 		} else {
 			d.laggedAt = s.controller.Cluster.Now()

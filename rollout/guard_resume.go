@@ -50,7 +50,8 @@ func (s *session) resumeGuard(env *fsm.Environment, id string) error {
 		return err
 	}
 	env, g, _ := resumed.Guard(env.Tenant(), id)
-	if p.Baselines, _, err = s.controller.Sources.ProbeBaselines(s.ctx, resumed, env, g); err != nil {
+	p.Baselines, _, err = s.controller.Sources.ProbeBaselines(s.ctx, resumed, env, g)
+	if err != nil {
 		s.controller.Logger.Warn("resuming a guard without a baseline", "guard", id, "error", err)
 	}
 	_, err = s.controller.submit(s.ctx, p)

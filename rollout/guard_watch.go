@@ -66,7 +66,8 @@ func deliveryKeyOf(g *model.Guard) deliveryKey {
 func (s *session) guardWatch(env *fsm.Environment) *guardWatch {
 	at := objectKey{tenant: env.Tenant(), environment: env.Key()}
 	if s.guardWatches[at] == nil {
-		if s.guardWatches[at] = s.lastGuardWatches[at]; s.guardWatches[at] == nil {
+		s.guardWatches[at] = s.lastGuardWatches[at]
+		if s.guardWatches[at] == nil {
 			s.guardWatches[at] = &guardWatch{}
 		}
 	}
@@ -192,7 +193,8 @@ func checkClients(
 	} else {
 		lags, err = clients.AwaitRevision(ctx, scope, revision, age)
 	}
-	if d.state = model.GuardDelivered; lags {
+	d.state = model.GuardDelivered
+	if lags {
 		d.state = model.GuardLagging
 	}
 	return d, err

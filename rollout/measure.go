@@ -211,7 +211,9 @@ func evaluateResults(m *model.Metric, candidate, stable queryResult) model.Measu
 	out := evaluateMetricWith(condition.CheckedVerdict, m, candidate, stable)
 	lacksStable := condition.ComparesStable(m) && (stable.err != nil || isEmptyResult(stable.Value))
 	if lacksStable && candidate.err == nil && !isEmptyResult(candidate.Value) && condition.FailsWithAnyStable(m, candidate.Value) {
-		out.Verdict, out.Value, out.Detail = model.VerdictFailed, condition.FormatValue(candidate.Value), "it fails whatever the stable value is"
+		out.Verdict, out.Value, out.Detail = model.VerdictFailed, condition.FormatValue(
+			candidate.Value,
+		), "it fails whatever the stable value is"
 	}
 	return out
 }

@@ -89,8 +89,11 @@ func withOccurrences(c fsm.AdvanceSchedule, now time.Time, run fsm.DueSchedule) 
 	newest, start := now, time.Time{}
 	if run.At.IsZero() { // before the first occurrence
 		start, _ = time.Parse(model.InstantLayout, run.Schedule.Start) // zero if the schedule has no start
-	} else if newest, c.Skipped, err = cron.Newest(run.At, due.LimitToEnd(run.Schedule, now)); err == nil {
-		c.At = model.Instant(newest.UnixMilli())
+	} else {
+		newest, c.Skipped, err = cron.Newest(run.At, due.LimitToEnd(run.Schedule, now))
+		if err == nil {
+			c.At = model.Instant(newest.UnixMilli())
+		}
 	}
 	if next, err := cron.First(start, newest); err == nil {
 		c.Next = model.Instant(next.UnixMilli())

@@ -101,7 +101,8 @@ func (e *fastEvaluation) serve(w http.ResponseWriter, r *http.Request) bool {
 	defer e.jobs.Put(j)
 	original := r.Body
 	var unread error
-	if j.body, unread = limit.ReadInto(j.body, original, maxFastCall); unread != nil || !e.encodeResponse(j, r, caller, format) {
+	j.body, unread = limit.ReadInto(j.body, original, maxFastCall)
+	if unread != nil || !e.encodeResponse(j, r, caller, format) {
 		// Copy the body, because the job returns to the pool before the fallback handler reads it.
 		r.Body = &restoredBody{io.MultiReader(bytes.NewReader(bytes.Clone(j.body)), original), original}
 		return false

@@ -90,7 +90,8 @@ func (s *fastSubscriber) serve(ctx context.Context) error {
 
 // begin authenticates the subscriber, reads and authorizes its request, and subscribes it.
 func (s *fastSubscriber) begin(r *http.Request) (detachable bool, err error) {
-	if s.caller, err = s.server.auth.CallerOf(r.Header); err != nil {
+	s.caller, err = s.server.auth.CallerOf(r.Header)
+	if err != nil {
 		return false, err
 	}
 	var follow hoistv1.FollowRequest

@@ -78,7 +78,8 @@ func (s *Server) subscribe(ctx context.Context, caller auth.Caller, address stri
 		}
 	}()
 	reports := reportsUse(caller, r)
-	if sub.cursor, err = s.openCursor(ctx, caller, r); err != nil {
+	sub.cursor, err = s.openCursor(ctx, caller, r)
+	if err != nil {
 		return nil, s.followError(err, sub.scope)
 	}
 	followed := s.environments.Find(sub.scope)

@@ -19,7 +19,8 @@ func (s *Server) openRoster() {
 		path = filepath.Join(s.cfg.DataDir, rosterFile)
 	}
 	var err error
-	if s.roster, err = peers.OpenRoster(s.peers, path); err != nil {
+	s.roster, err = peers.OpenRoster(s.peers, path)
+	if err != nil {
 		s.logger.Warn("cannot load the list of former servers; earlier usage counts may be reported as partial", "error", err)
 	}
 	s.usage.syncPeers = s.syncPeers

@@ -218,11 +218,13 @@ func newServer(cfg Config, from source.Source, k auth.TokenSource) (*Server, err
 		previews: make(service.Semaphore, 1),
 		logger:   cfg.Logger,
 	}
-	if s.peers = cfg.Peers; s.peers == nil {
+	s.peers = cfg.Peers
+	if s.peers == nil {
 		s.peers = new(peers.Local)
 	}
 	var err error
-	if s.meters, err = metrics.New(cfg.Registry, cfg.Version); err != nil {
+	s.meters, err = metrics.New(cfg.Registry, cfg.Version)
+	if err != nil {
 		return nil, err
 	}
 	cohorts, err := metrics.NewCohorts(cfg.Registry, cfg.Store)

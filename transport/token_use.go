@@ -20,7 +20,8 @@ func (s *Server) openTokenUse() {
 		cfg.Path = filepath.Join(s.cfg.DataDir, tokenUseFile)
 	}
 	var err error
-	if s.tokenUse, err = tokenuse.Open(cfg); err != nil {
+	s.tokenUse, err = tokenuse.Open(cfg)
+	if err != nil {
 		s.logger.Warn("cannot load the last use of tokens; only the other servers' records remain", "error", err)
 	}
 }

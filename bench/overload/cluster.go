@@ -39,7 +39,8 @@ type server struct {
 // withCluster starts a cluster that has probeFlag, runs work, and removes the cluster.
 func withCluster(binary string, size int, work func(*cluster) error) (err error) {
 	c := &cluster{binary: binary}
-	if c.dir, err = os.MkdirTemp("", "hoist-overload-"); err != nil {
+	c.dir, err = os.MkdirTemp("", "hoist-overload-")
+	if err != nil {
 		return err
 	}
 	defer func() {
@@ -64,7 +65,8 @@ func withCluster(binary string, size int, work func(*cluster) error) (err error)
 	if _, err := c.awaitLeader(); err != nil {
 		return err
 	}
-	if c.token, err = c.run("token", "bootstrap"); err != nil {
+	c.token, err = c.run("token", "bootstrap")
+	if err != nil {
 		return err
 	}
 	if _, err := c.run("flag", "create", probeFlag, "--default", "on", "--enabled", "-e", probeEnvironment); err != nil {

@@ -89,7 +89,8 @@ func (b *benchmark) run(baseline, rows string, known []string) (err error) {
 	if b.rounds < 1 || b.loops < 0 || b.duration <= 0 {
 		return errors.New("invalid options: -rounds and -duration must be positive, and -loops must not be negative")
 	}
-	if b.binaries[1], err = harness.Output(exec.Command("../tools/released.sh", baseline)); err != nil {
+	b.binaries[1], err = harness.Output(exec.Command("../tools/released.sh", baseline))
+	if err != nil {
 		return err
 	}
 	fmt.Printf("| what | checkout | `%s` | goal | met |\n|---|---|---|---|---|\n", baseline)

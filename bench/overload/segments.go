@@ -180,7 +180,8 @@ func (c *cluster) measureWrite(commands ...[]string) (cost writeCost, err error)
 			}
 		}
 	}
-	if cost.abandoned = time.Since(start) >= writeLimit; err != nil && !cost.abandoned {
+	cost.abandoned = time.Since(start) >= writeLimit
+	if err != nil && !cost.abandoned {
 		return cost, err
 	}
 	after, err := cpuTime(s.process.Pid())

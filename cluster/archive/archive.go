@@ -79,7 +79,8 @@ func (a *Archive) load() error {
 		return err
 	}
 	a.segments, a.file, a.live, a.head, a.hash, a.unsynced = nil, nil, nil, 0, zeroHash, 0
-	if a.checkpoint, err = readCheckpoint(a.dir); err == nil && a.checkpoint.Row.Seq > 0 { // Verify reports an invalid one
+	a.checkpoint, err = readCheckpoint(a.dir)
+	if err == nil && a.checkpoint.Row.Seq > 0 { // Verify reports an invalid one
 		a.head, a.hash = a.checkpoint.Row.Seq, a.checkpoint.Row.Hash
 	}
 	for i, path := range paths {
@@ -353,7 +354,8 @@ func (a *Archive) syncLocked() error {
 		}
 	}
 	err := a.sync(a.file)
-	if a.syncFailed = err != nil; a.syncFailed {
+	a.syncFailed = err != nil
+	if a.syncFailed {
 		return fmt.Errorf("archive: %w", err)
 	}
 	a.unsynced, a.synced = 0, a.last().size

@@ -136,7 +136,8 @@ func (j *Journal) Read(records func([]byte)) (failed error) {
 func (j *Journal) Forget(older time.Time) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.since = older; j.own != nil && time.Since(j.own.startedAt) > fileAge {
+	j.since = older
+	if j.own != nil && time.Since(j.own.startedAt) > fileAge {
 		j.own = nil // the next record starts a new file
 	}
 	for name, f := range j.files {
@@ -160,7 +161,8 @@ func (j *Journal) Size() int64 {
 
 // addSize accounts for written bytes, and warns once when the journal is nearly full. The caller holds j.mu.
 func (j *Journal) addSize(bytes int64) {
-	if j.size += bytes; j.warned || !j.nearlyFull() {
+	j.size += bytes
+	if j.warned || !j.nearlyFull() {
 		return
 	}
 	j.warned = true
@@ -238,7 +240,8 @@ func (j *Journal) ensureActiveFile() (err error) {
 	if j.own != nil && j.own.size < fileSize {
 		return nil
 	}
-	if j.own, err = createFile(j.cfg.Dir, j.cfg.Server, time.Now()); err == nil {
+	j.own, err = createFile(j.cfg.Dir, j.cfg.Server, time.Now())
+	if err == nil {
 		j.files[j.own.name] = j.own
 	}
 	return err

@@ -131,7 +131,8 @@ func (p *pageChecker) readMeta() (newest metaPage, err error) {
 	if err != nil {
 		return newest, err
 	}
-	if p.end = newest.end; p.end > uint64(info.Size())/p.size {
+	p.end = newest.end
+	if p.end > uint64(info.Size())/p.size {
 		return newest, fmt.Errorf("the file ends before page %d", p.end-1)
 	}
 	p.visited = make([]bool, p.end)

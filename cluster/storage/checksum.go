@@ -49,7 +49,8 @@ func (c checksummedLog) GetLog(index uint64, log *raft.Log) error {
 func checkEntry(index uint64, log *raft.Log) error {
 	if n := len(log.Extensions); n >= crc32.Size {
 		sum := binary.BigEndian.Uint32(log.Extensions[n-crc32.Size:])
-		if log.Extensions = log.Extensions[:n-crc32.Size]; len(log.Extensions) == 0 {
+		log.Extensions = log.Extensions[:n-crc32.Size]
+		if len(log.Extensions) == 0 {
 			log.Extensions = nil
 		}
 		if sum != entrySum(log) {

@@ -102,10 +102,12 @@ func Open(dir string, requested LogKind, logger hclog.Logger) (stores *Stores, k
 			err = errors.Join(err, opened.Close())
 		}
 	}(stores)
-	if stores.Snapshots, err = openSnapshots(dir, logger); err != nil {
+	stores.Snapshots, err = openSnapshots(dir, logger)
+	if err != nil {
 		return nil, "", err
 	}
-	if stores.Mark, stores.Marked, err = openServedIndex(dir); err != nil {
+	stores.Mark, stores.Marked, err = openServedIndex(dir)
+	if err != nil {
 		return nil, "", err
 	}
 	mark := stores.Mark

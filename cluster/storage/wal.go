@@ -81,7 +81,8 @@ func (s *segmentTable) Load(dir string) (waltypes.PersistentState, error) {
 	if err != nil {
 		return state, err
 	}
-	if s.sum, err = tableSum(state); err != nil {
+	s.sum, err = tableSum(state)
+	if err != nil {
 		return state, err
 	}
 	if n := len(s.sum); len(sums) > 0 && (len(sums) != 2*n || !bytes.Equal(sums[:n], s.sum) && !bytes.Equal(sums[n:], s.sum)) {

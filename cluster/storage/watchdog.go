@@ -30,7 +30,8 @@ func (w *watchdog) tick() {
 	if w.ticks == 0 {
 		return
 	}
-	if w.ticks--; w.ticks == 0 {
+	w.ticks--
+	if w.ticks == 0 {
 		w.onTimeout()
 		return
 	}

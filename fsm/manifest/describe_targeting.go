@@ -254,7 +254,8 @@ type keySample struct {
 
 func (s *keySample) add(key string) {
 	const maxRunes = 80
-	if s.count++; s.count > maxListed {
+	s.count++
+	if s.count > maxListed {
 		return
 	}
 	if runes := []rune(key); len(runes) > maxRunes {

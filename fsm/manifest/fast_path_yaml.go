@@ -43,7 +43,8 @@ func (r *plainReader) skipSpaces() (n int) {
 // nextLine skips line breaks, comments and indentation.
 func (r *plainReader) nextLine() {
 	for len(r.rest) > 0 {
-		if r.indent = r.skipSpaces(); !endOfLine(r.rest) {
+		r.indent = r.skipSpaces()
+		if !endOfLine(r.rest) {
 			return
 		}
 		_, r.rest, _ = bytes.Cut(r.rest, []byte("\n"))
@@ -55,7 +56,8 @@ func (r *plainReader) nextLine() {
 func (r *plainReader) readList(depth int) bool {
 	indent := r.indent
 	for before := byte('['); r.indent == indent && hasDash(r.rest); before = ',' {
-		if r.json = append(r.json, before); !r.readElement(depth + 1) {
+		r.json = append(r.json, before)
+		if !r.readElement(depth + 1) {
 			return false
 		}
 	}
@@ -80,7 +82,8 @@ func (r *plainReader) readElement(depth int) bool {
 func (r *plainReader) readMapping(depth int) bool {
 	indent, outer := r.indent, len(r.names)
 	for before := byte('{'); r.indent == indent; before = ',' {
-		if r.json = append(r.json, before); depth > maxDepth || !r.readName(outer) || !r.readFieldValue(indent, depth+1) {
+		r.json = append(r.json, before)
+		if depth > maxDepth || !r.readName(outer) || !r.readFieldValue(indent, depth+1) {
 			return false
 		}
 	}

@@ -68,10 +68,12 @@ func (c *jsonConverter) appendNode(b []byte, n *yaml.Node, at string, depth int)
 // spendAliasBudget subtracts expanded nodes from the file's budget, and reports whether it suffices.
 func (c *jsonConverter) spendAliasBudget(n *yaml.Node, at string, nodes int) bool {
 	left := c.aliasBudget
-	if c.aliasBudget -= nodes; c.aliasBudget >= 0 {
+	c.aliasBudget -= nodes
+	if c.aliasBudget >= 0 {
 		return true
 	}
-	if c.failed = true; left >= 0 { // report once per file
+	c.failed = true
+	if left >= 0 { // report once per file
 		c.reject(n, at, "yaml.alias",
 			"aliases expand to more than %d nodes, or repeat long strings too often; use fewer aliases", maxCopies)
 	}

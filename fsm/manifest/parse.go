@@ -235,7 +235,8 @@ func (p *parser) parseObject(o parsedObject) {
 	var flag *evaluator.Flag
 	var segment *evaluator.Segment
 	if o.kind == model.ObjectFlag {
-		if flag, o.sources, err = shortform.DecodeFlag(record); err == nil {
+		flag, o.sources, err = shortform.DecodeFlag(record)
+		if err == nil {
 			normalizeEndDates(flag.Until)
 			if problems = flag.Check(); len(problems) > 0 {
 				p.addProblems(o, SeverityWarning, dropOutdatedRanges(flag, problems))

@@ -91,7 +91,8 @@ func (w *Written) Encode(b []byte) []byte {
 func DecodeWritten(data []byte) (Written, error) {
 	r := &Reader{Rest: data}
 	w := Written{Audit: ReadAudit(r)}
-	if w.Record = r.Bytes(); len(w.Record) == 0 {
+	w.Record = r.Bytes()
+	if len(w.Record) == 0 {
 		w.Record = nil
 	}
 	if len(r.Rest) > 0 {

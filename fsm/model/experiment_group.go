@@ -43,7 +43,8 @@ func BucketsSize(ranges []BucketRange) (sum Percent) {
 // FirstBuckets returns the leading part of the ranges whose total size is share, or all of them if they are smaller.
 func FirstBuckets(ranges []BucketRange, share Percent) (first []BucketRange) {
 	for _, p := range ranges {
-		if p.To = min(p.To, p.From+share); p.To > p.From {
+		p.To = min(p.To, p.From+share)
+		if p.To > p.From {
 			first = append(first, p)
 		}
 		share -= p.To - p.From

@@ -257,7 +257,8 @@ func NewGuard(template string, p *Plan, length Duration, now int64) (*Guard, eva
 	deciding := 0
 	for i := range g.Metrics {
 		m := &g.Metrics[i]
-		if m.State.Index = i; m.State.DryRun {
+		m.State.Index = i
+		if m.State.DryRun {
 			continue
 		}
 		deciding++

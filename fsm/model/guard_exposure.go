@@ -58,16 +58,19 @@ func (g *Guard) ObservedAt(revision uint64, mask string, delivery GuardDelivery,
 	}
 	x, now := &next.Exposure, min(now, g.Until)
 	if g.needsNewDelivery(mask) {
-		if x.Revision, delivery = revision, ""; x.Delivery == GuardDelivered {
+		x.Revision, delivery = revision, ""
+		if x.Delivery == GuardDelivered {
 			x.Delivery, x.Unmasked = "", now
 		}
 	}
 	if x.Delivery == "" && delivery != "" && delivery != GuardDelivered { // nothing shows that the clients have had the write
-		if x.Since = x.Unmasked; x.Unmasked == 0 {
+		x.Since = x.Unmasked
+		if x.Unmasked == 0 {
 			x.Since, x.Missed = g.Started, 0
 		}
 	}
-	if x.Mask = mask; x.Delivery != GuardDelivered {
+	x.Mask = mask
+	if x.Delivery != GuardDelivered {
 		x.Delivery = cmp.Or(delivery, x.Delivery)
 	}
 	switch {

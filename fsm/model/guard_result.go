@@ -54,7 +54,8 @@ func (g *Guard) Measured(list []MetricMeasured, now int64) *Guard {
 		m.BrieflyHealthy = m.BrieflyHealthy || x.BrieflyHealthy
 		next.trackRecovery(m)
 		if g.isFailedBy(m) {
-			if m.State.Phase = RunFailed; !m.State.DryRun {
+			m.State.Phase = RunFailed
+			if !m.State.DryRun {
 				next.Failed = now
 			}
 		}
@@ -171,7 +172,8 @@ func (g *Guard) Concluded() *Guard {
 	for i := range next.Metrics {
 		m := &next.Metrics[i]
 		phase, reason := g.resultOf(m)
-		if m.State.Phase = phase; !m.State.DryRun && phase.severity() > worst.severity() {
+		m.State.Phase = phase
+		if !m.State.DryRun && phase.severity() > worst.severity() {
 			worst, next.Reason = phase, reason
 		}
 	}

@@ -86,7 +86,8 @@ func (in *Intake) With(report *Intake) *Intake {
 			continue
 		}
 		stored := &next.Rejected[at]
-		if r.Events += stored.Events; r.Event != "" && (stored.Event == "" || r.Distance < stored.Distance) {
+		r.Events += stored.Events
+		if r.Event != "" && (stored.Event == "" || r.Distance < stored.Distance) {
 			*stored = r
 		}
 		stored.Events = r.Events

@@ -42,7 +42,8 @@ func (p *provider) init(name string, guarded http.RoundTripper) (err error) {
 		return errors.New("url is required")
 	}
 	p.name, p.transport = name, guarded
-	if p.parsedURL, err = parseHTTPURL(p.URL); err != nil || p.parsedURL.RawQuery != "" {
+	p.parsedURL, err = parseHTTPURL(p.URL)
+	if err != nil || p.parsedURL.RawQuery != "" {
 		return errors.New("url must be an http or https address without a user or a query; all paths below it may be queried")
 	}
 	if p.TLS != nil {
@@ -154,7 +155,8 @@ func (p *provider) covers(address *url.URL) bool {
 // below returns the entry's URL with the path and query of a source address appended.
 func (p *provider) below(address *url.URL) (*url.URL, error) {
 	target := *p.parsedURL
-	if target.RawQuery = address.RawQuery; address.Path != "" {
+	target.RawQuery = address.RawQuery
+	if address.Path != "" {
 		target.Path, target.RawPath = p.basePath()+address.Path, strings.TrimSuffix(p.parsedURL.EscapedPath(), "/")+address.EscapedPath()
 	}
 	if !p.covers(&target) {

@@ -41,7 +41,8 @@ func (c *Collector) notStored(scope model.Scope, names []string) []string {
 func (c *Collector) recordAccepted(ctx context.Context) {
 	c.mu.Lock()
 	for scope, names := range c.accepted {
-		if c.accepted[scope] = c.notStored(scope, names); len(c.accepted[scope]) == 0 {
+		c.accepted[scope] = c.notStored(scope, names)
+		if len(c.accepted[scope]) == 0 {
 			delete(c.accepted, scope)
 		}
 	}

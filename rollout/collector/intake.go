@@ -78,7 +78,8 @@ func (s *subject) addToIntake(o outcomes.Outcome) {
 	case outcomes.BeforeExposure:
 		in.rejectOutcome(o.Metric, BeforeExposure, 1)
 	case outcomes.AfterWindow:
-		if in.rejected[Outside]++; arm == 0 {
+		in.rejected[Outside]++
+		if arm == 0 {
 			in.outcomes[o.Metric].LateControl++
 		} else {
 			in.outcomes[o.Metric].LateTreatment++

@@ -15,7 +15,8 @@ func (s *subject) withholdUnlessReady(metric int, before model.MetricOutcomes, b
 		return
 	}
 	x := *s.experiment
-	if x.Metrics = withBlock(x.Metrics, metric, before, block); pending != nil {
+	x.Metrics = withBlock(x.Metrics, metric, before, block)
+	if pending != nil {
 		x.Intake = x.Intake.With(pending)
 	}
 	for arm := 1; arm < len(s.arms); arm++ {
@@ -29,7 +30,8 @@ func (s *subject) withholdUnlessReady(metric int, before model.MetricOutcomes, b
 func (s *subject) withholdAtWeightUnlessReady(metric int, before model.MetricOutcomes, block *model.OutcomeBlock, pending *model.Intake) {
 	r, weight := *s.rollout, *s.rollout.AtWeight.WithIntake(pending)
 	weight.Metrics = withBlock(weight.Metrics, metric, before, block)
-	if r.AtWeight = &weight; pending != nil {
+	r.AtWeight = &weight
+	if pending != nil {
 		r.Intake = r.Intake.With(pending)
 	}
 	if !experiment.RolloutReady(&r, metric) {

@@ -91,7 +91,8 @@ func (c comparison) at(p model.OutcomePoint) *Difference {
 	d := &Difference{Verdict: verdictOf(r), Confidence: c.test.Confidence(), Safe: r.WithinMargin() && c.ready,
 		Final: r.Final, VarianceReduction: r.VarianceReduction, imbalanced: r.Imbalanced, countedUntil: time.UnixMilli(p.Until)}
 	if p.Until < c.positiveFrom {
-		if d.Safe, d.withheld = false, d.Verdict == Better; d.withheld {
+		d.Safe, d.withheld = false, d.Verdict == Better
+		if d.withheld {
 			d.Verdict = Undecided
 		}
 	}
@@ -108,7 +109,8 @@ func (c comparison) at(p model.OutcomePoint) *Difference {
 
 func (d *Difference) setEvidence(logE float64) {
 	d.E = math.Exp(min(logE, 690)) // finite in every output format
-	if d.P = min(1, 1/d.E); d.Final {
+	d.P = min(1, 1/d.E)
+	if d.Final {
 		d.E = 0
 	}
 }

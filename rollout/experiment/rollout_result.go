@@ -140,7 +140,8 @@ func (rr *RolloutResult) compare(r *model.Rollout, metric int, stable, candidate
 		rr.Words = rr.withoutComparison(&m.Metric, stable, candidate)
 		return
 	}
-	if rr.Words = ratioText(result.Ratio(), test.Confidence()); !result.Significant && rr.Words != tooFewEvents {
+	rr.Words = ratioText(result.Ratio(), test.Confidence())
+	if !result.Significant && rr.Words != tooFewEvents {
 		rr.Words = fmt.Sprintf("%s against %s, no significant difference %s",
 			percent(rr.Candidate), percent(rr.Stable), confidenceText(test.Confidence()))
 	}

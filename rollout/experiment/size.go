@@ -114,11 +114,13 @@ func (i SampleSizeInput) SmallestChange(users float64) (float64, error) {
 	if i.isRate() {
 		large = 0.999 * (1/i.Rate - 1) // nearly all users have the event
 	}
-	if i.Change = large; !i.hasPower(int64(users)) {
+	i.Change = large
+	if !i.hasPower(int64(users)) {
 		return 0, errors.New("too few users to detect any increase of this metric: plan more days")
 	}
 	for large-small > large/200 {
-		if i.Change = (small + large) / 2; i.hasPower(int64(users)) {
+		i.Change = (small + large) / 2
+		if i.hasPower(int64(users)) {
 			large = i.Change
 		} else {
 			small = i.Change

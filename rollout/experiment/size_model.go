@@ -54,7 +54,8 @@ func (i SampleSizeInput) newArm(change float64, users, looks int64) *simulatedAr
 	a := &simulatedArm{distribution: i.distribution(change), correlation: i.Correlation}
 	for look := range looks {
 		size := users*(look+1)/looks - users*look/looks
-		if a.sizes = append(a.sizes, size); i.isRate() {
+		a.sizes = append(a.sizes, size)
+		if i.isRate() {
 			a.events = append(a.events, newBinomial(size, a.mean))
 		}
 	}

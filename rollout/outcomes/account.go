@@ -173,7 +173,8 @@ func (a *Account) window(metric uint8) uint32 {
 // Expose records an exposure. A user's earliest exposure determines the arm, regardless of the order of arrival.
 func (a *Account) Expose(e Exposure) Effect {
 	at, arm := a.ticks(e.At), uint8(e.Arm)
-	if a.earliest = min(a.earliest, at); e.Person > a.limit {
+	a.earliest = min(a.earliest, at)
+	if e.Person > a.limit {
 		return LeftOut
 	}
 	p, known := a.users[e.Person]

@@ -27,7 +27,8 @@ func (a *Account) observe(p userState, metric uint8) (user observation) {
 		case o.value == DenominatorValue:
 			user.denominator++
 		default:
-			if user.value, user.hasOutcome = user.value+o.value, true; m.PerOutcome {
+			user.value, user.hasOutcome = user.value+o.value, true
+			if m.PerOutcome {
 				user.denominator++
 			}
 		}

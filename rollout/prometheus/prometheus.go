@@ -66,7 +66,8 @@ func (s *Source) Query(ctx context.Context, q rollout.Query) (rollout.Response, 
 		return rollout.Response{}, fmt.Errorf("prometheus %s: encode the response: %w", q.Address, err)
 	}
 	out := rollout.Response{Raw: raw, Partial: strings.Join(warnings, "; "), Note: strings.Join(infos, "; ")}
-	if out.Value, err = valueOf(value); err != nil {
+	out.Value, err = valueOf(value)
+	if err != nil {
 		err = fmt.Errorf("prometheus %s: %w", q.Address, err)
 	}
 	return out, err

@@ -127,7 +127,8 @@ func (r *reconciler) apply(ctx context.Context, want *Split, had State) (State, 
 	if err != nil {
 		return had, err
 	}
-	if r.seen[want.Route] = next; next.incident != "" {
+	r.seen[want.Route] = next
+	if next.incident != "" {
 		r.Logger.Warn("a proxy had a different split, which was replaced", "proxy", r.proxy.Name,
 			"route", want.Route, "what", next.incident)
 	}

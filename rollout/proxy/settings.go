@@ -122,7 +122,8 @@ func (f *File) Open() error {
 
 func (p *Proxy) open() (err error) {
 	if p.Folder != "" {
-		if p.Folder, err = filepath.Abs(p.Folder); err != nil {
+		p.Folder, err = filepath.Abs(p.Folder)
+		if err != nil {
 			return err
 		}
 		if err := os.MkdirAll(p.Folder, 0o755); err != nil { // proxies run as another user

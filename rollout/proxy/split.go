@@ -128,7 +128,8 @@ func ParseLine(route, line string) (*Split, error) {
 	for m := range slices.Chunk(matches, 3) {
 		s.Matches = append(s.Matches, model.TargetMatch{On: m[0], Value: m[1], Target: m[2]})
 	}
-	if s.Targets = s.Used(); !s.valid() {
+	s.Targets = s.Used()
+	if !s.valid() {
 		return nil, errNoSplit
 	}
 	return s, nil

@@ -81,7 +81,8 @@ func OpenKeyring(cfg KeyringConfig) (*Keyring, error) {
 	k := &Keyring{cfg: cfg, done: make(chan struct{}), firstUpdate: make(chan struct{})}
 	if cfg.HTTPClient == nil {
 		var err error
-		if k.ownedClient, err = client.NewHTTPClientWith(cfg.TLS); err != nil {
+		k.ownedClient, err = client.NewHTTPClientWith(cfg.TLS)
+		if err != nil {
 			return nil, err
 		}
 		cfg.HTTPClient = k.ownedClient
@@ -309,7 +310,8 @@ func (k *Keyring) save(tokens []*fsm.Token, position cachedPosition) {
 	}
 	sorted := make([]cachedToken, len(tokens))
 	for i, t := range tokens {
-		if sorted[i].Token = *t; source.NewFilter(&t.Grant) != nil {
+		sorted[i].Token = *t
+		if source.NewFilter(&t.Grant) != nil {
 			sorted[i].Digest, sorted[i].ScopedDigest = "", t.Digest
 		}
 	}

@@ -165,7 +165,8 @@ func newToken(t *fsm.Token, before *Token) *Token {
 	} else if t.Rate > 0 {
 		p.Rate = limit.NewRate(t.Rate)
 	}
-	if p.used = new(atomic.Bool); before != nil {
+	p.used = new(atomic.Bool)
+	if before != nil {
 		p.used = before.used
 	}
 	p.addSessions()

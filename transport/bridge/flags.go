@@ -131,7 +131,8 @@ func (t *Translation) Reject(format string, args ...any) {
 
 // Charge charges n clauses or values to the flag's budget. It returns false once an error is recorded, which ends the recursion.
 func (t *Translation) Charge(n int) bool {
-	if t.work += n; t.work > maxWork {
+	t.work += n
+	if t.work > maxWork {
 		t.Reject("with its segments and prerequisites written out, the flag has more than %d clauses and values", maxWork)
 	}
 	return t.Err == nil

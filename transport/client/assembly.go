@@ -94,7 +94,8 @@ func (a *assembly) addDifference(d *hoistv1.Difference) error {
 	if err != nil || d.GetTo() <= a.revision { // already applied
 		return err
 	}
-	if changes.members, err = a.memberEdits(d); err != nil {
+	changes.members, err = a.memberEdits(d)
+	if err != nil {
 		return err
 	}
 	a.snapshot = applyDifference(a.snapshot, d, changes)

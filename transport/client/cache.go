@@ -299,10 +299,12 @@ func (c *cache) decode(data []byte) (cacheState, error) {
 	decodeWithOwner := func(body []byte) (*evaluator.Compiled, error) {
 		return decodeOwnedFlag(body, func(key string) string { return h.Owners[key] })
 	}
-	if p.Flags, p.FlagRevisions, rest, err = readRecords(rest, h.Flags, decodeWithOwner); err != nil {
+	p.Flags, p.FlagRevisions, rest, err = readRecords(rest, h.Flags, decodeWithOwner)
+	if err != nil {
 		return cacheState{}, err
 	}
-	if p.Segments, p.SegmentRevisions, _, err = readRecords(rest, h.Segments, decodeSegment); err != nil {
+	p.Segments, p.SegmentRevisions, _, err = readRecords(rest, h.Segments, decodeSegment)
+	if err != nil {
 		return cacheState{}, err
 	}
 	// A writer that supported a different definition format omitted the records that it could not decode.

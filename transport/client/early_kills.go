@@ -78,7 +78,8 @@ func (k *killFinder) add(part *hoistv1.Difference) {
 		if k.others[r.GetRevision()] {
 			continue
 		}
-		if k.searched++; k.searched <= maxSearchedRecords {
+		k.searched++
+		if k.searched <= maxSearchedRecords {
 			if f := switchedOff(r); f != nil {
 				k.off = append(k.off, revised[*evaluator.Compiled]{f, r.GetRevision()})
 				continue

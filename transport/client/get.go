@@ -71,7 +71,8 @@ func (c *Client) Object(key string, defaultValue evaluator.Value, evalContext *e
 	return get(c, key, defaultValue, evalContext, asObject).Value
 }
 
-// ObjectAs evaluates an object flag, and decodes its value into a new T as encoding/json does. It returns defaultValue if the evaluation fails
+// ObjectAs evaluates an object flag, and decodes its value into a new T as encoding/json does. It returns defaultValue if the evaluation
+// fails
 // or yields no value. A value that does not fit T is a type mismatch.
 func ObjectAs[T any](c *Client, key string, defaultValue T, evalContext *evaluator.Context) T {
 	return get(c, key, defaultValue, evalContext, func(v evaluator.Value) (decoded T, ok bool) {
@@ -184,7 +185,11 @@ func get[T any](c *Client, key string, defaultValue T, evalContext *evaluator.Co
 }
 
 // evaluate returns a shared result, and whether it comes from the flag's definition. flag is nil for an unknown key.
-func (c *Client) evaluate(s *evaluator.Snapshot, flag *evaluator.Compiled, evalContext *evaluator.Context) (r *evaluator.Result, evaluated bool) {
+func (c *Client) evaluate(
+	s *evaluator.Snapshot,
+	flag *evaluator.Compiled,
+	evalContext *evaluator.Context,
+) (r *evaluator.Result, evaluated bool) {
 	switch {
 	case s.Epoch() == "":
 		return resultNotReady, false

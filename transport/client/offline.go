@@ -53,10 +53,12 @@ func readOfflineFile(path, environment string) (*evaluator.Snapshot, time.Time, 
 		return nil, time.Time{}, fmt.Errorf("it holds environment %q, not %q", file.Environment, environment)
 	}
 	parts := evaluator.Parts{Epoch: offlineEpoch, Revision: file.Revision, ChangedAt: file.ExportedAt.UnixMilli(), Floor: file.Revision}
-	if parts.Flags, err = decodeUnique("flags", file.Flags, decodeFlag); err != nil {
+	parts.Flags, err = decodeUnique("flags", file.Flags, decodeFlag)
+	if err != nil {
 		return nil, time.Time{}, err
 	}
-	if parts.Segments, err = decodeUnique("segments", file.Segments, decodeSegment); err != nil {
+	parts.Segments, err = decodeUnique("segments", file.Segments, decodeSegment)
+	if err != nil {
 		return nil, time.Time{}, err
 	}
 	parts.FlagRevisions, parts.SegmentRevisions = make([]uint64, len(parts.Flags)), make([]uint64, len(parts.Segments))

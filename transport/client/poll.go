@@ -22,7 +22,8 @@ func (p *polling) finish(firstMark time.Time, logger *slog.Logger) {
 		*p = polling{}
 		return
 	}
-	if p.buffered++; p.buffered == 2 { // a single one may be due to a pause of this process
+	p.buffered++
+	if p.buffered == 2 { // a single one may be due to a pause of this process
 		logger.Warn("a proxy buffers the flag stream; polling every second instead")
 	}
 }

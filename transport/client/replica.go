@@ -104,7 +104,8 @@ func OpenReplica(cfg ReplicaConfig) (*Replica, error) {
 	r.kills = newEarlyKills(r.live.Snapshot())
 	if cfg.HTTPClient == nil {
 		var err error
-		if r.ownedClient, err = NewHTTPClientWith(cfg.TLS); err != nil {
+		r.ownedClient, err = NewHTTPClientWith(cfg.TLS)
+		if err != nil {
 			return nil, err
 		}
 		cfg.HTTPClient = r.ownedClient

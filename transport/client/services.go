@@ -57,7 +57,8 @@ func OpenServices(cfg ServicesConfig) (*Services, error) {
 		return nil, err
 	}
 	if cfg.HTTPClient == nil {
-		if cfg.HTTPClient, err = NewHTTPClientWith(cfg.TLS); err != nil {
+		cfg.HTTPClient, err = NewHTTPClientWith(cfg.TLS)
+		if err != nil {
 			return nil, err
 		}
 	}

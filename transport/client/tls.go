@@ -86,7 +86,8 @@ func (t *reloadingTransport) current() (*upstream.Transport, error) {
 	if seen := certificate.StatFiles(t.files.CA); !seen.Same(t.stamps) {
 		t.stamps = seen
 		fresh, err := t.files.transport()
-		if t.reloadErr = err; err == nil {
+		t.reloadErr = err
+		if err == nil {
 			t.transport.CloseIdleConnections()
 			t.transport = fresh
 		}

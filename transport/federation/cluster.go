@@ -97,7 +97,8 @@ func (c cluster) Trouble() string {
 // experiment.
 func newResult(v source.View, flag *evaluator.Compiled, r *evaluator.Result) source.Result {
 	a := source.Result{Key: flag.Key(), Result: v.Shown(*r), Metadata: flag.Metadata()}
-	if a.Label = ""; r.HasValue {
+	a.Label = ""
+	if r.HasValue {
 		a.JSON = flag.AppendValue(nil, r)
 	}
 	return a

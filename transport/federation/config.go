@@ -108,7 +108,8 @@ func (s *Server) check() (err error) {
 			return fmt.Errorf("ofrep.headers: %q needs a name without spaces and a value of one line", name)
 		}
 	}
-	if s.timeout = time.Second; s.Timeout != "" {
+	s.timeout = time.Second
+	if s.Timeout != "" {
 		s.timeout, err = duration.Parse(s.Timeout)
 	}
 	if err != nil || s.timeout <= 0 || s.timeout > maxTimeout {

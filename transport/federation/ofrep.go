@@ -51,7 +51,8 @@ func openOFREP(s *Server, patterns []string, edge Edge) (provider, error) {
 	if token != "" {
 		r.header.Set("Authorization", "Bearer "+token)
 	}
-	if r.http, err = newHTTPClient(s.CAFile); err != nil {
+	r.http, err = newHTTPClient(s.CAFile)
+	if err != nil {
 		return nil, fmt.Errorf("ofrep.ca_file: %w", err)
 	}
 	// Do not follow redirects: secrets and contexts go only to the configured address.

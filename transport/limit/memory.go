@@ -147,7 +147,8 @@ func (c *Claim) Release() {
 	m := c.of
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.claimed -= c.bytes; m.claimed > 0 {
+	m.claimed -= c.bytes
+	if m.claimed > 0 {
 		m.base += c.bytes // assume that the request stored this much; the next Need corrects the estimate
 	}
 	m.ended, c.bytes = m.ended+c.bytes, 0

@@ -58,7 +58,8 @@ func (g *Gunzip) Reset(from io.Reader) error {
 func (g *Gunzip) Read(b []byte) (int, error) {
 	n, err := g.Reader.Read(b)
 	// Any ratio is allowed up to freeSize. Beyond it, the size must be proportional to the compressed input.
-	if g.written += int64(n); g.written > freeSize && g.written > MaxRatio*g.from.n {
+	g.written += int64(n)
+	if g.written > freeSize && g.written > MaxRatio*g.from.n {
 		return n, connect.NewError(connect.CodeResourceExhausted,
 			fmt.Errorf("the compressed message expands to more than %d times its size; send it without compression", MaxRatio))
 	}

@@ -59,7 +59,8 @@ func (hd *Handler) serveBulk(w http.ResponseWriter, r *http.Request, v caller) {
 		w.WriteHeader(http.StatusNotModified)
 		return
 	}
-	if j.out, err = format.convert(hd.appendBulk(j, p, snapshot, v, token)); err != nil {
+	j.out, err = format.convert(hd.appendBulk(j, p, snapshot, v, token))
+	if err != nil {
 		w.Header().Del("Etag")
 		hd.rejectRequest(w, scope, "", err)
 		return

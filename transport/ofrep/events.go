@@ -88,7 +88,8 @@ func (hd *Handler) admitListener(ctx context.Context, query url.Values) (l liste
 		return l, err
 	}
 	l.token, l.client = pass, token.client()
-	if l.env, err = hd.Places.For(token.scope, auth.Caller{Token: pass}.View().Filter); err != nil {
+	l.env, err = hd.Places.For(token.scope, auth.Caller{Token: pass}.View().Filter)
+	if err != nil {
 		return l, err
 	}
 	l.leave, err = hd.Streams.Open("sse", l.client)

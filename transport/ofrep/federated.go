@@ -56,7 +56,8 @@ func (hd *Handler) serveFederatedBulk(
 		dst, first = appendFederatedResult(dst, &responses[i]), false
 	}
 	var err error
-	if j.out, err = format.convert(hd.appendBulkEnd(dst, p, s, v, token, strings.Join(unavailable, ","))); err != nil {
+	j.out, err = format.convert(hd.appendBulkEnd(dst, p, s, v, token, strings.Join(unavailable, ",")))
+	if err != nil {
 		hd.rejectRequest(w, v.scope, "", err)
 		return
 	}

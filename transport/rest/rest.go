@@ -115,7 +115,8 @@ func (a *Adapter) newCall(w http.ResponseWriter, r *http.Request, permission aut
 	}
 	c := &Call{HTTP: r, Caller: caller, Scope: caller.Scope(r.URL.Query().Get("environment")), Key: r.PathValue("key")}
 	if r.URL.Path != TriggerPath { // a trigger streams its body
-		if c.Body, err = readBody(w, r, limit.MaxManagementBody); err != nil {
+		c.Body, err = readBody(w, r, limit.MaxManagementBody)
+		if err != nil {
 			return nil, err
 		}
 		if err := jsonlimit.Check(c.Body); err != nil {
@@ -123,7 +124,8 @@ func (a *Adapter) newCall(w http.ResponseWriter, r *http.Request, permission aut
 		}
 	}
 	if !fsm.Reads(permission.Verb) {
-		if c.Options, err = parseWriteOptions(w, r); err != nil {
+		c.Options, err = parseWriteOptions(w, r)
+		if err != nil {
 			return nil, err
 		}
 	}

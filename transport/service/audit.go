@@ -72,7 +72,8 @@ func (s auditService) Verify(ctx context.Context, _ *hoistv1.VerifyAuditRequest)
 		Hash:     report.Hash,
 		Position: s.position(state),
 	}
-	if out.Expired = report.Expired; report.Expired > 0 {
+	out.Expired = report.Expired
+	if report.Expired > 0 {
 		out.ExpiredAt = timestamppb.New(time.UnixMilli(report.ExpiredAt))
 	}
 	for _, f := range report.Findings {

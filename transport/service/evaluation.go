@@ -64,7 +64,8 @@ func (s EvaluationService) prepareEvaluation(
 		return evaluationInput{}, err
 	}
 	out.federated = s.Places.Others[scope]
-	if out.environment, err = s.Places.For(scope, out.Filter); err == nil && !out.Trial {
+	out.environment, err = s.Places.For(scope, out.Filter)
+	if err == nil && !out.Trial {
 		out.environment.Clients.Evaluated(clients.Connect, caller.Record())
 	}
 	return out, err

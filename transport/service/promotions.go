@@ -175,7 +175,8 @@ func (s promotionService) lastPromotionInto(state *fsm.State, caller auth.Caller
 func encodePromotion(v *operations.ChangeView, detail bool) *hoistv1.Promotion {
 	m := wire.EncodePromotion(v.State, v.Environment, v.Change, detail)
 	m.ReviewPermission = v.ReviewPermission()
-	if m.Allowed, m.Blockers = v.AllowedActions(), v.Blockers(); detail {
+	m.Allowed, m.Blockers = v.AllowedActions(), v.Blockers()
+	if detail {
 		m.MissingTeams = v.MissingTeams()
 	}
 	if detail && m.GetValidation() != nil {

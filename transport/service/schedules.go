@@ -59,7 +59,8 @@ func decodeScheduleRequest(m *hoistv1.Schedule) (*operations.ScheduleRequest, er
 		if err != nil {
 			return nil, err
 		}
-		if in.Value = new(evaluator.Value); in.Value.UnmarshalJSON(data) != nil {
+		in.Value = new(evaluator.Value)
+		if in.Value.UnmarshalJSON(data) != nil {
 			return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "targetValue", Detail: "is not a valid flag value"}
 		}
 	}

@@ -76,7 +76,8 @@ func (f TokenFeed) follow(
 		complete := last == nil || epoch != lastEpoch || now != last && !sameExceptWorkloads(last, now)
 		if last, lastEpoch = now, epoch; complete || alive {
 			m := f.tokensMessage(caller, r.GetEnvironments(), now, complete)
-			if m.Epoch = epoch; confirmed {
+			m.Epoch = epoch
+			if confirmed {
 				// After a disk rollback the subscriber may hold a higher revision, and would reject these tokens. It accepts revision 0.
 				if err := out.Send(m); err != nil {
 					return apierror.SlowConsumer(ctx, err)

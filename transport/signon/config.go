@@ -65,7 +65,8 @@ func ReadWithURL(path, publicURL string) (*Config, error) {
 	if err := manifest.Decode(data, c); err != nil {
 		return nil, err
 	}
-	if c.URL = cmp.Or(c.URL, publicURL); publicURL != "" && strings.TrimSuffix(c.URL, "/") != strings.TrimSuffix(publicURL, "/") {
+	c.URL = cmp.Or(c.URL, publicURL)
+	if publicURL != "" && strings.TrimSuffix(c.URL, "/") != strings.TrimSuffix(publicURL, "/") {
 		return nil, fmt.Errorf("url: %q differs from the setting public_url, %q; remove one of them", c.URL, publicURL)
 	}
 	if err := c.markBlankScopes(data); err != nil {
@@ -79,7 +80,8 @@ func ReadWithURL(path, publicURL string) (*Config, error) {
 		if err != nil {
 			return nil, fmt.Errorf("client_secret_file: %w", err)
 		}
-		if c.secret = strings.TrimSpace(string(secret)); c.secret == "" {
+		c.secret = strings.TrimSpace(string(secret))
+		if c.secret == "" {
 			return nil, errors.New("client_secret_file: the file is empty")
 		}
 	}
@@ -227,7 +229,8 @@ func (c *Config) Access(p *User, environments []string) (model.Grant, map[string
 			groupList(p.Groups))}
 	}
 	everywhere := best[""]
-	if grant.Role = everywhere; everywhere == "" {
+	grant.Role = everywhere
+	if everywhere == "" {
 		for _, key := range environments {
 			if role, ok := best[key]; ok {
 				grant.Environments = append(grant.Environments, key)

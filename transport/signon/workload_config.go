@@ -148,7 +148,8 @@ func (i *workloadIssuer) prepare() (err error) {
 	case i.TokenFile != "" && i.KeysURL == "":
 		return errors.New("token_file needs keys_url, which is the only address that receives the token")
 	}
-	if i.maxAge, err = parseLimit("max_age", i.MaxAge, p.maxAge, 24*time.Hour); err != nil {
+	i.maxAge, err = parseLimit("max_age", i.MaxAge, p.maxAge, 24*time.Hour)
+	if err != nil {
 		return err
 	}
 	i.keys, err = newIssuerKeys(i)
@@ -181,13 +182,15 @@ func parseLimit(field, text string, fallback, longest time.Duration) (time.Durat
 // prepare validates the binding, applies its defaults and derives its stored form.
 func (b *workloadBinding) prepare(issuer *workloadIssuer) (err error) {
 	p := platforms[issuer.Platform]
-	if b.identity = p.identityIn(b.Claims); b.identity == "" {
+	b.identity = p.identityIn(b.Claims)
+	if b.identity == "" {
 		return fmt.Errorf("claims: none identifies the workload, so other users of %s could sign in; add %s", issuer.Issuer, p.identityHelp)
 	}
 	if b.Role == model.RoleApprover || !slices.Contains(model.Roles(), b.Role) {
 		return fmt.Errorf("invalid role %q: expected viewer, editor, operator or admin; a workload never approves", b.Role)
 	}
-	if b.lifetime, err = parseLimit("lifetime", b.Lifetime, defaultWorkloadLifetime, time.Hour); err != nil {
+	b.lifetime, err = parseLimit("lifetime", b.Lifetime, defaultWorkloadLifetime, time.Hour)
+	if err != nil {
 		return err
 	}
 	if b.Role != model.RoleViewer && b.Claims[eventClaim] == "" {

@@ -78,7 +78,8 @@ func (c *Cursor) advance(ctx context.Context) (_ *Frame, err error) {
 			err = ctx.Err()
 		case len(c.pending) > 0:
 			frame := c.pending[0]
-			if c.pending = c.pending[1:]; len(c.pending) == 0 {
+			c.pending = c.pending[1:]
+			if len(c.pending) == 0 {
 				c.pending = nil // an empty slice would keep a large snapshot in memory
 			}
 			if frame.last && frame.to > c.revision {

@@ -38,7 +38,8 @@ func (f *Frame) Revision() uint64 { return f.to }
 func (f *Frame) asJSON() ([]byte, error) {
 	f.once.Do(func() {
 		var m hoistv1.FollowResponse
-		if f.err = proto.Unmarshal(f.bytes, &m); f.err == nil {
+		f.err = proto.Unmarshal(f.bytes, &m)
+		if f.err == nil {
 			f.json, f.err = protojson.Marshal(&m)
 		}
 	})

@@ -142,7 +142,8 @@ func (h *Hub) Follow(ctx context.Context, r Request) (*Cursor, error) {
 	if start.from.Epoch != "" {
 		c.history = historyOf(verified)
 	}
-	if c.poll = r.Poll; r.Poll {
+	c.poll = r.Poll
+	if r.Poll {
 		r.Age = pollDuration
 	}
 	if r.Age > 0 {
@@ -179,7 +180,8 @@ func (h *Hub) join(p feedKey, live *evaluator.Live) (*feed, error) {
 func (h *Hub) leave(f *feed) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if f.subscribers--; f.subscribers == 0 {
+	f.subscribers--
+	if f.subscribers == 0 {
 		f.stop()
 		delete(h.feeds, f.key)
 	}

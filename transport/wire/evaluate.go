@@ -49,7 +49,8 @@ func (c *EvaluateCall) ReadProto(data []byte) bool {
 		switch {
 		case number == fieldContext:
 			var ok bool
-			if c.text, ok = appendStruct(c.text, body, 1); !ok {
+			c.text, ok = appendStruct(c.text, body, 1)
+			if !ok {
 				return false
 			}
 		case number == fieldEnvironment && utf8.Valid(body):

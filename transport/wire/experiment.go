@@ -81,7 +81,8 @@ func DecodeExperiment(m *hoistv1.Experiment) (*model.ExperimentPlan, error) {
 		return nil, evaluator.Problems{{Field: "/minDuration", Code: "decode.duration", Message: err.Error()}}
 	}
 	var err error
-	if p.GroupShare, err = decodePercent("/groupShare", m.GetGroupShare()); err != nil {
+	p.GroupShare, err = decodePercent("/groupShare", m.GetGroupShare())
+	if err != nil {
 		return nil, err
 	}
 	for _, arm := range m.GetArms() {

@@ -27,14 +27,17 @@ func DecodeFlag(m *hoistv1.Flag) (*evaluator.Flag, error) {
 		Enabled: m.GetEnabled(), Off: m.GetOff(),
 	}
 	var err error
-	if f.Value, err = decodeOptional(m.GetValue(), "/value"); err != nil {
+	f.Value, err = decodeOptional(m.GetValue(), "/value")
+	if err != nil {
 		return nil, err
 	}
-	if f.Schema, err = decodeOptional(m.GetSchema(), "/schema"); err != nil {
+	f.Schema, err = decodeOptional(m.GetSchema(), "/schema")
+	if err != nil {
 		return nil, err
 	}
 	schemabounds.Clamp(f)
-	if f.Metadata, err = decodeMetadata(m.GetMetadata()); err != nil {
+	f.Metadata, err = decodeMetadata(m.GetMetadata())
+	if err != nil {
 		return nil, err
 	}
 	for i, v := range m.GetVariants() {
@@ -103,7 +106,8 @@ func decodeClauses(list []*hoistv1.Clause, field string) ([]evaluator.Clause, er
 		}
 		if inner := c.GetClauses(); len(inner) > 0 {
 			var err error
-			if clause.Clauses, err = decodeClauses(inner, fmt.Sprintf("%s/%d/clauses", field, i)); err != nil {
+			clause.Clauses, err = decodeClauses(inner, fmt.Sprintf("%s/%d/clauses", field, i))
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -217,7 +217,8 @@ func (im *importer) convertPredicate(p predicate, rule string, at int, note func
 	}
 	if p.operator == "regex" {
 		c := p.patternClause()
-		if c.Attribute = attribute; !isValidClause(c) {
+		c.Attribute = attribute
+		if !isValidClause(c) {
 			note(annotationRegex+rule+"."+strconv.Itoa(at+1), p.patternText())
 			c = neverClause(attribute)
 		}

@@ -230,7 +230,8 @@ func (d *document) parsePredicate(n node, key, operand string) predicate {
 		return p
 	}
 	list := v.items
-	if p.isList = v.kind == sequenceNode; !p.isList {
+	p.isList = v.kind == sequenceNode
+	if !p.isList {
 		list = []node{v}
 	}
 	for _, item := range list {

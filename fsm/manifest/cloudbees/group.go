@@ -32,7 +32,8 @@ func (d *document) parseTargetGroup(n node) *targetGroup {
 	d.checkHeader(n)
 	g.name, g.description = d.requiredString(n, "name", "name the target group"), d.optionalString(n, "description")
 	if op := n.get("operator"); !op.isMissing() {
-		if g.matchAny = op.scalar.text == "or"; !g.matchAny && op.scalar.text != "and" {
+		g.matchAny = op.scalar.text == "or"
+		if !g.matchAny && op.scalar.text != "and" {
 			d.parseOperator(op, "and", "or")
 		}
 	}

@@ -192,7 +192,8 @@ func (r *aliasResolver) resolve(y *yaml.Node, at position, depth int) node {
 	if r.errors > 0 {
 		return node{}
 	}
-	if r.nodes++; r.nodes > maxNodes {
+	r.nodes++
+	if r.nodes > maxNodes {
 		r.reject(position{}, "size", "the file has more than %d values after expanding aliases (split it, or write the values out)",
 			maxNodes)
 		return node{}

@@ -91,7 +91,8 @@ func (c *reverseConverter) convertFlag(f *evaluator.Flag) (*experiment, error) {
 		return nil, err
 	}
 	var err error
-	if w.experiment.root.value, err = w.convertValue("/default", "", *f.Default); err != nil {
+	w.experiment.root.value, err = w.convertValue("/default", "", *f.Default)
+	if err != nil {
 		return nil, err
 	}
 	if w.hasSplit {

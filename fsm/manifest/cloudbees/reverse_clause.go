@@ -259,7 +259,8 @@ func (r *clauseReader) convertPredicate(clauses []evaluator.Clause, i int) (pred
 		p.operator, p.operands = "regex", []scalar{{kind: textScalar, text: text}}
 		return p, i, nil
 	}
-	if p.operator = operatorOf(c); p.operator == "" {
+	p.operator = operatorOf(c)
+	if p.operator == "" {
 		return p, i, newInexpressibleError(r.clausePath(i)+"/operator", "CloudBees has no operator like %s with these settings", c.Operator)
 	}
 	if p.operator == "after" && i+1 < len(clauses) && clauses[i+1].Attribute == c.Attribute && operatorOf(clauses[i+1]) == "before" &&

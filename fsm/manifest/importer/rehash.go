@@ -34,7 +34,8 @@ func Rehash(content fsm.Content, sources map[string]bool) (changed fsm.Content, 
 		if f.Default != nil {
 			r.rehashSplit("default", f.Default.Split)
 		}
-		if f.Annotations[AnnotationRehashed] = "true"; len(r.rehashed) > 0 {
+		f.Annotations[AnnotationRehashed] = "true"
+		if len(r.rehashed) > 0 {
 			changed.Flags, moves = append(changed.Flags, f), append(moves, r.rehashed...)
 		}
 	}
@@ -46,7 +47,8 @@ func Rehash(content fsm.Content, sources map[string]bool) (changed fsm.Content, 
 		for i, rule := range s.Rules {
 			r.rehashShares(fmt.Sprint("rule ", i+1), rule.If)
 		}
-		if s.Annotations[AnnotationRehashed] = "true"; len(r.rehashed) > 0 {
+		s.Annotations[AnnotationRehashed] = "true"
+		if len(r.rehashed) > 0 {
 			changed.Segments, moves = append(changed.Segments, s), append(moves, r.rehashed...)
 		}
 	}

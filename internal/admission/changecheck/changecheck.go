@@ -72,10 +72,12 @@ func Submit(ctx context.Context, current func() *fsm.State, p *fsm.Proposal, sub
 	for attempt := 1; ; attempt++ {
 		state, now := current(), time.UnixMilli(cmp.Or(p.At, time.Now().UnixMilli()))
 		var err error
-		if own.Command, err = withoutRevival(state, p.Command); err != nil {
+		own.Command, err = withoutRevival(state, p.Command)
+		if err != nil {
 			return err
 		}
-		if own.Verdict = VerdictOf(state, own.Command, now); own.Verdict != nil {
+		own.Verdict = VerdictOf(state, own.Command, now)
+		if own.Verdict != nil {
 			addPlanVerdict(ctx, state, &own, now)
 		}
 		err = state.SubmitValidated(&own, valueschema.Compiler(ctx), submit)

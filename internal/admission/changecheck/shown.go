@@ -20,10 +20,12 @@ func addCoverage(v *verdict.Change, effect *coverage.Effect, c *fsm.Change, acti
 		return
 	}
 	v.Inputs = effect.Inputs()
-	if v.IsUnseen = isApproval && action.Hash != "" && !effect.WasShownAs(action.Hash); v.IsUnseen {
+	v.IsUnseen = isApproval && action.Hash != "" && !effect.WasShownAs(action.Hash)
+	if v.IsUnseen {
 		return
 	}
-	if v.Uncovered = effect.Uncovered(); v.Uncovered == "" && action.Move == fsm.ChangeActionRecheck {
+	v.Uncovered = effect.Uncovered()
+	if v.Uncovered == "" && action.Move == fsm.ChangeActionRecheck {
 		v.Weakening = effect.Weakening()
 	}
 	if isApproval && mergedBytes(v) <= maxSharedEntryBytes {
@@ -70,7 +72,8 @@ func WithShownEffect(ctx context.Context, state *fsm.State, p fsm.Proposal, cmd 
 		return shown
 	}
 	var err error
-	if p.Command, err = fsm.EncodeCommand(shown); err != nil || len(p.Command) > maxSharedEntryBytes {
+	p.Command, err = fsm.EncodeCommand(shown)
+	if err != nil || len(p.Command) > maxSharedEntryBytes {
 		return shown
 	}
 	after, receipt, err := simulateValidated(ctx, state, &p)

@@ -103,7 +103,8 @@ func (s *sum) add(clauses []evaluator.Clause) {
 		}
 		for _, value := range clause.Values {
 			text := value.AsString()
-			if s.patterns++; s.patterns > evaluator.MaxPatterns || len(text) > evaluator.MaxPatternBytes {
+			s.patterns++
+			if s.patterns > evaluator.MaxPatterns || len(text) > evaluator.MaxPatternBytes {
 				return
 			}
 			if clause.IgnoreCase {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // Rewind describes a recovery that stops before a revision of the log. The entries from that revision on are replayed as far as possible,
@@ -63,7 +64,7 @@ func (r *Rewind) AddApplied(index uint64, data []byte, outcome fsm.Outcome, afte
 		if to-from <= maxListedEvents {
 			r.Discarded = append(r.Discarded, line)
 		}
-		scope, key := model.Scope{Tenant: e.Tenant, Environment: e.Environment}, strings.TrimPrefix(e.Target, string(model.ObjectFlag)+"/")
+		scope, key := model.Scope{Tenant: e.Tenant, Environment: e.Environment}, strings.TrimPrefix(e.Target, itemnode.FlagPrefix)
 		for _, c := range []fsm.Command{
 			fsm.Kill{Scope: scope, Key: key, Reason: keptReason("killed by "+actorText(e.Actor), e.Reason)},
 			fsm.SetEnabled{Scope: scope, Key: key},

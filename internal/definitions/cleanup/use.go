@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // Counts holds the evaluations of a flag within the period.
@@ -70,7 +71,7 @@ func (u Use) describeReaders() string {
 // Use returns the part of a flag's verdict that depends on evaluations. The flag must exist.
 func (a *Advisor) Use(key string) Use {
 	f, _ := a.Flag(key)
-	r := a.reachOf(string(model.ObjectFlag) + "/" + key)
+	r := a.reachOf(itemnode.Flag(key))
 	if f.Archived { // callers that still evaluate it get an error
 		r = reach{evaluated: a.lastEvaluation(key), changed: f.UpdatedAt}
 	}

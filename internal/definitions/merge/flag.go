@@ -246,7 +246,8 @@ func (l *layout) mergeRule(c comparison, own, stored *evaluator.Rule) *evaluator
 	r.Description = pick(c, path+"/description", own.Description, stored.Description)
 	r.Disabled = pick(c, RuleDisabledPath(r.ID), own.Disabled, stored.Disabled)
 	r.Then = pick(c, path+"/then", own.Then, stored.Then)
-	if r.If = pick(c, path+"/if", own.If, stored.If); !l.isReshaped[r.ID] {
+	r.If = pick(c, path+"/if", own.If, stored.If)
+	if !l.isReshaped[r.ID] {
 		r.If = mergeValues(c, path, fmt.Sprintf("rule %q", r.ID), own.If, stored.If)
 	}
 	return &r

@@ -129,7 +129,8 @@ func sortedValues(values []evaluator.Value) []evaluator.Value {
 func withSortedValues(clauses []evaluator.Clause) []evaluator.Clause {
 	sorted := slices.Clone(clauses)
 	for i, c := range clauses {
-		if sorted[i].Clauses = withSortedValues(c.Clauses); c.Operator == evaluator.OpIn {
+		sorted[i].Clauses = withSortedValues(c.Clauses)
+		if c.Operator == evaluator.OpIn {
 			sorted[i].Values = sortedValues(c.Values)
 		}
 	}

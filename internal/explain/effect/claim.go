@@ -127,7 +127,8 @@ func (t tracer) trace() []*claim {
 		if t.lacking == targetingKey && slices.ContainsFunc(t.facts, listsKeys) { // listed users have a key
 			return claims
 		}
-		if t.after = constant(t.after.keyless); !before.keyless.next {
+		t.after = constant(t.after.keyless)
+		if !before.keyless.next {
 			t.before = new(constant(before.keyless))
 		}
 		claims = append(claims, &t.claim)
@@ -147,7 +148,8 @@ func (t *tracer) collectFacts() {
 	if a.values != nil {
 		t.facts = []evaluator.Clause{{Attribute: a.attribute, Operator: evaluator.OpIn, Values: stringValues(a.values)}}
 	}
-	if t.facts = append(t.facts, a.knownClauses()...); t.also != nil {
+	t.facts = append(t.facts, a.knownClauses()...)
+	if t.also != nil {
 		t.facts = append(t.facts, t.also.clauses...)
 	}
 	for _, fact := range t.facts {

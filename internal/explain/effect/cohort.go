@@ -249,7 +249,8 @@ func enteringShare(from, to evaluator.Clause, d direction) []cohort {
 	if from.Salt == to.Salt {
 		union := to
 		union.Values = slices.Concat(from.Values, to.Values)
-		if b.added, b.removed = shareSize(union)-b.from, shareSize(union)-b.to; shareSize(union) == shareSize(from) {
+		b.added, b.removed = shareSize(union)-b.from, shareSize(union)-b.to
+		if shareSize(union) == shareSize(from) {
 			return nil
 		}
 	}

@@ -82,7 +82,8 @@ func (c *comparison) cohortOf(s statement, before, after evaluator.Clause, d dir
 		return bucketCohort(b, *s.from, s.to[0], start, end)
 	}
 	isExact := a.exact
-	if x.filter = a.filter; a.isUnnamed() {
+	x.filter = a.filter
+	if a.isUnnamed() {
 		if isExact = a.coversRule() && c.canName(a.decision.clauses, a.relation == matches); !isExact {
 			return cohort{}, true
 		}

@@ -102,7 +102,8 @@ func (s serve) normalized() serve {
 			merged = append(merged, r)
 		}
 	}
-	if s.ranges = merged; len(merged) == 1 {
+	s.ranges = merged
+	if len(merged) == 1 {
 		s.bucketing.salt = ""
 		if s.keyless == merged[0].result {
 			s.bucketing = bucketing{}
@@ -207,7 +208,8 @@ func (s *side) decisions(key string, withoutValues bool, open []decision) (list 
 		d := decision{kind: prerequisiteDecision, id: p.Flag, clauses: []evaluator.Clause{required}, serve: constant(off)}
 		some, all := s.coverage(d.clauses)
 		isOpen := slices.ContainsFunc(open, func(x decision) bool { return x.kind == prerequisiteDecision && x.id == p.Flag })
-		if d.never = all; !some && !isOpen {
+		d.never = all
+		if !some && !isOpen {
 			return append(list, decision{kind: defaultDecision, id: d.id, serve: d.serve}), off
 		}
 		list = append(list, d)
@@ -224,7 +226,8 @@ func (s *side) decisions(key string, withoutValues bool, open []decision) (list 
 			continue
 		}
 		some, all := s.coverage(d.clauses)
-		if d.never = !some || d.serve.isConstant() && d.serve.keyless.next; all && d.serve.servesAll() {
+		d.never = !some || d.serve.isConstant() && d.serve.keyless.next
+		if all && d.serve.servesAll() {
 			return append(list, decision{kind: defaultDecision, id: d.id, serve: d.serve, isOverride: d.isOverride}), off
 		}
 		list = append(list, d)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // This file compares which flags the tokens receive. A client token gets the client-visible flags. A scoped token gets the flags in its
@@ -153,12 +154,12 @@ func (f *future) possibleHolders(p *pending, key, flag string) []string {
 	if d.linked == nil {
 		d.linked = []string{}
 		for _, a := range d.affected {
-			if len(f.referencesOf(flagNode(a.Key))) > 0 {
+			if len(f.referencesOf(itemnode.Flag(a.Key))) > 0 {
 				d.linked = append(d.linked, a.Key)
 			}
 		}
 	}
-	roots := slices.Concat([]string{key, flag}, d.linked, slices.Collect(write.Dependents(flagNode(key), flagNode(flag))))
+	roots := slices.Concat([]string{key, flag}, d.linked, slices.Collect(write.Dependents(itemnode.Flag(key), itemnode.Flag(flag))))
 	if p != nil {
 		roots = append(roots, p.flags...)
 	}
@@ -170,7 +171,7 @@ type holder struct{ key, owner string }
 
 func (s *side) holdersOf(flag string, roots []string) (holders []holder) {
 	for _, root := range roots {
-		if slices.Contains(s.servedWith(root), flagNode(flag)) {
+		if slices.Contains(s.servedWith(root), itemnode.Flag(flag)) {
 			holders = append(holders, holder{root, s.view.Flag(root).Definition.Owner})
 		}
 	}
@@ -192,7 +193,7 @@ func (s *side) servedWith(key string) []string {
 		}
 		return nil
 	}
-	return memoize(&s.served, key, nil, func() []string { return slices.Collect(maps.Keys(reachable([]string{flagNode(key)}, next))) })
+	return memoize(&s.served, key, nil, func() []string { return slices.Collect(maps.Keys(reachable([]string{itemnode.Flag(key)}, next))) })
 }
 
 func (g tokenGroup) selects(holders []holder) bool {

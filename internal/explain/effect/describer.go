@@ -7,6 +7,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // describer compares the two sides of a write at one moment: the present, or a moment of a timeline.
@@ -73,8 +74,6 @@ func appendOnce(list []string, item string) []string {
 	return append(list, item)
 }
 
-func flagNode(key string) string { return string(model.ObjectFlag) + "/" + key }
-
 // splitNode returns the key of a node such as "flag/checkout" or "segment/beta".
 func splitNode(node string) (key string, isFlag bool) {
 	kind, key, _ := strings.Cut(node, "/")
@@ -83,10 +82,10 @@ func splitNode(node string) (key string, isFlag bool) {
 
 func appendNodes(nodes []string, refs evaluator.References) []string {
 	for _, r := range refs.Flags {
-		nodes = append(nodes, flagNode(r.Flag))
+		nodes = append(nodes, itemnode.Flag(r.Flag))
 	}
 	for _, r := range refs.Segments {
-		nodes = append(nodes, string(model.ObjectSegment)+"/"+r.Segment)
+		nodes = append(nodes, itemnode.Segment(r.Segment))
 	}
 	return nodes
 }

@@ -93,7 +93,8 @@ func (c *comparison) compareFlag(key string, withoutValues bool) *difference {
 	if isUniform {
 		open = nil
 	}
-	if d.before, _ = c.before.decisions(key, withoutValues, open); !withoutValues {
+	d.before, _ = c.before.decisions(key, withoutValues, open)
+	if !withoutValues {
 		d.applyRenames(renames.Variants(c.before.view.Flag(key).Definition, c.after.view.Flag(key).Definition))
 	}
 	if was, wasUniform := uniformResult(d.before); !isUniform {
@@ -225,7 +226,8 @@ func (d *difference) addGainOf(a audience, before, after []pairing, j int) {
 	}
 	s := statement{audience: a, to: []serve{withFallback(after, j)}}
 	if !d.created && len(from) == 1 && (own.sameCondition || from[0].servesAll() && !s.to[0].skipsBuckets()) {
-		if s.from = &from[0]; own.sameCondition {
+		s.from = &from[0]
+		if own.sameCondition {
 			*s.from = withFallback(before, own.partner)
 		}
 		if s.from.skipsBuckets() != s.to[0].skipsBuckets() { // compare what the rule itself serves

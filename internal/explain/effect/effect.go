@@ -14,6 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // The sentences for a write that changes no result, and for an existing and a new flag whose state at the write is lost.
@@ -92,7 +93,8 @@ func Describe(state *fsm.State, write *fsm.WriteEffect, options Options) *Effect
 	affected, complete := write.AffectedWithExistingLimit(options.Limit)
 	future := newFuture(state, write, options)
 	affected, hasAllDeferred := future.addDeferred(write, affected, options.Limit)
-	if complete, future.delivery.affected = complete && hasAllDeferred, affected; options.Visible != nil {
+	complete, future.delivery.affected = complete && hasAllDeferred, affected
+	if options.Visible != nil {
 		affected = slices.Clone(affected)
 		affected = slices.DeleteFunc(affected, func(a fsm.AffectedFlag) bool { return !options.Visible(a) })
 	}
@@ -116,14 +118,15 @@ func Describe(state *fsm.State, write *fsm.WriteEffect, options Options) *Effect
 		if found.unknown != "" {
 			f.notes, hasUnknown = []string{found.unknown}, true
 		}
-		if f.size = future.present.comparison().sizes[a.Key]; len(f.Later) > 0 {
+		f.size = future.present.comparison().sizes[a.Key]
+		if len(f.Later) > 0 {
 			f.size = max(f.size, assumedLater)
 		}
 		if cause, ok := sizes[strings.Join(a.Through, " ")]; ok && !a.Written { // it affects no more users than its only cause
 			f.size = min(f.size, cause)
 		}
 		if a.Written {
-			sizes[flagNode(a.Key)] = f.size
+			sizes[itemnode.Flag(a.Key)] = f.size
 			f.Events = write.Events(a.Key)
 		}
 		if len(f.Routes) > 0 {
@@ -134,7 +137,8 @@ func Describe(state *fsm.State, write *fsm.WriteEffect, options Options) *Effect
 	}
 	followers := future.foldFollowers(e.Flags)
 	slices.SortStableFunc(e.Flags, compareFlags)
-	if e.Count = len(e.Flags); !complete || e.Count > maxListed {
+	e.Count = len(e.Flags)
+	if !complete || e.Count > maxListed {
 		gaps = append(gaps, choose(complete, fmt.Sprintf("The effect is partial: only %d flags have rows.", maxListed), partialFlags))
 	}
 	notes := slices.Concat(followers, b.notes(), routeNotes(write))

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/canonical"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // Each end date costs a timeline one rewrite of its flag or segment, and an item can have a thousand. This file selects the dates that a
@@ -44,10 +45,10 @@ func (f *future) datedNodes(flags []string, requests []int) (nodes []string) {
 		used = append(used, f.requests[i].Uses...)
 	}
 	for _, flag := range flags {
-		if f.present.hasEndDates(flagNode(flag)) {
-			nodes = append(nodes, flagNode(flag))
+		if f.present.hasEndDates(itemnode.Flag(flag)) {
+			nodes = append(nodes, itemnode.Flag(flag))
 		}
-		used = append(used, f.referencesOf(flagNode(flag))...)
+		used = append(used, f.referencesOf(itemnode.Flag(flag))...)
 	}
 	for _, node := range used {
 		if key, isFlag := splitNode(node); !isFlag {
@@ -63,8 +64,8 @@ func (f *future) onlyKills(flag string) bool {
 	if !model.Killed(w.After.Flag(flag).Overrides) || model.Killed(w.Before.Flag(flag).Overrides) {
 		return false
 	}
-	before, _ := w.Before.DatedRecord(flagNode(flag))
-	after, _ := w.After.DatedRecord(flagNode(flag))
+	before, _ := w.Before.DatedRecord(itemnode.Flag(flag))
+	after, _ := w.After.DatedRecord(itemnode.Flag(flag))
 	return bytes.Equal(before, after)
 }
 
@@ -139,7 +140,7 @@ func (b *branch) expire(s step, now int64) error {
 
 // followsExpiry reports whether an expiry was the last write to a flag, or to an item that it depends on.
 func (f *future) followsExpiry(flag string) bool {
-	for node := range reachable([]string{flagNode(flag)}, f.referencesOf) {
+	for node := range reachable([]string{itemnode.Flag(flag)}, f.referencesOf) {
 		if _, hasExpired := f.present.write.Before.DatedRecord(node); hasExpired {
 			return true
 		}

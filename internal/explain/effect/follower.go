@@ -3,6 +3,8 @@ package effect
 import (
 	"fmt"
 	"slices"
+
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // foldFollowers folds the rows of the flags that change only because a flag that they require does, and returns the note that names them.
@@ -35,7 +37,7 @@ func (f *future) foldFollowers(flags []Flag) (notes []string) {
 func (f *future) followedFlags(key string, listed map[string]bool) (keys []string) {
 	c := f.present.comparison()
 	state := c.after.view.Flag(key)
-	if state.Definition == nil || len(state.Overrides)+len(f.writers[flagNode(key)]) > 0 {
+	if state.Definition == nil || len(state.Overrides)+len(f.writers[itemnode.Flag(key)]) > 0 {
 		return nil
 	}
 	for _, rule := range state.Definition.WithoutDisabledRules().Rules {

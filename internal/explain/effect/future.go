@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	"github.com/hoistflags/hoist/internal/schedules/calendar"
 )
 
@@ -68,7 +69,8 @@ func newFuture(state *fsm.State, write *fsm.WriteEffect, options Options) *futur
 	if f.now.IsZero() {
 		f.now = time.UnixMilli(max(time.Now().UnixMilli(), state.Now()))
 	}
-	if f.start = cmp.Or(options.WrittenAt, f.now.UnixMilli()); options.Limit > 0 && options.Limit <= maxListed {
+	f.start = cmp.Or(options.WrittenAt, f.now.UnixMilli())
+	if options.Limit > 0 && options.Limit <= maxListed {
 		f.workLeft = quickWork
 	}
 	if c := options.Request; c != nil && c.Open() && c.StartTime() > f.start {
@@ -80,7 +82,8 @@ func newFuture(state *fsm.State, write *fsm.WriteEffect, options Options) *futur
 		}
 		f.proposed, f.present.write = c, &fsm.WriteEffect{Before: write.Before, After: write.Before}
 	}
-	if f.requests = state.ScheduledChanges(f.present.write, f.proposed); len(f.requests) > 0 {
+	f.requests = state.ScheduledChanges(f.present.write, f.proposed)
+	if len(f.requests) > 0 {
 		f.writers, f.ofRequest = make(map[string][]int, len(f.requests)), map[int]*pending{}
 	}
 	for i, r := range f.requests {
@@ -104,7 +107,7 @@ func (f *future) spend(work int) bool {
 
 // pendingOf returns the pending changes of a flag, or nil if there are none. flags is the flag with those that it depends on now.
 func (f *future) pendingOf(flags []string) *pending {
-	writers := f.writers[flagNode(flags[0])]
+	writers := f.writers[itemnode.Flag(flags[0])]
 	if len(writers) == 0 {
 		return f.findPending(flags)
 	}
@@ -117,7 +120,7 @@ func (f *future) pendingOf(flags []string) *pending {
 func (f *future) findPending(flags []string) *pending {
 	var requests []int
 	if len(f.requests) > 0 {
-		flags, requests = f.addRequests(flagNode(flags[0]))
+		flags, requests = f.addRequests(itemnode.Flag(flags[0]))
 	}
 	return f.pendingFor(flags, requests)
 }
@@ -129,8 +132,8 @@ func (f *future) pendingFor(flags []string, requests []int) *pending {
 	roots := slices.Clone(dated)
 	for _, key := range flags {
 		was, is := f.present.write.Before.Flag(key), f.present.write.After.Flag(key)
-		if len(f.writers[flagNode(key)])+len(was.Overrides)+len(is.Overrides) > 0 {
-			changing, roots = append(changing, key), append(roots, flagNode(key))
+		if len(f.writers[itemnode.Flag(key)])+len(was.Overrides)+len(is.Overrides) > 0 {
+			changing, roots = append(changing, key), append(roots, itemnode.Flag(key))
 		}
 	}
 	if len(changing)+len(requests)+len(dated) == 0 {
@@ -240,7 +243,8 @@ func (f *future) timelineOf(p *pending, scenario []contingency) *timeline {
 // those of the scheduled requests whose outcome it can change. complete is false if there are more than limit.
 func (f *future) addDeferred(write *fsm.WriteEffect, affected []fsm.AffectedFlag, limit int) (_ []fsm.AffectedFlag, complete bool) {
 	written := write.WrittenNodes()
-	if f.written = written; len(f.requests) == 0 && len(written) == 1 && len(affected) == 1 && affected[0].Written {
+	f.written = written
+	if len(f.requests) == 0 && len(written) == 1 && len(affected) == 1 && affected[0].Written {
 		return affected, true
 	}
 	listed, added := make(map[string]bool, len(affected)), 0
@@ -269,7 +273,7 @@ func (f *future) addDeferred(write *fsm.WriteEffect, affected []fsm.AffectedFlag
 		}
 	}
 	for _, key := range keys {
-		if _, isWritten := slices.BinarySearch(written, flagNode(key)); !listed[key] {
+		if _, isWritten := slices.BinarySearch(written, itemnode.Flag(key)); !listed[key] {
 			add(key, isWritten)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/definitions/valuediff"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // Overriding is a planned change that will override a write. Exactly one of Schedule and Request is set.
@@ -63,7 +64,7 @@ func FindOverriding(state *fsm.State, env *fsm.Environment, before *evaluator.Fl
 func (p *pending) writerAt(m *moment, key, part string) (step, bool) {
 	for _, c := range slices.Backward(m.causes) {
 		for _, r := range p.requests {
-			if r.After != nil && slices.Contains(r.Writes, flagNode(key)) &&
+			if r.After != nil && slices.Contains(r.Writes, itemnode.Flag(key)) &&
 				(c.owner == requestOwner(r.After) || c.flag == key && c.origin == requestOwner(r.After)) {
 				return step{request: r.After}, true
 			}

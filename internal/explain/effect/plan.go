@@ -109,7 +109,8 @@ func (p *planner) addUnmaskedStage(pending *pending, scenario []contingency, req
 		return
 	}
 	t := p.future.timelineOf(pending, without)
-	if p.isPartial = p.isPartial || t.isCut; p.isPartial {
+	p.isPartial = p.isPartial || t.isCut
+	if p.isPartial {
 		return
 	}
 	var s PlannedStage
@@ -127,7 +128,8 @@ func (p *planner) addUnmaskedStage(pending *pending, scenario []contingency, req
 }
 
 func (p *planner) addTimeline(t *timeline) {
-	if p.isPartial = p.isPartial || t.isCut || t.isSampled || !p.future.spend(len(t.moments)); p.isPartial {
+	p.isPartial = p.isPartial || t.isCut || t.isSampled || !p.future.spend(len(t.moments))
+	if p.isPartial {
 		return
 	}
 	var stages []PlannedStage

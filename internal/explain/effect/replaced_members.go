@@ -3,10 +3,9 @@ package effect
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // replacedMembersText returns the sentence about the existing segments whose members a promotion replaces, or "" if there are none. The
@@ -15,7 +14,7 @@ func replacedMembersText(write *fsm.WriteEffect) string {
 	d := &describer{write: write}
 	var keys []string
 	for _, node := range write.WrittenNodes() {
-		if key, ok := strings.CutPrefix(node, string(model.ObjectSegment)+"/"); ok && d.segment(key).changesMembers() {
+		if key, ok := itemnode.CutSegment(node); ok && d.segment(key).changesMembers() {
 			keys = append(keys, key)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/canonical"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // maxComparedBytes is the size up to which the lists of a segment are decoded to find the keys that a write changed.
@@ -112,7 +113,7 @@ func (d *describer) sideReach(key string, isAfter bool) segmentReach {
 		reach, refs := &segmentReach{known: pair.known}, outline.references()
 		*cached = reach
 		if outline != nil && outline.isDated {
-			reach.dated = []string{string(model.ObjectSegment) + "/" + key}
+			reach.dated = []string{itemnode.Segment(key)}
 		}
 		for _, r := range refs.Flags {
 			reach.flags = append(reach.flags, r.Flag)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // AtStart returns an environment as it will be at the start time of an open request, without and with the request. Both are exact for the
@@ -17,7 +18,7 @@ func AtStart(state *fsm.State, env *fsm.Environment, request *fsm.Change, flags 
 	}
 	roots := slices.Clone(f.requests[own].Writes)
 	for _, key := range flags {
-		roots = append(roots, flagNode(key))
+		roots = append(roots, itemnode.Flag(key))
 	}
 	t := f.play(f.pendingFor(f.addRequests(roots...)), nil, request.StartTime())
 	if t.isCut {

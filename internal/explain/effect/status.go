@@ -95,7 +95,8 @@ func (o *Outlook) addTimeline(t *timeline, key string, c *contingency, condition
 			u.Serves = cmp.Or(Format{}.sentences(step.rows()), u.Serves)
 		}
 		if c != nil {
-			if u.At, u.Condition = (time.Time{}), condition; len(m.causes) == 0 {
+			u.At, u.Condition = (time.Time{}), condition
+			if len(m.causes) == 0 {
 				u.Cause, u.CauseFlag = c.owner, ifTrue(c.flag != key, c.flag)
 			}
 		}
@@ -116,7 +117,8 @@ func upcomingAt(m *moment, key string) Upcoming {
 		return u
 	}
 	c := m.causeOf(key)
-	if u.Cause, u.CauseFlag, u.Zone = cmp.Or(c.origin, c.owner), ifTrue(c.flag != key, c.flag), c.zone; c.recurs() {
+	u.Cause, u.CauseFlag, u.Zone = cmp.Or(c.origin, c.owner), ifTrue(c.flag != key, c.flag), c.zone
+	if c.recurs() {
 		u.Cron = c.schedule.Cron
 	}
 	return u

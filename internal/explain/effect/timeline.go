@@ -58,7 +58,8 @@ func (t *timeline) fork(p *pending, scenario []contingency) error {
 			}
 		}
 		var ok bool
-		if b.Fork, ok = f.state.Fork(view, f.start, p.nodes, b.requests); !ok {
+		b.Fork, ok = f.state.Fork(view, f.start, p.nodes, b.requests)
+		if !ok {
 			return errors.New("the history is incomplete")
 		}
 		b.Wait(f.start)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // SearchTimelines returns a function that finds the first moment of a flag's timeline at which a condition holds, in the time zone of its
@@ -17,7 +18,7 @@ func SearchTimelines(
 	f, found := newOutlookFuture(state, env, now), map[string]time.Time{}
 	return func(key string) time.Time {
 		isScheduled := slices.ContainsFunc(env.Overrides(key), func(x model.Override) bool { return x.Schedule != nil && !x.Done() })
-		if at, known := found[key]; known || !isScheduled && len(f.writers[flagNode(key)]) == 0 || !f.spend(1) {
+		if at, known := found[key]; known || !isScheduled && len(f.writers[itemnode.Flag(key)]) == 0 || !f.spend(1) {
 			return at
 		}
 		flags, _ := f.present.dependencies(key)

@@ -81,7 +81,8 @@ func targetedAudience(f *evaluator.Flag) *audience {
 		}
 	}
 	a.fallback = fallback
-	if a.others, _ = a.weigh(f, fallback); a.others > 0 {
+	a.others, _ = a.weigh(f, fallback)
+	if a.others > 0 {
 		a.exceptions = append(a.exceptions, withheld...)
 	}
 	if a.others == allUsers {

@@ -85,7 +85,8 @@ func (s *Summarizer) isRolledBack(key string, revision uint64) bool {
 		latest := map[string]uint64{}
 		for _, r := range s.env.Rollouts() {
 			if r.Revision > latest[r.Flag] {
-				if latest[r.Flag], s.rollbacks[r.Flag] = r.Revision, 0; r.Phase == model.PhaseRolledBack {
+				latest[r.Flag], s.rollbacks[r.Flag] = r.Revision, 0
+				if r.Phase == model.PhaseRolledBack {
 					s.rollbacks[r.Flag] = r.Revision
 				}
 			}

@@ -57,7 +57,8 @@ func checkExpandedSize(document any) evaluator.Problems {
 
 // add counts a value. It does not descend once the bytes exceed their limit.
 func (s *expandedSize) add(value any) {
-	if s.values, s.bytes = s.values+1, s.bytes+1; s.bytes > maxDocument {
+	s.values, s.bytes = s.values+1, s.bytes+1
+	if s.bytes > maxDocument {
 		return
 	}
 	switch value := value.(type) {

@@ -42,7 +42,8 @@ type budget struct{ left int }
 // charge subtracts the cost of applying s to v. depth is the number of enclosing subschemas, which the library walks for each error and to
 // detect cycles.
 func (b *budget) charge(s *jsonschema.Schema, v evaluator.Value, depth int) {
-	if b.left -= schemaSteps + depth + ownSteps(s, v); b.left < 0 {
+	b.left -= schemaSteps + depth + ownSteps(s, v)
+	if b.left < 0 {
 		return
 	}
 	b.chargeAll(inPlace(s), v, depth)
@@ -58,7 +59,8 @@ func (b *budget) charge(s *jsonschema.Schema, v evaluator.Value, depth int) {
 		}
 		b.chargeAll(schemas(s.PropertyNames), evaluator.String(m.Name), depth)
 		for name, inner := range s.PatternProperties {
-			if b.left -= matchSteps(name, m.Name); b.left >= 0 && name.MatchString(m.Name) {
+			b.left -= matchSteps(name, m.Name)
+			if b.left >= 0 && name.MatchString(m.Name) {
 				b.charge(inner, m.Value, depth+1)
 			}
 		}

@@ -63,7 +63,8 @@ func (e *patternEngine) compile(text string) (jsonschema.Regexp, error) {
 	case e.sealed: // the library uses only the error
 		return compiledPattern{text: text}, nil
 	}
-	if e.bytes += size.Bytes; e.tooLarge() {
+	e.bytes += size.Bytes
+	if e.tooLarge() {
 		return nil, errPatternsTooLarge
 	}
 	compiled, err := pattern.Compile(text)

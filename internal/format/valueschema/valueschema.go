@@ -90,7 +90,8 @@ func compile(ctx context.Context, source evaluator.Value) (*jsonschema.Schema, e
 		return nil, problem("", "schema.invalid", "%v", err)
 	}
 	schema, err := c.Compile(location)
-	if engine.sealed = true; engine.tooLarge() {
+	engine.sealed = true
+	if engine.tooLarge() {
 		return nil, problem("", "schema.size", "the patterns of a schema take at most %d MiB when compiled; "+
 			"use maxLength instead of long repetitions, or fewer distinct patterns", maxCompiledBytes>>20)
 	}

@@ -144,7 +144,8 @@ func (b *builder) combine(op operator, x, y diagram) diagram {
 	if result, ok := b.computed[key]; ok {
 		return result
 	}
-	if b.hasFailed = b.hasFailed || len(b.computed) >= maxOperations; b.hasFailed {
+	b.hasFailed = b.hasFailed || len(b.computed) >= maxOperations
+	if b.hasFailed {
 		return none
 	}
 	if second.variable < first.variable || second.variable == first.variable && second.value < first.value {

@@ -162,7 +162,8 @@ func (b *builder) subtract(rows, known []flagRows, now int64) (rest []flagRows) 
 		for _, p := range f.Periods {
 			left = append(left, b.remainder(p, periods, now)...)
 		}
-		if f.Periods = left; len(left) > 0 {
+		f.Periods = left
+		if len(left) > 0 {
 			rest = append(rest, f)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // NextCommand returns the one command that resolves an ended guard or an alarm, and its purpose. Both are empty if none is needed.
@@ -122,7 +123,7 @@ func lacksData(g *model.Guard) bool {
 // IsOutdated reports whether a guard has ended as failing and still live, and each of its objects has been changed or killed since.
 func IsOutdated(env *fsm.Environment, g *model.Guard) bool {
 	return g.FailingAndLive() && g.Count == len(g.Objects) && !slices.ContainsFunc(g.Objects, func(object string) bool {
-		key, isFlag := strings.CutPrefix(object, string(model.ObjectFlag)+"/")
+		key, isFlag := itemnode.CutFlag(object)
 		kill, _ := env.KillOf(key)
 		return !isChangedAfter(env, object, g.EndRevision) && (!isFlag || kill == nil || kill.Revision <= g.EndRevision)
 	})

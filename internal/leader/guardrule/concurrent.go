@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // This file finds the other releases that may have caused a failure. Times are in unix ms.
@@ -42,7 +43,7 @@ func (e edit) isUnguardedRelease(env *fsm.Environment) bool {
 	if strings.HasPrefix(e.Verb, "rollout.") || slices.ContainsFunc(env.Guards(), isOfGuard) {
 		return false
 	}
-	if strings.HasPrefix(e.object, string(model.ObjectFlag)+"/") && e.isCreation && e.Record != nil {
+	if strings.HasPrefix(e.object, itemnode.FlagPrefix) && e.isCreation && e.Record != nil {
 		if f, err := evaluator.FlagOf(e.Record); err == nil && f.Kind != evaluator.KindConfig && !f.Enabled {
 			return false
 		}
@@ -66,19 +67,19 @@ type unguardedRelease struct {
 func unguardedReleasesSince(env *fsm.Environment, since int64) (releases []unguardedRelease) {
 	for _, x := range env.Scheduled() {
 		if x = beforeKill(env, x); x.Effect != nil && x.At > since {
-			object := string(model.ObjectFlag) + "/" + x.Flag
+			object := itemnode.Flag(x.Flag)
 			releases = append(releases, unguardedRelease{"a schedule of flag " + x.Flag, object, killCommand + x.Flag, x.At})
 		}
 	}
 	var edits []edit
 	env.EachFlag(func(f *fsm.FlagRecord) {
 		if f.UpdatedAt > since {
-			edits = append(edits, editsSince(env, string(model.ObjectFlag)+"/"+f.Key, since)...)
+			edits = append(edits, editsSince(env, itemnode.Flag(f.Key), since)...)
 		}
 	})
 	for _, s := range env.Segments() {
 		if s.UpdatedAt > since {
-			edits = append(edits, editsSince(env, string(model.ObjectSegment)+"/"+s.Key, since)...)
+			edits = append(edits, editsSince(env, itemnode.Segment(s.Key), since)...)
 		}
 	}
 	slices.SortFunc(edits, func(a, b edit) int {
@@ -121,7 +122,7 @@ func unguardedCauses(env *fsm.Environment, g *model.Guard, f lateFailure) []ungu
 
 // findStop returns the time and the revision of the kill or the other mitigation that has stopped a release, or zeros.
 func (r unguardedRelease) findStop(env *fsm.Environment) (at int64, revision uint64) {
-	if key, isFlag := strings.CutPrefix(r.object, string(model.ObjectFlag)+"/"); isFlag {
+	if key, isFlag := itemnode.CutFlag(r.object); isFlag {
 		if kill, _ := env.KillOf(key); kill != nil && kill.At > r.at {
 			return kill.At, kill.Revision
 		}

@@ -165,7 +165,8 @@ func factsOf(env *fsm.Environment, g *model.Guard, m *model.GuardMetric) Facts {
 	case g.Mitigation, m.Recovered > 0, m.Before != nil && m.Before.Verdict == model.VerdictSuccessful:
 		f.Before = Healthy // for a mitigation without a healthy baseline, Assess would have set FailingBefore
 	}
-	if f.Fails = counted.HasFailed() || g.HasMissedRecovery(m) || isRecheckInterrupted(g, m); !f.Fails {
+	f.Fails = counted.HasFailed() || g.HasMissedRecovery(m) || isRecheckInterrupted(g, m)
+	if !f.Fails {
 		return f
 	}
 	f.HiddenRepair = !f.Repeats && mayBeHiddenRepair(env, g, m)
@@ -270,7 +271,8 @@ func withRevert(v *verdict.Guard, env *fsm.Environment, g *model.Guard, now int6
 	case plan.Obstacle != "":
 		v.Status, v.Revert, v.Conflict = model.GuardConflict, nil, plan.Obstacle
 	case leavesLivePart:
-		if v.Status, v.Conflict = model.GuardConflict, plan.Left; plan.Revert != nil {
+		v.Status, v.Conflict = model.GuardConflict, plan.Left
+		if plan.Revert != nil {
 			v.Conflict += "; the rest of the write was reverted"
 		}
 	case plan.Revert == nil:

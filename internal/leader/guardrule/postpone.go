@@ -3,13 +3,13 @@ package guardrule
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	"github.com/hoistflags/hoist/internal/replay/verdict"
 )
 
@@ -91,7 +91,7 @@ func verdictOnWithdrawnWrite(env *fsm.Environment, g *model.Guard) *verdict.Guar
 		return nil
 	}
 	isServed := func(object string) bool {
-		key, isFlag := strings.CutPrefix(object, string(model.ObjectFlag)+"/")
+		key, isFlag := itemnode.CutFlag(object)
 		return !isFlag || !model.Killed(env.Overrides(key))
 	}
 	v := &verdict.Guard{Started: g.Started, Revision: env.Revision(), Blamed: true, Reason: describeFailure(&g.Metrics[at])}

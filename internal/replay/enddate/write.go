@@ -76,7 +76,8 @@ func AsWritten(record, stored []byte, now int64) []byte {
 		return record
 	}
 	var it Item
-	if it.Segment, _ = evaluator.SegmentOf(record); it.Segment == nil { // a flag has a type, which a segment rejects
+	it.Segment, _ = evaluator.SegmentOf(record)
+	if it.Segment == nil { // a flag has a type, which a segment rejects
 		it.Flag, _ = evaluator.FlagOf(record)
 	}
 	return it.WithoutKeys(ended).Canonical()

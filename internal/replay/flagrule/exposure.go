@@ -236,7 +236,8 @@ func selectsSubset(clauses, other []evaluator.Clause) bool {
 			return true
 		}
 		values := a.Values
-		if a.Values = b.Values; a.Operator != evaluator.OpIn || a.Negate || !a.Equal(b) {
+		a.Values = b.Values
+		if a.Operator != evaluator.OpIn || a.Negate || !a.Equal(b) {
 			return false
 		}
 		listed := make(map[string]bool, len(b.Values))

@@ -52,7 +52,8 @@ func partsServing(f *evaluator.Flag, served func(evaluator.Serve) []string) *eva
 	out := *f
 	out.Name, out.Description, out.Owner, out.Tags, out.Annotations, out.Schema, out.Temporary, out.Expires =
 		"", "", "", nil, nil, nil, false, ""
-	if out.Rules = slices.Clone(f.WithoutDisabledRules().Rules); !f.Enabled {
+	out.Rules = slices.Clone(f.WithoutDisabledRules().Rules)
+	if !f.Enabled {
 		out.Prerequisites, out.Rules, out.Default, out.Until = nil, nil, nil, nil
 	}
 	used := []string{f.Off}
@@ -95,7 +96,8 @@ func NormalizeResults(f *evaluator.Flag) *evaluator.Flag {
 	for i, r := range out.Rules {
 		out.Rules[i] = evaluator.Rule{If: r.If, Then: normalize(r.Then)}
 	}
-	if out.Off, out.Variants, out.Metadata = values[f.Off], nil, nil; out.Enabled && len(out.Prerequisites) == 0 {
+	out.Off, out.Variants, out.Metadata = values[f.Off], nil, nil
+	if out.Enabled && len(out.Prerequisites) == 0 {
 		out.Off = "" // no user gets it
 	}
 	return out

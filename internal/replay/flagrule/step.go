@@ -47,8 +47,12 @@ func FindExcessiveStep(previous, current *evaluator.Flag, step int) (field strin
 			}
 			more := (WeightsOf(*now)[key]*fractionAfter - before[key]*fractionBefore) / int(model.All)
 			if key != current.Off && more > step {
-				return field, message.Format("%q would rise by %g%% at once, %g%% are allowed; raise it with a rollout, or in several steps",
-					key, float64(more)/1000, float64(step)/1000)
+				return field, message.Format(
+					"%q would rise by %g%% at once, %g%% are allowed; raise it with a rollout, or in several steps",
+					key,
+					float64(more)/1000,
+					float64(step)/1000,
+				)
 			}
 		}
 		return "", message.Text{}

@@ -41,7 +41,8 @@ func OfSchedule(x model.Override, now int64) Step {
 	if err != nil {
 		return step
 	}
-	if step.At = next.UnixMilli(); s.Cron == "" || x.HasOnlyEndLeft() || now-step.At < time.Minute.Milliseconds() {
+	step.At = next.UnixMilli()
+	if s.Cron == "" || x.HasOnlyEndLeft() || now-step.At < time.Minute.Milliseconds() {
 		return step
 	}
 	if cron, err := calendar.New(s.Cron, s.Zone); err == nil { // the controller ends a schedule whose expression is invalid

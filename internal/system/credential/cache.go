@@ -90,7 +90,8 @@ func (c *Cache[T]) run(ctx context.Context, r *renewal[T], renew func(context.Co
 	if c.renewing != r { // the key has changed
 		return
 	}
-	if c.renewing = nil; r.err == nil {
+	c.renewing = nil
+	if r.err == nil {
 		c.lease = &r.lease
 	} else if c.lease.valid() {
 		c.lease = &Lease[T]{Value: c.lease.Value, Refresh: time.Now().Add(renewRetry), Expires: c.lease.Expires}

@@ -46,7 +46,8 @@ func (s *Session) Send(r *http.Request, base, tenant string, send Sender) (*http
 	}
 	_ = response.Body.Close() // the response is replaced
 	r = r.Clone(r.Context())
-	if r.Body, err = r.GetBody(); err != nil {
+	r.Body, err = r.GetBody()
+	if err != nil {
 		return nil, err
 	}
 	return s.sendOnce(r, base, tenant, send)

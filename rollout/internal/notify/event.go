@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	"github.com/hoistflags/hoist/rollout/experiment"
 	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
@@ -161,14 +162,15 @@ func eventsOfWrite(state *fsm.State, rows []model.Audit) [][]*Event {
 	}
 	write := env.EffectAt(rows[0].Index)
 	for i, own := range events {
-		key, isFlag := strings.CutPrefix(rows[i].Target, flagNode(""))
+		key, isFlag := itemnode.CutFlag(rows[i].Target)
 		if !isFlag || len(own) == 0 || own[0].Type == eventKilled {
 			continue
 		}
 		var switches []*Event
 		for _, action := range write.Events(key) {
 			e := *own[0]
-			if e.Type = "flag." + action; known[typeAndSubject{e.Type, e.Subject}] {
+			e.Type = "flag." + action
+			if known[typeAndSubject{e.Type, e.Subject}] {
 				continue
 			}
 			if known[typeAndSubject{e.Type, e.Subject}] = true; action == "changed" || action == "created" {

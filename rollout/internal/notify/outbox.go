@@ -217,7 +217,12 @@ func (o *outbox) resultOf(target *fsm.NotificationTarget, n *fsm.Notification, e
 	case errors.Is(err, ErrGone):
 		return fsm.DeliveryResult{To: n.To, Through: o.lastQueuedSeq(n.To, n.Seq), GaveUp: true, Why: safetext.Clip(err.Error())}
 	case o.Now().Sub(time.UnixMilli(n.At)) > giveUpAfter:
-		return fsm.DeliveryResult{To: n.To, Through: n.Seq, GaveUp: true, Why: safetext.Clip(fmt.Sprintf("tried for %s: %v", giveUpAfter, err))}
+		return fsm.DeliveryResult{
+			To:      n.To,
+			Through: n.Seq,
+			GaveUp:  true,
+			Why:     safetext.Clip(fmt.Sprintf("tried for %s: %v", giveUpAfter, err)),
+		}
 	}
 	return fsm.DeliveryResult{To: n.To, Why: safetext.Clip(err.Error())}
 }

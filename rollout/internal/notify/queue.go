@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	"github.com/hoistflags/hoist/internal/replay/message"
 	"github.com/hoistflags/hoist/rollout/internal/proposal"
 	"github.com/hoistflags/hoist/rollout/internal/safetext"
@@ -361,7 +362,7 @@ func (n *changeNotifier) notificationsForGuard(state *fsm.State, row *model.Audi
 		Environment: row.Environment,
 		Tags: func() (tags []string) {
 			for _, object := range g.Objects {
-				if key, ok := strings.CutPrefix(object, string(model.ObjectFlag)+"/"); ok {
+				if key, ok := itemnode.CutFlag(object); ok {
 					tags = append(tags, tagsOf(env, key)...)
 				}
 			}

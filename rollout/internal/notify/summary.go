@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/internal/explain/effect"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/leader/guardrule"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
@@ -38,7 +39,8 @@ func (o *outbox) withSummaryAndLink(n *fsm.Notification) (*fsm.Notification, err
 		return n, err
 	}
 	out := *n
-	if out.Data = added; len(n.Data) > len("{}") {
+	out.Data = added
+	if len(n.Data) > len("{}") {
 		out.Data = slices.Concat(added[:len(added)-1], []byte(","), n.Data[1:])
 	}
 	return &out, nil
@@ -134,7 +136,7 @@ func nextStepOf(state *fsm.State, env *fsm.Environment, g *model.Guard) (text st
 // describeRestoredKills names the flags that the revert of an unkill has killed again, after a space, or returns "".
 func describeRestoredKills(env *fsm.Environment, g *model.Guard) (text string) {
 	for _, object := range g.Objects {
-		key, isFlag := strings.CutPrefix(object, string(model.ObjectFlag)+"/")
+		key, isFlag := itemnode.CutFlag(object)
 		if kill, _ := env.KillOf(key); isFlag && kill != nil && g.Status == model.GuardReverted && kill.Revision == g.EndRevision {
 			text += " Flag " + key + " is killed again."
 		}
@@ -153,7 +155,7 @@ func (o *outbox) describeRevert(state *fsm.State, env *fsm.Environment, g *model
 		e := effect.Describe(state, env.EffectAt(g.EndRevision), effect.Options{
 			Limit:   maxExaminedFlags,
 			Now:     time.UnixMilli(g.Ended),
-			Visible: func(f fsm.AffectedFlag) bool { return flagNode(f.Key) == g.Objects[0] },
+			Visible: func(f fsm.AffectedFlag) bool { return itemnode.Flag(f.Key) == g.Objects[0] },
 		})
 		if len(e.Flags) == 0 {
 			return writeSummary{}

@@ -63,7 +63,8 @@ func subscribes(s *fsm.NotificationSettings, e *Event, owners func() []string) b
 // keepReceivers returns the notifications with only the receivers that keep selects.
 func keepReceivers(list []fsm.AddressedNotification, keep func(name string) bool) (out []fsm.AddressedNotification) {
 	for _, t := range list {
-		if t.To = slices.DeleteFunc(slices.Clone(t.To), func(name string) bool { return !keep(name) }); len(t.To) > 0 {
+		t.To = slices.DeleteFunc(slices.Clone(t.To), func(name string) bool { return !keep(name) })
+		if len(t.To) > 0 {
 			out = append(out, t)
 		}
 	}
@@ -104,7 +105,8 @@ type targetVersion struct {
 }
 
 func targetVersionOf(state *fsm.State, queue string) (v targetVersion) {
-	if v.target, _ = state.TargetOfQueue(queue); v.target != nil {
+	v.target, _ = state.TargetOfQueue(queue)
+	if v.target != nil {
 		if r, ok := state.Receiver(v.target.TestQueue()); ok {
 			v.tests = r.Delivered
 		}

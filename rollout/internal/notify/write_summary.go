@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/effect"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	"github.com/hoistflags/hoist/rollout/experiment"
 	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
@@ -119,7 +120,7 @@ func (s summarizer) describe(view *receiverView) (out writeSummary) {
 		Limit:   maxExaminedFlags,
 		Now:     time.UnixMilli(s.row.At),
 		Visible: func(f fsm.AffectedFlag) bool {
-			visible := view.shows(flagNode(f.Key), f.Owners, reached[f.Key])
+			visible := view.shows(itemnode.Flag(f.Key), f.Owners, reached[f.Key])
 			hidden = hidden || !visible
 			return visible
 		},
@@ -127,7 +128,7 @@ func (s summarizer) describe(view *receiverView) (out writeSummary) {
 	switch out.text = e.Summary; {
 	case hidden && e.Summary == effect.None:
 		out.text = "No user is affected through the flags that this receiver follows."
-	case e.Count == 1 && e.Summary == e.Flags[0].Sentence && (len(view.events) > 1 || view.events[0].Subject != flagNode(e.Flags[0].Key)):
+	case e.Count == 1 && e.Summary == e.Flags[0].Sentence && (len(view.events) > 1 || view.events[0].Subject != itemnode.Flag(e.Flags[0].Key)):
 		out.text = e.Flags[0].Line() // the headline does not name the flag
 	}
 	lines := strings.Split(out.text, "\n") // the effect escapes the line breaks of user text, and limits its own length
@@ -260,12 +261,10 @@ func (v *receiverView) shows(node string, owners []string, isReached bool) bool 
 	}
 	e := *v.events[0] // it passes all filters, so only the tags decide
 	e.Subject, e.Tags = node, func() []string {
-		if key, isFlag := strings.CutPrefix(node, flagNode("")); isFlag {
+		if key, isFlag := itemnode.CutFlag(node); isFlag {
 			return tagsOf(v.env, key)
 		}
 		return nil
 	}
 	return slices.Contains(v.audience.Listeners(&e), v.receiver)
 }
-
-func flagNode(key string) string { return string(model.ObjectFlag) + "/" + key }

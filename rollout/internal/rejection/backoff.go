@@ -83,7 +83,8 @@ func (b *Backoff) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	busy := &rollout.RetryAfterError{For: min(delay, maxAnnounced), Err: Status(response)}
 	if delay <= 0 {
-		if busy.For = minBackoff; last.busy != nil {
+		busy.For = minBackoff
+		if last.busy != nil {
 			busy.For = min(max(2*last.busy.For, minBackoff), maxBackoff)
 		}
 	}

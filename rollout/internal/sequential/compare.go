@@ -83,7 +83,8 @@ func (t Test) Compare(strata ...Stratum) (Result, bool) {
 			return Result{}, false
 		}
 		var slope float64
-		if slope, r.Imbalanced = t.covariateSlope(*totals, s); slope != 0 || !t.rate {
+		slope, r.Imbalanced = t.covariateSlope(*totals, s)
+		if slope != 0 || !t.rate {
 			r.model, r.VarianceReduction = t.newMeans(s, slope), slope*s.pooled.covariance/s.pooled.variance
 		}
 	}

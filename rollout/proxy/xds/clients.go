@@ -103,7 +103,8 @@ func (c *client) recordAck(sent *discoveryv3.DiscoveryResponse, r *discoveryv3.D
 	}
 	for _, one := range sent.GetResources() {
 		if route, line, ok := lineOf(one); ok {
-			if c.rejected[route] = why; why == "" {
+			c.rejected[route] = why
+			if why == "" {
 				c.acknowledged[route] = line
 			}
 		}

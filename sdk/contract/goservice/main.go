@@ -151,7 +151,8 @@ func (s *service) start(o options) (err error) {
 	if o.CacheWaitMs != nil {
 		config.CacheWait = new(milliseconds(*o.CacheWaitMs))
 	}
-	if s.client, err = client.Open(context.Background(), config); err != nil {
+	s.client, err = client.Open(context.Background(), config)
+	if err != nil {
 		return err
 	}
 	go func() {

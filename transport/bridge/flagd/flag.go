@@ -92,7 +92,8 @@ func missingOf(s *evaluator.Split) string {
 func (t *translator) branches(f *evaluator.Flag, result func(variant string) logic) (all []logic) {
 	defer func(outer string) { t.Where = outer }(t.Where)
 	at := func(part string) {
-		if t.Where = part; f.Key != t.key {
+		t.Where = part
+		if f.Key != t.key {
 			t.Where += fmt.Sprintf(" of its prerequisite %q", f.Key)
 		}
 	}

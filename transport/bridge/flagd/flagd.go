@@ -125,7 +125,8 @@ func (c *call) admit(verb string) (err error) {
 		}
 		c.header.Set(selectorHeaders[name], value)
 	}
-	if c.caller, err = c.Auth.Authorize(c.header, auth.Permission{Verb: verb}, ""); isAnonymous(err) {
+	c.caller, err = c.Auth.Authorize(c.header, auth.Permission{Verb: verb}, "")
+	if isAnonymous(err) {
 		return &model.Error{
 			Kind:   apierror.KindNoToken,
 			Detail: "authentication required: set the provider's selector to token=hst_… (create a token with `hoist token create`)",
@@ -137,7 +138,8 @@ func (c *call) admit(verb string) (err error) {
 		return err
 	}
 	c.view, c.federated = c.caller.View(), c.Places.Others[c.caller.Scope("")]
-	if c.env, err = c.Places.For(c.caller.Scope(""), c.view.Filter); err == nil && verb == fsm.VerbEvaluate && !c.view.Trial {
+	c.env, err = c.Places.For(c.caller.Scope(""), c.view.Filter)
+	if err == nil && verb == fsm.VerbEvaluate && !c.view.Trial {
 		c.env.Clients.Evaluated(clients.FlagdRPC, c.caller.Record())
 	}
 	return err

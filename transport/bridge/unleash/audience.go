@@ -95,7 +95,8 @@ func (t *translator) and(left, right audience) (both audience) {
 			} else if !l.hasTestOf(r) {
 				t.Reject("an Unleash strategy has one percentage rollout at most")
 			}
-			if s.Constraints, s.needs = union(l.Constraints, r.Constraints), union(l.needs, r.needs); !s.contradicts() {
+			s.Constraints, s.needs = union(l.Constraints, r.Constraints), union(l.needs, r.needs)
+			if !s.contradicts() {
 				both = append(both, s)
 			}
 		}
@@ -128,7 +129,8 @@ func anyOf(want bool, constraints []constraint) (a audience) {
 	var none strategy
 	for _, c := range constraints {
 		a = append(a, strategy{Constraints: []constraint{c}})
-		if c.Inverted = c.Operator != "IN"; !c.Inverted {
+		c.Inverted = c.Operator != "IN"
+		if !c.Inverted {
 			c.Operator = "NOT_IN"
 		}
 		none.Constraints = append(none.Constraints, c)

@@ -116,7 +116,8 @@ func translate(s *evaluator.Snapshot, flag *evaluator.Compiled) (any, error) {
 // feature builds a feature that takes its strategies from d and its variants from variants.
 func (t *translator) feature(d, variants *definition) *feature {
 	f := &feature{Name: d.name, Strategies: t.enabled(d)}
-	if f.Enabled = len(f.Strategies) > 0; !f.Enabled {
+	f.Enabled = len(f.Strategies) > 0
+	if !f.Enabled {
 		f.Strategies = audience{}
 		return f
 	}
@@ -164,7 +165,8 @@ func (t *translator) enabled(d *definition) audience {
 		}
 	}
 	for _, p := range d.Prerequisites {
-		if t.Where = "prerequisites"; boolean && t.isOn(d, d.Off) {
+		t.Where = "prerequisites"
+		if boolean && t.isOn(d, d.Off) {
 			t.Reject("in Unleash a feature with an unmet prerequisite is false, but this flag's off variant is true")
 		}
 		on = t.and(on, t.dependency(p.Flag, func(variant string) bool { return slices.Contains(p.Variants, variant) }, false))

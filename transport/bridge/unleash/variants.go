@@ -42,7 +42,8 @@ type choice struct {
 func (t *translator) addVariants(f *feature, d *definition) {
 	choices := t.choices(d)
 	rest, enabled := choices[len(choices)-1], f.Strategies
-	if f.Strategies = nil; rest.group == "" || rest.group == f.Name {
+	f.Strategies = nil
+	if rest.group == "" || rest.group == f.Name {
 		f.Variants = rest.variants
 	}
 	for _, c := range choices {
@@ -78,7 +79,8 @@ func (t *translator) withVariants(s strategy, c choice) strategy {
 	if len(c.variants) == 0 {
 		t.Reject("an Unleash strategy cannot remove the variant that the default serves")
 	}
-	if s.Variants = c.variants; s.Parameters.GroupID == nil {
+	s.Variants = c.variants
+	if s.Parameters.GroupID == nil {
 		s.Parameters.GroupID = &c.group
 	} else if c.group != "" && c.group != *s.Parameters.GroupID {
 		t.Reject("an Unleash strategy uses one salt for both its percentage and its variants")
@@ -97,7 +99,8 @@ func (t *translator) choices(d *definition) (all []choice) {
 			stickiness, rules = "default", rules[2:]
 		}
 		r := rules[0]
-		if t.Where = fmt.Sprintf("rule %q", r.ID); r.ID == "" {
+		t.Where = fmt.Sprintf("rule %q", r.ID)
+		if r.ID == "" {
 			t.Where = "the default"
 		}
 		c := choice{where: t.Where, when: r.If}

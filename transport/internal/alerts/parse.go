@@ -123,7 +123,8 @@ func (doc *document) readAlert(d *jsontext.Decoder) error {
 		}
 		return d.SkipValue()
 	})
-	if doc.hasAlertStatus = doc.hasAlertStatus || isStatus(status); err != nil {
+	doc.hasAlertStatus = doc.hasAlertStatus || isStatus(status)
+	if err != nil {
 		return err
 	}
 	if status == statusResolved {

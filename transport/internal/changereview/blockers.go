@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
@@ -79,7 +80,7 @@ func overridesValue(env *fsm.Environment, c *fsm.Change) bool {
 		return slices.ContainsFunc(env.Scheduled(), setsValue)
 	}
 	return slices.ContainsFunc(c.Footprint.Writes, func(node string) bool {
-		key, isFlag := strings.CutPrefix(node, string(model.ObjectFlag)+"/")
+		key, isFlag := itemnode.CutFlag(node)
 		return isFlag && slices.ContainsFunc(env.Overrides(key), setsValue)
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/stream"
 )
@@ -86,7 +87,8 @@ func keepLaggingBehindEdges(clients []Client) {
 			if c.State != Silent || c.Via != cmp.Or(edges[0].Instance, edgeSDK) || c.Heard > edges[0].Heard+silentAfter {
 				continue
 			}
-			if c.State = Lagging; c.isEdge() {
+			c.State = Lagging
+			if c.isEdge() {
 				edges = append(edges, c)
 			}
 		}
@@ -181,8 +183,8 @@ func (a *assessor) targetDefinitions() []string {
 		}
 	}
 	addSegment := func(key string) {
-		if g, _, ok := a.snapshot.Segment(key); ok && !names["segment/"+key] {
-			names["segment/"+key] = true
+		if g, _, ok := a.snapshot.Segment(key); ok && !names[itemnode.Segment(key)] {
+			names[itemnode.Segment(key)] = true
 			addReferences(g.References())
 		}
 	}

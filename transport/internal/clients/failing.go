@@ -78,7 +78,8 @@ func (d *Directory) findLostEdges(ctx context.Context, scope model.Scope) (lost 
 		if !isReportingEdge(s) || c.Connections > 0 && c.Heard <= silentAfter {
 			continue
 		}
-		if c.Reason = "is not connected to a server that responds"; c.Connections > 0 {
+		c.Reason = "is not connected to a server that responds"
+		if c.Connections > 0 {
 			c.Reason = "has not reported for " + c.Heard.Round(time.Second).String()
 		}
 		lost = append(lost, c)

@@ -52,7 +52,8 @@ func (r *Registry) read(path string) error {
 	if err := json.Unmarshal(data, &saved); err != nil {
 		return err
 	}
-	if r.lostAt = saved.LostAt; saved.StoppedAt.IsZero() {
+	r.lostAt = saved.LostAt
+	if saved.StoppedAt.IsZero() {
 		r.lostAt = time.Now()
 	}
 	for _, one := range saved.Environments {

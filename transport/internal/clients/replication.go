@@ -126,7 +126,8 @@ func (e *Environment) addCopies(scope model.Scope, copies map[copyKey]clientCopy
 	}
 	for _, id := range append(edges, sample...) {
 		one := e.entries[id]
-		if one.copied = true; one.connections(now) > 0 {
+		one.copied = true
+		if one.connections(now) > 0 {
 			one.lifetime.extend(now)
 		}
 		s := one.status.Load()

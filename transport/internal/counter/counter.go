@@ -187,7 +187,8 @@ func (c *Counter) Take() (usage *hoistv1.ApplicationUsage, more bool) {
 		u.SampledContexts = c.sample.take()
 	}
 	n := min(len(c.backlog), countsPerTake)
-	if u.Counts, c.backlog = c.backlog[:n:n], c.backlog[n:]; len(c.backlog) == 0 {
+	u.Counts, c.backlog = c.backlog[:n:n], c.backlog[n:]
+	if len(c.backlog) == 0 {
 		c.backlog = nil
 	}
 	if n+len(u.UnknownKeys)+len(u.Attributes)+len(u.SampledContexts) == 0 && u.DroppedEvaluations == 0 && !u.AttributesTruncated {
@@ -201,7 +202,8 @@ func (c *Counter) takeCounts() (counts []*hoistv1.VariantCount) {
 	before := len(c.variants)
 	for key, v := range c.variants {
 		n := v.take()
-		if v.idle++; n > 0 {
+		v.idle++
+		if n > 0 {
 			v.idle = 0
 		} else if v.idle >= idleTakes {
 			n = v.retire()

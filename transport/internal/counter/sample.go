@@ -54,7 +54,8 @@ func (s *contextSample) record(about *evaluator.Context) {
 	if id == "" {
 		id = string(text)
 	}
-	if s.contexts[id] = text; len(s.contexts) == maxContexts {
+	s.contexts[id] = text
+	if len(s.contexts) == maxContexts {
 		s.attempts.Store(0)
 	}
 }

@@ -213,7 +213,8 @@ func (r *replay) Read(p []byte) (int, error) {
 		return r.Conn.Read(p)
 	}
 	n := copy(p, r.data)
-	if r.data = r.data[n:]; len(r.data) == 0 {
+	r.data = r.data[n:]
+	if len(r.data) == 0 {
 		r.data = nil // free the buffer, since streams are long-lived
 	}
 	return n, nil

@@ -128,7 +128,8 @@ func (t *tracker) link(from node) {
 }
 
 func (t *tracker) evaluate(key string) (result Result, unknown string) {
-	if result.Flag, unknown = t.view.Served(key); result.Flag != nil {
+	result.Flag, unknown = t.view.Served(key)
+	if result.Flag != nil {
 		result.Result = t.view.Snapshot.EvaluateCompiled(result.Flag, t.context)
 	}
 	return result, unknown
@@ -156,9 +157,19 @@ func (t *tracker) step(write []model.Written) error {
 			f.Changes = append(f.Changes, Change{write[0].Index, write[0].At, f.last, result, t.causesOf(n.key, before, causes)})
 			if len(f.Changes) > t.limit {
 				f.Changes = f.Changes[1:]
-			} else if t.kept++; t.kept > maxChanges {
-				return &model.Error{Kind: model.KindInvalid, Op: "list changes since", Target: t.past.point.String(),
-					Detail: fmt.Sprintf("more than %d results changed; choose a later point, a single flag or a lower limit", maxChanges)}
+			} else {
+				t.kept++
+				if t.kept > maxChanges {
+					return &model.Error{
+						Kind:   model.KindInvalid,
+						Op:     "list changes since",
+						Target: t.past.point.String(),
+						Detail: fmt.Sprintf(
+							"more than %d results changed; choose a later point, a single flag or a lower limit",
+							maxChanges,
+						),
+					}
+				}
 			}
 		}
 		f.last, f.lastKnown, f.unknown = result, unknown == "", cmp.Or(f.unknown, unknown)

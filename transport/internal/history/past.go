@@ -193,7 +193,8 @@ func (p *Past) rewind(ctx context.Context) error {
 	}
 	for n, u := range p.changes {
 		u.unrecorded = u.unrecorded || anyUnrecorded && !u.overridden
-		if p.objects[n], err = p.rewindObject(n, u); cmp.Or(err, ctx.Err()) != nil {
+		p.objects[n], err = p.rewindObject(n, u)
+		if cmp.Or(err, ctx.Err()) != nil {
 			return cmp.Or(err, ctx.Err())
 		}
 	}

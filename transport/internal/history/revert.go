@@ -97,7 +97,8 @@ func (pl *planner) decode() (err error) {
 			return unavailable(pl.point, "the definition that %s %q had then is no longer retained; choose a later point", n.kind, n.key)
 		case o.record == nil:
 		case n.kind == model.ObjectFlag:
-			if pl.flags[n], err = evaluator.FlagOf(o.record); err == nil {
+			pl.flags[n], err = evaluator.FlagOf(o.record)
+			if err == nil {
 				pl.dated[n] = WithFormerEnds(pl.log.state, pl.env, pl.env.WithMigratedDates(pl.flags[n], pl.Revision))
 				pl.flags[n] = pl.dated[n].Flag
 			}

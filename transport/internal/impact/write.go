@@ -2,11 +2,11 @@ package impact
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 )
 
 // Write is an environment before and after a real or simulated write. After can also contain concurrent writes; only the changes at
@@ -75,7 +75,7 @@ func (w Write) changes() changes {
 	}
 	isUnfinished := func(x model.Override) bool { return x.Schedule != nil && !x.Done() }
 	for _, node := range c.write.WrittenNodes() {
-		if key, isFlag := strings.CutPrefix(node, string(model.ObjectFlag)+"/"); isFlag &&
+		if key, isFlag := itemnode.CutFlag(node); isFlag &&
 			slices.ContainsFunc(w.After.Overrides(key), isUnfinished) {
 			c.scheduled = append(c.scheduled, key)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/changereview"
 )
@@ -36,7 +37,7 @@ func checkSetBackIsClear(state *fsm.State, cmd fsm.Command, req Request) error {
 			continue
 		}
 		stored, isStored := env.Flag(put.Flag.Key)
-		named := merge.PathsOf(request.Named, string(model.ObjectFlag)+"/"+put.Flag.Key)
+		named := merge.PathsOf(request.Named, itemnode.Flag(put.Flag.Key))
 		if !isStored || !merge.SetsBackValues(merge.Edit[evaluator.Flag]{Base: stored.Flag(), Edited: put.Flag, Named: named}) {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/internal/definitions/merge"
 	"github.com/hoistflags/hoist/internal/definitions/revival"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/transport/internal/history"
 )
@@ -80,7 +81,7 @@ func (l *AuditLog) findRevival(
 ) (r revival.Targets, events []model.Written, err error) {
 	found, t := state.Revivals(write), fsm.TargetOf(write)
 	if slices.ContainsFunc(found, hasUnknownDates) {
-		filter := model.AuditFilter{Tenant: t.Tenant, Environment: t.Environment, Target: "flag/" + found[0].Flag}
+		filter := model.AuditFilter{Tenant: t.Tenant, Environment: t.Environment, Target: itemnode.Flag(found[0].Flag)}
 		events, err = l.NewestEvents(ctx, state, filter, 0, maxScannedEvents)
 		found = state.Revivals(write, events...)
 	}
@@ -170,7 +171,7 @@ func revivedTargetPaths(state *fsm.State, cmd fsm.Command) (named []string) {
 		return nil
 	}
 	for _, r := range state.Revivals(cmd) {
-		named = append(named, "flag/"+r.Flag+"/"+merge.AllTargets)
+		named = append(named, itemnode.Flag(r.Flag)+"/"+merge.AllTargets)
 	}
 	return named
 }

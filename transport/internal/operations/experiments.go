@@ -127,7 +127,8 @@ func (e Experiments) Results(state *fsm.State, env *fsm.Environment, x *model.Ex
 	results := e.analyzer.Results(x, state.Now(), history)
 	if cause := unreachableCause(env, x); cause != "" {
 		warning := "no users can enter the experiment: " + cause
-		if results.Notes = append(results.Notes, warning); results.GetVerdict() == "nobody" {
+		results.Notes = append(results.Notes, warning)
+		if results.GetVerdict() == "nobody" {
 			results.Words, results.Explanation = warning, warning
 		} else {
 			results.Words += "; " + warning

@@ -75,7 +75,8 @@ func (rollouts Rollouts) SetBudget(ctx context.Context, req Request, r *hoistv1.
 			}
 		}
 		var err error
-		if c.Budget, err = rollouts.plans.ParseBudget([]byte(r.GetBudget())); err != nil {
+		c.Budget, err = rollouts.plans.ParseBudget([]byte(r.GetBudget()))
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -109,7 +109,8 @@ func (items Items) writeSelection(ctx context.Context, req Request, scope model.
 			return batchOf(alreadyKilled), err
 		})
 	}
-	if out.Receipt, err = items.write(ctx, req, builder); err != nil {
+	out.Receipt, err = items.write(ctx, req, builder)
+	if err != nil {
 		return nil, err
 	}
 	if out.GetReceipt().GetReplayed() {

@@ -56,7 +56,8 @@ func (m Manifests) Apply(ctx context.Context, req Request, r *hoistv1.ApplyReque
 		// Propose even an empty batch. Otherwise a retry would not be recognized and could overwrite later edits.
 		return batch, nil
 	}
-	if out.Receipt, err = m.write(ctx, req, computedCommand(build)); err != nil {
+	out.Receipt, err = m.write(ctx, req, computedCommand(build))
+	if err != nil {
 		if failed, ok := errors.AsType[*apierror.WriteError](err); ok && plan != nil {
 			failed.Err = plan.explainFailure(failed.Err)
 		}

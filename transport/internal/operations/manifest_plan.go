@@ -42,7 +42,8 @@ func (m Manifests) planFiles(
 	ctx context.Context, state *fsm.State, caller auth.Caller, files fsm.Content, r filesRequest,
 ) (p filesPlan, err error) {
 	p.state, p.scope = state, caller.Scope(r.GetEnvironment())
-	if p.env, err = source.FindEnvironment(state, p.scope); err != nil {
+	p.env, err = source.FindEnvironment(state, p.scope)
+	if err != nil {
 		return p, err
 	}
 	apply, _ := r.(*hoistv1.ApplyRequest)

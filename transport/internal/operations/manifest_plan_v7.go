@@ -13,10 +13,13 @@ func (p *filesPlan) batchWithoutRecord(batch fsm.Batch, files fsm.Content, isReq
 	batch.Commands = p.state.MarkKept(batch.Commands, p.merged, outOfBand)
 	if isRequest {
 		batch.Files = p.state.CheckSupported(fsm.OpenChange{Files: true}) == nil
-	} else if batch.Files = p.state.CheckSupported(fsm.Batch{Files: true}) == nil; batch.Files {
-		batch.Commands = append(batch.Commands, slices.DeleteFunc(p.env.Adopt(p.scope, files), func(c fsm.Command) bool {
-			return p.state.CheckScope(p.env, p.options.Actor, c) != nil // files may hold unchanged flags of other teams
-		})...)
+	} else {
+		batch.Files = p.state.CheckSupported(fsm.Batch{Files: true}) == nil
+		if batch.Files {
+			batch.Commands = append(batch.Commands, slices.DeleteFunc(p.env.Adopt(p.scope, files), func(c fsm.Command) bool {
+				return p.state.CheckScope(p.env, p.options.Actor, c) != nil // files may hold unchanged flags of other teams
+			})...)
+		}
 	}
 	return batch
 }

@@ -65,7 +65,8 @@ func (rollouts Rollouts) History(
 			out.Rows = append(out.Rows, encoded)
 		}
 		// A full chunk may have been the last one. Then the next page is empty.
-		if out.More = len(rows) == chunk; !out.More || len(out.Rows) == limit {
+		out.More = len(rows) == chunk
+		if !out.More || len(out.Rows) == limit {
 			return out, rollouts.checkRolloutExists(env, r, out)
 		}
 	}

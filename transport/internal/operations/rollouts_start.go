@@ -66,7 +66,8 @@ func (s *rolloutStart) enabling(state *fsm.State, caller auth.Caller) (fsm.Comma
 	if err != nil {
 		return nil, err
 	}
-	if s.flagEnabling, err = enableFlag(state, env, s.Plan.Flag, s.Plan.Seat, code); err != nil {
+	s.flagEnabling, err = enableFlag(state, env, s.Plan.Flag, s.Plan.Seat, code)
+	if err != nil {
 		return nil, err
 	}
 	if s.enabled != nil && s.enabled.Off == s.Plan.Target.Variant {
@@ -124,7 +125,8 @@ func (rollouts Rollouts) StartFromTemplate(
 		if err != nil {
 			return nil, err
 		}
-		if c.Plan, err = in.plan(env, t); err != nil {
+		c.Plan, err = in.plan(env, t)
+		if err != nil {
 			return nil, err
 		}
 		c.Template = t.Key

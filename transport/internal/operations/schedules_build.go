@@ -69,7 +69,8 @@ func (s Schedules) buildSchedule(env *fsm.Environment, in *ScheduleRequest) (*mo
 		return nil, err
 	}
 	var err error
-	if out.Start, err = s.parseInstant("/startTime", in.Start, in.Zone); err == nil {
+	out.Start, err = s.parseInstant("/startTime", in.Start, in.Zone)
+	if err == nil {
 		out.End, err = s.parseInstant("/endTime", in.End, in.Zone)
 	}
 	return out, err

@@ -100,7 +100,8 @@ func (s Sessions) SignIn(ctx context.Context, c fsm.SignIn) (*hoistv1.OpenSessio
 	if err != nil {
 		return nil, err
 	}
-	if _, _, c.Digest, err = newSecret(model.TokenAdmin, nil); err != nil { // the token's own secret is discarded
+	_, _, c.Digest, err = newSecret(model.TokenAdmin, nil)
+	if err != nil { // the token's own secret is discarded
 		return nil, err
 	}
 	receipt, err := s.submit(ctx, &checkedWrite{}, fsm.Proposal{Actor: signInActor}, c)

@@ -121,7 +121,8 @@ func (t Triggers) fireAlerts(
 		}
 		return out, err
 	}
-	if out.Receipt, err = t.write(ctx, req, fixedCommand(fsm.FireTrigger{Scope: scope, Alerts: firing, Resolved: resolved})); err != nil {
+	out.Receipt, err = t.write(ctx, req, fixedCommand(fsm.FireTrigger{Scope: scope, Alerts: firing, Resolved: resolved}))
+	if err != nil {
 		return nil, err
 	}
 	if out.Receipt.GetChanged() || slices.ContainsFunc(firing, func(a model.Alert) bool { return a.Fingerprint == "" }) {

@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/internal/warnings"
@@ -35,7 +36,7 @@ func (items Items) Restore(ctx context.Context, req Request, item ItemRef, revis
 		return c, err
 	}))
 	if err == nil && len(leftOut) > 0 {
-		addWarnings(receipt, problem.New(problem.EndDatePassed, "%s", warnings.LeftOutText("flag/"+item.Key, leftOut)))
+		addWarnings(receipt, problem.New(problem.EndDatePassed, "%s", warnings.LeftOutText(itemnode.Flag(item.Key), leftOut)))
 	}
 	return receipt, err
 }
@@ -54,7 +55,8 @@ func (items Items) restoreCommand(state *fsm.State, env *fsm.Environment, restor
 	if err != nil || v.Record == nil {
 		return restore, err
 	}
-	if restore.Record = string(v.Record); state.CheckSupported(restore) == nil {
+	restore.Record = string(v.Record)
+	if state.CheckSupported(restore) == nil {
 		return restore, nil
 	}
 	if restore.Object == model.ObjectSegment {

@@ -181,10 +181,12 @@ func (wr *writer) shapeCommand(
 // recordResult notes the state after a write, and starts its receipt.
 func (wr *writer) recordResult(w *checkedWrite, result fsm.Receipt) {
 	w.After, w.Receipt = cmp.Or(w.simulated, wr.store.State()), receiptMessage(result, w.proposal.RequestID)
-	if w.Receipt.DryRun = w.request.Options.GetDryRun(); w.Receipt.GetDryRun() {
+	w.Receipt.DryRun = w.request.Options.GetDryRun()
+	if w.Receipt.GetDryRun() {
 		return
 	}
-	if w.Receipt.ChangeId = wr.changeRequestID(w.request, result.Revision); w.Receipt.GetChangeId() == "" && !result.Changed {
+	w.Receipt.ChangeId = wr.changeRequestID(w.request, result.Revision)
+	if w.Receipt.GetChangeId() == "" && !result.Changed {
 		w.Receipt.ChangeId = wr.repeatedChangeID(w)
 	}
 }
@@ -226,7 +228,8 @@ func (wr *writer) recordRejection(ctx context.Context, req Request, p fsm.Propos
 	if !ok {
 		return fsm.Receipt{}, err
 	}
-	if p.Command, err = fsm.EncodeCommand(c); err != nil {
+	p.Command, err = fsm.EncodeCommand(c)
+	if err != nil {
 		return fsm.Receipt{}, err
 	}
 	receipt, err := wr.propose(ctx, &p)
@@ -308,7 +311,8 @@ func (wr *writer) proposeParts(ctx context.Context, p fsm.Proposal, cmd fsm.Comm
 
 // simulate runs a write against the local state without applying it. Large writes are not split, because only the log limits entry size.
 func (wr *writer) simulate(ctx context.Context, p fsm.Proposal, cmd fsm.Command, checked *checkedWrite) (receipt fsm.Receipt, err error) {
-	if p.Command, err = fsm.EncodeCommand(cmd); err != nil {
+	p.Command, err = fsm.EncodeCommand(cmd)
+	if err != nil {
 		return fsm.Receipt{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, changereview.ValidationTimeout)

@@ -55,7 +55,8 @@ func (wr *writer) prepareGuard(ctx context.Context, w *checkedWrite, p *fsm.Prop
 			return err
 		}
 	}
-	if p.Guard = options; !fsm.Guardable(cmd) {
+	p.Guard = options
+	if !fsm.Guardable(cmd) {
 		return nil // the state machine rejects the options
 	}
 	state, target := wr.store.State(), fsm.TargetOf(cmd)

@@ -125,7 +125,8 @@ func (n *guardNotes) noteObjects(cmd fsm.Command) {
 	if !fsm.StartsGuard(cmd) || onlyKillsFlagsOrRollouts(cmd) {
 		return
 	}
-	if n.environment = fsm.TargetOf(cmd).Environment; n.objects == nil {
+	n.environment = fsm.TargetOf(cmd).Environment
+	if n.objects == nil {
 		n.objects = objectsOfCommand(cmd)
 	}
 }

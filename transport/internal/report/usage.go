@@ -69,7 +69,8 @@ func (s *usageSender) send(ctx context.Context, upstream hoistv1connect.SyncServ
 	}
 	for first := true; ; first = false {
 		if s.batch == nil {
-			if s.batch = next(); s.batch != nil {
+			s.batch = next()
+			if s.batch != nil {
 				s.sequence++
 				s.batch.Id, s.createdAt = &hoistv1.UsageBatchId{Session: s.client.GetSession(), Sequence: s.sequence}, time.Now()
 			} else if !first {

@@ -321,7 +321,8 @@ func (a changeAPI) replyOpened(r *rest.Call, receipt *hoistv1.Receipt, err error
 	if err != nil {
 		return nil, err
 	}
-	if out.Status = http.StatusCreated; id != "" {
+	out.Status = http.StatusCreated
+	if id != "" {
 		out.Location = approvalPath + "/" + id
 	}
 	return out, nil

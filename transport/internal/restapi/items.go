@@ -246,7 +246,8 @@ func listFilter(r *rest.Call) (*hoistv1.ListFlagsRequest, int, error) {
 	q := r.HTTP.URL.Query()
 	out := &hoistv1.ListFlagsRequest{Query: q.Get("query"), Tags: q["tag"], Owner: q.Get("owner"), KeyPattern: q.Get("key")}
 	var err error
-	if out.IncludeArchived, err = rest.Bool(r.HTTP, "archived"); err != nil {
+	out.IncludeArchived, err = rest.Bool(r.HTTP, "archived")
+	if err != nil {
 		return nil, 0, err
 	}
 	if r.Key == "tag" {
@@ -352,7 +353,8 @@ func (c collection) replyItem(r *rest.Call, receipt *hoistv1.Receipt, err error)
 		return replyReceipt(receipt, err)
 	}
 	out, w := receiptOnly(receipt), c.ops.After(c.ref(r), receipt)
-	if out.Fresh = w.Created; w.Record != nil {
+	out.Fresh = w.Created
+	if w.Record != nil {
 		out.Body = c.itemJSON(w.Environment, w.Record, w.Overrides, new(receiptPosition(receipt)))
 		out.Revision, out.Volatile = w.Record.Revision, len(w.Overrides) > 0
 	}

@@ -69,7 +69,8 @@ func (a rolloutAPI) createFromTemplate(ctx context.Context, r *rest.Call) (*rest
 }
 
 func startOptions(r *rest.Call) (opts operations.StartOptions, err error) {
-	if opts.Supersede, err = rest.Bool(r.HTTP, "supersede"); err == nil {
+	opts.Supersede, err = rest.Bool(r.HTTP, "supersede")
+	if err == nil {
 		opts.Enable, err = rest.Bool(r.HTTP, "enable")
 	}
 	return opts, err

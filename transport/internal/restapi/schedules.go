@@ -94,7 +94,8 @@ func remapProblemFields(err error) error {
 	copied := *known
 	copied.Problems = nil
 	for _, p := range known.Problems {
-		if p.Field = strings.TrimPrefix(p.Field, "/schedule"); p.Field == "/flag" {
+		p.Field = strings.TrimPrefix(p.Field, "/schedule")
+		if p.Field == "/flag" {
 			p.Field = "/flagId"
 		}
 		copied.Problems = append(copied.Problems, p)

@@ -42,7 +42,8 @@ func (a triggerAPI) route() rest.Route {
 
 // readNotification streams the body of a call, and sets c.Body to the bytes that identify the request.
 func (a triggerAPI) readNotification(c *rest.Call) (n alerts.Notification, err error) {
-	if c.Body, err = io.ReadAll(io.LimitReader(c.HTTP.Body, maxFingerprintedBody+1)); err != nil {
+	c.Body, err = io.ReadAll(io.LimitReader(c.HTTP.Body, maxFingerprintedBody+1))
+	if err != nil {
 		return n, err
 	}
 	n, err = a.ops.ReadNotification(io.MultiReader(bytes.NewReader(c.Body), c.HTTP.Body))

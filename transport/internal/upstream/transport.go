@@ -77,7 +77,8 @@ func (t *Transport) subscribe(r *http.Request) (*http.Response, error) {
 		_ = response.Body.Close() // only the status matters
 	}
 	again := r.Clone(r.Context())
-	if again.Body, err = r.GetBody(); err != nil {
+	again.Body, err = r.GetBody()
+	if err != nil {
 		return nil, err
 	}
 	if response, err = t.Negotiated.RoundTrip(again); err == nil && response.ProtoMajor == 2 {

@@ -140,7 +140,8 @@ func (m *Meter) tallyOf(a Application) *tally {
 		return t
 	}
 	if len(known) >= a.limits().applications {
-		if a.Name = other; known[other] != nil {
+		a.Name = other
+		if known[other] != nil {
 			return known[other]
 		}
 	}

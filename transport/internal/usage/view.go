@@ -99,7 +99,8 @@ func newReadRequest(env *fsm.Environment, q Query, step int64) (r *readRequest, 
 				}
 			}
 		}
-		if r.Kinds[kindFlag] = len(selected) > 0; len(selected) <= maxRequestKeys && !r.Anonymous {
+		r.Kinds[kindFlag] = len(selected) > 0
+		if len(selected) <= maxRequestKeys && !r.Anonymous {
 			r.Keys = slices.Collect(maps.Keys(selected))
 		}
 		r.Created = map[string]uint64{}
@@ -279,7 +280,8 @@ func (v view) unknownKeys() (all []*hoistv1.UnknownKeyUsage) {
 					sum(u.Evaluations, c.count), sum(out.Evaluations, c.count), later(out.LastUsed, c)
 			}
 		}
-		if out.Applications = sortedByApplication(applications); len(applications) > 0 {
+		out.Applications = sortedByApplication(applications)
+		if len(applications) > 0 {
 			all = append(all, out)
 		}
 	}

@@ -7,13 +7,14 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // writtenFlags returns the keys of the flags that a request with a footprint writes.
 func writtenFlags(c *fsm.Change) (keys []string) {
 	for _, node := range c.Footprint.Writes {
-		if key, isFlag := strings.CutPrefix(node, string(model.ObjectFlag)+"/"); isFlag {
+		if key, isFlag := itemnode.CutFlag(node); isFlag {
 			keys = append(keys, key)
 		}
 	}

@@ -4,10 +4,10 @@ import (
 	"context"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/impact"
@@ -36,7 +36,7 @@ func withFlagWarnings(check writeCheck) writeCheck {
 		}
 		nodes := write.WrittenNodes()
 		for _, node := range nodes {
-			key, isFlag := strings.CutPrefix(node, string(model.ObjectFlag)+"/")
+			key, isFlag := itemnode.CutFlag(node)
 			if !isFlag {
 				continue
 			}

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
 	"github.com/hoistflags/hoist/internal/replay/drift"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -31,7 +31,7 @@ func markInformational(list problem.List, env *fsm.Environment, intent writeInte
 			list[i].IsInformational = intent.isFromFiles
 		case problem.OtherTeams: // a segment exists to be shared, and the effect lists the flags
 			approval := env.Policy().TeamApproval
-			list[i].IsInformational = strings.HasPrefix(p.Object, string(model.ObjectSegment)+"/") && (approval == nil || !*approval)
+			list[i].IsInformational = strings.HasPrefix(p.Object, itemnode.SegmentPrefix) && (approval == nil || !*approval)
 		}
 	}
 	return list
@@ -60,7 +60,7 @@ func isInformationalEnded(it drift.Item) bool { return !it.AddsEndedKey }
 
 // isInformationalSchedule decides for a schedule that overrides a flag of the files, or is stopped. written has the nodes of the apply.
 func isInformationalSchedule(flag string, written map[string]bool) bool {
-	return !written[string(model.ObjectFlag)+"/"+flag]
+	return !written[itemnode.Flag(flag)]
 }
 
 // IsInformationalRequest decides for an open request that would make items, such as "flag checkout", differ from the files. An outdated

@@ -30,7 +30,8 @@ func (*Checker) outdatedWarnings(ctx context.Context, w *Write) problem.List {
 		return nil
 	}
 	f := recheckForecast{before: w.Before, after: w.After, revision: w.Receipt.GetRevision(), subject: "this write", wait: EffectWait}
-	if f.env, ok = w.environmentIn(w.Before); !ok {
+	f.env, ok = w.environmentIn(w.Before)
+	if !ok {
 		return nil
 	}
 	if w.IsUrgent {

@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
@@ -74,7 +75,7 @@ func scheduleNotesOf(state *fsm.State, cmd fsm.Command) (notes scheduleNotes) {
 
 // mayWriteFlag reports whether one of the requests and promotions writes a flag, or does not record what it writes.
 func mayWriteFlag(changes []*fsm.Change, key string) bool {
-	node := string(model.ObjectFlag) + "/" + key
+	node := itemnode.Flag(key)
 	return slices.ContainsFunc(changes, func(c *fsm.Change) bool {
 		if c.Footprint == nil {
 			return true

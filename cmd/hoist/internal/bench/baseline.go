@@ -44,13 +44,15 @@ func startBaselines(
 		}
 	}
 	base := target{name: baselineDecode, grpc: measured.grpc, requests: measured.requests}
-	if base.tls, err = cert.clientConfig(); err != nil {
+	base.tls, err = cert.clientConfig()
+	if err != nil {
 		return nil, nil, err
 	}
 	upperBound := base
 	upperBound.name, base.isBaseline = baselineConstant, true
 	var stopBase, stopUpperBound func()
-	if base.addr, stopBase, err = serveBare(ctx, loopback+":0", cert, respond(decode)); err != nil {
+	base.addr, stopBase, err = serveBare(ctx, loopback+":0", cert, respond(decode))
+	if err != nil {
 		return nil, nil, err
 	}
 	upperBound.addr, stopUpperBound, err = serveBare(ctx, loopback+":0", cert, respond(func(body io.Reader) error {

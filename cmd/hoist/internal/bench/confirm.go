@@ -116,11 +116,13 @@ func runSubscribers(ctx context.Context, a *command.App, size int, o confirmOpti
 		return m, err
 	}
 	if reporting {
-		if m.cost.cpu, err = measureReports(ctx, server, clients); err != nil {
+		m.cost.cpu, err = measureReports(ctx, server, clients)
+		if err != nil {
 			return m, errors.Join(err, clients.failure())
 		}
 	}
-	if m.cost.heap, err = liveHeap(ctx, server); err != nil || !reporting {
+	m.cost.heap, err = liveHeap(ctx, server)
+	if err != nil || !reporting {
 		return m, errors.Join(err, clients.failure())
 	}
 	for _, client := range clients.clients { // the measurement took so long that the first clients could count as silent

@@ -133,7 +133,8 @@ type reportConnection struct {
 
 func (c *reportConnection) post(request []byte) (err error) {
 	if c.connection == nil {
-		if c.connection, err = net.Dial("tcp", c.address); err != nil {
+		c.connection, err = net.Dial("tcp", c.address)
+		if err != nil {
 			return err
 		}
 		c.responses = bufio.NewReaderSize(c.connection, 512)

@@ -94,7 +94,8 @@ func (o *eventOptions) measure(ctx context.Context, a *command.App) (_ *eventsRe
 	defer func() { err = errors.Join(err, stop()) }()
 	a.Notef("%d users …", o.users)
 	out := &eventsResult{}
-	if out.MaxPerSecond, out.BytesPerUser, err = s.fill(ctx, o.users); err != nil {
+	out.MaxPerSecond, out.BytesPerUser, err = s.fill(ctx, o.users)
+	if err != nil {
 		return nil, err
 	}
 	// Give the busy loops their own threads, so that they compete with the evaluating clients as another process would.
@@ -117,7 +118,8 @@ func (o *eventOptions) measure(ctx context.Context, a *command.App) (_ *eventsRe
 // round measures evaluations alone, with events, and with a busy loop that runs on the same schedule as the batches.
 func (o *eventOptions) round(ctx context.Context, s *eventServer) (r eventsResult, err error) {
 	var idle, busy float64
-	if r.IdleP99, idle, err = o.evaluate(ctx, s, func() error { return nil }); err != nil {
+	r.IdleP99, idle, err = o.evaluate(ctx, s, func() error { return nil })
+	if err != nil {
 		return r, err
 	}
 	interval := time.Second * batchEvents / time.Duration(o.events)

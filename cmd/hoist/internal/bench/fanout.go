@@ -58,7 +58,8 @@ many scoped keys and a scoped editor writes. It changes a flag of one scope, and
 			if flags < 1 || rounds < 1 {
 				return failure.Usage(cmd, "--flags and --rounds must be at least 1")
 			}
-			if o.flags, o.rounds = flags, rounds; o.edges < 0 || o.reportConnections < 0 {
+			o.flags, o.rounds = flags, rounds
+			if o.edges < 0 || o.reportConnections < 0 {
 				return failure.Usage(cmd, "--edges and --report-connections must not be negative")
 			}
 			if scopes < 0 || scopes >= flags || scopes > 0 && confirm {
@@ -78,7 +79,8 @@ many scoped keys and a scoped editor writes. It changes a flag of one scope, and
 			if scopes > 0 {
 				return benchScopes(cmd.Context(), a, sizes, flags, scopes, rounds)
 			}
-			if comparison.flags, comparison.rounds = flags, rounds; compare {
+			comparison.flags, comparison.rounds = flags, rounds
+			if compare {
 				return withCertificate(comparison.tls, func(cert testCertificate) error {
 					return comparison.run(cmd.Context(), a, sizes, cert)
 				})

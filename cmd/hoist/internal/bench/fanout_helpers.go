@@ -81,7 +81,8 @@ func (h *fanoutHelper) run(ctx context.Context, addr string, in io.Reader, out i
 
 func (h *fanoutHelper) serveSubscribers(ctx context.Context, addr string, requests *json.Decoder, responses *json.Encoder) (err error) {
 	pool := &subscriberPool{addr: addr, key: h.key, enabled: true}
-	if pool.tls, err = h.cert.clientConfig(); err != nil {
+	pool.tls, err = h.cert.clientConfig()
+	if err != nil {
 		return err
 	}
 	if h.sdk {

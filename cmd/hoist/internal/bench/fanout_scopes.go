@@ -81,7 +81,8 @@ func generateTeamFlags(flags, teams int) (content fsm.Content, sharedKey, scoped
 	content = generateFlags(flags)
 	sharedKey, scopedKey = content.Flags[0].Key, content.Flags[teams].Key
 	for i, f := range content.Flags {
-		if f.Owner = teamName(i % teams); i > 0 && i < teams {
+		f.Owner = teamName(i % teams)
+		if i > 0 && i < teams {
 			f.Prerequisites = []evaluator.Prerequisite{{Flag: sharedKey, Variants: []string{"on"}}}
 		}
 	}
@@ -134,7 +135,8 @@ func prepareSide(ctx context.Context, a *command.App, server *processes.Server, 
 	}
 	target := server.Node.Target
 	var err error
-	if target.Token, err = create("adm", "editor", 0); err != nil {
+	target.Token, err = create("adm", "editor", 0)
+	if err != nil {
 		return nil, err
 	}
 	side.writer, err = remote.Dial(target)

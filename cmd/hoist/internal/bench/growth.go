@@ -98,12 +98,14 @@ machines. The simulated servers and edges use the latencies measured in this run
 }
 
 func (g *growthBench) run(ctx context.Context, rows []string) (err error) {
-	if g.dir, err = os.MkdirTemp("", "hoist-bench-"); err != nil {
+	g.dir, err = os.MkdirTemp("", "hoist-bench-")
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(g.dir)) }()
 	for _, row := range growthScenarios {
-		if g.row = row.name; !slices.Contains(rows, row.name) {
+		g.row = row.name
+		if !slices.Contains(rows, row.name) {
 			continue
 		}
 		g.Notef("%s …", row.name)

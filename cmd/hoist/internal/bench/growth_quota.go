@@ -61,7 +61,8 @@ func (g *growthBench) applyThrottled(ctx context.Context, run *quotaRun) (err er
 		return err
 	}
 	for _, s := range servers {
-		if s.Cgroup, err = createCgroup("hoist-bench-" + filepath.Base(dir) + "-" + s.Name); err != nil {
+		s.Cgroup, err = createCgroup("hoist-bench-" + filepath.Base(dir) + "-" + s.Name)
+		if err != nil {
 			return failure.New("run this row as root on Linux", "cannot create a cgroup with a CPU quota: %v", err)
 		}
 		defer func() { err = errors.Join(err, s.Stop(), os.Remove(s.Cgroup)) }()
@@ -77,7 +78,8 @@ func (g *growthBench) applyThrottled(ctx context.Context, run *quotaRun) (err er
 	if err != nil {
 		return err
 	}
-	if run.took, err = g.apply(ctx, servers[0], largeEnvironment, g.flags); err != nil {
+	run.took, err = g.apply(ctx, servers[0], largeEnvironment, g.flags)
+	if err != nil {
 		return err
 	}
 	after, err := awaitStableTerm(ctx, servers)

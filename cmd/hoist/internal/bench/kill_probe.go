@@ -78,7 +78,8 @@ func (p *killProbe) slowestKill(ctx context.Context, write func() error) (slowes
 	for _, kill := range sent {
 		for p.latest.revision < kill.revision {
 			var open bool
-			if p.latest, open = <-p.arrivals; !open {
+			p.latest, open = <-p.arrivals
+			if !open {
 				return 0, p.streamErr
 			}
 		}
@@ -90,7 +91,8 @@ func (p *killProbe) slowestKill(ctx context.Context, write func() error) (slowes
 // toggle kills or unkills the flag, and returns the revision of the write.
 func (p *killProbe) toggle(ctx context.Context) (revision uint64, err error) {
 	var response *hoistv1.FlagReceipt
-	if p.killed = !p.killed; p.killed {
+	p.killed = !p.killed
+	if p.killed {
 		response, err = p.writer.Flags.Kill(ctx, &hoistv1.KillRequest{
 			Environment: remote.DefaultEnvironment,
 			Key:         firstGrowthFlag,

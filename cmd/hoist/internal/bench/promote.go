@@ -81,7 +81,8 @@ func benchPromote(ctx context.Context, a *command.App, rounds, flags int) (err e
 		return err
 	}
 	b := &promoteBench{applyBench: applyBench{App: a, children: children, leader: target.addr}, flags: flags}
-	if b.node, err = remote.Dial(remote.Target{Addr: target.addr, Tenant: remote.DefaultTenant, Environment: promoteFrom}); err != nil {
+	b.node, err = remote.Dial(remote.Target{Addr: target.addr, Tenant: remote.DefaultTenant, Environment: promoteFrom})
+	if err != nil {
 		return err
 	}
 	a.Notef("filling two environments with %d flags …", flags)

@@ -61,7 +61,8 @@ func benchWrites(ctx context.Context, a *command.App, b *benchmark, cert testCer
 		if err != nil {
 			return err
 		}
-		if t.tls, err = cert.clientConfig(); err != nil {
+		t.tls, err = cert.clientConfig()
+		if err != nil {
 			return err
 		}
 		t.name += ", log in " + string(log)

@@ -25,7 +25,8 @@ func (a *App) PrintingEffect(c *cobra.Command, formats ...string) *cobra.Command
 
 // WidenEffect applies -o wide to the effect, and selects table for the rest of the output.
 func (a *App) WidenEffect() {
-	if a.wideEffect = a.Output == "wide"; a.wideEffect {
+	a.wideEffect = a.Output == "wide"
+	if a.wideEffect {
 		a.Output = "table"
 	}
 }

@@ -120,10 +120,12 @@ func (o *Outage) Wait(ctx context.Context, err error) error {
 		return failure.Unreachable(addr, err)
 	}
 	o.Node.NextServer()
-	if o.tried++; o.tried < o.Node.Servers() {
+	o.tried++
+	if o.tried < o.Node.Servers() {
 		return nil
 	}
-	if o.tried = 0; err != nil && !o.Responded {
+	o.tried = 0
+	if err != nil && !o.Responded {
 		return failure.Unreachable(addr, err)
 	}
 	if o.pause == 0 {

@@ -32,7 +32,8 @@ func AddWaitFor(c *cobra.Command, w *Writing) {
 	c.Flags().Func("wait-for",
 		"with the value `clients`, wait up to --timeout after the write until every SDK and edge of the environment serves it; otherwise exit with 7",
 		func(value string) error {
-			if w.WaitForClients = value == "clients"; !w.WaitForClients {
+			w.WaitForClients = value == "clients"
+			if !w.WaitForClients {
 				return errors.New("expected clients; to wait for the servers, use --wait")
 			}
 			return nil

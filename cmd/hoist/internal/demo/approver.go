@@ -75,7 +75,8 @@ func (a *simulatedApprover) listPending(ctx context.Context) (pending []pendingR
 				pending = append(pending, pendingRequest{id: p.GetId(), diffHash: p.GetValidation().GetDiffHash(), isPromotion: true})
 			}
 		}
-		if query.PageToken = page.GetNextPageToken(); query.GetPageToken() == "" {
+		query.PageToken = page.GetNextPageToken()
+		if query.GetPageToken() == "" {
 			return pending, nil
 		}
 	}

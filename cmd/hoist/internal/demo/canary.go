@@ -67,7 +67,8 @@ func (c *canary) run(ctx context.Context) {
 	defer users.Wait()
 	defer stop()
 	var err error
-	if c.id, err = c.shop.startRollout(ctx, c.flag, "fast"); err != nil {
+	c.id, err = c.shop.startRollout(ctx, c.flag, "fast")
+	if err != nil {
 		c.logf("%v", err)
 		return
 	}
@@ -102,7 +103,8 @@ func (c *canary) disturbedByVisitor(ctx context.Context, since time.Time) (bool,
 		if slices.ContainsFunc(page.GetRows(), c.isAffectedBy) {
 			return true, nil
 		}
-		if request.After = page.GetScanned(); len(page.GetRows()) == 0 || request.GetAfter() >= page.GetHeadSeq() {
+		request.After = page.GetScanned()
+		if len(page.GetRows()) == 0 || request.GetAfter() >= page.GetHeadSeq() {
 			return false, nil
 		}
 	}

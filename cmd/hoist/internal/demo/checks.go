@@ -40,12 +40,14 @@ func prepareChecks(ctx context.Context, children []*processes.Server) error {
 	}
 	// The demo needs its own token, because the visitor can revoke the first one.
 	own := &hoistv1.CreateTokenRequest{Kind: "adm", Role: "admin", Owner: "demo", Everywhere: true}
-	if target.Token, err = createToken(ctx, n, own); err != nil {
+	target.Token, err = createToken(ctx, n, own)
+	if err != nil {
 		return err
 	}
 	for _, c := range children {
 		target.Addr = c.HTTP
-		if c.Node, err = remote.Dial(target); err != nil {
+		c.Node, err = remote.Dial(target)
+		if err != nil {
 			return err
 		}
 	}

@@ -134,7 +134,8 @@ func runDemo(ctx context.Context, a *command.App, r *demonstration) (err error) 
 	if err != nil {
 		return fmt.Errorf("creating the demo's directory: %w", err)
 	}
-	if r.children, err = processes.New(dir, processes.ClusterSize); err != nil {
+	r.children, err = processes.New(dir, processes.ClusterSize)
+	if err != nil {
 		return err
 	}
 	defer func() {
@@ -156,7 +157,8 @@ func runDemo(ctx context.Context, a *command.App, r *demonstration) (err error) 
 	if r.proxied {
 		return runProxied(ctx, a, r, dir)
 	}
-	if r.metrics, err = startShopMetrics(); err != nil {
+	r.metrics, err = startShopMetrics()
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.metrics.close()) }()
@@ -200,7 +202,8 @@ func startCluster(ctx context.Context, a *command.App, r *demonstration, dir str
 			return err
 		}
 	}
-	if r.tokens, err = processes.MakeTokens(ctx, r.children); err != nil {
+	r.tokens, err = processes.MakeTokens(ctx, r.children)
+	if err != nil {
 		return err
 	}
 	return awaitStateVersion(ctx, r.children)
@@ -232,7 +235,8 @@ func (d *demonstration) openShop(ctx context.Context) (err error) {
 	}
 	admin, hold := d.children[0].Node.Target, canaryHold(d.duration)
 	admin.Addr, admin.Tenant = strings.Join(addresses, ","), remote.DefaultTenant
-	if d.shop, err = installShop(ctx, admin, d.metrics.address(), hold); err != nil {
+	d.shop, err = installShop(ctx, admin, d.metrics.address(), hold)
+	if err != nil {
 		return err
 	}
 	storefront, errStorefront := d.shop.dialAs("storefront", addresses)

@@ -93,7 +93,8 @@ func installShop(ctx context.Context, admin remote.Target, metricsAddress string
 		return nil, fmt.Errorf("reading shop/team.yaml: %w", err)
 	}
 	admin.Environment = production
-	if in.admin, err = remote.Dial(admin); err != nil {
+	in.admin, err = remote.Dial(admin)
+	if err != nil {
 		return nil, err
 	}
 	if err := in.createTokens(ctx); err != nil {
@@ -144,16 +145,19 @@ func (in *installation) createTokens(ctx context.Context) (err error) {
 			request.Role, request.Owner = "approver", approvers
 		}
 		target := in.admin.Target
-		if target.Token, err = createToken(ctx, in.admin, request); err != nil {
+		target.Token, err = createToken(ctx, in.admin, request)
+		if err != nil {
 			return err
 		}
-		if in.nodes[team], err = remote.Dial(target); err != nil {
+		in.nodes[team], err = remote.Dial(target)
+		if err != nil {
 			return err
 		}
 	}
 	for _, app := range in.Applications {
 		request := &hoistv1.CreateTokenRequest{Kind: "srv", Name: app.Name, Owner: "platform-team", Environments: []string{app.Environment}}
-		if in.keys[sdkKey{app.Name, app.Environment}], err = createToken(ctx, in.admin, request); err != nil {
+		in.keys[sdkKey{app.Name, app.Environment}], err = createToken(ctx, in.admin, request)
+		if err != nil {
 			return err
 		}
 	}

@@ -101,7 +101,8 @@ func (b *buffer) append(table string, received time.Time, lines []byte) error {
 		s = &segment{table: table, id: rand.Text(), created: received.UTC()}
 		s.path = filepath.Join(b.dir, fmt.Sprintf("%s-%s.%s.jsonl", s.created.Format(segmentTimeLayout), s.id, table))
 		var err error
-		if s.file, err = os.OpenFile(s.path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600); err != nil {
+		s.file, err = os.OpenFile(s.path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+		if err != nil {
 			return err
 		}
 		b.open[table] = s

@@ -150,7 +150,8 @@ func (e *Exporter) countDropped(events int, cause error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.dropCount += events
-	if e.droppedAt = time.Now(); e.droppedAt.Sub(e.warnedAt) >= dropWarnEvery {
+	e.droppedAt = time.Now()
+	if e.droppedAt.Sub(e.warnedAt) >= dropWarnEvery {
 		e.warnedAt = e.droppedAt
 		e.cfg.Logger.Error("events were dropped from the export", "events_since_start", e.dropCount, "error", cause)
 	}

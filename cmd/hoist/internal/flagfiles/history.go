@@ -26,7 +26,8 @@ type History struct {
 // OpenHistory finds the repository of a folder. The caller must close the result.
 func OpenHistory(ctx context.Context, s Source) (h *History, err error) {
 	h = &History{source: s}
-	if h.Folder, err = h.git(ctx, nil, "rev-parse", "--show-prefix"); err != nil {
+	h.Folder, err = h.git(ctx, nil, "rev-parse", "--show-prefix")
+	if err != nil {
 		return nil, err
 	}
 	h.scratch, err = os.MkdirTemp("", "hoist-history-")

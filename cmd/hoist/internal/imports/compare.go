@@ -180,7 +180,8 @@ func (c *comparison) parse(text []byte) (line, error) {
 	if l.Flag != "" {
 		l.Flag = c.system.FlagKey(l.Flag)
 	}
-	if l.evalContext, err = c.system.ParseContext(l.Context); err != nil {
+	l.evalContext, err = c.system.ParseContext(l.Context)
+	if err != nil {
 		return l, err
 	}
 	if l.Value == nil && c.old == nil {
@@ -234,7 +235,8 @@ func (c *comparison) compareResult(d disagreement, l line) {
 	if posted {
 		d.Context = l.Context
 	}
-	if c.disagreed++; c.Output != "table" {
+	c.disagreed++
+	if c.Output != "table" {
 		if !posted || len(c.found) < maxKept {
 			c.found = append(c.found, d)
 		}

@@ -57,7 +57,8 @@ func (j *job) serverSide() (side, error) {
 		for _, e := range list {
 			a := evalResult{Variant: e.GetVariant(), Reason: cmp.Or(e.GetErrorCode(), e.GetReason()), Rule: e.GetRuleId()}
 			if e.GetValue() != nil {
-				if a.Value, err = wire.DecodeValue(e.GetValue(), "/value"); err != nil {
+				a.Value, err = wire.DecodeValue(e.GetValue(), "/value")
+				if err != nil {
 					return nil, err
 				}
 			}

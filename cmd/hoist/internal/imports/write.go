@@ -152,7 +152,8 @@ func (j *job) apply(ctx context.Context, n *remote.Node, content fsm.Content, r 
 		j.Notef("warning: %s", w.GetMessage())
 	}
 	if j.Output != "table" {
-		if r.Applied, err = output.MessageJSON(done); err != nil {
+		r.Applied, err = output.MessageJSON(done)
+		if err != nil {
 			return err
 		}
 		return cmp.Or(j.Await(ctx, n, j.writing, done.GetReceipt()), j.ShowJSON(r), j.AwaitClients(ctx, n, j.writing, done),

@@ -54,7 +54,8 @@ func Parse(data []byte, o Options) (*Result, error) {
 type tally struct{ count, firstLine int }
 
 func (t *tally) add(line int) {
-	if t.count++; t.count == 1 {
+	t.count++
+	if t.count == 1 {
 		t.firstLine = line
 	}
 }

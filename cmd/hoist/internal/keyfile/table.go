@@ -29,7 +29,8 @@ func locateKeys(rows []row, o Options) (*table, error) {
 	position, err := strconv.Atoi(o.Column)
 	switch {
 	case o.Column == "":
-		if t.column, err = onlyColumn(rows); err == nil {
+		t.column, err = onlyColumn(rows)
+		if err == nil {
 			err = t.detectHeader(o)
 		}
 	case err != nil:

@@ -124,7 +124,8 @@ func MakeTokens(ctx context.Context, children []*Server) (*command.Tokens, error
 	for _, c := range children {
 		w := c.Node.Target
 		w.Token = made.Admin
-		if c.Node, err = remote.Dial(w); err != nil {
+		c.Node, err = remote.Dial(w)
+		if err != nil {
 			return nil, err
 		}
 		c.EvaluationToken = made.Server

@@ -54,7 +54,8 @@ func New(dir string, count int) ([]*Server, error) {
 			return nil, fmt.Errorf("creating the directory of %s: %w", c.Name, err)
 		}
 		target := remote.Target{Addr: c.HTTP, Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment}
-		if c.Node, err = remote.Dial(target); err != nil {
+		c.Node, err = remote.Dial(target)
+		if err != nil {
 			return nil, err
 		}
 		all = append(all, c)

@@ -158,7 +158,8 @@ func findPromotions(ctx context.Context, n *remote.Node, part string) []string {
 			return nil
 		}
 		all = append(all, page.GetPromotions()...)
-		if request.PageToken = page.GetNextPageToken(); request.PageToken == "" {
+		request.PageToken = page.GetNextPageToken()
+		if request.PageToken == "" {
 			return idsContaining(all, part)
 		}
 	}

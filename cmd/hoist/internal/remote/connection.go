@@ -90,7 +90,8 @@ func (t *Target) Resolve(vars input.Variables) error {
 	if err != nil {
 		return err
 	}
-	if t.Trust, err = TrustOr(vars, t.Trust, saved); err != nil {
+	t.Trust, err = TrustOr(vars, t.Trust, saved)
+	if err != nil {
 		return err
 	}
 	token := cmp.Or(t.Token, vars.Get("HOIST_TOKEN"))
@@ -102,8 +103,10 @@ func (t *Target) Resolve(vars input.Variables) error {
 		token = input.Trim(string(data))
 	}
 	t.Addr = cmp.Or(t.Addr, vars.Get("HOIST_ADDR"), input.Trim(saved.Addr), DefaultAddr)
-	if t.Token = token; token == "" {
-		if t.Workload, err = workload.FromEnvironment(vars.Get); err != nil {
+	t.Token = token
+	if token == "" {
+		t.Workload, err = workload.FromEnvironment(vars.Get)
+		if err != nil {
 			return failure.New("docs/guides/workload-identity.md has examples", "%v", err)
 		}
 		if t.Workload == nil {

@@ -57,7 +57,8 @@ func (p *pool) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, err
 		}
 		r = r.Clone(r.Context())
-		if r.URL, err = url.Parse(to.base + strings.TrimPrefix(r.URL.RequestURI(), first.EscapedPath())); err != nil {
+		r.URL, err = url.Parse(to.base + strings.TrimPrefix(r.URL.RequestURI(), first.EscapedPath()))
+		if err != nil {
 			return nil, err
 		}
 		r.Host = r.URL.Host

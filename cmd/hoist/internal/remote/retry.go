@@ -95,14 +95,16 @@ func (l *retryLoop) run(ctx context.Context) error {
 		case <-next:
 			next = l.startAttempt(ctx)
 		case r := <-l.results:
-			if l.running--; r.err == nil {
+			l.running--
+			if r.err == nil {
 				if r.number > 1 {
 					l.pool.current.Store(int32(r.server))
 				}
 				return nil
 			}
 			addr := l.pool.servers[r.server].addr
-			if r.err = failure.Unreachable(addr, r.err); decidesEarlierAttempts(r.err) {
+			r.err = failure.Unreachable(addr, r.err)
+			if decidesEarlierAttempts(r.err) {
 				return r.err
 			}
 			l.failures.record(addr, r.err, l.kind != readCall)

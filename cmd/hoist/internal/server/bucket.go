@@ -45,7 +45,8 @@ func openBucket(setting, address string) (*bucket, error) {
 	}
 	b := &bucket{address: address}
 	name, folder, _ := strings.Cut(strings.Trim(at.Path, "/"), "/")
-	if b.name = name; folder != "" {
+	b.name = name
+	if folder != "" {
 		b.folder = path.Clean(folder) + "/"
 	}
 	if err := s3utils.CheckValidBucketName(name); err != nil {

@@ -132,7 +132,8 @@ func readIntegrations(webhooksFile, metricsFile string) (*integrations, error) {
 func loadIntegrations(webhooksFile, metricsFile string) (*loadedIntegrations, error) {
 	l := &loadedIntegrations{}
 	var err error
-	if l.receivers, l.webhooksSum, err = readIntegration("webhooks_file", webhooksFile, webhook.Parse); err != nil {
+	l.receivers, l.webhooksSum, err = readIntegration("webhooks_file", webhooksFile, webhook.Parse)
+	if err != nil {
 		return nil, err
 	}
 	l.providers, l.metricsSum, err = readIntegration("metrics_file", metricsFile, access.Parse)

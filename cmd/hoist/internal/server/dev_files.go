@@ -53,7 +53,8 @@ func (d *devFiles) read(a *command.App) error {
 		return failure.New("correct the lines named above", "%s in %s", message.Counted(count, "error"), output.Escaped(d.path, ""))
 	}
 	d.defined, d.hadFiles = l.Content.Flags, true
-	if d.found = l.Content; d.allowExternal {
+	d.found = l.Content
+	if d.allowExternal {
 		var warnings manifest.Findings
 		d.found, warnings = l.WithPlaceholders()
 		if flagfiles.PrintFindings(a, warnings); len(warnings) > 0 {

@@ -44,10 +44,12 @@ func newGreeting(ctx context.Context, a *command.App, n *remote.Node, d *devOpti
 	g := &greeting{program: os.Args[0], url: n.Base, path: files.path, dataDir: d.dataDir, flagsInFiles: len(files.defined), tokens: tokens,
 		options: findCLIOptions(a.Variables, n.Target)}
 	var err error
-	if g.link, err = command.PageAddress(ctx, n); err != nil {
+	g.link, err = command.PageAddress(ctx, n)
+	if err != nil {
 		g.link = n.Base + "/ui/" // there the web UI prompts for a token
 	}
-	if g.flags, err = countFlags(ctx, n); err != nil {
+	g.flags, err = countFlags(ctx, n)
+	if err != nil {
 		return nil, err
 	}
 	g.exampleKey, err = findExampleKey(ctx, n, files)

@@ -134,7 +134,8 @@ func runEdgeCommand(ctx context.Context, a *command.App, o *edgeOptions) (err er
 	if err != nil {
 		return err
 	}
-	if o.trust, err = remote.TrustOr(a.Variables, o.trust, remote.SavedContext{}); err != nil {
+	o.trust, err = remote.TrustOr(a.Variables, o.trust, remote.SavedContext{})
+	if err != nil {
 		return err
 	}
 	if _, err := remote.ReadTrust(o.trust); err != nil {

@@ -46,7 +46,8 @@ func startEvents(c *Config, node *cluster.Node, store *fsm.Store) (*events, erro
 		Counters:     promsource.New(c.Integrations),
 		MemoryBudget: newEventBudget().bytes,
 	}
-	if e.exporter, err = startExport(c, node); err != nil {
+	e.exporter, err = startExport(c, node)
+	if err != nil {
 		return nil, err
 	}
 	if e.exporter != nil {
@@ -54,7 +55,8 @@ func startEvents(c *Config, node *cluster.Node, store *fsm.Store) (*events, erro
 	}
 	e.Collector = collector.New(cfg)
 	if dir := c.Cluster.DataDir; dir != "" {
-		if e.journal, err = node.OpenEvents(filepath.Join(dir, "events"), e.Received); err != nil {
+		e.journal, err = node.OpenEvents(filepath.Join(dir, "events"), e.Received)
+		if err != nil {
 			return nil, errors.Join(err, e.closeExport())
 		}
 	}

@@ -104,7 +104,8 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 	tuneRuntime(serverGCPercent, c.Cluster.Logger) // before loading the data, which allocates heavily
 	if c.Integrations == nil {
 		var err error
-		if c.Integrations, err = readIntegrations("", ""); err != nil {
+		c.Integrations, err = readIntegrations("", "")
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -125,7 +125,8 @@ func (r *reloader) replace(s *settings) (changed []string, err error) {
 	}
 	r.running.SecretsKeyFile, r.running.NotificationAllowlist = s.SecretsKeyFile, s.NotificationAllowlist
 	workloads.KeepKeys(r.integrations.workloads.Load())
-	if r.running.WorkloadsFile = s.WorkloadsFile; !workloads.Equal(r.integrations.workloads.Swap(workloads)) {
+	r.running.WorkloadsFile = s.WorkloadsFile
+	if !workloads.Equal(r.integrations.workloads.Swap(workloads)) {
 		changed = append(changed, "workloads_file")
 	}
 	if r.app.Level.Level() != level {

@@ -15,10 +15,12 @@ import (
 type diskSizes struct{ reserve, ballast int64 }
 
 func (s *settings) sizes() (d diskSizes, err error) {
-	if d.reserve, err = parseSize("disk_reserve", s.DiskReserve); err != nil {
+	d.reserve, err = parseSize("disk_reserve", s.DiskReserve)
+	if err != nil {
 		return d, err
 	}
-	if d.ballast, err = parseSize("disk_ballast", s.DiskBallast); err != nil {
+	d.ballast, err = parseSize("disk_ballast", s.DiskBallast)
+	if err != nil {
 		return d, err
 	}
 	if d.reserve == 0 {

@@ -197,7 +197,8 @@ func (p *bindingsPublisher) propose(ctx context.Context, c fsm.SetWorkloads) (er
 		return err
 	}
 	proposal := &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem, ID: "workloads_file"}}
-	if proposal.Command, err = fsm.EncodeCommand(c); err != nil {
+	proposal.Command, err = fsm.EncodeCommand(c)
+	if err != nil {
 		return err
 	}
 	if _, err := p.node.Propose(ctx, proposal); err != nil {
@@ -224,7 +225,8 @@ func (p *bindingsPublisher) saveLastLoad(next lastLoad) {
 	if next == p.last {
 		return
 	}
-	if p.last = next; p.path == "" {
+	p.last = next
+	if p.path == "" {
 		return
 	}
 	data, err := json.Marshal(next)

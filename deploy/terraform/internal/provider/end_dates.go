@@ -40,7 +40,8 @@ func walkHistory[T any](
 					return fmt.Errorf("cannot read revision %d of %s: %w", version.GetRevision(), r.GetKey(), err)
 				}
 			}
-			if r.Before = version.GetRevision(); !visit(definition, version.GetVerb()) {
+			r.Before = version.GetRevision()
+			if !visit(definition, version.GetVerb()) {
 				return nil
 			}
 		}

@@ -127,7 +127,8 @@ func flagDocument(f *evaluator.Flag) document {
 func inheritBuckets(f, old *evaluator.Flag) *evaluator.Flag {
 	return mapSplits(f, func(part string, s *evaluator.Split) {
 		if before := model.ServeAt(old, part); before != nil && before.Split != nil {
-			if s.Salt = cmp.Or(s.Salt, before.Split.Salt); len(s.Ranges) == 0 {
+			s.Salt = cmp.Or(s.Salt, before.Split.Salt)
+			if len(s.Ranges) == 0 {
 				s.Ranges = before.Split.Ranges
 			}
 		}

@@ -112,7 +112,8 @@ func hideResults(ctx context.Context, a *api, declared document, s *snapshot) er
 			shown = withPart(shown, old, part)
 		}
 	}
-	if s.ended, err = findEndedKeys(ctx, a.flags.History, declared, s.revision, old, stored); err != nil {
+	s.ended, err = findEndedKeys(ctx, a.flags.History, declared, s.revision, old, stored)
+	if err != nil {
 		return err
 	}
 	refreshed := hideEndDates(old, shown, s.ended, merge.Flag)

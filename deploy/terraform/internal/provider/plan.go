@@ -38,7 +38,8 @@ func (r *objectResource) ModifyPlan(ctx context.Context, req resource.ModifyPlan
 		p.reference, _ = r.normalize(prior, nil) // nil if a newer server wrote the state; every attribute then changes
 	}
 	if req.Config.Raw.IsFullyKnown() {
-		if p.wanted, err = r.normalize(config, p.reference); r.failed(diags, err, config) {
+		p.wanted, err = r.normalize(config, p.reference)
+		if r.failed(diags, err, config) {
 			return
 		}
 	}

@@ -102,7 +102,8 @@ func (hoistProvider) Configure(ctx context.Context, req provider.ConfigureReques
 		token: settingOrEnv(s.Token, "HOIST_TOKEN"), tenant: settingOrEnv(s.Tenant, "HOIST_TENANT"),
 	}
 	if f.token == "" {
-		if f.workload, err = workload.FromEnvironment(os.Getenv); err != nil {
+		f.workload, err = workload.FromEnvironment(os.Getenv)
+		if err != nil {
 			resp.Diagnostics.AddError("Invalid workload identity", err.Error())
 			return
 		}

@@ -57,7 +57,8 @@ func readTemplate(ctx context.Context, a *api, declared document) (*snapshot, er
 		"plan":        t.GetPlan().AsMap(),
 	}))
 	s := &snapshot{revision: t.GetRevision(), memo: memo{Unknown: hasUnknownFields(t)}}
-	if s.definition, err = canonicalTemplate(stored, nil); err != nil { // the server accepted the plan, so it has newer fields
+	s.definition, err = canonicalTemplate(stored, nil)
+	if err != nil { // the server accepted the plan, so it has newer fields
 		s.definition, s.Unknown = stored, true
 	}
 	return s, nil

@@ -87,7 +87,8 @@ func (c tokenCodec) request(d document) (*hoistv1.CreateTokenRequest, error) {
 	}
 	if d["expires_in"] != nil {
 		lifetime, err := duration.Parse(d.text("expires_in"))
-		if r.ExpiresInMs = lifetime.Milliseconds(); err != nil || r.GetExpiresInMs() <= 0 {
+		r.ExpiresInMs = lifetime.Milliseconds()
+		if err != nil || r.GetExpiresInMs() <= 0 {
 			return nil, evaluator.Problems{{Field: "/expires_in", Message: "expected a positive duration with a unit, such as 12h or 90d"}}
 		}
 	}

@@ -55,8 +55,11 @@ func translate(b *importer.Builder, data []byte) error {
 		var f flag
 		if importer.Decode(raw, &f) != nil {
 			b.Flag(key).Decode(raw, &f) // records the error on the item
-		} else if f.Key = key; b.Wants(d.flagSet(f)) {
-			d.translateFlag(b, f)
+		} else {
+			f.Key = key
+			if b.Wants(d.flagSet(f)) {
+				d.translateFlag(b, f)
+			}
 		}
 	}
 	return nil
@@ -81,7 +84,8 @@ type translator struct {
 // translateFlag turns each case of the targeting expression into a rule. The first case that always matches becomes the default.
 func (d *document) translateFlag(b *importer.Builder, f flag) {
 	out := b.Flag(f.Key)
-	if out.Def.Enabled = f.State == "ENABLED"; !out.Def.Enabled && f.State != "DISABLED" {
+	out.Def.Enabled = f.State == "ENABLED"
+	if !out.Def.Enabled && f.State != "DISABLED" {
 		out.Exclude("its state is %q; write ENABLED or DISABLED", f.State)
 	}
 	out.Metadata(d.Metadata)

@@ -93,7 +93,8 @@ func (p *queryParser) expect(want string) {
 
 // fail reports only the first syntax error, since later errors follow from it.
 func (p *queryParser) fail(got, want string) {
-	if p.tokens = nil; p.Status != importer.LeftOut {
+	p.tokens = nil
+	if p.Status != importer.LeftOut {
 		p.Exclude("a query has %s where %s is expected; correct it at the source", cmp.Or(got, "its end"), want)
 	}
 }

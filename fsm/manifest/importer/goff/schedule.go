@@ -15,7 +15,8 @@ type date struct{ time.Time }
 func (d *date) UnmarshalJSON(data []byte) (err error) {
 	text := strings.ToUpper(strings.Replace(strings.Trim(string(data), `"`), " ", "T", 1))
 	for _, layout := range []string{"2006-1-2T15:4:5Z07:00", "2006-1-2T15:4:5", "2006-1-2"} {
-		if d.Time, err = time.Parse(layout, text); err == nil || text == "NULL" {
+		d.Time, err = time.Parse(layout, text)
+		if err == nil || text == "NULL" {
 			return nil
 		}
 	}

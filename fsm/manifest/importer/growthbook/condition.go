@@ -213,7 +213,8 @@ func (t *translator) translateVersion(name, operator string, bound value) condit
 		Scalar:    true,
 	}
 	c.IfMissing = !t.strict && importer.HoldsFor(c, evaluator.Number(0))
-	if c.Attribute = name; t.strict {
+	c.Attribute = name
+	if t.strict {
 		return importer.And(importer.Bool(kind != ""), importer.HasType(name, kind), c)
 	}
 	return c

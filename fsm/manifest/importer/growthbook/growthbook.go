@@ -225,7 +225,8 @@ func (t *translator) translateExperiment(d bucketing, r rule) evaluator.Serve {
 	for n, end := range ends {
 		// If ranges overlap, the first wins.
 		i := slices.IndexFunc(ranges, func(s hashRange) bool { return d.firstBucketFrom(s[0]) < end && end <= d.firstBucketFrom(s[1]) })
-		if pieces[n].End = end; i >= 0 && i < len(r.Variations) && (i >= len(r.Meta) || !r.Meta[i].Passthrough) {
+		pieces[n].End = end
+		if i >= 0 && i < len(r.Variations) && (i >= len(r.Meta) || !r.Meta[i].Passthrough) {
 			pieces[n].Variant = t.Variant(r.Variations[i])
 		}
 	}

@@ -54,7 +54,8 @@ func Constant(v value) []Case { return Always(Term{Value: v}) }
 // If returns an expression that selects then or otherwise, depending on the condition.
 func If(when condition, then, otherwise []Case) (all []Case) {
 	for _, c := range then {
-		if c.When = importer.And(when, c.When); !importer.IsFalse(c.When) {
+		c.When = importer.And(when, c.When)
+		if !importer.IsFalse(c.When) {
 			all = append(all, c)
 		}
 	}
@@ -88,7 +89,8 @@ const maxSteps, maxDepth = 50_000, 64
 
 // chargeBudget charges work to the budget and reports whether translation may continue.
 func (t *Translator) chargeBudget(steps int) bool {
-	if t.steps += steps; t.steps > maxSteps || t.depth > maxDepth {
+	t.steps += steps
+	if t.steps > maxSteps || t.depth > maxDepth {
 		t.Exclude("its targeting is too large, or refers to itself; simplify it")
 	}
 	return t.Status != importer.LeftOut

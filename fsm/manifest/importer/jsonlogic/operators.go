@@ -86,7 +86,8 @@ func (t *Translator) translateCat(terms []Term) []Case {
 			return t.Unsupported("cat of more than one attribute")
 		}
 	}
-	if joined.Suffix = text; joined.Attribute == "" {
+	joined.Suffix = text
+	if joined.Attribute == "" {
 		return Constant(evaluator.String(text))
 	}
 	return Always(joined)

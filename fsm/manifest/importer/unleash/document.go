@@ -118,7 +118,8 @@ func (d *document) mergeExport(b *importer.Builder, features map[string]*feature
 	}
 	for _, e := range d.FeatureEnvironments {
 		if f := features[e.FeatureName]; f != nil && e.Environment == environment {
-			if f.Enabled = e.Enabled; e.Variants != nil {
+			f.Enabled = e.Enabled
+			if e.Variants != nil {
 				f.Variants = e.Variants
 			}
 		}

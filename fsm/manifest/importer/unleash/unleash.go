@@ -53,7 +53,8 @@ func translate(b *importer.Builder, data []byte) error {
 	for _, s := range d.Segments {
 		t.segments[s.ID] = true
 		out := b.Segment(segmentName(s.ID))
-		if out.Def.Name = s.Name; t.isExport && s.Constraints == nil {
+		out.Def.Name = s.Name
+		if t.isExport && s.Constraints == nil {
 			out.Exclude("an export has only the names of segments; import /api/client/features")
 		}
 		out.Rule(t.translateConstraints(out.Item, s.Constraints))

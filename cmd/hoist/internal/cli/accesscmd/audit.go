@@ -19,6 +19,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -58,7 +59,7 @@ func (o *auditOptions) addSignInFlag(c *cobra.Command) {
 // build converts the options to a filter. A duration such as 24h means that long ago.
 func (o *auditOptions) build(a *command.App, cmd *cobra.Command) (*hoistv1.AuditFilter, error) {
 	if o.flag != "" {
-		o.filter.Target = "flag/" + o.flag
+		o.filter.Target = itemnode.Flag(o.flag)
 	}
 	o.filter.OmitWorkloadSignIns = o.omitSignIns && !o.all && o.filter.GetVerb() == ""
 	since, sinceErr := a.ReadTimestamp(cmd, "since", input.PastTime)

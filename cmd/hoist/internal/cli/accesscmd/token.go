@@ -154,7 +154,8 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var known bool
-			if request.Kind, known = parseTokenKind(request.Kind); !known {
+			request.Kind, known = parseTokenKind(request.Kind)
+			if !known {
 				return &failure.Error{
 					Code: failure.ExitUsage,
 					Message: fmt.Sprintf("invalid token kind %q: expected admin, server, client, edge, break-glass or trigger",

@@ -40,11 +40,13 @@ func (h *historyApply) run(cmd *cobra.Command, since string) (err error) {
 		}
 	}
 	ctx := cmd.Context()
-	if h.node, err = h.app.Connect(); err != nil {
+	h.node, err = h.app.Connect()
+	if err != nil {
 		return err
 	}
 	h.files.Environment = h.node.Environment
-	if h.history, err = flagfiles.OpenHistory(ctx, h.files); err != nil {
+	h.history, err = flagfiles.OpenHistory(ctx, h.files)
+	if err != nil {
 		return err
 	}
 	defer h.history.Close() //nolint:errcheck // a leftover temporary folder is harmless

@@ -42,7 +42,8 @@ func (o *approvalOptions) approve(
 	if err != nil {
 		return err
 	}
-	if w.EffectShown = a.Output == "table"; w.EffectShown {
+	w.EffectShown = a.Output == "table"
+	if w.EffectShown {
 		impact, _ := r.fetchImpact(ctx, a, n, false) // it fails only if the impact is required
 		a.ShowEffect(r.effect)
 		showNotes(a, r.message.GetNotes())

@@ -100,12 +100,14 @@ func (b *debugBundle) add(name string, data []byte) {
 func collectBundle(ctx context.Context, n *remote.Node, m *hoistv1.Member, members bool, seconds int) *debugBundle {
 	c := &debugBundle{server: cmp.Or(m.GetName(), m.GetId()), files: map[string][]byte{}}
 	if !members {
-		if _, c.err = remote.FetchMemberStatus(ctx, n.Target, m); c.err != nil {
+		_, c.err = remote.FetchMemberStatus(ctx, n.Target, m)
+		if c.err != nil {
 			return c
 		}
 		target := n.Target
 		target.Addr = m.GetApiAddr()
-		if n, c.err = remote.Dial(target); c.err != nil {
+		n, c.err = remote.Dial(target)
+		if c.err != nil {
 			return c
 		}
 	}

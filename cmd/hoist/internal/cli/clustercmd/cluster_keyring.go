@@ -54,7 +54,8 @@ func keyringActionCommand(a *command.App, c *cobra.Command, action string) *cobr
 		request := &hoistv1.KeyringRequest{Action: action}
 		if len(args) > 0 {
 			var err error
-			if request.Key, err = keyArgument(args[0], action); err != nil {
+			request.Key, err = keyArgument(args[0], action)
+			if err != nil {
 				return err
 			}
 		}

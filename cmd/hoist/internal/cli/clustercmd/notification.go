@@ -170,7 +170,8 @@ retried immediately.`,
 	c.Flags().StringSliceVar(&cleared, "clear", nil, "remove these: events, environments, owners, severity or secret")
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) (err error) {
 		request := &hoistv1.UpdateNotificationTargetRequest{Key: args[0]}
-		if request.Url, request.Secret, err = o.readSecrets(); err != nil {
+		request.Url, request.Secret, err = o.readSecrets()
+		if err != nil {
 			return err
 		}
 		response, err := n.Notifications.Get(ctx, &hoistv1.GetNotificationTargetRequest{Key: args[0]})

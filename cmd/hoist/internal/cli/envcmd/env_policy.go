@@ -52,7 +52,8 @@ A list such as --approvers replaces the stored list. To detect a concurrent save
 			return err
 		}
 		var err error
-		if p.ApproverScopes, err = parseApproverScopes(cmd, approverScopes); err != nil {
+		p.ApproverScopes, err = parseApproverScopes(cmd, approverScopes)
+		if err != nil {
 			return err
 		}
 		n, err := a.Connect()
@@ -77,7 +78,8 @@ A list such as --approvers replaces the stored list. To detect a concurrent save
 			return showPolicy(cmd.Context(), a, n)
 		}
 		if ifPolicy != "" {
-			if r.Expected, err = readExpectedPolicy(cmd, n, ifPolicy); err != nil {
+			r.Expected, err = readExpectedPolicy(cmd, n, ifPolicy)
+			if err != nil {
 				return err
 			}
 		}

@@ -66,7 +66,8 @@ func (r *envRevert) run(cmd *cobra.Command) error {
 	if err != nil {
 		return command.HistoryError(err, at)
 	}
-	if w.EffectShown = diff.GetEffect() != nil && a.Output == "table"; w.EffectShown {
+	w.EffectShown = diff.GetEffect() != nil && a.Output == "table"
+	if w.EffectShown {
 		a.ShowEffect(diff.GetEffect())
 	}
 	flagfiles.ShowChanges(a, diff.GetChanges())

@@ -218,7 +218,8 @@ func experimentListCommand(a *command.App) *cobra.Command {
 		Use: "list [FLAG]", Aliases: []string{"ls"}, Short: "List experiments and their results", Args: command.Between(0, "FLAG"),
 		Example: "  hoist experiment list\n  hoist experiment list --state running",
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-			if request.Environment = n.Environment; len(args) == 1 {
+			request.Environment = n.Environment
+			if len(args) == 1 {
 				request.Flag = args[0]
 			}
 			response, err := n.Experiments.List(ctx, request)

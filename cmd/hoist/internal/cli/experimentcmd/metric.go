@@ -90,7 +90,8 @@ A rate can also come from two Prometheus counters. They count requests instead o
 				"--prometheus (or --source), --events and --total must be used together; for an event that your application reports, use --event",
 			)
 		case usesCounters:
-			if m.Prometheus = counters; !f.Changed("window") {
+			m.Prometheus = counters
+			if !f.Changed("window") {
 				m.Window = ""
 			}
 		case !f.Changed("event"):

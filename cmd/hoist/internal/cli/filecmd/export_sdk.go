@@ -116,7 +116,8 @@ func (s *recordSet) apply(frame *hoistv1.FollowResponse) error {
 		if r.GetForm() != 0 {
 			return failure.New("use the same release of hoist as the servers", "%q uses features of a newer release", r.GetKey())
 		}
-		if s.partial = append(s.partial, r.GetBody()...); !r.GetMore() {
+		s.partial = append(s.partial, r.GetBody()...)
+		if !r.GetMore() {
 			s.bodies[recordID{r.GetKind(), r.GetKey()}], s.partial = s.partial, nil
 		}
 	}

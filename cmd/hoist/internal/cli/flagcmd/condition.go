@@ -203,7 +203,8 @@ func cutOperator(text string) (clause evaluator.Clause, rest string) {
 		return slices.Contains(evaluator.Operators(), word) || operatorSpellings[word].operator != ""
 	}
 	word, rest := cutWord(text)
-	if clause.Negate = isNot(word); clause.Negate {
+	clause.Negate = isNot(word)
+	if clause.Negate {
 		word, rest = cutWord(rest)
 	}
 	if next, _ := cutWord(rest); word != evaluator.OpSegment || next == "not" || isOperator(next) {
@@ -213,7 +214,8 @@ func cutOperator(text string) (clause evaluator.Clause, rest string) {
 			word, rest = cutWord(rest)
 		}
 	}
-	if clause.Operator = word; isOperator(strings.ToLower(word)) {
+	clause.Operator = word
+	if isOperator(strings.ToLower(word)) {
 		clause.Operator = strings.ToLower(word)
 	}
 	if spelling, ok := operatorSpellings[word]; ok {
@@ -325,7 +327,8 @@ func setClauseValues(clause *evaluator.Clause, values []conditionValue) {
 			}
 			clause.Coerce = clause.Coerce || ambiguousPattern.MatchString(text)
 		case operator == evaluator.OpBefore || operator == evaluator.OpAfter:
-			if clause.Coerce = true; datePattern.MatchString(text) {
+			clause.Coerce = true
+			if datePattern.MatchString(text) {
 				text += "T00:00:00Z"
 			}
 		case strings.HasPrefix(operator, "semver-") && isTaggedVersion(text):

@@ -69,7 +69,8 @@ After an error or a conflict your text is kept in a file, and --resume continues
 		if s.resume != "" && !s.write.Conditional && s.write.EditChange == "" {
 			return failure.Usage(cmd, "--resume requires --if-revision, so that it cannot overwrite a later edit")
 		}
-		if s.node, err = a.Connect(); err != nil {
+		s.node, err = a.Connect()
+		if err != nil {
 			return err
 		}
 		return s.run(cmd.Context())
@@ -79,14 +80,18 @@ After an error or a conflict your text is kept in a file, and --resume continues
 }
 
 func (s *editSession) run(ctx context.Context) (err error) {
-	if s.stored, err = s.load(ctx); err != nil {
+	s.stored, err = s.load(ctx)
+	if err != nil {
 		return err
 	}
-	if s.original, err = s.encode(s.stored); err != nil {
+	s.original, err = s.encode(s.stored)
+	if err != nil {
 		return err
 	}
-	if s.path = s.resume; s.path == "" {
-		if s.path, err = writeTempFile("hoist-"+s.key+"-*.yaml", s.original); err != nil {
+	s.path = s.resume
+	if s.path == "" {
+		s.path, err = writeTempFile("hoist-"+s.key+"-*.yaml", s.original)
+		if err != nil {
 			return err
 		}
 	}

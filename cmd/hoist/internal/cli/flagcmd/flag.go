@@ -16,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/explain/serving"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -194,7 +195,7 @@ func warnOfFailingWrites(ctx context.Context, a *command.App, n *remote.Node, ke
 		a.Notef("note: the guards of the flag were not checked: %s", failure.From(err).Message)
 	}
 	for _, g := range guards {
-		if slices.Contains(g.GetObjects(), "flag/"+key) {
+		if slices.Contains(g.GetObjects(), itemnode.Flag(key)) {
 			a.Notef("warning: a write of this flag is failing and still live; see hoist guard get %s%s", g.GetId(), a.Target.Options)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -141,7 +142,7 @@ func fetchKillLines(
 ) (lines []historyLine) {
 	const maxEvents = 1000
 	response, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Newest: true, Limit: maxEvents,
-		Filter: &hoistv1.AuditFilter{Environment: n.Environment, Target: "flag/" + request.GetKey(), Since: oldest.at}})
+		Filter: &hoistv1.AuditFilter{Environment: n.Environment, Target: itemnode.Flag(request.GetKey()), Since: oldest.at}})
 	if err != nil {
 		a.Notef("note: kills are not listed, because the audit log cannot be read: %s", failure.From(err).Message)
 		return nil

@@ -16,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
+	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -126,7 +127,7 @@ func undoChange(ctx context.Context, a *command.App, n *remote.Node, w *command.
 
 func fetchLastChange(ctx context.Context, n *remote.Node, key string) (*hoistv1.AuditRow, error) {
 	response, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Newest: true, Limit: 2,
-		Filter: &hoistv1.AuditFilter{Environment: n.Environment, Target: "flag/" + key}})
+		Filter: &hoistv1.AuditFilter{Environment: n.Environment, Target: itemnode.Flag(key)}})
 	if err != nil {
 		return nil, err
 	}

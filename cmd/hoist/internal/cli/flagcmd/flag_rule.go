@@ -140,7 +140,8 @@ Operators: ` + joinOnTwoLines(
 			}
 			rule.If = append(rule.If, clause)
 		}
-		if rule.Then, err = parseServe(then); err != nil {
+		rule.Then, err = parseServe(then)
+		if err != nil {
 			return failure.Usage(cmd, "--then: %v", err)
 		}
 		err = editTargeting(a, cmd, w, args[0], func(flag *evaluator.Flag) (string, error) {

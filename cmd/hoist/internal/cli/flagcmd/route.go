@@ -81,7 +81,8 @@ the flag is killed or disabled. An existing route keeps its matches unless --mat
 			return err
 		}
 		if len(matches) == 0 && !noMatches {
-			if r.Matches, err = storedMatches(cmd.Context(), n, r.GetKey()); err != nil {
+			r.Matches, err = storedMatches(cmd.Context(), n, r.GetKey())
+			if err != nil {
 				return err
 			}
 		}
@@ -130,7 +131,8 @@ As few users as possible are reassigned.`,
 			return err
 		}
 		for _, weight := range weights {
-			if weight.Variant, err = resolveVariant(response.GetRoute(), flag, weight.GetVariant()); err != nil {
+			weight.Variant, err = resolveVariant(response.GetRoute(), flag, weight.GetVariant())
+			if err != nil {
 				return failure.Usage(c, "WEIGHTS: %s", err)
 			}
 		}

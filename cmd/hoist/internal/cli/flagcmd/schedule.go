@@ -119,10 +119,12 @@ func (o *scheduleOptions) build(a *command.App, cmd *cobra.Command, flag string)
 		Metadata: map[string]string{},
 	}
 	var err error
-	if m.Start, err = a.ReadTimestamp(cmd, "at", input.StartTime); err != nil {
+	m.Start, err = a.ReadTimestamp(cmd, "at", input.StartTime)
+	if err != nil {
 		return nil, err
 	}
-	if m.End, err = a.ReadTimestamp(cmd, "until", input.EndTime); err != nil {
+	m.End, err = a.ReadTimestamp(cmd, "until", input.EndTime)
+	if err != nil {
 		return nil, err
 	}
 	if m.Start == nil && m.Cron == "" {
@@ -182,7 +184,8 @@ func scheduleListCommand(a *command.App) *cobra.Command {
 		Args:    command.Between(0, "FLAG"),
 		Example: "  hoist flag schedule list\n  hoist flag schedule list new-checkout --status waiting",
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-			if request.Environment = n.Environment; len(args) == 1 {
+			request.Environment = n.Environment
+			if len(args) == 1 {
 				request.Flag = args[0]
 			}
 			response, err := n.Schedules.List(ctx, request)

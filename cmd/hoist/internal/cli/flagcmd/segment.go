@@ -205,10 +205,12 @@ func segmentSetCommand(a *command.App) *cobra.Command {
 			segment.By = by
 		}
 		var err error
-		if segment.Include, err = keys.read(cmd, a, append(segment.Include, include...), keys.path); err != nil {
+		segment.Include, err = keys.read(cmd, a, append(segment.Include, include...), keys.path)
+		if err != nil {
 			return err
 		}
-		if segment.Exclude, err = keys.read(cmd, a, append(segment.Exclude, exclude...), excludeFrom); err != nil {
+		segment.Exclude, err = keys.read(cmd, a, append(segment.Exclude, exclude...), excludeFrom)
+		if err != nil {
 			return err
 		}
 		count := len(segment.GetInclude()) + len(segment.GetExclude())

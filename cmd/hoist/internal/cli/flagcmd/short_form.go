@@ -72,7 +72,8 @@ func shortenServe(serve *yaml.Node) {
 		thousandths, _ := strconv.ParseFloat(weights.Content[i].Value, 64) // the export wrote an integer
 		weights.Content[i] = &yaml.Node{Kind: yaml.ScalarNode, Value: sentence.PercentCell(thousandths / 1000)}
 	}
-	if weights.Style = yaml.FlowStyle; len(split.Content) == 2 && yamlField(weights, "weights") == nil {
+	weights.Style = yaml.FlowStyle
+	if len(split.Content) == 2 && yamlField(weights, "weights") == nil {
 		*split = *weights
 	}
 }

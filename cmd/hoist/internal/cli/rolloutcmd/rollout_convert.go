@@ -104,7 +104,8 @@ func convertRollout(a *command.App, in argo.Input, providers map[string]string) 
 	var err error
 	in.Providers = map[string][]byte{}
 	for metric, path := range providers {
-		if in.Providers[metric], err = os.ReadFile(path); err != nil {
+		in.Providers[metric], err = os.ReadFile(path)
+		if err != nil {
 			return failure.New("--provider "+metric+"=FILE", "cannot read the provider of %s: %v", metric, err)
 		}
 	}

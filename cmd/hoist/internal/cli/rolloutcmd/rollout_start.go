@@ -102,7 +102,8 @@ A small plan. The flag's default must serve a single variant, which becomes the 
 				if err != nil {
 					return err
 				}
-				if request.Plan = plan; environment != "" && !cmd.Flags().Changed("env") {
+				request.Plan = plan
+				if environment != "" && !cmd.Flags().Changed("env") {
 					a.Target.Environment = environment
 				}
 			}
@@ -110,8 +111,10 @@ A small plan. The flag's default must serve a single variant, which becomes the 
 			if err != nil {
 				return err
 			}
-			if request.Environment = n.Environment; file == "" {
-				if request.FromTemplate, err = from.message(cmd, n); err != nil {
+			request.Environment = n.Environment
+			if file == "" {
+				request.FromTemplate, err = from.message(cmd, n)
+				if err != nil {
 					return err
 				}
 			}

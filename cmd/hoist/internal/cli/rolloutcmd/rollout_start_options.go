@@ -121,7 +121,8 @@ func (o *templateOptions) message(cmd *cobra.Command, n *remote.Node) (*hoistv1.
 	if flag.GetKind() != "config" {
 		return nil, failure.Usage(cmd, "%s is a flag, and only a config takes --value; use --variant", o.flag)
 	}
-	if m.Value, err = input.ParseTypedValue(flag.GetType(), o.value); err != nil {
+	m.Value, err = input.ParseTypedValue(flag.GetType(), o.value)
+	if err != nil {
 		return nil, failure.Usage(cmd, "--value: %s", err)
 	}
 	return m, nil

@@ -68,7 +68,8 @@ Rollouts that already run keep their plan. In a protected environment, and under
 		if f.Changed("default") {
 			request.Default = isDefault
 		}
-		if request.Plan, err = templatePlan(c, file, stored); err != nil {
+		request.Plan, err = templatePlan(c, file, stored)
+		if err != nil {
 			return err
 		}
 		if !w.Conditional && w.EditChange == "" {

@@ -72,7 +72,8 @@ func parseFile(source manifest.Source) (f *file, err error) {
 	text := strings.TrimSuffix(strings.ReplaceAll(string(data), "\r\n", "\n"), "\n") + "\n"
 	f.lines = slices.Collect(strings.Lines(text))
 	f.originalLines, f.whole = slices.Clone(f.lines), f.hasUnknownPositions
-	if f.documents, err = loadDocuments([]byte(text)); err != nil {
+	f.documents, err = loadDocuments([]byte(text))
+	if err != nil {
 		return nil, err
 	}
 	for _, document := range f.documents {
@@ -151,7 +152,8 @@ func (f *file) update(e element, edit func(*yaml.Node)) error {
 // remove deletes an element with the comment directly above it and the indented comments below it.
 func (f *file) remove(e element) {
 	e.list.Content = slices.DeleteFunc(e.list.Content, func(n *yaml.Node) bool { return n == e.node })
-	if f.whole = f.whole || e.end == 0; f.whole {
+	f.whole = f.whole || e.end == 0
+	if f.whole {
 		return
 	}
 	for strings.HasPrefix(f.lines[e.start-1], strings.Repeat(" ", e.indent)+"#") {

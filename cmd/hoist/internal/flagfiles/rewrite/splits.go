@@ -63,7 +63,8 @@ func (it item) asUpdateOf(written item) item {
 	}
 	for target, stored := range splitsOf(f) {
 		serve, old := *model.ServeAt(f, target), inFile[target]
-		if serve.Split = new(*stored); old != nil {
+		serve.Split = new(*stored)
+		if old != nil {
 			serve.Split.Weights = weightsInOrderOf(withSortedWeights(serve).Split.Weights, old.Weights)
 		}
 		isListed := old != nil && slices.Equal(old.Ranges, stored.Ranges)

@@ -30,7 +30,7 @@ func positionDefects() []defect {
 			},
 			test: "TestRollback_ChangesETagAndEventID"},
 		{name: "position-tokens-kept", symptom: "an edge keeps the tokens of an abandoned history", folder: "transport",
-			edits: []sourceEdit{{"if m.Epoch = epoch; confirmed {", "if m.Epoch = epoch; confirmed && !PLANTED {"}},
+			edits: []sourceEdit{{"m.Epoch = epoch\n\t\t\tif confirmed {", "m.Epoch = epoch\nif confirmed && !PLANTED {"}},
 			test:  "TestRollback_ReplacesTokensOfEdges"},
 	}
 }

@@ -26,9 +26,9 @@ var layers = [][]string{
 	{"evaluator"},
 	{"fsm/model"},
 	// These parts of internal/replay use the types of the two layers below.
-	{"internal/replay/drift", "internal/replay/enddate", "internal/replay/flagrule", "internal/replay/renames",
+	{"internal/replay/drift", "internal/replay/enddate", "internal/replay/renames",
 		"internal/replay/routetarget", "internal/replay/verdict"},
-	{"internal/definitions"},
+	{"internal/definitions", "internal/replay/flagrule"},
 	{"fsm"},
 	{"internal/format", "internal/schedules", "internal/system"},
 	{"internal/explain"},

@@ -23,7 +23,7 @@ func TestDoctor_ReportsServerThatWasNeverSeen(t *testing.T) {
 	require.Equal(t, []cluster.Finding{{Severity: cluster.SeverityProblem, What: "5e1f (voter) was not seen since this server started",
 		Fix: "start it; if it never returns: hoist cluster remove 5e1f"}}, e.findings)
 	e.checkMember(&hoistv1.Member{Id: "5e1f", Role: "voter", Health: "unknown"}, false)
-	require.Contains(t, e.findings[1].Fix, "hoist cluster recover", "a removal needs a quorum")
+	require.Contains(t, e.findings[1].Fix, "hoist help cluster recover", "a removal needs a quorum")
 	require.Equal(t, "5e1f", membersView([]*hoistv1.Member{{Id: "5e1f"}}).Rows[0][0])
 }
 

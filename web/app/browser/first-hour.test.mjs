@@ -196,9 +196,10 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await goTo(admin, "Flags");
     await button(admin, "New flag").click();
     await typeInto(field(dialog, "Name"), "New checkout");
-    for (const env of ["dev", "staging", "production"]) {
-      await field(dialog, env).click();
+    for (const env of ["dev", "staging"]) {
+      await field(dialog, env).uncheck();
     }
+    await field(dialog, "production").check();
     await confirmDialog(admin, "Create");
     await approve(colleague, `New flag ${flag}`);
     await openFlag(colleague);

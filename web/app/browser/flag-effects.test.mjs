@@ -116,7 +116,6 @@ test("new flag: stays in a protected environment, and reaches a rollout with one
   const page = await open(t, "?env=production");
   await button(page, "New flag").first().click();
   await typeInto(page.getByLabel("Name", { exact: true }), "Wallet");
-  await page.getByLabel("production", { exact: true }).check();
   await page.getByLabel("Prepare for a rollout in production").check();
   await button(page, "Create").click();
   await page.locator(".toast:not(.harm)").waitFor();

@@ -13,7 +13,8 @@ const definitions = {
     { key: "outer", rules: [{ if: [{ operator: "segment", values: ["inner"] }] }] },
   ],
   flags: [
-    ...["reports", "trial", "undone", "linked"].map((key) => flag(key)),
+    ...["reports", "trial", "undone", "linked", "promoted"].map((key) => flag(key)),
+    { ...flag("unreleased", []), enabled: false },
     flag("nested", [{ ...pro, if: [{ operator: "segment", values: ["outer"] }] }]),
   ],
 };
@@ -128,4 +129,57 @@ test("kill: is reported as not killed only if every attempt was rejected", async
     await page.locator("#question + [role=alert]", { hasText: outcome }).waitFor();
   }
   assert.equal(await page.getByText("immediately").count(), 0);
+});
+
+test("draft bar: hides the effect of the previous draft", async (t) => {
+  const page = await open(t, "flag=unreleased");
+  const effect = page.locator(".draft-bar .effect");
+  await page.getByRole("switch", { name: "Targeting" }).click();
+  await effect.waitFor();
+  const held = new Promise((resolve) => void page.route(/FlagService\/Put$/, resolve));
+  await button(page, "serve “on” by default").click();
+  const route = await held;
+  assert.equal(await page.locator(".draft-bar .previewed").innerText(), "Computing the effect…");
+  await route.continue();
+  await effect.getByText(/Everyone gets on/).waitFor();
+});
+
+test("bulk Turn on: links to a flag that would reach no users", async (t) => {
+  const page = await open(t, "");
+  await page.getByRole("checkbox", { name: "Select unreleased" }).check();
+  await button(page, "Turn on").click();
+  await page.getByRole("dialog").getByRole("link", { name: "unreleased" }).click();
+  await page.getByRole("switch", { name: "Targeting" }).click();
+  await button(page, "serve “on” by default").waitFor();
+});
+
+test("revalidated promotion: the approver cannot apply it, and the author must read the new diff", async (t) => {
+  await hoist.call("EnvironmentService/SetPolicy", {
+    environment: "staging",
+    policy: { requiredApprovals: 1 },
+    fields: ["requiredApprovals"],
+  });
+  const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "approver", owner: "bob" });
+  const request = { sourceEnvironment: "dev", targetEnvironment: "staging", promotionType: "SELECTIVE", flagIds: ["promoted"] };
+  const { promotion } = await hoist.call("PromotionService/Create", { ...request, validate: true });
+  const { page: bob } = await visit(t, browser, hoist.url, secret, `?env=staging&review=${promotion.id}`);
+  const notice = /The diff was replaced after admin proposed it\. bob revalidated it/;
+  await button(bob, "Approve and apply").waitFor();
+  assert.equal(await bob.getByText("The diff was replaced").count(), 0);
+
+  await hoist.call("FlagService/EditTags", { environment: "dev", keys: ["promoted"], add: ["later"] });
+  await button(bob, "Revalidate").click();
+  await bob.getByText(notice).waitFor();
+  await button(bob, "I have read the new diff").click();
+  await button(bob, "Approve").click();
+  await bob.getByText("1 of 1 approved").waitFor();
+  await bob.getByText("admin or another user who has not approved it must apply it").waitFor();
+  assert.equal(await bob.getByRole("button", { name: /^(Apply|Schedule)$/ }).count(), 0);
+
+  const author = await open(t, `review=${promotion.id}`);
+  await author.getByText(notice).waitFor();
+  assert.equal(await button(author, "Apply").count(), 0);
+  await button(author, "I have read the new diff").click();
+  await button(author, "Apply").click();
+  await author.locator(".badge", { hasText: /^Applied$/ }).waitFor();
 });

@@ -131,6 +131,7 @@ test("JSON editor: marks errors in their lines, lists the changed fields, and me
   await button(page, "Save").waitFor();
   await hoist.call("FlagService/Put", { ...dev, flag: { ...limits, value: { ...limits.value, retries: 4 } } });
   await waitForMerge(page);
+  await page.locator(".draft-bar").getByText("This draft was merged with an edit by admin").waitFor();
   await button(page, "Save").click();
   await page.getByText("Saved: limits").waitFor();
   assert.deepEqual((await hoist.call("FlagService/Get", { ...dev, key: "limits" })).state.flag.value, {

@@ -149,7 +149,9 @@ function serveLines({ variant, split, ...rest }: ServeJson = {}): Line[] {
             1,
             "Buckets:",
             ...ranges.map((r) =>
-              valueToken(`${r.variant ?? "next rule"} ${bucket(r.from)} to ${bucket(r.to)} %${r.down ? " (grows downwards)" : ""}`),
+              valueToken(
+                `${r.variant ?? "next rule"} ${bucket(r.from)} to ${bucket(r.to)} %${r.down ? " (an increase adds lower buckets)" : ""}`,
+              ),
             ),
           ),
         ]

@@ -47,6 +47,8 @@ export interface Draft extends Timing {
   switched?: boolean;
   /** The IDs of the schedules that the draft replaces. */
   replaces?: string[];
+  /** Describes the last concurrent edit that was merged into the draft. */
+  mergeNote?: string;
 }
 
 /** A rule keeps its ID while it is in a draft, because merges and the editor identify it by that ID. newId replaces the ID on saving. */

@@ -35,7 +35,7 @@ export function rowTable(rows: EffectRowJson[], withFlag: boolean, withDetails: 
     ["When", "now", when],
     ["Flag", "", (row) => (withFlag ? `\`${row.flag}\`` : "")],
     ["Who", "", (row) => row.who],
-    ["Before", "varies", (row) => row.before],
+    ["Before", "depends on the user", (row) => row.before],
     ["After", "", (row) => row.after],
     ["Details", "–", (row) => (withDetails ? row.details?.join(" ") : "")],
   ];

@@ -1,5 +1,5 @@
 // The status of change requests and promotions.
-import type { ChangeJson } from "./api/hoist/v1/change_pb";
+import type { ChangeEventJson, ChangeJson } from "./api/hoist/v1/change_pb";
 import type { ActorJson } from "./api/hoist/v1/common_pb";
 import type { TenantMemberJson } from "./api/hoist/v1/member_pb";
 import type { PromotionJson } from "./api/hoist/v1/promotion_pb";
@@ -68,6 +68,22 @@ export function samePerson(a: ActorJson = {}, b: ActorJson = {}): boolean {
     return a.kind === b.kind && a.tokenId === b.tokenId;
   }
   return idA === idB || (idA !== "" && idA === normalizeName(b.owner)) || (idB !== "" && idB === normalizeName(a.owner));
+}
+
+/** lastRevalidation returns the latest validation of an open promotion, unless it is the first one. Each validation replaces the diff. */
+export const lastRevalidation = (c: ChangeJson): ChangeEventJson | undefined =>
+  c.kind === "promotion" && allows(c, "cancel")
+    ? c.events
+        ?.filter((e) => e.move === "validate")
+        .slice(1)
+        .at(-1)
+    : undefined;
+
+/** needsIndependentExecutor reports whether the server's two-person rule would keep these approvers from applying a promotion. */
+export function needsIndependentExecutor(c: ChangeJson, approvers: (ActorJson | undefined)[]): boolean {
+  const by = lastRevalidation(c)?.actor;
+  const hasNoExtraApproval = approvers.length <= (c.requiredApprovals ?? 0);
+  return by !== undefined && hasNoExtraApproval && approvers.some((a) => by.kind === "workload" || samePerson(a, by));
 }
 
 /** hasOtherApprover reports whether a member other than the caller has a role that can approve. */

@@ -18,7 +18,7 @@ test("arrangeEffect: several rows are a table, and folded rows are in the detail
     table: [
       ["When", "Who", "Before", "After"],
       ["now", "everyone", "`off`", "`on`"],
-      ["when the kill ends", "everyone", "varies", "`on`"],
+      ["when the kill ends", "everyone", "depends on the user", "`on`"],
     ],
     lines: ["Also affects `b`."],
   });

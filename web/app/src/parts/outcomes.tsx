@@ -45,10 +45,9 @@ export function summarizeOutcomes(done: string, outcomes: Outcomes): string {
   return [envs(false) && `${done} in ${envs(false)}.`, envs(true) && `Change request opened in ${envs(true)}.`].filter(Boolean).join(" ");
 }
 
-/** defaultEnvironments returns the environments in which a creation opens no request. If there are none, it returns the current one. */
+/** defaultEnvironments returns the current environment, and those in which a creation opens no request. */
 export function defaultEnvironments(available: string[], current: string): string[] {
-  const direct = available.filter((env) => !isProtected(env));
-  return direct.length > 0 ? direct : available.filter((env) => env === current);
+  return available.filter((env) => env === current || !isProtected(env));
 }
 
 interface EnvironmentChoiceProps {

@@ -41,6 +41,9 @@ export function usePreview<T>(load: (signal: AbortSignal) => Promise<T>, inputs:
   return { data: result?.data, error: result?.error, pending: !result?.inputs.every((input, i) => input === inputs[i]) };
 }
 
+/** withoutStale drops the result of an earlier input. */
+export const withoutStale = <T,>(preview: Preview<T>): Preview<T> => (preview.pending ? { pending: true } : preview);
+
 function Layout({ of: { table, lines }, className }: { of: EffectLayout; className: string }) {
   const text = lines.length > 0 && <CodeText text={lines.join("\n")} />;
   if (!table) {

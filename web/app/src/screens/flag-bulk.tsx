@@ -1,6 +1,7 @@
 // The dialogs that switch, tag and promote the selected flags of the flag list.
 import { signal } from "@preact/signals";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
+import { screen } from "../address";
 import { without } from "../draft";
 import { counted } from "../format";
 import { policyOf } from "../inbox";
@@ -59,7 +60,17 @@ export function switchFlags(env: string, selected: string[], enabled: boolean, d
         {unreleased.length > 0 && (
           <ul class="facts">
             <Fact icon="warn">
-              No users get {listKeys(unreleased)} even with targeting on, because no rule and no default serves the feature.
+              No users get {listKeys(unreleased)} even with targeting on, because no rule and no default serves the feature. Add a rule or
+              change the default in{" "}
+              {unreleased.map((key, i) => (
+                <span key={key}>
+                  {i > 0 && ", "}
+                  <a href={screen({ env, flag: key })} onClick={(e) => e.currentTarget.closest("dialog")?.close()}>
+                    {key}
+                  </a>
+                </span>
+              ))}
+              .
             </Fact>
           </ul>
         )}

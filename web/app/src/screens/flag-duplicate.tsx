@@ -21,7 +21,7 @@ export function duplicateFlag(current: string, source: string): void {
   const form = formState({
     key: uniqueName(`${source}-copy`, new Set([...flags.value.values()].flatMap((all) => [...all.keys()]))),
     name: original(current)?.name ? `${original(current)?.name} (copy)` : "",
-    envs: available().filter((env) => env === current || defaultEnvironments(available(), current).includes(env)),
+    envs: defaultEnvironments(available(), current),
   });
   const outcomes = signal<Outcomes>(new Map());
   const started = () => [...outcomes.value.values()].some(succeeded);

@@ -15,7 +15,17 @@ import { ErrorMessage, TextField } from "../parts/fields";
 import { missingRole, roles } from "../permissions";
 import { policyValue } from "../policy";
 import { describeFailure } from "../problems";
-import { acceptsApproval, allows, isBlocked, missingApprovals, needsApproval, startsLater, validApprovals } from "../review-status";
+import {
+  acceptsApproval,
+  allows,
+  isBlocked,
+  missingApprovals,
+  needsApproval,
+  needsIndependentExecutor,
+  startsLater,
+  validApprovals,
+} from "../review-status";
+import { self } from "../store";
 import { dryRun, write } from "../write";
 import { WriteEffect } from "./effect";
 import { GuardResult } from "./guards";
@@ -221,12 +231,14 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
 interface Props {
   change: ChangeJson;
   promotion?: PromotionJson;
-  /** Set if the diff has changed since the screen was opened. Approving and applying are not offered until it is called. */
+  /** Set if the caller may not have read the current diff. Approving and applying are not offered until it is called. */
   acknowledge?: () => void;
+  /** The diff has changed since the screen was opened. */
+  edited: boolean;
   done: () => void;
 }
 
-export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
+export function ReviewActions({ change, promotion, acknowledge, edited, done }: Props) {
   const [comment, setComment] = useState("");
   const [error, setError] = useState("");
   const [busy, setBusy] = useState("");
@@ -263,12 +275,15 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
     ? missingApprovals(change) <= 1 && !missingRole("flag.unkill", env)
     : missingApprovals(change) === 1;
   const isLastApproval = canApprove && completesApprovals && change.kind !== "review" && change.status !== "SCHEDULED";
-  const appliesAtOnce = isLastApproval && !change.startAt;
+  const approvers = [...validApprovals(change).map((a) => a.by), ...(canApprove ? [self.value?.actor] : [])];
+  const needsExecutor = change.status !== "SCHEDULED" && needsIndependentExecutor(change, approvers);
+  const mayExecute = !acknowledge && !(needsExecutor && (canApprove || change.reviewPermission?.approved));
+  const appliesAtOnce = isLastApproval && mayExecute && !change.startAt;
   const mustValidate = allows(change, "validate") && (promotion?.stale || !promotion?.validation?.valid);
   const edits = editActions(change, promotion, done);
   const [returning, rejection] = [objection("request-changes", "Request changes"), objection("reject", "Reject")];
   const scheduling = allows(change, "schedule") &&
-    !acknowledge && {
+    mayExecute && {
       verb: "change.schedule" as const,
       label: change.status === "SCHEDULED" || change.startAt ? "Reschedule" : "Schedule",
       run: () => confirmSchedule(change, done),
@@ -278,8 +293,8 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
     mustValidate && step("validate", "Revalidate"),
     appliesAtOnce
       ? step("approve", "Approve and apply", () => approveAndApply(change, comment))
-      : canApprove && step("approve", isLastApproval && startsLater(change) ? "Approve and schedule" : "Approve"),
-    allows(change, "apply") && !isBlocked(change) && !startsLater(change) && !acknowledge && step("apply", "Apply"),
+      : canApprove && step("approve", isLastApproval && mayExecute && startsLater(change) ? "Approve and schedule" : "Approve"),
+    allows(change, "apply") && !isBlocked(change) && !startsLater(change) && mayExecute && step("apply", "Apply"),
     ...edits.filter((edit) => edit.isNextStep),
     ...unblockActions(change, edits),
     isReturnedPromotion(change) && { label: "Dismiss", run: () => dismiss(change) },
@@ -321,13 +336,19 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
       <Approvals change={change} promotion={promotion} obstacle={roleObstacle || obstacle} />
       {isBlocked(change) &&
         [...new Set(change.blockers?.map((b) => describeFailure(b.detail ?? b)))].map((text) => <ErrorMessage key={text} text={text} />)}
+      {needsExecutor && (
+        <p>
+          Because it was revalidated, {actorName(change.author)} or another user who has not approved it must apply it, unless it gets an
+          additional approval.
+        </p>
+      )}
       {forOthers && (
         <p class="small muted">
           An {roles[forOthers]} of {env} can take the next step.
         </p>
       )}
       {alternative && <p class="small muted">{alternative}</p>}
-      {acknowledge && <ErrorMessage text="The diff has changed since you opened this screen. Read it again before you continue." reveal />}
+      {edited && <ErrorMessage text="The diff has changed since you opened this screen. Read it again before you continue." reveal />}
       {(canApprove || mayComment) && <TextField id="comment" label="Add a comment" rows={2} value={comment} change={setComment} />}
       {mayComment && comment.trim() && (
         <button class="btn" type="button" aria-busy={busy === commenting.label} onClick={commenting.run}>

@@ -16,7 +16,7 @@ import { plannedChanges } from "../planned";
 import { actorName, CodeText, Icon, When } from "../parts/basics";
 import { LoadState } from "../parts/load-state";
 import { describeWarning, warningsOf } from "../problems";
-import { allows, promotionAsChange, samePerson, startsLater, withTitle } from "../review-status";
+import { allows, lastRevalidation, promotionAsChange, samePerson, startsLater, withTitle } from "../review-status";
 import { failedBefore, riskOf, scheduleRisk } from "../risk";
 import { currentEnv, flags, latestRevision, loadReviews, self } from "../store";
 import { AfterUnkill, editedDuringKill } from "../switch";
@@ -26,6 +26,12 @@ import { affectedText, Impact, useImpact } from "./impact";
 import { KeptSegments } from "./promote";
 import { ReviewActions } from "./review-actions";
 import { StatusBadge } from "./reviews";
+
+/** createsDisabledFlag reports whether an item releases nothing, although the preview counts every user as getting a new result. */
+function createsDisabledFlag({ kind, before, after }: ChangedItemJson): boolean {
+  const flag = kind === "flag" && !before ? decodeRecord<FlagJson>(after) : undefined;
+  return flag !== undefined && flag.kind !== "config" && !flag.enabled;
+}
 
 function AffectedUsers({ change }: { change: ChangeJson }) {
   const answer = useImpact(change.environment ?? "", { changeId: change.id ?? "" }, change.kind !== "review" && allows(change, "cancel"));
@@ -197,6 +203,14 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
   const lastEdit = change.events?.filter((e) => ["edit", "validate", "schedule", "reset-approvals"].includes(e.move ?? "")).at(-1);
   const isOwnEdit = lastEdit?.move === "edit" && samePerson(lastEdit.actor, self.value?.actor);
   const edited = Boolean(readHash) && readHash !== change.diffHash && allows(change, "cancel") && !isOwnEdit;
+  const revalidation = lastRevalidation(change);
+  // The author knows the proposed diff, and would otherwise apply a colleague's newer one without reading it.
+  const [acknowledged, setAcknowledged] = useState(false);
+  const isNewToAuthor = revalidation && samePerson(change.author, self.value?.actor) && !samePerson(revalidation.actor, change.author);
+  const acknowledge = () => {
+    setReadHash(change.diffHash);
+    setAcknowledged(true);
+  };
   const items = change.items ?? [];
   const keys = [...new Set(items.filter((item) => item.kind !== "environment").map((item) => flagOf(item) || item.key || ""))];
   const open = allows(change, "cancel");
@@ -235,6 +249,15 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
       </div>
       <div class="split">
         <section class="stack" aria-labelledby="what">
+          {revalidation && (
+            <p class="note risky">
+              <Icon name="warn" />
+              <span>
+                <b>The diff was replaced after {actorName(change.author)} proposed it.</b> {actorName(revalidation.actor)} revalidated it on{" "}
+                {formatInstant(revalidation.at ?? "")}, so it includes any edits made in {promotion?.sourceEnvironment} until then.
+              </span>
+            </p>
+          )}
           <FailedBefore warnings={failures} />
           {risk && !endsKill ? (
             <div class="note risky">
@@ -248,7 +271,7 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
           ) : (
             effect
           )}
-          <AffectedUsers key={`${change.diffHash} ${change.effect?.summary}`} change={change} />
+          {!items.every(createsDisabledFlag) && <AffectedUsers key={`${change.diffHash} ${change.effect?.summary}`} change={change} />}
           {open && <StartTime change={change} />}
           {open &&
             items.map(
@@ -271,7 +294,8 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
           <ReviewActions
             change={change}
             promotion={promotion}
-            acknowledge={edited ? () => setReadHash(change.diffHash) : undefined}
+            acknowledge={edited || (isNewToAuthor && !acknowledged) ? acknowledge : undefined}
+            edited={edited}
             done={reload}
           />
         </aside>

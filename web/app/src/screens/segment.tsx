@@ -28,7 +28,7 @@ import { environment, currentEnv } from "../store";
 import { segmentTitle } from "../titles";
 import { isProtected, reportWriteAt, showProposal } from "../write";
 import { DraftBar } from "./draft-bar";
-import { effectOf, PreviewedEffect, usePreview } from "./effect";
+import { effectOf, PreviewedEffect, usePreview, withoutStale } from "./effect";
 import { SegmentHistory } from "./history";
 import { MergeNotice } from "./merge-notice";
 import { EditedRequestNote } from "./edited-request";
@@ -293,7 +293,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
                 </button>
               </p>
             ) : (
-              !overtaken && <PreviewedEffect of={preview} />
+              !overtaken && <PreviewedEffect of={withoutStale(preview)} />
             )
           }
           warnings={preview.data?.warnings}

@@ -21,7 +21,7 @@ const units: [string, string][] = [
 
 const cohorts: [MetricForm["cohorts"], label: string, hint: string][] = [
   ["both", "Both variants", "If the stable variant is beyond the limit too, the rollout pauses instead of rolling back."],
-  ["candidate", "New variant only", "The stable variant is not queried."],
+  ["candidate", "New variant only", "During the rollout, only the new variant is checked against the limit."],
   ["all", "All users together", "At a low percentage, the other users dilute a problem of the new variant."],
 ];
 

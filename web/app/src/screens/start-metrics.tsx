@@ -67,7 +67,8 @@ function Today({ form, runner }: { form: MetricForm; runner: QueryRunner }) {
           !problem &&
           (value ? (
             <>
-              {form.open && `Today${probe.stableResult ? ", for the stable variant" : ""}: `}
+              {form.open &&
+                `Today${!probe.stableResult ? "" : form.cohorts === "candidate" ? ", before the rollout" : ", for the stable variant"}: `}
               <b>{formatResult(value, metric)}</b>
             </>
           ) : (

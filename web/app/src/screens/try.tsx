@@ -134,11 +134,8 @@ function useEvaluation<Answer>(flags: FlagJson[], about: string, ask: (context: 
       clearTimeout(timer);
     };
   }, [about, currentEnv(), environment.value?.revision, typed, json, segments, Object.keys(typed).map(typesOf).join(" ")]);
-  const missingText = (result: EvaluationJson, flag: FlagJson) => {
-    const names = listNames(missingAttributes(result, flag, segments, evaluated));
-    return names && ` without ${names}`;
-  };
-  return { answer, error, clauses, missingText };
+  const missingNames = (result: EvaluationJson, flag: FlagJson) => listNames(missingAttributes(result, flag, segments, evaluated));
+  return { answer, error, clauses, missingNames };
 }
 
 /** withPrerequisites returns a flag and its prerequisites at any depth, because their rules read attributes too. */
@@ -289,13 +286,14 @@ function Forecast({ of: { decidingChanges = [], assumptions = [] } }: { of: Fore
 export function TryPanel({
   flag,
   edited,
-  tried: { answer, error, clauses, missingText, futureTime, setFutureTime },
+  tried: { answer, error, clauses, missingNames, futureTime, setFutureTime },
 }: {
   flag: FlagJson;
   edited: boolean;
   tried: ReturnType<typeof useExplanation>;
 }) {
   const result = answer?.evaluation;
+  const missing = result && missingNames(result, flag);
   const unmet = answer?.steps?.find((s) => s.kind === "prerequisite" && s.outcome === "no-match");
   return (
     <div class="panel stack">
@@ -312,7 +310,7 @@ export function TryPanel({
               <output>
                 <Variant name={result.variant} />
               </output>
-              <b>{missingText(result, flag)}</b>
+              <b>{missing && ` without ${missing}`}</b>
             </p>
             {unmet ? (
               <span class="small">
@@ -321,6 +319,7 @@ export function TryPanel({
             ) : (
               <span class="small">{describeReason(result, flag, answer.at ? "" : evaluatedKey.value)}</span>
             )}
+            {missing && <b class="small">Enter {missing} above. hoist does not look up attributes by the key.</b>}
             {answer.forecast && <Forecast of={answer.forecast} />}
             {edited && <span class="small muted">This is the saved flag, without your draft.</span>}
           </>
@@ -351,7 +350,7 @@ export function Try() {
   const env = currentEnv();
   const known = flags.value.get(env);
   const all = useMemo(() => [...(known?.values() ?? [])].flatMap((s) => s.flag ?? []), [known]);
-  const { answer, error, clauses, missingText } = useEvaluation(all, "", (context) =>
+  const { answer, error, clauses, missingNames } = useEvaluation(all, "", (context) =>
     api.read("EvaluationService/EvaluateAll", { environment: env, context }),
   );
   const text = query.value.get("find") ?? "";
@@ -361,7 +360,7 @@ export function Try() {
       <div class="title">
         <div>
           <h1>View as user</h1>
-          <p>Evaluate all flags in {env} for one user. This changes nothing.</p>
+          <p>Evaluate all flags in {env} for one user. Enter the attributes too, because hoist does not look them up by the key.</p>
         </div>
       </div>
       <div class="split">
@@ -393,6 +392,7 @@ export function Try() {
               <tbody>
                 {found.slice(0, maxFlags).map((e) => {
                   const flag = known?.get(e.key ?? "")?.flag ?? {};
+                  const missing = missingNames(e, flag);
                   return (
                     <tr key={e.key}>
                       <th scope="row">
@@ -400,7 +400,7 @@ export function Try() {
                       </th>
                       <td>
                         <Variant name={flag.kind === "config" ? valueText(e.value) || '""' : e.variant} />
-                        {missingText(e, flag)}
+                        {missing && ` without ${missing}`}
                       </td>
                       <td class="muted">{describeReason(e, flag, evaluatedKey.value)}</td>
                     </tr>

@@ -16,7 +16,7 @@ import { actionLabel, riskOf } from "../risk";
 import { isProtected, type Written } from "../write";
 import { MergeNotice } from "./merge-notice";
 import { DraftBar } from "./draft-bar";
-import { effectOf, type Preview, PreviewedEffect, usePreview } from "./effect";
+import { effectOf, type Preview, PreviewedEffect, usePreview, withoutStale } from "./effect";
 import { affectedText, Impact, useImpactPreview } from "./impact";
 import { EditedRequestNote } from "./edited-request";
 import { cancelsRequest, dryRunDraft, timingProblem } from "../draft-save";
@@ -42,11 +42,12 @@ function ConcurrentEdit({ env, draft, state }: { env: string; draft: Draft; stat
       stale = true;
     };
   }, [state.revision]);
+  const changes = summarizeDiff("flag", draft.base.flag, state.flag);
   return who === undefined ? null : (
     <MergeNotice
       key={state.revision}
       headline={`${who || "Another user"} changed this flag`}
-      changes={summarizeDiff("flag", draft.base.flag, state.flag)}
+      changes={changes}
       draft={draft.flag}
       merge={(keepStored) => mergeFlag(env, draft.base.flag ?? {}, draft.flag, state.flag ?? {}, keepStored)}
       apply={(flag) =>
@@ -54,6 +55,7 @@ function ConcurrentEdit({ env, draft, state }: { env: string; draft: Draft; stat
           flag,
           switched: draft.switched === (state.status === "on") ? undefined : draft.switched,
           base: state,
+          mergeNote: `This draft was merged with an edit by ${who || "another user"}: ${changes.join("; ")}.`,
           problems: [],
         })
       }
@@ -110,10 +112,14 @@ export function Unsaved({ env, state, draft, check, busy, save }: UnsavedProps) 
               {obstacle}
             </p>
           ) : (
-            !overtaken && <PreviewedEffect of={effect} />
+            !overtaken && <PreviewedEffect of={withoutStale(effect)} />
           )
         }
-        affected={impact?.people && !same(flag, draft.base.flag) && impact.changedLater === undefined ? affectedText(impact) : undefined}
+        affected={
+          impact?.people && !preview.pending && !same(flag, draft.base.flag) && impact.changedLater === undefined
+            ? affectedText(impact)
+            : undefined
+        }
         warnings={warnings}
         risky={Boolean(risk)}
         details={() => (
@@ -126,6 +132,7 @@ export function Unsaved({ env, state, draft, check, busy, save }: UnsavedProps) 
           <>
             <ul class="facts">
               <ReachNotice env={env} state={state} draft={draft} />
+              {draft.mergeNote && <Fact icon="person">{draft.mergeNote}</Fact>}
               {(draft.replaces || cancelsRequest(draft)) && <Fact icon="clock">This draft cancels and replaces the planned change.</Fact>}
               {draft.base.flag?.clientVisible && !flag.clientVisible && (
                 <Fact icon="warn">Client-side SDKs will no longer receive this flag. The preview does not count their users.</Fact>

@@ -1,1 +1,0 @@
-import{a}from"./chunk-3SIQKCOH.js";import"./chunk-UVYZHRAU.js";import"./chunk-OAL4FJGT.js";import"./chunk-HTWADSF7.js";import"./chunk-2LBCWPRM.js";import"./chunk-LLQW3GB4.js";import"./chunk-4MMJBBAB.js";import"./chunk-D76MK2RP.js";export{a as completeProtection};

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-FQTQ3KM7.js";import"./chunk-7I2PNPEO.js";import"./chunk-WMHDVO3Z.js";import"./chunk-UVYZHRAU.js";import"./chunk-H7K67XUS.js";import"./chunk-PQJ4BMAB.js";import"./chunk-HTWADSF7.js";import"./chunk-2LBCWPRM.js";import"./chunk-LLQW3GB4.js";import"./chunk-4MMJBBAB.js";import"./chunk-D76MK2RP.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-OCK2JJAO.js";import"./chunk-MGSAR5KQ.js";import"./chunk-BDOKB4JB.js";import"./chunk-QRR2XVRU.js";import"./chunk-RFS3VG3L.js";import"./chunk-OAL4FJGT.js";import"./chunk-PQJ4BMAB.js";import"./chunk-HTWADSF7.js";import"./chunk-2LBCWPRM.js";import"./chunk-LLQW3GB4.js";import"./chunk-4MMJBBAB.js";import"./chunk-D76MK2RP.js";export{a as removeFlags};

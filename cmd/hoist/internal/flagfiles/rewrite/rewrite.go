@@ -247,9 +247,15 @@ func shortenResults(flag *yaml.Node) {
 		if variant := field(result, "variant"); variant != nil && len(result.Content) == 2 {
 			replaceNode(result, variant)
 		} else if split := field(result, "split"); split != nil {
-			if weights := field(split, "weights"); weights != nil && weights.Kind == yaml.SequenceNode {
+			weights := field(split, "weights")
+			// The short form sorts the variants. Without ranges, another order would assign other users.
+			if weights != nil && weights.Kind == yaml.SequenceNode && (field(split, "ranges") != nil || isSortedByVariant(weights)) {
 				*weights = *listAsMapping(weights, "variant", "weight", percentage)
 			}
 		}
 	}
+}
+
+func isSortedByVariant(weights *yaml.Node) bool {
+	return slices.IsSortedFunc(weights.Content, func(a, b *yaml.Node) int { return cmp.Compare(identity(a), identity(b)) })
 }

@@ -255,3 +255,24 @@ func TestFiles_CopiesAnEditedAliasInItsLayout(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 }
+
+// Files verifies that its result assigns users as the environment does.
+func TestFiles_ConvertsBetweenAllFormsOfResult(t *testing.T) {
+	const unsorted = `weights: [{variant: b, weight: 10000}, {variant: a, weight: 90000}]`
+	var files []string
+	for _, result := range []string{
+		`a`, `{variant: b}`, `{split: {b: 25%, a: 75%}}`, `{split: {weights: {b: 50%, c: 50%}, salt: x}}`,
+		`{split: {` + unsorted + `}}`, `{split: {salt: z, by: team, ` + unsorted + `}}`,
+	} {
+		const flag = "flags:\n  - key: f\n    type: string\n    variants: {a: a, b: b, c: c}\n    'off': a\n    default: "
+		files = append(files, flag+result+"\n", flag+"a\n    rules: [{id: r, then: "+result+"}]\n")
+	}
+	for _, written := range files {
+		for _, earlier := range files { // it leaves its ranges and its salt
+			for _, last := range files {
+				_, err := rewriteFile("flags.yaml", written, stored(t, written, earlier, last))
+				require.NoError(t, err, written+earlier+last)
+			}
+		}
+	}
+}

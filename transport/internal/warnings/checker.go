@@ -67,7 +67,7 @@ func (checker *Checker) Check(ctx context.Context, w *Write) problem.List {
 	for _, check := range warningChecks {
 		warnings = append(warnings, check(checker, ctx, w)...)
 	}
-	return warnings
+	return w.deferAdvice(warnings)
 }
 
 func (*Checker) commandWarnings(_ context.Context, w *Write) problem.List {

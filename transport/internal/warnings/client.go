@@ -73,7 +73,7 @@ func (checker *Checker) clientWarnings(ctx context.Context, w *Write) problem.Li
 	c, ok := w.ChangeRequest(after, w.Receipt)
 	intent := writeIntent{
 		isFromFiles: w.IsFromFiles || ok && c.Files,
-		isReviewed:  w.restores || ok && c.Kind == fsm.ChangeEdit && w.Target.Key == c.ID,
+		isReviewed:  w.restores || ok && (c.Kind == fsm.ChangeEdit || c.Status == fsm.ChangeRolledBack) && w.Target.Key == c.ID,
 	}
 	if ok && changereview.IsPending(c) {
 		return slices.Concat(duplicateWarnings(after, c, w.Receipt), checker.shipWarnings(w.After, after, c),
@@ -122,8 +122,8 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 		}
 		warnings = append(undoWarnings(state.UndoRisksOf(apply)), scheduleNotesOf(state, apply).resumed...)
 	}
-	warnings = append(previewDriftWarnings(preview, maxReviewedDrift), warnings...)
-	return slices.Concat(
+	warnings = append(markAuthorWarnings(previewDriftWarnings(preview, maxReviewedDrift)), warnings...)
+	warnings = slices.Concat(
 		previewFailureWarnings(preview),
 		warnings,
 		checker.shipWarnings(state, env, c),
@@ -134,6 +134,7 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 		),
 		undoneWriteWarnings(state, env, c, false).Limit(maxReviewedDrift, moreUndoneWrites),
 	)
+	return deferCommands(warnings, editableID(c), c.StartTime() != 0)
 }
 
 // ReviewFiles returns the warnings that the receipt of an apply would have about its definitions and clients.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/drift"
 	"github.com/hoistflags/hoist/transport/internal/changereview"
@@ -14,6 +15,8 @@ import (
 // maxReviewedDrift limits the warnings about drift on a change request. A receipt has fewer, because REST returns them in headers.
 const maxReviewedDrift = 1000
 
+const exportCommand = "hoist export -f FOLDER"
+
 // driftWarnings compares a write, or the request that it leaves open, with the flag files. An apply has warnings of its own.
 func (*Checker) driftWarnings(_ context.Context, w *Write) problem.List {
 	after, exists := w.environmentIn(w.After)
@@ -22,15 +25,27 @@ func (*Checker) driftWarnings(_ context.Context, w *Write) problem.List {
 		return nil
 	}
 	c, ok := w.ChangeRequest(after, w.Receipt)
-	if ok && changereview.IsPending(c) {
-		return previewDriftWarnings(w.Preview.Of(w.After, after, c), maxFlagWarnings)
+	if !ok {
+		return w.appliedDriftWarnings(before, after, nil)
 	}
+	var warnings problem.List
+	if changereview.IsPending(c) {
+		warnings = previewDriftWarnings(w.Preview.Of(w.After, after, c), maxFlagWarnings)
+	} else {
+		warnings = w.appliedDriftWarnings(before, after, c)
+	}
+	// A promotion gets its content only in a later step.
+	if w.Target.Key == c.ID && c.Created != w.revision() && (c.Kind == fsm.ChangeEdit || c.Author.ID != w.Caller.Actor.ID) {
+		return markAuthorWarnings(warnings)
+	}
+	return warnings
+}
+
+// appliedDriftWarnings compares a write that has taken effect with the flag files. c is its request, or nil.
+func (w *Write) appliedDriftWarnings(before, after *fsm.Environment, c *fsm.Change) problem.List {
 	isKill := w.IsUrgent && (w.Target.Object != model.ObjectFlag || model.Killed(after.Overrides(w.Target.Key)))
 	if isKill && after.DeclaredRevision() == before.DeclaredRevision() {
 		return nil // no apply undoes it, so its caller need not wait for a comparison
-	}
-	if !ok {
-		c = nil // Opened returns the nearest request
 	}
 	undone, departures := w.After.DriftOfEffect(w.compareEnvironments(before, after), c)
 	departures = slices.DeleteFunc(departures, func(d drift.Departure) bool { // those of concurrent writes
@@ -49,17 +64,21 @@ func previewDriftWarnings(p *changereview.Preview, limit int) problem.List {
 }
 
 func describeDrift(n *driftNamer, undone []drift.Item, departures []drift.Departure, limit int) problem.List {
-	var overwrites, overwritten problem.List
+	var emergencies, overwrites, overwritten problem.List
 	for _, it := range undone {
 		for _, w := range it.Overwritten {
-			overwrites = append(overwrites,
-				problem.New(problem.OverwritesDrift, "%s", n.describeOverwrite(it, w)).About(it.Object()).WithTime(w.At))
+			warning := problem.New(problem.OverwritesDrift, "%s", n.describeOverwrite(it, w)).About(it.Object()).WithTime(w.At)
+			if n.isEmergency(w) { // these come first, so that the limit omits other writes
+				emergencies = append(emergencies, warning)
+			} else {
+				overwrites = append(overwrites, warning)
+			}
 		}
 	}
 	for _, d := range departures {
 		overwritten = append(overwritten, departureWarning(d))
 	}
-	return append(overwrites.Limit(limit, "the files overwrite %d more writes"),
+	return append(slices.Concat(emergencies, overwrites).Limit(limit, "the files overwrite %d more writes"),
 		overwritten.Limit(limit, "the next apply overwrites this write in %d more items")...)
 }
 
@@ -67,7 +86,7 @@ func departureWarning(d drift.Departure) problem.Problem {
 	kind, key, _ := strings.Cut(d.Node, "/")
 	warning := problem.New(problem.DiffersFromFiles,
 		"%s %s comes from flag files, and their next apply without --keep-drift overwrites this write", kind, key).
-		WithCommand("to update the files", "hoist export -f FOLDER")
+		WithCommand("to update the files", exportCommand)
 	if d.Source != "" {
 		warning = problem.New(problem.DiffersFromFiles, "%s manages %s %s, and will overwrite this write", d.Source, kind, key).
 			WithRemedy("make the same edit there")

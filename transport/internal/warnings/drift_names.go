@@ -2,12 +2,15 @@ package warnings
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"math"
 	"strings"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/replay/drift"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
@@ -22,7 +25,8 @@ type driftNamer struct {
 // nodeText returns a node such as "flag/checkout" as "flag checkout".
 func nodeText(node string) string { return strings.Replace(node, "/", " ", 1) }
 
-// describeOverwrite describes a write that the files undo, and the values that they replace.
+// describeOverwrite describes a write that the files undo, and the values that they replace. The CLI groups these messages by their
+// wording; see output.GroupWarnings.
 func (n *driftNamer) describeOverwrite(it drift.Item, w drift.Write) string {
 	if it.IsPruned {
 		return n.describeWrite(it, w) + "; the files do not have it, so it is pruned"
@@ -66,10 +70,30 @@ func partText(value, other string) string {
 	if variant, ok := strings.CutPrefix(value, `{"variant":`); ok && !strings.Contains(variant, ",") {
 		return strings.TrimSuffix(variant, "}")
 	}
+	if split := splitText(value); split != "" && split != splitText(other) {
+		return split
+	}
 	if short := fmt.Sprintf("%.160s", value); short != value {
 		return short + "…"
 	}
 	return cmp.Or(value, "(none)")
+}
+
+// splitText returns the JSON of a result as "(on 10%, off 90%)", or "" if it is not a split.
+func splitText(value string) string {
+	var serve evaluator.Serve
+	if json.Unmarshal([]byte(value), &serve) != nil || serve.Split == nil {
+		return ""
+	}
+	var weights []string
+	for _, w := range serve.Split.Weights {
+		weights = append(weights, cmp.Or(w.Variant, "next rule")+" "+sentence.PercentCell(sentence.PercentOfWeight(w.Weight)))
+	}
+	text := JoinFirst(weights, maxListedDrift)
+	if serve.Split.By != "" {
+		text += " by " + serve.Split.By
+	}
+	return "(" + text + ")"
 }
 
 // describeWrite returns a clause such as `flag pay was changed by olga at 2030-12-01T06:00:00Z ("double charges")`.
@@ -117,7 +141,7 @@ func (n *driftNamer) writerAndReason(it drift.Item, w drift.Write) (writer, reas
 		names = append(names, actorName(a))
 	}
 	writer = strings.Join(names, " and ")
-	if review, ok := n.env.Opened(w.Revision); ok && review.Kind == fsm.ChangeReview {
+	if n.isEmergency(w) {
 		writer += " in an emergency change"
 	} else if w.ChangeID != "" {
 		if c, ok := n.env.Change(w.ChangeID); ok && c.Kind == fsm.ChangePromotion {
@@ -128,6 +152,11 @@ func (n *driftNamer) writerAndReason(it drift.Item, w drift.Write) (writer, reas
 		return writer, n.auditedReason(w.Revision)
 	}
 	return writer, w.Reason
+}
+
+func (n *driftNamer) isEmergency(w drift.Write) bool {
+	review, ok := n.env.Opened(w.Revision)
+	return ok && review.Kind == fsm.ChangeReview
 }
 
 func actorName(a model.Actor) string { return cmp.Or(a.Email, a.ID, a.Owner, "an unknown actor") }

@@ -69,3 +69,17 @@ func IsInformationalRequest(c *fsm.Change, items []string, written map[string]bo
 	isWritten := func(item string) bool { return written[strings.Replace(item, " ", "/", 1)] }
 	return !c.Files && (isForced || !slices.ContainsFunc(items, isWritten))
 }
+
+// markAuthorWarnings marks the warnings that only the author of a request acts on, for its later steps. It modifies the list and returns
+// it. A disable that an apply would undo, and an edit that a FlagSet overwrites, concern the approver too.
+func markAuthorWarnings(list problem.List) problem.List {
+	for i, p := range list {
+		if p.Code == problem.DiffersFromFiles && p.Command == exportCommand {
+			list[i].IsInformational = true
+		}
+	}
+	return list
+}
+
+// isInformationalUniform decides for rules that serve the same variant as the default. Users are often excluded before a launch.
+func isInformationalUniform(servesOff, plansEnable bool) bool { return servesOff && !plansEnable }

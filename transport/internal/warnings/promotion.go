@@ -40,12 +40,15 @@ func undoneWriteWarnings(state *fsm.State, target *fsm.Environment, c *fsm.Chang
 	if !ok {
 		return nil
 	}
+	namer := &driftNamer{state: state, env: target}
 	for _, item := range state.Items(target, c) {
-		object := model.ObjectFlag
+		object, undone := model.ObjectFlag, fsm.UndoneWrites(from, target, item.Kind, item.Key)
+		itemNamesWrite, isPartial := len(undone) > 0, false
 		if item.Kind == fsm.ItemSegment {
 			object = model.ObjectSegment
+			undone, isPartial = namer.addUndoneSegmentWrites(undone, from, item.Key)
 		}
-		for i, w := range fsm.UndoneWrites(from, target, item.Kind, item.Key) {
+		for i, w := range undone {
 			warning := problem.New(problem.UndoesWrite, "the promotion undoes the write to %s %s in %s by %s at %s",
 				item.Kind, item.Key, target.Key(), actorName(w.Actor), problem.TimeText(w.At))
 			if w.Reason != "" {
@@ -54,8 +57,12 @@ func undoneWriteWarnings(state *fsm.State, target *fsm.Environment, c *fsm.Chang
 			if isExecuted {
 				warning = warning.WithCommand("to restore it", "hoist promotion rollback "+c.ID)
 			}
-			warning.IsInformational = isInformationalUndo(i == 0, isExecuted)
+			warning.IsInformational = isInformationalUndo(i == 0 && itemNamesWrite, isExecuted)
 			warnings = append(warnings, warning.About(object, item.Key).WithTime(w.At))
+		}
+		if isPartial {
+			warning := problem.New(problem.UndoesWrite, "the promotion may also undo older writes to segment %s", item.Key)
+			warnings = append(warnings, warning.About(object, item.Key).WithCommand("to list them", "hoist audit list --key "+item.Key))
 		}
 	}
 	return warnings

@@ -66,6 +66,7 @@ func targetingWarning(edit flagEdit) problem.List {
 	case len(f.Rules) > 0 && (enables || plansEnable || editsRules):
 		warning = problem.New(problem.NoDifference,
 			"the targets and rules of flag %s make no difference, because its default also serves %s", key, variant)
+		warning.IsInformational = isInformationalUniform(variant == f.Off, plansEnable)
 		if command := "hoist flag set " + key; f.Off != "" && f.Off != variant {
 			if !f.Enabled && countEnables(after, key) == 0 {
 				command += " --enabled"

@@ -44,18 +44,23 @@ func TestFirstGuess_NamesTheRemedy(t *testing.T) {
 		mustRun(t, "token", "create", "twin", "--kind", "server")
 	}
 	for line, want := range map[string]string{
-		"status":                              "try: hoist cluster status",
-		"backup x --yes":                      "try: hoist cluster backup",
-		"get flags":                           "try: hoist flag list",
-		"flag set reports --percentage 5":     "try: --split on=10%",
-		"flag set reports --split on=0.5":     "--split: ",
-		"flag set reports --default nope":     "--default: ",
-		"flag get report":                     `hoist: flag "report"`,
-		"flag create x -e production":         "--change TITLE",
-		"rollout start reports --steps 50,10": "--steps: expected rising",
-		"eval reports --context user=alice":   "try: -c NAME=VALUE",
-		"token revoke twin":                   "is ambiguous",
-		"token revoke nope":                   "try: hoist token list",
+		"status":                                                 "try: hoist cluster status",
+		"backup x --yes":                                         "try: hoist cluster backup",
+		"get flags":                                              "try: hoist flag list",
+		"flag set reports --percentage 5":                        "try: --split on=10%",
+		"flag set reports --split on=0.5":                        "try: --split on=50%",
+		"flag set reports --split on=110%":                       "at most on=100%",
+		"flag set reports --default true":                        "its variants: on, off",
+		"flag restore reports":                                   "hoist flag undo reports -e dev",
+		"flag enable reports -e staging":                         "hoist promotion create dev staging --flag reports --validate",
+		"token create x --kind admin":                            "needs --role",
+		"flag set reports --default nope":                        "--default: ",
+		"flag get report":                                        `hoist: flag "report"`,
+		"flag create x -e production":                            "--change TITLE",
+		"rollout start reports --steps 50,10":                    "--steps: expected rising",
+		"eval reports --context user=alice":                      "try: -c NAME=VALUE",
+		"token revoke twin":                                      "is ambiguous",
+		"token revoke nope":                                      "try: hoist token list",
 		"token create --kind server --expires 2001-01-01T00:00Z": "in the future",
 		"flag target reports on acme --until 2100-01-15":         "--timezone UTC",
 	} {
@@ -83,4 +88,10 @@ func TestContextSet_SavesAddressAndKeepsTheFile(t *testing.T) {
 	text, err = os.ReadFile(path)
 	require.NoError(t, err)
 	require.Contains(t, string(text), "# my servers")
+}
+
+func TestTokenCreate_PrintsExpiry(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRunWithStderr(t, "valid in dev until 2100-01-1", "token", "create", "--kind", "server", "--expires", "2100-01-15T12:00:30Z")
 }

@@ -210,7 +210,7 @@ func Send[T writeResponse](
 	}
 	w.Written = w.Written || !w.DryRun
 	if !w.Quiet {
-		a.noteReceipt(w, done, confirmed)
+		a.NoteReceipt(w, done, confirmed)
 	}
 	return done, nil
 }
@@ -223,17 +223,26 @@ func (a *App) noteRetries(err error) {
 	a.Notef("%s; retrying for up to %s …", cause, a.Timeout)
 }
 
-// noteReceipt prints the effect and the warnings of a write. confirmed reports whether the operator has confirmed a removal.
-func (a *App) noteReceipt(w *Writing, done writeResponse, confirmed bool) {
+// NoteReceipt prints the effect and the warnings of a write. confirmed reports whether the operator has confirmed a removal.
+func (a *App) NoteReceipt(w *Writing, done writeResponse, confirmed bool) {
 	if !w.EffectShown && a.Output != "json" && a.Output != "yaml" {
 		a.NoteEffect(done.GetReceipt())
 	}
 	codes := output.WarningCodes(done.GetReceipt())
+	var warnings []string
 	for i, warning := range output.Warnings(done.GetReceipt(), a.optionsForResponse(done)) {
 		isIntended := confirmed && needsConfirmation(codes[i]) || w.RemovesRules && codes[i] == phrase.CodeRemoved
 		if !isIntended && !slices.Contains(w.ShownWarnings, warning) {
-			a.Notef("warning: %s", warning)
+			warnings = append(warnings, warning)
 		}
+	}
+	a.NoteWarnings(warnings)
+}
+
+// NoteWarnings prints warnings to standard error, with the overwritten writes of each item as one warning.
+func (a *App) NoteWarnings(warnings []string) {
+	for _, warning := range output.GroupWarnings(warnings) {
+		a.Notef("warning: %s", warning)
 	}
 }
 

@@ -68,13 +68,15 @@ func ParseWeights(text string, variants ...string) ([]*hoistv1.Weight, error) {
 			units = value * 1000
 		}
 		switch {
+		case value > 100:
+			return nil, fmt.Errorf("invalid weight %q: expected at most %s=100%%", part, variant)
 		case !percent && value > 1:
 			return nil, fmt.Errorf("weight %q is more than 100 %%; for a percentage write %s%%", part, part)
 		case number == "1" && !percent && !strings.Contains(text, ","): // next to other fractions, 1 is unambiguous
 			return nil, fmt.Errorf("weight %q can mean 1 %% or 100 %%; write %s=1%% or %s=100%%", part, variant, variant)
 		}
-		if math.Abs(units-math.Round(units)) > 1e-6 || units > 100_000 {
-			return nil, fmt.Errorf("weight %q is finer than 0.001 %% or more than 100 %%", part)
+		if math.Abs(units-math.Round(units)) > 1e-6 {
+			return nil, fmt.Errorf("weight %q is finer than 0.001 %%", part)
 		}
 		weights = append(weights, &hoistv1.Weight{Variant: variant, Weight: int32(math.Round(units))})
 	}

@@ -1,16 +1,21 @@
 package program
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/internal/format/phrase"
 	"github.com/hoistflags/hoist/internal/format/spelling"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // nearestKey returns the existing key that is closest to the one that a command did not find, or "". code and message are its error's.
@@ -47,6 +52,34 @@ func nearestKey(ctx context.Context, a *command.App, c *cobra.Command, code, mes
 		if slices.Contains(words, key) && !slices.Contains(known, key) {
 			return spelling.Nearest(key, known)
 		}
+	}
+	return ""
+}
+
+// promotionHint returns the next promotion for an edit of a flag that only an earlier environment has, or "".
+func promotionHint(ctx context.Context, a *command.App, c *cobra.Command) string {
+	if !slices.Contains([]string{"hoist flag enable", "hoist flag set", "hoist flag target", "hoist flag rule add"}, c.CommandPath()) {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // the suggestion is optional
+	defer cancel()
+	key, options := c.Flags().Arg(0), a.Target.Options
+	n, err := a.Connect()
+	if err != nil {
+		return ""
+	}
+	environments, _ := listNames(ctx, a, []string{"env", "list"}) // without names there is no suggestion
+	for i, source := range slices.Backward(environments[:slices.Index(environments, n.Environment)+1]) {
+		got, err := n.Flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: source, Key: key})
+		if connect.CodeOf(err) == connect.CodeNotFound {
+			continue
+		}
+		if err != nil || source == n.Environment {
+			break
+		}
+		kind := cmp.Or(got.GetState().GetFlag().GetKind(), "flag")
+		return failure.Step(fmt.Sprintf("hoist promotion create %s %s --%s %s --validate%s", source, environments[i+1], kind, key, options),
+			"to copy it from "+source)
 	}
 	return ""
 }

@@ -66,7 +66,11 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 	if f.Code == failure.ExitNotFound {
 		f.Try = cmp.Or(f.Try, notFoundHint(a, command, code))
 		if _, local := errors.AsType[*failure.Error](err); !local {
-			f.Message += failure.DidYouMean(nearestKey(ctx, a, command, code, f.Message))
+			if hint := promotionHint(ctx, a, command); hint != "" {
+				f.Try = hint
+			} else {
+				f.Message += failure.DidYouMean(nearestKey(ctx, a, command, code, f.Message))
+			}
 		}
 	}
 	if _, local := errors.AsType[*failure.Error](err); !local || f.Try == "" {

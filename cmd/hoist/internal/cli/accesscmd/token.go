@@ -88,8 +88,12 @@ func showSecret(a *command.App, created *hoistv1.TokenSecret) error {
 		return nil
 	}
 	t := created.GetToken()
+	validity := tokenScopeText(t)
+	if t.GetExpires() != nil {
+		validity += " until " + output.Time(t.GetExpires())
+	}
 	a.Notef("created token %s (%s) for %s, valid in %s; its secret cannot be read again",
-		t.GetId(), kindAndRole(t), t.GetOwner(), tokenScopeText(t))
+		t.GetId(), kindAndRole(t), t.GetOwner(), validity)
 	fmt.Fprintln(a.Stdout, created.GetSecret())
 	if t.GetAction() != "" {
 		a.Notef("POST alerts to %s on a server, with the token in the Authorization header or as ?token=", rest.TriggerPath)
@@ -162,6 +166,9 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 						request.Kind),
 					Try: "hoist help token describes each kind",
 				}
+			}
+			if model.TokenKind(request.Kind).DisplayName() == "admin" && request.Role == "" {
+				return failure.New("--role viewer, editor, approver, operator or admin", "an admin token needs --role")
 			}
 			if err := input.CheckGroups("group", request.Groups); err != nil {
 				return err

@@ -5,6 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -85,7 +88,7 @@ pipeline keeps at most one open request: other content replaces it, the same con
 			notSuperseded = supersedeRequests(cmd.Context(), a, n, w, response)
 		}
 		l.PrintFindingsOfChanges(a, response.GetChanges())
-		showApplyWarnings(a, response.GetWarnings())
+		showApplyWarnings(a, withoutStoppedRequests(a, response.GetWarnings(), response.GetReceipt().GetEffect()))
 		return cmp.Or(a.Report(cmd.Context(), n, w, response, flagfiles.Applied(response)+" in "+n.Environment), notSuperseded,
 			revertedItemsError(response.GetWarnings()))
 	}
@@ -144,9 +147,26 @@ func revertedItemsError(warnings []*hoistv1.ManifestWarning) error {
 
 // showApplyWarnings prints the warnings of an apply or a diff.
 func showApplyWarnings(a *command.App, list []*hoistv1.ManifestWarning) {
-	for _, warning := range flagfiles.ShownWarnings(list) {
-		a.Notef("warning: %s", warning)
+	a.NoteWarnings(flagfiles.ShownWarnings(list))
+}
+
+var stoppedRequest = regexp.MustCompile("`([^`]+)` will not run")
+
+// withoutStoppedRequests omits the warning that a request would depart from the files if the printed effect states that it will not run.
+// The effect names a request by its title, so requests that have the same title keep their warnings.
+func withoutStoppedRequests(a *command.App, list []*hoistv1.ManifestWarning, effect *hoistv1.Effect) []*hoistv1.ManifestWarning {
+	if a.Output != "table" {
+		return list
 	}
+	for _, stopped := range stoppedRequest.FindAllStringSubmatch(strings.Join(effect.GetNotes(), "\n"), -1) {
+		others := slices.DeleteFunc(slices.Clone(list), func(w *hoistv1.ManifestWarning) bool {
+			return w.GetKind() == "request" && strings.Contains(w.GetMessage(), fmt.Sprintf("(%q)", stopped[1]))
+		})
+		if len(others) == len(list)-1 {
+			list = others
+		}
+	}
+	return list
 }
 
 // connectAndLoad connects and reads the files. A single file of a CloudBees tree may refer to flags and groups in other files; these are
@@ -237,7 +257,7 @@ func showDiff(ctx context.Context, a *command.App, n *remote.Node, response *hoi
 		}
 	}
 	l.PrintFindingsOfChanges(a, response.GetChanges())
-	showApplyWarnings(a, response.GetWarnings())
+	showApplyWarnings(a, withoutStoppedRequests(a, response.GetWarnings(), response.GetEffect()))
 	if revertedItemsError(response.GetWarnings()) != nil {
 		a.Notef("an apply would leave out the reverted items, and fail")
 		return &failure.Error{Code: failure.ExitDifferent}

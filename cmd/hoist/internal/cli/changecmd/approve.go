@@ -55,9 +55,7 @@ func (o *approvalOptions) approve(
 	if terminal := a.Terminal(cmd); terminal != nil && mayAsk {
 		showStartTime(a, r.message)
 		showBlockers(a, r.blockers)
-		for _, warning := range r.warnings { // otherwise the approval returns them
-			a.Notef("warning: %s", warning)
-		}
+		a.NoteWarnings(r.warnings) // otherwise the approval returns them
 		w.ShownWarnings = r.warnings
 		if err := a.AskToContinue(ctx, terminal, get); err != nil {
 			return err

@@ -207,6 +207,8 @@ func (r reviewSubject) fetchImpact(ctx context.Context, a *command.App, n *remot
 	defer cancel()
 	p, err := n.Eval.Preview(ctx, &hoistv1.PreviewRequest{Environment: r.environment, ChangeId: r.id})
 	switch {
+	case err == nil && !required && p.GetPeople() == 0 && len(p.GetGaps()) == 0:
+		return nil, nil // no application contributes contexts, which is normal
 	case err == nil || required:
 		return p, err
 	case connect.CodeOf(err) == connect.CodePermissionDenied:
@@ -262,7 +264,7 @@ func reviewCommand(a *command.App, kind workflow, c *cobra.Command) *cobra.Comma
 		case a.Output == "table":
 			a.ShowEffect(r.effect)
 			r.showDetails(a)
-			for _, warning := range r.warnings {
+			for _, warning := range output.GroupWarnings(r.warnings) {
 				a.Print("warning: %s\n", warning)
 			}
 			showImpact(a, impact)

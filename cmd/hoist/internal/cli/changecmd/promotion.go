@@ -52,14 +52,17 @@ func promotionCreateCommand(a *command.App) *cobra.Command {
 		Use:         "create --from ENV --to ENV",
 		Annotations: command.Subject("FROM", "from", "TO", "to"),
 		Short:       "Create a promotion of all flags, or of selected ones",
-		Long: `Create a draft promotion, which copies flags to the next environment once it is validated, approved and executed. By default it includes all flags, and archives the flags of the target that the source lacks. With --flag, --config or
+		Long: `Copy the flags named with --flag to the next environment, or else copy all flags and archive those that the source lacks.
+By default another user must approve: use --validate, then "hoist promotion approve ID" and "hoist promotion execute ID".
+
+Without --validate or --execute, the promotion is a draft. With --flag, --config or
 --pattern it adds or updates only the selected ones. --validate also validates the promotion and shows the diff. --execute also executes it if
 the target requires no approval, and warns about edits in the target that it overwrites.
 
 The segments that the flags use are promoted too, and replace those of the target with all their members. --keep-segments leaves the
 target's segments as they are, and only creates missing ones.`,
-		Example: "  hoist promotion create --from dev --to staging --flag checkout --execute\n" +
-			"  hoist promotion create --from staging --to production --flag checkout --config query.timeout --validate\n" +
+		Example: "  hoist promotion create --from staging --to production --flag checkout --config query.timeout --validate\n" +
+			"  hoist promotion create --from dev --to staging --flag checkout --execute\n" +
 			"  hoist promotion create --from staging --to production --pattern \"query.*\" --notes \"verified in staging\"",
 		Args: command.Takes(),
 	}
@@ -81,6 +84,7 @@ target's segments as they are, and only creates missing ones.`,
 			return err
 		}
 		r.Validate = r.Validate || execute
+		w.Quiet = true // an execution prints the same effect and warnings
 		response, err := command.Send(cmd.Context(), a, w,
 			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.CreatePromotionResponse, error) {
 				r.Write = o
@@ -89,6 +93,7 @@ target's segments as they are, and only creates missing ones.`,
 		if err != nil {
 			return err
 		}
+		w.Quiet = false
 		id := response.GetPromotion().GetId()
 		if r.KeepSegments && id != "" && !response.GetPromotion().GetKeepSegments() {
 			return &failure.Error{
@@ -104,6 +109,7 @@ target's segments as they are, and only creates missing ones.`,
 			return transitionPromotion(cmd.Context(), a, n, w,
 				&hoistv1.MovePromotionRequest{Id: id, Move: "execute", Comment: w.Comment}, "executed")
 		}
+		a.NoteReceipt(w, response, false)
 		if err := a.Report(cmd.Context(), n, w, response, "promotion "+id+" created: "+response.GetPromotion().GetStatus()); err != nil {
 			return err
 		}

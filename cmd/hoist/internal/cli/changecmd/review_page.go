@@ -74,7 +74,11 @@ func (r reviewSubject) addReview(p *output.Page, a *command.App, now time.Time) 
 	p.Gap()
 	addItems(p, r.items)
 	p.Gap()
-	p.Field("Warnings", r.warnings...)
+	var warnings []string
+	for _, warning := range output.GroupWarnings(r.warnings) {
+		warnings = append(warnings, strings.Split(strings.ReplaceAll(string(warning), "\n  ", "\n- "), "\n")...)
+	}
+	p.Field("Warnings", warnings...)
 	p.Field("Findings", findings...)
 	p.Field("Notes", strings.Split(m.GetNotes(), "\n")...)
 	p.Field("Approvals", approvalLines(m)...)

@@ -2,6 +2,7 @@ package flagcmd
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,7 +13,9 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/client"
 )
 
 // definitionOptions holds the options of "flag create" and "flag set" that describe a flag.
@@ -151,11 +154,7 @@ func (d *definitionOptions) applyServe(cmd *cobra.Command, flag *hoistv1.Flag) e
 	case isSet("default"):
 		flag.Default = &hoistv1.Serve{Variant: d.serve}
 	case isSet("split"):
-		var variants []string
-		for _, variant := range flag.GetVariants() {
-			variants = append(variants, variant.GetKey())
-		}
-		weights, err := input.ParseWeights(d.split, variants...)
+		weights, err := input.ParseWeights(d.split, variantKeysOf(flag)...)
 		if err != nil {
 			return failure.Usage(cmd, "--split: %s", err)
 		}
@@ -172,4 +171,34 @@ func setWeights(flag *hoistv1.Flag, weights []*hoistv1.Weight) {
 	}
 	split.Weights, split.Ranges = weights, nil
 	flag.Default = &hoistv1.Serve{Split: split}
+}
+
+func variantKeysOf(flag *hoistv1.Flag) (keys []string) {
+	for _, variant := range flag.GetVariants() {
+		keys = append(keys, variant.GetKey())
+	}
+	return keys
+}
+
+// explainInvalidDefault rewords the rejection of an unknown variant in --default, or of a single fraction in --split. It returns other
+// errors, and nil, unchanged.
+func (d *definitionOptions) explainInvalidDefault(flag *hoistv1.Flag, rejection error) error {
+	if rejection == nil {
+		return nil
+	}
+	problems := client.Info(rejection).GetProblems()
+	if len(problems) != 1 || !strings.HasPrefix(problems[0].GetField(), "/default") {
+		return rejection
+	}
+	variants, weights := variantKeysOf(flag), flag.GetDefault().GetSplit().GetWeights()
+	switch {
+	case d.serve != "" && len(variants) > 0 && !slices.Contains(variants, d.serve):
+		return failure.New("one of its variants: "+strings.Join(variants, ", "),
+			"--default: flag %s has no variant %q", flag.GetKey(), d.serve)
+	case d.split != "" && !strings.Contains(d.split, "%") && len(weights) == 1 && len(variants) == 2 &&
+		slices.Contains(variants, weights[0].GetVariant()):
+		percentage := sentence.PercentCell(sentence.PercentOfWeight(int(weights[0].GetWeight())))
+		return failure.New("--split "+weights[0].GetVariant()+"="+percentage, "--split: a single weight needs a percent sign")
+	}
+	return rejection
 }

@@ -40,7 +40,18 @@ func flagRestoreCommand(a *command.App) *cobra.Command {
 	}
 	c.Flags().Uint64Var(&revision, "revision", 0, "revision of the version to restore, as listed by history")
 	c, w = a.Changing(c, fsm.Restore{})
-	return command.Required(c, "revision")
+	restore := c.RunE
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("revision") {
+			return restore(cmd, args)
+		}
+		if err := a.Target.Resolve(a.Variables); err != nil {
+			return err
+		}
+		return &failure.Error{Code: failure.ExitUsage, Message: "--revision is missing",
+			Try: failure.Step("hoist flag undo "+output.ShellWord(args[0])+a.ScopedOptions(), "to revert the last edit or a deletion")}
+	}
+	return c
 }
 
 func flagUndoCommand(a *command.App) *cobra.Command {

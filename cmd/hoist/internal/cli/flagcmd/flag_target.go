@@ -30,7 +30,8 @@ func flagTargetCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "target FLAG VARIANT USER...",
 		Short: "Serve a variant to individual users, such as one customer",
-		Long: `Serve a variant to the users with these targeting keys. The flag must be enabled, and other users still get its rules and its default.
+		Long: `Serve a variant to the users with these targeting keys; a protected environment such as production needs --change TITLE.
+If the flag is disabled, first run "hoist flag set FLAG --enabled --default off", so that other users still get off.
 
 Each variant has one list of targets. A new list precedes all rules, and a
 rule that you later put before a list overrides it. A user who is a target of another variant is moved, and a removal fails if the user would

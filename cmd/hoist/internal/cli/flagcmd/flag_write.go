@@ -54,10 +54,13 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 		return err
 	}
 	hint, isIntended := "", write.hidesFlag || write.singleVariant && response.GetState().GetStatus() == statusOn
-	if !isIntended && response.GetReceipt().GetChangeId() == "" {
+	if !isIntended && !w.GoesIntoRequest() && response.GetReceipt().GetChangeId() == "" {
 		hint = writeHint(ctx, a, n, response)
 	}
-	isExplained := slices.ContainsFunc(output.WarningCodes(response.GetReceipt()), replacesHint)
+	isExplained := slices.ContainsFunc(output.WarningCodes(response.GetReceipt()), replacesHint) ||
+		slices.ContainsFunc(response.GetReceipt().GetWarningDetails(), func(p *hoistv1.Problem) bool {
+			return replacesHint(p.GetCode()) && response.GetState().GetStatus() == statusOn // also if it is informational
+		})
 	if isExplained {
 		hint = ""
 	}
@@ -134,7 +137,7 @@ A remote config is a flag with one value: --kind config --type string --value 18
 		}
 		w.RequireRevision(0) // create must not replace an existing flag
 		err = writeFlag(cmd.Context(), a, n, w, flag.GetKey(), putFlag(flag, "created"))
-		return explainExistingKey(cmd.Context(), a, n, flag.GetKey(), err)
+		return explainExistingKey(cmd.Context(), a, n, flag.GetKey(), d.explainInvalidDefault(flag, err))
 	}
 	c, w = a.Changing(c, fsm.PutFlag{})
 	return c
@@ -212,9 +215,11 @@ func flagSetCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "set KEY",
 		Short: "Change fields of a flag, or replace its definition with -f",
-		Long: `Change the fields given as options and keep the others. The write fails if the flag was edited concurrently. With -f the file replaces the whole
+		Long: `Change only the fields given as options. A disabled flag also needs --enabled, and a protected environment --change TITLE.
+
+The write fails if the flag was edited concurrently. With -f the file replaces the whole
 definition, and only --if-revision guards against concurrent edits.`,
-		Example: `  hoist flag set search-v2 --split on=25% --comment "quarter"
+		Example: `  hoist flag set search-v2 --split on=25% --enabled --comment "quarter"
   hoist flag set search-v2 --default off --enabled
   hoist flag set search-v2 --default on -e production --change "Release search"
   hoist flag set query.timeout --value 60s
@@ -242,7 +247,7 @@ definition, and only --if-revision guards against concurrent edits.`,
 		}
 		write := putFlag(flag, "changed")
 		write.hidesFlag = cmd.Flags().Changed("enabled") && !flag.GetEnabled()
-		return writeFlag(cmd.Context(), a, n, w, args[0], write)
+		return d.explainInvalidDefault(flag, writeFlag(cmd.Context(), a, n, w, args[0], write))
 	}
 	c, w = a.Changing(c, fsm.PutFlag{})
 	return c

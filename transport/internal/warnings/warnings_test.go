@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/drift"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 func TestRevisionWarnings_NameObjectsWithoutRevision(t *testing.T) {
@@ -61,4 +62,11 @@ func TestUndoWarnings_AreLimited(t *testing.T) {
 	require.Equal(t, slices.Repeat([]string{risks[0].String()}, 20), undoWarnings(risks[:20]).Strings())
 	require.Equal(t, []string{"2 more flags and segments may serve what a kill has turned off"},
 		undoWarnings(risks)[20:].Strings())
+}
+
+func TestDeferCommands_AdvisesExportAfterScheduledWrite(t *testing.T) {
+	for startsLater, remedy := range map[bool]string{false: "to update the files", true: "to update the files once it has run"} {
+		warning := deferCommands(problem.List{departureWarning(drift.Departure{Node: "flag/launch"})}, "", startsLater)[0]
+		require.Equal(t, remedy, warning.Remedy)
+	}
 }

@@ -44,8 +44,6 @@ type Effect struct {
 }
 
 // Confidence specifies the level of an interval.
-//
-// Deprecated: its intervals are too narrow for rare events and skewed values. Use the results of package experiment.
 type Confidence struct {
 	Alpha    float64 // probability that the interval ever excludes the true value, such as 0.05
 	OneSided bool    // only one bound is used, which makes it tighter

@@ -23,8 +23,6 @@ func (b Block) Add(other Block) Block {
 }
 
 // Claim is a statement about the event rates of two arms. Evidence for it is evidence against its opposite, the null hypothesis.
-//
-// Deprecated: its test gives no evidence for a burst of users. Use the results of package experiment.
 type Claim struct {
 	kind   claimKind
 	margin float64

@@ -76,6 +76,30 @@ func TestSDK_LeavesStaleServer(t *testing.T) {
 	})
 }
 
+func TestReplica_SpreadsReconnectionsToStaleServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const replicas = 100
+		n := apitest.NewNode(t)
+		n.SetAge(time.Minute)
+		web, _, stop := apitest.StartInMemoryServer(t, n)
+		defer stop()
+		connections := &connectionFreezer{}
+		connections.attachTo(web)
+		for range replicas {
+			r, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web})
+			require.NoError(t, err)
+			defer r.Close()
+		}
+		reconnectionsAfter := func(d time.Duration) int {
+			time.Sleep(d)
+			return connections.dialCount() - replicas
+		}
+		require.Zero(t, reconnectionsAfter(30*time.Second))
+		require.Less(t, reconnectionsAfter(3*time.Second), replicas*2/3)
+		require.Equal(t, replicas, reconnectionsAfter(7*time.Second), "all have left within 40 s")
+	})
+}
+
 // Data that was current a second ago keeps that age, however stale the next server is.
 func TestSDK_AgeDoesNotJumpOnStalerServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

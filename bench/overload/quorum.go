@@ -11,10 +11,25 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 	"github.com/hoistflags/hoist/transport/client"
 )
 
-const quorumSubscribers = 10_000
+const (
+	quorumSubscribers = 10_000
+	reportConnections = 1000
+)
+
+// sdkTransport gives each stream a new HTTP/1.1 connection, as the SDKs do. The reports share connections, as they would behind a proxy,
+// so that the benchmark needs fewer than 20,000 file descriptors.
+type sdkTransport struct{ streams, reports http.RoundTripper }
+
+func (t sdkTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == hoistv1connect.SyncServiceFollowProcedure {
+		return t.streams.RoundTrip(r)
+	}
+	return t.reports.RoundTrip(r)
+}
 
 // measureLostQuorum measures the last of three servers while Go SDKs keep reconnecting to it, and then restores the quorum and kills a
 // flag. It has no baseline, because it depends on the SDK of the checkout.
@@ -61,14 +76,16 @@ func (c *cluster) openSubscribers() (subscribers []*client.Client, err error) {
 	if err != nil {
 		return nil, err
 	}
-	var http2 http.Protocols // as with TLS, an SDK then needs only one connection
-	http2.SetUnencryptedHTTP2(true)
+	transport := sdkTransport{
+		streams: &http.Transport{DisableKeepAlives: true},
+		reports: &http.Transport{MaxConnsPerHost: reportConnections, MaxIdleConnsPerHost: reportConnections},
+	}
 	for i := range quorumSubscribers {
 		time.Sleep(3 * time.Millisecond) // applications do not all start together
 		subscriber, err := client.Open(context.Background(), client.Config{
 			Addr: c.servers[0].HTTP, Token: token, StartEmpty: true,
 			Instance: fmt.Sprint(i), Logger: slog.New(slog.DiscardHandler),
-			HTTPClient: &http.Client{Transport: &http.Transport{Protocols: &http2}},
+			HTTPClient: &http.Client{Transport: transport},
 		})
 		if err != nil {
 			return subscribers, err

@@ -16,6 +16,10 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
+// unconfirmedJitter is the longest random delay before a subscriber leaves a stream whose flags are unconfirmed. All subscribers of a
+// server notice that at the same time, and must not reconnect together.
+const unconfirmedJitter = 7 * time.Second
+
 // run keeps one stream open, failing over to each address in turn. It starts at a random address to spread clients across the cluster.
 func (r *Replica) run(ctx context.Context) {
 	failures, rejections := 0, 0
@@ -151,7 +155,7 @@ func Backoff(failures int) time.Duration {
 func (r *Replica) follow(ctx context.Context, node *Services, timeout time.Duration) (progressed bool, pause time.Duration, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	began := time.Now()
+	began, jitter := time.Now(), rand.N(unconfirmedJitter)
 	alarm := time.AfterFunc(timeout, func() { cancel(errIdle) })
 	defer alarm.Stop()
 	r.upstream.Store(node)
@@ -211,7 +215,7 @@ func (r *Replica) follow(ctx context.Context, node *Services, timeout time.Durat
 		}
 		progressed = progressed || r.Status().Connected // the backoff resets only after a stream has published data
 		// The server responds, but has had no leader contact for a long time.
-		if time.Since(began) > maxBackoff && r.Position().Age() > idleTimeout {
+		if time.Since(began) > maxBackoff+jitter && r.Position().Age() > idleTimeout+jitter {
 			return progressed, rand.N(initialBackoff), errUnconfirmed // it may be partitioned, so try another
 		}
 	}

@@ -157,7 +157,8 @@ func (c *Cursor) expire(ctx context.Context) error {
 	case !errors.Is(c.lifetime.Err(), context.DeadlineExceeded):
 		return c.goAway("the server is shutting down", retryWithin)
 	case c.poll:
-		return c.goAway("the poll is complete", pollWithin)
+		hub := c.feed.hub
+		return c.goAway("the poll is complete", hub.polls.reconnectWindow(hub.cfg.Age(c.feed.key.tenant, c.feed.key.environment)))
 	}
 	return c.goAway("the stream has reached its maximum age", retryWithin)
 }

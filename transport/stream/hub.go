@@ -27,8 +27,6 @@ const (
 	rebuildEvery   = 10 * time.Second       // minimum age of the shared snapshot before it is rebuilt
 	buildersMax    = 8                      // maximum concurrent snapshot encodings
 	retryWithin    = 3 * time.Second        // reconnect window of a go-away
-	pollDuration   = time.Second            // see Request.Poll
-	pollWithin     = 100 * time.Millisecond // reconnect window after a poll
 )
 
 // Observer receives stream metrics. Its methods must not block.
@@ -95,6 +93,7 @@ type feedKey struct {
 // Hub holds the feeds of all subscribed environments. It is safe for concurrent use.
 type Hub struct {
 	cfg       Config
+	polls     pollPacer
 	building  chan struct{}   // semaphore for snapshot encoding, which bounds memory use after a restart
 	open      context.Context // ends with Drain
 	drain     context.CancelFunc

@@ -17,6 +17,8 @@ const FIRST_FRAME_MS = 5000;
 const UNBUFFERED_LEAD_MS = 500;
 const FIRST_PAUSE_MS = 500;
 const LONGEST_PAUSE_MS = 30_000;
+/** The longest random delay before leaving an unconfirmed stream, so that the clients of a server do not reconnect together. */
+const UNCONFIRMED_JITTER_MS = 7000;
 /** How many frames are read ahead of a large change, in search of kills. */
 const MAX_BACKLOG = 512;
 /** Ends a stream because `waitCurrent` or a thawed process needs a new one. */
@@ -137,6 +139,7 @@ export class Follower {
     let cancelAlarm = giveUpAfter(!poll || this.#failures < this.servers.length - 1 ? FIRST_FRAME_MS : SILENCE_MS);
     closed.addEventListener("abort", stop);
     const began = performance.now();
+    const jitter = Math.random() * UNCONFIRMED_JITTER_MS;
     this.#interrupt = undefined;
     for (const resolve of this.#waiting.keys()) this.#waiting.set(resolve, true);
     const reporting = this.status && { reportsUse: true, client: this.status.client };
@@ -159,8 +162,8 @@ export class Follower {
         if (backlog.size > MAX_BACKLOG) await backlog.done;
         cancelAlarm = giveUpAfter(poll || firstMarkAt ? SILENCE_MS : FIRST_FRAME_MS);
         // The server responds but has been without a leader for a long time. Another server may be more current, also at this address.
-        const cutOff = frame.case === "progress" && performance.now() - began > LONGEST_PAUSE_MS && this.replica.ageMs > SILENCE_MS;
-        if (cutOff && backlog.size === 0) return backoff(0);
+        const cutOff = performance.now() - began > LONGEST_PAUSE_MS + jitter && this.replica.ageMs > SILENCE_MS + jitter;
+        if (frame.case === "progress" && cutOff && backlog.size === 0) return backoff(0);
       }
       throw new Error("the stream ended unexpectedly");
     } catch (error) {

@@ -25,6 +25,7 @@ FIRST_ANSWER = 5.0  # the timeout until the first progress mark, so that a dead 
 UNBUFFERED_LEAD = 0.5  # servers end a poll after 1 s; if its first progress mark arrives this much earlier, nothing buffers the response
 FIRST_PAUSE = 0.5
 LONGEST_PAUSE = 30.0
+UNCONFIRMED_JITTER = 7.0  # longest random delay before leaving an unconfirmed stream, so that clients do not reconnect together
 
 
 def backoff(failures: int) -> float:
@@ -117,6 +118,7 @@ class Follower:
     def _follow(self) -> float:
         """Read one stream until the client should switch servers, and return the delay before reconnecting."""
         served, began = self._live.received, time.monotonic()
+        jitter = chance.uniform(0, UNCONFIRMED_JITTER)
         self._assembly, self._first_mark, poll = Assembly(self._live), math.inf, self._polling
         with self._publishing:
             self._covered, self._confirmed, self._superseded = self._requests, None, None
@@ -151,7 +153,7 @@ class Follower:
                 served_now = self._take(frame, began if poll else time.monotonic())  # a poll may have waited in a buffer
                 if confirmer:
                     confirmer.observe(frame, served_now, self._live.received.revision)
-                if "progress" in frame and time.monotonic() - began > LONGEST_PAUSE and self._live.received.age > SILENCE:
+                if "progress" in frame and time.monotonic() - began > LONGEST_PAUSE + jitter and self._live.received.age > SILENCE + jitter:
                     return backoff(0)  # the server responds but has lost its leader; another may be more current, also at this address
         raise ConnectionError("the stream ended without a go-away")
 

@@ -30,6 +30,9 @@ final class Follower {
   private static final int FIRST_PAUSE_MS = 500;
   private static final int LONGEST_PAUSE_MS = 30_000;
 
+  /** The longest random delay before leaving an unconfirmed stream. It spreads reconnections. */
+  private static final int UNCONFIRMED_JITTER_MS = 7_000;
+
   /**
    * If a poll's first progress mark precedes its end by this much, nothing buffers the response.
    */
@@ -161,6 +164,7 @@ final class Follower {
     boolean lastResort = poll && replica.error != null && failures >= servers.size() - 1;
     int timeoutMs = lastResort ? SILENCE_MS : FIRST_MARK_MS;
     double began = Clock.now();
+    double jitter = Clock.jitter(UNCONFIRMED_JITTER_MS);
     double firstMarkAt = Double.POSITIVE_INFINITY;
     try (Exchange stream = server().follow(request(assembly.copy.epoch(), poll));
         ReadAhead frames =
@@ -200,7 +204,9 @@ final class Follower {
         }
         // The server responds but has long been without a leader. A new connection may
         // reach another server, also behind the same address.
-        if (mark && now - began > LONGEST_PAUSE_MS && replica.ageMs() > SILENCE_MS) {
+        if (mark
+            && now - began > LONGEST_PAUSE_MS + jitter
+            && replica.ageMs() > SILENCE_MS + jitter) {
           return Clock.jitter(FIRST_PAUSE_MS);
         }
       }

@@ -106,21 +106,23 @@ func decodeAttempt(b []byte) (attempt, error) {
 
 // packedError is the wire format of an error. Only an *model.Error keeps its fields.
 type packedError struct {
-	Kind     model.Kind     `json:"kind,omitempty"`
-	Op       string         `json:"op,omitempty"`
-	Target   string         `json:"target,omitempty"`
-	Detail   string         `json:"detail,omitempty"`
-	Problems model.Problems `json:"problems,omitempty"`
-	Revision uint64         `json:"revision,omitempty"`
-	State    string         `json:"state,omitempty"`
-	Allowed  []string       `json:"allowed,omitempty"`
-	Hint     string         `json:"hint,omitempty"`
-	Code     string         `json:"code,omitempty"`
-	Advice   []string       `json:"advice,omitempty"`
-	Command  string         `json:"command,omitempty"`
-	Purpose  string         `json:"purpose,omitempty"`
-	Replayed bool           `json:"replayed,omitempty"`
-	Cause    string         `json:"cause,omitempty"`
+	Kind        model.Kind     `json:"kind,omitempty"`
+	Op          string         `json:"op,omitempty"`
+	Target      string         `json:"target,omitempty"`
+	Detail      string         `json:"detail,omitempty"`
+	Problems    model.Problems `json:"problems,omitempty"`
+	Revision    uint64         `json:"revision,omitempty"`
+	State       string         `json:"state,omitempty"`
+	Allowed     []string       `json:"allowed,omitempty"`
+	Hint        string         `json:"hint,omitempty"`
+	Object      model.Target   `json:"object,omitzero"`
+	Boilerplate []string       `json:"boilerplate,omitempty"`
+	Code        string         `json:"code,omitempty"`
+	Advice      []string       `json:"advice,omitempty"`
+	Command     string         `json:"command,omitempty"`
+	Purpose     string         `json:"purpose,omitempty"`
+	Replayed    bool           `json:"replayed,omitempty"`
+	Cause       string         `json:"cause,omitempty"`
 }
 
 // packError preserves the fields of an error, so that a client gets the same error from a follower as from the leader.
@@ -131,7 +133,7 @@ func packError(err error) packedError {
 	}
 	p := packedError{Kind: e.Kind, Op: e.Op, Target: e.Target, Detail: e.Detail, Problems: e.Problems, Revision: e.Revision,
 		State: e.State, Allowed: e.Allowed, Hint: e.Hint, Code: e.Code, Advice: e.Advice, Command: e.Command, Purpose: e.Purpose,
-		Replayed: e.Replayed}
+		Object: e.Object, Boilerplate: e.Boilerplate, Replayed: e.Replayed}
 	if e.Err != nil {
 		p.Cause = e.Err.Error()
 	}
@@ -149,5 +151,5 @@ func (p packedError) unpack() error {
 	}
 	return &model.Error{Kind: p.Kind, Op: p.Op, Target: p.Target, Detail: p.Detail, Problems: p.Problems, Revision: p.Revision,
 		State: p.State, Allowed: p.Allowed, Hint: p.Hint, Code: p.Code, Advice: p.Advice, Command: p.Command, Purpose: p.Purpose,
-		Replayed: p.Replayed, Err: cause}
+		Object: p.Object, Boilerplate: p.Boilerplate, Replayed: p.Replayed, Err: cause}
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/changecheck"
 	"github.com/hoistflags/hoist/internal/admission/priority"
-	"github.com/hoistflags/hoist/internal/format/phrase"
 )
 
 const (
@@ -197,8 +196,9 @@ func (pr *proposer) giveUp(last attempt, maybe bool) error {
 	switch {
 	case maybe:
 		pr.node.metrics.unknown.Inc()
-		e.Kind, e.Detail = model.KindUnknownOutcome,
-			"the write was sent, but no response arrived: it may or may not take effect"+phrase.RepeatWithRequestID
+		const repeat = "; repeat it with the same request id to find out" // the CLI has already done so
+		e.Kind, e.Detail = model.KindUnknownOutcome, "the write was sent, but no response arrived: it may or may not take effect"+repeat
+		e.Boilerplate = []string{repeat}
 	case last.status == cannotForward:
 		return last.err
 	case errors.Is(last.err, peer.ErrClosing):

@@ -63,7 +63,7 @@ func (p *Proposal) Fits(encoded int) error {
 	e := withDetail(&model.Error{Kind: model.KindInvalid},
 		textf("the entry has %d bytes, %d are allowed; send it in the parts that Split makes", encoded, MaxEntry))
 	if c, err := DecodeCommand(p.Command); err == nil {
-		e.Op, e.Target = c.Verb(), c.target().String()
+		return forCommand(c, e)
 	}
 	return e
 }
@@ -73,7 +73,7 @@ func (p *Proposal) Fits(encoded int) error {
 func (s *State) checkAdmission(e Entry, p *Proposal, c Command) error {
 	// The rollout controller made this decision in an earlier term. The current leader may have decided differently since.
 	if p.ControllerTerm != 0 && p.ControllerTerm != e.Term {
-		return withDetail(&model.Error{Kind: model.KindFenced, Op: c.Verb(), Target: c.target().String()},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindFenced}),
 			textf("proposed in term %d, but the log is in term %d; the leader has changed", p.ControllerTerm, e.Term))
 	}
 	if err := authorizeAll(s, p.Actor, c); err != nil {
@@ -86,7 +86,7 @@ func (s *State) checkAdmission(e Entry, p *Proposal, c Command) error {
 		return err
 	}
 	if _, first := c.(LeaderEstablished); s.epoch == "" && !first {
-		return withDetail(&model.Error{Kind: model.KindNoQuorum, Op: c.Verb(), Target: c.target().String()},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindNoQuorum}),
 			"the cluster is not initialized yet; wait for its first leader")
 	}
 	return nil
@@ -155,7 +155,7 @@ func Check(c Command) error {
 	if len(problems) == 0 {
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
+	return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid, Problems: problems}),
 		"the write is invalid; correct the named fields")
 }
 
@@ -185,7 +185,7 @@ func checkEnvelope(p *Proposal, c Command) error {
 	if len(problems) == 0 {
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
+	return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid, Problems: problems}),
 		"the request is invalid; correct the named fields")
 }
 

@@ -144,7 +144,7 @@ func (d budgetDraft) set(b *budgetState) {
 // since been replaced. If the query failed, the last known tier and any freeze remain.
 func (d budgetDraft) storeMeasurement(c BudgetMeasured) error {
 	if d.proposal.ControllerTerm == 0 {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid}),
 			"a budget measurement must include the controller's term")
 	}
 	old := d.env.budget

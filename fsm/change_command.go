@@ -221,7 +221,7 @@ func (c TransitionChange) apply(d *draft) error {
 				f.OutdatedAt,
 			)
 		}
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: m.previous.Revision},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: m.previous.Revision}),
 			textf("it was edited or revalidated at revision %d, so the diff differs from the one you reviewed; review it again, then retry",
 				m.previous.Revision))
 	}
@@ -323,7 +323,7 @@ func AsChangeRequest(c Command, title, id string) (Command, error) {
 	if batch, ok := c.(Batch); ok {
 		b = batch
 	} else if !canNest(c) {
-		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+		return nil, withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid}),
 			textf("%s cannot be part of a change request; send it as a direct write", c.Verb()))
 	}
 	if id != "" {

@@ -148,7 +148,7 @@ func (e *Environment) checkConflicts(stateVersion int, c Command, change *Change
 	if len(found) == 0 {
 		return nil
 	}
-	out := &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String()}
+	out := forCommand(c, &model.Error{Kind: model.KindConflict})
 	for _, x := range found {
 		message := x.summary
 		if x.values != nil {
@@ -225,7 +225,7 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 		}
 		blocker.Hint, blocker.Advice = remedy, []string{remedy}
 		if x.revision > 0 { // otherwise no write to an object has caused it
-			blocker.Target = c.Commands()[x.command].target().String()
+			blocker = c.Commands()[x.command].target().Annotate(blocker)
 		}
 		add(blocker)
 	}

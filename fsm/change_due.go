@@ -81,6 +81,6 @@ func checkChangeDue(s *State, c Command) error {
 			return nil
 		}
 	}
-	return withDetail(&model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String()},
+	return withDetail(forCommand(c, &model.Error{Kind: model.KindState}),
 		"it is not scheduled, or is scheduled for a later time")
 }

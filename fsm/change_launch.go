@@ -89,10 +89,12 @@ func (d policyDraft) checkLaunches(c Command, nested []Command) error {
 				"use a template of `hoist template list`, or open a change request (required approvals: %d; "+
 				"`--change TITLE` on the command line, the header Hoist-Change over REST)", d.env.key, g.RequiredApprovals))
 	}
-	return withDetail(d.newProtectedError(c),
+	e := withDetail(d.newProtectedError(c),
 		textf("the policy of %s requires a change request (required approvals: %d) for %s: send the same write with a title "+
 			"(`--change TITLE` on the command line, the header Hoist-Change over REST); pause, abort and kill always work directly",
 			d.env.key, g.RequiredApprovals, c.Verb()))
+	e.Boilerplate = append(e.Boilerplate, textf(" for %s", c.Verb()).Current)
+	return e
 }
 
 func editsTemplate(c Command) bool { return c.target().Object == model.ObjectTemplate }
@@ -109,7 +111,7 @@ func (d policyDraft) checkLaunchOrder(commands []Command) error {
 	}
 	for _, c := range commands[first:] {
 		if !isLaunch(c) {
-			return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+			return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid}),
 				textf("%s cannot follow %s in one write: put rollout and experiment commands last", c.Verb(), commands[first].Verb()))
 		}
 	}
@@ -123,7 +125,7 @@ func (d policyDraft) checkMetricUnused(c Command, metric string) error {
 	_, deletes := c.(DeleteMetric)
 	if key := d.env.templateUsingMetric(metric); key != "" && (deletes || d.governance().Rollouts == model.RolloutsTemplates) {
 		template, _ := findTemplate(d.env, key)
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: template.revision},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: template.revision}),
 			textf("template %q uses this metric: create a metric with another key, and change the template to use that", key))
 	}
 	if d.governance().Rollouts == model.RolloutsDirect {
@@ -131,7 +133,7 @@ func (d policyDraft) checkMetricUnused(c Command, metric string) error {
 	}
 	for _, change := range d.env.changes.getAll(d.env.changes.openIDs) {
 		if slices.ContainsFunc(change.Commands(), func(inner Command) bool { return d.env.launchUsesMetric(inner, metric) }) {
-			return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: change.Revision},
+			return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: change.Revision}),
 				textf("change request %s has a rollout, a template or an experiment with this metric: apply or cancel the request first",
 					change.ID))
 		}

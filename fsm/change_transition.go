@@ -192,12 +192,11 @@ func (ct *changeTransition) newError(kind model.Kind, format string, args ...any
 	if target.Object == model.ObjectChange {
 		target.Object = model.ObjectKind(ct.change.displayName())
 	}
-	return withDetail(&model.Error{
+	return withDetail(target.Annotate(&model.Error{
 		Kind:     kind,
 		Op:       ct.change.displayName() + "." + ct.change.actionName(ct.action),
-		Target:   target.String(),
 		Revision: ct.change.Revision,
-	}, textf(format, args...))
+	}), textf(format, args...))
 }
 
 // illegalActionError lists the available actions and, for a premature apply, the number of approvals.
@@ -391,8 +390,8 @@ func (ct *changeTransition) checkPromotionAllowed() error {
 
 func (ct *changeTransition) frozenError(f *model.Frozen) *model.Error {
 	e, named := frozenError(ct.command, f), ct.newError(model.KindFrozen, "")
-	e.Op, e.Target = named.Op, named.Target
-	return e
+	e.Op = named.Op
+	return named.Object.Annotate(e)
 }
 
 // checkIndependentExecutor enforces the two-person rule for revalidated promotions. An editor of the source could otherwise change it,

@@ -33,7 +33,7 @@ func (d *draft) checkRuleEnabled(t *itemEdit, rolloutTarget string) error {
 	if !slices.Contains(disabledRules(t.after), rolloutTarget) {
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t)},
+	return withDetail(d.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict}),
 		textf("rule %q is disabled, so no user would get the change; enable the rule first",
 			strings.TrimPrefix(rolloutTarget, model.TargetRule)))
 }
@@ -51,7 +51,7 @@ func (d *draft) checkDisabledRules(t *itemEdit) error {
 		if slices.Contains(disabledRules(t.before), rule) {
 			return d.checkRuleEnabled(t, rule)
 		}
-		return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t)},
+		return withDetail(d.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict}),
 			textf("%s controls rule %q, so the rule cannot be disabled; end that first",
 				strings.Replace(owner, "/", " ", 1), strings.TrimPrefix(rule, model.TargetRule)))
 	}

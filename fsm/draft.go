@@ -93,14 +93,15 @@ func (d *draft) openEnvironment(c Command) error {
 	t := c.target()
 	env, ok := d.state.Environment(t.Tenant, t.Environment)
 	if !ok {
-		return notFoundError(c, textf("environment %q not found in tenant %q; create it or name another", t.Environment, t.Tenant))
+		return withCode(detailUnknownEnvironment,
+			notFoundError(c, textf("environment %q not found in tenant %q; create it or name another", t.Environment, t.Tenant)))
 	}
 	d.before, d.env, d.editsByNode = env, env.clone(), map[string]*itemEdit{}
 	return nil
 }
 
 func notFoundError[S message.Source](c Command, detail S) *model.Error {
-	return withDetail(&model.Error{Kind: model.KindNotFound, Op: c.Verb(), Target: c.target().String()}, detail)
+	return withDetail(forCommand(c, &model.Error{Kind: model.KindNotFound}), detail)
 }
 
 func missingItemError(c Command) *model.Error {
@@ -133,7 +134,7 @@ func compareRevision(c Command, expected, current uint64) error {
 	if expected == current {
 		return nil
 	}
-	e := &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: current}
+	e := forCommand(c, &model.Error{Kind: model.KindConflict, Revision: current})
 	switch {
 	case expected == 0:
 		e.Kind = model.KindExists
@@ -265,7 +266,7 @@ func (d *draft) compileFlag(t *itemEdit) (*evaluator.Compiled, error) {
 
 // compileError converts a compilation error to the error of the write.
 func (d *draft) compileError(t *itemEdit, err error) *model.Error {
-	out := withDetail(&model.Error{Kind: model.KindInvalid, Target: d.targetName(t), Err: err},
+	out := withDetail(d.targetOf(t).Annotate(&model.Error{Kind: model.KindInvalid, Err: err}),
 		"the definition is invalid; correct the named fields")
 	if !errors.As(err, &out.Problems) {
 		out = withDetail(out, textf("the definition does not compile: %s", errorText(err)))
@@ -273,8 +274,8 @@ func (d *draft) compileError(t *itemEdit, err error) *model.Error {
 	return out
 }
 
-func (d *draft) targetName(t *itemEdit) string {
-	return model.Scope{Tenant: d.env.tenant, Environment: d.env.key}.Target(t.kind, t.key).String()
+func (d *draft) targetOf(t *itemEdit) model.Target {
+	return model.Scope{Tenant: d.env.tenant, Environment: d.env.key}.Target(t.kind, t.key)
 }
 
 // itemEdit holds a flag or segment before and after the command. Commands may change after and overrides any number of times. The recorder

@@ -481,7 +481,7 @@ func (r editRecorder) checkBaseRevision(t *itemEdit) error {
 	if last.Revision <= r.baseRevision {
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindConflict, Target: r.targetName(t), Revision: last.Revision},
+	return withDetail(r.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict, Revision: last.Revision}),
 		textf("%s was changed at revision %d, after this write's base revision %d; compare again and retry",
-			r.targetName(t), last.Revision, r.baseRevision))
+			r.targetOf(t).String(), last.Revision, r.baseRevision))
 }

@@ -145,7 +145,7 @@ func (del DeleteEnvironment) apply(d *draft) error {
 		return err
 	}
 	if reasons := deletionBlockers(s, e); len(reasons) > 0 {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: del.Verb(), Target: del.target().String(), Revision: e.revision},
+		return withDetail(forCommand(del, &model.Error{Kind: model.KindConflict, Revision: e.revision}),
 			textf("it cannot be deleted: %s", message.Join(reasons, "; ")))
 	}
 	if err := dropEnvironment(s, e); err != nil {

@@ -133,7 +133,7 @@ func (d experimentDraft) allocateGroupBuckets(c Command, x *model.Experiment) er
 		return nil
 	}
 	reject := func(format string, args ...any) error {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: x.Revision},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: x.Revision}),
 			textf(format, args...))
 	}
 	var taken []model.BucketRange

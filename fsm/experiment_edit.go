@@ -29,7 +29,7 @@ func (d experimentDraft) checkComparedValues(t *itemEdit) error {
 		for _, key := range variants {
 			// Earlier versions let a write remove a variant of a paused experiment. It may be added again.
 			if previous := encodedValue(before, key); previous != "" && previous != encodedValue(t.flagDefinition(), key) {
-				return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t), Revision: t.before.Revision}, textf(
+				return withDetail(d.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict, Revision: t.before.Revision}), textf(
 					"%s compares variant %q, and its results would mix the old and the new value; %s first", name, key, remedy))
 			}
 		}

@@ -51,7 +51,7 @@ func (d experimentDraft) deleteMetric(c DeleteMetric) error {
 	}
 	for _, x := range d.env.experiments.getAll(d.env.experiments.openIDs) {
 		if x.State == model.ExperimentDraft && (x.Metric == c.Key || slices.Contains(x.Guardrails, c.Key)) {
-			return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: x.Revision},
+			return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: x.Revision}),
 				textf("draft experiment %q uses it; change that experiment's metric or delete the experiment first", x.Key))
 		}
 	}
@@ -137,14 +137,12 @@ func (d experimentDraft) notFoundError(c Command) error {
 }
 
 func (d experimentDraft) stateError(c Command, x *model.Experiment, detail messageText) error {
-	return withDetail(&model.Error{
+	return withDetail(forCommand(c, &model.Error{
 		Kind:     model.KindState,
-		Op:       c.Verb(),
-		Target:   c.target().String(),
 		Revision: x.Revision,
 		State:    string(x.State),
 		Allowed:  x.State.Allowed(),
-	}, detail)
+	}), detail)
 }
 
 // store stores an experiment and writes its audit event.
@@ -191,15 +189,15 @@ func (d experimentDraft) transition(c TransitionExperiment) error {
 	case model.ExperimentResume:
 		if model.Killed(d.editOf(model.ObjectFlag, old.Flag).overrides) {
 			return withUnkillCommand(old.Flag,
-				withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: old.Revision},
+				withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: old.Revision}),
 					textf("flag %q is killed; unkill it first", old.Flag)))
 		}
 		next.BeginRound(d.state.now)
 	case model.ExperimentShip:
 		if old.Weight(c.Variant) == 0 {
-			return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(),
+			return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid,
 				Problems: problem("/variant", "experiment.variant", textf("%q is not one of its variants: %s", c.Variant,
-					strings.Join(old.Variants(), ", ")))}, "only a variant of the experiment can be shipped")
+					strings.Join(old.Variants(), ", ")))}), "only a variant of the experiment can be shipped")
 		}
 		next.Winner = c.Variant
 	case model.ExperimentKeep:
@@ -221,8 +219,8 @@ func (d experimentDraft) checkMaxStep(c TransitionExperiment, old, next *model.E
 	limit := model.Percent(d.policies().governance().MaxStep)
 	for _, variant := range next.Variants()[1:] {
 		if previous, current := old.Share(variant), next.Share(variant); current-previous > limit {
-			return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Revision: old.Revision,
-				Problems: problem("/move", "policy.max-step", "the step is larger than the policy allows")},
+			return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid, Revision: old.Revision,
+				Problems: problem("/move", "policy.max-step", "the step is larger than the policy allows")}),
 				textf("the policy of %s rejects it: %q would rise from %s to %s at once, and the limit is %s",
 					d.env.key, variant, previous, current, limit))
 		}
@@ -240,7 +238,7 @@ func (d experimentDraft) prepareStart(c Command, x *model.Experiment) error {
 		return err
 	}
 	if d.replacesScheduledLaunch(x) {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String()},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict}),
 			textf("a schedule has enabled flag %q, so users do not get the control; disable the flag, or choose another control", x.Flag))
 	}
 	if err := d.checkTargetFree(c, x.Flag, x.Controls); err != nil {
@@ -284,8 +282,8 @@ func (d experimentDraft) updateOverride(c Command, x *model.Experiment) {
 func (d experimentDraft) checkPlan(c Command, x *model.Experiment) (metrics []*model.OutcomeMetric, err error) {
 	t := d.editOf(model.ObjectFlag, x.Flag)
 	if t.after == nil {
-		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(),
-			Problems: problem("/flag", "experiment.flag", textf("there is no flag %q; check the key and the environment", x.Flag))},
+		return nil, withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid,
+			Problems: problem("/flag", "experiment.flag", textf("there is no flag %q; check the key and the environment", x.Flag))}),
 			"the experiment is invalid; correct the named fields")
 	}
 	var problems evaluator.Problems
@@ -329,7 +327,7 @@ func (d experimentDraft) checkPlan(c Command, x *model.Experiment) (metrics []*m
 			"a covariate or a breakdown needs a metric that counts events; Prometheus counters have no user attributes")
 	}
 	if len(problems) > 0 {
-		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
+		return nil, withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid, Problems: problems}),
 			"the experiment is invalid; correct the named fields")
 	}
 	return metrics, nil
@@ -381,13 +379,13 @@ func checkOffControl(t *itemEdit, control string) evaluator.Problems {
 // checkStartable rejects a start on an archived, disabled or killed flag, where no user would see a treatment.
 func (d experimentDraft) checkStartable(c Command, x *model.Experiment) error {
 	t := d.editOf(model.ObjectFlag, x.Flag)
-	conflict := &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: t.after.Revision}
+	conflict := forCommand(c, &model.Error{Kind: model.KindConflict, Revision: t.after.Revision})
 	var reason messageText
 	switch f := t.flagDefinition(); {
 	case f.Archived:
 		reason = textf("flag %q is archived; unarchive it first", x.Flag)
 	case !f.Enabled:
-		reason = textf("flag %q is disabled, so no user would see a treatment; start with --enable (the field enable in the API)", x.Flag)
+		reason = textf("flag %q is disabled, so no user would see a treatment; start with --enable", x.Flag)
 	case model.Killed(t.overrides):
 		reason = textf("flag %q is killed; unkill it first", x.Flag)
 		conflict = withUnkillCommand(x.Flag, conflict)
@@ -496,7 +494,7 @@ func (record RecordOutcomes) overflowError(b *model.OutcomeBlock, revision uint6
 }
 
 func (record RecordOutcomes) errorf(kind model.Kind, revision uint64, format string, args ...any) error {
-	return withDetail(&model.Error{Kind: kind, Op: record.Verb(), Target: record.target().String(), Revision: revision},
+	return withDetail(forCommand(record, &model.Error{Kind: kind, Revision: revision}),
 		textf(format, args...))
 }
 

@@ -205,7 +205,7 @@ func (set SetEnabled) scopedTo(s model.Scope) batchable { set.Scope = s; return 
 func (set SetEnabled) apply(d *draft) error {
 	return d.updateFlag(set, set.Key, func(f *evaluator.Flag) error {
 		if f.Kind == evaluator.KindConfig {
-			return withDetail(&model.Error{Kind: model.KindInvalid, Op: set.Verb(), Target: set.target().String()},
+			return withDetail(forCommand(set, &model.Error{Kind: model.KindInvalid}),
 				d.withConfigRemedy(d.editOf(model.ObjectFlag, set.Key),
 					textf("a config always serves its value and cannot be switched; change the value or archive it")))
 		}
@@ -403,7 +403,7 @@ func (d *draft) checkPutFlag(c Command, t *itemEdit, f, old *evaluator.Flag) err
 	if len(problems) == 0 {
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: d.targetName(t), Problems: problems},
+	return withDetail(d.targetOf(t).Annotate(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Problems: problems}),
 		"the flag cannot be stored here; correct the named fields")
 }
 

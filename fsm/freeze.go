@@ -60,8 +60,8 @@ func frozenError(c Command, f *model.Frozen) *model.Error {
 		until = textf("until %s", time.UnixMilli(f.Until).UTC().Format(time.RFC3339))
 	}
 	command, purpose := freezeRemedy(f)
-	return withDetail(&model.Error{Kind: model.KindFrozen, Op: c.Verb(), Target: c.target().String(), Command: command, Purpose: purpose,
-		Hint: "wait, or " + f.UnfreezeCommand() + "; aborting and killing work meanwhile"},
+	return withDetail(forCommand(c, &model.Error{Kind: model.KindFrozen, Command: command, Purpose: purpose,
+		Hint: "wait, or " + f.UnfreezeCommand() + "; aborting and killing work meanwhile"}),
 		textf("the %[1]s is frozen by %[3]s %[2]s: %[4]s; aborts and kills still work", f.ScopeText(), until, by, f.Reason))
 }
 

@@ -66,13 +66,13 @@ func (d guardDraft) end(c EndGuard) error {
 	case c.Cancel && old.Status == model.GuardCancelled:
 		return nil
 	case old.Status != model.GuardRunning:
-		return withDetail(&model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String(), State: string(old.Status)},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindState, State: string(old.Status)}),
 			textf("the guard has already ended as %s", old.Status))
 	case c.Cancel:
 		d.storeEnded(old, old.Cancelled(d.proposal.Comment), old.undo)
 		return nil
 	case d.proposal.ControllerTerm == 0:
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid}),
 			"the end of a guard must include the controller's term")
 	case endsByVerdict(old.Guard):
 		return d.applyVerdict(c, old)
@@ -81,7 +81,7 @@ func (d guardDraft) end(c EndGuard) error {
 }
 
 func noResultError(c EndGuard, g *storedGuard) error {
-	return withDetail(&model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String(), State: string(g.Status)},
+	return withDetail(forCommand(c, &model.Error{Kind: model.KindState, State: string(g.Status)}),
 		"the guard has no result yet")
 }
 

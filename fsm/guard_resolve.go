@@ -68,14 +68,14 @@ func (resolve ResolveGuard) apply(d *draft) error {
 // have been repaired. A guard that is running or has passed stays as it is.
 func (d guardDraft) measureAgain(c ResolveGuard, old *storedGuard) error {
 	reject := func(cause messageText) error {
-		return withDetail(&model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String(), State: string(old.Status)},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindState, State: string(old.Status)}),
 			textf("the write cannot be measured: %s; to keep it unverified, run hoist guard accept %s", cause, old.ID).WithAdvice())
 	}
 	switch {
 	case old.Status == model.GuardRunning || old.Status == model.GuardPassed:
 		return nil
 	case !old.Unverified():
-		return withDetail(&model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String(), State: string(old.Status)},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindState, State: string(old.Status)}),
 			textf("the guard has ended as %s; the next guarded change of its objects is measured again", old.Status))
 	case old.undo == nil:
 		return reject(textf("its earlier definitions are not retained"))
@@ -210,7 +210,7 @@ func (d guardDraft) checkAcceptor(c ResolveGuard, g *model.Guard) error {
 	}
 	request, isRequested := d.env.Change(g.Change)
 	if d.state.sameApprover(actor, g.Actor) || isRequested && request.isAuthor(actor, d.state.sameApprover) {
-		return withDetail(&model.Error{Kind: model.KindSelfApproval, Op: c.Verb(), Target: c.target().String()},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindSelfApproval}),
 			textf("%s is protected, so you cannot accept your own write; ask another approver, or run hoist guard measure %s",
 				d.env.key, g.ID).WithAdvice())
 	}

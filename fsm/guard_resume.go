@@ -58,7 +58,7 @@ func (l *guardList) indexResumable(id string, g *model.Guard) {
 // resume starts an ended guard again as if its write were made now, so it has new baselines.
 func (d guardDraft) resume(c ResolveGuard, old *storedGuard) error {
 	if !slices.Contains(d.env.resumable, old.ID) {
-		return withDetail(&model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String(), State: string(old.Status)},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindState, State: string(old.Status)}),
 			"the guard does not wait for the end of an override")
 	}
 	if err := d.checkCapacity(c, old.undo); err != nil {

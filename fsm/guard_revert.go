@@ -152,7 +152,7 @@ func (d guardDraft) restoreImages(
 		return nil
 	}
 	if risks := d.before.undoRisks(images, g.Revision); len(risks) > 0 {
-		return withDetail(&model.Error{Kind: model.KindConflict, Target: scopeOf(c).Target(risks[0].Object, risks[0].Key).String()},
+		return withDetail(scopeOf(c).Target(risks[0].Object, risks[0].Key).Annotate(&model.Error{Kind: model.KindConflict}),
 			textf("%s", risks[0].Detail))
 	}
 	return nil
@@ -198,7 +198,7 @@ func (l *guardList) failedMeanwhile(g *storedGuard, m *undoImage) *model.Guard {
 }
 
 func (d guardDraft) revertConflict(t *itemEdit, detail messageText) error {
-	return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t)}, detail)
+	return withDetail(d.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict}), detail)
 }
 
 // restoreObject gives an object the definition of an image, and the kill and the schedules that it had before the guarded write.

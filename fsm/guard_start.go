@@ -57,7 +57,7 @@ func checkGuardOptions(p *Proposal, c Command) evaluator.Problems {
 func (s *State) CheckGuardsSupported() error {
 	err := s.CheckSupported(EndGuard{})
 	if e, ok := errors.AsType[*model.Error](err); ok {
-		e.Op, e.Target = "guard", "the write"
+		e.Op, e.Target, e.Object = "guard", "the write", model.Target{}
 	}
 	return err
 }
@@ -104,7 +104,7 @@ func (e *Environment) newGuard(c Command, o model.GuardOptions, now int64) (*mod
 	}
 	g, problems := model.NewGuard(template.Key, template.Plan, o.For, now)
 	if len(problems) > 0 {
-		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
+		return nil, withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid, Problems: problems}),
 			"the guard could not detect a bad write")
 	}
 	return g, nil
@@ -216,12 +216,10 @@ func (d guardDraft) checkDefaultGuard(c Command) error {
 	if err == nil {
 		return nil
 	}
-	invalid := &model.Error{
+	invalid := forCommand(c, &model.Error{
 		Kind:     model.KindInvalid,
-		Op:       c.Verb(),
-		Target:   c.target().String(),
 		Problems: problem("/policy/guard", "policy.guard", causeText(err)),
-	}
+	})
 	return withDetail(invalid, textf("the policy of %s guards writes by default, which needs a usable template", d.env.key))
 }
 

@@ -29,7 +29,7 @@ func (d guardDraft) applyVerdict(c EndGuard, old *storedGuard) error {
 		return noResultError(c, old)
 	}
 	if v.Started != old.Started || v.Failed && d.env.isWrittenAfter(old, v.Revision) {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String()},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict}),
 			"the end of a guard needs a current verdict of the leader")
 	}
 	failed := *old.Guard
@@ -83,7 +83,7 @@ func (e *Environment) imagesToRestore(c EndGuard, g *storedGuard, r *verdict.Rev
 		if command, isMerged := merged[i]; isMerged {
 			record, ok := e.recordAfter(&m, command)
 			if !ok {
-				return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+				return nil, withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid}),
 					textf("the verdict has no definition of %s %s", m.kind, m.key))
 			}
 			m.before, m.origin = versionOf(record), nil

@@ -60,7 +60,7 @@ func (kill Kill) apply(d *draft) error {
 		if d.rollouts().killConfig(kill) || d.schedules().killConfig(t, kill) {
 			return nil
 		}
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: kill.Verb(), Target: kill.target().String()},
+		return withDetail(forCommand(kill, &model.Error{Kind: model.KindInvalid}),
 			d.withConfigRemedy(t, textf("a config has no off variant and cannot be killed; change its value instead")))
 	}
 	d.killFlag(t, kill)

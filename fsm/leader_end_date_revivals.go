@@ -64,8 +64,8 @@ func (s *State) CheckRevivals(action TransitionChange) *model.Error {
 	} else if c.Kind == ChangePromotion {
 		remedy = fmt.Sprintf("run hoist cluster finalize, or add the target with its date in %s in the web UI, and promote again", e.key)
 	}
-	return &model.Error{Kind: model.KindConflict, Op: action.Verb(), Target: action.target().String(),
-		Detail: found[0].Summary() + "; " + remedy, Advice: advice}
+	return forCommand(action, &model.Error{Kind: model.KindConflict,
+		Detail: found[0].Summary() + "; " + remedy, Advice: advice})
 }
 
 // isAdvancedBy reports whether an action writes the content of the request, or is a step towards that.

@@ -127,7 +127,7 @@ func validateValues(flags []flagValues, compile SchemaCompiler) *model.Error {
 }
 
 func (f flagValues) validate(compile SchemaCompiler) *model.Error {
-	e := &model.Error{Kind: model.KindInvalid, Target: f.target, Detail: "the schema is invalid; correct the named fields"}
+	e := withDetail(f.target.Annotate(&model.Error{Kind: model.KindInvalid}), "the schema is invalid; correct the named fields")
 	validate, invalid := compile(f.schema)
 	for _, p := range invalid {
 		p.Field = "/schema" + p.Field

@@ -132,12 +132,10 @@ func (put PutNotificationTarget) findOld(d *draft) (*NotificationTarget, error) 
 		if others[at].Key != put.Key {
 			return nil, keyCaseError(put.target(), put.Key, others[at].Key)
 		}
-		conflict := &model.Error{
+		conflict := forCommand(put, &model.Error{
 			Kind:     model.KindExists,
-			Op:       put.Verb(),
-			Target:   put.target().String(),
 			Revision: others[at].Revision,
-		}
+		})
 		return nil, withDetail(conflict,
 			textf("it already exists; choose another key, or change it with `hoist notification update`").WithAdvice())
 	}
@@ -160,12 +158,10 @@ func (put PutNotificationTarget) checkEnvironments(s *State, stored []string) er
 }
 
 func (put PutNotificationTarget) invalid(field, code string, detail messageText) error {
-	return withDetail(&model.Error{
+	return withDetail(forCommand(put, &model.Error{
 		Kind:     model.KindInvalid,
-		Op:       put.Verb(),
-		Target:   put.target().String(),
 		Problems: problem(field, code, detail),
-	}, detail)
+	}), detail)
 }
 
 // findNotificationTarget returns the target of a command, after checking the expected revision.

@@ -295,10 +295,9 @@ func (b *historicalSnapshotBuilder) overridesOf(key string) ([]model.Override, e
 }
 
 func (b *historicalSnapshotBuilder) missingError(kind model.ObjectKind, key, reason string) error {
-	notFound := &model.Error{
+	notFound := model.Scope{Tenant: b.env.tenant, Environment: b.env.key}.Target(kind, key).Annotate(&model.Error{
 		Kind:     model.KindNotFound,
-		Target:   model.Scope{Tenant: b.env.tenant, Environment: b.env.key}.Target(kind, key).String(),
 		Revision: b.env.revision,
-	}
+	})
 	return withDetail(notFound, textf("its definition at revision %d is not available: %s", b.revision, reason))
 }

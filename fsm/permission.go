@@ -165,7 +165,7 @@ func (t *Token) allows(p model.Permission, verb string, target model.Target) err
 	case model.ReachEnvironment, model.ReachMember, model.ReachTenant:
 		// Report not found instead of denied, so that callers cannot enumerate tenants.
 		if target.Tenant != t.Tenant && !t.Everywhere {
-			return withDetail(&model.Error{Kind: model.KindNotFound, Op: verb, Target: target.String()},
+			return withDetail(target.Annotate(&model.Error{Kind: model.KindNotFound, Op: verb}),
 				textf("there is no tenant %q for this token; correct --tenant or X-Tenant-ID, or use a token of that tenant",
 					target.Tenant))
 		}
@@ -222,7 +222,7 @@ func oneOf(kinds []model.TokenKind) string {
 }
 
 func deniedError[S message.Source](verb string, target model.Target, detail S) *model.Error {
-	return withDetail(&model.Error{Kind: model.KindDenied, Op: verb, Target: target.String()}, detail)
+	return withDetail(target.Annotate(&model.Error{Kind: model.KindDenied, Op: verb}), detail)
 }
 
 // Eligible reports whether the actor's token is in one of the approver groups. It returns true if groups is empty or the actor has no

@@ -112,9 +112,9 @@ func (d policyDraft) set(c SetPolicy) error {
 	if c.Policy.AllowFrom != nil {
 		for i, key := range *c.Policy.AllowFrom {
 			if _, ok := d.state.Environment(c.Tenant, key); !ok || key == c.Environment {
-				return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(),
+				return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid,
 					Problems: problem(fmt.Sprintf("/policy/allowFrom/%d", i), "policy.source",
-						textf("%q is not another environment of tenant %s", key, c.Tenant))},
+						textf("%q is not another environment of tenant %s", key, c.Tenant))}),
 					"the policy is invalid; correct the named fields")
 			}
 		}
@@ -122,9 +122,9 @@ func (d policyDraft) set(c SetPolicy) error {
 	g := next.InForce(c.Environment, "")
 	for _, group := range slices.Sorted(maps.Keys(g.ApproverScopes)) {
 		if !slices.Contains(g.Approvers, group) {
-			return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(),
+			return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid,
 				Problems: problem("/policy/approverScopes", "policy.approvers",
-					textf("group %q has a scope but is not an approver group; add it to approvers, or remove its scope", group))},
+					textf("group %q has a scope but is not an approver group; add it to approvers, or remove its scope", group))}),
 				"the policy is invalid; correct the named fields")
 		}
 	}
@@ -183,8 +183,8 @@ func (d policyDraft) orderEnvironments(c OrderEnvironments) error {
 }
 
 func invalidOrderError[S message.Source](c OrderEnvironments, detail S) *model.Error {
-	return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(),
-		Problems: problem("/environments", "environment.order", detail)}, "the order is invalid; correct the named field")
+	return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid,
+		Problems: problem("/environments", "environment.order", detail)}), "the order is invalid; correct the named field")
 }
 
 // orderLeaf covers only the order. Each environment has its own leaf.

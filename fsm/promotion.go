@@ -89,7 +89,7 @@ func (open OpenPromotion) apply(d *draft) error {
 			pipelineText(g, open.Source, open.Environment))
 	}
 	if problems := checkItemKinds(source, open); open.Type == PromotionSelective && len(problems) > 0 {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: open.Verb(), Target: open.target().String(), Problems: problems},
+		return withDetail(forCommand(open, &model.Error{Kind: model.KindInvalid, Problems: problems}),
 			"the promotion lists a flag as a config, or a config as a flag; correct the named fields")
 	}
 	m, err := newChange(d, open, &Change{
@@ -181,7 +181,7 @@ const (
 )
 
 func promotionError[S message.Source](c Command, kind model.Kind, field, code string, text S) *model.Error {
-	return withDetail(&model.Error{Kind: kind, Op: c.Verb(), Target: c.target().String(), Problems: problem(field, code, text)}, text)
+	return withDetail(forCommand(c, &model.Error{Kind: kind, Problems: problem(field, code, text)}), text)
 }
 
 func pipelineText(g model.Governance, source, target string) messageText {
@@ -469,7 +469,7 @@ func (ct *changeTransition) checkPromotable(s *promotionStep, t *itemEdit) error
 	if len(problems) == 0 {
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindInvalid, Op: ct.command.Verb(), Target: ct.draft.targetName(t), Problems: problems},
+	return withDetail(ct.draft.targetOf(t).Annotate(&model.Error{Kind: model.KindInvalid, Op: ct.command.Verb(), Problems: problems}),
 		textf("it cannot be promoted: %s", problemText(problems[0])))
 }
 

@@ -72,8 +72,8 @@ func (d policyDraft) editsEnvironment(c Command) bool {
 
 // newProtectedError returns the error for a write that needs a change request. The caller adds the detail.
 func (d *draft) newProtectedError(c Command) *model.Error {
-	return &model.Error{Kind: model.KindProtected, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision,
-		Advice: []string{"`--change TITLE` on the command line, the header Hoist-Change over REST"}}
+	return forCommand(c, &model.Error{Kind: model.KindProtected, Revision: d.before.revision,
+		Advice: []string{"`--change TITLE` on the command line, the header Hoist-Change over REST"}})
 }
 
 func (d policyDraft) protectedError(c Command, more messageText) *model.Error {
@@ -187,6 +187,6 @@ func (d policyDraft) checkFlag(t *itemEdit) error {
 	if len(problems) == 0 {
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindInvalid, Target: d.targetName(t), Problems: problems},
+	return withDetail(d.targetOf(t).Annotate(&model.Error{Kind: model.KindInvalid, Problems: problems}),
 		textf("the policy of %s rejects it: %s", d.env.key, problemText(problems[0])))
 }

@@ -153,7 +153,7 @@ func (c referenceChecker) checkUnreferenced(t *itemEdit, done string) error {
 	if more := len(names) - 5; more > 0 {
 		shown += fmt.Sprintf(" and %d more", more)
 	}
-	e := withDetail(&model.Error{Kind: model.KindConflict, Target: c.targetName(t)},
+	e := withDetail(c.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict}),
 		textf("it cannot be %s: %s refer to it; change them first", done, shown))
 	if t.before != nil {
 		e.Revision = t.before.Revision
@@ -192,7 +192,7 @@ func (c referenceChecker) checkEdges(t *itemEdit) error {
 		}
 	}
 	if len(problems) > 0 {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t), Problems: problems},
+		return withDetail(c.targetOf(t).Annotate(&model.Error{Kind: model.KindInvalid, Problems: problems}),
 			"it refers to items that do not exist; correct the named fields")
 	}
 	return c.checkPaths(t)
@@ -254,7 +254,7 @@ func (c referenceChecker) checkNarrowedFlag(t *itemEdit) error {
 				continue
 			}
 			if _, message := c.checkFlagReference(ref); message != (messageText{}) {
-				return withDetail(&model.Error{Kind: model.KindConflict, Target: c.targetName(t), Revision: t.before.Revision},
+				return withDetail(c.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict, Revision: t.before.Revision}),
 					textf("%s still refers to a removed variant: %s; change that first", name, message))
 			}
 		}
@@ -375,8 +375,8 @@ func (c referenceChecker) checkPaths(t *itemEdit) error {
 }
 
 func (c referenceChecker) cycleError(t *itemEdit, cycle []string) error {
-	return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t),
-		Problems: problem("", "reference.cycle", strings.Join(cycle, " -> "))},
+	return withDetail(c.targetOf(t).Annotate(&model.Error{Kind: model.KindInvalid,
+		Problems: problem("", "reference.cycle", strings.Join(cycle, " -> "))}),
 		textf("the references form a cycle: %s", strings.Join(cycle, " -> ")))
 }
 
@@ -388,7 +388,7 @@ func (c referenceChecker) checkLimits(t *itemEdit, name string, total referenceD
 	if total.flags > maxFlagDepth || total.segments > maxSegmentDepth {
 		message := textf("references are nested %d flags and %d segments deep, %d and %d are allowed",
 			total.flags, total.segments, maxFlagDepth, maxSegmentDepth)
-		return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t), Problems: problem("", "reference.depth", message)},
+		return withDetail(c.targetOf(t).Annotate(&model.Error{Kind: model.KindInvalid, Problems: problem("", "reference.depth", message)}),
 			textf("%s; use fewer references", message))
 	}
 	return nil
@@ -423,7 +423,7 @@ func (c referenceChecker) checkVisits(t *itemEdit, name string, down graphWalk) 
 func (c referenceChecker) tooManyVisits(t *itemEdit, name string) error {
 	message := textf("an evaluation of %s would look at more than %d flags and segments: each counts once per path to it",
 		name, maxEvaluationVisits)
-	return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t), Problems: problem("", "reference.visits", message)},
+	return withDetail(c.targetOf(t).Annotate(&model.Error{Kind: model.KindInvalid, Problems: problem("", "reference.visits", message)}),
 		textf("%s; use fewer references", message))
 }
 

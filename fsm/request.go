@@ -236,12 +236,12 @@ func (s *State) lookupRequest(p *Proposal, c Command, key string, body [requestH
 	created := requestIDTime(p.RequestID)
 	// Rows this old may have been evicted, so it is unknown whether the request was executed.
 	if created != 0 && created <= s.requests.evictedUntil {
-		return Outcome{Err: withDetail(&model.Error{Kind: model.KindRequestExpired, Op: c.Verb(), Target: c.target().String()},
+		return Outcome{Err: withDetail(forCommand(c, &model.Error{Kind: model.KindRequestExpired}),
 			"the request id is too old to know whether it was executed; read the object, then send a new id")}, true
 	}
 	// An ID far in the future would still look new after its row was evicted, and a retry would be executed again.
 	if created > s.now+maxRequestIDLead {
-		return Outcome{Err: withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+		return Outcome{Err: withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid}),
 			"the request id is more than 5 minutes ahead of the cluster's time; correct the clock of the caller")}, true
 	}
 	return Outcome{}, false

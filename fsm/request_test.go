@@ -66,6 +66,7 @@ func TestRetry_ReturnsOriginalError(t *testing.T) {
 		second := n.requireProposalRejected(kind, p)
 		require.True(t, second.Replayed)
 		second.Replayed = false
+		first.Object, first.Boilerplate = model.Target{}, nil // these fields are not stored
 		require.EqualExportedValues(t, first, second, "the retry returns the same error")
 		n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "nothing"})
 	}

@@ -40,7 +40,7 @@ func (Revert) check() evaluator.Problems               { return nil }
 func (Revert) minStateVersion() int                    { return stateversion.History }
 
 func (revert Revert) apply(d *draft) error {
-	conflict := &model.Error{Kind: model.KindConflict, Op: revert.Verb(), Target: revert.target().String(), Revision: d.before.revision}
+	conflict := forCommand(revert, &model.Error{Kind: model.KindConflict, Revision: d.before.revision})
 	if d.state.version >= stateversion.Dependencies {
 		if d.proposedChange != nil {
 			d.proposedChange.Dependencies = d.before.dependenciesOf(d.edits)

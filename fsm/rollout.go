@@ -214,6 +214,6 @@ func (d rolloutDraft) checkGates(c StartRollout) error {
 	if len(problems) == 0 {
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
+	return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid, Problems: problems}),
 		"a gate could never open; correct the named fields")
 }

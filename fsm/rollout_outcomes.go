@@ -42,7 +42,7 @@ func (d rolloutDraft) outcomeMetrics(c StartRollout) (metrics []model.OutcomeMet
 		}
 	}
 	if len(problems) > 0 {
-		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
+		return nil, withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid, Problems: problems}),
 			"the plan's outcome metrics are invalid; correct the named fields")
 	}
 	return metrics, nil

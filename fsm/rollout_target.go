@@ -44,7 +44,7 @@ func (d rolloutDraft) checkPlan(c Command, p *model.Plan) (stable string, err er
 		problems = problem("/flag", "rollout.archived", "the flag is archived; unarchive it first")
 	case !f.Enabled:
 		problems = problem("/flag", "rollout.disabled",
-			"the flag is disabled, so no user would see the candidate; start with --enable (the field enable in the API)")
+			"the flag is disabled, so no user would see the candidate; start with --enable")
 	case model.Killed(t.overrides):
 		problems = problem("/flag", "rollout.killed", "the flag is killed; unkill it first")
 	case serve == nil:
@@ -58,7 +58,7 @@ func (d rolloutDraft) checkPlan(c Command, p *model.Plan) (stable string, err er
 	}
 	problems = append(problems, d.missingSegments(p)...)
 	if len(problems) > 0 {
-		e := withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
+		e := withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid, Problems: problems}),
 			"the plan does not fit the flag; correct the named fields")
 		if problems[0].Code == "rollout.killed" {
 			e = withUnkillCommand(p.Flag, e)
@@ -97,8 +97,7 @@ func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string)
 	for _, x := range d.editOf(model.ObjectFlag, flag).overrides {
 		if x.Owner != owner && x.Effect != nil && x.Seat == rolloutTarget {
 			if err := experimentControls(x); err != nil {
-				err.Op, err.Target = c.Verb(), c.target().String()
-				return err
+				return forCommand(c, err)
 			}
 			detail := textf("%[3]s controls the %[1]s of flag %[2]q; %[4]s that first, or replace a rollout with supersede",
 				rolloutTargetMessage(rolloutTarget), flag, x.Owner, d.env.removalAction(x.Owner))
@@ -110,12 +109,10 @@ func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string)
 				detail = textf("%s controls the %s of flag %q; %s it, or wait until it has ended",
 					strings.Replace(x.Owner, "/", " ", 1), rolloutTarget, flag, end)
 			}
-			return withDetail(&model.Error{
+			return withDetail(forCommand(c, &model.Error{
 				Kind:     model.KindConflict,
-				Op:       c.Verb(),
-				Target:   c.target().String(),
 				Revision: x.Revision,
-			}, detail)
+			}), detail)
 		}
 	}
 	return d.checkRuleEnabled(d.editOf(model.ObjectFlag, flag), rolloutTarget)
@@ -133,7 +130,7 @@ func (l *rolloutList) removalAction(owner string) model.RolloutAction {
 func (d rolloutDraft) checkCompletable(c Command, r *model.Rollout) error {
 	t := d.editOf(model.ObjectFlag, r.Flag)
 	if t.after == nil || r.Plan().Target.Value == nil && model.ServeAt(t.flagDefinition(), r.Seat) == nil {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: r.Revision},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: r.Revision}),
 			"the flag or the rule that it controls is gone, so it cannot complete; abort the rollout")
 	}
 	return nil
@@ -190,10 +187,9 @@ func (d rolloutDraft) checkFlagEdit(t *itemEdit) error {
 		case current == nil, previous == nil, previous.Variant != current.Variant, current.Split != nil && previous.Split == nil,
 			f.Archived && !old.Archived, !model.HasVariants(f, x.Effect):
 			if controls != nil {
-				controls.Target = d.targetName(t)
-				return controls
+				return d.targetOf(t).Annotate(controls)
 			}
-			return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t), Revision: t.before.Revision},
+			return withDetail(d.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict, Revision: t.before.Revision}),
 				textf(
 					"%s controls its %s, so you cannot change what that serves, remove the variants in use, or archive the flag; %s that first or wait",
 					x.Owner,
@@ -216,14 +212,13 @@ func (d rolloutDraft) isExemptCompletion(t *itemEdit) bool {
 // checkFlagDeletion rejects deleting a flag with a rollout or an experiment, or a segment that a rollout uses now or in a later step.
 func (d rolloutDraft) checkFlagDeletion(t *itemEdit) error {
 	reject := func(owner string) error {
-		return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t)},
+		return withDetail(d.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict}),
 			textf("%s needs it; %s that first", owner, d.env.removalAction(owner)))
 	}
 	if t.kind == model.ObjectFlag {
 		for _, x := range t.oldOverrides {
 			if controls := experimentControls(x); controls != nil {
-				controls.Target = d.targetName(t)
-				return controls
+				return d.targetOf(t).Annotate(controls)
 			}
 			if x.Effect != nil && x.Schedule == nil {
 				return reject(x.Owner)

@@ -68,7 +68,7 @@ func (d rolloutDraft) start(c StartRollout) error {
 		r.Template = c.Template
 	}
 	if _, taken := d.env.Rollout(r.ID); taken {
-		return withDetail(&model.Error{Kind: model.KindExists, Op: c.Verb(), Target: c.target().String()},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindExists}),
 			"one command cannot start two rollouts of one plan")
 	}
 	atOnce := ""
@@ -93,7 +93,7 @@ func (d rolloutDraft) checkStableIsServed(c StartRollout, rolloutTarget string) 
 	for _, r := range d.env.LiveRollouts() {
 		if r.Flag == c.Plan.Flag && r.Seat == rolloutTarget && r.Phase.Live() {
 			return withDetail(
-				&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: r.Revision},
+				forCommand(c, &model.Error{Kind: model.KindConflict, Revision: r.Revision}),
 				textf("rollout %[1]s is moving users away from the plan's target; to return them to it, run: hoist rollout abort %[1]s",
 					r.ID).WithAdvice(),
 			)
@@ -140,7 +140,7 @@ func (d rolloutDraft) performAction(c TransitionRollout) error {
 		return err
 	}
 	if r := m.Rollout; r.Plan().Target.Value != nil && r.Stable == r.Candidate {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: old.Revision},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: old.Revision}),
 			"the config has this value already, so there is nothing to roll out")
 	}
 	if err := d.checkMaxStep(c, old, m.Rollout); err != nil {
@@ -165,7 +165,7 @@ func (d rolloutDraft) checkRetryPolicy(c TransitionRollout, r *model.Rollout) er
 // evaluateGates stores the current verdicts of the gates of a rollout's step.
 func (d rolloutDraft) evaluateGates(c EvaluateGates) error {
 	if d.proposal.ControllerTerm == 0 || d.proposal.ExpectedRevision == nil {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid}),
 			"a gate evaluation must include the controller's term and the rollout's revision")
 	}
 	old, ok := d.env.Rollout(c.ID)
@@ -188,11 +188,11 @@ func (d rolloutDraft) evaluateGates(c EvaluateGates) error {
 // without a sequence number is not fenced.
 func (d rolloutDraft) checkFence(c TransitionRollout, r *model.Rollout) error {
 	if c.Move.ByController() && (d.proposal.ControllerTerm == 0 || d.proposal.ExpectedRevision == nil || c.Seq == 0) {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid}),
 			"a controller action must include the term, the rollout's revision and the action's sequence number")
 	}
 	if c.Seq != 0 && c.Seq != r.Seq+1 {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: r.Revision},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: r.Revision}),
 			textf("this is action %d, but the rollout has had %d; read it again", c.Seq, r.Seq))
 	}
 	return nil
@@ -207,7 +207,7 @@ func (d rolloutDraft) transition(c Command, request model.ActionRequest, old *mo
 // withCommandInfo adds the command's verb and target to an error from a transition.
 func withCommandInfo(c Command, err error) error {
 	if e, ok := errors.AsType[*model.Error](err); ok && e.Op == "" {
-		e.Op, e.Target = c.Verb(), c.target().String()
+		_ = forCommand(c, e) // err may wrap e
 	}
 	return err
 }
@@ -435,7 +435,7 @@ func (d rolloutDraft) checkPlanPolicy(c Command, plan *model.Plan) error {
 	if len(problems) == 0 {
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
+	return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid, Problems: problems}),
 		textf("the policy of %s rejects the plan; correct the named fields", d.env.key))
 }
 
@@ -445,8 +445,8 @@ func (d rolloutDraft) checkMaxStep(c TransitionRollout, old, now *model.Rollout)
 	if now.Weight-old.Weight <= step || !now.Phase.Live() && now.Phase != model.PhaseCompleted {
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Revision: old.Revision,
-		Problems: problem("/steps", "policy.max-step", "the step is larger than the policy allows")},
+	return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid, Revision: old.Revision,
+		Problems: problem("/steps", "policy.max-step", "the step is larger than the policy allows")}),
 		textf("the policy of %s rejects it: the weight would rise from %s to %s at once, and the limit is %s; give the plan smaller steps",
 			d.env.key, old.Weight, now.Weight, step))
 }

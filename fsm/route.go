@@ -178,12 +178,10 @@ func (d routeDraft) put(c PutRoute) error {
 // checkPlan rejects a route with an unknown flag or variant.
 func (d routeDraft) checkPlan(c PutRoute) error {
 	reject := func(field, code string, words messageText) error {
-		return withDetail(&model.Error{
+		return withDetail(forCommand(c, &model.Error{
 			Kind:     model.KindInvalid,
-			Op:       c.Verb(),
-			Target:   c.target().String(),
 			Problems: problem(field, code, words),
-		}, "the route is invalid; correct the named field")
+		}), "the route is invalid; correct the named field")
 	}
 	t := d.editOf(model.ObjectFlag, c.Plan.Flag)
 	if t.after == nil {
@@ -215,8 +213,8 @@ func (d routeDraft) checkTrafficMetrics(c StartRollout, stable string) error {
 		if reason.Stored == "" {
 			continue
 		}
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(),
-			Problems: problem(at+"/traffic/route", "plan.traffic", reason)}, "the traffic cannot be counted; correct the named field")
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid,
+			Problems: problem(at+"/traffic/route", "plan.traffic", reason)}), "the traffic cannot be counted; correct the named field")
 	}
 	return nil
 }

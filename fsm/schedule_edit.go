@@ -60,11 +60,11 @@ func (d scheduleDraft) add(c PutSchedule, t *itemEdit) error {
 	}
 	progress, continues := d.continueDropped(&s, t)
 	if problems := d.checkNew(&s, t); len(problems) > 0 && !continues {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid, Problems: problems}),
 			"the schedule does not fit the flag; correct the named fields")
 	}
 	if x, taken := blockingOverride(t.overrides, &s); taken {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: x.Revision},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: x.Revision}),
 			textf("%[3]s controls the %[1]s of flag %[2]q; end that first", rolloutTargetMessage(s.RolloutTarget()), s.Flag, x.Owner))
 	}
 	// A target has one end date, so a new one replaces it.
@@ -75,7 +75,7 @@ func (d scheduleDraft) add(c PutSchedule, t *itemEdit) error {
 		s.ID = model.ScheduleID(d.state.index, nth)
 	}
 	if list = withoutEnded(list); countAPISchedules(list) >= maxSchedules {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid}),
 			textf("flag %q has %d schedules; delete one first", s.Flag, maxSchedules))
 	}
 	t.setOverrides(c, "", append(list, d.override(&s, progress, d.proposal.Actor)))
@@ -282,13 +282,13 @@ func (d scheduleDraft) setPaused(c SwitchSchedule) error {
 	case c.Running == (p.State == ""): // pausing a suspended schedule is a no-op too
 		return nil
 	case p.State == "" && x.Done():
-		return withDetail(&model.Error{Kind: model.KindIllegal, Op: c.Verb(), Target: c.target().String(), Revision: x.Revision},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindIllegal, Revision: x.Revision}),
 			"this schedule has no runs left; create a new one")
 	case !c.Running:
 		p.State = model.SchedulePaused
 	default:
 		if owner, taken := blockingOverride(slices.Delete(slices.Clone(t.overrides), at, at+1), x.Schedule); taken && p.On {
-			return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: owner.Revision},
+			return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: owner.Revision}),
 				textf("%[2]s controls the %[1]s now; end that first", rolloutTargetMessage(x.Seat), owner.Owner))
 		}
 		if p.State == model.ScheduleSuspended && d.hasRecurrenceEnded(x.Schedule) {
@@ -352,7 +352,7 @@ func (d scheduleDraft) checkFlagEdit(t *itemEdit) error {
 			detail = textf("its schedule serves the remaining users variant %q, which the flag does not have", s.Base)
 		}
 		if detail != (messageText{}) {
-			return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t)},
+			return withDetail(d.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict}),
 				textf("%s; change the schedule in the same write, or drop it first", detail))
 		}
 	}

@@ -197,13 +197,11 @@ func (d policyDraft) checkTeams(c Command) error {
 			continue
 		}
 		if found := find(t.kind, t.key); len(found) > 0 {
-			protected := &model.Error{
+			protected := forCommand(c, &model.Error{
 				Kind:     model.KindProtected,
-				Op:       c.Verb(),
-				Target:   c.target().String(),
 				Revision: d.before.revision,
 				Hint:     "the same command with --change TITLE; in an emergency, hoist flag kill KEY --reason REASON",
-			}
+			})
 			return withDetail(protected, textf(
 				"%s uses %s %q, and the policy of %s requires the approval of that team: send the same write with a title for a change request "+
 					"(`--change TITLE` on the command line, the header Hoist-Change over REST); kill and abort always work directly",

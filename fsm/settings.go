@@ -23,6 +23,6 @@ func (d *draft) checkSettingsHash(c Command, expected string) error {
 	if expected == "" || expected == d.state.SettingsHash(d.env) {
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String()},
+	return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict}),
 		"the policy or error budget was changed meanwhile; read it again and repeat the change")
 }

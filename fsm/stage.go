@@ -192,11 +192,11 @@ func (stage Stage) apply(d *draft) error {
 		return nil
 	}
 	if stage.Part != len(old.parts) {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: stage.Verb(), Target: stage.target().String()},
+		return withDetail(forCommand(stage, &model.Error{Kind: model.KindConflict}),
 			textf("change %q expects part %d, not %d; send the change again under a new id", stage.Change, len(old.parts), stage.Part))
 	}
 	if !s.stagedWrites.hasCapacity(i, max(len(part), stage.uncompressedSize)) {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: stage.Verb(), Target: stage.target().String()},
+		return withDetail(forCommand(stage, &model.Error{Kind: model.KindConflict}),
 			textf("too many large writes are in progress (at most %d, with %d MiB in total); try again later or write less at once",
 				maxStagedWrites, maxStagedBytes>>20))
 	}
@@ -248,12 +248,12 @@ func (s *stagedWrite) withPart(c Stage, part []byte, now int64, e *Environment, 
 func (stage Stage) reassemble(fragments [][]byte, version int) (Command, error) {
 	whole, err := DecodeCommand(bytes.Join(fragments, nil))
 	if err != nil {
-		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: stage.Verb(), Target: stage.target().String(), Err: err},
+		return nil, withDetail(forCommand(stage, &model.Error{Kind: model.KindInvalid, Err: err}),
 			textf("the fragments of change %q do not decode as a command: %s", stage.Change, errorText(err)))
 	}
 	whole = withDefaultScope(whole, stage.Scope)
 	if problems := checkReassembled(stage.Scope, whole, version); len(problems) > 0 {
-		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: stage.Verb(), Target: whole.target().String(), Problems: problems},
+		return nil, withDetail(whole.target().Annotate(&model.Error{Kind: model.KindInvalid, Op: stage.Verb(), Problems: problems}),
 			"the write is invalid; correct the named fields")
 	}
 	return whole, nil
@@ -364,7 +364,7 @@ func (c Commit) apply(d *draft) error {
 	}
 	change := s.stagedWrites[i]
 	if len(change.parts) != c.Parts || change.hash.Hex() != c.Hash || change.fragments != nil {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String()},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict}),
 			textf("change %q is staged in %d parts with another hash; send it again under a new id", c.Change, len(change.parts)))
 	}
 	s.stagedWrites.drop(i, &s.restSum)

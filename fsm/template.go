@@ -145,8 +145,7 @@ func (e *Environment) ResolveTemplate(key string) (*model.PlanTemplate, error) {
 		remedy = textf("name one of: %s", strings.Join(keys, ", "))
 	}
 	target := model.Scope{Tenant: e.tenant, Environment: e.key}.Target(model.ObjectEnvironment, e.key)
-	return nil, withDetail(&model.Error{Kind: model.KindNotFound, Code: detailUnknownTemplate, Op: "template.get",
-		Target: target.String()},
+	return nil, withDetail(target.Annotate(&model.Error{Kind: model.KindNotFound, Code: detailUnknownTemplate, Op: "template.get"}),
 		textf("%s; %s", missing, remedy))
 }
 
@@ -193,9 +192,9 @@ func (d templateDraft) put(c PutTemplate) error {
 			continue
 		}
 		if _, ok := d.env.Metric(m.Outcomes.Metric); !ok {
-			return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(),
+			return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid,
 				Problems: problem("/plan"+at+"/outcomes/metric", "template.metric",
-					textf("metric %q not found; create it with `hoist metric put`", m.Outcomes.Metric))},
+					textf("metric %q not found; create it with `hoist metric put`", m.Outcomes.Metric))}),
 				"the template is invalid; correct the named field")
 		}
 	}

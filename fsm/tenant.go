@@ -61,11 +61,11 @@ func (c CreateTenant) apply(d *draft) error {
 		d.objectRevision = s.tenantList[at].created
 		return nil
 	case exists:
-		return withDetail(&model.Error{Kind: model.KindExists, Op: c.Verb(), Target: c.target().String(), Revision: current},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindExists, Revision: current}),
 			"it exists already under another name; choose another key")
 	case slices.ContainsFunc(s.tenantList, func(t *tenant) bool { return t.deleted() && strings.EqualFold(t.key, c.Tenant) }):
-		return withDetail(&model.Error{Kind: model.KindExists, Op: c.Verb(), Target: c.target().String(),
-			Hint: "another key"},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindExists,
+			Hint: "another key"}),
 			"a tenant with this key was deleted, and its audit log stays under the key; choose another key")
 	case len(s.tenantList) >= maxTenants && len(s.Tenants()) >= maxTenants:
 		return limitError(c, textf("the cluster holds %d tenants already", maxTenants))
@@ -114,7 +114,7 @@ func (del DeleteTenant) apply(d *draft) error {
 		return err
 	}
 	if reasons := old.deletionBlockers(tokens, s.now); len(reasons) > 0 {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: del.Verb(), Target: del.target().String(), Revision: old.revision()},
+		return withDetail(forCommand(del, &model.Error{Kind: model.KindConflict, Revision: old.revision()}),
 			textf("it cannot be deleted: %s", message.Join(reasons, "; ")))
 	}
 	for _, e := range old.environments {
@@ -214,7 +214,7 @@ func (c CreateEnvironment) apply(d *draft) error {
 		d.objectRevision = env.created
 		return nil
 	case exists:
-		return withDetail(&model.Error{Kind: model.KindExists, Op: c.Verb(), Target: c.target().String(), Revision: current},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindExists, Revision: current}),
 			"it exists already under another name; choose another key")
 	case len(s.tenantList[at].environments) >= limit:
 		return limitError(c, textf("the tenant holds %d environments already", limit))
@@ -251,7 +251,7 @@ func checkKeyCase(s *State, c Command, key string, others []string) error {
 func keyCaseError(at model.Target, key, other string) *model.Error {
 	problems := problem("/key", "key.case",
 		textf("%q differs only in case from %q, which exists; use that one or choose another key", key, other))
-	return withDetail(&model.Error{Kind: model.KindInvalid, Target: at.String(), Problems: problems}, problemText(problems[0]))
+	return withDetail(at.Annotate(&model.Error{Kind: model.KindInvalid, Problems: problems}), problemText(problems[0]))
 }
 
 // addEnvironment appends an environment to its tenant. It inherits the freezes of the tenant and the cluster. The first environment of a
@@ -315,8 +315,8 @@ func (d *draft) auditTenantChange(c Command, tenant, env, target string) {
 }
 
 func limitError[S message.Source](c Command, detail S) *model.Error {
-	return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(),
-		Problems: problem("", "limit", detail)}, detail)
+	return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid,
+		Problems: problem("", "limit", detail)}), detail)
 }
 
 // tenant is an immutable tenant. Its environments are in promotion order, which is creation order until OrderEnvironments changes it.

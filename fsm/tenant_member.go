@@ -162,14 +162,14 @@ func (offboard OffboardMember) Match(members []*Member) ([]*Member, error) {
 	case len(byEmail) == 0:
 		return nil, notFoundError(offboard, textf("user %q not found", offboard.User))
 	}
-	return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: offboard.Verb(), Target: offboard.target().String()},
+	return nil, withDetail(forCommand(offboard, &model.Error{Kind: model.KindInvalid}),
 		textf("%q is the email address of several users: %s; offboard each by name", offboard.User, strings.Join(sharing, ", ")))
 }
 
 func (offboard OffboardMember) apply(d *draft) error {
 	s := d.state
 	if d.proposal.ExpectedRevision != nil {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: offboard.Verb(), Target: offboard.target().String()},
+		return withDetail(forCommand(offboard, &model.Error{Kind: model.KindInvalid}),
 			textf("a member has no revision; omit the expected revision"))
 	}
 	members, err := offboard.Match(s.Members(offboard.Tenant))
@@ -243,7 +243,7 @@ func (offboard OffboardMember) checkRevocations(d *draft, revoked []*Token) erro
 		s.EachToken(func(t *Token) { last = last && (!admin(t) || slices.Contains(revoked, t)) })
 		return last
 	}
-	e := &model.Error{Kind: model.KindState, Op: offboard.Verb(), Target: offboard.target().String()}
+	e := forCommand(offboard, &model.Error{Kind: model.KindState})
 	switch {
 	case isLast(clusterAdmin):
 		return withDetail(e,

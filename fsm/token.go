@@ -172,7 +172,7 @@ func (l *snapshotLoader) loadToken(r *recordReader) error {
 // authenticate returns the actor's token after checking that it is valid and may act as that actor.
 func (s *State) authenticate(a model.Actor, verb string, target model.Target) (*Token, error) {
 	reject := func(kind model.Kind, detail messageText) (*Token, error) {
-		return nil, withDetail(&model.Error{Kind: kind, Op: verb, Target: target.String()}, detail)
+		return nil, withDetail(target.Annotate(&model.Error{Kind: kind, Op: verb}), detail)
 	}
 	t, ok := s.Token(a.Token)
 	switch {
@@ -296,12 +296,13 @@ func (c CreateToken) apply(d *draft) error {
 		return notFoundError(c, textf("tenant %q not found; correct --tenant or X-Tenant-ID", c.Tenant))
 	}
 	if _, taken := s.Token(c.ID); taken {
-		return withDetail(&model.Error{Kind: model.KindExists, Op: c.Verb(), Target: c.target().String()},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindExists}),
 			"the token ID is already in use; generate another")
 	}
 	for _, key := range c.Environments {
 		if _, ok := s.Environment(c.Tenant, key); !ok {
-			return notFoundError(c, textf("environment %q not found in tenant %q; create it or name another", key, c.Tenant))
+			return withCode(detailUnknownEnvironment,
+				notFoundError(c, textf("environment %q not found in tenant %q; create it or name another", key, c.Tenant)))
 		}
 	}
 	if d.proposal.Actor.Kind == model.ActorWorkload && (c.Kind == model.TokenAdmin || c.Kind == model.TokenBreakGlass) {

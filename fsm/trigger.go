@@ -158,7 +158,7 @@ func checkTriggerFlags(s *State, c CreateToken) error {
 	}
 	key := unusable[0]
 	if _, exists := env.Flag(key); exists {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid}),
 			textf("%q is a config, which has no off variant and cannot be killed; use the action pause or abort", key))
 	}
 	return notFoundError(c, textf("flag %q not found in environment %q; check the key and the environment", key, env.key))

@@ -124,7 +124,7 @@ func (restore Restore) apply(d *draft) (err error) {
 			return notFoundError(restore,
 				textf("no version is kept for revision %d; the history lists the available versions", restore.Revision))
 		}
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: restore.Verb(), Target: restore.target().String()},
+		return withDetail(forCommand(restore, &model.Error{Kind: model.KindInvalid}),
 			textf("revision %d deleted it; restore an older revision", restore.Revision))
 	}
 	if err == nil {

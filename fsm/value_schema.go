@@ -27,7 +27,7 @@ type valueVerdict struct {
 
 // flagValues holds a flag's schema and the values that were not yet validated against it.
 type flagValues struct {
-	target string // the flag, as Error.Target names it
+	target model.Target
 	schema evaluator.Value
 	values []servedValue
 }
@@ -107,7 +107,7 @@ func (ie *itemEdit) newValues(e *Environment) (flagValues, bool) {
 		return flagValues{}, false
 	}
 	now := ie.flagDefinition()
-	out := flagValues{target: model.Scope{Tenant: e.tenant, Environment: e.key}.Target(ie.kind, ie.key).String(),
+	out := flagValues{target: model.Scope{Tenant: e.tenant, Environment: e.key}.Target(ie.kind, ie.key),
 		schema: *now.Schema, values: servedValues(now, ie.overrides, ie.oldOverrides)}
 	if ie.before == nil {
 		return out, true
@@ -161,7 +161,7 @@ func (d *draft) checkVerdict(c Command) error {
 	if _, automatic := c.(EndGuard); automatic || len(d.newValues) == 0 { // a guard's revert restores values that were served before
 		return nil
 	}
-	e := &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String()}
+	e := forCommand(c, &model.Error{Kind: model.KindConflict})
 	switch v, move := d.matchingVerdict(), changeActionOf(c); {
 	case v == nil:
 		e.Err = &unvalidatedError{d.newValues}

@@ -28,7 +28,7 @@ func requiredVersion(c Command) int {
 // large command, because fragments do not reveal their content.
 func (s *State) CheckSupported(c Command) error {
 	if required := requiredVersion(c); required > s.version {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()}, textf(
+		return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid}), textf(
 			"it needs cluster version %d, and version %d is in force: upgrade all servers, then run hoist cluster finalize or wait a day",
 			required, s.version))
 	}

@@ -28,11 +28,19 @@ func withDetail[S message.Source](e *model.Error, detail S) *model.Error {
 	text := message.Of(detail)
 	e.Detail = message.Attach(e, text)
 	e.Advice = append(e.Advice, text.Advice()...)
+	e.Boilerplate = text.Boilerplate()
 	return e
+}
+
+// forCommand sets the operation and the object of e to those of a command, and returns e.
+func forCommand(c Command, e *model.Error) *model.Error {
+	e.Op = c.Verb()
+	return c.target().Annotate(e)
 }
 
 // The values of model.Error.Code. They are part of the API, and clients know them from internal/format/phrase.
 const (
+	detailUnknownEnvironment    = "unknown-environment"
 	detailUnknownFlag           = "unknown-flag"
 	detailUnknownTemplate       = "unknown-template"
 	detailWorkloadLimit         = "workload-limit"

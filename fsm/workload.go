@@ -150,7 +150,7 @@ func (sign SignInWorkload) apply(d *draft) error {
 	old, ok := s.Token(sign.ID)
 	switch {
 	case !ok || !old.Workload || old.Tenant != sign.Tenant || old.Expires != 0:
-		return withDetail(&model.Error{Kind: model.KindState, Op: sign.Verb(), Target: sign.target().String()},
+		return withDetail(forCommand(sign, &model.Error{Kind: model.KindState}),
 			textf("the binding is in this server's workloads_file, but not in the one that a server loaded last; "+
 				"try again, or give all servers the same file and reload them"))
 	case old.RevokedAt > 0:

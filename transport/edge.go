@@ -18,6 +18,7 @@ import (
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/client"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/source"
 )
@@ -248,8 +249,8 @@ func (e *edge) Missing(scope model.Scope) error {
 	for _, s := range e.order {
 		names = append(names, s.Tenant+"/"+s.Environment)
 	}
-	return &model.Error{Kind: model.KindNotFound, Op: "find environment", Target: scope.Environment,
-		Detail: "this edge follows " + strings.Join(names, ", ") + " only"}
+	return problem.Lookup(model.ObjectEnvironment, scope.Environment, &model.Error{Kind: model.KindNotFound, Op: "find environment",
+		Detail: "this edge follows " + strings.Join(names, ", ") + " only"})
 }
 
 func waitReason(s client.Status) string {

@@ -189,7 +189,7 @@ func normalizeResponse(t *testing.T, e writeRequest, got apitest.Response) (whol
 			data, err := base64.RawStdEncoding.DecodeString(details[0].(map[string]any)["value"].(string))
 			require.NoError(t, err)
 			require.NoError(t, proto.Unmarshal(data, info))
-			info.Revision, info.Replayed, info.Hint = 0, false, ""
+			info.Revision, info.Replayed, info.Hint, info.Summary = 0, false, "", ""
 			if detail := info.GetDetail(); detail != nil { // a stored error has no separate remedy; the whole message is still compared
 				detail.Message, detail.Remedy, detail.Command, detail.Environment = "", "", "", ""
 			}

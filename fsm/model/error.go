@@ -65,12 +65,21 @@ type Error struct {
 
 	// Like Hint, the following fields are forwarded between servers but not stored, so a replayed error lacks them.
 
+	Object  Target   // Target as data; the zero value if Target names no object
 	Code    string   // refines Kind, e.g. "unknown-flag"; empty if Kind is specific enough
 	Advice  []string // the clauses and parentheses of Detail that name a remedy; a client with its own controls omits them
 	Command string   // a hoist command that lets the caller continue, without the option for the environment
 	Purpose string   // what Command achieves, e.g. "to end the kill"
 
+	Boilerplate []string // the parts of Detail that only a direct caller of the API needs; the CLI omits them
+
 	origin `json:"-"` // the wording of Detail that state versions 1 to 3 hash
+}
+
+// Annotate makes t the object that e is about, and returns e.
+func (t Target) Annotate(e *Error) *Error {
+	e.Target, e.Object = t.String(), t
+	return e
 }
 
 // Error formats the error on one line.

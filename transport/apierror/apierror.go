@@ -194,6 +194,9 @@ func Connect(err error, epoch string, revision uint64) *connect.Error {
 		Problems: wire.EncodeProblems(known.Problems), RetryAfterMs: f.retry.Milliseconds(), RequestId: written.RequestID,
 		Replayed: known.Replayed, Hint: known.Hint, Detail: problem.EncodeError(known),
 	}
+	if summary := problem.Summary(known); summary != out.Message() {
+		info.Summary = summary
+	}
 	if info.Revision == 0 {
 		info.Revision = revision
 	}

@@ -240,7 +240,7 @@ func (c Caller) MayAnywhere(required Permission) error {
 	}
 	var denied *model.Error
 	if errors.As(err, &denied) && denied.Kind == model.KindDenied {
-		denied.Target = "" // the request may be for another environment than the one that was checked
+		denied.Target, denied.Object = "", model.Target{} // the request may be for another environment than the one that was checked
 	}
 	return err
 }

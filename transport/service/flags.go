@@ -55,7 +55,7 @@ func (s FlagService) Get(ctx context.Context, r *hoistv1.GetFlagRequest) (*hoist
 	}
 	record, ok := env.Flag(r.GetKey())
 	if !ok {
-		return nil, operations.KeyNotFound("get flag", r.GetKey(), env)
+		return nil, operations.KeyNotFound("get flag", model.ObjectFlag, r.GetKey(), env)
 	}
 	return &hoistv1.GetFlagResponse{
 		State:    operations.NewFlagEncoder(state, env).Encode(record, record.Flag(), env.Overrides(record.Key)),
@@ -208,7 +208,7 @@ func itemHistory(
 		return nil, err
 	}
 	if len(versions) == 0 && r.GetBefore() == 0 {
-		return nil, operations.KeyNotFound("read history", r.GetKey(), env)
+		return nil, operations.KeyNotFound("read history", object, r.GetKey(), env)
 	}
 	out := &hoistv1.HistoryResponse{Position: s.position(state)}
 	if !operations.OmitsEndDates(ctx) {

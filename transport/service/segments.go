@@ -58,7 +58,7 @@ func (s segmentService) Get(ctx context.Context, r *hoistv1.GetSegmentRequest) (
 	}
 	record, ok := env.Segment(r.GetKey())
 	if !ok {
-		return nil, operations.KeyNotFound("get segment", r.GetKey(), env)
+		return nil, operations.KeyNotFound("get segment", model.ObjectSegment, r.GetKey(), env)
 	}
 	if err := s.ops.NewResponseBudget(ctx).Reserve(operations.ShownSize, record.Record); err != nil {
 		return nil, err

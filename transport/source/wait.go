@@ -69,9 +69,11 @@ func FindEnvironment(state *fsm.State, scope model.Scope) (*fsm.Environment, err
 	if state.Epoch() == "" {
 		return nil, NotReadyError("")
 	}
-	return nil, problem.WithAdvice(&model.Error{Kind: model.KindNotFound, Op: "find environment", Target: scope.Environment,
-		Code: phrase.CodeUnknownEnvironment, Detail: "tenant " + scope.Tenant + " has " + phrase.UnknownEnvironment},
-		"`hoist env list` shows its environments")
+	return nil, problem.WithAdvice(
+		problem.Lookup(model.ObjectEnvironment, scope.Environment, &model.Error{Kind: model.KindNotFound, Op: "find environment",
+			Code: phrase.CodeUnknownEnvironment, Detail: "tenant " + scope.Tenant + " has " + phrase.UnknownEnvironment}),
+		"`hoist env list` shows its environments",
+	)
 }
 
 // ParsePosition reads "<epoch>.<revision>". Epochs hold no dot; the last one separates.

@@ -42,17 +42,16 @@ func checkSize(state *fsm.State, scope model.Scope, kind model.ObjectKind, key s
 	if bytes <= maxBytes || bytes <= storedBytes(state, scope, kind, key) {
 		return nil
 	}
-	return &model.Error{
+	return scope.Target(kind, key).Annotate(&model.Error{
 		Kind:   model.KindInvalid,
 		Op:     "write",
-		Target: scope.Target(kind, key).String(),
 		Detail: "the patterns are too large",
 		Problems: evaluator.Problems{{Field: "/rules", Code: string(kind) + ".patterns", Message: fmt.Sprintf(
 			`the patterns take %d KiB when compiled, and the limit is %d KiB; repeat a Unicode class with a count, as in \pL{3}, or use fewer`,
 			bytes>>10+1,
 			maxBytes>>10,
 		)}},
-	}
+	})
 }
 
 // storedBytes returns the size of the patterns in a stored definition, or 0 if there is none.

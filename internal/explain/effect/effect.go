@@ -41,11 +41,12 @@ const (
 
 // Effect is what one write does to users.
 type Effect struct {
-	Flags    []Flag   // the flags whose results can change: sorted by rank, then by the size of the change, largest first
-	Count    int      // of such flags, including those that Flags omits
-	Notes    []string // the sentences that follow the rows
-	Complete bool     // the rows cover every changed result; otherwise a note states that the effect is partial
-	Summary  string   // the rows of the first flags and the notes, as sentences
+	Flags           []Flag   // the flags whose results can change: sorted by rank, then by the size of the change, largest first
+	Count           int      // of such flags, including those that Flags omits
+	Notes           []string // the sentences that follow the rows
+	StoppedRequests []string // the IDs of the requests that will not run because of the write
+	Complete        bool     // the rows cover every changed result; otherwise a note states that the effect is partial
+	Summary         string   // the rows of the first flags and the notes, as sentences
 
 	IsDeferred bool // the write is a request with a later start time, so nothing changes at once
 }
@@ -134,6 +135,9 @@ func Describe(state *fsm.State, write *fsm.WriteEffect, options Options) *Effect
 		}
 		f.Sentence = joinSentences(slices.Concat([]string{format.sentences(f.Rows)}, f.notes, found.notes, found.gaps))
 		e.Flags, shared, gaps = append(e.Flags, f), append(shared, found.notes...), append(gaps, found.gaps...)
+		for _, id := range found.stopped {
+			e.StoppedRequests = appendOnce(e.StoppedRequests, id)
+		}
 	}
 	followers := future.foldFollowers(e.Flags)
 	slices.SortStableFunc(e.Flags, compareFlags)

@@ -17,6 +17,7 @@ type flagEffect struct {
 	rows    []Row
 	notes   []string // about requests; other flags can have the same notes
 	gaps    []string // the notes about what the rows lack
+	stopped []string // the IDs of the requests that will not run
 	stages  []Stage
 	unknown string // the note if the history lacks the flag's earlier state
 }
@@ -166,6 +167,7 @@ func (n *narrative) addPlanned(t *timeline) {
 		for _, lost := range m.causes {
 			if lost.kind == requestRun && !lost.ran[afterSide] && len(rows) > 0 {
 				n.notes = appendOnce(n.notes, upperFirst(requestText(lost.request))+" will not run.")
+				n.stopped = append(n.stopped, lost.request.ID)
 			}
 		}
 	}

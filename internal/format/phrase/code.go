@@ -36,6 +36,7 @@ func ErrorCode(kind, text string) string {
 	case "NOT_FOUND":
 		return findCode(text, strings.Contains, [][2]string{
 			{UnknownEnvironment, CodeUnknownEnvironment}, {UnknownFlag, CodeUnknownFlag}, {TemplateLookup, CodeUnknownTemplate},
+			{CreateEnvironment, CodeUnknownEnvironment},
 		})
 	case "TOO_LARGE", "OVERLOADED":
 		return findCode(text, strings.Contains, [][2]string{{MemoryNeeded, CodeMemoryNeeded}})

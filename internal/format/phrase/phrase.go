@@ -25,8 +25,6 @@ const (
 	MemoryNeeded = "MiB of memory"
 	// UpgradeComplete starts a server's upgrade status if it knows of no newer cluster version.
 	UpgradeComplete = "complete:"
-	// RepeatWithRequestID ends the error for a write whose outcome is unknown. The CLI omits it, because it has already done so.
-	RepeatWithRequestID = "; repeat it with the same request id to find out"
 	// SourceError precedes the error that a metric provider returned with a successful status, in the detail of a measurement.
 	SourceError = "the source reports an error"
 	// SourceUnavailable starts the detail of a measurement during an outage of Prometheus. Replay reads it in stored measurements.
@@ -56,6 +54,8 @@ const (
 const (
 	// UnknownFlag starts the detail of the error for a command that refers to a flag that does not exist.
 	UnknownFlag = "there is no flag"
+	// CreateEnvironment ends the detail of the error for a command in an environment that does not exist.
+	CreateEnvironment = "; create it or name another"
 	// WorkloadLimit starts the detail of the error for an action that no role permits a workload.
 	WorkloadLimit = "a workload cannot "
 	// AuthorLacksPermission precedes the error that the author of a change request would get now.

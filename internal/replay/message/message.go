@@ -19,6 +19,7 @@ type Text struct {
 	Current string // for users
 	Stored  string // for hashed state
 	advice  string // the clauses that WithAdvice has marked, each followed by a line break
+	phrases string // the boilerplate of Current, in the same format
 }
 
 // WithAdvice marks the last clause of a message as advice for users of the CLI, so that other clients can omit it. That clause follows
@@ -30,11 +31,13 @@ func (t Text) WithAdvice() Text {
 }
 
 // Advice returns the clauses that WithAdvice has marked.
-func (t Text) Advice() (clauses []string) {
-	for line := range strings.Lines(t.advice) {
-		clauses = append(clauses, strings.TrimSuffix(line, "\n"))
+func (t Text) Advice() []string { return splitLines(t.advice) }
+
+func splitLines(text string) (lines []string) {
+	for line := range strings.Lines(text) {
+		lines = append(lines, strings.TrimSuffix(line, "\n"))
 	}
-	return clauses
+	return lines
 }
 
 // Source is a message that a helper accepts: a string literal, or the result of Format.
@@ -46,7 +49,7 @@ func Of[S Source](source S) Text {
 		return t
 	}
 	literal := any(source).(string)
-	return Text{Current: decorate(literal), Stored: storedFormat(literal)}
+	return Text{Current: decorate(literal), Stored: storedFormat(literal), phrases: findBoilerplate(literal)}
 }
 
 // Format is fmt.Sprintf for both wordings. An argument of type Text contributes the matching wording. The stored wording ignores
@@ -56,19 +59,19 @@ func Format(format string, args ...any) Text {
 		_ = fmt.Sprintf(format, args...) // makes go vet check the callers
 	}
 	current, stored := make([]any, len(args)), make([]any, len(args))
-	var advice string
+	advice, phrases := "", findBoilerplate(format)
 	for i, arg := range args {
 		current[i], stored[i] = arg, arg
 		if t, ok := arg.(Text); ok {
 			current[i], stored[i] = t.Current, t.Stored
-			advice += t.advice
+			advice, phrases = advice+t.advice, phrases+t.phrases
 		}
 	}
 	if released, edited := storedFormats[format]; edited {
 		stored = stored[:min(len(stored), argumentCount(released))]
 	}
 	return Text{Current: decorate(fmt.Sprintf(format, current...)), Stored: unicode15.Sprintf(storedFormat(format), stored...),
-		advice: advice}
+		advice: advice, phrases: phrases}
 }
 
 // Record formats text that every state version stores, such as the reason of an event. It returns the stored wording; Reword turns
@@ -81,12 +84,12 @@ func Recorded(stored string) Text { return Text{Current: Reword(stored), Stored:
 // Join is strings.Join for both wordings.
 func Join(parts []Text, separator string) Text {
 	current, stored := make([]string, len(parts)), make([]string, len(parts))
-	var advice string
+	var advice, phrases string
 	for i, t := range parts {
 		current[i], stored[i] = t.Current, t.Stored
-		advice += t.advice
+		advice, phrases = advice+t.advice, phrases+t.phrases
 	}
-	return Text{Current: strings.Join(current, separator), Stored: strings.Join(stored, separator), advice: advice}
+	return Text{Current: strings.Join(current, separator), Stored: strings.Join(stored, separator), advice: advice, phrases: phrases}
 }
 
 // String returns the stored wording, so that a Text which reaches package fmt by mistake cannot make replicas diverge.

@@ -190,9 +190,11 @@ func (d *Directory) snapshotFor(t Target) (*evaluator.Snapshot, error) {
 	}
 	live, ok := d.state.Live(t.Scope.Tenant, t.Scope.Environment)
 	if !ok {
-		return nil, problem.WithAdvice(&model.Error{Kind: model.KindNotFound, Op: "find environment", Target: t.Scope.Environment,
-			Code: phrase.CodeUnknownEnvironment, Detail: "tenant " + t.Scope.Tenant + " has " + phrase.UnknownEnvironment},
-			"`hoist env list` shows those it has")
+		return nil, problem.WithAdvice(
+			problem.Lookup(model.ObjectEnvironment, t.Scope.Environment, &model.Error{Kind: model.KindNotFound, Op: "find environment",
+				Code: phrase.CodeUnknownEnvironment, Detail: "tenant " + t.Scope.Tenant + " has " + phrase.UnknownEnvironment}),
+			"`hoist env list` shows those it has",
+		)
 	}
 	return live.Snapshot(), nil
 }

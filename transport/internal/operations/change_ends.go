@@ -61,8 +61,8 @@ func (wr *writer) checkEndsProtected(ctx context.Context, state *fsm.State, w *c
 	}
 	for _, c := range approved {
 		if isStopped(c) && !isApprover(state, w.proposal, policy, env, c.ID) && effect.TakesFeatureAway(state, env, c) {
-			return &model.Error{Kind: model.KindDenied, Op: cmd.Verb(), Target: t.String(),
-				Detail: fmt.Sprintf(format, changereview.Name(c), problem.TimeText(c.NotBefore), env.Key())}
+			return t.Annotate(&model.Error{Kind: model.KindDenied, Op: cmd.Verb(),
+				Detail: fmt.Sprintf(format, changereview.Name(c), problem.TimeText(c.NotBefore), env.Key())})
 		}
 	}
 	return nil

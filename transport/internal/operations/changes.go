@@ -175,9 +175,9 @@ func PageOfChanges(
 func FindChange(state *fsm.State, caller auth.Caller, id string) (*fsm.Environment, *fsm.Change, error) {
 	env, c, ok := state.Change(caller.Tenant, id)
 	if !ok {
-		return nil, nil, problem.WithAdvice(&model.Error{Kind: model.KindNotFound, Op: "get change", Target: id,
+		return nil, nil, problem.WithAdvice(problem.Lookup(model.ObjectChange, id, &model.Error{Kind: model.KindNotFound, Op: "get change",
 			Detail: "tenant " + caller.Tenant +
-				" has no such promotion or change request"}, "`hoist promotion list` and `hoist change list` show the ids")
+				" has no such promotion or change request"}), "`hoist promotion list` and `hoist change list` show the ids")
 	}
 	return env, c, caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key())
 }

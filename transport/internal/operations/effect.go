@@ -23,7 +23,8 @@ const (
 )
 
 func encodeEffect(e *effect.Effect) *hoistv1.Effect {
-	m := &hoistv1.Effect{Summary: e.Summary, FlagCount: uint32(e.Count), Partial: !e.Complete, Notes: e.Notes, Title: e.Title()}
+	m := &hoistv1.Effect{Summary: e.Summary, FlagCount: uint32(e.Count), Partial: !e.Complete, Notes: e.Notes, Title: e.Title(),
+		StoppedRequests: e.StoppedRequests}
 	for _, r := range e.Rows() {
 		m.Rows = append(m.Rows, &hoistv1.EffectRow{Flag: r.Flag, Start: optionalTimestamp(r.Start), End: optionalTimestamp(r.End),
 			Event: r.Event, Who: r.Who, Before: r.Before, After: r.After, Sentence: r.Sentence, Details: r.Details, Folded: r.Folded})

@@ -159,8 +159,8 @@ func (items Items) checkingRecreation(ctx context.Context, put fsm.PutFlag, buil
 }
 
 func revivalError(c fsm.Command, r revival.Targets, remedy string) error {
-	return &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: fsm.TargetOf(c).String(), Detail: r.Summary() + "; " + remedy,
-		Advice: []string{remedy}}
+	return fsm.TargetOf(c).Annotate(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Detail: r.Summary() + "; " + remedy,
+		Advice: []string{remedy}})
 }
 
 // revivedTargetPaths returns a path in the format of fsm.Change.Named for each flag in which a write lists an expired target again. For

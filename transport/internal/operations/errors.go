@@ -11,12 +11,13 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/changereview"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/rest"
 )
 
 // KeyNotFound returns the error for a key that does not exist in env.
-func KeyNotFound(op, key string, env *fsm.Environment) *model.Error {
-	return &model.Error{Kind: model.KindNotFound, Op: op, Target: key, Detail: "not found in environment " + env.Key()}
+func KeyNotFound(op string, kind model.ObjectKind, key string, env *fsm.Environment) *model.Error {
+	return problem.Lookup(kind, key, &model.Error{Kind: model.KindNotFound, Op: op, Detail: "not found in environment " + env.Key()})
 }
 
 // FieldProblem returns the error for one invalid field.

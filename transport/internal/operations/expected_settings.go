@@ -61,6 +61,6 @@ func budgetDefinition(b *hoistv1.Budget) *hoistv1.Budget {
 }
 
 func settingConflict(verb string, scope model.Scope, setting string) error {
-	return &model.Error{Kind: model.KindConflict, Op: verb, Target: scope.Target(model.ObjectEnvironment, scope.Environment).String(),
-		Detail: "the " + setting + " was changed meanwhile; read it again and repeat the change"}
+	return scope.Target(model.ObjectEnvironment, scope.Environment).Annotate(&model.Error{Kind: model.KindConflict, Op: verb,
+		Detail: "the " + setting + " was changed meanwhile; read it again and repeat the change"})
 }

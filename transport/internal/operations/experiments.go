@@ -95,8 +95,8 @@ func checkScheduledEnable(env *fsm.Environment, x *model.Experiment, c fsm.Comma
 	if record, ok := env.Flag(x.Flag); ok {
 		f := record.Flag()
 		if schedule := holdingSchedule(env, f.Key, true); schedule != "" && !f.Enabled && !f.Archived && f.Off != x.Control() {
-			return problem.WithAdvice(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: fsm.TargetOf(c).String(),
-				Detail: fmt.Sprintf("flag %s is enabled only by schedule %s", f.Key, schedule)},
+			return problem.WithAdvice(fsm.TargetOf(c).Annotate(&model.Error{Kind: model.KindConflict, Op: c.Verb(),
+				Detail: fmt.Sprintf("flag %s is enabled only by schedule %s", f.Key, schedule)}),
 				fmt.Sprintf("to keep what users get, first run: hoist flag enable %s -e %s", f.Key, env.Key()))
 		}
 	}
@@ -177,8 +177,11 @@ func unreachableCause(env *fsm.Environment, x *model.Experiment) string {
 func FindExperiment(env *fsm.Environment, key string) (*model.Experiment, error) {
 	x, ok := env.Experiment(key)
 	if !ok {
-		return nil, problem.WithAdvice(&model.Error{Kind: model.KindNotFound, Op: "find experiment", Target: key,
-			Detail: "environment " + env.Key() + " has no such experiment"}, "`hoist experiment list` lists them")
+		return nil, problem.WithAdvice(
+			problem.Lookup(model.ObjectExperiment, key, &model.Error{Kind: model.KindNotFound, Op: "find experiment",
+				Detail: "environment " + env.Key() + " has no such experiment"}),
+			"`hoist experiment list` lists them",
+		)
 	}
 	return x, nil
 }

@@ -106,7 +106,7 @@ func (items Items) EditTags(ctx context.Context, req Request, r *hoistv1.EditTag
 		for _, key := range keys {
 			record, ok := env.Flag(key)
 			if !ok {
-				return nil, KeyNotFound("edit flag", key, env)
+				return nil, KeyNotFound("edit flag", model.ObjectFlag, key, env)
 			}
 			batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: scope, Flag: withEditedTags(record.Flag(), r)})
 		}

@@ -20,12 +20,11 @@ type Guards struct{ *writer }
 func FindGuard(state *fsm.State, caller auth.Caller, id string) (*hoistv1.Guard, error) {
 	env, g, ok := state.Guard(caller.Tenant, id)
 	if !ok {
-		return nil, problem.WithAdvice(&model.Error{
+		return nil, problem.WithAdvice(problem.Lookup(model.ObjectGuard, id, &model.Error{
 			Kind:   model.KindNotFound,
 			Op:     "get guard",
-			Target: id,
 			Detail: "guard not found in tenant " + caller.Tenant,
-		}, "`hoist guard list` shows the IDs")
+		}), "`hoist guard list` shows the IDs")
 	}
 	if err := caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()); err != nil {
 		return nil, err

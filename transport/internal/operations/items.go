@@ -48,7 +48,7 @@ func FindItem(state *fsm.State, item ItemRef) (*fsm.Environment, *fsm.FlagRecord
 	} else if f, ok := env.Flag(item.Key); ok && (item.Kind == "" || KindOf(f.Flag()) == item.Kind) {
 		return env, f, nil
 	}
-	return env, nil, KeyNotFound("get", item.Key, env)
+	return env, nil, KeyNotFound("get", item.Object, item.Key, env)
 }
 
 // ifKind builds c on condition that the item has the kind that the reference asks for.
@@ -156,7 +156,7 @@ func (items Items) EditMembers(ctx context.Context, req Request, edit fsm.EditMe
 		}
 		record, ok := env.Segment(key)
 		if !ok {
-			return nil, KeyNotFound("edit segment", key, env)
+			return nil, KeyNotFound("edit segment", model.ObjectSegment, key, env)
 		}
 		return fsm.Batch{
 			Scope:    scope,

@@ -48,7 +48,7 @@ func (fc filesComparison) divergingRequestWarnings(replacedID string) (found []*
 			return append(found, &hoistv1.ManifestWarning{Kind: "request",
 				Message: "further open requests differ from the files; to list all open requests: hoist change list --open"})
 		}
-		found = append(found, &hoistv1.ManifestWarning{Kind: "request", Message: describeDivergingRequest(c, items),
+		found = append(found, &hoistv1.ManifestWarning{Kind: "request", Message: describeDivergingRequest(c, items), ChangeId: c.ID,
 			Informational: warnings.IsInformationalRequest(c, items, fc.isWritten, fc.isForced)})
 	}
 	return found

@@ -139,12 +139,11 @@ func (n NotificationTargets) Get(
 ) (*hoistv1.GetNotificationTargetResponse, error) {
 	t, ok := state.NotificationTarget(tenant, key)
 	if !ok {
-		return nil, problem.WithAdvice(&model.Error{
+		return nil, problem.WithAdvice(model.Target{Tenant: tenant, Object: model.ObjectNotification, Key: key}.Annotate(&model.Error{
 			Kind:   model.KindNotFound,
 			Op:     "get",
-			Target: model.Target{Tenant: tenant, Object: model.ObjectNotification, Key: key}.String(),
 			Detail: "notification target not found",
-		}, "`hoist notification list` shows those of the tenant")
+		}), "`hoist notification list` shows those of the tenant")
 	}
 	out := &hoistv1.GetNotificationTargetResponse{
 		Target:   encodeNotificationTarget(state, t, n.serverKeys(ctx)),
@@ -159,12 +158,11 @@ func (n NotificationTargets) Get(
 // List returns the targets of a tenant.
 func (n NotificationTargets) List(ctx context.Context, state *fsm.State, tenant string) (*hoistv1.ListNotificationTargetsResponse, error) {
 	if _, ok := state.TenantName(tenant); !ok {
-		return nil, &model.Error{
+		return nil, model.Target{Tenant: tenant}.Annotate(&model.Error{
 			Kind:   model.KindNotFound,
 			Op:     "list",
-			Target: model.Target{Tenant: tenant}.String(),
 			Detail: "tenant not found; correct --tenant or X-Tenant-ID",
-		}
+		})
 	}
 	out := &hoistv1.ListNotificationTargetsResponse{SecretsKeyMissing: n.keys() == nil, Position: n.Position(state)}
 	if targets := state.NotificationTargets(tenant); len(targets) > 0 {

@@ -109,12 +109,11 @@ func (changes Changes) Compare(
 func FindPromotion(state *fsm.State, caller auth.Caller, id string) (*fsm.Environment, *fsm.Change, error) {
 	env, c, err := FindChange(state, caller, id)
 	if err == nil && c.Kind != fsm.ChangePromotion {
-		err = problem.WithAdvice(&model.Error{
+		err = problem.WithAdvice(problem.Lookup("promotion", id, &model.Error{
 			Kind:   model.KindNotFound,
 			Op:     "get promotion",
-			Target: id,
 			Detail: "it is a change request, not a promotion",
-		}, "use `hoist change`, or /api/v1/config/approvals")
+		}), "use `hoist change`, or /api/v1/config/approvals")
 	}
 	return env, c, err
 }

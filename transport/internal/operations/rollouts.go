@@ -49,8 +49,8 @@ func (rollouts Rollouts) rolloutAfter(scope model.Scope, id string, receipt *hoi
 }
 
 func rolloutNotFound(env *fsm.Environment, id string) error {
-	return problem.WithAdvice(&model.Error{Kind: model.KindNotFound, Op: "get rollout", Target: id,
-		Detail: "environment " + env.Key() + " has no such rollout"}, "`hoist rollout list` lists them")
+	return problem.WithAdvice(problem.Lookup(model.ObjectRollout, id, &model.Error{Kind: model.KindNotFound, Op: "get rollout",
+		Detail: "environment " + env.Key() + " has no such rollout"}), "`hoist rollout list` lists them")
 }
 
 // List returns the rollouts of an environment, without their plans and events.

@@ -55,7 +55,7 @@ func (s TemplateStart) builtInPlan() (*model.Plan, error) {
 func onlyCandidate(env *fsm.Environment, key string) (string, error) {
 	record, ok := env.Flag(key)
 	if !ok {
-		return "", KeyNotFound("flag.get", key, env)
+		return "", KeyNotFound("flag.get", model.ObjectFlag, key, env)
 	}
 	flag := record.Flag()
 	var candidates []string
@@ -119,6 +119,6 @@ func (rollouts Rollouts) checkCounted(ctx context.Context, req Request, c rollou
 	if err == nil && !receipt.Changed || isRejected && rejection.Kind != model.KindProtected {
 		return nil
 	}
-	return &model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.Target(model.ObjectFlag, c.Plan.Flag).String(),
-		Detail: reason + "; to advance by time alone, use --no-analysis"}
+	return c.Target(model.ObjectFlag, c.Plan.Flag).Annotate(&model.Error{Kind: model.KindState, Op: c.Verb(),
+		Detail: reason + "; to advance by time alone, use --no-analysis"})
 }

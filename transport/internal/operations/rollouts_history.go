@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/measurement"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/rest"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
@@ -35,8 +36,8 @@ func (rollouts Rollouts) History(
 		return nil, err
 	}
 	if rollouts.ledger == nil {
-		return nil, &model.Error{Kind: apierror.KindUnimplemented, Op: "rollout.history", Target: r.GetId(),
-			Detail: "this server has no data directory and therefore no rollout history; the rollout itself has its most recent events"}
+		return nil, problem.Lookup(model.ObjectRollout, r.GetId(), &model.Error{Kind: apierror.KindUnimplemented, Op: "rollout.history",
+			Detail: "this server has no data directory and therefore no rollout history; the rollout itself has its most recent events"})
 	}
 	head, _ := state.RolloutLog().AuditHead()
 	awaitLedger(ctx, rollouts.ledger, head) // a caller that has just seen a transition expects to find it

@@ -50,8 +50,8 @@ func (routes Routes) After(scope model.Scope, key string, receipt *hoistv1.Recei
 func FindRoute(env *fsm.Environment, key string) (*model.Route, error) {
 	r, ok := env.Route(key)
 	if !ok {
-		return nil, problem.WithAdvice(&model.Error{Kind: model.KindNotFound, Op: "find route", Target: key,
-			Detail: "environment " + env.Key() + " has no such route"}, "`hoist route list` lists them")
+		return nil, problem.WithAdvice(problem.Lookup(model.ObjectRoute, key, &model.Error{Kind: model.KindNotFound, Op: "find route",
+			Detail: "environment " + env.Key() + " has no such route"}), "`hoist route list` lists them")
 	}
 	return r, nil
 }

@@ -186,8 +186,8 @@ func findSchedule(env *fsm.Environment, id string) (model.Override, error) {
 			return x, nil
 		}
 	}
-	return model.Override{}, problem.WithAdvice(&model.Error{Kind: model.KindNotFound, Op: "find schedule", Target: id,
-		Detail: env.Key() + " has no such schedule"}, "`hoist flag schedule list` lists them")
+	return model.Override{}, problem.WithAdvice(problem.Lookup("schedule", id, &model.Error{Kind: model.KindNotFound, Op: "find schedule",
+		Detail: env.Key() + " has no such schedule"}), "`hoist flag schedule list` lists them")
 }
 
 // ListSchedules returns the schedules of an environment that have a flag and a status. An empty filter matches all. A file-defined

@@ -57,7 +57,7 @@ func (s Schedules) buildSchedule(env *fsm.Environment, in *ScheduleRequest) (*mo
 	}
 	record, ok := env.Flag(in.Flag)
 	if !ok {
-		return nil, KeyNotFound("schedule", in.Flag, env)
+		return nil, KeyNotFound("schedule", model.ObjectFlag, in.Flag, env)
 	}
 	if in.Action == "" {
 		return nil, FieldProblem("/action", "schedule.action", "an action is required: ENABLE, DISABLE, SET_VALUE or SET_PERCENTAGE")

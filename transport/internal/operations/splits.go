@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/source"
 )
 
@@ -40,15 +41,14 @@ func FindSplitFlag(state *fsm.State, scope model.Scope, key string) (*fsm.Enviro
 	}
 	record, ok := env.Flag(key)
 	if !ok {
-		return nil, nil, KeyNotFound("find flag", key, env)
+		return nil, nil, KeyNotFound("find flag", model.ObjectFlag, key, env)
 	}
 	if record.Flag().Kind == evaluator.KindConfig {
-		return nil, nil, &model.Error{
+		return nil, nil, problem.Lookup(model.ObjectFlag, key, &model.Error{
 			Kind:   model.KindInvalid,
 			Op:     "find flag",
-			Target: key,
 			Detail: "a config has one value for all users and cannot be split",
-		}
+		})
 	}
 	return env, record, nil
 }

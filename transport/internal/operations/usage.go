@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/replay/duration"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/usage"
@@ -37,7 +38,7 @@ func (u Usage) Get(
 	}
 	flag, ok := env.Flag(r.GetKey())
 	if !ok {
-		return nil, KeyNotFound("read usage", r.GetKey(), env)
+		return nil, KeyNotFound("read usage", model.ObjectFlag, r.GetKey(), env)
 	}
 	out := u.usage.Get(ctx, env, flag, window, step)
 	out.Position = u.Position(state)
@@ -66,7 +67,7 @@ func (u Usage) List(
 	}
 	for _, key := range r.GetKeys() {
 		if _, ok := env.Flag(key); !ok {
-			return nil, KeyNotFound("read usage", key, env)
+			return nil, KeyNotFound("read usage", model.ObjectFlag, key, env)
 		}
 	}
 	out := u.usage.List(ctx, env, usage.Query{Window: window, Keys: r.GetKeys(), Flags: includes(includeFlags),

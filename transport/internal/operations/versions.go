@@ -26,7 +26,7 @@ func (items Items) Restore(ctx context.Context, req Request, item ItemRef, revis
 		}
 		if item.Kind != "" {
 			if v, err := items.audit.version(env, item.Object, item.Key, revision); err == nil && !item.HasKindOf(v) {
-				return nil, KeyNotFound("restore", item.Key, env)
+				return nil, KeyNotFound("restore", item.Object, item.Key, env)
 			}
 		}
 		c, err := items.restoreCommand(state, env, fsm.Restore{Scope: item.Scope, Object: item.Object, Key: item.Key, Revision: revision})
@@ -80,7 +80,7 @@ func (item ItemRef) HasKindOf(v fsm.Version) bool {
 func (items Items) Version(env *fsm.Environment, item ItemRef, revision uint64) (fsm.Version, error) {
 	v, err := items.audit.version(env, item.Object, item.Key, revision)
 	if err == nil && !item.HasKindOf(v) {
-		err = KeyNotFound("read history", item.Key, env)
+		err = KeyNotFound("read history", item.Object, item.Key, env)
 	}
 	return v, err
 }

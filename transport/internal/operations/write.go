@@ -236,6 +236,7 @@ func (wr *writer) recordRejection(ctx context.Context, req Request, p fsm.Propos
 	if stored, ok := errors.AsType[*model.Error](err); ok && stored.Kind == known.Kind && stored.Detail == known.Detail {
 		complete := *stored // the log does not carry these fields
 		complete.Code, complete.Advice, complete.Command, complete.Purpose = known.Code, known.Advice, known.Command, known.Purpose
+		complete.Object, complete.Boilerplate = known.Object, known.Boilerplate
 		return receipt, &complete
 	}
 	return receipt, err

@@ -83,7 +83,7 @@ func hasRevokedAuthor(state *fsm.State, env *fsm.Environment, c *fsm.Change, edi
 	token, found := state.Token(c.Author.Token)
 	return found && token.RevokedAt > 0 && !model.SameApprover(c.Author, editor) &&
 		slices.ContainsFunc(state.Blockers(env, c, editor), func(e *model.Error) bool {
-			return phrase.ErrorCode(string(e.Kind), e.Detail) == phrase.CodeAuthorLacksPermission
+			return e.Code == phrase.CodeAuthorLacksPermission
 		})
 }
 

@@ -81,13 +81,12 @@ func (wr *writer) prepareGuard(ctx context.Context, w *checkedWrite, p *fsm.Prop
 	}
 	w.guard.expected, w.guard.warnings = fsm.StartsGuard(cmd), warnings.OfGuard("", probed...)
 	if problems, ok := errors.AsType[model.Problems](err); ok {
-		return &model.Error{
+		return target.Annotate(&model.Error{
 			Kind:     model.KindInvalid,
 			Op:       cmd.Verb(),
-			Target:   target.String(),
 			Problems: problems,
 			Detail:   "the guard cannot run, so nothing was written",
-		}
+		})
 	}
 	return err
 }

@@ -102,8 +102,9 @@ func (wr *writer) checkScheduledWriteCanRun(ctx context.Context, p fsm.Proposal,
 	}
 	for _, blocker := range changereview.Blockers(trial.simulated, env, c, auth.Caller{Actor: p.Actor}) {
 		if blocker.Kind == model.KindConflict || blocker.Kind == model.KindInvalid { // a freeze can end, and a token can be renewed
-			return &model.Error{Kind: blocker.Kind, Op: cmd.Verb(), Target: fsm.TargetOf(cmd).String(), Problems: blocker.Problems,
-				Detail: "nothing was scheduled, because the write would fail at its start time: " + blocker.Detail}
+			return fsm.TargetOf(cmd).Annotate(&model.Error{Kind: blocker.Kind, Op: cmd.Verb(), Problems: blocker.Problems,
+				Detail:      "nothing was scheduled, because the write would fail at its start time: " + blocker.Detail,
+				Boilerplate: blocker.Boilerplate})
 		}
 	}
 	return nil

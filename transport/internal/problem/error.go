@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	// targetPattern matches the formats of model.Target.String for an object in an environment, and for an environment.
-	targetPattern = regexp.MustCompile(`^([a-z]+) (?:"([^"]*)" in )?[^\s/]+/([\w.-]+)$`)
+	// storedTarget matches the formats of model.Target.String for an object in an environment, and for an environment.
+	storedTarget = regexp.MustCompile(`^([a-z]+) (?:"([^"]*)" in )?([^\s/]+)/([\w.-]+)$`)
 	// causePattern matches the error kind at the start of a stored cause.
 	causePattern = regexp.MustCompile(`(?s)^([A-Z_]+): (.*)$`)
 )
@@ -35,7 +35,7 @@ func FromError(e *model.Error) Problem {
 	if specific, ok := errors.AsType[Problem](e.Err); ok {
 		p.Code, p.At = specific.Code, specific.At
 	}
-	if target := decodeTarget(e); target.Object != "" {
+	if target := objectOf(e); target.Environment != "" {
 		p = p.About(target.Object, target.Key)
 	}
 	return p
@@ -54,14 +54,18 @@ func FromCause(cause string) Problem {
 	return FromError(e)
 }
 
-// decodeTarget reverses model.Target.String, the format in which an error's target is forwarded and stored. It returns the zero value
-// unless the target is an environment or an object in one.
-func decodeTarget(e *model.Error) model.Target {
-	m := targetPattern.FindStringSubmatch(e.Target)
-	if m == nil {
-		return model.Target{}
+// objectOf returns the object of an error, or the zero value. The object of a command without an item is its environment.
+func objectOf(e *model.Error) model.Target {
+	object := e.Object
+	if e.Replayed { // only the text of its target was stored
+		if m := storedTarget.FindStringSubmatch(e.Target); m != nil {
+			object = model.Target{Object: model.ObjectKind(m[1]), Key: m[2], Tenant: m[3], Environment: m[4]}
+		}
 	}
-	return model.Target{Object: model.ObjectKind(m[1]), Key: cmp.Or(m[2], m[3]), Environment: m[3]}
+	if object.Environment != "" && (object.Object == "" || object.Object == model.ObjectEnvironment) {
+		object.Object, object.Key = model.ObjectEnvironment, object.Environment
+	}
+	return object
 }
 
 // separateAdvice returns the detail of an error without the parts that e.Advice lists, and those parts.

@@ -20,7 +20,7 @@ func EncodeError(e *model.Error) *hoistv1.Problem {
 	}
 	m := p.Encode()
 	m.Times = NamedTimes(texts...)
-	target := decodeTarget(e)
+	target := objectOf(e)
 	m.Environment = target.Environment
 	isItem := target.Object == model.ObjectFlag || target.Object == model.ObjectSegment
 	switch {

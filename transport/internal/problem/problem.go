@@ -105,7 +105,8 @@ type Problem struct {
 	Command string
 	At      int64 // unix ms
 
-	IsInformational bool // a warning that describes a normal state
+	IsInformational bool                  // a warning that describes a normal state
+	Group           *hoistv1.WarningGroup // set for a warning about an overwritten write
 }
 
 // New returns a problem with a formatted message.
@@ -158,7 +159,7 @@ func (p Problem) Error() string {
 // Encode returns the message of the API.
 func (p Problem) Encode() *hoistv1.Problem {
 	m := &hoistv1.Problem{Code: string(p.Code), Object: p.Object, Field: p.Field, Message: p.Message, Remedy: p.Remedy, Command: p.Command}
-	m.Times, m.Informational = NamedTimes(p.Message, p.Remedy), p.IsInformational
+	m.Times, m.Informational, m.Group = NamedTimes(p.Message, p.Remedy), p.IsInformational, p.Group
 	if p.At != 0 {
 		m.At = timestamppb.New(time.UnixMilli(p.At))
 	}

@@ -28,13 +28,13 @@ func TestFromError_SeparatesObjectAndAdvice(t *testing.T) {
 		want problem.Problem
 	}{
 		{
-			model.Error{Kind: model.KindNotFound, Target: scope.Target(model.ObjectRoute, "web").String(),
+			model.Error{Kind: model.KindNotFound, Object: scope.Target(model.ObjectRoute, "web"),
 				Detail: "not found; `hoist route list` shows them", Advice: []string{"`hoist route list` shows them"}},
 			problem.Problem{Code: "NOT_FOUND", Object: "route/web", Message: "not found", Remedy: "`hoist route list` shows them"},
 		},
 		{
 			model.Error{Target: scope.Target(model.ObjectEnvironment, "dev").String(), Detail: "it is busy (see hoist rollout list); wait",
-				Advice: []string{"see hoist rollout list"}},
+				Advice: []string{"see hoist rollout list"}, Replayed: true},
 			problem.Problem{Object: "environment/dev", Message: "it is busy; wait", Remedy: "see hoist rollout list"},
 		},
 		{model.Error{Detail: "it changed; start over", Advice: []string{"start over"}},

@@ -29,7 +29,7 @@ func metricRoutes(ops operations.Experiments) []rest.Route {
 		get: func(r *rest.Call, env *fsm.Environment, at *rest.Position) (*rest.Reply, error) {
 			m, ok := env.Metric(r.Key)
 			if !ok {
-				return nil, operations.KeyNotFound("find metric", r.Key, env)
+				return nil, operations.KeyNotFound("find metric", model.ObjectMetric, r.Key, env)
 			}
 			return &rest.Reply{Value: metricBody{*m, at}}, nil
 		},

@@ -34,7 +34,7 @@ func (c collection) versions(ctx context.Context, r *rest.Call) (*rest.Reply, er
 		return nil, err
 	}
 	if len(found) == 0 && before == 0 || len(found) > 0 && !c.ref(r).HasKindOf(found[0]) {
-		return nil, operations.KeyNotFound("read history", r.Key, env)
+		return nil, operations.KeyNotFound("read history", c.object, r.Key, env)
 	}
 	out := rest.List[versionBody]{Place: rest.At(r.State)}
 	if len(found) > limit || operations.ExceedsVersionBytes(found) {

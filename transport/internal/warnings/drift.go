@@ -67,8 +67,9 @@ func describeDrift(n *driftNamer, undone []drift.Item, departures []drift.Depart
 	var emergencies, overwrites, overwritten problem.List
 	for _, it := range undone {
 		for _, w := range it.Overwritten {
-			warning := problem.New(problem.OverwritesDrift, "%s", n.describeOverwrite(it, w)).About(it.Object()).WithTime(w.At)
-			if n.isEmergency(w) { // these come first, so that the limit omits other writes
+			text, group := n.describeOverwrite(it, w)
+			warning := problem.Problem{Code: problem.OverwritesDrift, Message: text, At: w.At, Group: group}.About(it.Object())
+			if group.GetEmergency() { // these come first, so that the limit omits other writes
 				emergencies = append(emergencies, warning)
 			} else {
 				overwrites = append(overwrites, warning)

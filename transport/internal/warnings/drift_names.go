@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/replay/drift"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -25,17 +26,23 @@ type driftNamer struct {
 // nodeText returns a node such as "flag/checkout" as "flag checkout".
 func nodeText(node string) string { return strings.Replace(node, "/", " ", 1) }
 
-// describeOverwrite describes a write that the files undo, and the values that they replace. The CLI groups these messages by their
-// wording; see output.GroupWarnings.
-func (n *driftNamer) describeOverwrite(it drift.Item, w drift.Write) string {
+// describeOverwrite describes a write that the files undo and the values that they replace, as a sentence and as a line of a list.
+func (n *driftNamer) describeOverwrite(it drift.Item, w drift.Write) (string, *hoistv1.WarningGroup) {
+	group := &hoistv1.WarningGroup{Line: n.describeAction(it, w), Emergency: n.isEmergency(w)}
+	if w.Revision == 0 || w.MayBeEarlier {
+		group.Footer = "older writes are beyond the item's history; to find them: hoist audit list"
+	}
 	if it.IsPruned {
-		return n.describeWrite(it, w) + "; the files do not have it, so it is pruned"
+		group.Heading = fmt.Sprintf("the files do not have %s, so it is pruned with these writes", nodeText(it.Node))
+		return n.describeWrite(it, w) + "; the files do not have it, so it is pruned", group
 	}
+	values := listValues(": ", w, describeValue)
 	if w.PrecedingRule != "" {
-		return fmt.Sprintf("%s; the files overwrite it for users who match rule %s, which now precedes %s",
-			n.describeWrite(it, w), w.PrecedingRule, listValues("", w, valueLabel))
+		values = fmt.Sprintf(" for users who match rule %s, which now precedes %s", w.PrecedingRule, listValues("", w, valueLabel))
 	}
-	return n.describeWrite(it, w) + "; the files overwrite it" + listValues(": ", w, describeValue)
+	group.Heading = "the files overwrite these writes to " + nodeText(it.Node)
+	group.Line += values
+	return n.describeWrite(it, w) + "; the files overwrite it" + values, group
 }
 
 // listValues returns a prefix and the values of a write, or "" if the write concerns its item as a whole.
@@ -98,6 +105,11 @@ func splitText(value string) string {
 
 // describeWrite returns a clause such as `flag pay was changed by olga at 2030-12-01T06:00:00Z ("double charges")`.
 func (n *driftNamer) describeWrite(it drift.Item, w drift.Write) string {
+	return nodeText(it.Node) + " was " + n.describeAction(it, w)
+}
+
+// describeAction returns the end of that clause, starting at "changed".
+func (n *driftNamer) describeAction(it drift.Item, w drift.Write) string {
 	action := "changed"
 	switch {
 	case w.ScheduleID != "":
@@ -109,7 +121,7 @@ func (n *driftNamer) describeWrite(it drift.Item, w drift.Write) string {
 	case w.Creates:
 		action = "created"
 	}
-	text := fmt.Sprintf("%s was %s by ", nodeText(it.Node), action)
+	text := action + " by "
 	if w.Revision == 0 {
 		return text + "an earlier write, which hoist audit list shows"
 	}

@@ -75,7 +75,8 @@ func (r *DriftReport) Warnings(merged fsm.Content) (warnings []*hoistv1.Manifest
 		}
 		if r.isWritten[it.Node] {
 			for _, w := range it.Overwritten {
-				warn(drift.WarningOverwritten, r.describeOverwrite(it, w))
+				text, group := r.describeOverwrite(it, w)
+				warn(drift.WarningOverwritten, text).Group = group
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -49,11 +50,13 @@ func undoneWriteWarnings(state *fsm.State, target *fsm.Environment, c *fsm.Chang
 			undone, isPartial = namer.addUndoneSegmentWrites(undone, from, item.Key)
 		}
 		for i, w := range undone {
-			warning := problem.New(problem.UndoesWrite, "the promotion undoes the write to %s %s in %s by %s at %s",
-				item.Kind, item.Key, target.Key(), actorName(w.Actor), problem.TimeText(w.At))
+			subject := fmt.Sprintf("%s %s in %s", item.Kind, item.Key, target.Key())
+			line := fmt.Sprintf("by %s at %s", actorName(w.Actor), problem.TimeText(w.At))
 			if w.Reason != "" {
-				warning.Message += fmt.Sprintf(" (%.300q)", w.Reason)
+				line += fmt.Sprintf(" (%.300q)", w.Reason)
 			}
+			warning := problem.New(problem.UndoesWrite, "the promotion undoes the write to %s %s", subject, line)
+			warning.Group = &hoistv1.WarningGroup{Heading: "the promotion undoes these writes to " + subject, Line: line}
 			if isExecuted {
 				warning = warning.WithCommand("to restore it", "hoist promotion rollback "+c.ID)
 			}

@@ -29,6 +29,7 @@ func TestNotFound_SuggestsNearestKey(t *testing.T) {
 		mustFail(t, failure.ExitNotFound, `did you mean "new-checkout"?`, strings.Fields(line)...)
 	}
 	mustFail(t, failure.ExitNotFound, `did you mean "production"?`, "flag", "list", "-e", "prodution")
+	mustFail(t, failure.ExitNotFound, "did you mean \"production\"?\n  try: hoist env list", "flag", "kill", "a", "-e", "prodution")
 	require.NotContains(t, mustFail(t, failure.ExitNotFound, "hoist flag list", "flag", "get", "unrelated").Stderr, "did you mean")
 	require.Equal(t, 2, strings.Count(runHoist(t, "flag", "get", "a\nforged line").Stderr, "\n"), "the message and the hint")
 	mustFail(t, failure.ExitUsage, `put it in quotes: "new checkout"`, "flag", "list", "new", "checkout")

@@ -84,3 +84,15 @@ func TestWarnings_OmitNormalStates(t *testing.T) {
 	require.Contains(t, printed, "will not run")
 	require.NotContains(t, printed, "differ from the files")
 }
+
+func TestWarnings_DoNotParseComments(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	apply := "apply " + writeTempFile(t, "flags.yaml", `flags: [{key: pay, type: boolean, enabled: true, default: "off"}]`)
+	outputOfLines(t, apply)
+	mustRun(t, "flag", "target", "pay", "on", "acme", "--comment", "lost by an earlier write")
+	printed := outputOfLines(t, "flag set pay --split on=10%", apply)
+	require.Contains(t, printed, "these writes to flag pay:")
+	require.Contains(t, printed, `("lost by an earlier write")`)
+	require.NotContains(t, printed, "older writes are beyond")
+}

@@ -75,17 +75,17 @@ func confirmRemoval[T writeResponse](
 	trying, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
 	tried, err := call(trying, dryRun.options())
-	warnings, codes := output.Warnings(tried.GetReceipt(), a.ScopedOptions()), output.WarningCodes(tried.GetReceipt())
+	warnings := output.Warnings(tried.GetReceipt(), a.ScopedOptions())
 	if err != nil {
 		if ctx.Err() != nil || trying.Err() == nil && !remote.IsTemporary(err) {
 			return false, nil // the write reports the same error
 		}
-		warnings = []string{phrase.UsageUnknown + ", because the check failed: " + failure.From(err).Message} // the write may still succeed
-		codes = []string{phrase.CodeUsageUnknown}
+		text := phrase.UsageUnknown + ", because the check failed: " + failure.From(err).Message // the write may still succeed
+		warnings = []output.ServerWarning{{Text: text, Code: phrase.CodeUsageUnknown}}
 	}
-	for i, warning := range warnings {
-		if needsConfirmation(codes[i]) {
-			a.Notef("warning: %s", warning)
+	for _, warning := range warnings {
+		if needsConfirmation(warning.Code) {
+			a.Notef("warning: %s", warning.Text)
 			prompted = true
 		}
 	}

@@ -228,11 +228,10 @@ func (a *App) NoteReceipt(w *Writing, done writeResponse, confirmed bool) {
 	if !w.EffectShown && a.Output != "json" && a.Output != "yaml" {
 		a.NoteEffect(done.GetReceipt())
 	}
-	codes := output.WarningCodes(done.GetReceipt())
-	var warnings []string
-	for i, warning := range output.Warnings(done.GetReceipt(), a.optionsForResponse(done)) {
-		isIntended := confirmed && needsConfirmation(codes[i]) || w.RemovesRules && codes[i] == phrase.CodeRemoved
-		if !isIntended && !slices.Contains(w.ShownWarnings, warning) {
+	var warnings []output.ServerWarning
+	for _, warning := range output.Warnings(done.GetReceipt(), a.optionsForResponse(done)) {
+		isIntended := confirmed && needsConfirmation(warning.Code) || w.RemovesRules && warning.Code == phrase.CodeRemoved
+		if !isIntended && !slices.Contains(w.ShownWarnings, warning.Text) {
 			warnings = append(warnings, warning)
 		}
 	}
@@ -240,7 +239,7 @@ func (a *App) NoteReceipt(w *Writing, done writeResponse, confirmed bool) {
 }
 
 // NoteWarnings prints warnings to standard error, with the overwritten writes of each item as one warning.
-func (a *App) NoteWarnings(warnings []string) {
+func (a *App) NoteWarnings(warnings []output.ServerWarning) {
 	for _, warning := range output.GroupWarnings(warnings) {
 		a.Notef("warning: %s", warning)
 	}

@@ -7,6 +7,7 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -47,12 +48,12 @@ func Warnings(all []*hoistv1.ManifestWarning, kind string) (messages []string) {
 	return messages
 }
 
-// ShownWarnings returns the messages of the warnings that are not informational.
-func ShownWarnings(all []*hoistv1.ManifestWarning) (messages []string) {
+// ShownWarnings returns the warnings that are not informational.
+func ShownWarnings(all []*hoistv1.ManifestWarning) (shown []output.ServerWarning) {
 	for _, w := range all {
 		if !w.GetInformational() {
-			messages = append(messages, w.GetMessage())
+			shown = append(shown, output.NewWarning(w.GetMessage(), w.GetGroup()))
 		}
 	}
-	return messages
+	return shown
 }

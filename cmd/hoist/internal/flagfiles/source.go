@@ -78,15 +78,11 @@ type Loaded struct {
 // FindingsOf converts the state machine's rejection of the content to findings with file positions. It returns nil if err is not about the
 // content.
 func (l *Loaded) FindingsOf(err error) manifest.Findings {
-	var e *model.Error
-	var kind model.ObjectKind
-	var key string
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*model.Error](err)
+	if !ok || e.Object.Key == "" || e.Object.Object == model.ObjectEnvironment {
 		return nil
 	}
-	if _, err := fmt.Sscanf(e.Target, "%s %q", &kind, &key); err != nil {
-		return nil
-	}
+	kind, key := e.Object.Object, e.Object.Key
 	var found manifest.Findings
 	for _, p := range e.Problems {
 		at := l.locate(kind, key, p.Field)

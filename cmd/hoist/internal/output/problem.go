@@ -1,12 +1,11 @@
 package output
 
 import (
-	"regexp"
-	"slices"
+	"errors"
 	"strconv"
 	"strings"
 
-	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/evaluator"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -45,55 +44,15 @@ func WithLocalTimes(text string, times []*hoistv1.NamedTime) string {
 	return text
 }
 
-// warned is a message of the API with warnings.
-type warned interface {
-	GetWarnings() []string
-	GetWarningDetails() []*hoistv1.Problem
-}
-
-// Warnings returns the warnings of a message that need a decision, with fields as in Problem and times in the local time zone.
-// targetOptions, which select the server and the environment, end each command.
-func Warnings(m warned, targetOptions string) []string {
-	texts, details := slices.Clone(m.GetWarnings()), m.GetWarningDetails()
-	for i, p := range details[:min(len(details), len(texts))] { // a server of an earlier release sends no details
-		if p.GetField() != "" {
-			texts[i] = Problem(p.GetField(), p.GetMessage())
-		}
-		texts[i] = WithLocalTimes(texts[i], p.GetTimes())
-		if strings.HasPrefix(p.GetCommand(), "hoist change approve ") || strings.HasPrefix(p.GetCommand(), "hoist promotion ") {
-			// These commands find the request in any environment.
-			texts[i] += environmentOption.ReplaceAllString(targetOptions, "")
-		} else if p.GetCommand() != "" && !slices.Contains(commandsWithoutTarget, p.GetCommand()) {
-			texts[i] += targetOptions
-		}
+// ProblemLines returns the text of an error, with a line for each invalid field.
+func ProblemLines(err error) string {
+	problems, ok := errors.AsType[evaluator.Problems](err)
+	if !ok {
+		return err.Error()
 	}
-	return WithoutInformational(texts, details)
-}
-
-// WarningCodes returns the codes of the warnings of a message, in the order of Warnings.
-func WarningCodes(m warned) []string {
-	codes := make([]string, len(m.GetWarnings()))
-	for i, text := range m.GetWarnings() {
-		if details := m.GetWarningDetails(); i < len(details) {
-			codes[i] = details[i].GetCode()
-		} else { // a server of an earlier release sends no details
-			codes[i] = phrase.WarningCode(text)
-		}
+	lines := make([]string, len(problems))
+	for i, p := range problems {
+		lines[i] = evaluator.Problems{p}.Error()
 	}
-	return WithoutInformational(codes, m.GetWarningDetails())
+	return strings.Replace(err.Error(), problems.Error(), strings.Join(lines, "\n  "), 1)
 }
-
-// WithoutInformational returns the strings of a list of warnings whose details the server has not marked as informational.
-func WithoutInformational(list []string, details []*hoistv1.Problem) (kept []string) {
-	for i, text := range list {
-		if i >= len(details) || !details[i].GetInformational() {
-			kept = append(kept, text)
-		}
-	}
-	return kept
-}
-
-var environmentOption = regexp.MustCompile(`^ -e \S+`)
-
-// commandsWithoutTarget are the commands in warnings that accept no environment.
-var commandsWithoutTarget = []string{"hoist validate", "hoist token list"}

@@ -34,7 +34,7 @@ func nearestKey(ctx context.Context, a *command.App, c *cobra.Command, code, mes
 	lists := [][]string{listCommandFor(c)}
 	switch {
 	case code == phrase.CodeUnknownEnvironment:
-		typed, lists = append(typed, a.Target.Environment), [][]string{{"env", "list"}}
+		typed, lists = slices.Insert(typed, 0, a.Target.Environment), [][]string{{"env", "list"}}
 	case code == phrase.CodeUnknownFlag:
 		lists = [][]string{{"flag", "list"}}
 	case strings.Contains(c.Use, "ID|FLAG"):

@@ -721,6 +721,8 @@ type Problem struct {
 	Environment string `protobuf:"bytes,9,opt,name=environment,proto3" json:"environment,omitempty"`
 	// For a warning or a lint finding: it describes a normal state and needs no decision, so the CLI and the web UI do not show it.
 	Informational bool `protobuf:"varint,10,opt,name=informational,proto3" json:"informational,omitempty"`
+	// For a warning about an overwritten write: how to show it together with the other writes to its item.
+	Group         *WarningGroup `protobuf:"bytes,11,opt,name=group,proto3" json:"group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -825,6 +827,84 @@ func (x *Problem) GetInformational() bool {
 	return false
 }
 
+func (x *Problem) GetGroup() *WarningGroup {
+	if x != nil {
+		return x.Group
+	}
+	return nil
+}
+
+// WarningGroup is a warning as one line of a list. Warnings with the same heading belong to the same list.
+type WarningGroup struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Heading string                 `protobuf:"bytes,1,opt,name=heading,proto3" json:"heading,omitempty"`
+	Line    string                 `protobuf:"bytes,2,opt,name=line,proto3" json:"line,omitempty"`
+	// A remark for the end of the list. It can be empty.
+	Footer string `protobuf:"bytes,3,opt,name=footer,proto3" json:"footer,omitempty"`
+	// The overwritten write was an emergency change.
+	Emergency     bool `protobuf:"varint,4,opt,name=emergency,proto3" json:"emergency,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WarningGroup) Reset() {
+	*x = WarningGroup{}
+	mi := &file_hoist_v1_common_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WarningGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WarningGroup) ProtoMessage() {}
+
+func (x *WarningGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_common_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WarningGroup.ProtoReflect.Descriptor instead.
+func (*WarningGroup) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_common_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *WarningGroup) GetHeading() string {
+	if x != nil {
+		return x.Heading
+	}
+	return ""
+}
+
+func (x *WarningGroup) GetLine() string {
+	if x != nil {
+		return x.Line
+	}
+	return ""
+}
+
+func (x *WarningGroup) GetFooter() string {
+	if x != nil {
+		return x.Footer
+	}
+	return ""
+}
+
+func (x *WarningGroup) GetEmergency() bool {
+	if x != nil {
+		return x.Emergency
+	}
+	return false
+}
+
 // NamedTime is a time that a string names. To show the string in another time zone, replace the text by the time.
 type NamedTime struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -837,7 +917,7 @@ type NamedTime struct {
 
 func (x *NamedTime) Reset() {
 	*x = NamedTime{}
-	mi := &file_hoist_v1_common_proto_msgTypes[7]
+	mi := &file_hoist_v1_common_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -849,7 +929,7 @@ func (x *NamedTime) String() string {
 func (*NamedTime) ProtoMessage() {}
 
 func (x *NamedTime) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_common_proto_msgTypes[7]
+	mi := &file_hoist_v1_common_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -862,7 +942,7 @@ func (x *NamedTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedTime.ProtoReflect.Descriptor instead.
 func (*NamedTime) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_common_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_common_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *NamedTime) GetText() string {
@@ -899,14 +979,17 @@ type ErrorInfo struct {
 	// replayed response.
 	Hint string `protobuf:"bytes,8,opt,name=hint,proto3" json:"hint,omitempty"`
 	// The error as data. Its message omits the operation, the object and any remedy for the CLI.
-	Detail        *Problem `protobuf:"bytes,9,opt,name=detail,proto3" json:"detail,omitempty"`
+	Detail *Problem `protobuf:"bytes,9,opt,name=detail,proto3" json:"detail,omitempty"`
+	// The message for a client that shows the problems and the next step itself, as the CLI does. It omits the operation, the default
+	// tenant, and advice for direct callers of the API. In a replayed response, it can still have that advice.
+	Summary       string `protobuf:"bytes,10,opt,name=summary,proto3" json:"summary,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ErrorInfo) Reset() {
 	*x = ErrorInfo{}
-	mi := &file_hoist_v1_common_proto_msgTypes[8]
+	mi := &file_hoist_v1_common_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -918,7 +1001,7 @@ func (x *ErrorInfo) String() string {
 func (*ErrorInfo) ProtoMessage() {}
 
 func (x *ErrorInfo) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_common_proto_msgTypes[8]
+	mi := &file_hoist_v1_common_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -931,7 +1014,7 @@ func (x *ErrorInfo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorInfo.ProtoReflect.Descriptor instead.
 func (*ErrorInfo) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_common_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_common_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ErrorInfo) GetCode() string {
@@ -997,6 +1080,13 @@ func (x *ErrorInfo) GetDetail() *Problem {
 	return nil
 }
 
+func (x *ErrorInfo) GetSummary() string {
+	if x != nil {
+		return x.Summary
+	}
+	return ""
+}
+
 // Effect is what a write does to users. In its strings, each key and value stands between backticks, and contains no backtick or control
 // character.
 type Effect struct {
@@ -1015,14 +1105,16 @@ type Effect struct {
 	Notes []string `protobuf:"bytes,6,rep,name=notes,proto3" json:"notes,omitempty"`
 	// A title for a write that changes the results of one written flag, such as "Release chat to acme". It is plain text without times.
 	// Empty for any other write.
-	Title         string `protobuf:"bytes,20,opt,name=title,proto3" json:"title,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Title string `protobuf:"bytes,20,opt,name=title,proto3" json:"title,omitempty"`
+	// The IDs of the change requests and promotions that will not run because of the write. The notes name them.
+	StoppedRequests []string `protobuf:"bytes,21,rep,name=stopped_requests,json=stoppedRequests,proto3" json:"stopped_requests,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Effect) Reset() {
 	*x = Effect{}
-	mi := &file_hoist_v1_common_proto_msgTypes[9]
+	mi := &file_hoist_v1_common_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1034,7 +1126,7 @@ func (x *Effect) String() string {
 func (*Effect) ProtoMessage() {}
 
 func (x *Effect) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_common_proto_msgTypes[9]
+	mi := &file_hoist_v1_common_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1047,7 +1139,7 @@ func (x *Effect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Effect.ProtoReflect.Descriptor instead.
 func (*Effect) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_common_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_common_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Effect) GetSummary() string {
@@ -1099,6 +1191,13 @@ func (x *Effect) GetTitle() string {
 	return ""
 }
 
+func (x *Effect) GetStoppedRequests() []string {
+	if x != nil {
+		return x.StoppedRequests
+	}
+	return nil
+}
+
 // EffectRow is what one group of users gets from one flag. Its strings are for display, and their wording can change.
 type EffectRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1127,7 +1226,7 @@ type EffectRow struct {
 
 func (x *EffectRow) Reset() {
 	*x = EffectRow{}
-	mi := &file_hoist_v1_common_proto_msgTypes[10]
+	mi := &file_hoist_v1_common_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1139,7 +1238,7 @@ func (x *EffectRow) String() string {
 func (*EffectRow) ProtoMessage() {}
 
 func (x *EffectRow) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_common_proto_msgTypes[10]
+	mi := &file_hoist_v1_common_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1152,7 +1251,7 @@ func (x *EffectRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EffectRow.ProtoReflect.Descriptor instead.
 func (*EffectRow) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_common_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_common_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *EffectRow) GetFlag() string {
@@ -1244,7 +1343,7 @@ type FlagEffect struct {
 
 func (x *FlagEffect) Reset() {
 	*x = FlagEffect{}
-	mi := &file_hoist_v1_common_proto_msgTypes[11]
+	mi := &file_hoist_v1_common_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1256,7 +1355,7 @@ func (x *FlagEffect) String() string {
 func (*FlagEffect) ProtoMessage() {}
 
 func (x *FlagEffect) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_common_proto_msgTypes[11]
+	mi := &file_hoist_v1_common_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1269,7 +1368,7 @@ func (x *FlagEffect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlagEffect.ProtoReflect.Descriptor instead.
 func (*FlagEffect) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_common_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_common_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *FlagEffect) GetKey() string {
@@ -1370,7 +1469,7 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\aauthors\x18\x02 \x03(\v2\x0f.hoist.v1.ActorR\aauthors\x12-\n" +
 	"\tapprovers\x18\x03 \x03(\v2\x0f.hoist.v1.ActorR\tapprovers\x12\x14\n" +
 	"\x05title\x18\x04 \x01(\tR\x05title\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xb6\x02\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xe4\x02\n" +
 	"\aProblem\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\tR\x04code\x12\x18\n" +
@@ -1382,10 +1481,16 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\x05times\x18\b \x03(\v2\x13.hoist.v1.NamedTimeR\x05times\x12 \n" +
 	"\venvironment\x18\t \x01(\tR\venvironment\x12$\n" +
 	"\rinformational\x18\n" +
-	" \x01(\bR\rinformational\"K\n" +
+	" \x01(\bR\rinformational\x12,\n" +
+	"\x05group\x18\v \x01(\v2\x16.hoist.v1.WarningGroupR\x05group\"r\n" +
+	"\fWarningGroup\x12\x18\n" +
+	"\aheading\x18\x01 \x01(\tR\aheading\x12\x12\n" +
+	"\x04line\x18\x02 \x01(\tR\x04line\x12\x16\n" +
+	"\x06footer\x18\x03 \x01(\tR\x06footer\x12\x1c\n" +
+	"\temergency\x18\x04 \x01(\bR\temergency\"K\n" +
 	"\tNamedTime\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12*\n" +
-	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xa0\x02\n" +
+	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xba\x02\n" +
 	"\tErrorInfo\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x12\x1a\n" +
@@ -1396,7 +1501,9 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"request_id\x18\x06 \x01(\tR\trequestId\x12\x1a\n" +
 	"\breplayed\x18\a \x01(\bR\breplayed\x12\x12\n" +
 	"\x04hint\x18\b \x01(\tR\x04hint\x12)\n" +
-	"\x06detail\x18\t \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\xdc\x01\n" +
+	"\x06detail\x18\t \x01(\v2\x11.hoist.v1.ProblemR\x06detail\x12\x18\n" +
+	"\asummary\x18\n" +
+	" \x01(\tR\asummary\"\x87\x02\n" +
 	"\x06Effect\x12\x18\n" +
 	"\asummary\x18\x01 \x01(\tR\asummary\x12*\n" +
 	"\x05flags\x18\x02 \x03(\v2\x14.hoist.v1.FlagEffectR\x05flags\x12\x1d\n" +
@@ -1405,7 +1512,8 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\apartial\x18\x04 \x01(\bR\apartial\x12'\n" +
 	"\x04rows\x18\x05 \x03(\v2\x13.hoist.v1.EffectRowR\x04rows\x12\x14\n" +
 	"\x05notes\x18\x06 \x03(\tR\x05notes\x12\x14\n" +
-	"\x05title\x18\x14 \x01(\tR\x05title\"\xa3\x02\n" +
+	"\x05title\x18\x14 \x01(\tR\x05title\x12)\n" +
+	"\x10stopped_requests\x18\x15 \x03(\tR\x0fstoppedRequests\"\xa3\x02\n" +
 	"\tEffectRow\x12\x12\n" +
 	"\x04flag\x18\x01 \x01(\tR\x04flag\x120\n" +
 	"\x05start\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05start\x12,\n" +
@@ -1444,7 +1552,7 @@ func file_hoist_v1_common_proto_rawDescGZIP() []byte {
 }
 
 var file_hoist_v1_common_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_hoist_v1_common_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_hoist_v1_common_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_hoist_v1_common_proto_goTypes = []any{
 	(Consistency)(0),              // 0: hoist.v1.Consistency
 	(*ReadOptions)(nil),           // 1: hoist.v1.ReadOptions
@@ -1454,33 +1562,35 @@ var file_hoist_v1_common_proto_goTypes = []any{
 	(*Actor)(nil),                 // 5: hoist.v1.Actor
 	(*ChangeOrigin)(nil),          // 6: hoist.v1.ChangeOrigin
 	(*Problem)(nil),               // 7: hoist.v1.Problem
-	(*NamedTime)(nil),             // 8: hoist.v1.NamedTime
-	(*ErrorInfo)(nil),             // 9: hoist.v1.ErrorInfo
-	(*Effect)(nil),                // 10: hoist.v1.Effect
-	(*EffectRow)(nil),             // 11: hoist.v1.EffectRow
-	(*FlagEffect)(nil),            // 12: hoist.v1.FlagEffect
-	(*timestamppb.Timestamp)(nil), // 13: google.protobuf.Timestamp
+	(*WarningGroup)(nil),          // 8: hoist.v1.WarningGroup
+	(*NamedTime)(nil),             // 9: hoist.v1.NamedTime
+	(*ErrorInfo)(nil),             // 10: hoist.v1.ErrorInfo
+	(*Effect)(nil),                // 11: hoist.v1.Effect
+	(*EffectRow)(nil),             // 12: hoist.v1.EffectRow
+	(*FlagEffect)(nil),            // 13: hoist.v1.FlagEffect
+	(*timestamppb.Timestamp)(nil), // 14: google.protobuf.Timestamp
 }
 var file_hoist_v1_common_proto_depIdxs = []int32{
 	0,  // 0: hoist.v1.ReadOptions.consistency:type_name -> hoist.v1.Consistency
 	7,  // 1: hoist.v1.Receipt.warning_details:type_name -> hoist.v1.Problem
-	10, // 2: hoist.v1.Receipt.effect:type_name -> hoist.v1.Effect
+	11, // 2: hoist.v1.Receipt.effect:type_name -> hoist.v1.Effect
 	5,  // 3: hoist.v1.ChangeOrigin.authors:type_name -> hoist.v1.Actor
 	5,  // 4: hoist.v1.ChangeOrigin.approvers:type_name -> hoist.v1.Actor
-	13, // 5: hoist.v1.Problem.at:type_name -> google.protobuf.Timestamp
-	8,  // 6: hoist.v1.Problem.times:type_name -> hoist.v1.NamedTime
-	13, // 7: hoist.v1.NamedTime.at:type_name -> google.protobuf.Timestamp
-	7,  // 8: hoist.v1.ErrorInfo.problems:type_name -> hoist.v1.Problem
-	7,  // 9: hoist.v1.ErrorInfo.detail:type_name -> hoist.v1.Problem
-	12, // 10: hoist.v1.Effect.flags:type_name -> hoist.v1.FlagEffect
-	11, // 11: hoist.v1.Effect.rows:type_name -> hoist.v1.EffectRow
-	13, // 12: hoist.v1.EffectRow.start:type_name -> google.protobuf.Timestamp
-	13, // 13: hoist.v1.EffectRow.end:type_name -> google.protobuf.Timestamp
-	14, // [14:14] is the sub-list for method output_type
-	14, // [14:14] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	14, // 5: hoist.v1.Problem.at:type_name -> google.protobuf.Timestamp
+	9,  // 6: hoist.v1.Problem.times:type_name -> hoist.v1.NamedTime
+	8,  // 7: hoist.v1.Problem.group:type_name -> hoist.v1.WarningGroup
+	14, // 8: hoist.v1.NamedTime.at:type_name -> google.protobuf.Timestamp
+	7,  // 9: hoist.v1.ErrorInfo.problems:type_name -> hoist.v1.Problem
+	7,  // 10: hoist.v1.ErrorInfo.detail:type_name -> hoist.v1.Problem
+	13, // 11: hoist.v1.Effect.flags:type_name -> hoist.v1.FlagEffect
+	12, // 12: hoist.v1.Effect.rows:type_name -> hoist.v1.EffectRow
+	14, // 13: hoist.v1.EffectRow.start:type_name -> google.protobuf.Timestamp
+	14, // 14: hoist.v1.EffectRow.end:type_name -> google.protobuf.Timestamp
+	15, // [15:15] is the sub-list for method output_type
+	15, // [15:15] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_common_proto_init() }
@@ -1495,7 +1605,7 @@ func file_hoist_v1_common_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_common_proto_rawDesc), len(file_hoist_v1_common_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   12,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

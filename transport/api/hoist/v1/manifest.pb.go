@@ -213,6 +213,10 @@ type ManifestWarning struct {
 	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
 	// See Problem.informational.
 	Informational bool `protobuf:"varint,4,opt,name=informational,proto3" json:"informational,omitempty"`
+	// See Problem.group.
+	Group *WarningGroup `protobuf:"bytes,5,opt,name=group,proto3" json:"group,omitempty"`
+	// For the kind request: the ID of the change request or promotion.
+	ChangeId      string `protobuf:"bytes,6,opt,name=change_id,json=changeId,proto3" json:"change_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -273,6 +277,20 @@ func (x *ManifestWarning) GetInformational() bool {
 		return x.Informational
 	}
 	return false
+}
+
+func (x *ManifestWarning) GetGroup() *WarningGroup {
+	if x != nil {
+		return x.Group
+	}
+	return nil
+}
+
+func (x *ManifestWarning) GetChangeId() string {
+	if x != nil {
+		return x.ChangeId
+	}
+	return ""
 }
 
 type ApplyRequest struct {
@@ -783,12 +801,14 @@ const file_hoist_v1_manifest_proto_rawDesc = "" +
 	"\x06object\x18\x02 \x01(\tR\x06object\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x14\n" +
 	"\x05lines\x18\x04 \x03(\tR\x05lines\x12\x16\n" +
-	"\x06merged\x18\x05 \x01(\fR\x06merged\"y\n" +
+	"\x06merged\x18\x05 \x01(\fR\x06merged\"\xc4\x01\n" +
 	"\x0fManifestWarning\x12\x12\n" +
 	"\x04flag\x18\x01 \x01(\tR\x04flag\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x18\n" +
 	"\amessage\x18\x03 \x01(\tR\amessage\x12$\n" +
-	"\rinformational\x18\x04 \x01(\bR\rinformational\"\x8c\x02\n" +
+	"\rinformational\x18\x04 \x01(\bR\rinformational\x12,\n" +
+	"\x05group\x18\x05 \x01(\v2\x16.hoist.v1.WarningGroupR\x05group\x12\x1b\n" +
+	"\tchange_id\x18\x06 \x01(\tR\bchangeId\"\x8c\x02\n" +
 	"\fApplyRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12.\n" +
 	"\bmanifest\x18\x02 \x01(\v2\x12.hoist.v1.ManifestR\bmanifest\x12\x14\n" +
@@ -857,40 +877,42 @@ var file_hoist_v1_manifest_proto_goTypes = []any{
 	(*DiffResponse)(nil),    // 6: hoist.v1.DiffResponse
 	(*ExportRequest)(nil),   // 7: hoist.v1.ExportRequest
 	(*ExportResponse)(nil),  // 8: hoist.v1.ExportResponse
-	(*WriteOptions)(nil),    // 9: hoist.v1.WriteOptions
-	(*Receipt)(nil),         // 10: hoist.v1.Receipt
-	(*ReadOptions)(nil),     // 11: hoist.v1.ReadOptions
-	(*PreviewResponse)(nil), // 12: hoist.v1.PreviewResponse
-	(*Position)(nil),        // 13: hoist.v1.Position
-	(*Effect)(nil),          // 14: hoist.v1.Effect
+	(*WarningGroup)(nil),    // 9: hoist.v1.WarningGroup
+	(*WriteOptions)(nil),    // 10: hoist.v1.WriteOptions
+	(*Receipt)(nil),         // 11: hoist.v1.Receipt
+	(*ReadOptions)(nil),     // 12: hoist.v1.ReadOptions
+	(*PreviewResponse)(nil), // 13: hoist.v1.PreviewResponse
+	(*Position)(nil),        // 14: hoist.v1.Position
+	(*Effect)(nil),          // 15: hoist.v1.Effect
 }
 var file_hoist_v1_manifest_proto_depIdxs = []int32{
-	0,  // 0: hoist.v1.ApplyRequest.manifest:type_name -> hoist.v1.Manifest
-	9,  // 1: hoist.v1.ApplyRequest.write:type_name -> hoist.v1.WriteOptions
-	1,  // 2: hoist.v1.ApplyResponse.changes:type_name -> hoist.v1.ManifestChange
-	2,  // 3: hoist.v1.ApplyResponse.warnings:type_name -> hoist.v1.ManifestWarning
-	10, // 4: hoist.v1.ApplyResponse.receipt:type_name -> hoist.v1.Receipt
-	0,  // 5: hoist.v1.DiffRequest.manifest:type_name -> hoist.v1.Manifest
-	11, // 6: hoist.v1.DiffRequest.read:type_name -> hoist.v1.ReadOptions
-	1,  // 7: hoist.v1.DiffResponse.changes:type_name -> hoist.v1.ManifestChange
-	2,  // 8: hoist.v1.DiffResponse.warnings:type_name -> hoist.v1.ManifestWarning
-	12, // 9: hoist.v1.DiffResponse.impact:type_name -> hoist.v1.PreviewResponse
-	13, // 10: hoist.v1.DiffResponse.position:type_name -> hoist.v1.Position
-	14, // 11: hoist.v1.DiffResponse.effect:type_name -> hoist.v1.Effect
-	11, // 12: hoist.v1.ExportRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 13: hoist.v1.ExportResponse.manifest:type_name -> hoist.v1.Manifest
-	13, // 14: hoist.v1.ExportResponse.position:type_name -> hoist.v1.Position
-	3,  // 15: hoist.v1.ManifestService.Apply:input_type -> hoist.v1.ApplyRequest
-	5,  // 16: hoist.v1.ManifestService.Diff:input_type -> hoist.v1.DiffRequest
-	7,  // 17: hoist.v1.ManifestService.Export:input_type -> hoist.v1.ExportRequest
-	4,  // 18: hoist.v1.ManifestService.Apply:output_type -> hoist.v1.ApplyResponse
-	6,  // 19: hoist.v1.ManifestService.Diff:output_type -> hoist.v1.DiffResponse
-	8,  // 20: hoist.v1.ManifestService.Export:output_type -> hoist.v1.ExportResponse
-	18, // [18:21] is the sub-list for method output_type
-	15, // [15:18] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	9,  // 0: hoist.v1.ManifestWarning.group:type_name -> hoist.v1.WarningGroup
+	0,  // 1: hoist.v1.ApplyRequest.manifest:type_name -> hoist.v1.Manifest
+	10, // 2: hoist.v1.ApplyRequest.write:type_name -> hoist.v1.WriteOptions
+	1,  // 3: hoist.v1.ApplyResponse.changes:type_name -> hoist.v1.ManifestChange
+	2,  // 4: hoist.v1.ApplyResponse.warnings:type_name -> hoist.v1.ManifestWarning
+	11, // 5: hoist.v1.ApplyResponse.receipt:type_name -> hoist.v1.Receipt
+	0,  // 6: hoist.v1.DiffRequest.manifest:type_name -> hoist.v1.Manifest
+	12, // 7: hoist.v1.DiffRequest.read:type_name -> hoist.v1.ReadOptions
+	1,  // 8: hoist.v1.DiffResponse.changes:type_name -> hoist.v1.ManifestChange
+	2,  // 9: hoist.v1.DiffResponse.warnings:type_name -> hoist.v1.ManifestWarning
+	13, // 10: hoist.v1.DiffResponse.impact:type_name -> hoist.v1.PreviewResponse
+	14, // 11: hoist.v1.DiffResponse.position:type_name -> hoist.v1.Position
+	15, // 12: hoist.v1.DiffResponse.effect:type_name -> hoist.v1.Effect
+	12, // 13: hoist.v1.ExportRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 14: hoist.v1.ExportResponse.manifest:type_name -> hoist.v1.Manifest
+	14, // 15: hoist.v1.ExportResponse.position:type_name -> hoist.v1.Position
+	3,  // 16: hoist.v1.ManifestService.Apply:input_type -> hoist.v1.ApplyRequest
+	5,  // 17: hoist.v1.ManifestService.Diff:input_type -> hoist.v1.DiffRequest
+	7,  // 18: hoist.v1.ManifestService.Export:input_type -> hoist.v1.ExportRequest
+	4,  // 19: hoist.v1.ManifestService.Apply:output_type -> hoist.v1.ApplyResponse
+	6,  // 20: hoist.v1.ManifestService.Diff:output_type -> hoist.v1.DiffResponse
+	8,  // 21: hoist.v1.ManifestService.Export:output_type -> hoist.v1.ExportResponse
+	19, // [19:22] is the sub-list for method output_type
+	16, // [16:19] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_manifest_proto_init() }

@@ -5,11 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
@@ -20,7 +20,6 @@ import (
 	"github.com/hoistflags/hoist/internal/replay/drift"
 	"github.com/hoistflags/hoist/internal/replay/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"google.golang.org/protobuf/proto"
 )
 
 // Apply returns the "hoist apply" command. The server diffs the files against its current state, so no concurrent edit is lost
@@ -150,23 +149,14 @@ func showApplyWarnings(a *command.App, list []*hoistv1.ManifestWarning) {
 	a.NoteWarnings(flagfiles.ShownWarnings(list))
 }
 
-var stoppedRequest = regexp.MustCompile("`([^`]+)` will not run")
-
 // withoutStoppedRequests omits the warning that a request would depart from the files if the printed effect states that it will not run.
-// The effect names a request by its title, so requests that have the same title keep their warnings.
 func withoutStoppedRequests(a *command.App, list []*hoistv1.ManifestWarning, effect *hoistv1.Effect) []*hoistv1.ManifestWarning {
 	if a.Output != "table" {
 		return list
 	}
-	for _, stopped := range stoppedRequest.FindAllStringSubmatch(strings.Join(effect.GetNotes(), "\n"), -1) {
-		others := slices.DeleteFunc(slices.Clone(list), func(w *hoistv1.ManifestWarning) bool {
-			return w.GetKind() == "request" && strings.Contains(w.GetMessage(), fmt.Sprintf("(%q)", stopped[1]))
-		})
-		if len(others) == len(list)-1 {
-			list = others
-		}
-	}
-	return list
+	return slices.DeleteFunc(slices.Clone(list), func(w *hoistv1.ManifestWarning) bool {
+		return slices.Contains(effect.GetStoppedRequests(), w.GetChangeId())
+	})
 }
 
 // connectAndLoad connects and reads the files. A single file of a CloudBees tree may refer to flags and groups in other files; these are

@@ -23,7 +23,7 @@ import (
 // those about the cancelled requests, and removes such warnings from the apply's own list. If it cannot cancel a request, it still cancels
 // the others, and returns the first error.
 func supersedeRequests(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, applied *hoistv1.ApplyResponse) error {
-	warnings := output.Warnings(applied.GetReceipt(), a.ScopedOptions())
+	warnings := output.WarningTexts(output.Warnings(applied.GetReceipt(), a.ScopedOptions()))
 	defer func() {
 		for _, warning := range warnings {
 			a.Notef("warning: %s", warning)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 )
 
@@ -56,7 +57,7 @@ func (o *approvalOptions) approve(
 		showStartTime(a, r.message)
 		showBlockers(a, r.blockers)
 		a.NoteWarnings(r.warnings) // otherwise the approval returns them
-		w.ShownWarnings = r.warnings
+		w.ShownWarnings = output.WarningTexts(r.warnings)
 		if err := a.AskToContinue(ctx, terminal, get); err != nil {
 			return err
 		}

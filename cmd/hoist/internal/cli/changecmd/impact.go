@@ -176,7 +176,7 @@ type reviewSubject struct {
 	message                       reviewMessage
 	items                         []*hoistv1.ChangedItem
 	blockers                      []*hoistv1.ChangeBlocker
-	warnings                      []string
+	warnings                      []output.ServerWarning
 	pending                       bool   // it has content that can still be applied
 	diffHash                      string // identifies the diff that an approval applies to
 }
@@ -184,7 +184,7 @@ type reviewSubject struct {
 func changeSubject(c *hoistv1.Change) reviewSubject {
 	return reviewSubject{
 		"Change request", c.GetId(), c.GetEnvironment(), c.GetStatus(), c.GetEffect(), c, c.GetItems(), c.GetBlockers(),
-		output.WithoutInformational(c.GetWarnings(), c.GetWarningDetails()),
+		output.Warnings(c, ""),
 		c.GetKind() != "review" && slices.Contains(c.GetAllowed(), "cancel"), c.GetDiffHash(),
 	}
 }
@@ -192,7 +192,7 @@ func changeSubject(c *hoistv1.Change) reviewSubject {
 func promotionSubject(p *hoistv1.Promotion) reviewSubject {
 	return reviewSubject{
 		"Promotion", p.GetId(), p.GetTargetEnvironment(), p.GetStatus(), p.GetEffect(), p, p.GetItems(), p.GetBlockers(),
-		output.WithoutInformational(p.GetWarnings(), p.GetWarningDetails()),
+		output.Warnings(p, ""),
 		remote.IsPendingPromotion(p), p.GetValidation().GetDiffHash(),
 	}
 }

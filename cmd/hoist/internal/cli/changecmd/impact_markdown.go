@@ -41,7 +41,7 @@ func diffComment(environment string, response *hoistv1.DiffResponse) markdownCom
 	for _, change := range response.GetChanges() {
 		c.addChange(flagfiles.ChangeSigns[change.GetAction()], change.GetObject(), change.GetKey(), change.GetLines())
 	}
-	c.warnings = flagfiles.ShownWarnings(response.GetWarnings())
+	c.warnings = output.WarningTexts(flagfiles.ShownWarnings(response.GetWarnings()))
 	return c
 }
 
@@ -58,7 +58,7 @@ func (r reviewSubject) markdown(impact *hoistv1.PreviewResponse) markdownComment
 	for _, b := range r.blockers {
 		c.warnings = append(c.warnings, "cannot be applied: "+b.GetMessage())
 	}
-	c.warnings = append(c.warnings, r.warnings...)
+	c.warnings = append(c.warnings, output.WarningTexts(r.warnings)...)
 	return c
 }
 

@@ -55,7 +55,7 @@ the environment is frozen as with "hoist env freeze" until the budget recovers. 
 				}
 				budget, err := rollout.ParseBudget(manifest.Text(data))
 				if err != nil {
-					return &failure.Error{Code: failure.ExitUsage, Message: file + ": " + strings.ReplaceAll(err.Error(), "; /", "\n  /"),
+					return &failure.Error{Code: failure.ExitUsage, Message: file + ": " + output.ProblemLines(err),
 						Try: "hoist help env budget lists all fields"}
 				}
 				if document, err = input.CanonicalJSON(budget); err != nil {

@@ -262,7 +262,7 @@ func (s *editSession) preview(ctx context.Context, edited fsm.Content) error {
 		s.app.Notef("~ %s", line)
 	}
 	s.app.NoteEffect(receipt)
-	s.write.EffectShown, s.write.ShownWarnings = true, output.Warnings(receipt, s.app.ScopedOptions())
+	s.write.EffectShown, s.write.ShownWarnings = true, output.WarningTexts(output.Warnings(receipt, s.app.ScopedOptions()))
 	for _, warning := range s.write.ShownWarnings {
 		s.app.Notef("warning: %s", warning)
 	}

@@ -29,7 +29,7 @@ func readPlan(cmd *cobra.Command, path string) (string, string, error) {
 	}
 	plan, err := rollout.ParsePlan(manifest.Text(data))
 	if err != nil {
-		return "", "", &failure.Error{Code: failure.ExitUsage, Message: path + ": " + strings.ReplaceAll(err.Error(), "; /", "\n  /"),
+		return "", "", &failure.Error{Code: failure.ExitUsage, Message: path + ": " + output.ProblemLines(err),
 			Try: "docs/reference/rollout-plans.md lists all fields"}
 	}
 	document, err := input.CanonicalJSON(plan)

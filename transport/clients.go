@@ -96,9 +96,9 @@ func (s *Server) DescribeUndelivered(scope model.Scope, revision uint64) []strin
 	return warnings.Undelivered(s.clients, env, revision).Strings()
 }
 
-// peerMayLag implements ofrep.Config.PeerMayLag. An edge does not know of other edges.
+// peerMayLag implements ofrep.Config.PeerMayLag. An edge does not know whether other edges lag, so it assumes that they do.
 func (s *Server) peerMayLag() bool {
-	return s.clients != nil && s.clients.ServerFailedWithin(30*time.Second)
+	return s.clients == nil || s.clients.ServerFailedWithin(30*time.Second)
 }
 
 // relayClients makes an edge report its clients upstream, and pass confirmation requests on to them.

@@ -140,6 +140,30 @@ func (m *memoryNetwork) startEdgeWithoutAuth(t *testing.T, name, file string, up
 	return replica, func() { out(); require.NoError(t, replica.Close()) }
 }
 
+// Behind a load balancer, a page's refetch can reach another edge that lacks the change.
+func TestEdge_RepeatsChangeEvents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, network := apitest.NewGoldenNode(t), newMemoryNetwork()
+		defer network.httpClient.CloseIdleConnections()
+		defer network.serverStarter(t, true)("upstream", n)()
+		replica, leave := network.startEdgeWithoutAuth(t, "node", "", "http://upstream")
+		defer leave()
+		require.NoError(t, replica.Ready(t.Context()))
+		web := network.httpClient
+		s := apitest.OpenEventStream(t, web, apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))).ReadPreamble()
+		defer s.Close()
+		keepAlive := []string{":"}
+		require.Equal(t, keepAlive, s.ReadBlock())
+		n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme"})
+		event := s.ReadBlock()
+		require.NotEqual(t, keepAlive, event)
+		for range 10 {
+			require.Equal(t, event, s.ReadBlock())
+		}
+		require.Equal(t, keepAlive, s.ReadBlock())
+	})
+}
+
 func TestEdge_StartsWhileUpstreamIsDown(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "dev")
 	synctest.Test(t, func(t *testing.T) {

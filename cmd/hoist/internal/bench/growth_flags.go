@@ -13,7 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
@@ -256,7 +255,7 @@ func (g *growthBench) measureMemoryLimit(ctx context.Context) error {
 			}
 			if _, err := g.apply(ctx, s, environment, g.flags); err == nil {
 				accepted++
-			} else if failure.DetailCode(err) != phrase.CodeMemoryNeeded {
+			} else if !strings.Contains(err.Error(), phrase.MemoryNeeded) { // the apply is a child process, so its error is only text
 				return err
 			}
 		}

@@ -13,17 +13,21 @@ import (
 func serverMessage(text string, info *hoistv1.ErrorInfo) string {
 	summary := cmp.Or(info.GetSummary(), text)
 	message := output.Escaped(summary, "")
-	switch problems := info.GetProblems(); {
-	case len(problems) > 1:
+	// The problems continue the sentence if the summary has lost the words that referred to them.
+	problems, continues := info.GetProblems(), !strings.Contains(summary, info.GetDetail().GetMessage())
+	separator := "\n  "
+	switch {
+	case len(problems) == 1 && summary == problems[0].GetField()+": "+problems[0].GetMessage():
+		message, separator = "", ""
+	case len(problems) == 1 && strings.HasSuffix(summary, problems[0].GetMessage()):
+		problems = nil
+	case len(problems) == 1 && continues:
+		separator = ": "
+	case len(problems) > 1 && continues:
 		message += ":"
-		for _, p := range problems {
-			message += "\n  " + output.Problem(p.GetField(), p.GetMessage())
-		}
-	case len(problems) == 0:
-	case summary == problems[0].GetField()+": "+problems[0].GetMessage():
-		message = output.Problem(problems[0].GetField(), problems[0].GetMessage())
-	case !strings.HasSuffix(summary, problems[0].GetMessage()):
-		message += ": " + output.Problem(problems[0].GetField(), problems[0].GetMessage())
+	}
+	for _, p := range problems {
+		message += separator + output.Problem(p.GetField(), p.GetMessage())
 	}
 	return output.WithLocalTimes(message, info.GetDetail().GetTimes())
 }

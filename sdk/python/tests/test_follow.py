@@ -142,6 +142,7 @@ def test_stream_reports_unreadable_flag_with_upgrade_hint(
 
 def test_stream_abandons_leaderless_server(scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("hoistflags._follower.LONGEST_PAUSE", 0)
+    monkeypatch.setattr("hoistflags._follower.UNCONFIRMED_JITTER", 0)
     flags = connect([f"{scripted.addr}/a", f"{scripted.addr}/b/"])
     paths = {scripted.accept().send(HEAD, snapshot(1, age=100)).path, scripted.accept().path}
     assert (paths, flags.status.error) == ({"/a/hoist.v1.SyncService/Follow", "/b/hoist.v1.SyncService/Follow"}, "")
@@ -151,6 +152,7 @@ def test_stream_abandons_leaderless_server_behind_one_address(
     scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("hoistflags._follower.LONGEST_PAUSE", 0)
+    monkeypatch.setattr("hoistflags._follower.UNCONFIRMED_JITTER", 0)
     flags = connect(scripted.addr)
     scripted.accept().send(HEAD, snapshot(1, record("f", True), age=100))
     scripted.accept()

@@ -299,7 +299,7 @@ test("stream: waits for the time in Retry-After", async (t) => {
 test("stream: leaves a cut-off server behind one address, on a new connection", async (t) => {
   const { client, fake, stream } = await following(t);
   const clock = performance.now.bind(performance);
-  t.mock.method(performance, "now", () => clock() + 31_000);
+  t.mock.method(performance, "now", () => clock() + 38_000); // beyond 30 s and the largest jitter
   client.track("purchase", { targetingKey: "ann" });
   await client.flush(); // leaves a connection in the pool
   stream.send(progress(BigInt(client.status().revision), 31_000n));

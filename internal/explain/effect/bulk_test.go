@@ -117,6 +117,15 @@ func TestDescribe_LimitIgnoresCreationsAndDeletions(t *testing.T) {
 	}
 }
 
+// The history has lost what a deleted flag served. An empty cell would mean that it differed between users.
+func TestDescribe_ResultBeforeDeletionIsUnknown(t *testing.T) {
+	n := newNode(t)
+	n.mustApply(putBooleanCommand("a", enabledServingOn))
+	e := n.applyAndDescribe(deleteFlags("a"))
+	require.Equal(t, "unknown", e.Flags[0].Rows[0].Before)
+	require.Equal(t, "Everyone gets the caller's default.", e.Flags[0].Rows[0].Sentence)
+}
+
 func TestDescribe_SummarizesDeletions(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putBooleanFlagsBatch("a b c d", enabledServingOn), putBooleanFlagsBatch("k l m n", `"archived":true,`+enabledServingOn),

@@ -39,7 +39,7 @@ func (d *describer) describeUnknown(key string) flagEffect {
 	if after := d.write.After.Flag(key); after.Definition == nil && !after.Unknown {
 		gone := &difference{after: []decision{{kind: defaultDecision, serve: constant(result{})}}}
 		row := gone.rowOf(&claim{users: audience{decision: &gone.after[0]}, after: gone.after[0].serve})
-		row.Flag = key
+		row.Flag, row.Before = key, "unknown"
 		return flagEffect{rows: []Row{row}}
 	}
 	return flagEffect{unknown: choose(d.write.Creates(model.ObjectFlag, key), UnknownCreation, Unknown)}

@@ -981,7 +981,7 @@ type ErrorInfo struct {
 	// The error as data. Its message omits the operation, the object and any remedy for the CLI.
 	Detail *Problem `protobuf:"bytes,9,opt,name=detail,proto3" json:"detail,omitempty"`
 	// The message for a client that shows the problems and the next step itself, as the CLI does. It omits the operation, the default
-	// tenant, and advice for direct callers of the API. In a replayed response, it can still have that advice.
+	// tenant, and advice for direct callers of the API. A replayed response can still have that advice. Empty if it equals the message.
 	Summary       string `protobuf:"bytes,10,opt,name=summary,proto3" json:"summary,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -153,7 +153,7 @@ sim: ## Inject faults into simulated clusters: SEEDS=10000, or one case again wi
 		echo "$$out" | grep -v '^ *--- \|^=== '; exit $$code
 
 sim-bugs: ## Plant every known defect in turn and show which test catches it: DEFECTS=disk for some of them
-	@out=$$(HOIST_DEFECTS=$(DEFECTS) $(TEST) -count=1 ./chaos -run '^TestDefects_AreDetected$$' -v); code=$$?; \
+	@out=$$(HOIST_DEFECTS=$(DEFECTS) $(TEST) -count=1 -timeout 20m ./chaos -run '^TestDefects_AreDetected$$' -v); code=$$?; \
 		echo "$$out" | grep -v '^ *--- \|^=== \|_test.go:'; exit $$code
 
 chaos: build ## Inject faults into a cluster of real processes and check its history: make chaos DURATION=1h SEED=7 NEMESIS=kill-leader+halves

@@ -87,11 +87,12 @@ func (ct *changeTransition) sameFindings(old, now *Validation) bool {
 // collectFindings adds to p the errors that block the promotion and the warnings for its approvers.
 func (ct *changeTransition) collectFindings(p *promotionPlan) {
 	if f := ct.draft.env.Frozen(); f != nil {
-		p.addFinding(SeverityWarning, "freeze", "", "", "%s is frozen (%s): the promotion waits until that ends", p.target.key, f.Reason)
+		p.addFinding(SeverityWarning, "freeze", "", "",
+			"%s is frozen (%s): execute the promotion after the freeze", p.target.key, f.Reason)
 	}
 	if f := p.flagFreeze(); f != nil {
 		p.addFinding(SeverityWarning, "freeze", ItemFlag, f.Flag,
-			"%s is frozen in %s (%s): the promotion waits until that ends; other flags can be promoted separately",
+			"%s is frozen in %s (%s): execute the promotion after the freeze; other flags can be promoted separately",
 			f.Flag, p.target.key, f.Reason)
 	}
 	if g := ct.draft.policies().governance(); !slices.Contains(g.AllowFrom, p.source.key) {

@@ -61,6 +61,9 @@ func TestCombinations_KeepInvariants(t *testing.T) {
 // The rules of state version 4 remain for replay, and have known defects. They are the planted defects of this test: if a change to the
 // generator or to an invariant hides one of them, the test has become weaker.
 func TestCombinations_DetectDefectsOfVersion4(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs hundreds of sequences; run it with: make test-long")
+	}
 	missing := map[string]bool{}
 	for _, invariant := range invariants {
 		if invariant.brokenInVersion4 {

@@ -61,7 +61,7 @@ func (c claimChecker) checkRows(key string, rows []Row, renamed map[string]strin
 			continue
 		}
 		c.checkPercentages(r.claim.users.buckets)
-		require.Equal(c.t, r.claim.before == nil, slices.Contains([]string{"", "no flag", "unknown"}, r.Before), "%s\n%+v", c.name, r)
+		require.Equal(c.t, r.claim.before == nil, r.Before == "" || r.Before == "no flag", "%s\n%+v", c.name, r)
 		require.NotEqual(c.t, r.Before, r.After, "%s\nthe row changes nothing", c.name)
 		for _, user := range c.contexts {
 			was, is := evaluate(c.before, key, user), evaluate(c.after, key, user)

@@ -193,7 +193,17 @@ type RequestCounts struct {
 	// At most 16. Groups without counts are omitted.
 	Groups []*RequestGroup `protobuf:"bytes,5,rep,name=groups,proto3" json:"groups,omitempty"`
 	// Requests that are in no group, because their context had no key and they got the stable variant.
-	WithoutKey    uint32 `protobuf:"varint,6,opt,name=without_key,json=withoutKey,proto3" json:"without_key,omitempty"`
+	WithoutKey uint32 `protobuf:"varint,6,opt,name=without_key,json=withoutKey,proto3" json:"without_key,omitempty"`
+	// The sender counts `keyless`, the other requests, and the client errors, redirects and abandoned requests of each group. If false,
+	// those counts are unknown, and not zero.
+	Classified bool `protobuf:"varint,7,opt,name=classified,proto3" json:"classified,omitempty"`
+	// The requests whose context had no key, each in a random group; at most 16 groups. For the candidate, they repeat a part of `groups`.
+	// For the stable variant, they are the requests of `without_key`.
+	Keyless []*RequestGroup `protobuf:"bytes,8,rep,name=keyless,proto3" json:"keyless,omitempty"`
+	// The requests of the process that are in no `groups` of this label. Only one entry of a label has them.
+	OtherRequests uint32 `protobuf:"varint,9,opt,name=other_requests,json=otherRequests,proto3" json:"other_requests,omitempty"`
+	// Those of `other_requests` that failed, except with the status 503.
+	OtherFailed   uint32 `protobuf:"varint,10,opt,name=other_failed,json=otherFailed,proto3" json:"other_failed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -270,6 +280,34 @@ func (x *RequestCounts) GetWithoutKey() uint32 {
 	return 0
 }
 
+func (x *RequestCounts) GetClassified() bool {
+	if x != nil {
+		return x.Classified
+	}
+	return false
+}
+
+func (x *RequestCounts) GetKeyless() []*RequestGroup {
+	if x != nil {
+		return x.Keyless
+	}
+	return nil
+}
+
+func (x *RequestCounts) GetOtherRequests() uint32 {
+	if x != nil {
+		return x.OtherRequests
+	}
+	return 0
+}
+
+func (x *RequestCounts) GetOtherFailed() uint32 {
+	if x != nil {
+		return x.OtherFailed
+	}
+	return 0
+}
+
 // RequestGroup holds the requests of a sixteenth of the users. Each request is either in `durations` or in `hanging`.
 type RequestGroup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -281,7 +319,13 @@ type RequestGroup struct {
 	// Requests that had no response after 30 s.
 	Hanging uint32 `protobuf:"varint,3,opt,name=hanging,proto3" json:"hanging,omitempty"`
 	// Requests that failed. An earlier report may have counted the request itself.
-	Failed        uint32 `protobuf:"varint,4,opt,name=failed,proto3" json:"failed,omitempty"`
+	Failed uint32 `protobuf:"varint,4,opt,name=failed,proto3" json:"failed,omitempty"`
+	// Requests with a status from 400 to 499. Like the next two counts, they are also in `durations`.
+	ClientErrors uint32 `protobuf:"varint,5,opt,name=client_errors,json=clientErrors,proto3" json:"client_errors,omitempty"`
+	// Requests with a status from 300 to 399, except 304.
+	Redirects uint32 `protobuf:"varint,6,opt,name=redirects,proto3" json:"redirects,omitempty"`
+	// Requests that ended without a response, because the caller left, a deadline passed, or they were cancelled.
+	Abandoned     uint32 `protobuf:"varint,7,opt,name=abandoned,proto3" json:"abandoned,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -340,6 +384,27 @@ func (x *RequestGroup) GetHanging() uint32 {
 func (x *RequestGroup) GetFailed() uint32 {
 	if x != nil {
 		return x.Failed
+	}
+	return 0
+}
+
+func (x *RequestGroup) GetClientErrors() uint32 {
+	if x != nil {
+		return x.ClientErrors
+	}
+	return 0
+}
+
+func (x *RequestGroup) GetRedirects() uint32 {
+	if x != nil {
+		return x.Redirects
+	}
+	return 0
+}
+
+func (x *RequestGroup) GetAbandoned() uint32 {
+	if x != nil {
+		return x.Abandoned
 	}
 	return 0
 }
@@ -500,6 +565,8 @@ type ClientStatus struct {
 	LastChange *LastChange `protobuf:"bytes,16,opt,name=last_change,json=lastChange,proto3" json:"last_change,omitempty"`
 	// The application has the middleware or uses the wrapper that counts requests.
 	CountsRequests bool `protobuf:"varint,20,opt,name=counts_requests,json=countsRequests,proto3" json:"counts_requests,omitempty"`
+	// The application has called flush while no request was running, and has begun none since. It may be frozen until its next request.
+	Idle bool `protobuf:"varint,23,opt,name=idle,proto3" json:"idle,omitempty"`
 	// Milliseconds since the client was last heard from.
 	AgeMs int64 `protobuf:"varint,9,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
 	// The instance of the edge to which the client is connected.
@@ -623,6 +690,13 @@ func (x *ClientStatus) GetLastChange() *LastChange {
 func (x *ClientStatus) GetCountsRequests() bool {
 	if x != nil {
 		return x.CountsRequests
+	}
+	return false
+}
+
+func (x *ClientStatus) GetIdle() bool {
+	if x != nil {
+		return x.Idle
 	}
 	return false
 }
@@ -2250,7 +2324,7 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"downstream\x18\x06 \x03(\v2\x16.hoist.v1.ClientStatusR\n" +
 	"downstream\x123\n" +
 	"\x15downstream_incomplete\x18\a \x01(\bR\x14downstreamIncomplete\x123\n" +
-	"\brequests\x18\b \x03(\v2\x17.hoist.v1.RequestCountsR\brequests\"\xc6\x01\n" +
+	"\brequests\x18\b \x03(\v2\x17.hoist.v1.RequestCountsR\brequests\"\xe2\x02\n" +
 	"\rRequestCounts\x12 \n" +
 	"\vapplication\x18\x01 \x01(\tR\vapplication\x12\x12\n" +
 	"\x04flag\x18\x02 \x01(\tR\x04flag\x12\x14\n" +
@@ -2258,12 +2332,22 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\avariant\x18\x04 \x01(\tR\avariant\x12.\n" +
 	"\x06groups\x18\x05 \x03(\v2\x16.hoist.v1.RequestGroupR\x06groups\x12\x1f\n" +
 	"\vwithout_key\x18\x06 \x01(\rR\n" +
-	"withoutKey\"t\n" +
+	"withoutKey\x12\x1e\n" +
+	"\n" +
+	"classified\x18\a \x01(\bR\n" +
+	"classified\x120\n" +
+	"\akeyless\x18\b \x03(\v2\x16.hoist.v1.RequestGroupR\akeyless\x12%\n" +
+	"\x0eother_requests\x18\t \x01(\rR\rotherRequests\x12!\n" +
+	"\fother_failed\x18\n" +
+	" \x01(\rR\votherFailed\"\xd5\x01\n" +
 	"\fRequestGroup\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12\x1c\n" +
 	"\tdurations\x18\x02 \x03(\rR\tdurations\x12\x18\n" +
 	"\ahanging\x18\x03 \x01(\rR\ahanging\x12\x16\n" +
-	"\x06failed\x18\x04 \x01(\rR\x06failed\"/\n" +
+	"\x06failed\x18\x04 \x01(\rR\x06failed\x12#\n" +
+	"\rclient_errors\x18\x05 \x01(\rR\fclientErrors\x12\x1c\n" +
+	"\tredirects\x18\x06 \x01(\rR\tredirects\x12\x1c\n" +
+	"\tabandoned\x18\a \x01(\rR\tabandoned\"/\n" +
 	"\x11ReportUseResponse\x12\x1a\n" +
 	"\baccepted\x18\x01 \x01(\bR\baccepted\"\xc8\x01\n" +
 	"\n" +
@@ -2274,7 +2358,7 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\binstance\x18\x04 \x01(\tR\binstance\x12\x10\n" +
 	"\x03sdk\x18\x05 \x01(\tR\x03sdk\x12\x1f\n" +
 	"\vsdk_version\x18\x06 \x01(\tR\n" +
-	"sdkVersion\"\xd3\x05\n" +
+	"sdkVersion\"\xe7\x05\n" +
 	"\fClientStatus\x12,\n" +
 	"\x06client\x18\x01 \x01(\v2\x14.hoist.v1.ClientInfoR\x06client\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12\x14\n" +
@@ -2288,7 +2372,8 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\aclosing\x18\b \x01(\bR\aclosing\x125\n" +
 	"\vlast_change\x18\x10 \x01(\v2\x14.hoist.v1.LastChangeR\n" +
 	"lastChange\x12'\n" +
-	"\x0fcounts_requests\x18\x14 \x01(\bR\x0ecountsRequests\x12\x15\n" +
+	"\x0fcounts_requests\x18\x14 \x01(\bR\x0ecountsRequests\x12\x12\n" +
+	"\x04idle\x18\x17 \x01(\bR\x04idle\x12\x15\n" +
 	"\x06age_ms\x18\t \x01(\x03R\x05ageMs\x12\x10\n" +
 	"\x03via\x18\n" +
 	" \x01(\tR\x03via\x12\x1a\n" +
@@ -2486,37 +2571,38 @@ var file_hoist_v1_sync_proto_depIdxs = []int32{
 	6,  // 2: hoist.v1.ReportUseRequest.downstream:type_name -> hoist.v1.ClientStatus
 	2,  // 3: hoist.v1.ReportUseRequest.requests:type_name -> hoist.v1.RequestCounts
 	3,  // 4: hoist.v1.RequestCounts.groups:type_name -> hoist.v1.RequestGroup
-	5,  // 5: hoist.v1.ClientStatus.client:type_name -> hoist.v1.ClientInfo
-	14, // 6: hoist.v1.ClientStatus.last_change:type_name -> hoist.v1.LastChange
-	8,  // 7: hoist.v1.UsageBatch.id:type_name -> hoist.v1.UsageBatchId
-	9,  // 8: hoist.v1.UsageBatch.applications:type_name -> hoist.v1.ApplicationUsage
-	8,  // 9: hoist.v1.UsageBatch.includes:type_name -> hoist.v1.UsageBatchId
-	10, // 10: hoist.v1.ApplicationUsage.counts:type_name -> hoist.v1.VariantCount
-	11, // 11: hoist.v1.ApplicationUsage.unknown_keys:type_name -> hoist.v1.UnknownKeyCount
-	12, // 12: hoist.v1.ApplicationUsage.attributes:type_name -> hoist.v1.ContextAttribute
-	14, // 13: hoist.v1.FollowRequest.last_change:type_name -> hoist.v1.LastChange
-	5,  // 14: hoist.v1.FollowRequest.client:type_name -> hoist.v1.ClientInfo
-	18, // 15: hoist.v1.FollowResponse.snapshot:type_name -> hoist.v1.SnapshotPart
-	19, // 16: hoist.v1.FollowResponse.difference:type_name -> hoist.v1.Difference
-	21, // 17: hoist.v1.FollowResponse.progress:type_name -> hoist.v1.Progress
-	24, // 18: hoist.v1.FollowResponse.go_away:type_name -> hoist.v1.GoAway
-	23, // 19: hoist.v1.FollowResponse.reset:type_name -> hoist.v1.Reset
-	22, // 20: hoist.v1.FollowResponse.confirm:type_name -> hoist.v1.ConfirmRequest
-	0,  // 21: hoist.v1.Record.kind:type_name -> hoist.v1.RecordKind
-	0,  // 22: hoist.v1.Removal.kind:type_name -> hoist.v1.RecordKind
-	16, // 23: hoist.v1.SnapshotPart.records:type_name -> hoist.v1.Record
-	16, // 24: hoist.v1.Difference.upserts:type_name -> hoist.v1.Record
-	17, // 25: hoist.v1.Difference.removals:type_name -> hoist.v1.Removal
-	20, // 26: hoist.v1.Difference.member_edits:type_name -> hoist.v1.MemberEdit
-	13, // 27: hoist.v1.SyncService.Follow:input_type -> hoist.v1.FollowRequest
-	1,  // 28: hoist.v1.SyncService.ReportUse:input_type -> hoist.v1.ReportUseRequest
-	15, // 29: hoist.v1.SyncService.Follow:output_type -> hoist.v1.FollowResponse
-	4,  // 30: hoist.v1.SyncService.ReportUse:output_type -> hoist.v1.ReportUseResponse
-	29, // [29:31] is the sub-list for method output_type
-	27, // [27:29] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	3,  // 5: hoist.v1.RequestCounts.keyless:type_name -> hoist.v1.RequestGroup
+	5,  // 6: hoist.v1.ClientStatus.client:type_name -> hoist.v1.ClientInfo
+	14, // 7: hoist.v1.ClientStatus.last_change:type_name -> hoist.v1.LastChange
+	8,  // 8: hoist.v1.UsageBatch.id:type_name -> hoist.v1.UsageBatchId
+	9,  // 9: hoist.v1.UsageBatch.applications:type_name -> hoist.v1.ApplicationUsage
+	8,  // 10: hoist.v1.UsageBatch.includes:type_name -> hoist.v1.UsageBatchId
+	10, // 11: hoist.v1.ApplicationUsage.counts:type_name -> hoist.v1.VariantCount
+	11, // 12: hoist.v1.ApplicationUsage.unknown_keys:type_name -> hoist.v1.UnknownKeyCount
+	12, // 13: hoist.v1.ApplicationUsage.attributes:type_name -> hoist.v1.ContextAttribute
+	14, // 14: hoist.v1.FollowRequest.last_change:type_name -> hoist.v1.LastChange
+	5,  // 15: hoist.v1.FollowRequest.client:type_name -> hoist.v1.ClientInfo
+	18, // 16: hoist.v1.FollowResponse.snapshot:type_name -> hoist.v1.SnapshotPart
+	19, // 17: hoist.v1.FollowResponse.difference:type_name -> hoist.v1.Difference
+	21, // 18: hoist.v1.FollowResponse.progress:type_name -> hoist.v1.Progress
+	24, // 19: hoist.v1.FollowResponse.go_away:type_name -> hoist.v1.GoAway
+	23, // 20: hoist.v1.FollowResponse.reset:type_name -> hoist.v1.Reset
+	22, // 21: hoist.v1.FollowResponse.confirm:type_name -> hoist.v1.ConfirmRequest
+	0,  // 22: hoist.v1.Record.kind:type_name -> hoist.v1.RecordKind
+	0,  // 23: hoist.v1.Removal.kind:type_name -> hoist.v1.RecordKind
+	16, // 24: hoist.v1.SnapshotPart.records:type_name -> hoist.v1.Record
+	16, // 25: hoist.v1.Difference.upserts:type_name -> hoist.v1.Record
+	17, // 26: hoist.v1.Difference.removals:type_name -> hoist.v1.Removal
+	20, // 27: hoist.v1.Difference.member_edits:type_name -> hoist.v1.MemberEdit
+	13, // 28: hoist.v1.SyncService.Follow:input_type -> hoist.v1.FollowRequest
+	1,  // 29: hoist.v1.SyncService.ReportUse:input_type -> hoist.v1.ReportUseRequest
+	15, // 30: hoist.v1.SyncService.Follow:output_type -> hoist.v1.FollowResponse
+	4,  // 31: hoist.v1.SyncService.ReportUse:output_type -> hoist.v1.ReportUseResponse
+	30, // [30:32] is the sub-list for method output_type
+	28, // [28:30] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_sync_proto_init() }

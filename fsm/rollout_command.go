@@ -230,10 +230,15 @@ func (Measured) spansEnvironments() bool        { return true }
 func (measured Measured) apply(d *draft) error  { return d.rollouts().storeMeasurements(measured) }
 
 func (measured Measured) minStateVersion() int {
+	var metrics []model.MetricMeasured
 	for _, x := range slices.Concat(measured.Rollouts, measured.Guards) {
-		if slices.ContainsFunc(x.Metrics, func(m model.MetricMeasured) bool { return m.Reference != "" }) {
-			return stateversion.StableReferences
-		}
+		metrics = append(metrics, x.Metrics...)
+	}
+	if slices.ContainsFunc(metrics, func(m model.MetricMeasured) bool { return m.Table != "" }) {
+		return stateversion.MetricTables
+	}
+	if slices.ContainsFunc(metrics, func(m model.MetricMeasured) bool { return m.Reference != "" }) {
+		return stateversion.StableReferences
 	}
 	if measured.needsStagedReverts() {
 		return stateversion.StagedReverts
@@ -258,7 +263,7 @@ func (measured Measured) minStateVersion() int {
 func (measured Measured) check() evaluator.Problems {
 	for i, x := range measured.Rollouts {
 		for j, m := range x.Metrics {
-			if len(m.Reference) > model.MaxReference {
+			if max(len(m.Reference), len(m.Table)) > model.MaxReference {
 				return problem(fmt.Sprintf("/rollouts/%d/metrics/%d/reference", i, j), "measured.raw",
 					textf("at most %d bytes of a response are kept", model.MaxReference))
 			}

@@ -62,6 +62,9 @@ func (d rolloutDraft) start(c StartRollout) error {
 			r.StartVersion = d.state.version
 		}
 	}
+	if d.state.version >= stateversion.FullWeight {
+		r.StartVersion = d.state.version
+	}
 	r.ID, r.By, r.Created, r.CreatedAt = model.RolloutID(c.Plan.Name, d.state.index), d.requester(), d.state.index, d.state.now
 	r.ApprovedBy = d.approvedBy(c, 0)
 	if d.env.matchesTemplate(c.Template, c.Plan) {

@@ -235,7 +235,7 @@ func TestSamples_ReplayEveryStateVersion(t *testing.T) {
 }
 
 // newestReleasedStateVersion is the newest state version whose samples are final.
-const newestReleasedStateVersion = 8
+const newestReleasedStateVersion = 9
 
 func writeSample(t *testing.T, dir string) {
 	require.Greater(t, fsm.StateVersion, newestReleasedStateVersion,

@@ -8,8 +8,8 @@ import (
 // The rules for applying log entries are versioned, so that servers of different releases compute the same state during an upgrade. See
 // "State versions" in DESIGN.md.
 const (
-	OldestStateVersion = stateversion.Base     // the oldest version that this binary supports
-	StateVersion       = 9 + simulatedVersions // the newest version that this binary supports
+	OldestStateVersion = stateversion.Base      // the oldest version that this binary supports
+	StateVersion       = 10 + simulatedVersions // the newest version that this binary supports
 )
 
 // requiredVersion returns the first state version that supports the command, including its optional fields. A server exits on an entry that

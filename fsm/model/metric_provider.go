@@ -95,7 +95,7 @@ var metricProviders = []providerDescriptor{
 	{
 		name: "requests", minStateVersion: stateversion.RequestMetrics,
 		isSet:    func(m *Metric) bool { return m.Requests != nil },
-		describe: func(*Metric) MetricProvider { return MetricProvider{OwnVerdict: true} },
+		describe: func(m *Metric) MetricProvider { return m.Requests.describe() },
 		validate: (*planChecker).checkRequests,
 	},
 }

@@ -1,18 +1,42 @@
 package model
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
+)
 
 // Requests compares the requests that the SDKs have counted for the candidate with those for the stable variant.
 type Requests struct {
 	// Number of requests that the new variant needs at each percentage before the metric can pass. Default: 100.
 	MinRequests *int `json:"minRequests,omitzero"`
-	// The new variant may have 1.5 times the old variant's rate of failed or of hanging requests, plus this fraction. Default: 0.01.
+	// The new variant may have 1.5 times the old variant's rate of failed, hanging or abandoned requests, plus this fraction. Default: 0.01.
 	FailureMargin *float64 `json:"failureMargin,omitzero"`
 	// The new variant may have 1.5 times the old variant's rate of slow requests, plus this fraction. Default: 0.05.
 	SlowMargin *float64 `json:"slowMargin,omitzero"`
 	// The metric cannot pass while more than this fraction of the new variant's requests fail, even if those of the old variant fail too.
 	// Default: 0.05.
 	MaxFailureRate *float64 `json:"maxFailureRate,omitzero"`
+	// Differences that the release intends, and that therefore do not stop it: `4xx`, `redirects`, `abandoned`, `slow`, and `other` for
+	// failures of requests outside the comparison.
+	Allow *[]string `json:"allow,omitzero"`
+}
+
+// Allowed returns the items of Allow, which is a pointer so that Requests stays comparable. The caller must not modify the result.
+func (r *Requests) Allowed() []string {
+	if r.Allow == nil {
+		return nil
+	}
+	return *r.Allow
+}
+
+func (r *Requests) describe() MetricProvider {
+	p := MetricProvider{OwnVerdict: true}
+	if r.Allow != nil {
+		p.Since = stateversion.RequestSymptoms
+	}
+	return p
 }
 
 // defaultRequestsInterval applies in the background analysis, where a single measurement would leave most of a hold unchecked.
@@ -48,6 +72,11 @@ func (c *planChecker) checkRequests(at string, m *Metric) {
 	checkFraction("failureMargin", m.Requests.FailureMargin)
 	checkFraction("slowMargin", m.Requests.SlowMargin)
 	checkFraction("maxFailureRate", m.Requests.MaxFailureRate)
+	for _, name := range m.Requests.Allowed() {
+		if !rolloutrule.CanAllow(name) {
+			c.add(at+"/requests/allow", "plan.requests", "invalid difference %.64q: expected %s", name, rolloutrule.AllowChoices)
+		}
+	}
 
 	rejectIf := func(isSet bool, field string) {
 		if isSet {

@@ -54,7 +54,7 @@ type Rollout struct {
 
 	References []MetricReference `json:"references,omitempty"` // of the current attempt; since state version 9
 
-	Comparison // empty unless the plan has an outcomes metric
+	Comparison // has only StartVersion unless the plan has an outcomes metric
 
 	plan           *planRecord
 	events         []Event // the last 200, oldest first

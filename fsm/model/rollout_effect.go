@@ -24,9 +24,21 @@ func (r *Rollout) Effect(old *Effect) *Effect {
 	e := &Effect{Serve: d.split(r.Weight, ranges), Candidate: r.Plan().Target.Value}
 	for _, name := range r.Rings {
 		ring, _ := r.plan.plan.Ring(name)
-		e.Rings = append(e.Rings, Ring{Name: name, Segments: ring.Segments, Serve: d.split(ring.Share(), olds[name])})
+		share := ring.Share()
+		if r.servesAllUsers() {
+			share = All
+		}
+		e.Rings = append(e.Rings, Ring{Name: name, Segments: ring.Segments, Serve: d.split(share, olds[name])})
 	}
 	return e
+}
+
+// servesAllUsers reports whether the rollout serves exactly what its completion will write, so that no user gets the candidate unchecked.
+func (r *Rollout) servesAllUsers() bool {
+	if r.StartVersion < stateversion.FullWeight {
+		return false
+	}
+	return r.Weight == All
 }
 
 func rangesOf(s evaluator.Serve) []evaluator.Range {
@@ -39,18 +51,18 @@ func rangesOf(s evaluator.Serve) []evaluator.Range {
 // bucketing holds the parameters with which a rollout assigns users to the candidate.
 type bucketing struct {
 	candidate, stable, label, attribute, salt string
-	isConfig                                  bool
+	includesKeyless                           bool // a split of 100 % also serves the candidate to contexts without a key
 }
 
 // newBucketing gives each rollout its own salt, so that different rollouts do not start with the same users.
 func newBucketing(r *Rollout) bucketing {
 	d := bucketing{
-		candidate: r.Candidate,
-		stable:    r.Stable,
-		label:     r.Label(),
-		attribute: r.Plan().Target.By,
-		salt:      r.ID,
-		isConfig:  r.Plan().Target.Value != nil,
+		candidate:       r.Candidate,
+		stable:          r.Stable,
+		label:           r.Label(),
+		attribute:       r.Plan().Target.By,
+		salt:            r.ID,
+		includesKeyless: r.Plan().Target.Value != nil || r.servesAllUsers(),
 	}
 	if r.Plan().Resalt && r.Attempt > 1 {
 		d.salt = fmt.Sprintf("%s.%d", r.ID, r.Attempt)
@@ -67,9 +79,8 @@ func (b bucketing) split(weight Percent, old []evaluator.Range) evaluator.Serve 
 	if old == nil {
 		old = evaluator.Reallocate(nil, at(0))
 	}
-	// Configs are often read without a context. Such callers join at 100%, where the analysis can still roll them back.
 	missing := b.stable
-	if b.isConfig && weight == All {
+	if b.includesKeyless && weight == All {
 		missing = b.candidate
 	}
 	return evaluator.Serve{Label: b.label, Split: &evaluator.Split{By: b.attribute, Salt: b.salt,

@@ -15,7 +15,7 @@ type Comparison struct {
 	Intake   *Intake           `json:"intake,omitzero"`    // of this attempt
 
 	// StartVersion is the state version under which the rollout started; 0 before VersionTotals. Since then a rollout keeps the totals of
-	// earlier rounds, and treats a missing event as no data.
+	// earlier rounds, and treats a missing event as no data. Before version 10, it is 0 in a rollout without outcome metrics.
 	StartVersion int `json:"startVersion,omitzero"`
 
 	AtWeight *WeightOutcomes `json:"atWeight,omitzero"` // nil before the first weight, and if StartVersion is below VersionWeightTests
@@ -42,13 +42,14 @@ func newRolloutTotals(m OutcomeMetric) MetricOutcomes {
 
 // beginRound starts a round for a new weight.
 func (c *Comparison) beginRound(weight Percent, now int64) {
-	if len(c.Compared) > 0 {
-		c.Rounds = append(slices.Clip(c.Rounds), ExperimentRound{
-			At:     now,
-			Shares: []Percent{All - weight, weight},
-			People: make([]int64, 2),
-		})
+	if len(c.Compared) == 0 {
+		return
 	}
+	c.Rounds = append(slices.Clip(c.Rounds), ExperimentRound{
+		At:     now,
+		Shares: []Percent{All - weight, weight},
+		People: make([]int64, 2),
+	})
 	if c.StartVersion >= stateversion.WeightTests {
 		c.resetWeightOutcomes()
 	}

@@ -99,6 +99,8 @@ type MetricState struct {
 	// start of the current streak without data; leader time, unix ms; 0 if there is none
 	NoDataSince int64         `json:"noDataSince,omitzero"`
 	Last        []Measurement `json:"last,omitempty"` // up to 10, oldest first
+	// Table is the evidence of the newest measurement, which the state machine does not interpret. Events and the rollout log omit it.
+	Table string `json:"table,omitempty"`
 }
 
 const maxMeasurements = 10
@@ -328,6 +330,7 @@ type MetricMeasured struct {
 	BrieflyHealthy bool `json:"brieflyHealthy,omitzero"` // sets GuardMetric.BrieflyHealthy; since state version 8
 
 	Reference string `json:"reference,omitempty"` // replaces Rollout.Reference unless it is empty; since state version 9
+	Table     string `json:"table,omitempty"`     // replaces MetricState.Table; at most MaxReference bytes; since state version 10
 }
 
 // RawResponse is a provider's raw response, possibly truncated.
@@ -391,6 +394,9 @@ func (r *Rollout) addMeasurements(list []MetricMeasured, now int64, version int)
 		})
 		if version >= stateversion.StableReferences {
 			r.setReference(m.Name, x.Reference)
+		}
+		if version >= stateversion.MetricTables {
+			m.Table = x.Table
 		}
 		if version >= stateversion.MetricSeries {
 			r.addToSeries(&taken[len(taken)-1])

@@ -163,3 +163,10 @@ const (
 	EmergencyNarrowing = 9 // in an emergency change, a rule can lose users who then get the same variant or the off variant
 	TeamReviews        = 9 // an approver whose scope covers the flags of an emergency change can close its review
 )
+
+// State version 10.
+const (
+	FullWeight      = 10 // every rollout stores its StartVersion, and at 100 % serves exactly what its completion writes
+	RequestSymptoms = 10 // the setting "allow" of a requests metric; the leader judges 4xx, redirects and abandoned requests
+	MetricTables    = 10 // a metric stores the table of its newest measurement
+)

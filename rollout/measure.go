@@ -96,6 +96,9 @@ func (s Sources) measureAfter(
 func (s Sources) measureMetric(
 	ctx context.Context, environment string, r, predecessor *model.Rollout, spec *model.Metric, out *model.MetricMeasured,
 ) {
+	if source := s.source("prometheus"); source != nil && hasReturnedResult(r, spec) {
+		s.Prometheus = provenQuerySource{source}
+	}
 	now := time.Now()
 	in := queryScope{argumentReplacer(environment, r, r.Candidate), argumentReplacer(environment, r, r.Stable), r, spec}
 	query := func(m *model.Metric, shortenedTo time.Duration, into *model.MetricMeasured) {

@@ -1,8 +1,10 @@
 package rollout
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
@@ -61,4 +63,23 @@ func waitOutOutage(spec *model.Metric, m *model.Measurement) {
 	if isOutage(m) && spec.ConsecutiveErrorLimit == nil && spec.NoData != model.NoDataFail {
 		m.Verdict = model.VerdictNoData
 	}
+}
+
+// hasReturnedResult reports whether the query of a metric has succeeded in the current attempt.
+func hasReturnedResult(r *model.Rollout, spec *model.Metric) bool {
+	hasValue := func(p model.SeriesPoint) bool { return p.Value != "" }
+	return slices.ContainsFunc(r.Series, func(s model.MetricSeries) bool {
+		return s.Name == spec.Name && (slices.ContainsFunc(s.Others.Points, hasValue) || slices.ContainsFunc(s.Failures.Points, hasValue))
+	})
+}
+
+// provenQuerySource sends a query that has succeeded before, so that an error in its execution is an outage.
+type provenQuerySource struct{ source Source }
+
+func (p provenQuerySource) Query(ctx context.Context, q Query) (Response, error) {
+	response, err := p.source.Query(ctx, q)
+	if errors.As(err, new(outage.ExecutionError)) {
+		err = outage.Error{Err: err}
+	}
+	return response, err
 }

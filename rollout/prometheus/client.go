@@ -18,7 +18,7 @@ type queryClient struct {
 	parameters url.Values
 
 	status            int
-	isDown            bool // the API was unreachable, or a gateway reported that
+	isDown            bool // the API was unreachable, or responded with a 5xx status
 	isPartial         bool // some storage nodes of VictoriaMetrics did not respond
 	isVictoriaMetrics bool
 }
@@ -38,7 +38,7 @@ func (c *queryClient) Do(ctx context.Context, r *http.Request) (*http.Response, 
 		IsPartial bool `json:"isPartial"`
 	}
 	c.status, c.isPartial = response.StatusCode, json.Unmarshal(body, &extra) == nil && extra.IsPartial
-	c.isDown = c.status >= http.StatusBadGateway && c.status <= http.StatusGatewayTimeout
+	c.isDown = c.status >= http.StatusInternalServerError
 	c.isVictoriaMetrics = response.Header.Get("X-Server-Hostname") != ""
 	return response, body, nil
 }

@@ -89,6 +89,8 @@ func (s *Source) instantQuery(ctx context.Context, q rollout.Query) (value model
 	}
 	if err != nil && client.isDown {
 		err = outage.Error{Err: err}
+	} else if err != nil && client.status == http.StatusUnprocessableEntity {
+		err = outage.ExecutionError{Err: err}
 	}
 	if err != nil {
 		return nil, nil, nil, fmt.Errorf("prometheus %s: %w", q.Address, err)

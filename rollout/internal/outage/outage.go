@@ -17,6 +17,14 @@ func (e Error) Error() string { return e.Err.Error() }
 // Unwrap returns the cause.
 func (e Error) Unwrap() error { return e.Err }
 
+// ExecutionError is the error of a valid query that could not be executed. The query may be wrong, or a store behind the API may be down.
+type ExecutionError struct{ Err error }
+
+func (e ExecutionError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e ExecutionError) Unwrap() error { return e.Err }
+
 // NetworkError marks a network failure whose cause was removed, because its message revealed an address or a secret.
 type NetworkError struct{ Message string }
 

@@ -116,10 +116,7 @@ func Warnings(p *model.Plan) (out []string) {
 	out = append(out, endlessAnalysisWarnings(p)...)
 	out = append(out, missingStableWarnings(p)...)
 	for _, m := range p.Metrics() {
-		if m.Requests != nil && (m.NoData != "" && m.NoData != model.NoDataWait || m.NoDataTimeout != 0) {
-			out = append(out, fmt.Sprintf(
-				"metric %s waits for requests regardless of noData and noDataTimeout; limit the wait with progressDeadline", m.Name))
-		}
+		out = append(out, requestsWarnings(m)...)
 		for _, text := range []string{m.SuccessCondition, m.FailureCondition} {
 			if m.Prometheus != nil && !condition.ReturnsScalar(m.Prometheus.Query) && requiresScalar(text) {
 				out = append(out, fmt.Sprintf("metric %s: Prometheus returns a list, so %s does not evaluate to a boolean; write result[0]",
@@ -127,6 +124,26 @@ func Warnings(p *model.Plan) (out []string) {
 			}
 		}
 	}
+	return out
+}
+
+// requestsWarnings describes the settings of a requests metric that have no effect, or that nearly turn its check off.
+func requestsWarnings(m *model.Metric) (out []string) {
+	if m.Requests == nil {
+		return nil
+	}
+	if m.NoData != "" && m.NoData != model.NoDataWait || m.NoDataTimeout != 0 {
+		out = append(out, fmt.Sprintf(
+			"metric %s waits for requests regardless of noData and noDataTimeout; limit the wait with progressDeadline", m.Name))
+	}
+	warnIfLarge := func(field string, rate *float64) {
+		if rate != nil && *rate >= 0.5 {
+			out = append(out, fmt.Sprintf("metric %s: %s is %.4g %%, which lets a failing release pass; for %g %%, write %[4]g%%",
+				m.Name, field, 100**rate, *rate))
+		}
+	}
+	warnIfLarge("failureMargin", m.Requests.FailureMargin)
+	warnIfLarge("maxFailureRate", m.Requests.MaxFailureRate)
 	return out
 }
 

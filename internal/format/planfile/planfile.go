@@ -86,6 +86,7 @@ func DecodeTemplate(record []byte) (*model.PlanTemplate, error) {
 }
 
 // Decode decodes a parsed YAML or JSON mapping into a struct, and rejects unknown fields. Fields that the document omits keep their value.
+// It may modify the document.
 func Decode(document, into any) evaluator.Problems {
 	if _, ok := document.(map[string]any); !ok {
 		return evaluator.Problems{
@@ -97,6 +98,9 @@ func Decode(document, into any) evaluator.Problems {
 	}
 	if path := firstNullItem(document, []string{"target", "value"}); path != "" {
 		return evaluator.Problems{{Field: path, Code: "decode.null", Message: "list item is null: remove it, or fill it in"}}
+	}
+	if problems := convertPercentages(document, ""); len(problems) > 0 {
+		return problems
 	}
 	data, err := stdjson.Marshal(document)
 	if err != nil {

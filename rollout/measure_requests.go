@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/leader/builtinplan"
 	"github.com/hoistflags/hoist/internal/leader/requesthealth"
 	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
@@ -33,52 +35,53 @@ func (s *session) readRequestHealth(at objectKey, r *model.Rollout) requesthealt
 	return clients.ReadRequestHealth(s.ctx, scope, r, s.controller.Cluster.Now().Sub(time.UnixMilli(began)))
 }
 
-// measureRequests measures a requests metric. If it can neither pass nor fail for a lasting reason, it notifies once for each weight.
+// maxRequestsDetail leaves room for the rest of a notification within the limit of a transition's reason.
+const maxRequestsDetail = 700
+
+// measureRequests measures a requests metric. If it can neither pass nor fail for a lasting reason, it notifies.
 func (s *session) measureRequests(q metricKey, r *model.Rollout, spec *model.Metric) model.MetricMeasured {
-	timeAtWeight := s.controller.Cluster.Now().Sub(time.UnixMilli(r.RaisedAt))
+	now := s.controller.Cluster.Now()
 	evidence := s.readRequestHealth(q.objectKey, r)
 	result := requesthealth.Judge(spec.Requests, requesthealth.Rollout{
-		Candidate:    r.Candidate,
-		Stable:       r.Stable,
-		By:           cmp.Or(r.Plan().Target.By, "targetingKey"),
-		TimeAtWeight: timeAtWeight,
-		AtFullWeight: r.Weight == model.All,
-		Reference:    requesthealth.DecodeReference(r.Reference(spec.Name)),
+		Flag:            r.Flag,
+		Candidate:       r.Candidate,
+		Stable:          r.Stable,
+		By:              cmp.Or(r.Plan().Target.By, "targetingKey"),
+		Weight:          r.Weight,
+		TimeAtWeight:    now.Sub(time.UnixMilli(r.RaisedAt)),
+		IsStepDue:       r.StepDone(now.UnixMilli()) || r.Current().Analysis != nil,
+		Reference:       requesthealth.DecodeReference(r.Reference(spec.Name)),
+		BeforeVersion10: requesthealth.BeganBeforeVersion10(r),
 	}, evidence)
-	result.Detail = safetext.Sanitize(result.Detail, maxOutcomesDetail)
+	result.Detail = safetext.Sanitize(result.Detail+adviseAllow(q.objectKey, r, spec, &result), maxRequestsDetail)
 
-	isCrashing := s.withholdDuringCrashes(q.objectKey, r, spec, evidence.Crashes, &result.Measurement)
-	if result.NeedsAttention && !isCrashing {
-		s.warn(q.objectKey, r, spec, fmt.Sprintf(
-			"%s. The rollout waits, and continues automatically. Stop it with %s, or advance it with %s.",
-			result.Detail, rolloutCommand("abort", q.objectKey), rolloutCommand("promote", q.objectKey)))
+	isCrashing := s.withholdDuringCrashes(q.objectKey, r, spec, evidence, &result.Measurement)
+	if result.Reason != "" && !isCrashing {
+		s.notifyOfWait(q.objectKey, r, spec, result.Reason, result.Detail)
 	}
-	return model.MetricMeasured{Run: q.run, Index: q.index, Measurement: result.Measurement, Reference: result.Reference.Encode()}
+	return model.MetricMeasured{
+		Run: q.run, Index: q.index, Measurement: result.Measurement, Reference: result.Reference.Encode(), Table: result.Table.Encode(),
+	}
 }
 
-// withholdDuringCrashes keeps a metric from SDKs from passing while an application keeps crashing, because a process cannot report the
-// request that ended it. It raises one alarm for each application and attempt.
-func (s *session) withholdDuringCrashes(
-	at objectKey, r *model.Rollout, spec *model.Metric, crashes []requesthealth.Crash, m *model.Measurement,
-) (withheld bool) {
-	describe := func(application string) string {
-		return safetext.Sanitize(fmt.Sprintf("%s%s. If the variant %s is the cause, run %s",
-			phrase.Crashing, application, r.Candidate, rolloutCommand("abort", at)), maxOutcomesDetail)
+// adviseAllow returns a sentence on how a release declares the difference that was found, after a full stop. It returns "" if no release can.
+func adviseAllow(at objectKey, r *model.Rollout, spec *model.Metric, result *requesthealth.Result) string {
+	if result.Allow == "" || requesthealth.BeganBeforeVersion10(r) {
+		return ""
 	}
-	alarm := func(application string) string {
-		return fmt.Sprintf("%s. Otherwise it continues %g minutes after the last crash.", describe(application),
-			requesthealth.CrashMemory.Minutes())
+	allow := append(slices.Clone(spec.Requests.Allowed()), result.Allow)
+	options, isBuiltIn := builtinplan.OptionsOf(r)
+	if !isBuiltIn {
+		return fmt.Sprintf(". To accept that, set `allow: [%s]` under `requests` in the plan, and start again", strings.Join(allow, ", "))
 	}
-	wasReported := func(application string) bool {
-		return hasEventInAttempt(r, func(e model.Event) bool { return e.Move == model.RolloutActionAlarm && e.Why == alarm(application) })
+	options.Allow = allow
+	supersede := " --supersede"
+	if result.Verdict == model.VerdictFailed {
+		supersede = ""
 	}
-	application := requesthealth.CrashingApplication(crashes, wasReported)
-	if application == "" || m.Verdict == model.VerdictFailed || m.Verdict == model.VerdictInconclusive {
-		return false
+	advice := ". To accept that, run `" + options.StartCommand(r, at.environment) + supersede + "`"
+	if safetext.Sanitize(advice, max(maxRequestsDetail-len(result.Detail), 0)) != advice { // such as with a long value of a config
+		return fmt.Sprintf(". To accept that, repeat the start with `--allow %s%s`", strings.Join(allow, ","), supersede)
 	}
-	m.Verdict, m.Detail = model.VerdictUndecided, describe(application)
-	if !wasReported(application) && !r.Plan().DryRun(spec.Name) {
-		s.notify(at, r, model.RolloutActionAlarm, alarm(application))
-	}
-	return true
+	return advice
 }

@@ -7,24 +7,41 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/leader/requesthealth"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
+	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
-// warn notifies of a finding that an operator should look at, once for each deciding metric and weight.
-func (s *session) warn(at objectKey, r *model.Rollout, spec *model.Metric, text string) {
-	subject := "Metric " + spec.Name + ": "
-	hasWarned := hasEventInAttempt(r, func(e model.Event) bool {
-		return e.Move == model.RolloutActionWarn && e.Weight == r.Weight && strings.HasPrefix(e.Why, subject)
-	})
-	if !hasWarned && !r.Plan().DryRun(spec.Name) {
-		s.notify(at, r, model.RolloutActionWarn, subject+text)
+// maxNotification keeps a notification within the state machine's limit for the reason of a transition.
+const maxNotification = 1000
+
+// notifyOnce notifies of a finding of a deciding metric, once for each reason and audience. reason may be empty.
+func (s *session) notifyOnce(at objectKey, r *model.Rollout, spec *model.Metric, reason requesthealth.Reason, text string) {
+	action, subject := model.RolloutActionWarn, "Metric "+spec.Name+": "
+	if reason != "" {
+		subject = fmt.Sprintf("Metric %s (%s): ", spec.Name, reason)
 	}
+	if reason.IsCritical() {
+		action = model.RolloutActionAlarm
+	}
+	hasNotified := hasEventInAttempt(r, func(e model.Event) bool {
+		return e.Move == action && e.Weight == r.Weight && e.At >= r.RaisedAt && strings.HasPrefix(e.Why, subject)
+	})
+	if !hasNotified && !r.Plan().DryRun(spec.Name) {
+		s.notify(at, r, action, safetext.Sanitize(subject+text, maxNotification))
+	}
+}
+
+// notifyOfWait notifies of a wait that an operator should look at, and names the ways out.
+func (s *session) notifyOfWait(at objectKey, r *model.Rollout, spec *model.Metric, reason requesthealth.Reason, detail string) {
+	s.notifyOnce(at, r, spec, reason, fmt.Sprintf("%s. The rollout waits at its weight. Stop it with %s, or advance it with %s.",
+		detail, rolloutCommand("abort", at), rolloutCommand("promote", at)))
 }
 
 // warnOfDoubtfulPass notifies of a measurement that has passed without checking all that its plan intends.
 func (s *session) warnOfDoubtfulPass(at objectKey, r *model.Rollout, spec *model.Metric, m *model.Measurement) {
 	if m.Verdict == model.VerdictSuccessful && phrase.CastsDoubt(m.Detail) {
-		s.warn(at, r, spec, fmt.Sprintf("%s. The rollout continues; stop it with %s.", m.Detail, rolloutCommand("abort", at)))
+		s.notifyOnce(at, r, spec, "", fmt.Sprintf("%s. The rollout continues; stop it with %s.", m.Detail, rolloutCommand("abort", at)))
 	}
 }
 

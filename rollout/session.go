@@ -401,7 +401,7 @@ func (p *pendingMeasurement) size() int {
 			n += 40 + len(raw.Bytes)*4/3
 		}
 	}
-	return n + 2*len(p.measured.Reference) // its quotes are escaped
+	return n + 2*(len(p.measured.Reference)+len(p.measured.Table)) // their quotes are escaped
 }
 
 // commitEntry proposes one log entry of measurements, grouped by rollout or guard. They stay pending unless it is committed.
@@ -411,6 +411,9 @@ func (s *session) commitEntry(batch []pendingMeasurement) bool {
 	for _, a := range batch {
 		if s.controller.Store.State().ClusterVersion() < stateversion.StableReferences {
 			a.measured.Reference = ""
+		}
+		if s.controller.Store.State().ClusterVersion() < stateversion.MetricTables {
+			a.measured.Table = ""
 		}
 		list := &c.Rollouts
 		if a.run == guardRun {

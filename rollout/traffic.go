@@ -30,7 +30,7 @@ func (s *session) measure(q metricKey, r, predecessor *model.Rollout, run *model
 	if spec.Traffic == nil {
 		out := s.controller.Sources.measureAfter(s.ctx, q.environment, r, predecessor, run, m)
 		if spec.Outcomes != nil {
-			s.withholdDuringCrashes(q.objectKey, r, spec, s.readRequestHealth(q.objectKey, r).Crashes, &out.Measurement)
+			s.withholdDuringCrashes(q.objectKey, r, spec, s.readRequestHealth(q.objectKey, r), &out.Measurement)
 		}
 		s.warnOfDoubtfulPass(q.objectKey, r, spec, &out.Measurement)
 		return out

@@ -52,8 +52,8 @@ func (s *Server) receiveRequests(ctx context.Context, caller auth.Caller, r *hoi
 	return nil
 }
 
-// ReadRequestHealth returns the request counts of a live rollout, and the crashes of its applications during an attempt of the given age.
-// The rollout controller uses it. It waits a few seconds at most, and returns nothing on an edge.
+// ReadRequestHealth returns the request counts of a live rollout, and the presence and the crashes of its applications during an attempt
+// of the given age. The rollout controller uses it. It waits a few seconds at most, and returns nothing on an edge.
 func (s *Server) ReadRequestHealth(
 	ctx context.Context, scope model.Scope, r *model.Rollout, attemptAge time.Duration,
 ) requesthealth.Evidence {
@@ -61,27 +61,46 @@ func (s *Server) ReadRequestHealth(
 		return requesthealth.Evidence{}
 	}
 	e := s.requests.Read(ctx, scope, r.Label())
-	crashes, silent := s.clients.Losses(ctx, scope, attemptAge)
-	if len(crashes)+len(silent) == 0 {
-		return e
+	users := s.applicationsUsing(ctx, scope, r.Flag)
+	for name, periods := range e.Applications {
+		if !periods.AtWeight.IsEmpty() {
+			users = append(users, name)
+		}
 	}
-	// A process can crash before its first report. While no application has reported the flag, any of them may be evaluating it.
-	users := slices.AppendSeq(s.applicationsUsing(ctx, scope, r.Flag), maps.Keys(e.Applications))
-	mayUseFlag := func(application string) bool {
-		return len(users) == 0 || slices.Contains(users, usage.StoredName(application))
-	}
-	for _, c := range crashes {
-		if mayUseFlag(c.Application) {
-			c.Application = usage.StoredName(c.Application)
+	maps.DeleteFunc(e.Applications, func(name string, _ *requesthealth.Periods) bool { return !slices.Contains(users, name) })
+	for _, c := range s.clients.Crashes(ctx, scope, attemptAge) {
+		c.Application = usage.StoredName(c.Application)
+		// A process can crash before its first report. While no application has reported the flag, any of them may be evaluating it.
+		if len(users) == 0 || slices.Contains(users, c.Application) {
 			e.Crashes = append(e.Crashes, c)
 		}
 	}
-	for _, application := range silent {
-		if mayUseFlag(application) {
-			e.Silent = append(e.Silent, usage.StoredName(application))
+
+	processes := map[string][]requesthealth.Process{}
+	for name, list := range s.clients.CountingProcesses(ctx, scope, r.Flag, raiseRevision(r)) {
+		processes[usage.StoredName(name)] = append(processes[usage.StoredName(name)], list...)
+	}
+	now, observed := time.Now(), map[string]requesthealth.Observation{}
+	for _, name := range users {
+		if e.Applications[name] != nil || len(processes[name]) > 0 {
+			observed[name] = requesthealth.Observation{
+				Now: now, WeightBegan: time.UnixMilli(r.RaisedAt), AttemptBegan: now.Add(-attemptAge),
+				Counts: e.Applications[name], Processes: processes[name],
+			}
 		}
 	}
+	e.Presence = s.requests.Observe(scope, r.Label(), observed)
 	return e
+}
+
+// raiseRevision returns the revision at which the audience of a rollout last grew, or 0 if its history no longer has that event.
+func raiseRevision(r *model.Rollout) uint64 {
+	for _, e := range r.History() {
+		if e.At == r.RaisedAt {
+			return e.Revision
+		}
+	}
+	return 0
 }
 
 // applicationsUsing returns the applications that have evaluated a flag within a day, also as a prerequisite.

@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/format/metrictable"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/measurement"
 )
@@ -222,9 +223,24 @@ func encodeMetric(by *model.Metric, s *model.MetricState) *hoistv1.RolloutMetric
 		NoData: int32(s.NoData), ConsecutiveErrors: int32(s.ConsecutiveErrors), ConsecutiveSuccess: int32(s.ConsecutiveSuccess),
 		SuccessCondition: by.SuccessCondition, FailureCondition: by.FailureCondition,
 		FailureLimit: int32(by.FailureLimit), Unit: sentence.Unit(by),
-		Provider: by.Provider().Name, Global: by.Scope == model.ScopeGlobal}
+		Provider: by.Provider().Name, Global: by.Scope == model.ScopeGlobal, Table: encodeTable(s.Table)}
 	for _, x := range s.Last {
 		m.Measurements = append(m.Measurements, measurement.Encode(by, &x))
+	}
+	return m
+}
+
+// encodeTable converts the stored table of a metric. It returns nil if there is none.
+func encodeTable(stored string) *hoistv1.MetricTable {
+	t, ok := metrictable.Decode(stored)
+	if !ok {
+		return nil
+	}
+	m := &hoistv1.MetricTable{Caption: t.Caption, Candidate: t.Candidate, Stable: t.Stable, Note: t.Note}
+	for _, row := range t.Rows {
+		m.Rows = append(m.Rows, &hoistv1.MetricTableRow{
+			Id: row.ID, Label: row.Label, Candidate: row.Candidate, Stable: row.Stable, Deciding: row.Deciding,
+		})
 	}
 	return m
 }

@@ -146,7 +146,10 @@ func (ms metrics) describeWait() (longest string) {
 // describesItself reports whether the detail of the newest measurement is a sentence for the status, without its final full stop.
 func (m metric) describesItself() bool {
 	detail := m.newest().Detail
-	return m.spec.Requests != nil && detail != "" || m.spec.Outcomes != nil && strings.HasPrefix(detail, phrase.Crashing)
+	if m.spec.Requests != nil { // a pass needs no words beside its table
+		return detail != "" && (m.Table == "" || m.verdict() != model.VerdictSuccessful)
+	}
+	return m.spec.Outcomes != nil && (strings.HasPrefix(detail, phrase.Crashing) || strings.HasPrefix(detail, phrase.LostProcesses))
 }
 
 // describeRequests returns the comparison of the variants' requests, or what it waits for. It returns "" if there is none.

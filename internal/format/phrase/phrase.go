@@ -45,6 +45,8 @@ const (
 	WaitingUntil = "waiting until "
 	// Crashing starts the detail of a measurement that is undecided because an application keeps crashing. Its name follows.
 	Crashing = "The rollout waits because of repeated crashes of "
+	// LostProcesses starts the detail of a measurement that is undecided because processes may have crashed. Their application follows.
+	LostProcesses = "The rollout waits for processes of "
 	// FlagSubject precedes the quoted key at the start of a flag's sentence, in the summary of an effect. Released CLIs read it.
 	FlagSubject = "Flag "
 )

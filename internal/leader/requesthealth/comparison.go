@@ -5,121 +5,154 @@ import (
 	"strings"
 )
 
-// stableFactor is how many times the stable rate the candidate may have, before the margin is added.
-const stableFactor = 1.5
+// minAffectedGroups is the number of groups that a symptom other than a failure must affect for a rollback.
+const minAffectedGroups = 4
 
-// symptom is a way in which a request can be bad.
-type symptom int
-
-const (
-	failed symptom = iota
-	hanging
-	slow
-)
-
-// comparison compares the rates of one symptom, in one period, for one application or for all.
-type comparison struct {
-	*judge
-	symptom     symptom
+// sample holds the requests of both variants in one period, for one application or for all.
+type sample struct {
 	application string // allApplications, or one that is checked alone
 	lastMinute  bool
 	counts      *Counts
-	stableTally Tally
-	slowBucket  int // a request is slow if it is above this bucket
+	baseline    baseline
 }
 
-func (c *comparison) rateOf(t *Tally) rate {
-	switch c.symptom {
-	case failed:
-		return rate{t.Failed, max(t.Failed, t.requests())}
-	case hanging:
-		return rate{t.Hanging, t.requests()}
+// comparison compares the rates of one symptom in a sample.
+type comparison struct {
+	*judge
+	*sample
+	symptom
+
+	groups            groupRates // of the candidate
+	candidate, stable rate
+	allowance         float64 // the highest rate with which the candidate can pass
+}
+
+func (j *judge) compare(in *sample, s symptom) *comparison {
+	c := &comparison{judge: j, sample: in, symptom: s, groups: s.measure.ratesOf(&in.counts.Candidate), allowance: j.maxFailureRate}
+	c.candidate, c.stable = c.groups.sum(), s.stableMeasure.rateOf(&in.baseline.Tally)
+	if stable := c.stable.fraction(); c.stable.all > 0 {
+		c.allowance = stable + min(stable, 1-stable)/2 + s.margin
 	}
-	return rate{t.slowerThan(c.slowBucket), t.requests()}
+	return c
 }
 
-func (c *comparison) candidate() rate { return c.rateOf(c.counts.candidate()) }
-func (c *comparison) stable() rate    { return c.rateOf(&c.stableTally) }
-
-// allowance returns the highest rate with which the candidate can pass.
-func (c *comparison) allowance() float64 {
-	switch {
-	case c.stable().all == 0:
-		return c.maxFailureRate
-	case c.symptom == slow:
-		return stableFactor*c.stable().fraction() + c.slowMargin
+// exceeds reports whether a rate of the candidate is above a limit, and chance cannot explain its difference from the stable rate. The
+// candidate's spread is limited to the stable one, because a candidate that breaks some users would otherwise excuse itself.
+func (c *comparison) exceeds(candidate rate, limit float64) bool {
+	if c.stable.all == 0 {
+		return candidate.clearlyExceeds(limit)
 	}
-	return stableFactor*c.stable().fraction() + c.failureMargin
+	spread := c.baseline.spread(c.stableMeasure)
+	return candidate.fraction() > limit && candidate.independent(min(c.groups.spread(), spread)).differsFrom(c.stable.independent(spread))
 }
 
-// isWorse reports whether a rate of the candidate exceeds the allowance, and chance cannot explain the difference.
-func (c *comparison) isWorse(candidate rate) bool {
-	if c.stable().all == 0 {
-		return candidate.clearlyExceeds(c.allowance())
-	}
-	return candidate.fraction() > c.allowance() && candidate.differsFrom(c.stable())
-}
-
-// isWorseForManyUsers reports whether the candidate is worse whichever group is left out, which one user cannot cause.
-func (c *comparison) isWorseForManyUsers() bool {
-	for group := range Groups {
-		if !c.isWorse(c.rateOf(c.counts.candidateWithout(group))) {
+// exceedsForManyUsers reports whether the candidate exceeds a limit whichever group is left out, which one user cannot cause.
+func (c *comparison) exceedsForManyUsers(limit float64) bool {
+	for _, group := range c.groups {
+		if !c.exceeds(c.candidate.minus(group), limit) {
 			return false
 		}
 	}
-	return c.isWorse(c.candidate())
+	return c.exceeds(c.candidate, limit)
 }
 
-// isWorseForFewUsers reports whether the candidate is worse, but within its allowance without one group. It needs the minimum of requests,
-// because the first requests of any bad candidate come from few users.
-func (c *comparison) isWorseForFewUsers() bool {
-	if !c.isWorse(c.candidate()) || c.total.AtWeight.candidate().requests() < c.minRequests {
+func (c *comparison) isWorse() bool             { return c.exceeds(c.candidate, c.allowance) }
+func (c *comparison) isWorseForManyUsers() bool { return c.exceedsForManyUsers(c.allowance) }
+
+// affectsMostGroups reports whether most groups with requests, and at least the given number, are above the allowance.
+func (c *comparison) affectsMostGroups(atLeast int) bool {
+	affected, active := 0, 0
+	for _, group := range c.groups {
+		if group.all > 0 {
+			active++
+		}
+		if group.fraction() > c.allowance {
+			affected++
+		}
+	}
+	return 2*affected > active && affected >= atLeast
+}
+
+// isConclusive reports whether differences between users cannot explain the symptom.
+func (c *comparison) isConclusive() bool {
+	return c.isWorseForManyUsers() && (c.measure.isFailure() || c.affectsMostGroups(minAffectedGroups))
+}
+
+// describeOtherCause describes why even a conclusive difference does not roll back, or returns "".
+func (c *comparison) describeOtherCause() string {
+	switch {
+	case c.atFullWeight() && c.measure == failed && c.candidate.fraction() <= c.maxFailureRate: // the stable counts are from another time
+		return fmt.Sprintf("That is worse, but at full weight only failures above %s roll back", formatPercent(c.maxFailureRate))
+	case c.Weight == 0 && (c.measure == clientErrors || c.measure == redirects):
+		return "Only rings have the new variant, and their users may differ from the others"
+	}
+	return ""
+}
+
+func (c *comparison) rollsBack() bool { return c.isConclusive() && c.describeOtherCause() == "" }
+
+// isDoubtful reports whether the comparison keeps the metric from passing.
+func (c *comparison) isDoubtful() bool {
+	isAboveAllowance := !c.lastMinute && c.candidate.all >= float64(c.minRequests) && c.candidate.fraction() > c.allowance
+	if !isAboveAllowance && !c.isWorse() {
 		return false
 	}
-	for group := range Groups {
-		if c.rateOf(c.counts.candidateWithout(group)).fraction() <= c.allowance() {
+	return c.measure.isFailure() || c.affectsMostGroups(1) || !c.lastMinute && c.isWorseForManyUsers()
+}
+
+// isWorseForFewUsers reports whether a significant difference holds the rollout, but comes from few groups. It needs the minimum of
+// requests, because the first requests of any bad candidate come from few users.
+func (c *comparison) isWorseForFewUsers() bool {
+	if !c.isWorse() || !c.isDoubtful() || c.affectsMostGroups(minAffectedGroups) || c.judged < c.minRequests {
+		return false
+	}
+	for _, group := range c.groups {
+		if c.candidate.minus(group).fraction() <= c.allowance {
 			return true
 		}
 	}
-	return false
+	return !c.measure.isFailure()
 }
 
-// rollsBack reports whether the comparison fails the metric. At 100 % the stable counts are from another time, so a few more failures
-// may have another cause.
-func (c *comparison) rollsBack() bool {
-	mayHaveOtherCause := c.AtFullWeight && c.symptom == failed && c.candidate().fraction() <= c.maxFailureRate
-	return !mayHaveOtherCause && c.isWorseForManyUsers()
+// hasDoubledWithinMargin reports whether failures are significantly more than twice as frequent, as when one rare route is broken.
+func (c *comparison) hasDoubledWithinMargin() bool {
+	return c.measure == failed && !c.lastMinute && c.settings.FailureMargin == nil && c.stable.all > 0 &&
+		c.candidate.fraction() <= c.allowance && c.exceedsForManyUsers(2*c.stable.fraction())
 }
 
-// String describes both rates, as in "21 % of requests with on failed (63 of 300), against 0.5 % with off (14 of 2700)".
+// String describes both rates, as in "21 % of requests with on failed in shop (63 of 300), against 0.5 % with off (14 of 2700)".
 func (c *comparison) String() string {
 	var text strings.Builder
-	candidate, stable := c.candidate(), c.stable()
-	fmt.Fprintf(&text, "%s of requests with %s %s", formatPercent(candidate.fraction()), c.Candidate, c.describeSymptom())
+	fmt.Fprintf(&text, "%s of requests with %s %s", formatPercent(c.candidate.fraction()), c.Candidate, c.measure.predicate())
 	if c.application != allApplications {
 		text.WriteString(" in " + c.application)
 	}
 	if c.lastMinute {
 		text.WriteString(" in the last minute")
 	}
-	fmt.Fprintf(&text, " (%d of %d), against ", candidate.bad, candidate.all)
-	if stable.all == 0 {
-		return text.String() + "a limit of " + formatPercent(c.allowance())
+	fmt.Fprintf(&text, " (%.0f of %.0f), against ", c.candidate.bad, c.candidate.all)
+	if c.stable.all == 0 {
+		return text.String() + "a limit of " + formatPercent(c.allowance)
 	}
+	stable := c.measure.rateOf(&c.baseline.Tally) // at the candidate's bound, which is easier to read
 	fmt.Fprintf(&text, "%s with %s", formatPercent(stable.fraction()), c.Stable)
-	if c.AtFullWeight {
+	if c.atFullWeight() {
 		text.WriteString(" at the previous weight")
 	}
-	fmt.Fprintf(&text, " (%d of %d)", stable.bad, stable.all)
+	fmt.Fprintf(&text, " (%.0f of %.0f)", stable.bad, stable.all)
 	return text.String()
 }
 
-func (c *comparison) describeSymptom() string {
-	switch c.symptom {
-	case failed:
-		return "failed"
-	case hanging:
-		return fmt.Sprintf("had no response after %g s", hangingAfter.Seconds())
+// describeLog returns a sentence that names the log with the bad requests, after a full stop. Of several applications, it names the one
+// with the most bad requests beyond its own stable rate.
+func (c *comparison) describeLog() string {
+	application, most := c.application, 0.0
+	for _, name := range c.compared {
+		own := c.compare(c.sampleOf(name, c.lastMinute), c.symptom)
+		excess := own.candidate.bad - own.candidate.all*own.stable.fraction()
+		if c.application == allApplications && (application == allApplications || excess > most) {
+			application, most = name, excess
+		}
 	}
-	return fmt.Sprintf("took over %d ms", (firstBound << c.slowBucket).Milliseconds())
+	return c.adviseSearch(application)
 }

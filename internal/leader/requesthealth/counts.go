@@ -13,119 +13,138 @@ const (
 	hangingAfter = 30 * time.Second
 )
 
-// Tally counts requests. Each request is either in Durations or in Hanging.
+// Tally counts requests. Each request is in one of Durations, Untimed and Hanging. Servers of different releases exchange and store its
+// JSON, like that of Counts and Periods, so fields can only be added.
 type Tally struct {
 	Durations [Buckets]uint64 `json:"durations,omitzero"`
 	Hanging   uint64          `json:"hanging,omitzero"`
 	Failed    uint64          `json:"failed,omitzero"` // can include late failures of requests that another Tally has
+
+	Untimed        uint64 `json:"untimed,omitzero"`        // requests whose duration is not judged: without a key, or during a warm-up
+	UntimedHanging uint64 `json:"untimedHanging,omitzero"` // such requests in Hanging
+	WarmUp         uint64 `json:"warmUp,omitzero"`         // requests that do not count towards minRequests
+
+	Classified   uint64 `json:"classified,omitzero"` // requests with a key for which the next three counts are known
+	ClientErrors uint64 `json:"4xx,omitzero"`
+	Redirects    uint64 `json:"redirects,omitzero"`
+	Abandoned    uint64 `json:"abandoned,omitzero"`
 }
 
 // Add adds the requests of other.
-func (t *Tally) Add(other Tally) {
+func (t *Tally) Add(other *Tally) {
 	for i, n := range other.Durations {
 		t.Durations[i] += n
 	}
 	t.Hanging += other.Hanging
 	t.Failed += other.Failed
+	t.Untimed += other.Untimed
+	t.UntimedHanging += other.UntimedHanging
+	t.WarmUp += other.WarmUp
+	t.Classified += other.Classified
+	t.ClientErrors += other.ClientErrors
+	t.Redirects += other.Redirects
+	t.Abandoned += other.Abandoned
 }
 
-func (t *Tally) requests() uint64 { return t.slowerThan(-1) }
+// DiscardDurations keeps the requests, but excludes them from the comparison of durations.
+func (t *Tally) DiscardDurations() {
+	t.Untimed, t.UntimedHanging = t.Requests()-t.Hanging, t.Hanging
+	t.Durations = [Buckets]uint64{}
+}
 
-// slowerThan returns the number of requests above the upper bound of a bucket, including the hanging ones.
+// Requests returns the number of requests.
+func (t *Tally) Requests() uint64 { return t.timed() + t.Untimed + t.UntimedHanging }
+
+func (t *Tally) timed() uint64 { return t.slowerThan(-1) }
+
+// slowerThan returns the number of timed requests above the upper bound of a bucket, including the hanging ones.
 func (t *Tally) slowerThan(bucket int) uint64 {
-	slower := t.Hanging
+	slower := t.Hanging - t.UntimedHanging
 	for _, n := range t.Durations[bucket+1:] {
 		slower += n
 	}
 	return slower
 }
 
-// percentile95 returns the bucket that holds the 95th percentile, and false if that has no upper bound or there are no requests.
-func (t *Tally) percentile95() (bucket int, ok bool) {
-	for bucket := range Buckets - 1 {
-		if 20*t.slowerThan(bucket) <= t.requests() {
-			return bucket, t.requests() > 0
-		}
+// percentile returns the bucket that holds a percentile of the timed requests. The last bucket includes the hanging ones.
+func (t *Tally) percentile(percent uint64) (bucket int) {
+	for bucket < Buckets-1 && 100*t.slowerThan(bucket) > (100-percent)*t.timed() {
+		bucket++
 	}
-	return 0, false
+	return bucket
+}
+
+// ByGroup holds the requests of one variant by group of users.
+type ByGroup [Groups]Tally
+
+func (g *ByGroup) sum() *Tally {
+	var sum Tally
+	for group := range g {
+		sum.Add(&g[group])
+	}
+	return &sum
 }
 
 // Counts holds the requests of both variants in one period.
 type Counts struct {
-	Candidate  [Groups]Tally `json:"candidate"` // by group of users
-	Stable     Tally         `json:"stable"`
-	WithoutKey uint64        `json:"withoutKey"` // requests that the split could not assign
+	Candidate     ByGroup `json:"candidate"`
+	Stable        Tally   `json:"stable"`
+	StableGroups  ByGroup `json:"stableGroups,omitzero"`  // the requests of Stable, unless an older server has received them
+	WithoutKey    uint64  `json:"withoutKey"`             // requests that the split could not assign
+	StableKeyless Tally   `json:"stableKeyless,omitzero"` // their results, which are part of the reference for 100 %
 }
 
 // Add adds the requests of other.
 func (c *Counts) Add(other *Counts) {
 	for group := range Groups {
-		c.Candidate[group].Add(other.Candidate[group])
+		c.Candidate[group].Add(&other.Candidate[group])
+		c.StableGroups[group].Add(&other.StableGroups[group])
 	}
-	c.Stable.Add(other.Stable)
+	c.Stable.Add(&other.Stable)
 	c.WithoutKey += other.WithoutKey
+	c.StableKeyless.Add(&other.StableKeyless)
 }
 
-func (c *Counts) candidate() *Tally { return c.candidateWithout(-1) }
-
-// candidateWithout returns the candidate's requests in all groups but one.
-func (c *Counts) candidateWithout(excluded int) *Tally {
-	var sum Tally
-	for group := range Groups {
-		if group != excluded {
-			sum.Add(c.Candidate[group])
-		}
+// AddGroup adds the requests of one group and variant.
+func (c *Counts) AddGroup(isCandidate bool, group int, t *Tally) {
+	if isCandidate {
+		c.Candidate[group].Add(t)
+	} else {
+		c.StableGroups[group].Add(t)
+		c.Stable.Add(t)
 	}
-	return &sum
+}
+
+// IsEmpty reports whether no request has evaluated the flag.
+func (c *Counts) IsEmpty() bool { return *c == Counts{} }
+
+// Others counts the requests of an application outside the comparison.
+type Others struct {
+	Requests uint64 `json:"requests"`
+	Failed   uint64 `json:"failed"`
+}
+
+func (o *Others) add(other Others) {
+	o.Requests += other.Requests
+	o.Failed += other.Failed
 }
 
 // Periods holds the counts of the two periods that are checked.
 type Periods struct {
-	AtWeight   Counts `json:"atWeight"`
-	LastMinute Counts `json:"lastMinute"`
+	AtWeight   Counts `json:"atWeight,omitzero"`
+	LastMinute Counts `json:"lastMinute,omitzero"`
+
+	OthersAtWeight   Others `json:"othersAtWeight,omitzero"`
+	OthersLastMinute Others `json:"othersLastMinute,omitzero"`
+
+	Age time.Duration `json:"age,omitzero"` // of the first report at this weight
 }
 
 // Add adds the requests of other.
 func (p *Periods) Add(other *Periods) {
 	p.AtWeight.Add(&other.AtWeight)
 	p.LastMinute.Add(&other.LastMinute)
-}
-
-const (
-	slotLength = 10 * time.Second
-	slotCount  = int(time.Minute / slotLength)
-)
-
-// Recorder accumulates the counts of one weight in a fixed amount of memory. Its methods take the time since any fixed moment in the
-// past. The zero value is ready to use.
-type Recorder struct {
-	total Counts
-	slots [slotCount]slot
-}
-
-type slot struct {
-	number int
-	counts Counts
-}
-
-// Add records counts that have just arrived.
-func (r *Recorder) Add(now time.Duration, c *Counts) {
-	number := int(now / slotLength)
-	current := &r.slots[number%slotCount]
-	if current.number != number {
-		*current = slot{number: number}
-	}
-	current.counts.Add(c)
-	r.total.Add(c)
-}
-
-// Read returns the counts so far. The last minute covers between 50 and 60 s.
-func (r *Recorder) Read(now time.Duration) *Periods {
-	p := &Periods{AtWeight: r.total}
-	for i := range r.slots {
-		if int(now/slotLength)-r.slots[i].number < slotCount {
-			p.LastMinute.Add(&r.slots[i].counts)
-		}
-	}
-	return p
+	p.OthersAtWeight.add(other.OthersAtWeight)
+	p.OthersLastMinute.add(other.OthersLastMinute)
+	p.Age = max(p.Age, other.Age)
 }

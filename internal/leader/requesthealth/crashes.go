@@ -25,11 +25,13 @@ type Crash struct {
 	StartedAgo, EndedAgo time.Duration
 }
 
-// Counts reports whether the loss counts as a crash in an attempt of the given age. The processes that a deployment replaces are older.
+// Counts reports whether the loss may be a crash in an attempt of the given age. The processes that a deployment replaces are older.
 func (c Crash) Counts(attemptAge time.Duration) bool {
-	return c.StartedAgo <= attemptAge && c.StartedAgo-c.EndedAgo <= maxCrashedLifetime &&
-		c.EndedAgo >= reconnectGrace && c.EndedAgo <= CrashMemory
+	return c.StartedAgo <= attemptAge && c.StartedAgo-c.EndedAgo <= maxCrashedLifetime && c.EndedAgo <= CrashMemory
 }
+
+// IsUnconfirmed reports whether the process may still reconnect.
+func (c Crash) IsUnconfirmed() bool { return c.EndedAgo < reconnectGrace }
 
 // CrashingApplication returns an application that keeps crashing, or "". wasCrashing reports whether an earlier call of this attempt has
 // returned the application. Processes that ran at the same time count once, because one event, such as the loss of a host, ends them all.
@@ -41,6 +43,9 @@ func CrashingApplication(crashes []Crash, wasCrashing func(application string) b
 	loops := map[string]loop{}
 	oldestFirst := func(a, b Crash) int { return cmp.Compare(b.EndedAgo, a.EndedAgo) }
 	for _, c := range slices.SortedFunc(slices.Values(crashes), oldestFirst) {
+		if c.IsUnconfirmed() {
+			break
+		}
 		if l := loops[c.Application]; c.EndedAgo <= crashLoopPeriod && (l.length == 0 || c.StartedAgo <= l.endedAgo) {
 			loops[c.Application] = loop{l.length + 1, c.EndedAgo}
 		}

@@ -1,13 +1,15 @@
 package requesthealth
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/metrictable"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 // MinTimeAtWeight is how long a weight must have been served before it can pass. Its first hanging requests are reported by then.
@@ -16,100 +18,140 @@ const MinTimeAtWeight = hangingAfter + 10*time.Second
 // allApplications stands for the sum of all applications. No application has this name.
 const allApplications = ""
 
-// Evidence is what the servers know about the applications of a rollout.
+// Evidence is what the servers know about the applications that evaluate the flag of a rollout.
 type Evidence struct {
-	Applications map[string]*Periods // the counts under the rollout's current label, by application
-	LostServer   string              // a server that has just stopped responding, so that its clients may not have moved yet
-	Silent       []string            // the applications whose processes have all stopped reporting without a clean exit
+	Applications map[string]*Periods // the counts under the rollout's current label
+	Presence     map[string]Presence // of the applications that count requests
 	Crashes      []Crash
+
+	MissingServer string // a server that does not respond, and may have the newest reports of any client
+	LostServer    string // such a server whose clients may not have moved yet
 }
 
 // Rollout is the state of the rollout that is checked.
 type Rollout struct {
-	Candidate, Stable string // the names of the variants
-	By                string // the attribute that the split uses
-	TimeAtWeight      time.Duration
-	AtFullWeight      bool
-	Reference         Reference // the last Result.Reference of this attempt; may be nil
+	Flag, Candidate, Stable string
+	By                      string        // the attribute that the split uses
+	Weight                  model.Percent // 0 while only rings have the candidate
+	TimeAtWeight            time.Duration
+	IsStepDue               bool      // the rollout would advance if its metrics passed
+	Reference               Reference // the last Result.Reference of this attempt; may be nil
+	BeforeVersion10         bool      // see BeganBeforeVersion10
 }
+
+// BeganBeforeVersion10 reports whether a rollout keeps the symptoms of state version 9: failed, hanging and slow.
+func BeganBeforeVersion10(r *model.Rollout) bool {
+	return r.StartVersion < stateversion.RequestSymptoms
+}
+
+func (r *Rollout) atFullWeight() bool { return r.Weight == model.All }
 
 // Result is the judgement of one measurement. Its values are the rates of failed requests at this weight.
 type Result struct {
 	model.Measurement
-	NeedsAttention bool      // the verdict is undecided, and more requests alone will not change that
-	Reference      Reference // the stable counts to keep for 100 %; nil to keep the earlier ones
+	Table     metrictable.Table
+	Reason    Reason    // set if the verdict is undecided, and an operator should be notified
+	Allow     string    // the item of the setting "allow" that would accept the finding, or ""
+	Reference Reference // the stable counts to keep for 100 %; nil to keep the earlier ones
 }
 
 type judge struct {
 	Rollout
-	minRequests                               uint64
-	failureMargin, slowMargin, maxFailureRate float64
+	Evidence
+	settings       *model.Requests
+	minRequests    uint64
+	maxFailureRate float64
 
 	total       Periods
+	judged      uint64        // the candidate's requests that count towards minRequests
+	compared    []string      // the applications whose requests have evaluated the flag at this weight, sorted
 	comparisons []*comparison // in the order in which they are reported
+}
+
+// finding is a cause for which the metric fails or cannot pass yet.
+type finding struct {
+	text   string
+	reason Reason
+	allow  string
+
+	comparison *comparison // that has decided, or nil
+	row        string      // the ID of the deciding row, if no comparison has decided
 }
 
 // Judge returns the verdict of a requests metric: failed, successful or undecided. It ignores e.Crashes; see CrashingApplication.
 func Judge(settings *model.Requests, r Rollout, e Evidence) Result {
-	j := &judge{
-		Rollout:        r,
-		minRequests:    uint64(valueOr(settings.MinRequests, 100)),
-		failureMargin:  valueOr(settings.FailureMargin, 0.01),
-		slowMargin:     valueOr(settings.SlowMargin, 0.05),
-		maxFailureRate: valueOr(settings.MaxFailureRate, 0.05),
-	}
-	for _, periods := range e.Applications {
-		j.total.Add(periods)
-	}
-	j.addComparisons(allApplications, &j.total)
-	if len(e.Applications) > 1 { // a large application must not hide a small one
-		for _, name := range slices.Sorted(maps.Keys(e.Applications)) {
-			j.addComparisons(name, e.Applications[name])
-		}
-	}
-
+	j := newJudge(settings, r, e)
 	failures := j.failures(false)
-	out := Result{Reference: j.nextReference(e)}
-	out.Value, out.Stable = failures.candidate().value(), failures.stable().value()
-	if c := j.find((*comparison).rollsBack); c != nil {
-		out.Verdict, out.Detail = model.VerdictFailed, c.String()
-	} else if obstacle := cmp.Or(j.describeSilence(e), j.describeObstacle()); obstacle != "" {
-		out.Verdict, out.Detail, out.NeedsAttention = model.VerdictUndecided, obstacle, true
-	} else if wait := j.describeWait(e); wait != "" {
-		out.Verdict, out.Detail = model.VerdictUndecided, wait
-	} else {
-		out.Verdict, out.Detail = model.VerdictSuccessful, failures.String()
-	}
+	out := Result{Reference: j.nextReference()}
+	out.Value, out.Stable = failures.candidate.value(), failures.stable.value()
+
+	var f *finding
+	out.Verdict, f = j.decide()
+	out.Detail, out.Reason, out.Allow, out.Table = f.text, f.reason, f.allow, j.table(f)
 	return out
 }
 
-func valueOr[T any](setting *T, otherwise T) T {
-	if setting == nil {
-		return otherwise
+func newJudge(settings *model.Requests, r Rollout, e Evidence) *judge {
+	j := &judge{
+		Rollout: r, Evidence: e, settings: settings,
+		minRequests: uint64(valueOr(settings.MinRequests, 100)), maxFailureRate: valueOr(settings.MaxFailureRate, 0.05),
 	}
-	return *setting
+	for _, name := range slices.Sorted(maps.Keys(e.Applications)) {
+		j.total.Add(e.Applications[name])
+		if !e.Applications[name].AtWeight.IsEmpty() {
+			j.compared = append(j.compared, name)
+		}
+	}
+	candidate := j.total.AtWeight.Candidate.sum()
+	j.judged = candidate.Requests() - candidate.WarmUp
+	j.addComparisons(allApplications)
+	if len(j.compared) > 1 { // a large application must not hide a small one
+		for _, name := range j.compared {
+			j.addComparisons(name)
+		}
+	}
+	return j
+}
+
+func (j *judge) decide() (model.Verdict, *finding) {
+	if c := j.find((*comparison).rollsBack); c != nil {
+		return model.VerdictFailed, &finding{text: c.String() + c.describeLog(), allow: c.measure.allowedBy(), comparison: c}
+	}
+	if f := j.findWait(); f != nil {
+		return model.VerdictUndecided, f
+	}
+	return model.VerdictSuccessful, &finding{text: strings.TrimSuffix(j.failures(false).String()+". "+j.describeUnchecked(), ". ")}
+}
+
+// sampleOf returns the requests of an application, or of allApplications, in one period.
+func (j *judge) sampleOf(application string, lastMinute bool) *sample {
+	p := &j.total
+	if application != allApplications {
+		p = j.Applications[application]
+	}
+	s := &sample{application: application, lastMinute: lastMinute, counts: &p.AtWeight}
+	if lastMinute {
+		s.counts = &p.LastMinute
+	}
+	switch {
+	case j.atFullWeight():
+		s.baseline = j.Reference[application]
+	case s.counts.Stable.Requests() == 0:
+		s.baseline = baselineOf(&p.AtWeight)
+	default:
+		s.baseline = baselineOf(s.counts)
+	}
+	return s
 }
 
 // addComparisons adds the comparisons of each symptom in both periods.
-func (j *judge) addComparisons(application string, p *Periods) {
-	stable, recentStable := p.AtWeight.Stable, p.LastMinute.Stable
-	if j.AtFullWeight {
-		stable = j.Reference[application]
-	}
-	if j.AtFullWeight || recentStable.requests() == 0 {
-		recentStable = stable
-	}
-	symptoms := []symptom{failed, hanging}
-	slowBucket, ok := stable.percentile95()
-	if ok {
-		symptoms = append(symptoms, slow)
-	}
-	for _, s := range symptoms {
-		atWeight := comparison{judge: j, symptom: s, application: application, slowBucket: slowBucket}
-		recent := atWeight
-		atWeight.counts, atWeight.stableTally = &p.AtWeight, stable
-		recent.counts, recent.stableTally, recent.lastMinute = &p.LastMinute, recentStable, true
-		j.comparisons = append(j.comparisons, &atWeight, &recent)
+func (j *judge) addComparisons(application string) {
+	atWeight, recent := j.sampleOf(application, false), j.sampleOf(application, true)
+	for _, s := range j.symptoms(&atWeight.baseline.Tally) {
+		j.comparisons = append(j.comparisons, j.compare(atWeight, s))
+		if c := j.compare(recent, s); s.measure.isFailure() || c.stable.all > 0 {
+			j.comparisons = append(j.comparisons, c)
+		}
 	}
 }
 
@@ -123,77 +165,10 @@ func (j *judge) find(matches func(*comparison) bool) *comparison {
 
 // failures returns the comparison of the failed requests of all applications.
 func (j *judge) failures(lastMinute bool) *comparison {
-	return j.find(func(c *comparison) bool { return c.symptom == failed && c.lastMinute == lastMinute })
+	return j.find(func(c *comparison) bool { return c.measure == failed && c.lastMinute == lastMinute })
 }
 
-// describeSilence describes the applications that report no requests, or returns "". A candidate that blocks a process also blocks the
-// requests that would show it, and in Node even the reports.
-func (j *judge) describeSilence(e Evidence) string {
-	silent := slices.Clone(e.Silent)
-	for name, p := range e.Applications {
-		if p.LastMinute == (Counts{}) && p.AtWeight.candidate().Hanging > 0 {
-			silent = append(silent, name)
-		}
-	}
-	switch {
-	case len(silent) > 0:
-		return fmt.Sprintf("The application %s has stopped reporting requests, so the new variant may have blocked it", slices.Min(silent))
-	case j.total.LastMinute == (Counts{}) && j.TimeAtWeight >= time.Minute:
-		return fmt.Sprintf("No request was reported in the last minute, and the variant %s has %d of %d requests. "+
-			"Check that the application responds, has traffic, and evaluates the flag inside the middleware",
-			j.Candidate, j.total.AtWeight.candidate().requests(), j.minRequests)
-	}
-	return ""
-}
-
-// describeObstacle describes a significant finding that allows neither a rollback nor a pass. It returns "" if there is none.
-func (j *judge) describeObstacle() string {
-	limit := formatPercent(j.maxFailureRate)
-	if c := j.find((*comparison).isWorseForManyUsers); c != nil {
-		return fmt.Sprintf("%s. That is worse, but at full weight only failures above %s roll back", c, limit)
-	}
-	if c := j.find((*comparison).isWorseForFewUsers); c != nil {
-		return fmt.Sprintf("%s. Only a few users are affected, so the cause may be theirs", c)
-	}
-	recent := j.failures(true)
-	if !j.AtFullWeight && recent.candidate().fraction() > j.maxFailureRate && recent.stable().clearlyExceeds(j.maxFailureRate) {
-		return fmt.Sprintf("%s. Both variants fail more often than the maxFailureRate of %s", recent, limit)
-	}
-	if j.AtFullWeight && recent.candidate().clearlyExceeds(j.maxFailureRate) { // as after an outage at the previous weight
-		return fmt.Sprintf("%s. That is not clearly worse, but above the maxFailureRate of %s", recent, limit)
-	}
-	return ""
-}
-
-// describeWait describes what the candidate still lacks for a pass. It returns "" if it lacks nothing.
-func (j *judge) describeWait(e Evidence) string {
-	atWeight, recent := j.failures(false), j.failures(true)
-	if count := atWeight.candidate().all; count < j.minRequests {
-		text := fmt.Sprintf("Waiting for requests with %s: %d of %d requests so far", j.Candidate, count, j.minRequests)
-		if n := j.total.AtWeight.WithoutKey; n > 0 {
-			text += fmt.Sprintf(", besides %d that have no %s and do not count", n, j.By)
-		}
-		if count > 0 {
-			text += ". " + atWeight.String()
-		}
-		return text
-	}
-	doubtful := j.find(func(c *comparison) bool {
-		candidate := c.candidate()
-		return c.isWorse(candidate) || !c.lastMinute && candidate.all >= j.minRequests && candidate.fraction() > c.allowance()
-	})
-	switch {
-	case doubtful != nil:
-		return fmt.Sprintf("%s. That is above the allowance of %s, and a verdict needs more requests", doubtful,
-			formatPercent(doubtful.allowance()))
-	case recent.candidate().all == 0:
-		return fmt.Sprintf("Waiting for requests with %s: there were none in the last minute", j.Candidate)
-	case recent.candidate().fraction() > j.maxFailureRate:
-		return fmt.Sprintf("%s. Waiting until at most %s fail", recent, formatPercent(j.maxFailureRate))
-	case j.TimeAtWeight < MinTimeAtWeight:
-		return fmt.Sprintf("%s. Waiting until this weight is %g s old, so that hanging requests show", atWeight, MinTimeAtWeight.Seconds())
-	case e.LostServer != "":
-		return fmt.Sprintf("%s. Waiting up to a minute for the clients of server %s, which does not respond", atWeight, e.LostServer)
-	}
-	return ""
+// adviseSearch returns a sentence with the text that SDKs log, after a full stop; see "Log" in sdk/spec/requests.md.
+func (j *judge) adviseSearch(application string) string {
+	return fmt.Sprintf(". Search the log of %s for `unhealthy request for flag %s`", application, j.Flag)
 }

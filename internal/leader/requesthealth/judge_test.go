@@ -17,6 +17,12 @@ func fast(requests, failures uint64) Tally {
 	return Tally{Durations: [Buckets]uint64{1: requests}, Failed: failures}
 }
 
+// classified returns requests of up to 50 ms from an SDK that reports all symptoms.
+func classified(requests uint64, symptoms Tally) Tally {
+	symptoms.Durations[1], symptoms.Classified = requests, requests
+	return symptoms
+}
+
 // lastMinuteOf returns periods in which each of the candidate's 16 groups had the same requests, all within the last minute.
 func lastMinuteOf(eachGroup, stable Tally) *Periods {
 	c := Counts{Stable: stable}
@@ -33,7 +39,21 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 	oneUser.AtWeight.Candidate[3] = fast(200, 200)
 	lateFailure := lastMinuteOf(fast(20, 4), stable)
 	lateFailure.AtWeight = lastMinuteOf(fast(2000, 4), fast(200_000, 1000)).AtWeight
-	atFull := func(r *Rollout, _ *Evidence) { r.AtFullWeight, r.Reference = true, Reference{allApplications: stable} }
+	atFull := func(r *Rollout, _ *Evidence) {
+		r.Weight, r.Reference = model.All, Reference{allApplications: {Tally: stable}}
+	}
+	refused := lastMinuteOf(classified(20, Tally{ClientErrors: 4}), classified(2000, Tally{ClientErrors: 20}))
+	fewRefused := lastMinuteOf(classified(20, Tally{}), classified(2000, Tally{}))
+	for group := range 5 {
+		fewRefused.AtWeight.Candidate[group].ClientErrors = 20
+	}
+	brokenForm := lastMinuteOf(fast(20, 0), stable)
+	brokenForm.OthersAtWeight, brokenForm.OthersLastMinute = Others{2320, 320}, Others{2320, 320}
+	longJobs, rareRoute := lastMinuteOf(Tally{Hanging: 20}, Tally{Hanging: 2000}), lastMinuteOf(fast(900, 7), fast(16_000, 32))
+	allow := func(difference string) model.Requests { return model.Requests{Allow: &[]string{difference}} }
+	withMailer := func(state State) func(*Rollout, *Evidence) {
+		return func(_ *Rollout, e *Evidence) { e.Presence = map[string]Presence{"mailer": {State: state}} }
+	}
 
 	for name, c := range map[string]struct {
 		shop      *Periods
@@ -49,18 +69,59 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 		"hanging": {shop: lastMinuteOf(Tally{Hanging: 1}, stable), verdict: fail, detail: "had no response after 30 s"},
 		"late":    {shop: lateFailure, verdict: fail, detail: "failed in the last minute"},
 		"few":     {shop: lastMinuteOf(fast(2, 0), stable), verdict: wait, detail: "32 of 100 requests"},
-		"no keys": {shop: &Periods{Counts{WithoutKey: 7}, Counts{WithoutKey: 7}}, verdict: wait, detail: "7 that have no targetingKey"},
-		"idle":    {shop: &Periods{healthy.AtWeight, Counts{Stable: stable}}, verdict: wait, detail: "none in the last minute"},
+		"no keys": {
+			shop: &Periods{AtWeight: Counts{WithoutKey: 7}, LastMinute: Counts{WithoutKey: 7}}, verdict: wait, detail: "7 that have no targetingKey",
+		},
+		"idle":    {shop: &Periods{AtWeight: healthy.AtWeight, LastMinute: Counts{Stable: stable}}, verdict: wait, detail: "none in the last minute"},
 		"unclear": {shop: lastMinuteOf(fast(40, 1), fast(200, 1)), verdict: wait, detail: "above the allowance of 1.8 %"},
 
 		"one user":  {shop: oneUser, verdict: wait, detail: "Only a few users", attention: true},
 		"both fail": {shop: lastMinuteOf(fast(20, 6), fast(2000, 600)), verdict: wait, detail: "Both variants fail", attention: true},
 
-		"no reports": {shop: &Periods{}, verdict: wait, detail: "on has 0 of 100 requests", attention: true},
-		"blocked application": {
-			shop: healthy, verdict: wait, detail: "mailer has stopped reporting", attention: true,
+		"no reports":          {shop: &Periods{}, verdict: wait, detail: "on has 0 of 100 requests", attention: true},
+		"blocked application": {shop: healthy, edit: withMailer(Stuck), verdict: wait, detail: "mailer has stopped", attention: true},
+		"lagging application": {shop: healthy, edit: withMailer(Lagging), verdict: wait, detail: "mailer has not received", attention: true},
+		"late application":    {shop: healthy, edit: withMailer(Starting), verdict: wait, detail: "mailer has served this weight for 40 s"},
+		"frozen function":     {shop: healthy, edit: withMailer(Excused), verdict: pass, detail: "lack of requests with on: mailer"},
+		"missing server": {
+			shop: healthy, verdict: wait, detail: "Server n2 does not respond", attention: true,
+			edit: func(r *Rollout, e *Evidence) { withMailer(Silent)(r, e); e.MissingServer = "n2" },
+		},
+
+		"4xx":                       {shop: refused, verdict: fail, detail: "log of shop for `unhealthy request for flag checkout`"},
+		"allowed 4xx":               {shop: refused, settings: allow("4xx"), verdict: pass},
+		"4xx of few users":          {shop: fewRefused, verdict: wait, detail: "Only a few users", attention: true},
+		"4xx of a ring":             {shop: refused, edit: func(r *Rollout, _ *Evidence) { r.Weight = 0 }, verdict: wait, attention: true},
+		"4xx without stable counts": {shop: lastMinuteOf(classified(20, Tally{ClientErrors: 4}), stable), verdict: pass},
+		"redirects":                 {shop: lastMinuteOf(classified(20, Tally{Redirects: 20}), classified(2000, Tally{Redirects: 1400})), verdict: fail},
+		"abandoned":                 {shop: lastMinuteOf(classified(25, Tally{Abandoned: 1}), classified(2000, Tally{})), verdict: fail},
+
+		"slower median": {
+			shop:    lastMinuteOf(Tally{Durations: [Buckets]uint64{5: 17, 6: 3}}, Tally{Durations: [Buckets]uint64{1: 1700, 6: 300}}),
+			verdict: fail, detail: "took over 400 ms",
+		},
+		"slow tail":            {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{1: 49, 9: 1}}, stable), verdict: fail, detail: "over 6.4 s"},
+		"allowed slowness":     {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{9: 20}}, stable), settings: allow("slow"), verdict: pass},
+		"slower at 100 %":      {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{3: 20}}, Tally{}), edit: atFull, verdict: pass},
+		"much slower at 100 %": {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{4: 20}}, Tally{}), edit: atFull, verdict: fail},
+		"warm-up":              {shop: lastMinuteOf(Tally{Untimed: 20, WarmUp: 20}, stable), verdict: wait, detail: "initialDelay"},
+
+		"rare route":          {shop: rareRoute, verdict: wait, detail: "more than twice as frequent", attention: true},
+		"accepted rare route": {shop: rareRoute, settings: model.Requests{FailureMargin: new(0.01)}, verdict: pass},
+		"long jobs":           {shop: longJobs, verdict: wait, detail: "cannot be compared", attention: true},
+		"allowed long jobs":   {shop: longJobs, settings: model.Requests{SlowMargin: new(1.0)}, verdict: pass},
+		"broken form":         {shop: brokenForm, verdict: wait, detail: "failed outside the comparison"},
+		"form delays a step":  {shop: brokenForm, edit: func(r *Rollout, _ *Evidence) { r.IsStepDue = true }, verdict: wait, attention: true},
+		"allowed broken form": {shop: brokenForm, settings: allow("other"), verdict: pass},
+		"failing traffic has stopped": {
+			shop:    &Periods{AtWeight: lastMinuteOf(fast(20, 3), fast(2000, 300)).AtWeight, LastMinute: Counts{Candidate: ByGroup{fast(2, 0)}}},
+			verdict: wait, detail: "in a minute with 100 requests",
+		},
+		"finished batch job": {
+			shop: healthy, verdict: pass,
 			edit: func(_ *Rollout, e *Evidence) {
-				e.Applications["mailer"] = &Periods{AtWeight: Counts{Candidate: [Groups]Tally{{Hanging: 1}}}}
+				e.Applications["cron"] = &Periods{AtWeight: Counts{Candidate: ByGroup{{Hanging: 3}}, Stable: Tally{Hanging: 3}}}
+				e.Presence = map[string]Presence{"cron": {State: Excused, HasFinished: true}}
 			},
 		},
 		"idle application": {
@@ -86,14 +147,14 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 		"failing at 100 % after an outage": {
 			shop: lastMinuteOf(fast(20, 4), Tally{}), verdict: wait, detail: "above the maxFailureRate", attention: true,
 			edit: func(r *Rollout, _ *Evidence) {
-				r.AtFullWeight, r.Reference = true, Reference{allApplications: fast(2000, 400)}
+				r.Weight, r.Reference = model.All, Reference{allApplications: {Tally: fast(2000, 400)}}
 			},
 		},
 		"healthy alone": {shop: lastMinuteOf(fast(200, 8), Tally{}), verdict: pass, detail: "against a limit of 5 %"},
 		"failing alone": {shop: lastMinuteOf(fast(20, 4), Tally{}), verdict: fail},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := Rollout{Candidate: "on", Stable: "off", By: "targetingKey", TimeAtWeight: time.Minute}
+			r := Rollout{Flag: "checkout", Candidate: "on", Stable: "off", By: "targetingKey", Weight: model.All / 10, TimeAtWeight: time.Minute}
 			e := Evidence{Applications: map[string]*Periods{"shop": c.shop}}
 			if c.edit != nil {
 				c.edit(&r, &e)
@@ -101,16 +162,51 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 			got := Judge(&c.settings, r, e)
 			assert.Equal(t, c.verdict, got.Verdict, got.Detail)
 			assert.Contains(t, got.Detail, c.detail)
-			assert.Equal(t, c.attention, got.NeedsAttention)
+			assert.Equal(t, c.attention, got.Reason != "")
 		})
 	}
 }
 
+func TestJudge_MarksTheDecidingRow(t *testing.T) {
+	shop := lastMinuteOf(Tally{Durations: [Buckets]uint64{5: 8, 6: 2}}, classified(2000, Tally{Failed: 10, Redirects: 40}))
+	r := Rollout{Candidate: "on", Stable: "off", Weight: model.All / 4}
+	table := Judge(&model.Requests{}, r, Evidence{Applications: map[string]*Periods{"shop": shop}}).Table
+	lines := []string{table.Caption}
+	for _, row := range table.Rows {
+		lines = append(lines, fmt.Sprintf("%s|%s|%s|%t", row.Label, row.Candidate, row.Stable, row.Deciding))
+	}
+	assert.Equal(t, []string{
+		"shop at 25 %", "Requests|160|2000|false", "Failed|0 %|0.5 %|false", "Hanging|0 %|0 %|false", "Abandoned|-|0 %|false",
+		"4xx|-|0 %|false", "Redirects|-|2 %|false", "Over 50 ms|100 %|0 %|true", "Median|400–800 ms|25–50 ms|false",
+		"95th percentile|800 ms–1.6 s|25–50 ms|false",
+	}, lines)
+}
+
+func TestSpread_GrowsWithTheDifferencesBetweenGroups(t *testing.T) {
+	var groups groupRates
+	groups[0] = rate{5, 100}
+	assert.Equal(t, 100.0, groups.spread(), "one group has all requests")
+	for group := range groups {
+		groups[group] = rate{5, 100}
+	}
+	assert.Equal(t, 1.0, groups.spread())
+	for group := range groups {
+		groups[group].bad = float64(100 * (group % 2))
+	}
+	assert.InDelta(t, 100.0*16/15, groups.spread(), 1e-9, "each group is one observation")
+}
+
+func TestReference_ReadsThatOfVersion9(t *testing.T) {
+	got := DecodeReference(`{"":{"durations":[0,2000,0,0,0,0,0,0,0,0,0,0],"failed":10}}`)[allApplications]
+	assert.Equal(t, fast(2000, 10), got.Tally)
+	assert.Equal(t, 1.0, got.spread(failed))
+}
+
 func TestReference_KeepsTheSumAndSmallApplicationsWithinTheLimit(t *testing.T) {
 	name := func(i uint64) string { return fmt.Sprint(strings.Repeat("a", 100), i) }
-	r := Reference{allApplications: fast(1_000_000, 5)}
+	r := Reference{allApplications: {Tally: fast(1_000_000, 5), Spreads: []float64{2.5}}}
 	for i := range uint64(50) {
-		r[name(i)] = fast(100+i, 0)
+		r[name(i)] = baseline{Tally: fast(100+i, 0)}
 	}
 	require.LessOrEqual(t, len(r.Encode()), model.MaxReference)
 	got := DecodeReference(r.Encode())
@@ -131,7 +227,7 @@ func TestCrashingApplication_NeedsCrashesOneAfterAnother(t *testing.T) {
 	assert.Equal(t, "shop", CrashingApplication([]Crash{crash(400, 390)}, func(string) bool { return true }), "a delayed restart")
 
 	assert.True(t, crash(60, 10).Counts(time.Hour))
-	assert.False(t, crash(60, 9).Counts(time.Hour), "it may reconnect")
+	assert.Empty(t, CrashingApplication([]Crash{crash(90, 70), crash(60, 50), crash(40, 9)}, never), "it may reconnect")
 	assert.False(t, crash(60, 10).Counts(59*time.Second), "it is older than the attempt")
 	assert.False(t, crash(400, 10).Counts(time.Hour), "it ran for long")
 }

@@ -12,19 +12,30 @@ import (
 const significantG = 16
 
 // rate is a number of bad requests among all requests.
-type rate struct{ bad, all uint64 }
+type rate struct{ bad, all float64 }
 
-func (r rate) fraction() float64 { return float64(r.bad) / float64(max(r.all, 1)) }
+func newRate(bad, all uint64) rate { return rate{float64(bad), float64(max(bad, all))} }
 
-func (r rate) plus(other rate) rate { return rate{r.bad + other.bad, r.all + other.all} }
+func (r rate) fraction() float64 {
+	if r.all == 0 {
+		return 0
+	}
+	return r.bad / r.all
+}
+
+func (r rate) plus(other rate) rate  { return rate{r.bad + other.bad, r.all + other.all} }
+func (r rate) minus(other rate) rate { return rate{r.bad - other.bad, r.all - other.all} }
+
+// independent returns the rate in independent observations, each of which takes spread requests.
+func (r rate) independent(spread float64) rate { return rate{r.bad / spread, r.all / spread} }
 
 // deviance returns the G statistic of the rate against an expected fraction.
 func (r rate) deviance(expected float64) float64 {
-	term := func(observed uint64, fraction float64) float64 {
+	term := func(observed, fraction float64) float64 {
 		if observed == 0 {
 			return 0
 		}
-		return 2 * float64(observed) * math.Log(float64(observed)/(fraction*float64(r.all)))
+		return 2 * observed * math.Log(observed/(fraction*r.all))
 	}
 	return term(r.bad, expected) + term(r.all-r.bad, 1-expected)
 }
@@ -38,6 +49,38 @@ func (r rate) differsFrom(other rate) bool {
 // clearlyExceeds reports whether the rate is significantly above a fixed limit.
 func (r rate) clearlyExceeds(limit float64) bool {
 	return r.fraction() > limit && r.deviance(limit) >= significantG
+}
+
+// groupRates holds a rate for each group of users.
+type groupRates [Groups]rate
+
+func (g *groupRates) sum() (sum rate) {
+	for _, r := range g {
+		sum = sum.plus(r)
+	}
+	return sum
+}
+
+// spread returns how many requests make one independent observation: the jackknife variance of the rate over the groups, divided by the
+// binomial variance, and at least 1.
+func (g *groupRates) spread() float64 {
+	sum := g.sum()
+	fraction := sum.fraction()
+	if fraction == 0 || fraction == 1 {
+		return 1
+	}
+	var mean, squares float64
+	for _, r := range g {
+		if r.all == sum.all {
+			return sum.all
+		}
+		mean += sum.minus(r).fraction() / Groups
+	}
+	for _, r := range g {
+		deviation := sum.minus(r).fraction() - mean
+		squares += deviation * deviation
+	}
+	return max(1, squares*(Groups-1)/Groups/(fraction*(1-fraction)/sum.all))
 }
 
 // value returns the rate as a measurement stores it, or "" without requests.

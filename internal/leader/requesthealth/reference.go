@@ -4,23 +4,54 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
 // Reference holds the stable variant's counts at the last weight below 100 %, for each application and for allApplications.
-type Reference map[string]Tally
+type Reference map[string]baseline
 
-// nextReference returns the stable counts of this weight, or nil if those of an earlier weight are the better reference.
-func (j *judge) nextReference(e Evidence) Reference {
+// baseline is what the candidate is compared with. It has spreads instead of groups, because a stored reference is limited in size.
+type baseline struct {
+	Tally
+	Spreads []float64 `json:"spreads,omitempty"` // by measure; a missing spread is 1
+}
+
+// baselineOf returns the stable variant's requests.
+func baselineOf(c *Counts) baseline {
+	b := baseline{Tally: c.Stable, Spreads: make([]float64, measures)}
+	for m := range measures {
+		rates := m.ratesOf(&c.StableGroups)
+		b.Spreads[m] = math.Round(10*rates.spread()) / 10
+	}
+	return b
+}
+
+func (b *baseline) spread(m measure) float64 {
+	if int(m) >= len(b.Spreads) {
+		return 1
+	}
+	return b.Spreads[m]
+}
+
+// nextReference returns the stable counts of this weight, or nil if those of an earlier weight are the better reference. They include the
+// requests without a key, which get the candidate at 100 %.
+func (j *judge) nextReference() Reference {
 	stable, earlier := j.total.AtWeight.Stable, j.Reference[allApplications]
-	if j.AtFullWeight || stable.requests() == 0 || stable.requests() < min(j.minRequests, earlier.requests()) {
+	if j.atFullWeight() || stable.Requests() == 0 || stable.Requests() < min(j.minRequests, earlier.Requests()) {
 		return nil
 	}
-	next := Reference{allApplications: stable}
-	for name, periods := range e.Applications {
-		next[name] = periods.AtWeight.Stable
+	next := Reference{}
+	add := func(name string, c *Counts) {
+		b := baselineOf(c)
+		b.Add(&c.StableKeyless)
+		next[name] = b
+	}
+	add(allApplications, &j.total.AtWeight)
+	for _, name := range j.compared {
+		add(name, &j.Applications[name].AtWeight)
 	}
 	return next
 }
@@ -33,7 +64,7 @@ func (r Reference) Encode() string {
 	}
 	kept := maps.Clone(r)
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(r)), func(name string) bool { return name == allApplications })
-	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(new(r[b]).requests(), new(r[a]).requests()) })
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(new(r[b]).Requests(), new(r[a]).Requests()) })
 	for ; ; names = names[1:] {
 		if text := model.MustEncode(kept); len(text) <= model.MaxReference {
 			return string(text)

@@ -11,27 +11,49 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// Losses returns the SDK processes that have crashed during a rollout's attempt of the given age, and the applications whose processes
-// have all fallen silent in that time.
-func (d *Directory) Losses(
-	ctx context.Context, scope model.Scope, attemptAge time.Duration,
-) (crashes []requesthealth.Crash, silent []string) {
+// Crashes returns the SDK processes that may have crashed during a rollout's attempt of the given age.
+func (d *Directory) Crashes(ctx context.Context, scope model.Scope, attemptAge time.Duration) (crashes []requesthealth.Crash) {
 	// Usually no server suspects a client. Otherwise only the whole list shows whether the client has moved to another server.
 	if len(d.gather(ctx, query{Scope: scope, LostWithin: max(attemptAge, 1)}).clients) == 0 {
-		return nil, nil
+		return nil
 	}
-	isReporting := map[string]bool{}
 	for _, s := range d.gather(ctx, query{Scope: scope}).clients {
 		if c, ok := crashOf(s, attemptAge); ok {
 			crashes = append(crashes, c)
 		}
-		if hasFallenSilent(s, ageOf(s.GetAgeMs()), attemptAge) {
-			silent = append(silent, applicationOf(s))
-		} else if ageOf(s.GetAgeMs()) <= silentAfter {
-			isReporting[applicationOf(s)] = true
+	}
+	return crashes
+}
+
+// CountingProcesses returns the processes that count requests and have not closed their clients, by application. revision is that at
+// which the rollout of a flag set its current weight.
+func (d *Directory) CountingProcesses(
+	ctx context.Context, scope model.Scope, flag string, revision uint64,
+) map[string][]requesthealth.Process {
+	epoch, _ := d.state.At(scope)
+	processes := map[string][]requesthealth.Process{}
+	for _, s := range d.gather(ctx, query{Scope: scope, OnlyCounting: true}).clients {
+		if s.GetCountsRequests() {
+			processes[applicationOf(s)] = append(processes[applicationOf(s)], requesthealth.Process{
+				HeardAgo: ageOf(s.GetAgeMs()), IsConnected: s.GetConnections() > 0, IsIdle: s.GetIdle(),
+				HasWeight: s.GetEpoch() == epoch && s.GetRevision() >= revision && !slices.Contains(s.GetUnreadable(), flag),
+			})
 		}
 	}
-	return crashes, slices.DeleteFunc(silent, func(application string) bool { return isReporting[application] })
+	return processes
+}
+
+// countingClients returns the clients that count requests, and those of which this server has only the stream.
+func (e *Environment) countingClients() (list []*hoistv1.ClientStatus) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	now := time.Now()
+	for id, one := range e.entries {
+		if s := one.status.Load(); s.GetCountsRequests() || id.reports && s.GetSequence() == 0 {
+			list = append(list, one.statusAt(now))
+		}
+	}
+	return list
 }
 
 func applicationOf(s *hoistv1.ClientStatus) string {
@@ -43,7 +65,7 @@ func hasFallenSilent(s *hoistv1.ClientStatus, heardAgo, attemptAge time.Duration
 	return s.GetCountsRequests() && !s.GetClosing() && heardAgo > silentAfter && heardAgo <= attemptAge+silentAfter
 }
 
-// crashOf reports whether a status is that of an SDK process that has crashed.
+// crashOf reports whether a status is that of an SDK process that may have crashed. An idle process has lost no request.
 func crashOf(s *hoistv1.ClientStatus, attemptAge time.Duration) (requesthealth.Crash, bool) {
 	c := requesthealth.Crash{
 		Application: applicationOf(s),
@@ -51,10 +73,12 @@ func crashOf(s *hoistv1.ClientStatus, attemptAge time.Duration) (requesthealth.C
 		EndedAgo:    ageOf(min(s.GetDisconnectedMs(), s.GetAgeMs())),
 	}
 	announcesExit := !s.GetCannotConfirm() && !s.GetClientToken() && !isReportingEdge(s)
-	return c, announcesExit && !s.GetClosing() && s.GetConnections() == 0 && c.Counts(attemptAge)
+	hasLostStream := s.GetConnections() == 0 && s.GetDisconnectedMs() > 0
+	return c, announcesExit && !s.GetClosing() && !s.GetIdle() && hasLostStream && c.Counts(attemptAge)
 }
 
-// suspectedLosses returns the clients that have crashed or fallen silent as far as this server knows.
+// suspectedLosses returns the clients that have crashed or fallen silent as far as this server knows. Only an older
+// leader needs the silent ones.
 func (e *Environment) suspectedLosses(attemptAge time.Duration) (list []*hoistv1.ClientStatus) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

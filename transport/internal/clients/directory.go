@@ -72,7 +72,8 @@ type query struct {
 	Epoch   string      `json:"epoch,omitempty"`
 	Confirm uint64      `json:"confirm,omitempty"` // if not 0, the server asks the clients that may lack this revision to report
 
-	OnlyEdges bool `json:"onlyEdges,omitempty"` // servers of earlier releases ignore it
+	OnlyEdges    bool `json:"onlyEdges,omitempty"`    // servers of earlier releases ignore it
+	OnlyCounting bool `json:"onlyCounting,omitempty"` // likewise
 
 	LostWithin time.Duration `json:"lostWithin,omitempty"` // if not 0, only the clients that may have been lost in this period
 }
@@ -95,6 +96,8 @@ func (d *Directory) serveQuery(_ context.Context, request []byte) ([]byte, error
 		switch {
 		case q.OnlyEdges:
 			report.Downstream = e.edges()
+		case q.OnlyCounting:
+			report.Downstream = e.countingClients()
 		case q.LostWithin > 0:
 			report.Downstream = e.suspectedLosses(q.LostWithin)
 		default:

@@ -265,6 +265,6 @@ func copyStatus(s *hoistv1.ClientStatus) *hoistv1.ClientStatus {
 		Via: s.GetVia(), Protocol: s.GetProtocol(),
 		CannotConfirm: s.GetCannotConfirm(), ClientToken: s.GetClientToken(), EdgeToken: s.GetEdgeToken(), Address: s.GetAddress(),
 		TokenName: s.GetTokenName(), Connections: s.GetConnections(), ScopedToken: s.GetScopedToken(),
-		CountsRequests: s.GetCountsRequests(),
+		CountsRequests: s.GetCountsRequests(), Idle: s.GetIdle(),
 	}
 }

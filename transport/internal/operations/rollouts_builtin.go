@@ -7,21 +7,21 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/leader/builtinplan"
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 	"github.com/hoistflags/hoist/transport/internal/clients"
 )
 
 // resolveTemplate returns the named or the default template, or else the built-in plan as a template without a key.
 func (s TemplateStart) resolveTemplate(env *fsm.Environment) (*model.PlanTemplate, error) {
 	if _, hasDefault := env.DefaultTemplate(); s.Template == "" && !hasDefault {
-		plan, err := s.builtInPlan()
-		return &model.PlanTemplate{Plan: plan}, err
+		return s.builtInPlan()
 	}
 	t, err := env.ResolveTemplate(s.Template)
-	if err == nil && (len(s.Steps) > 0 || s.Hold != nil || s.NoAnalysis) {
+	if err == nil && (len(s.Steps) > 0 || s.Hold != nil || s.NoAnalysis || len(s.Allow) > 0) {
 		return nil, FieldProblem("/template", "template.fixed", fmt.Sprintf(
 			"template %s sets the steps, the holds and the analysis of this rollout; omit those options, or use a plan file", t.Key))
 	}
@@ -29,26 +29,30 @@ func (s TemplateStart) resolveTemplate(env *fsm.Environment) (*model.PlanTemplat
 }
 
 // builtInPlan returns the plan of an environment without a default template.
-func (s TemplateStart) builtInPlan() (*model.Plan, error) {
-	weights, hold := s.Steps, *cmp.Or(s.Hold, new(model.Duration(5*time.Minute.Milliseconds())))
-	if len(weights) == 0 {
-		weights = []model.Percent{model.All / 10, model.All / 4, model.All / 2, model.All}
+func (s TemplateStart) builtInPlan() (*model.PlanTemplate, error) {
+	options := builtinplan.Options{Steps: s.Steps, NoAnalysis: s.NoAnalysis, Allow: s.Allow}
+	if s.Hold != nil {
+		if *s.Hold <= 0 {
+			return nil, FieldProblem("/hold", "plan.hold", "expected a duration above 0, such as 5m")
+		}
+		options.Hold = *s.Hold
 	}
-	if hold <= 0 {
-		return nil, FieldProblem("/hold", "plan.hold", "expected a duration above 0, such as 5m")
-	}
-	p, previous := &model.Plan{Analysis: model.Analysis{None: s.NoAnalysis}}, model.Percent(0)
-	for _, weight := range weights {
+	previous := model.Percent(0)
+	for _, weight := range s.Steps {
 		if weight <= previous || weight > model.All {
 			return nil, FieldProblem("/steps", "plan.steps", "expected rising percentages above 0 and up to 100, such as 10,50,100")
 		}
-		p.Steps, previous = append(p.Steps, model.Step{SetWeight: &weight}, model.Step{Hold: &model.Hold{For: hold}}), weight
+		previous = weight
 	}
-	if !s.NoAnalysis {
-		p.Analysis.Background = &model.Background{Metrics: []model.Metric{{Name: "requests", Requests: &model.Requests{}}}}
-		p.ProgressDeadline, p.OnDeadline = model.Duration(time.Hour.Milliseconds()), model.OnPause
+	if s.NoAnalysis && len(s.Allow) > 0 {
+		return nil, FieldProblem("/allow", "plan.requests", "a rollout without analysis compares no requests; omit one of the two options")
 	}
-	return p, nil
+	for _, name := range s.Allow {
+		if !rolloutrule.CanAllow(name) {
+			return nil, FieldProblem("/allow", "plan.requests", fmt.Sprintf("invalid difference %.64q: expected %s", name, rolloutrule.AllowChoices))
+		}
+	}
+	return options.Template(), nil
 }
 
 // onlyCandidate returns a flag's only variant besides its off variant.
@@ -79,7 +83,7 @@ const variantOrValue = "give either the variant of a flag or the value of a conf
 var middlewareLines = []struct{ sdk, line string }{
 	{"go", "`handler = flags.Middleware(handler)` in Go, with `flags.WithContext(r.Context())` in handlers"},
 	{"java", "the servlet filter `new HoistFilter(flags)` in Java"},
-	{"node", "`app.use(flags.middleware())` in Node"},
+	{"node", "`flags.countHttpRequests()` in Node"},
 	{"python", "`app = flags.wsgi_middleware(app)` or `flags.asgi_middleware(app)` in Python"},
 }
 

@@ -102,6 +102,8 @@ type TemplateStart struct {
 	Hold *model.Duration `json:"hold,omitzero"`
 	// For the built-in plan: advance by time alone, without the metric `requests`.
 	NoAnalysis bool `json:"noAnalysis,omitzero"`
+	// For the built-in plan: the differences that the release intends, of `4xx`, `redirects`, `abandoned`, `slow` and `other`.
+	Allow []string `json:"allow,omitempty"`
 }
 
 // StartFromTemplate builds the plan from the stored template. The state machine decides whether the template's approval covers that plan.

@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -39,19 +40,27 @@ func checkEntry(entry *hoistv1.RequestCounts) *model.Error {
 		return malformed("variant", "expected the variant of the evaluation result")
 	case entry.GetLabel() == "" || len(entry.GetLabel()) > maxLabel:
 		return malformed("label", "expected the label of the evaluation result, of at most %d bytes", maxLabel)
-	case len(entry.GetGroups()) > requesthealth.Groups:
-		return malformed("groups", "expected at most %d groups", requesthealth.Groups)
 	case isTooLarge(entry.GetWithoutKey()):
 		return malformed("withoutKey", countTooLarge, maxCount)
+	case isTooLarge(max(entry.GetOtherRequests(), entry.GetOtherFailed())):
+		return malformed("otherRequests", countTooLarge, maxCount)
 	}
-	for i, g := range entry.GetGroups() {
+	return cmp.Or(checkGroups("groups", entry.GetGroups()), checkGroups("keyless", entry.GetKeyless()))
+}
+
+func checkGroups(field string, groups []*hoistv1.RequestGroup) *model.Error {
+	if len(groups) > requesthealth.Groups {
+		return malformed(field, "expected at most %d groups", requesthealth.Groups)
+	}
+	for i, g := range groups {
+		largest := max(g.GetFailed(), g.GetHanging(), g.GetClientErrors(), g.GetRedirects(), g.GetAbandoned())
 		switch {
 		case g.GetGroup() >= requesthealth.Groups:
-			return malformed(fmt.Sprintf("groups[%d].group", i), "expected a number from 0 to %d", requesthealth.Groups-1)
+			return malformed(fmt.Sprintf("%s[%d].group", field, i), "expected a number from 0 to %d", requesthealth.Groups-1)
 		case len(g.GetDurations()) > requesthealth.Buckets:
-			return malformed(fmt.Sprintf("groups[%d].durations", i), "expected at most %d buckets", requesthealth.Buckets)
-		case isTooLarge(g.GetFailed()) || isTooLarge(g.GetHanging()) || slices.ContainsFunc(g.GetDurations(), isTooLarge):
-			return malformed(fmt.Sprintf("groups[%d]", i), countTooLarge, maxCount)
+			return malformed(fmt.Sprintf("%s[%d].durations", field, i), "expected at most %d buckets", requesthealth.Buckets)
+		case isTooLarge(largest) || slices.ContainsFunc(g.GetDurations(), isTooLarge):
+			return malformed(fmt.Sprintf("%s[%d]", field, i), countTooLarge, maxCount)
 		}
 	}
 	return nil
@@ -63,21 +72,4 @@ func isTooLarge(count uint32) bool { return count > maxCount }
 
 func malformed(field, format string, args ...any) *model.Error {
 	return &model.Error{Kind: model.KindMalformed, Op: "read", Target: field, Detail: fmt.Sprintf(format, args...)}
-}
-
-// countsOf converts an entry that Check has accepted.
-func countsOf(entry *hoistv1.RequestCounts, isCandidate bool) (c requesthealth.Counts) {
-	c.WithoutKey = uint64(entry.GetWithoutKey())
-	for _, g := range entry.GetGroups() {
-		t := requesthealth.Tally{Hanging: uint64(g.GetHanging()), Failed: uint64(g.GetFailed())}
-		for bucket, n := range g.GetDurations() {
-			t.Durations[bucket] = uint64(n)
-		}
-		if isCandidate {
-			c.Candidate[g.GetGroup()].Add(t)
-		} else {
-			c.Stable.Add(t)
-		}
-	}
-	return c
 }

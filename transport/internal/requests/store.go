@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -22,8 +23,9 @@ import (
 const (
 	readTopic = "requests.read"
 
-	// Applications beyond maxApplications in one rollout are counted together, under otherApplications.
-	maxApplications   = 50
+	// Applications beyond these limits in one rollout are counted together, under otherApplications.
+	maxApplications   = 50   // that evaluate its flag
+	maxReporters      = 1000 // including those that report only requests outside the comparison
 	otherApplications = "(other)"
 
 	// moveTime is how long the clients of a server that is down or cut off may need to report to another one.
@@ -36,9 +38,9 @@ type Store struct {
 	cluster peers.Cluster
 	opened  time.Time
 
-	mu           sync.Mutex                                      // guards the fields below
-	recorders    map[labelKey]map[string]*requesthealth.Recorder // by application
-	missingSince map[string]time.Time                            // the servers that did not respond to the last Read
+	mu           sync.Mutex // guards the fields below
+	weights      map[labelKey]*weightRecord
+	missingSince map[string]time.Time // the servers that did not respond to the last Read
 }
 
 // labelKey identifies one weight of one attempt of a rollout. A restored cluster can use a label again, but has another epoch.
@@ -48,9 +50,16 @@ type labelKey struct {
 	Label string      `json:"label"`
 }
 
+// weightRecord holds what a server knows about the applications under one label.
+type weightRecord struct {
+	recorders  map[string]*requesthealth.Recorder
+	withCounts int                               // the number of recorders that have counts
+	presence   map[string]requesthealth.Presence // on the leader; it is replaced, and never modified
+}
+
 // NewStore returns an empty Store, and serves it to the other servers.
 func NewStore(state func() *fsm.State, cluster peers.Cluster) *Store {
-	s := &Store{state: state, cluster: cluster, opened: time.Now(), recorders: map[labelKey]map[string]*requesthealth.Recorder{}}
+	s := &Store{state: state, cluster: cluster, opened: time.Now(), weights: map[labelKey]*weightRecord{}}
 	cluster.HandleQuery(readTopic, s.serveRead)
 	return s
 }
@@ -81,28 +90,49 @@ func (s *Store) Add(scope model.Scope, report []*hoistv1.RequestCounts) (err err
 		case entry.GetFlag() != r.Flag || entry.GetVariant() != r.Candidate && entry.GetVariant() != r.Stable:
 			err = malformed(fmt.Sprintf("requests[%d]", i), "expected the flag, the variant and the label of one evaluation result")
 		default:
-			counts := countsOf(entry, entry.GetVariant() == r.Candidate)
-			s.recorder(key, entry.GetApplication()).Add(time.Since(s.opened), &counts)
+			counts, others := countsOf(entry, r)
+			s.weight(key).add(entry.GetApplication(), time.Since(s.opened), &counts, others)
 		}
 	}
 	return err
 }
 
-// recorder returns the recorder of an application, and creates it if necessary. The caller holds s.mu.
-func (s *Store) recorder(key labelKey, application string) *requesthealth.Recorder {
-	if s.recorders[key] == nil { // a new label is the moment to free the outdated ones
+// weight returns the record of a label, and creates it if necessary. The caller holds s.mu.
+func (s *Store) weight(key labelKey) *weightRecord {
+	if s.weights[key] == nil { // a new label is the moment to free the outdated ones
 		state := s.state()
-		maps.DeleteFunc(s.recorders, func(old labelKey, _ map[string]*requesthealth.Recorder) bool { return rolloutOf(state, old) == nil })
-		s.recorders[key] = map[string]*requesthealth.Recorder{}
+		maps.DeleteFunc(s.weights, func(old labelKey, _ *weightRecord) bool { return rolloutOf(state, old) == nil })
+		s.weights[key] = &weightRecord{recorders: map[string]*requesthealth.Recorder{}}
 	}
-	applications := s.recorders[key]
-	if applications[application] == nil && len(applications) >= maxApplications {
+	return s.weights[key]
+}
+
+func (w *weightRecord) add(application string, now time.Duration, counts *requesthealth.Counts, others requesthealth.Others) {
+	switch recorder := w.recorders[application]; {
+	case recorder.HasCounts():
+	case !counts.IsEmpty() && w.withCounts < maxApplications:
+		w.withCounts++
+	case counts.IsEmpty() && others == requesthealth.Others{}:
+		return
+	case !counts.IsEmpty(), recorder == nil && len(w.recorders) >= maxReporters:
 		application = otherApplications
 	}
-	if applications[application] == nil {
-		applications[application] = &requesthealth.Recorder{}
+	if w.recorders[application] == nil {
+		w.recorders[application] = requesthealth.NewRecorder(now)
 	}
-	return applications[application]
+	w.recorders[application].Add(now, counts, others)
+}
+
+// Observe returns the presence of applications under a label, and remembers it for the next call.
+func (s *Store) Observe(scope model.Scope, label string, observed map[string]requesthealth.Observation) map[string]requesthealth.Presence {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w, presence := s.weight(labelKey{scope, s.state().Epoch(), label}), map[string]requesthealth.Presence{}
+	for name, o := range observed {
+		presence[name] = w.presence[name].Next(o)
+	}
+	w.presence = presence
+	return presence
 }
 
 func (s *Store) serveRead(_ context.Context, request []byte) ([]byte, error) {
@@ -112,14 +142,14 @@ func (s *Store) serveRead(_ context.Context, request []byte) ([]byte, error) {
 	}
 	applications := map[string]*requesthealth.Periods{}
 	s.mu.Lock()
-	for name, recorder := range s.recorders[key] {
+	for name, recorder := range cmp.Or(s.weights[key], &weightRecord{}).recorders {
 		applications[name] = recorder.Read(time.Since(s.opened))
 	}
 	s.mu.Unlock()
 	return json.Marshal(applications)
 }
 
-// Read returns the counts of all servers under a label, without crashes. It waits at most 2 s.
+// Read returns the counts of all servers under a label, without presence and crashes. It waits at most 2 s.
 func (s *Store) Read(ctx context.Context, scope model.Scope, label string) requesthealth.Evidence {
 	request, _ := json.Marshal(labelKey{scope, s.state().Epoch(), label}) // it has only strings
 	responses, unreachable := s.cluster.QueryServers(ctx, readTopic, request)
@@ -139,7 +169,8 @@ func (s *Store) Read(ctx context.Context, scope model.Scope, label string) reque
 			sums[name].Add(&periods)
 		}
 	}
-	return requesthealth.Evidence{Applications: sums, LostServer: s.recordMissing(missing)}
+	slices.Sort(missing)
+	return requesthealth.Evidence{Applications: sums, MissingServer: cmp.Or(missing...), LostServer: s.recordMissing(missing)}
 }
 
 // recordMissing remembers which servers are missing, and returns one that has been missing for less than moveTime, or "".

@@ -3,6 +3,7 @@ package output
 import (
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -86,7 +87,7 @@ func (p *Page) Item(prefix, text Cell) {
 	}
 	prefix.Text = oneLine(prefix.Text)
 	lead, indent := p.styled(prefix.Style, prefix.Text), textWidth(prefix.Text)
-	for _, line := range wrap(oneLine(text.Text), p.widthAfter(indent)) {
+	for _, line := range wrapAroundCommands(oneLine(text.Text), p.widthAfter(indent)) {
 		p.add(lead + p.styled(text.Style, line))
 		lead = strings.Repeat(" ", indent)
 	}
@@ -301,6 +302,26 @@ func WrapAfter(prefix, text string, width int) []string {
 	lines := wrap(text, width)
 	for i := range lines {
 		lines[i], prefix = prefix+lines[i], pad("", indent)
+	}
+	return lines
+}
+
+var quotedCommand = regexp.MustCompile("`[^`]+`[.,;]?")
+
+// wrapAroundCommands is like wrap, but never breaks a command in backticks, so that it can be copied. The command then starts a line.
+func wrapAroundCommands(text string, width int) []string {
+	lines := wrap(text, width)
+	for _, at := range quotedCommand.FindAllStringIndex(text, -1) {
+		before, command, after := strings.TrimSpace(text[:at[0]]), text[at[0]:at[1]], strings.TrimSpace(text[at[1]:])
+		switch {
+		case slices.ContainsFunc(lines, func(line string) bool { return strings.Contains(line, command) }):
+		case before != "":
+			return append(wrap(before, width), wrapAroundCommands(text[at[0]:], width)...)
+		case after != "":
+			return append([]string{command}, wrapAroundCommands(after, width)...)
+		default:
+			return []string{command}
+		}
 	}
 	return lines
 }

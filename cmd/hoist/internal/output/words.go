@@ -2,7 +2,6 @@ package output
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/hoistflags/hoist/internal/format/shellword"
 	"github.com/hoistflags/hoist/internal/replay/message"
 )
 
@@ -60,12 +60,5 @@ func Literal(v *structpb.Value) string {
 	return Value(v)
 }
 
-var plainShellWord = regexp.MustCompile(`^[\w./:@%+,-]+$`)
-
 // ShellWord returns word in a form that a POSIX shell reads as one word.
-func ShellWord(word string) string {
-	if plainShellWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-}
+func ShellWord(word string) string { return shellword.Quote(word) }

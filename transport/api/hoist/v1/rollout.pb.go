@@ -918,7 +918,9 @@ type RolloutMetric struct {
 	// The provider's field in the plan, such as prometheus or outcomes.
 	Provider string `protobuf:"bytes,18,opt,name=provider,proto3" json:"provider,omitempty"`
 	// True if the query covers all users instead of one cohort.
-	Global        bool `protobuf:"varint,19,opt,name=global,proto3" json:"global,omitempty"`
+	Global bool `protobuf:"varint,19,opt,name=global,proto3" json:"global,omitempty"`
+	// For the provider requests: the evidence of the newest measurement. Events omit it.
+	Table         *MetricTable `protobuf:"bytes,20,opt,name=table,proto3" json:"table,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1086,6 +1088,173 @@ func (x *RolloutMetric) GetGlobal() bool {
 	return false
 }
 
+func (x *RolloutMetric) GetTable() *MetricTable {
+	if x != nil {
+		return x.Table
+	}
+	return nil
+}
+
+// MetricTable compares the two variants of a rollout. It is for display, and its wording may change.
+type MetricTable struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Which requests the table covers, such as "shop at 25 %, in the last minute".
+	Caption string `protobuf:"bytes,1,opt,name=caption,proto3" json:"caption,omitempty"`
+	// The headings of the two columns.
+	Candidate string            `protobuf:"bytes,2,opt,name=candidate,proto3" json:"candidate,omitempty"`
+	Stable    string            `protobuf:"bytes,3,opt,name=stable,proto3" json:"stable,omitempty"`
+	Rows      []*MetricTableRow `protobuf:"bytes,4,rep,name=rows,proto3" json:"rows,omitempty"`
+	// A sentence about what was not checked; may be empty.
+	Note          string `protobuf:"bytes,5,opt,name=note,proto3" json:"note,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MetricTable) Reset() {
+	*x = MetricTable{}
+	mi := &file_hoist_v1_rollout_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MetricTable) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MetricTable) ProtoMessage() {}
+
+func (x *MetricTable) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_rollout_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MetricTable.ProtoReflect.Descriptor instead.
+func (*MetricTable) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *MetricTable) GetCaption() string {
+	if x != nil {
+		return x.Caption
+	}
+	return ""
+}
+
+func (x *MetricTable) GetCandidate() string {
+	if x != nil {
+		return x.Candidate
+	}
+	return ""
+}
+
+func (x *MetricTable) GetStable() string {
+	if x != nil {
+		return x.Stable
+	}
+	return ""
+}
+
+func (x *MetricTable) GetRows() []*MetricTableRow {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+func (x *MetricTable) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+// MetricTableRow is one figure of both variants.
+type MetricTableRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// requests, failed, hanging, abandoned, 4xx, redirects, slow, median or p95. Unlike the label, it does not change.
+	Id    string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Label string `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
+	// A figure with its unit, or "-" if it is unknown.
+	Candidate string `protobuf:"bytes,3,opt,name=candidate,proto3" json:"candidate,omitempty"`
+	Stable    string `protobuf:"bytes,4,opt,name=stable,proto3" json:"stable,omitempty"`
+	// This row fails the metric, or keeps it from passing.
+	Deciding      bool `protobuf:"varint,5,opt,name=deciding,proto3" json:"deciding,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MetricTableRow) Reset() {
+	*x = MetricTableRow{}
+	mi := &file_hoist_v1_rollout_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MetricTableRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MetricTableRow) ProtoMessage() {}
+
+func (x *MetricTableRow) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_rollout_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MetricTableRow.ProtoReflect.Descriptor instead.
+func (*MetricTableRow) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *MetricTableRow) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *MetricTableRow) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *MetricTableRow) GetCandidate() string {
+	if x != nil {
+		return x.Candidate
+	}
+	return ""
+}
+
+func (x *MetricTableRow) GetStable() string {
+	if x != nil {
+		return x.Stable
+	}
+	return ""
+}
+
+func (x *MetricTableRow) GetDeciding() bool {
+	if x != nil {
+		return x.Deciding
+	}
+	return false
+}
+
 // RolloutMeasurement is the result of one metric query.
 type RolloutMeasurement struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1109,7 +1278,7 @@ type RolloutMeasurement struct {
 
 func (x *RolloutMeasurement) Reset() {
 	*x = RolloutMeasurement{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[7]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1121,7 +1290,7 @@ func (x *RolloutMeasurement) String() string {
 func (*RolloutMeasurement) ProtoMessage() {}
 
 func (x *RolloutMeasurement) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[7]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1134,7 +1303,7 @@ func (x *RolloutMeasurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutMeasurement.ProtoReflect.Descriptor instead.
 func (*RolloutMeasurement) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RolloutMeasurement) GetAt() *timestamppb.Timestamp {
@@ -1213,7 +1382,7 @@ type MetricResult struct {
 
 func (x *MetricResult) Reset() {
 	*x = MetricResult{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[8]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1225,7 +1394,7 @@ func (x *MetricResult) String() string {
 func (*MetricResult) ProtoMessage() {}
 
 func (x *MetricResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[8]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1238,7 +1407,7 @@ func (x *MetricResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricResult.ProtoReflect.Descriptor instead.
 func (*MetricResult) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *MetricResult) GetNumber() float64 {
@@ -1285,7 +1454,7 @@ type RolloutEvent struct {
 
 func (x *RolloutEvent) Reset() {
 	*x = RolloutEvent{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[9]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1297,7 +1466,7 @@ func (x *RolloutEvent) String() string {
 func (*RolloutEvent) ProtoMessage() {}
 
 func (x *RolloutEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[9]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1310,7 +1479,7 @@ func (x *RolloutEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutEvent.ProtoReflect.Descriptor instead.
 func (*RolloutEvent) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RolloutEvent) GetSeq() uint64 {
@@ -1452,7 +1621,7 @@ type RolloutEvidence struct {
 
 func (x *RolloutEvidence) Reset() {
 	*x = RolloutEvidence{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[10]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1464,7 +1633,7 @@ func (x *RolloutEvidence) String() string {
 func (*RolloutEvidence) ProtoMessage() {}
 
 func (x *RolloutEvidence) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[10]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1477,7 +1646,7 @@ func (x *RolloutEvidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutEvidence.ProtoReflect.Descriptor instead.
 func (*RolloutEvidence) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RolloutEvidence) GetRun() int32 {
@@ -1527,7 +1696,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[11]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1539,7 +1708,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[11]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1552,7 +1721,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Freeze) GetReason() string {
@@ -1630,7 +1799,7 @@ type Budget struct {
 
 func (x *Budget) Reset() {
 	*x = Budget{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[12]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1642,7 +1811,7 @@ func (x *Budget) String() string {
 func (*Budget) ProtoMessage() {}
 
 func (x *Budget) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[12]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1655,7 +1824,7 @@ func (x *Budget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Budget.ProtoReflect.Descriptor instead.
 func (*Budget) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{12}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Budget) GetObjective() float64 {
@@ -1743,7 +1912,7 @@ type ListMetricSourcesRequest struct {
 
 func (x *ListMetricSourcesRequest) Reset() {
 	*x = ListMetricSourcesRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[13]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1755,7 +1924,7 @@ func (x *ListMetricSourcesRequest) String() string {
 func (*ListMetricSourcesRequest) ProtoMessage() {}
 
 func (x *ListMetricSourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[13]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1768,7 +1937,7 @@ func (x *ListMetricSourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMetricSourcesRequest.ProtoReflect.Descriptor instead.
 func (*ListMetricSourcesRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{13}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{15}
 }
 
 type ListMetricSourcesResponse struct {
@@ -1781,7 +1950,7 @@ type ListMetricSourcesResponse struct {
 
 func (x *ListMetricSourcesResponse) Reset() {
 	*x = ListMetricSourcesResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[14]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1793,7 +1962,7 @@ func (x *ListMetricSourcesResponse) String() string {
 func (*ListMetricSourcesResponse) ProtoMessage() {}
 
 func (x *ListMetricSourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[14]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1806,7 +1975,7 @@ func (x *ListMetricSourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMetricSourcesResponse.ProtoReflect.Descriptor instead.
 func (*ListMetricSourcesResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{14}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListMetricSourcesResponse) GetNames() []string {
@@ -1831,7 +2000,7 @@ type SetBudgetRequest struct {
 
 func (x *SetBudgetRequest) Reset() {
 	*x = SetBudgetRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[15]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1843,7 +2012,7 @@ func (x *SetBudgetRequest) String() string {
 func (*SetBudgetRequest) ProtoMessage() {}
 
 func (x *SetBudgetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[15]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1856,7 +2025,7 @@ func (x *SetBudgetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBudgetRequest.ProtoReflect.Descriptor instead.
 func (*SetBudgetRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{15}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *SetBudgetRequest) GetEnvironment() string {
@@ -1897,7 +2066,7 @@ type SetBudgetResponse struct {
 
 func (x *SetBudgetResponse) Reset() {
 	*x = SetBudgetResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[16]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1909,7 +2078,7 @@ func (x *SetBudgetResponse) String() string {
 func (*SetBudgetResponse) ProtoMessage() {}
 
 func (x *SetBudgetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[16]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1922,7 +2091,7 @@ func (x *SetBudgetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBudgetResponse.ProtoReflect.Descriptor instead.
 func (*SetBudgetResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{16}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SetBudgetResponse) GetBudget() *Budget {
@@ -1949,7 +2118,7 @@ type GetBudgetRequest struct {
 
 func (x *GetBudgetRequest) Reset() {
 	*x = GetBudgetRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[17]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1961,7 +2130,7 @@ func (x *GetBudgetRequest) String() string {
 func (*GetBudgetRequest) ProtoMessage() {}
 
 func (x *GetBudgetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[17]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1974,7 +2143,7 @@ func (x *GetBudgetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBudgetRequest.ProtoReflect.Descriptor instead.
 func (*GetBudgetRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{17}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *GetBudgetRequest) GetEnvironment() string {
@@ -2003,7 +2172,7 @@ type GetBudgetResponse struct {
 
 func (x *GetBudgetResponse) Reset() {
 	*x = GetBudgetResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[18]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2015,7 +2184,7 @@ func (x *GetBudgetResponse) String() string {
 func (*GetBudgetResponse) ProtoMessage() {}
 
 func (x *GetBudgetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[18]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2028,7 +2197,7 @@ func (x *GetBudgetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBudgetResponse.ProtoReflect.Descriptor instead.
 func (*GetBudgetResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{18}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *GetBudgetResponse) GetBudget() *Budget {
@@ -2070,7 +2239,7 @@ type StartRolloutRequest struct {
 
 func (x *StartRolloutRequest) Reset() {
 	*x = StartRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[19]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2082,7 +2251,7 @@ func (x *StartRolloutRequest) String() string {
 func (*StartRolloutRequest) ProtoMessage() {}
 
 func (x *StartRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[19]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2095,7 +2264,7 @@ func (x *StartRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartRolloutRequest.ProtoReflect.Descriptor instead.
 func (*StartRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{19}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *StartRolloutRequest) GetEnvironment() string {
@@ -2163,14 +2332,16 @@ type TemplateStart struct {
 	// For the built-in plan: how long each percentage is held, instead of "5m".
 	Hold string `protobuf:"bytes,9,opt,name=hold,proto3" json:"hold,omitempty"`
 	// For the built-in plan: advance by time alone, without the metric `requests`.
-	NoAnalysis    bool `protobuf:"varint,10,opt,name=no_analysis,json=noAnalysis,proto3" json:"no_analysis,omitempty"`
+	NoAnalysis bool `protobuf:"varint,10,opt,name=no_analysis,json=noAnalysis,proto3" json:"no_analysis,omitempty"`
+	// For the built-in plan: the differences that the release intends, of 4xx, redirects, abandoned, slow and other.
+	Allow         []string `protobuf:"bytes,11,rep,name=allow,proto3" json:"allow,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TemplateStart) Reset() {
 	*x = TemplateStart{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[20]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2182,7 +2353,7 @@ func (x *TemplateStart) String() string {
 func (*TemplateStart) ProtoMessage() {}
 
 func (x *TemplateStart) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[20]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2195,7 +2366,7 @@ func (x *TemplateStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TemplateStart.ProtoReflect.Descriptor instead.
 func (*TemplateStart) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{20}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *TemplateStart) GetTemplate() string {
@@ -2268,6 +2439,13 @@ func (x *TemplateStart) GetNoAnalysis() bool {
 	return false
 }
 
+func (x *TemplateStart) GetAllow() []string {
+	if x != nil {
+		return x.Allow
+	}
+	return nil
+}
+
 // RolloutProbe is the result of running one query of a plan in a dry run.
 type RolloutProbe struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2290,7 +2468,7 @@ type RolloutProbe struct {
 
 func (x *RolloutProbe) Reset() {
 	*x = RolloutProbe{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[21]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2302,7 +2480,7 @@ func (x *RolloutProbe) String() string {
 func (*RolloutProbe) ProtoMessage() {}
 
 func (x *RolloutProbe) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[21]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2315,7 +2493,7 @@ func (x *RolloutProbe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutProbe.ProtoReflect.Descriptor instead.
 func (*RolloutProbe) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{21}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RolloutProbe) GetName() string {
@@ -2389,7 +2567,7 @@ type StartRolloutResponse struct {
 
 func (x *StartRolloutResponse) Reset() {
 	*x = StartRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[22]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2401,7 +2579,7 @@ func (x *StartRolloutResponse) String() string {
 func (*StartRolloutResponse) ProtoMessage() {}
 
 func (x *StartRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[22]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2414,7 +2592,7 @@ func (x *StartRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartRolloutResponse.ProtoReflect.Descriptor instead.
 func (*StartRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{22}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *StartRolloutResponse) GetRollout() *Rollout {
@@ -2460,7 +2638,7 @@ type GetRolloutRequest struct {
 
 func (x *GetRolloutRequest) Reset() {
 	*x = GetRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[23]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2472,7 +2650,7 @@ func (x *GetRolloutRequest) String() string {
 func (*GetRolloutRequest) ProtoMessage() {}
 
 func (x *GetRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[23]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2485,7 +2663,7 @@ func (x *GetRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRolloutRequest.ProtoReflect.Descriptor instead.
 func (*GetRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{23}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GetRolloutRequest) GetEnvironment() string {
@@ -2535,7 +2713,7 @@ type GetRolloutResponse struct {
 
 func (x *GetRolloutResponse) Reset() {
 	*x = GetRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[24]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2547,7 +2725,7 @@ func (x *GetRolloutResponse) String() string {
 func (*GetRolloutResponse) ProtoMessage() {}
 
 func (x *GetRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[24]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2560,7 +2738,7 @@ func (x *GetRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRolloutResponse.ProtoReflect.Descriptor instead.
 func (*GetRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{24}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GetRolloutResponse) GetRollout() *Rollout {
@@ -2596,7 +2774,7 @@ type MetricSeries struct {
 
 func (x *MetricSeries) Reset() {
 	*x = MetricSeries{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2608,7 +2786,7 @@ func (x *MetricSeries) String() string {
 func (*MetricSeries) ProtoMessage() {}
 
 func (x *MetricSeries) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2621,7 +2799,7 @@ func (x *MetricSeries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricSeries.ProtoReflect.Descriptor instead.
 func (*MetricSeries) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{25}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *MetricSeries) GetMetric() string {
@@ -2653,7 +2831,7 @@ type SeriesPoint struct {
 
 func (x *SeriesPoint) Reset() {
 	*x = SeriesPoint{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2665,7 +2843,7 @@ func (x *SeriesPoint) String() string {
 func (*SeriesPoint) ProtoMessage() {}
 
 func (x *SeriesPoint) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2678,7 +2856,7 @@ func (x *SeriesPoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesPoint.ProtoReflect.Descriptor instead.
 func (*SeriesPoint) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{26}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SeriesPoint) GetMeasurement() *RolloutMeasurement {
@@ -2717,7 +2895,7 @@ type RolloutHistoryRequest struct {
 
 func (x *RolloutHistoryRequest) Reset() {
 	*x = RolloutHistoryRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2729,7 +2907,7 @@ func (x *RolloutHistoryRequest) String() string {
 func (*RolloutHistoryRequest) ProtoMessage() {}
 
 func (x *RolloutHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2742,7 +2920,7 @@ func (x *RolloutHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutHistoryRequest.ProtoReflect.Descriptor instead.
 func (*RolloutHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{27}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RolloutHistoryRequest) GetEnvironment() string {
@@ -2792,7 +2970,7 @@ type RolloutHistoryResponse struct {
 
 func (x *RolloutHistoryResponse) Reset() {
 	*x = RolloutHistoryResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2804,7 +2982,7 @@ func (x *RolloutHistoryResponse) String() string {
 func (*RolloutHistoryResponse) ProtoMessage() {}
 
 func (x *RolloutHistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2817,7 +2995,7 @@ func (x *RolloutHistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutHistoryResponse.ProtoReflect.Descriptor instead.
 func (*RolloutHistoryResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{28}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RolloutHistoryResponse) GetRows() []*RolloutHistoryRow {
@@ -2858,7 +3036,7 @@ type RolloutHistoryRow struct {
 
 func (x *RolloutHistoryRow) Reset() {
 	*x = RolloutHistoryRow{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2870,7 +3048,7 @@ func (x *RolloutHistoryRow) String() string {
 func (*RolloutHistoryRow) ProtoMessage() {}
 
 func (x *RolloutHistoryRow) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2883,7 +3061,7 @@ func (x *RolloutHistoryRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutHistoryRow.ProtoReflect.Descriptor instead.
 func (*RolloutHistoryRow) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{29}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RolloutHistoryRow) GetRow() *AuditRow {
@@ -2918,7 +3096,7 @@ type NamedMeasurement struct {
 
 func (x *NamedMeasurement) Reset() {
 	*x = NamedMeasurement{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2930,7 +3108,7 @@ func (x *NamedMeasurement) String() string {
 func (*NamedMeasurement) ProtoMessage() {}
 
 func (x *NamedMeasurement) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2943,7 +3121,7 @@ func (x *NamedMeasurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedMeasurement.ProtoReflect.Descriptor instead.
 func (*NamedMeasurement) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{30}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *NamedMeasurement) GetMetric() string {
@@ -2974,7 +3152,7 @@ type ListRolloutsRequest struct {
 
 func (x *ListRolloutsRequest) Reset() {
 	*x = ListRolloutsRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2986,7 +3164,7 @@ func (x *ListRolloutsRequest) String() string {
 func (*ListRolloutsRequest) ProtoMessage() {}
 
 func (x *ListRolloutsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2999,7 +3177,7 @@ func (x *ListRolloutsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolloutsRequest.ProtoReflect.Descriptor instead.
 func (*ListRolloutsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{31}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListRolloutsRequest) GetEnvironment() string {
@@ -3041,7 +3219,7 @@ type ListRolloutsResponse struct {
 
 func (x *ListRolloutsResponse) Reset() {
 	*x = ListRolloutsResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3053,7 +3231,7 @@ func (x *ListRolloutsResponse) String() string {
 func (*ListRolloutsResponse) ProtoMessage() {}
 
 func (x *ListRolloutsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3066,7 +3244,7 @@ func (x *ListRolloutsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolloutsResponse.ProtoReflect.Descriptor instead.
 func (*ListRolloutsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{32}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListRolloutsResponse) GetRollouts() []*Rollout {
@@ -3098,7 +3276,7 @@ type MoveRolloutRequest struct {
 
 func (x *MoveRolloutRequest) Reset() {
 	*x = MoveRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3110,7 +3288,7 @@ func (x *MoveRolloutRequest) String() string {
 func (*MoveRolloutRequest) ProtoMessage() {}
 
 func (x *MoveRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3123,7 +3301,7 @@ func (x *MoveRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveRolloutRequest.ProtoReflect.Descriptor instead.
 func (*MoveRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{33}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *MoveRolloutRequest) GetEnvironment() string {
@@ -3171,7 +3349,7 @@ type MoveRolloutResponse struct {
 
 func (x *MoveRolloutResponse) Reset() {
 	*x = MoveRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3183,7 +3361,7 @@ func (x *MoveRolloutResponse) String() string {
 func (*MoveRolloutResponse) ProtoMessage() {}
 
 func (x *MoveRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3196,7 +3374,7 @@ func (x *MoveRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveRolloutResponse.ProtoReflect.Descriptor instead.
 func (*MoveRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{34}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *MoveRolloutResponse) GetRollout() *Rollout {
@@ -3223,7 +3401,7 @@ type WatchRolloutRequest struct {
 
 func (x *WatchRolloutRequest) Reset() {
 	*x = WatchRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3235,7 +3413,7 @@ func (x *WatchRolloutRequest) String() string {
 func (*WatchRolloutRequest) ProtoMessage() {}
 
 func (x *WatchRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3248,7 +3426,7 @@ func (x *WatchRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRolloutRequest.ProtoReflect.Descriptor instead.
 func (*WatchRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{35}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *WatchRolloutRequest) GetEnvironment() string {
@@ -3275,7 +3453,7 @@ type WatchRolloutResponse struct {
 
 func (x *WatchRolloutResponse) Reset() {
 	*x = WatchRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3287,7 +3465,7 @@ func (x *WatchRolloutResponse) String() string {
 func (*WatchRolloutResponse) ProtoMessage() {}
 
 func (x *WatchRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3300,7 +3478,7 @@ func (x *WatchRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRolloutResponse.ProtoReflect.Descriptor instead.
 func (*WatchRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{36}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *WatchRolloutResponse) GetRollout() *Rollout {
@@ -3328,7 +3506,7 @@ type KillRolloutsRequest struct {
 
 func (x *KillRolloutsRequest) Reset() {
 	*x = KillRolloutsRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3340,7 +3518,7 @@ func (x *KillRolloutsRequest) String() string {
 func (*KillRolloutsRequest) ProtoMessage() {}
 
 func (x *KillRolloutsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3353,7 +3531,7 @@ func (x *KillRolloutsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRolloutsRequest.ProtoReflect.Descriptor instead.
 func (*KillRolloutsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{37}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *KillRolloutsRequest) GetEnvironment() string {
@@ -3392,7 +3570,7 @@ type KillRolloutsResponse struct {
 
 func (x *KillRolloutsResponse) Reset() {
 	*x = KillRolloutsResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[38]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3404,7 +3582,7 @@ func (x *KillRolloutsResponse) String() string {
 func (*KillRolloutsResponse) ProtoMessage() {}
 
 func (x *KillRolloutsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[38]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3417,7 +3595,7 @@ func (x *KillRolloutsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRolloutsResponse.ProtoReflect.Descriptor instead.
 func (*KillRolloutsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{38}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *KillRolloutsResponse) GetEnded() []string {
@@ -3466,7 +3644,7 @@ type FreezeRequest struct {
 
 func (x *FreezeRequest) Reset() {
 	*x = FreezeRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[39]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3478,7 +3656,7 @@ func (x *FreezeRequest) String() string {
 func (*FreezeRequest) ProtoMessage() {}
 
 func (x *FreezeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[39]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3491,7 +3669,7 @@ func (x *FreezeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeRequest.ProtoReflect.Descriptor instead.
 func (*FreezeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{39}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FreezeRequest) GetEnvironment() string {
@@ -3555,7 +3733,7 @@ type UnfreezeRequest struct {
 
 func (x *UnfreezeRequest) Reset() {
 	*x = UnfreezeRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[40]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3567,7 +3745,7 @@ func (x *UnfreezeRequest) String() string {
 func (*UnfreezeRequest) ProtoMessage() {}
 
 func (x *UnfreezeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[40]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3580,7 +3758,7 @@ func (x *UnfreezeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnfreezeRequest.ProtoReflect.Descriptor instead.
 func (*UnfreezeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{40}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *UnfreezeRequest) GetEnvironment() string {
@@ -3622,7 +3800,7 @@ type FreezeResponse struct {
 
 func (x *FreezeResponse) Reset() {
 	*x = FreezeResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[41]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3634,7 +3812,7 @@ func (x *FreezeResponse) String() string {
 func (*FreezeResponse) ProtoMessage() {}
 
 func (x *FreezeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[41]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3647,7 +3825,7 @@ func (x *FreezeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeResponse.ProtoReflect.Descriptor instead.
 func (*FreezeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{41}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *FreezeResponse) GetFreeze() *Freeze {
@@ -3756,7 +3934,7 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\astarted\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\astarted\x120\n" +
 	"\x05ended\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x05ended\x124\n" +
 	"\roverridden_by\x18\a \x01(\v2\x0f.hoist.v1.ActorR\foverriddenBy\x121\n" +
-	"\ametrics\x18\b \x03(\v2\x17.hoist.v1.RolloutMetricR\ametrics\"\xf4\x04\n" +
+	"\ametrics\x18\b \x03(\v2\x17.hoist.v1.RolloutMetricR\ametrics\"\xa1\x05\n" +
 	"\rRolloutMetric\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\adry_run\x18\x02 \x01(\bR\x06dryRun\x12\x14\n" +
@@ -3779,7 +3957,20 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\rfailure_limit\x18\x10 \x01(\x05R\ffailureLimit\x12\x12\n" +
 	"\x04unit\x18\x11 \x01(\tR\x04unit\x12\x1a\n" +
 	"\bprovider\x18\x12 \x01(\tR\bprovider\x12\x16\n" +
-	"\x06global\x18\x13 \x01(\bR\x06global\"\xbf\x02\n" +
+	"\x06global\x18\x13 \x01(\bR\x06global\x12+\n" +
+	"\x05table\x18\x14 \x01(\v2\x15.hoist.v1.MetricTableR\x05table\"\x9f\x01\n" +
+	"\vMetricTable\x12\x18\n" +
+	"\acaption\x18\x01 \x01(\tR\acaption\x12\x1c\n" +
+	"\tcandidate\x18\x02 \x01(\tR\tcandidate\x12\x16\n" +
+	"\x06stable\x18\x03 \x01(\tR\x06stable\x12,\n" +
+	"\x04rows\x18\x04 \x03(\v2\x18.hoist.v1.MetricTableRowR\x04rows\x12\x12\n" +
+	"\x04note\x18\x05 \x01(\tR\x04note\"\x88\x01\n" +
+	"\x0eMetricTableRow\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05label\x18\x02 \x01(\tR\x05label\x12\x1c\n" +
+	"\tcandidate\x18\x03 \x01(\tR\tcandidate\x12\x16\n" +
+	"\x06stable\x18\x04 \x01(\tR\x06stable\x12\x1a\n" +
+	"\bdeciding\x18\x05 \x01(\bR\bdeciding\"\xbf\x02\n" +
 	"\x12RolloutMeasurement\x12*\n" +
 	"\x02at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x18\n" +
 	"\averdict\x18\x02 \x01(\tR\averdict\x12\x14\n" +
@@ -3864,7 +4055,7 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\tsupersede\x18\x03 \x01(\bR\tsupersede\x12<\n" +
 	"\rfrom_template\x18\x04 \x01(\v2\x17.hoist.v1.TemplateStartR\ffromTemplate\x12\x16\n" +
 	"\x06enable\x18\x05 \x01(\bR\x06enable\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xee\x02\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\x84\x03\n" +
 	"\rTemplateStart\x12\x1a\n" +
 	"\btemplate\x18\x01 \x01(\tR\btemplate\x12\x12\n" +
 	"\x04flag\x18\x02 \x01(\tR\x04flag\x12\x18\n" +
@@ -3877,7 +4068,8 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\x04hold\x18\t \x01(\tR\x04hold\x12\x1f\n" +
 	"\vno_analysis\x18\n" +
 	" \x01(\bR\n" +
-	"noAnalysis\x1a7\n" +
+	"noAnalysis\x12\x14\n" +
+	"\x05allow\x18\v \x03(\tR\x05allow\x1a7\n" +
 	"\tArgsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x85\x02\n" +
@@ -4003,7 +4195,7 @@ func file_hoist_v1_rollout_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_rollout_proto_rawDescData
 }
 
-var file_hoist_v1_rollout_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_hoist_v1_rollout_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_hoist_v1_rollout_proto_goTypes = []any{
 	(*Rollout)(nil),                   // 0: hoist.v1.Rollout
 	(*RolloutGate)(nil),               // 1: hoist.v1.RolloutGate
@@ -4012,164 +4204,168 @@ var file_hoist_v1_rollout_proto_goTypes = []any{
 	(*RolloutStep)(nil),               // 4: hoist.v1.RolloutStep
 	(*RolloutRun)(nil),                // 5: hoist.v1.RolloutRun
 	(*RolloutMetric)(nil),             // 6: hoist.v1.RolloutMetric
-	(*RolloutMeasurement)(nil),        // 7: hoist.v1.RolloutMeasurement
-	(*MetricResult)(nil),              // 8: hoist.v1.MetricResult
-	(*RolloutEvent)(nil),              // 9: hoist.v1.RolloutEvent
-	(*RolloutEvidence)(nil),           // 10: hoist.v1.RolloutEvidence
-	(*Freeze)(nil),                    // 11: hoist.v1.Freeze
-	(*Budget)(nil),                    // 12: hoist.v1.Budget
-	(*ListMetricSourcesRequest)(nil),  // 13: hoist.v1.ListMetricSourcesRequest
-	(*ListMetricSourcesResponse)(nil), // 14: hoist.v1.ListMetricSourcesResponse
-	(*SetBudgetRequest)(nil),          // 15: hoist.v1.SetBudgetRequest
-	(*SetBudgetResponse)(nil),         // 16: hoist.v1.SetBudgetResponse
-	(*GetBudgetRequest)(nil),          // 17: hoist.v1.GetBudgetRequest
-	(*GetBudgetResponse)(nil),         // 18: hoist.v1.GetBudgetResponse
-	(*StartRolloutRequest)(nil),       // 19: hoist.v1.StartRolloutRequest
-	(*TemplateStart)(nil),             // 20: hoist.v1.TemplateStart
-	(*RolloutProbe)(nil),              // 21: hoist.v1.RolloutProbe
-	(*StartRolloutResponse)(nil),      // 22: hoist.v1.StartRolloutResponse
-	(*GetRolloutRequest)(nil),         // 23: hoist.v1.GetRolloutRequest
-	(*GetRolloutResponse)(nil),        // 24: hoist.v1.GetRolloutResponse
-	(*MetricSeries)(nil),              // 25: hoist.v1.MetricSeries
-	(*SeriesPoint)(nil),               // 26: hoist.v1.SeriesPoint
-	(*RolloutHistoryRequest)(nil),     // 27: hoist.v1.RolloutHistoryRequest
-	(*RolloutHistoryResponse)(nil),    // 28: hoist.v1.RolloutHistoryResponse
-	(*RolloutHistoryRow)(nil),         // 29: hoist.v1.RolloutHistoryRow
-	(*NamedMeasurement)(nil),          // 30: hoist.v1.NamedMeasurement
-	(*ListRolloutsRequest)(nil),       // 31: hoist.v1.ListRolloutsRequest
-	(*ListRolloutsResponse)(nil),      // 32: hoist.v1.ListRolloutsResponse
-	(*MoveRolloutRequest)(nil),        // 33: hoist.v1.MoveRolloutRequest
-	(*MoveRolloutResponse)(nil),       // 34: hoist.v1.MoveRolloutResponse
-	(*WatchRolloutRequest)(nil),       // 35: hoist.v1.WatchRolloutRequest
-	(*WatchRolloutResponse)(nil),      // 36: hoist.v1.WatchRolloutResponse
-	(*KillRolloutsRequest)(nil),       // 37: hoist.v1.KillRolloutsRequest
-	(*KillRolloutsResponse)(nil),      // 38: hoist.v1.KillRolloutsResponse
-	(*FreezeRequest)(nil),             // 39: hoist.v1.FreezeRequest
-	(*UnfreezeRequest)(nil),           // 40: hoist.v1.UnfreezeRequest
-	(*FreezeResponse)(nil),            // 41: hoist.v1.FreezeResponse
-	nil,                               // 42: hoist.v1.TemplateStart.ArgsEntry
-	(*timestamppb.Timestamp)(nil),     // 43: google.protobuf.Timestamp
-	(*Actor)(nil),                     // 44: hoist.v1.Actor
-	(*structpb.Struct)(nil),           // 45: google.protobuf.Struct
-	(*structpb.Value)(nil),            // 46: google.protobuf.Value
-	(*WriteOptions)(nil),              // 47: hoist.v1.WriteOptions
-	(*Receipt)(nil),                   // 48: hoist.v1.Receipt
-	(*ReadOptions)(nil),               // 49: hoist.v1.ReadOptions
-	(*Position)(nil),                  // 50: hoist.v1.Position
-	(*AuditRow)(nil),                  // 51: hoist.v1.AuditRow
+	(*MetricTable)(nil),               // 7: hoist.v1.MetricTable
+	(*MetricTableRow)(nil),            // 8: hoist.v1.MetricTableRow
+	(*RolloutMeasurement)(nil),        // 9: hoist.v1.RolloutMeasurement
+	(*MetricResult)(nil),              // 10: hoist.v1.MetricResult
+	(*RolloutEvent)(nil),              // 11: hoist.v1.RolloutEvent
+	(*RolloutEvidence)(nil),           // 12: hoist.v1.RolloutEvidence
+	(*Freeze)(nil),                    // 13: hoist.v1.Freeze
+	(*Budget)(nil),                    // 14: hoist.v1.Budget
+	(*ListMetricSourcesRequest)(nil),  // 15: hoist.v1.ListMetricSourcesRequest
+	(*ListMetricSourcesResponse)(nil), // 16: hoist.v1.ListMetricSourcesResponse
+	(*SetBudgetRequest)(nil),          // 17: hoist.v1.SetBudgetRequest
+	(*SetBudgetResponse)(nil),         // 18: hoist.v1.SetBudgetResponse
+	(*GetBudgetRequest)(nil),          // 19: hoist.v1.GetBudgetRequest
+	(*GetBudgetResponse)(nil),         // 20: hoist.v1.GetBudgetResponse
+	(*StartRolloutRequest)(nil),       // 21: hoist.v1.StartRolloutRequest
+	(*TemplateStart)(nil),             // 22: hoist.v1.TemplateStart
+	(*RolloutProbe)(nil),              // 23: hoist.v1.RolloutProbe
+	(*StartRolloutResponse)(nil),      // 24: hoist.v1.StartRolloutResponse
+	(*GetRolloutRequest)(nil),         // 25: hoist.v1.GetRolloutRequest
+	(*GetRolloutResponse)(nil),        // 26: hoist.v1.GetRolloutResponse
+	(*MetricSeries)(nil),              // 27: hoist.v1.MetricSeries
+	(*SeriesPoint)(nil),               // 28: hoist.v1.SeriesPoint
+	(*RolloutHistoryRequest)(nil),     // 29: hoist.v1.RolloutHistoryRequest
+	(*RolloutHistoryResponse)(nil),    // 30: hoist.v1.RolloutHistoryResponse
+	(*RolloutHistoryRow)(nil),         // 31: hoist.v1.RolloutHistoryRow
+	(*NamedMeasurement)(nil),          // 32: hoist.v1.NamedMeasurement
+	(*ListRolloutsRequest)(nil),       // 33: hoist.v1.ListRolloutsRequest
+	(*ListRolloutsResponse)(nil),      // 34: hoist.v1.ListRolloutsResponse
+	(*MoveRolloutRequest)(nil),        // 35: hoist.v1.MoveRolloutRequest
+	(*MoveRolloutResponse)(nil),       // 36: hoist.v1.MoveRolloutResponse
+	(*WatchRolloutRequest)(nil),       // 37: hoist.v1.WatchRolloutRequest
+	(*WatchRolloutResponse)(nil),      // 38: hoist.v1.WatchRolloutResponse
+	(*KillRolloutsRequest)(nil),       // 39: hoist.v1.KillRolloutsRequest
+	(*KillRolloutsResponse)(nil),      // 40: hoist.v1.KillRolloutsResponse
+	(*FreezeRequest)(nil),             // 41: hoist.v1.FreezeRequest
+	(*UnfreezeRequest)(nil),           // 42: hoist.v1.UnfreezeRequest
+	(*FreezeResponse)(nil),            // 43: hoist.v1.FreezeResponse
+	nil,                               // 44: hoist.v1.TemplateStart.ArgsEntry
+	(*timestamppb.Timestamp)(nil),     // 45: google.protobuf.Timestamp
+	(*Actor)(nil),                     // 46: hoist.v1.Actor
+	(*structpb.Struct)(nil),           // 47: google.protobuf.Struct
+	(*structpb.Value)(nil),            // 48: google.protobuf.Value
+	(*WriteOptions)(nil),              // 49: hoist.v1.WriteOptions
+	(*Receipt)(nil),                   // 50: hoist.v1.Receipt
+	(*ReadOptions)(nil),               // 51: hoist.v1.ReadOptions
+	(*Position)(nil),                  // 52: hoist.v1.Position
+	(*AuditRow)(nil),                  // 53: hoist.v1.AuditRow
 }
 var file_hoist_v1_rollout_proto_depIdxs = []int32{
 	4,  // 0: hoist.v1.Rollout.steps:type_name -> hoist.v1.RolloutStep
-	43, // 1: hoist.v1.Rollout.created_at:type_name -> google.protobuf.Timestamp
-	43, // 2: hoist.v1.Rollout.since:type_name -> google.protobuf.Timestamp
-	43, // 3: hoist.v1.Rollout.hold_end:type_name -> google.protobuf.Timestamp
-	43, // 4: hoist.v1.Rollout.ended_at:type_name -> google.protobuf.Timestamp
-	44, // 5: hoist.v1.Rollout.by:type_name -> hoist.v1.Actor
-	44, // 6: hoist.v1.Rollout.approvals:type_name -> hoist.v1.Actor
+	45, // 1: hoist.v1.Rollout.created_at:type_name -> google.protobuf.Timestamp
+	45, // 2: hoist.v1.Rollout.since:type_name -> google.protobuf.Timestamp
+	45, // 3: hoist.v1.Rollout.hold_end:type_name -> google.protobuf.Timestamp
+	45, // 4: hoist.v1.Rollout.ended_at:type_name -> google.protobuf.Timestamp
+	46, // 5: hoist.v1.Rollout.by:type_name -> hoist.v1.Actor
+	46, // 6: hoist.v1.Rollout.approvals:type_name -> hoist.v1.Actor
 	5,  // 7: hoist.v1.Rollout.runs:type_name -> hoist.v1.RolloutRun
-	45, // 8: hoist.v1.Rollout.plan:type_name -> google.protobuf.Struct
-	9,  // 9: hoist.v1.Rollout.events:type_name -> hoist.v1.RolloutEvent
-	11, // 10: hoist.v1.Rollout.freeze:type_name -> hoist.v1.Freeze
+	47, // 8: hoist.v1.Rollout.plan:type_name -> google.protobuf.Struct
+	11, // 9: hoist.v1.Rollout.events:type_name -> hoist.v1.RolloutEvent
+	13, // 10: hoist.v1.Rollout.freeze:type_name -> hoist.v1.Freeze
 	3,  // 11: hoist.v1.Rollout.receivers:type_name -> hoist.v1.NoticeReceiver
 	2,  // 12: hoist.v1.Rollout.waits:type_name -> hoist.v1.RolloutWait
 	1,  // 13: hoist.v1.Rollout.gates:type_name -> hoist.v1.RolloutGate
-	46, // 14: hoist.v1.Rollout.value:type_name -> google.protobuf.Value
+	48, // 14: hoist.v1.Rollout.value:type_name -> google.protobuf.Value
 	6,  // 15: hoist.v1.Rollout.metrics:type_name -> hoist.v1.RolloutMetric
-	9,  // 16: hoist.v1.Rollout.end_event:type_name -> hoist.v1.RolloutEvent
-	43, // 17: hoist.v1.Rollout.unrecorded_since:type_name -> google.protobuf.Timestamp
-	44, // 18: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
-	43, // 19: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
-	43, // 20: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
-	43, // 21: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
-	43, // 22: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
-	43, // 23: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
-	44, // 24: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
+	11, // 16: hoist.v1.Rollout.end_event:type_name -> hoist.v1.RolloutEvent
+	45, // 17: hoist.v1.Rollout.unrecorded_since:type_name -> google.protobuf.Timestamp
+	46, // 18: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
+	45, // 19: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
+	45, // 20: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
+	45, // 21: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
+	45, // 22: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
+	45, // 23: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
+	46, // 24: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
 	6,  // 25: hoist.v1.RolloutRun.metrics:type_name -> hoist.v1.RolloutMetric
-	7,  // 26: hoist.v1.RolloutMetric.measurements:type_name -> hoist.v1.RolloutMeasurement
-	43, // 27: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
-	8,  // 28: hoist.v1.RolloutMeasurement.result:type_name -> hoist.v1.MetricResult
-	8,  // 29: hoist.v1.RolloutMeasurement.stable_result:type_name -> hoist.v1.MetricResult
-	43, // 30: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
-	44, // 31: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
-	10, // 32: hoist.v1.RolloutEvent.evidence:type_name -> hoist.v1.RolloutEvidence
-	1,  // 33: hoist.v1.RolloutEvent.gates:type_name -> hoist.v1.RolloutGate
-	6,  // 34: hoist.v1.RolloutEvidence.metric:type_name -> hoist.v1.RolloutMetric
-	44, // 35: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
-	43, // 36: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
-	43, // 37: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
-	43, // 38: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
-	12, // 39: hoist.v1.SetBudgetRequest.expected:type_name -> hoist.v1.Budget
-	47, // 40: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
-	12, // 41: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	48, // 42: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
-	49, // 43: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
-	12, // 44: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	11, // 45: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
-	50, // 46: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
-	20, // 47: hoist.v1.StartRolloutRequest.from_template:type_name -> hoist.v1.TemplateStart
-	47, // 48: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	46, // 49: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
-	42, // 50: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
-	8,  // 51: hoist.v1.RolloutProbe.result:type_name -> hoist.v1.MetricResult
-	8,  // 52: hoist.v1.RolloutProbe.stable_result:type_name -> hoist.v1.MetricResult
-	0,  // 53: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	21, // 54: hoist.v1.StartRolloutResponse.probes:type_name -> hoist.v1.RolloutProbe
-	48, // 55: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	49, // 56: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 57: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	25, // 58: hoist.v1.GetRolloutResponse.series:type_name -> hoist.v1.MetricSeries
-	50, // 59: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
-	26, // 60: hoist.v1.MetricSeries.points:type_name -> hoist.v1.SeriesPoint
-	7,  // 61: hoist.v1.SeriesPoint.measurement:type_name -> hoist.v1.RolloutMeasurement
-	49, // 62: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	29, // 63: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
-	50, // 64: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
-	51, // 65: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
-	30, // 66: hoist.v1.RolloutHistoryRow.measurements:type_name -> hoist.v1.NamedMeasurement
-	7,  // 67: hoist.v1.NamedMeasurement.measurement:type_name -> hoist.v1.RolloutMeasurement
-	49, // 68: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 69: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
-	50, // 70: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
-	47, // 71: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 72: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	48, // 73: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	0,  // 74: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	50, // 75: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
-	47, // 76: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
-	48, // 77: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
-	47, // 78: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	47, // 79: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	11, // 80: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
-	48, // 81: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
-	19, // 82: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
-	23, // 83: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
-	31, // 84: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
-	33, // 85: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
-	35, // 86: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
-	27, // 87: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
-	37, // 88: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
-	39, // 89: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
-	40, // 90: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
-	15, // 91: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
-	17, // 92: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
-	13, // 93: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
-	22, // 94: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
-	24, // 95: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
-	32, // 96: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
-	34, // 97: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
-	36, // 98: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
-	28, // 99: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
-	38, // 100: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
-	41, // 101: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
-	41, // 102: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
-	16, // 103: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
-	18, // 104: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
-	14, // 105: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
-	94, // [94:106] is the sub-list for method output_type
-	82, // [82:94] is the sub-list for method input_type
-	82, // [82:82] is the sub-list for extension type_name
-	82, // [82:82] is the sub-list for extension extendee
-	0,  // [0:82] is the sub-list for field type_name
+	9,  // 26: hoist.v1.RolloutMetric.measurements:type_name -> hoist.v1.RolloutMeasurement
+	7,  // 27: hoist.v1.RolloutMetric.table:type_name -> hoist.v1.MetricTable
+	8,  // 28: hoist.v1.MetricTable.rows:type_name -> hoist.v1.MetricTableRow
+	45, // 29: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
+	10, // 30: hoist.v1.RolloutMeasurement.result:type_name -> hoist.v1.MetricResult
+	10, // 31: hoist.v1.RolloutMeasurement.stable_result:type_name -> hoist.v1.MetricResult
+	45, // 32: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
+	46, // 33: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
+	12, // 34: hoist.v1.RolloutEvent.evidence:type_name -> hoist.v1.RolloutEvidence
+	1,  // 35: hoist.v1.RolloutEvent.gates:type_name -> hoist.v1.RolloutGate
+	6,  // 36: hoist.v1.RolloutEvidence.metric:type_name -> hoist.v1.RolloutMetric
+	46, // 37: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
+	45, // 38: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
+	45, // 39: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
+	45, // 40: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
+	14, // 41: hoist.v1.SetBudgetRequest.expected:type_name -> hoist.v1.Budget
+	49, // 42: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
+	14, // 43: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
+	50, // 44: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
+	51, // 45: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
+	14, // 46: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
+	13, // 47: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
+	52, // 48: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
+	22, // 49: hoist.v1.StartRolloutRequest.from_template:type_name -> hoist.v1.TemplateStart
+	49, // 50: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	48, // 51: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
+	44, // 52: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
+	10, // 53: hoist.v1.RolloutProbe.result:type_name -> hoist.v1.MetricResult
+	10, // 54: hoist.v1.RolloutProbe.stable_result:type_name -> hoist.v1.MetricResult
+	0,  // 55: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	23, // 56: hoist.v1.StartRolloutResponse.probes:type_name -> hoist.v1.RolloutProbe
+	50, // 57: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	51, // 58: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 59: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	27, // 60: hoist.v1.GetRolloutResponse.series:type_name -> hoist.v1.MetricSeries
+	52, // 61: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
+	28, // 62: hoist.v1.MetricSeries.points:type_name -> hoist.v1.SeriesPoint
+	9,  // 63: hoist.v1.SeriesPoint.measurement:type_name -> hoist.v1.RolloutMeasurement
+	51, // 64: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	31, // 65: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
+	52, // 66: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
+	53, // 67: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
+	32, // 68: hoist.v1.RolloutHistoryRow.measurements:type_name -> hoist.v1.NamedMeasurement
+	9,  // 69: hoist.v1.NamedMeasurement.measurement:type_name -> hoist.v1.RolloutMeasurement
+	51, // 70: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 71: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
+	52, // 72: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
+	49, // 73: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 74: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	50, // 75: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	0,  // 76: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	52, // 77: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
+	49, // 78: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
+	50, // 79: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
+	49, // 80: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	49, // 81: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	13, // 82: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
+	50, // 83: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
+	21, // 84: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
+	25, // 85: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
+	33, // 86: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
+	35, // 87: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
+	37, // 88: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
+	29, // 89: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
+	39, // 90: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
+	41, // 91: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
+	42, // 92: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
+	17, // 93: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
+	19, // 94: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
+	15, // 95: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
+	24, // 96: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
+	26, // 97: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
+	34, // 98: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
+	36, // 99: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
+	38, // 100: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
+	30, // 101: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
+	40, // 102: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
+	43, // 103: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
+	43, // 104: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
+	18, // 105: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
+	20, // 106: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
+	16, // 107: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
+	96, // [96:108] is the sub-list for method output_type
+	84, // [84:96] is the sub-list for method input_type
+	84, // [84:84] is the sub-list for extension type_name
+	84, // [84:84] is the sub-list for extension extendee
+	0,  // [0:84] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_rollout_proto_init() }
@@ -4179,14 +4375,14 @@ func file_hoist_v1_rollout_proto_init() {
 	}
 	file_hoist_v1_audit_proto_init()
 	file_hoist_v1_common_proto_init()
-	file_hoist_v1_rollout_proto_msgTypes[8].OneofWrappers = []any{}
+	file_hoist_v1_rollout_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_rollout_proto_rawDesc), len(file_hoist_v1_rollout_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   43,
+			NumMessages:   45,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -84,21 +84,23 @@ func decidingBurnRow(m *hoistv1.RolloutMeasurement) (row string, isBurnRate bool
 	return row, strings.HasPrefix(rows[0], "1h/5m: ")
 }
 
-// addMetrics adds a row for each metric with its value, limit and trend, and then the details of those that did not pass, unless the
-// summary of the page begins with them.
+// addMetrics adds the table of each metric, or a row with its value, limit and trend. It then adds the details of those that did not
+// pass, unless the summary of the page begins with them.
 func addMetrics(p *output.Page, metrics []*hoistv1.RolloutMetric, summary string) {
 	var rows [][]output.Cell
 	var details []string
 	for _, m := range metrics {
 		r := readMetric(m)
-		rows = append(rows, []output.Cell{
-			r.symbol, output.Plain.Of(r.name), output.Bold.Of(r.value), output.Faint.Of(r.limit), output.Plain.Of(r.trend),
-		})
+		if m.GetTable() == nil {
+			rows = append(rows, []output.Cell{
+				r.symbol, output.Plain.Of(r.name), output.Bold.Of(r.value), output.Faint.Of(r.limit), output.Plain.Of(r.trend),
+			})
+		}
 		if r.detail != "" && !strings.HasPrefix(summary, r.detail) {
 			details = append(details, r.name+": "+r.detail)
 		}
 	}
-	p.Gap()
+	addTables(p, metrics)
 	p.Rows(rows)
 	for _, detail := range details {
 		p.Item(output.Plain.Of("     "), output.Faint.Of(detail))

@@ -3,6 +3,7 @@ package rolloutcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -10,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -93,12 +95,30 @@ func rolloutListCommand(a *command.App) *cobra.Command {
 				v.Rows = append(v.Rows, []string{r.GetId(), r.GetFlag(), phaseText(r), fmt.Sprintf("%d/%d", r.GetStep(), len(r.GetSteps())),
 					sentence.PercentCell(r.GetWeight()), candidateText(r), r.GetCause()})
 			}
-			return a.ShowList(v, "No rollouts found in %s.", n.Environment)
+			if err := a.ShowList(v, "No rollouts found in %s.", n.Environment); err != nil || !a.ShowsPages() {
+				return err
+			}
+			showWaits(a, all.GetRollouts())
+			return nil
 		}),
 	}
 	c.Flags().StringVar(&flag, "flag", "", "only rollouts of this flag")
 	c.Flags().BoolVar(&live, "live", false, "only rollouts that have not ended")
 	return a.Printing(a.Scoped(c), output.ListFormats...)
+}
+
+// showWaits prints why each rollout that is paused or lacks a verdict waits.
+func showWaits(a *command.App, rollouts []*hoistv1.Rollout) {
+	isUndecided := func(m *hoistv1.RolloutMetric) bool { // a list has only the newest measurement
+		return !m.GetDryRun() && len(m.GetMeasurements()) > 0 && m.GetMeasurements()[0].GetVerdict() != string(model.VerdictSuccessful)
+	}
+	for _, r := range rollouts {
+		isHeld := r.GetReason() != "" || r.GetFreeze() != nil || r.GetProxies() != "" || slices.ContainsFunc(r.GetMetrics(), isUndecided)
+		if r.GetEndedAt() == nil && isHeld && r.GetSummary() != "" {
+			fmt.Fprintln(a.Stdout)
+			a.ShowPage(func(p *output.Page) { p.Item(output.Bold.Of(r.GetId()+"  "), output.Plain.Of(r.GetSummary())) })
+		}
+	}
 }
 
 func rolloutGetCommand(a *command.App) *cobra.Command {

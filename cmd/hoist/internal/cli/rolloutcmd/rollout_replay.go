@@ -52,32 +52,41 @@ func readPolicyFile(cmd *cobra.Command, path string) (*model.Plan, error) {
 	return rollout.ParsePlan([]byte(text))
 }
 
-// replayRollout recomputes every transition from a rollout's records and checks their hash chain. The server sends the records exactly as
-// they were hashed, and all decisions are made locally.
-func replayRollout(ctx context.Context, a *command.App, n *remote.Node, id string, otherPlan *model.Plan) error {
+// recomputeRollout reads a rollout, and recomputes every transition from its records. The server sends the records exactly as they were
+// hashed, and all decisions are made locally. otherPlan may be nil.
+func recomputeRollout(ctx context.Context, n *remote.Node, id string, otherPlan *model.Plan) (*hoistv1.Rollout, []rollout.Replayed, error) {
 	response, err := n.Rollouts.Get(ctx, &hoistv1.GetRolloutRequest{Environment: n.Environment, Id: id, Records: true})
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	r := response.GetRollout()
 	plan, err := decodeRolloutPlan(r)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	if otherPlan != nil && len(otherPlan.ExpandedSteps()) != len(plan.ExpandedSteps()) {
-		return failure.New("a plan with the steps of "+id, "--policy: the plan has %d steps, but the rollout has %d",
+		return nil, nil, failure.New("a plan with the steps of "+id, "--policy: the plan has %d steps, but the rollout has %d",
 			len(otherPlan.ExpandedSteps()), len(plan.ExpandedSteps()))
 	}
 	var events []*model.Event
 	for _, record := range r.GetRecords() {
 		e, err := model.DecodeEvent(record)
 		if err != nil {
-			return fmt.Errorf("decoding a record of rollout %s: %w", id, err)
+			return nil, nil, fmt.Errorf("decoding a record of rollout %s: %w", id, err)
 		}
 		events = append(events, e)
 	}
+	return r, rollout.Replay(plan, otherPlan, events), nil
+}
+
+// replayRollout prints the recomputation of every transition, and checks the hash chain of their records.
+func replayRollout(ctx context.Context, a *command.App, n *remote.Node, id string, otherPlan *model.Plan) error {
+	r, events, err := recomputeRollout(ctx, n, id, otherPlan)
+	if err != nil {
+		return err
+	}
 	mismatches, verdicts, transitions, last := 0, 0, 0, uint64(0)
-	for _, x := range rollout.Replay(plan, otherPlan, events) {
+	for _, x := range events {
 		showReplayedEvent(a, &x)
 		mismatches, verdicts = mismatches+len(x.Doubts), verdicts+x.Judged
 		if x.Again != nil && x.Event.Revision != last { // completion is one transition with two events
@@ -86,7 +95,7 @@ func replayRollout(ctx context.Context, a *command.App, n *remote.Node, id strin
 		last = x.Event.Revision
 	}
 	chain := "the hash chain is intact"
-	switch first := len(events) > 0 && events[0].Seq == 1; {
+	switch first := len(events) > 0 && events[0].Event.Seq == 1; {
 	case !first:
 		chain = "the oldest records have expired, so the hash chain cannot be verified from its start"
 	case model.ChainEvents(r.GetRecords()) != r.GetRecordHead():
@@ -116,9 +125,7 @@ func showReplayedEvent(a *command.App, x *rollout.Replayed) {
 		a.Print("  %s", output.ByActor(&hoistv1.Actor{Kind: string(e.Actor.Kind), Id: e.Actor.ID}))
 	}
 	fmt.Fprintln(a.Stdout)
-	for _, mismatch := range x.Doubts {
-		a.Print("    mismatch: %s\n", mismatch)
-	}
+	printMismatches(a, x)
 	if x.Other == nil || x.Again != nil && x.Other.Move == x.Again.Move && x.Other.Pause == x.Again.Pause ||
 		x.Again == nil && x.Other.Move == "" {
 		return
@@ -130,6 +137,12 @@ func showReplayedEvent(a *command.App, x *rollout.Replayed) {
 	a.Print("    with the other plan: %s by rule %s: %s\n", action, x.Other.Rule, x.Other.Why)
 	if len(x.Notes) > 0 {
 		a.Print("      (%s)\n", strings.Join(x.Notes, "; "))
+	}
+}
+
+func printMismatches(a *command.App, x *rollout.Replayed) {
+	for _, mismatch := range x.Doubts {
+		a.Print("    mismatch: %s\n", mismatch)
 	}
 }
 

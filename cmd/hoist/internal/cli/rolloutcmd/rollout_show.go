@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -158,20 +157,21 @@ func metricLines(indent string, m *hoistv1.RolloutMetric) []string {
 	list := m.GetMeasurements()
 	for i := max(0, len(list)-3); i < len(list); i++ {
 		x, newest := list[i], i == len(list)-1
+		showsValue := x.GetValue() != "" && m.GetTable() == nil
 		if row, isBurnRate := decidingBurnRow(x); isBurnRate {
 			if newest {
 				lines[0] += "  " + row + " " + x.GetVerdict()
 			}
-		} else if x.GetValue() == "" && newest {
+		} else if !showsValue && newest {
 			lines[0] += "  " + x.GetVerdict()
-		} else if x.GetValue() != "" && (newest || x.GetVerdict() != string(model.VerdictUndecided)) {
+		} else if showsValue && (newest || x.GetVerdict() != string(model.VerdictUndecided)) {
 			lines[0] += "  " + measurementText(x)
 		}
 		if newest && x.GetDetail() != "" {
 			lines = append(lines, wrapAtSemicolons(indent+"  ", x.GetDetail())...)
 		}
 	}
-	return lines
+	return append(lines, tableLines(indent+"  ", m.GetTable())...)
 }
 
 // printMetric prints each line on its own, because Print escapes the line breaks in its arguments.
@@ -265,73 +265,4 @@ func eventSentencesView(r *hoistv1.Rollout) output.View {
 		})
 	}
 	return v
-}
-
-func rolloutExplainCommand(a *command.App) *cobra.Command {
-	var all bool
-	c := &cobra.Command{
-		Use:   "explain ID",
-		Short: "Explain every decision of a rollout, and check it against the records",
-		Long: `Show each decision of a rollout with the measurements behind it. -o wide adds queries, counters and the IDs of the decision rules.
-Each verdict is recomputed from the recorded data and the plan, and the command fails if it differs from the recorded verdict.
-
-A rollout keeps its last 200 transitions, each with three measurements per metric. --all shows every measurement and its provider's response
-from the server's archive, and also works for old rollouts.`,
-		Example: "  hoist rollout explain checkout-42\n  hoist rollout explain checkout-42 --all",
-		Args:    command.Takes("ID"),
-		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-			if all {
-				return explainRolloutLog(ctx, a, n, args[0])
-			}
-			r, err := getRollout(ctx, n, args[0])
-			if err != nil {
-				return err
-			}
-			return explainRollout(a, r)
-		}),
-	}
-	c.Flags().BoolVar(&all, "all", false, "include every measurement and its response, from the server's archive")
-	return a.Printing(a.Scoped(c), "table", "wide")
-}
-
-// explainRollout prints every transition that the state retains, with its evidence, and recomputes each verdict.
-func explainRollout(a *command.App, r *hoistv1.Rollout) error {
-	plan, err := decodeRolloutPlan(r)
-	if err != nil {
-		return err
-	}
-	mismatches := 0
-	if a.Output == "wide" {
-		mismatches = printTransitions(a, r, plan)
-	} else {
-		a.ShowPage(func(p *output.Page) { mismatches = addDecisions(p, r, plan) })
-	}
-	if mismatches > 0 {
-		return failure.New("hoist rollout get "+r.GetId(), "the recomputation differs for %s", output.Count(mismatches, "recorded verdict"))
-	}
-	return nil
-}
-
-// printTransitions prints the rule, queries and counters of each transition. It returns the number of verdicts that differ from their
-// recomputation.
-func printTransitions(a *command.App, r *hoistv1.Rollout, plan *model.Plan) (mismatches int) {
-	a.Print("rollout %s of flag %s, which controls %s: %s → %s, %s\n", r.GetId(), r.GetFlag(),
-		r.GetSeat(), r.GetStable(), candidateText(r), phaseText(r))
-	for _, e := range r.GetEvents() {
-		a.Print("\n%s  %s", eventLine(e), output.ByActor(e.GetActor()))
-		if e.GetRule() != "" {
-			a.Print(" (rule %s)", e.GetRule())
-		}
-		if e.GetOverride() {
-			fmt.Fprint(a.Stdout, ", a manual override")
-		}
-		fmt.Fprintln(a.Stdout)
-		for _, line := range gateLines("  gate ", e.GetGates()) {
-			a.Print("%s\n", line)
-		}
-		for _, x := range e.GetEvidence() {
-			mismatches += explainMetricEvidence(a, plan, e, x)
-		}
-	}
-	return mismatches
 }

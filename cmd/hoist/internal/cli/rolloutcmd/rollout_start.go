@@ -48,8 +48,9 @@ func rolloutStartCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "start [FLAG|PLAN]",
 		Short: "Roll out a flag in steps, and roll it back if it is unhealthy",
-		Long: `Serve a flag's new variant to 10, 25, 50 and 100 % of users, for five minutes each, and roll back if its requests fail or
-are slow more often than the others. The application needs the SDK's middleware (see docs/guides/rollouts.md).
+		Long: `Serve a flag's new variant to 10, 25, 50 and 100 % of users, for five minutes each, and roll back if more of its requests
+fail, are slow, get a 4xx status or a redirect, or are abandoned. --allow lists the differences that the release intends. The application
+must count its requests with the SDK (see docs/guides/rollouts.md).
 
 The environment's default template, or --template, replaces that built-in plan. So does a plan file in YAML or JSON (see
 docs/reference/rollout-plans.md). --dry-run runs each query of the plan on the server, for the new and the stable variant.
@@ -78,7 +79,7 @@ A small plan. The flag's default must serve a single variant, which becomes the 
               (sum(increase(flag_request_seconds_count{flag="{{args.flag}}", variant="{{args.cohort}}", code=~"5.."}[5m])) or vector(0))
               / (sum(increase(flag_request_seconds_count{flag="{{args.flag}}", variant="{{args.cohort}}"}[5m])) >= 100)`,
 		Example: "  hoist rollout start checkout --wait\n  hoist rollout start checkout --steps 5,50,100 --hold 10m\n" +
-			"  hoist rollout start checkout --enable --no-analysis\n" +
+			"  hoist rollout start checkout --allow 4xx,slow\n  hoist rollout start checkout --enable --no-analysis\n" +
 			"  hoist rollout start query.timeout --value 60s --template careful --dry-run\n" +
 			"  hoist rollout start -f plan.yaml --wait --timeout 2h",
 		Args: command.Between(0, "FLAG|PLAN"),

@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -40,6 +41,7 @@ type templateOptions struct {
 	steps      []string
 	hold       string
 	noAnalysis bool
+	allow      []string
 }
 
 func (o *templateOptions) addFlags(c *cobra.Command) {
@@ -54,12 +56,13 @@ func (o *templateOptions) addFlags(c *cobra.Command) {
 	f.StringSliceVar(&o.steps, "steps", nil, "percentages of the built-in plan, instead of 10,25,50,100")
 	f.StringVar(&o.hold, "hold", "", "how long the built-in plan holds each percentage, instead of 5m")
 	f.BoolVar(&o.noAnalysis, "no-analysis", false, "let the built-in plan advance by time alone")
+	f.StringSliceVar(&o.allow, "allow", nil, "differences that the built-in plan accepts: "+rolloutrule.AllowChoices)
 }
 
 // check rejects options that are missing or that a plan file would ignore.
 func (o *templateOptions) check(cmd *cobra.Command, file string) error {
 	isSet := cmd.Flags().Changed
-	for _, name := range []string{"flag", "variant", "value", "template", "controls", "by", "arg", "steps", "hold", "no-analysis"} {
+	for _, name := range []string{"flag", "variant", "value", "template", "controls", "by", "arg", "steps", "hold", "no-analysis", "allow"} {
 		if file != "" && isSet(name) {
 			return failure.Usage(cmd, "--%s cannot be combined with a plan file, and %s is one", name, file)
 		}
@@ -93,6 +96,7 @@ func (o *templateOptions) message(cmd *cobra.Command, n *remote.Node) (*hoistv1.
 
 		Hold:       o.hold,
 		NoAnalysis: o.noAnalysis,
+		Allow:      o.allow,
 	}
 	for _, step := range o.steps {
 		var weight model.Percent

@@ -1,0 +1,98 @@
+// Package builtinplan defines the rollout plan of an environment without a default template.
+package builtinplan
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/shellword"
+)
+
+const defaultHold = model.Duration(5 * time.Minute / time.Millisecond)
+
+var defaultSteps = []model.Percent{model.All / 10, model.All / 4, model.All / 2, model.All}
+
+// Options are the settings of the built-in plan. Zero values select the defaults.
+type Options struct {
+	Steps      []model.Percent
+	Hold       model.Duration
+	NoAnalysis bool
+	Allow      []string
+}
+
+// Template returns the plan as a template without a key. It does not validate the options.
+func (o Options) Template() *model.PlanTemplate {
+	if len(o.Steps) == 0 {
+		o.Steps = defaultSteps
+	}
+	p := &model.Plan{Analysis: model.Analysis{None: o.NoAnalysis}}
+	for _, weight := range o.Steps {
+		p.Steps = append(p.Steps, model.Step{SetWeight: &weight}, model.Step{Hold: &model.Hold{For: cmp.Or(o.Hold, defaultHold)}})
+	}
+	if !o.NoAnalysis {
+		requests := &model.Requests{}
+		if len(o.Allow) > 0 { // in a fixed order, so that a repeated start has the same plan
+			requests.Allow = new(slices.Compact(slices.Sorted(slices.Values(o.Allow))))
+		}
+		p.Analysis.Background = &model.Background{Metrics: []model.Metric{{Name: "requests", Requests: requests}}}
+		p.ProgressDeadline, p.OnDeadline = model.Duration(time.Hour.Milliseconds()), model.OnPause
+	}
+	return &model.PlanTemplate{Plan: p}
+}
+
+// OptionsOf returns the options that yield the plan of a rollout, and false if it does not have the built-in plan.
+func OptionsOf(r *model.Rollout) (o Options, ok bool) {
+	p := r.Plan()
+	o.NoAnalysis = p.Analysis.None
+	for _, step := range p.Steps {
+		if step.SetWeight != nil {
+			o.Steps = append(o.Steps, *step.SetWeight)
+		} else if step.Hold != nil {
+			o.Hold = step.Hold.For
+		}
+	}
+	for _, m := range p.Metrics() {
+		if m.Requests != nil {
+			o.Allow = slices.Clone(m.Requests.Allowed())
+		}
+	}
+	t := o.Template()
+	t.Plan.Target.By = p.Target.By
+	return o, r.Template == "" && t.Yields(p)
+}
+
+// StartCommand returns the command that rolls out the target of a rollout again, with these options.
+func (o Options) StartCommand(r *model.Rollout, environment string) string {
+	words, target := []string{"hoist rollout start", r.Flag}, r.Plan().Target
+	addIf := func(isNeeded bool, option, value string) {
+		if isNeeded {
+			words = append(words, option, shellword.Quote(value))
+		}
+	}
+	switch v := target.Value; {
+	case v == nil:
+		addIf(true, "--variant", target.Variant)
+	case v.Kind() == evaluator.KindString:
+		addIf(true, "--value", v.AsString())
+	default:
+		addIf(true, "--value", string(v.AppendJSON(nil)))
+	}
+	var steps []string
+	for _, weight := range o.Steps {
+		steps = append(steps, strings.TrimSuffix(weight.String(), "%"))
+	}
+	addIf(r.Seat != model.TargetDefault, "--controls", r.Seat)
+	addIf(target.By != "", "--by", target.By)
+	addIf(!slices.Equal(o.Steps, defaultSteps), "--steps", strings.Join(steps, ","))
+	addIf(o.Hold != defaultHold, "--hold", o.Hold.String())
+	addIf(len(o.Allow) > 0, "--allow", strings.Join(o.Allow, ","))
+	if o.NoAnalysis {
+		words = append(words, "--no-analysis")
+	}
+	addIf(r.ApprovedBy > 0, "--change", "Roll out "+r.Flag)
+	return strings.Join(append(words, "-e", environment), " ")
+}

@@ -1,0 +1,217 @@
+package requesthealth
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
+)
+
+// Reason identifies a wait that more requests alone will not end. Operators are notified once for each reason and weight.
+type Reason string
+
+// The reasons.
+const (
+	SharedFailure Reason = "shared failure"
+	Unattributed  Reason = "unclear cause"
+	FewUsers      Reason = "few users"
+	RareFailures  Reason = "rare failures"
+	LongRequests  Reason = "long requests"
+	OtherFailures Reason = "other failures"
+	Absence       Reason = "absent application"
+	MissingServer Reason = "missing server"
+	NoRequests    Reason = "no requests"
+)
+
+// IsCritical reports whether users are harmed while the rollout waits.
+func (r Reason) IsCritical() bool { return r == SharedFailure }
+
+// findWait returns the most serious cause for which a candidate that has not failed cannot pass, or nil.
+func (j *judge) findWait() *finding {
+	for _, find := range []func() *finding{
+		j.findSharedFailure, j.findAbsence, j.findUnclearDifference, j.findLongRequests, j.findOtherFailures,
+		j.findTooFewRequests, j.findDoubt, j.findTooLittleTime,
+	} {
+		if f := find(); f != nil {
+			return f
+		}
+	}
+	return nil
+}
+
+func (c *comparison) waitFor(reason Reason, explanation string) *finding {
+	f := &finding{text: c.String() + ". " + explanation, reason: reason, comparison: c}
+	if reason != "" {
+		f.text, f.allow = f.text+c.describeLog(), c.measure.allowedBy()
+	}
+	return f
+}
+
+func (j *judge) findSharedFailure() *finding {
+	recent, limit := j.failures(true), formatPercent(j.maxFailureRate)
+	spread := recent.baseline.spread(failed)
+	switch {
+	case recent.candidate.fraction() <= j.maxFailureRate:
+	case !j.atFullWeight() && recent.stable.independent(spread).clearlyExceeds(j.maxFailureRate):
+		return recent.waitFor(SharedFailure, "Both variants fail more often than the maxFailureRate of "+limit)
+	case j.atFullWeight() && recent.candidate.fraction() <= recent.allowance && recent.candidate.clearlyExceeds(j.maxFailureRate):
+		return recent.waitFor(SharedFailure, "That is not clearly worse, but above the maxFailureRate of "+limit)
+	}
+	return nil
+}
+
+// findUnclearDifference finds a significant difference that does not justify a rollback.
+func (j *judge) findUnclearDifference() *finding {
+	if c := j.find((*comparison).isConclusive); c != nil {
+		return c.waitFor(Unattributed, c.describeOtherCause())
+	}
+	if c := j.find((*comparison).isWorseForFewUsers); c != nil {
+		return c.waitFor(FewUsers, "Only a few users are affected, so the cause may be theirs")
+	}
+	if c := j.find((*comparison).hasDoubledWithinMargin); c != nil {
+		return c.waitFor(RareFailures, "That is within the failureMargin, but more than twice as frequent, as if a rare route were broken")
+	}
+	if c := j.failures(true); j.IsStepDue && c.candidate.clearlyExceeds(j.maxFailureRate) {
+		return c.waitFor(Unattributed, "That is not clearly worse, but above the maxFailureRate of "+formatPercent(j.maxFailureRate))
+	}
+	return nil
+}
+
+// findLongRequests finds an application in which a request that never ends looks like any other.
+func (j *judge) findLongRequests() *finding {
+	c := j.find(func(c *comparison) bool {
+		hasFinished := c.application != allApplications && j.Presence[c.application].HasFinished
+		return c.measure == hanging && !c.lastMinute && c.stable.fraction() > 0.5 && !hasFinished
+	})
+	if c == nil || allows(j.settings, rolloutrule.AllowSlow) {
+		return nil
+	}
+	return &finding{
+		text:   c.String() + ". Requests that take so long cannot be compared, and may never end",
+		reason: LongRequests, allow: rolloutrule.AllowSlow, comparison: c,
+	}
+}
+
+// showsRecovery reports whether the last minute is evidence that earlier failures have ended, and not only their traffic.
+func (j *judge) showsRecovery(recent rate) bool {
+	return recent.fraction() <= j.maxFailureRate && recent.all >= float64(j.minRequests)
+}
+
+// findOtherFailures finds an application whose requests fail outside the comparison, such as those to the handler of a new form.
+func (j *judge) findOtherFailures() *finding {
+	if allows(j.settings, rolloutrule.AllowOther) {
+		return nil
+	}
+	rateOf := func(others Others, c *Counts) rate {
+		return newRate(others.Failed, others.Requests+c.Stable.Requests()+c.Candidate.sum().Requests())
+	}
+	for _, name := range slices.Sorted(maps.Keys(j.Applications)) {
+		p := j.Applications[name]
+		failures, period := rateOf(p.OthersLastMinute, &p.LastMinute), "in the last minute"
+		if !failures.clearlyExceeds(j.maxFailureRate) && !j.showsRecovery(failures) {
+			failures, period = rateOf(p.OthersAtWeight, &p.AtWeight), "at this weight"
+		}
+		if !failures.clearlyExceeds(j.maxFailureRate) {
+			continue
+		}
+		f := &finding{
+			text: fmt.Sprintf("%s of the requests of %s failed outside the comparison %s (%.0f of %.0f). They have no variant, "+
+				"but the release may be the cause%s", formatPercent(failures.fraction()), name, period, failures.bad, failures.all,
+				j.adviseSearch(name)),
+			allow: rolloutrule.AllowOther,
+		}
+		if j.IsStepDue {
+			f.reason = OtherFailures
+		}
+		return f
+	}
+	return nil
+}
+
+func (j *judge) findTooFewRequests() *finding {
+	f := &finding{row: requestsRow}
+	switch {
+	case j.total.LastMinute.IsEmpty() && j.TimeAtWeight >= time.Minute && j.LostServer == "":
+		f.reason = NoRequests
+		f.text = fmt.Sprintf("No request was reported in the last minute, and the variant %s has %d of %d requests. "+
+			"Check that the application responds and has traffic, and search its log for `flag %s was evaluated outside a request`",
+			j.Candidate, j.judged, j.minRequests, j.Flag)
+	case j.judged < j.minRequests:
+		f.text = fmt.Sprintf("Waiting for requests with %s: %d of %d requests so far", j.Candidate, j.judged, j.minRequests)
+		if n := j.total.AtWeight.WithoutKey; n > 0 {
+			f.text += fmt.Sprintf(", besides %d that have no %s and do not count", n, j.By)
+		}
+		if j.total.AtWeight.Candidate.sum().WarmUp > 0 {
+			f.text += ". Those during the initialDelay do not count"
+		}
+	default:
+		return nil
+	}
+	return f
+}
+
+// findDoubt finds a rate that is too high for a pass, although it may be chance.
+func (j *judge) findDoubt() *finding {
+	atWeight, recent, limit := j.failures(false), j.failures(true), formatPercent(j.maxFailureRate)
+	switch c := j.find((*comparison).isDoubtful); {
+	case c != nil:
+		return c.waitFor("", fmt.Sprintf("That is above the allowance of %s, and a verdict needs more requests", formatPercent(c.allowance)))
+	case recent.candidate.all == 0:
+		return &finding{text: fmt.Sprintf("Waiting for requests with %s: there were none in the last minute", j.Candidate)}
+	case recent.candidate.fraction() > j.maxFailureRate:
+		return recent.waitFor("", fmt.Sprintf("Waiting until at most %s fail", limit))
+	case atWeight.candidate.fraction() > j.maxFailureRate && !j.showsRecovery(recent.candidate):
+		return atWeight.waitFor("", fmt.Sprintf("Waiting until at most %s fail, at this weight or in a minute with %d requests",
+			limit, j.minRequests))
+	}
+	return nil
+}
+
+func (j *judge) findTooLittleTime() *finding {
+	if j.TimeAtWeight < MinTimeAtWeight {
+		return &finding{text: fmt.Sprintf("Waiting until this weight is %g s old, so that hanging requests show", MinTimeAtWeight.Seconds())}
+	}
+	if j.LostServer != "" {
+		return &finding{text: fmt.Sprintf("Waiting up to a minute for the clients of server %s, which does not respond", j.LostServer)}
+	}
+	if names := j.applicationsIn(Starting, Lagging, Silent, Stuck); len(names) > 0 {
+		return &finding{text: fmt.Sprintf("Waiting until %s has served this weight for %g s", names[0], MinTimeAtWeight.Seconds())}
+	}
+	return nil
+}
+
+// findAbsence finds an application that is away for longer than its reports take. A candidate that blocks a process also blocks the
+// requests that would show it, and in Node even the reports.
+func (j *judge) findAbsence() *finding {
+	names := j.applicationsIn(Lagging, Silent, Stuck)
+	if len(names) == 0 || j.TimeAtWeight < silentAfter || j.LostServer != "" {
+		return nil
+	}
+	name, f := names[0], &finding{reason: Absence}
+	switch state := j.Presence[name].State; {
+	case j.MissingServer != "":
+		f.reason = MissingServer
+		f.text = fmt.Sprintf("Server %s does not respond, and may have the reports of the application %s", j.MissingServer, name)
+	case state == Lagging:
+		f.text = fmt.Sprintf("The application %s has not received this weight; `hoist clients` shows its processes", name)
+	case state == Stuck:
+		f.text = fmt.Sprintf("The application %s has stopped reporting requests after one that took over 30 s. It is blocked, or has no "+
+			"work; a worker shows the latter by calling flush after its job", name)
+	default:
+		f.text = fmt.Sprintf("The application %s has stopped reporting without closing its client. It has ended, is cut off, "+
+			"or is blocked", name)
+	}
+	if until := j.Presence[name].Until; !until.IsZero() {
+		f.text += ". This wait ends by " + until.UTC().Format("15:04:05 MST")
+	}
+	return f
+}
+
+// applicationsIn returns the sorted names of the applications in some states.
+func (j *judge) applicationsIn(states ...State) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(j.Presence)), func(name string) bool {
+		return !slices.Contains(states, j.Presence[name].State)
+	})
+}

@@ -438,6 +438,10 @@ bench-java: build package-java $(GROWTHBOOK_JAVA) ## Time the Java SDK with JMH 
 sizing: build ## Measure large installations and write their table in docs/reference/benchmarks.md
 	cd bench && $(GO) run ./tables -hoist ../$(BIN) -doc ../docs/reference/benchmarks.md -only growth
 
+.PHONY: bench-reports
+bench-reports: build ## Measure what the request counts of 1,000 processes cost a server
+	cd conformance && HOIST_BINARY=$(abspath $(BIN)) HOIST_BENCH_REPORTS=1 $(TEST) -count=1 -run '^TestRequestReports_' -v .
+
 .PHONY: stats-sim
 stats-sim: ## Simulate experiments and rollouts with irregular arrivals; write false alarms, coverage and power into the benchmark pages
 	cd bench && $(GO) run ./tables -doc ../docs/reference/benchmarks.md -only verdicts,requesthealth

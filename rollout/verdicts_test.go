@@ -285,7 +285,7 @@ func TestOutage_DependsOnStatusAndSettings(t *testing.T) {
 	}{
 		{502, "", model.PhasePaused}, {503, ", noData: pass", model.PhasePaused}, {504, ", noData: evaluate", model.PhasePaused},
 		{503, ", noData: fail", model.PhaseRolledBack}, {503, ", consecutiveErrorLimit: 4", model.PhaseRolledBack},
-		{500, "", model.PhaseRolledBack}, {401, "", model.PhaseRolledBack},
+		{500, "", model.PhasePaused}, {422, "", model.PhaseRolledBack}, {401, "", model.PhaseRolledBack},
 	} {
 		withController(t, func(w *world) {
 			w.createFlagServingOff("checkout")
@@ -301,6 +301,20 @@ func TestOutage_DependsOnStatusAndSettings(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOutage_Includes422OfAQueryThatHasSucceeded(t *testing.T) {
+	withController(t, func(w *world) {
+		w.createFlagServingOff("checkout")
+		w.setMetricProvider(constantProvider(0))
+		id := w.startRollout(releasePlan(throttledQuery))
+		w.advanceTime(time.Minute)
+		w.throttleProvider(5*time.Minute, http.StatusUnprocessableEntity, "Server", "thanos")
+		w.advanceTime(4 * time.Minute)
+		require.Equal(w.t, model.ReasonNoData, w.rollout(id).Reason)
+		w.advanceTime(10 * time.Minute)
+		require.Equal(w.t, model.PhaseCompleted, w.rollout(id).Phase)
+	})
 }
 
 // The query shows the state of five minutes ago, and the candidate begins to fail three minutes into its hold at 100 %.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
 func (d *rolloutDriver) override() model.Override {
@@ -84,6 +85,17 @@ func TestConfigRollout_ReachesCallersWithoutKeyLast(t *testing.T) {
 	assert.False(t, d.Plan().Target.ServedBy(config, d.Seat))
 	assert.True(t, d.Plan().Target.ServedBy(d.Completed(config), d.Seat))
 	assert.Equal(t, "60s", servedTo(t, d.Completed(config), "").Value.AsString())
+}
+
+func TestRollout_ServesContextsWithoutKeyAtFullWeight(t *testing.T) {
+	for version, getsCandidate := range map[int]bool{0: false, stateversion.FullWeight: true} {
+		d := newRolloutDriver(t, `"steps":[{"setWeight":99.999},{"hold":"1m"},{"setWeight":100},{"hold":"1m"}]`)
+		d.StartVersion = version
+		d.begin()
+		assert.Equal(t, d.Stable, servedTo(t, checkoutFlag(t, ""), "", d.override()).Variant)
+		d.mustRun("advance, promote")
+		assert.Equal(t, getsCandidate, servedTo(t, checkoutFlag(t, ""), "", d.override()).Variant == d.Candidate)
+	}
 }
 
 func TestRollout_IsUnreachableWithoutPossibleUsers(t *testing.T) {

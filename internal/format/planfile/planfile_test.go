@@ -17,6 +17,8 @@ func TestDecodePlan_NamesInvalidValues(t *testing.T) {
 		{`{"steps":[{"hold":"0s"}]}`, `invalid hold "0s": expected`},
 		{`{"steps":[{"hold":"soon"}]}`, `invalid duration "soon": use a number and a unit`},
 		{`{"analysis":{"background":{"metrics":[{"interval":"-1s"}]}}}`, `invalid duration "-1s": expected`},
+		{`{"steps":[{"analysis":{"metrics":[{"requests":{"slowMargin":"200%"}}]}}]}`, `invalid rate "200%": expected`},
+		{`{"steps":[{"analysis":{"metrics":[{"requests":{"slowMargin":"2"}}]}}]}`, `invalid rate "2": expected`},
 		{`{"analysis":{"nope":"x"}}`, `no such field`},
 	} {
 		var document any
@@ -25,4 +27,14 @@ func TestDecodePlan_NamesInvalidValues(t *testing.T) {
 		require.Len(t, problems, 1, c.plan)
 		assert.Contains(t, problems[0].Message, c.want)
 	}
+}
+
+func TestDecodePlan_ReadsPercentagesOnlyInMetrics(t *testing.T) {
+	const settings = `{"requests":{"failureMargin":"0.7 %"}}`
+	var document any
+	require.NoError(t, json.Unmarshal([]byte(`{"target":{"value":`+settings+`},"analysis":{"background":{"metrics":[`+settings+`]}}}`), &document))
+	plan, problems := DecodePlan(document)
+	require.Empty(t, problems)
+	assert.Equal(t, 0.007, *plan.Analysis.Background.Metrics[0].Requests.FailureMargin)
+	assert.JSONEq(t, settings, string(plan.Target.Value.AppendJSON(nil)))
 }

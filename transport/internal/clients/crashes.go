@@ -65,7 +65,8 @@ func hasFallenSilent(s *hoistv1.ClientStatus, heardAgo, attemptAge time.Duration
 	return s.GetCountsRequests() && !s.GetClosing() && heardAgo > silentAfter && heardAgo <= attemptAge+silentAfter
 }
 
-// crashOf reports whether a status is that of an SDK process that may have crashed. An idle process has lost no request.
+// crashOf reports whether a status is that of an SDK process that may have crashed. That includes an idle process, because its
+// next request can end it before its status is sent.
 func crashOf(s *hoistv1.ClientStatus, attemptAge time.Duration) (requesthealth.Crash, bool) {
 	c := requesthealth.Crash{
 		Application: applicationOf(s),
@@ -74,7 +75,7 @@ func crashOf(s *hoistv1.ClientStatus, attemptAge time.Duration) (requesthealth.C
 	}
 	announcesExit := !s.GetCannotConfirm() && !s.GetClientToken() && !isReportingEdge(s)
 	hasLostStream := s.GetConnections() == 0 && s.GetDisconnectedMs() > 0
-	return c, announcesExit && !s.GetClosing() && !s.GetIdle() && hasLostStream && c.Counts(attemptAge)
+	return c, announcesExit && !s.GetClosing() && hasLostStream && c.Counts(attemptAge)
 }
 
 // suspectedLosses returns the clients that have crashed or fallen silent as far as this server knows. Only an older

@@ -4,14 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -121,14 +119,15 @@ func TestReportUse_CountsOnlyValidRequestsOfServerTokens(t *testing.T) {
 	edited := func(old, replacement string) string { return strings.Replace(valid, old, replacement, 1) }
 
 	for want, response := range map[string]apitest.Response{
-		"a server token":              send(n.CreateToken(t, "browser", apitest.ClientGrant()), valid),
-		"cannot read this flag":       send(scoped, valid),
-		"of one evaluation result":    send(scoped, edited(`"checkout"`, `"search"`)),
-		"requests[0].variant":         send(backend, edited(`"on"`, `""`)),
-		"requests[0].groups[0].group": send(backend, edited(`:3`, `:16`)),
-		"at most 12 buckets":          send(backend, edited(`[7]`, `[1,1,1,1,1,1,1,1,1,1,1,1,1]`)),
-		"counts of at most":           send(backend, edited(`[7]`, `[4000000000]`)),
-		"at most 200 entries":         send(backend, strings.Repeat(valid+",", 200)+valid),
+		"a server token":               send(n.CreateToken(t, "browser", apitest.ClientGrant()), valid),
+		"cannot read this flag":        send(scoped, valid),
+		"of one evaluation result":     send(scoped, edited(`"checkout"`, `"search"`)),
+		"requests[0].variant":          send(backend, edited(`"on"`, `""`)),
+		"requests[0].groups[0].group":  send(backend, edited(`:3`, `:16`)),
+		"at most 12 buckets":           send(backend, edited(`[7]`, `[1,1,1,1,1,1,1,1,1,1,1,1,1]`)),
+		"counts of at most":            send(backend, edited(`[7]`, `[4000000000]`)),
+		"requests[0].keyless[0].group": send(backend, edited(`"groups"`, `"keyless":[{"group":16}],"groups"`)),
+		"at most 200 entries":          send(backend, strings.Repeat(valid+",", 200)+valid),
 	} {
 		require.NotEqual(t, http.StatusOK, response.Status, want)
 		require.Contains(t, response.Body, want)
@@ -137,33 +136,4 @@ func TestReportUse_CountsOnlyValidRequestsOfServerTokens(t *testing.T) {
 	var want requesthealth.Counts
 	want.Candidate[3].Durations[0] = 7
 	require.Equal(t, want, server.ReadRequestHealth(t.Context(), apitest.DevScope, r, time.Minute).Applications["shop"].AtWeight)
-}
-
-// One operation is a report of ten rollouts over HTTP, including the sender's work. 1,000 processes send 200 of them a second.
-func BenchmarkReportUse_TenRollouts(b *testing.B) {
-	n := newNode(b)
-	reports := make([]hoistv1.ReportUseRequest, 50)
-	for i := range 10 {
-		r := startRollout(b, n, fmt.Sprint("flag-", i))
-		for application := range reports {
-			reports[application].Requests = append(reports[application].Requests, fullReport(r, fmt.Sprint("app-", application))...)
-		}
-	}
-	var bodies []string
-	for i := range reports {
-		body, err := proto.Marshal(&reports[i])
-		require.NoError(b, err)
-		bodies = append(bodies, string(body))
-	}
-	headers := append(apitest.BearerHeader(n.CreateToken(b, "backend", apitest.ServerGrant())), "Content-Type", "application/proto")
-	web, _ := apitest.StartServer(b, n, apitest.WithAuth)
-	for i := 0; b.Loop(); i++ {
-		response := apitest.Post(b, web.URL+hoistv1connect.SyncServiceReportUseProcedure, bodies[i%len(bodies)], headers...)
-		require.Equal(b, http.StatusOK, response.Status, response.Body)
-	}
-	var memory runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&memory)
-	b.ReportMetric(float64(memory.HeapAlloc)/1e6, "heap-MB")
-	b.ReportMetric(100*200*b.Elapsed().Seconds()/float64(b.N), "%core")
 }

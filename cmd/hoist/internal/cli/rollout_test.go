@@ -180,7 +180,7 @@ analysis:
 	told := mustRun(t, "rollout", "explain", r.Rollout, "-o", "wide")
 	fragments := []string{
 		"rule D2", "0.31 Failed", "fails if: result > 0.05", provider.URL + "/on",
-		"recomputed: Failed, because more failures than failureLimit",
+		"recomputed: metric", "is Failed: more failures than failureLimit",
 	}
 	for _, words := range fragments {
 		require.Contains(t, told, words)

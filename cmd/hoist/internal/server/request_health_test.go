@@ -1,11 +1,13 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -57,8 +59,11 @@ func (c *canary) mustRun(line string) string {
 	return result.Stdout + result.Stderr
 }
 
-func (c *canary) rollout() *model.Rollout { return c.environment().Rollouts()[0] }
-func (c *canary) status() string          { return sentence.Rollout(c.rollout(), sentence.Hindrances{}) }
+func (c *canary) rollout() *model.Rollout {
+	return slices.MaxFunc(c.environment().Rollouts(), func(a, b *model.Rollout) int { return cmp.Compare(a.Created, b.Created) })
+}
+
+func (c *canary) status() string { return sentence.Rollout(c.rollout(), sentence.Hindrances{}) }
 
 func (c *canary) countEvents(action model.RolloutAction) (count int) {
 	for _, e := range c.rollout().History() {
@@ -141,6 +146,7 @@ func TestRequestHealth_RollsBackAndCompletesAfterAFix(t *testing.T) {
 				c.mustRun("rollout retry checkout")
 				c.serve(sdk, 10*time.Minute, healthyRequests, healthyRequests)
 				c.requireEnded(model.PhaseCompleted)
+				require.NotContains(c.t, c.mustRun("rollout explain checkout"), "Mismatch")
 				require.Contains(c.t, c.mustRun("rollout start checkout"), "nothing to roll out")
 			})
 		})
@@ -157,7 +163,7 @@ func TestRequestHealth_WaitsThroughASharedOutageAndChecksFullWeight(t *testing.T
 		outage := behaviour{0.3, 50 * time.Millisecond}
 		c.serve(sdk, 2*time.Minute, outage, outage)
 		require.Contains(c.t, c.status(), "Both variants fail")
-		require.Equal(c.t, 1, c.countEvents(model.RolloutActionWarn))
+		require.Equal(c.t, 1, c.countEvents(model.RolloutActionAlarm))
 
 		c.serve(sdk, 80*time.Second, healthyRequests, healthyRequests)
 		require.Equal(c.t, model.All, c.rollout().Weight)
@@ -228,14 +234,16 @@ func TestRequestHealth_IgnoresRecycledWorkersAndOtherApplications(t *testing.T) 
 func TestRolloutStart_BuiltInPlanNeedsCountsOrNoAnalysis(t *testing.T) {
 	withCanary(t, func(c *canary) {
 		for options, want := range map[string]string{
-			"checkout":               "flags.Middleware(handler)",
-			"checkout --dry-run":     "--no-analysis",
-			"checkout --steps 50,10": "rising percentages",
-			"checkout --steps half":  "invalid percentage",
-			"checkout --hold 0s":     "above 0",
-			"checkout --variant=":    "--variant is empty",
-			"chekout":                "not found",
-			"plan.yaml":              "no such file",
+			"checkout":                            "flags.Middleware(handler)",
+			"checkout --dry-run":                  "--no-analysis",
+			"checkout --steps 50,10":              "rising percentages",
+			"checkout --steps half":               "invalid percentage",
+			"checkout --hold 0s":                  "above 0",
+			"checkout --variant=":                 "--variant is empty",
+			"checkout --allow 5xx":                "expected 4xx, redirects",
+			"checkout --allow slow --no-analysis": "compares no requests",
+			"chekout":                             "not found",
+			"plan.yaml":                           "no such file",
 		} {
 			result := c.run("rollout start " + options)
 			require.NotZero(c.t, result.Code, options)

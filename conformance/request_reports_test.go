@@ -1,0 +1,97 @@
+package conformance
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"connectrpc.com/connect"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
+)
+
+// 1,000 processes of 50 applications report requests in every group of both variants of ten rollouts, which the server also judges.
+func TestRequestReports_CostLittleOfAServer(t *testing.T) {
+	if os.Getenv("HOIST_BENCH_REPORTS") == "" {
+		t.Skip("it measures for over a minute; run it with: make bench-reports")
+	}
+	const processes, rounds, interval = 1000, 14, 5 * time.Second
+	s := startDevServer(t, "../examples/shop")
+	reports := make([]hoistv1.ReportUseRequest, 50)
+	for i := range 10 {
+		flag := fmt.Sprint("flag-", i)
+		label := s.startCountedRollout(t, flag)
+		for application := range reports {
+			reports[application].Requests = append(reports[application].Requests, fullCounts(fmt.Sprint("app-", application), flag, label)...)
+		}
+	}
+	client := hoistv1connect.NewSyncServiceClient(&http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: processes}}, s.url)
+	cpu, memory := s.readMetric(t, "process_cpu_seconds_total"), s.readMetric(t, "process_resident_memory_bytes")
+	began := time.Now()
+	var sending sync.WaitGroup
+	for n := range processes * rounds {
+		time.Sleep(time.Until(began.Add(time.Duration(n) * interval / processes)))
+		sending.Go(func() {
+			ctx, call := connect.NewClientContext(t.Context())
+			call.RequestHeader().Set("Authorization", "Bearer "+s.serverToken)
+			_, err := client.ReportUse(ctx, &reports[n%len(reports)])
+			assert.NoError(t, err)
+		})
+	}
+	sending.Wait()
+	cpu = 100 * (s.readMetric(t, "process_cpu_seconds_total") - cpu) / (rounds * interval).Seconds()
+	memory = (s.readMetric(t, "process_resident_memory_bytes") - memory) / 1e6
+	t.Logf("%.1f %% of a core, and %.1f MB more resident memory", cpu, memory)
+	assert.Contains(t, s.runCLI(t, "rollout", "status", "flag-0"), "and 48 more")
+	assert.Less(t, cpu, 10.0)
+	assert.Less(t, memory, 50.0)
+}
+
+// startCountedRollout creates a flag, starts a rollout that counts its requests, and returns the label of its first weight.
+func (s server) startCountedRollout(t *testing.T, flag string) string {
+	plan := filepath.Join(t.TempDir(), "plan.yaml")
+	require.NoError(t, os.WriteFile(plan, fmt.Appendf(nil, `{name: %s, flag: %[1]s, target: {variant: "on"},
+  steps: [setWeight: 50, hold: 1h], analysis: {background: {metrics: [{name: requests, requests: {}}]}}}`, flag), 0o600))
+	s.runCLI(t, "flag", "create", flag, "--default", "off", "--enabled")
+	var started struct{ Rollout struct{ ID string } }
+	require.NoError(t, json.Unmarshal([]byte(s.runCLI(t, "rollout", "start", plan, "-o", "json")), &started))
+	return "rollout/" + started.Rollout.ID + "/1.0+requests"
+}
+
+func fullCounts(application, flag, label string) (entries []*hoistv1.RequestCounts) {
+	for _, variant := range []string{"on", "off"} {
+		entry := &hoistv1.RequestCounts{Application: application, Flag: flag, Label: label, Variant: variant, Classified: true}
+		for group := range uint32(16) {
+			entry.Groups = append(entry.Groups, &hoistv1.RequestGroup{Group: group, Durations: []uint32{15, 29, 4, 1}, Failed: 1, Redirects: 2})
+		}
+		entries = append(entries, entry)
+	}
+	return entries
+}
+
+func (s server) readMetric(t *testing.T, name string) float64 {
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.url+"/metrics", nil)
+	require.NoError(t, err)
+	request.Header.Set("Authorization", "Bearer "+s.adminToken)
+	response, err := http.DefaultClient.Do(request)
+	require.NoError(t, err)
+	defer response.Body.Close()
+	page, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	match := regexp.MustCompile(`(?m)^` + name + ` (\S+)$`).FindSubmatch(page)
+	require.NotNil(t, match, name)
+	value, err := strconv.ParseFloat(string(match[1]), 64)
+	require.NoError(t, err)
+	return value
+}

@@ -316,6 +316,16 @@ CONTRACT = HOIST_BINARY=$(abspath $(BIN)) HOIST_CONTRACT_SDKS='$(contract_sdks)'
 contract: build $(contract_packages) ## Install the SDKs as their guides say, and run the contract tests: SDK=node,go RUN=Cache for some
 	$(CONTRACT)
 
+# A language needs a name here, a target frameworks-NAME that installs its applications, and rows in sdk/frameworks/NAME_test.go.
+FRAMEWORK_SDKS = go node python $(if $(shell command -v mvn),java)
+framework_sdks = $(subst $(comma), ,$(or $(SDK),$(FRAMEWORK_SDKS)))
+.PHONY: frameworks frameworks-go frameworks-java frameworks-node frameworks-python
+frameworks-go:
+	$(GO) build -C sdk/frameworks -buildvcs=false -o $(CURDIR)/bin/frameworks/go ./go
+
+frameworks: $(framework_sdks:%=frameworks-%) ## Check the SDKs' request counts in real frameworks (installs them): SDK=node,go RUN=/gin for some
+	cd sdk/frameworks && HOIST_FRAMEWORK_SDKS='$(framework_sdks)' $(TEST) $(PARALLEL) -count=1 -run '$(RUN)' .
+
 # The packages are built with the machine's tools, as for a release, and Maven keeps the machine's Java and its certificates.
 # Each runtime has its own prefix, because their libraries conflict.
 bin/runtimes/oldest: RUNTIMES = $(OLDEST_RUNTIMES)
@@ -380,7 +390,7 @@ test-newest-go: ## Run `make test` with the newest supported Go (downloads it)
 	@$(WITH_NEWEST_GO) test
 
 modules-newest-go: ## Compile the Go modules that `make test` leaves out, and their tests, with the newest supported Go
-	for module in bench conformance/engines deploy/terraform examples/go-service; do \
+	for module in bench conformance/engines deploy/terraform examples/go-service sdk/frameworks; do \
 		GOTOOLCHAIN=$(NEWEST_GO) $(GO) list -C $$module -export -test ./... >/dev/null || exit 1; done
 
 OLDEST_GO_BIN = bin/$(OLDEST_GO)/hoist

@@ -1,0 +1,70 @@
+package frameworks
+
+import (
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cluster/freeport"
+)
+
+// application is the running process of a framework.
+type application struct{ url, logPath string }
+
+// startApplication runs a row's command in dir until the test ends, and waits until it listens.
+func startApplication(t *testing.T, dir string, f framework, hoistURL string) *application {
+	addresses, err := freeport.Addresses(1)
+	require.NoError(t, err)
+	_, port, _ := strings.Cut(addresses[0], ":")
+	app := &application{url: "http://" + addresses[0], logPath: filepath.Join(t.TempDir(), "log")}
+	log, err := os.Create(app.logPath)
+	require.NoError(t, err)
+	defer log.Close()
+
+	process := exec.Command(f.command[0])
+	for _, argument := range f.command[1:] {
+		process.Args = append(process.Args, strings.ReplaceAll(argument, "$PORT", port))
+	}
+	process.Dir, process.Stdout, process.Stderr, process.SysProcAttr = dir, log, log, &syscall.SysProcAttr{Setpgid: true}
+	process.Env = append(append(process.Environ(), "HOIST_ADDR="+hoistURL, "HOIST_TOKEN=test", "PORT="+port), f.env...)
+	require.NoError(t, process.Start())
+	exited := make(chan struct{})
+	go func() {
+		process.Wait()
+		close(exited)
+	}()
+	t.Cleanup(func() {
+		syscall.Kill(-process.Process.Pid, syscall.SIGKILL)
+		<-exited
+		if t.Failed() {
+			t.Logf("log of the application:\n%s", app.readLog(t))
+		}
+	})
+
+	for deadline := time.After(startTimeout); ; {
+		if conn, err := net.Dial("tcp", addresses[0]); err == nil {
+			conn.Close()
+			return app
+		}
+		select {
+		case <-exited:
+			t.Fatal("the application exited: ", process.ProcessState)
+		case <-deadline:
+			t.Fatal("the application does not listen on ", addresses[0])
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+}
+
+func (a *application) readLog(t require.TestingT) string {
+	data, err := os.ReadFile(a.logPath)
+	require.NoError(t, err)
+	return string(data)
+}

@@ -17,7 +17,7 @@ import (
 )
 
 // canaryFlag is a flag in a rollout that serves its candidate to every context with a key.
-const canaryFlag = `{"key":"%[1]s","type":"boolean","enabled":true,"off":"off","salt":"%[1]s",
+const canaryFlag = `{"key":"%[1]s","type":"boolean","enabled":true,"off":"off",
 	"variants":[{"key":"on","value":true},{"key":"off","value":false}],
 	"default":{"label":"rollout/%[1]s/1.0+requests",
 		"split":{"missing":"off","weights":[{"variant":"on","weight":100000},{"variant":"off","weight":0}]}}}`

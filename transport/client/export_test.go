@@ -1,13 +1,15 @@
 package client
 
 import (
+	"log/slog"
+
 	"github.com/hoistflags/hoist/transport/internal/counter"
 	"github.com/hoistflags/hoist/transport/internal/report"
 )
 
 // CountRequests makes a client from Serving count its requests, and returns their counter.
-func (c *Client) CountRequests() *counter.RequestCounter {
-	c.reports = report.New(report.Config{})
+func (c *Client) CountRequests(logger *slog.Logger) *counter.RequestCounter {
+	c.reports = report.New(report.Config{Flags: c.evaluated, Logger: logger})
 	return c.reports.Requests()
 }
 

@@ -4,9 +4,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/internal/counter"
 )
 
 // Details is an evaluation result with its variant, reason and data age.
@@ -169,6 +171,8 @@ func get[T any](c *Client, key string, defaultValue T, evalContext *evaluator.Co
 		c.events.Exposed(flag, r, evalContext)
 		if c.request != nil {
 			c.assignRequest(s, flag, r, evalContext)
+		} else if strings.HasSuffix(r.Label, counter.CountedSuffix) {
+			c.reports.Requests().EvaluatedOutside(flag, r)
 		}
 	}
 	for _, hook := range c.hooks {

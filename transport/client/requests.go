@@ -19,13 +19,20 @@ func (c *Client) WithContext(ctx context.Context) *Client {
 	return c
 }
 
-// CountRequest runs a job as one request, and returns the job's error. It is Middleware for workers and for frameworks that do not use
-// net/http. The job must pass its own ctx to WithContext. It has failed if it returns an error or panics, unless ctx was canceled.
+// CountRequest runs a job as one request, and returns the job's error. The job must pass its own ctx to WithContext. If it returns an
+// error or panics, it has failed, or is abandoned if ctx was canceled. For HTTP handlers use Middleware, which also sees their status.
 func (c *Client) CountRequest(ctx context.Context, job func(ctx context.Context) error) error {
 	c.reports.AnnounceRequestCounting()
 	running, failed := &requestContext{Context: ctx}, true
-	running.request.Begin()
-	defer func() { running.end(failed) }()
+	running.request.BeginJob(c.reports.Requests(), requestOf(ctx))
+	defer func() {
+		if failed && running.canceled() {
+			running.request.Abandon()
+		} else if failed {
+			running.request.Fail()
+		}
+		running.request.End("")
+	}()
 	err := job(running)
 	failed = err != nil
 	return err
@@ -41,7 +48,7 @@ func FailRequest(ctx context.Context) {
 // assignRequest attributes an evaluation, and those of its prerequisites, to c.request.
 func (c *Client) assignRequest(s *evaluator.Snapshot, flag *evaluator.Compiled, r *evaluator.Result, evalContext *evaluator.Context) {
 	request, counts := c.request, c.reports.Requests()
-	if counts == nil || !counts.Needed(c.evaluated) {
+	if counts == nil || !counts.Needed() {
 		return
 	}
 	request.Evaluated(counts, flag, r, evalContext)
@@ -75,16 +82,12 @@ func requestOf(ctx context.Context) *counter.Request {
 	return request
 }
 
-// failUnlessAbandoned ignores a failure after the caller has gone, because handlers report the cancellation as an error.
-func (c *requestContext) failUnlessAbandoned() {
-	if !errors.Is(c.Err(), context.Canceled) {
+// canceled reports whether the caller has left. An error is then no failure, because handlers report the cancellation as an error.
+func (c *requestContext) canceled() bool { return errors.Is(c.Err(), context.Canceled) }
+
+func (c *requestContext) respond(status int) {
+	c.request.Respond(status)
+	if status/100 == 5 && !c.canceled() {
 		c.request.Fail()
 	}
-}
-
-func (c *requestContext) end(failed bool) {
-	if failed {
-		c.failUnlessAbandoned()
-	}
-	c.request.End()
 }

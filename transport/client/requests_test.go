@@ -2,10 +2,13 @@ package client_test
 
 import (
 	"bufio"
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -31,12 +34,13 @@ type canaryClient struct {
 	*client.Client
 	live   *evaluator.Live
 	counts *counter.RequestCounter
+	log    bytes.Buffer
 }
 
 func newCanaryClient(t testing.TB, label string) *canaryClient {
 	c := &canaryClient{live: evaluator.NewLive(evaluator.EmptySnapshot("epoch"))}
 	c.Client = client.Serving(c.live).CountInto(&counter.Counter{})
-	c.counts = c.CountRequests()
+	c.counts = c.CountRequests(slog.New(slog.NewJSONHandler(&c.log, nil)))
 	c.setLabel(t, label)
 	return c
 }
@@ -65,15 +69,26 @@ func (c *canaryClient) evaluatingBefore(respond http.HandlerFunc) http.Handler {
 	}))
 }
 
-// takeCounts returns the duration buckets of each group, and a word for each hanging and each failed request.
+// takeCounts returns the duration buckets of each group, and a word for each unhealthy request.
 func (c *canaryClient) takeCounts() (text string) {
 	for _, entry := range c.counts.Take("shop") {
 		for _, g := range entry.GetGroups() {
 			text += fmt.Sprint(g.GetDurations()) + strings.Repeat(" hanging", int(g.GetHanging()))
-			text += strings.Repeat(" failed", int(g.GetFailed()))
+			text += strings.Repeat(" failed", int(g.GetFailed())) + strings.Repeat(" abandoned", int(g.GetAbandoned()))
+			text += strings.Repeat(" 4xx", int(g.GetClientErrors())) + strings.Repeat(" redirect", int(g.GetRedirects()))
 		}
 	}
 	return text
+}
+
+// takeLog returns the messages that were logged since its last call.
+func (c *canaryClient) takeLog(t *testing.T) (messages []string) {
+	for decoder := json.NewDecoder(&c.log); decoder.More(); {
+		var line struct{ Msg string }
+		require.NoError(t, decoder.Decode(&line))
+		messages = append(messages, line.Msg)
+	}
+	return messages
 }
 
 func serveOnce(ctx context.Context, handler http.Handler) *httptest.ResponseRecorder {
@@ -96,7 +111,10 @@ func TestMiddleware_CountsResults(t *testing.T) {
 		want    string
 	}{
 		"no response":        {respondAfter(0), "[1]"},
-		"client error":       {respondAfter(0, 499), "[1]"},
+		"client error":       {respondAfter(0, 499), "[1] 4xx"},
+		"redirect":           {respondAfter(0, 303), "[1] redirect"},
+		"not modified":       {respondAfter(0, 304), "[1]"},
+		"hanging 4xx":        {respondAfter(31*time.Second, 404), "[] hanging"},
 		"server error":       {respondAfter(0, 500), "[1] failed"},
 		"superfluous status": {respondAfter(20*time.Millisecond, 200, 500), "[1]"},
 		"early hints":        {respondAfter(20*time.Millisecond, 103, 503), "[0 1] failed"},
@@ -136,7 +154,119 @@ func TestMiddleware_FailsPanicUnlessAbandoned(t *testing.T) {
 		abandon()
 		require.Panics(t, func() { serveOnce(ctx, panicking) })
 		serveOnce(ctx, c.evaluatingBefore(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
-		require.Equal(t, "[2]", c.takeCounts())
+		require.Equal(t, "[2] abandoned abandoned", c.takeCounts())
+	})
+}
+
+func TestMiddleware_AbandonsResponseThatIsSentTooLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCanaryClient(t, countedLabel)
+		for flushes, want := range map[bool]string{false: "[1] abandoned", true: "[1]"} {
+			handler := c.evaluatingBefore(func(w http.ResponseWriter, _ *http.Request) {
+				if w.WriteHeader(http.StatusOK); flushes {
+					w.(http.Flusher).Flush()
+				}
+				time.Sleep(2 * time.Second)
+			})
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			serveOnce(ctx, handler)
+			cancel()
+			require.Equal(t, want, c.takeCounts(), "deadline")
+			serveOnce(context.WithValue(t.Context(), http.ServerContextKey, &http.Server{WriteTimeout: time.Second}), handler)
+			require.Equal(t, want, c.takeCounts(), "WriteTimeout")
+			serveOnce(context.WithValue(t.Context(), http.ServerContextKey, &http.Server{WriteTimeout: time.Minute}), handler)
+			require.Equal(t, "[1]", c.takeCounts())
+		}
+	})
+}
+
+func TestMiddleware_LogsFirstUnhealthyRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const prefix = "unhealthy request for flag canary: kind="
+		c, mux := newCanaryClient(t, countedLabel), http.NewServeMux()
+		mux.HandleFunc("GET /sleep/{duration}", func(_ http.ResponseWriter, r *http.Request) {
+			duration, _ := time.ParseDuration(r.PathValue("duration"))
+			time.Sleep(duration)
+		})
+		get := func(path string) {
+			c.evaluatingBefore(mux.ServeHTTP).ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, path, nil))
+		}
+		for range 5 {
+			get("/%0A%22" + strings.Repeat("ü", 200) + "?secret")
+			c.setLabel(t, countedLabel)
+		}
+		line := prefix + `4xx variant=on method=GET path="/\n\"` + strings.Repeat("ü", 97) + `" status=404 duration=0ms`
+		require.Equal(t, []string{line, line, line}, c.takeLog(t))
+
+		for _, duration := range []string{"200ms", "500ms", "600ms", "300ms", "1s"} {
+			get("/sleep/" + duration)
+		}
+		line = prefix + `slow variant=on method=GET path="/sleep/{duration}" status=200 duration=`
+		require.Equal(t, []string{line + "500ms", line + "1000ms"}, c.takeLog(t))
+
+		c.setLabel(t, "rollout/r/2+requests")
+		get("/missing")
+		require.Len(t, c.takeLog(t), 1, "each label has its own limit")
+	})
+}
+
+func TestMiddleware_CountsOtherRequestsForEachClient(t *testing.T) {
+	outer, inner := newCanaryClient(t, countedLabel), newCanaryClient(t, countedLabel)
+	for _, status := range []int{200, 500, 503} {
+		respond := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
+		serveOnce(t.Context(), outer.Middleware(inner.Middleware(inner.Middleware(respond))))
+	}
+	for _, c := range []*canaryClient{outer, inner} {
+		entry := c.counts.Take("shop")[0]
+		require.Equal(t, []uint32{3, 1}, []uint32{entry.GetOtherRequests(), entry.GetOtherFailed()})
+		require.Len(t, c.takeLog(t), 1)
+	}
+}
+
+func TestMiddleware_WarnsOnceOfEvaluationOutsideRequest(t *testing.T) {
+	c := newCanaryClient(t, countedLabel)
+	c.evaluateIn(t.Context())
+	require.Empty(t, c.takeLog(t), "the application does not count requests")
+
+	c.setLabel(t, "")
+	var ended context.Context
+	handler := c.evaluatingBefore(func(_ http.ResponseWriter, r *http.Request) {
+		c.setLabel(t, countedLabel)
+		c.evaluateIn(r.Context())
+		ended = r.Context()
+	})
+	serveOnce(t.Context(), handler)
+	require.Empty(t, c.takeLog(t), "the request began before the rollout")
+
+	serveOnce(t.Context(), handler)
+	c.evaluateIn(ended)
+	require.Contains(t, c.takeLog(t)[0], "flag canary was evaluated outside a request")
+	c.setLabel(t, "rollout/r/2+requests")
+	c.evaluateIn(t.Context())
+	require.Empty(t, c.takeLog(t))
+}
+
+func TestMiddleware_EndsIdlenessWithAndWithoutRollout(t *testing.T) {
+	for _, label := range []string{"", countedLabel} {
+		c := newCanaryClient(t, label)
+		for range 2 {
+			c.counts.MarkIdle()
+			require.True(t, c.counts.Idle())
+			serveOnce(t.Context(), c.evaluatingBefore(func(http.ResponseWriter, *http.Request) {
+				require.False(t, c.counts.Idle())
+				c.counts.MarkIdle()
+			}))
+			require.False(t, c.counts.Idle())
+		}
+	}
+}
+
+func TestCountRequest_AbandonsCanceledJob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCanaryClient(t, countedLabel)
+		ctx, cancel := context.WithCancel(t.Context())
+		c.CountRequest(ctx, func(ctx context.Context) error { c.evaluateIn(ctx); cancel(); return ctx.Err() })
+		require.Equal(t, "[1] abandoned", c.takeCounts())
 	})
 }
 
@@ -166,13 +296,18 @@ func TestMiddleware_StreamsAndHijacks(t *testing.T) {
 			io.WriteString(w, "first\n")
 			w.(http.Flusher).Flush()
 			<-r.Context().Done()
+		} else if r.URL.Path == "/copy" {
+			source, sink := io.Pipe()
+			context.AfterFunc(r.Context(), func() { sink.Close() })
+			go io.WriteString(sink, strings.Repeat("first\n", 100))
+			io.Copy(w, source)
 		} else if conn, _, err := w.(http.Hijacker).Hijack(); assert.NoError(t, err) {
 			io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\nfirst\n")
 			conn.Close()
 		}
 	}))
 	defer server.Close()
-	for _, path := range []string{"/stream", "/hijack"} {
+	for _, path := range []string{"/stream", "/copy", "/hijack"} {
 		response, err := server.Client().Get(server.URL + path)
 		require.NoError(t, err)
 		line, err := bufio.NewReader(response.Body).ReadString('\n')
@@ -199,12 +334,12 @@ func TestCountRequest_CountsHangingJobOnce(t *testing.T) {
 	})
 }
 
-func TestCountRequest_IsSeparateFromEnclosingRequest(t *testing.T) {
+func TestCountRequest_AlsoAssignsEnclosingRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCanaryClient(t, countedLabel)
-		handler := c.evaluatingBefore(func(_ http.ResponseWriter, r *http.Request) {
+		handler := c.Middleware(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			c.CountRequest(r.Context(), func(ctx context.Context) error { c.evaluateIn(ctx); return io.EOF })
-		})
+		}))
 		serveOnce(t.Context(), handler)
 		require.Equal(t, "[2] failed", c.takeCounts())
 
@@ -216,6 +351,7 @@ func TestCountRequest_IsSeparateFromEnclosingRequest(t *testing.T) {
 
 func TestWithContext_DoesNotAllocateOutsideRequest(t *testing.T) {
 	c, ctx := newCanaryClient(t, countedLabel), t.Context()
+	c.counts.Announce()
 	require.Zero(t, testing.AllocsPerRun(100, func() { c.evaluateIn(ctx) }))
 	require.Empty(t, c.takeCounts())
 }

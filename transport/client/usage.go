@@ -51,6 +51,7 @@ func (u *Use) Take() (flags []string, whole bool) {
 func (r *Replica) newUsageReporter(cfg ReplicaConfig) *report.Reporter {
 	return report.New(report.Config{
 		Identity: cfg.identity(), SampleContexts: cfg.SampleContexts, Upstreams: r.upstreams, TakeFlags: r.use.Take, Logger: r.logger,
+		Flags: r.LiveWithEarlyKills(),
 		Position: func() report.Position {
 			now := r.state.Load()
 			return report.Position{Epoch: now.Epoch, Revision: now.Revision, Snapshot: now.snapshot, Unreadable: now.unreadable}

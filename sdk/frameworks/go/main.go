@@ -15,7 +15,11 @@ import (
 var visitor = evaluator.NewContext("ann")
 
 var frameworks = map[string]func(*client.Client, net.Listener) error{
-	"net-http": serveHTTP,
+	"net-http":     serveHTTP,
+	"gin":          serveGin,
+	"connect":      serveConnect,
+	"grpc-go":      serveGRPC,
+	"grpc-go-http": serveGRPCOverHTTP,
 }
 
 func main() {

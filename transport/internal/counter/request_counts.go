@@ -1,12 +1,13 @@
 package counter
 
 import (
-	"math/bits"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/hoistflags/hoist/evaluator"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -19,31 +20,43 @@ const (
 	firstBucket  = 25 * time.Millisecond
 	hangingAfter = 30 * time.Second
 	maxCountsAge = 30 * time.Second
-	noGroup      = -1
 )
 
-// RequestCounter counts the requests of one application by rollout and variant. It is safe for concurrent use. The zero value is ready to
-// use.
+// RequestCounter counts the requests of one application by rollout and variant. It is safe for concurrent use. Its exported fields must
+// be set before its first use.
 type RequestCounter struct {
-	splits   atomic.Pointer[splitIndex]
-	indexing sync.Mutex // held while splits is rebuilt
+	Flags  *evaluator.Live
+	Logger *slog.Logger
+
+	index    atomic.Pointer[labelIndex]
+	indexing sync.Mutex // held while index is rebuilt
+	labels   sync.Map   // from labelKey to *countedLabel
+
+	warnedFlags sync.Map                           // the keys of flags that were evaluated outside a request
+	lastWarned  atomic.Pointer[evaluator.Compiled] // saves the lookup in warnedFlags for one flag
+
+	activity
 
 	mu      sync.Mutex // guards the fields below
-	counts  map[requestKey]*requestCounts
+	counts  map[*countedLabel]*labelCounts
 	since   time.Time             // of the oldest count
 	running map[*Request]struct{} // requests that have a variant and are not counted yet; a timer for each would cost more
 }
 
-type requestKey struct{ flag, label, variant string }
+type labelCounts struct {
+	variants                   []*variantCounts
+	otherRequests, otherFailed uint32
+}
 
-type requestCounts struct {
-	groups     [RequestGroups]groupCounts
-	withoutKey uint32
+type variantCounts struct {
+	variant         string
+	groups, keyless [RequestGroups]groupCounts
+	withoutKey      uint32
 }
 
 type groupCounts struct {
-	durations       [DurationBuckets]uint32
-	hanging, failed uint32
+	durations                                           [DurationBuckets]uint32
+	hanging, failed, abandoned, clientErrors, redirects uint32
 }
 
 func (c *RequestCounter) addRunning(r *Request) {
@@ -69,46 +82,85 @@ func (c *RequestCounter) overdueRequests() (overdue []*Request) {
 }
 
 // addRequest counts one assignment of a request whose clock has stopped. The caller holds r.mu.
-func (c *RequestCounter) addRequest(r *Request, a *assignment) {
+func (c *RequestCounter) addRequest(r *Request, a *assignment, kind requestKind) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.running, r)
-	counts := c.countsOf(a.requestKey)
-	if a.group == noGroup {
+	counts := c.countsOf(a.countedLabel).ofVariant(a.variant)
+	if a.compared() {
+		counts.groups[a.group].add(r, kind)
+	} else {
 		counts.withoutKey++
-		return
 	}
-	g := &counts.groups[a.group]
+	if a.keyless {
+		counts.keyless[a.group].add(r, kind)
+	}
+}
+
+func (g *groupCounts) add(r *Request, kind requestKind) {
 	if r.took >= hangingAfter {
 		g.hanging++
 	} else {
-		g.durations[bits.Len64(uint64(max(r.took-1, 0)/firstBucket))]++
+		g.durations[r.durationBucket()]++
 	}
-	if r.failed {
+	switch kind {
+	case kindFailed:
 		g.failed++
+	case kindAbandoned:
+		g.abandoned++
+	case kindClientError:
+		g.clientErrors++
+	case kindRedirect:
+		g.redirects++
 	}
 }
 
 // addFailure counts the failure of a request that was counted before.
 func (c *RequestCounter) addFailure(a *assignment) {
-	if a.group == noGroup {
-		return
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.countsOf(a.requestKey).groups[a.group].failed++
+	counts := c.countsOf(a.countedLabel).ofVariant(a.variant)
+	if a.compared() {
+		counts.groups[a.group].failed++
+	}
+	if a.keyless {
+		counts.keyless[a.group].failed++
+	}
 }
 
-// countsOf returns the counts of a key, creating them if necessary. The caller holds c.mu.
-func (c *RequestCounter) countsOf(key requestKey) *requestCounts {
+// addOther counts a request that is in no group of the label.
+func (c *RequestCounter) addOther(label *countedLabel, failed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	counts := c.countsOf(label)
+	counts.otherRequests++
+	if failed {
+		counts.otherFailed++
+	}
+}
+
+// countsOf returns the counts of a label, creating them if necessary. The caller holds c.mu.
+func (c *RequestCounter) countsOf(label *countedLabel) *labelCounts {
 	if c.counts == nil {
-		c.counts, c.since = map[requestKey]*requestCounts{}, time.Now()
+		c.counts, c.since = map[*countedLabel]*labelCounts{}, time.Now()
 	}
-	counts := c.counts[key]
+	counts := c.counts[label]
 	if counts == nil {
-		counts = &requestCounts{}
-		c.counts[key] = counts
+		counts = &labelCounts{}
+		c.counts[label] = counts
 	}
+	return counts
+}
+
+// ofVariant returns the counts of a variant, creating them if necessary.
+func (l *labelCounts) ofVariant(variant string) *variantCounts {
+	for _, counts := range l.variants {
+		if counts.variant == variant {
+			return counts
+		}
+	}
+	counts := &variantCounts{variant: variant}
+	l.variants = append(l.variants, counts)
 	return counts
 }
 
@@ -124,23 +176,35 @@ func (c *RequestCounter) Take(application string) (entries []*hoistv1.RequestCou
 	if time.Since(since) > maxCountsAge {
 		return nil
 	}
-	for key, counts := range taken {
-		entry := &hoistv1.RequestCounts{
-			Application: application, Flag: key.flag, Label: key.label, Variant: key.variant, WithoutKey: counts.withoutKey,
+	for label, counts := range taken {
+		if len(counts.variants) == 0 {
+			counts.ofVariant(label.candidate) // the other requests need an entry
 		}
-		for i, g := range counts.groups {
-			if g == (groupCounts{}) {
-				continue
-			}
-			used := DurationBuckets
-			for used > 0 && g.durations[used-1] == 0 {
-				used--
-			}
-			entry.Groups = append(entry.Groups, &hoistv1.RequestGroup{
-				Group: uint32(i), Durations: slices.Clone(g.durations[:used]), Hanging: g.hanging, Failed: g.failed,
+		for _, v := range counts.variants {
+			entries = append(entries, &hoistv1.RequestCounts{
+				Application: application, Flag: label.flag, Label: label.label, Variant: v.variant, Classified: true,
+				Groups: encodeGroups(&v.groups), Keyless: encodeGroups(&v.keyless), WithoutKey: v.withoutKey,
 			})
 		}
-		entries = append(entries, entry)
+		last := entries[len(entries)-1]
+		last.OtherRequests, last.OtherFailed = counts.otherRequests, counts.otherFailed
 	}
 	return entries
+}
+
+func encodeGroups(groups *[RequestGroups]groupCounts) (encoded []*hoistv1.RequestGroup) {
+	for i, g := range groups {
+		if g == (groupCounts{}) {
+			continue
+		}
+		used := DurationBuckets
+		for used > 0 && g.durations[used-1] == 0 {
+			used--
+		}
+		encoded = append(encoded, &hoistv1.RequestGroup{
+			Group: uint32(i), Durations: slices.Clone(g.durations[:used]), Hanging: g.hanging, Failed: g.failed,
+			ClientErrors: g.clientErrors, Redirects: g.redirects, Abandoned: g.abandoned,
+		})
+	}
+	return encoded
 }

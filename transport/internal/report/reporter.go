@@ -44,7 +44,9 @@ type Config struct {
 	Position func() Position
 	// TakeFlags returns the flags that were used without being counted, and whether a bulk read occurred, since its last call.
 	TakeFlags func() (flags []string, whole bool)
-	Logger    *slog.Logger
+	// Flags holds the flags for whose rollouts requests are counted.
+	Flags  *evaluator.Live
+	Logger *slog.Logger
 }
 
 // Position is what a subscriber serves.
@@ -62,7 +64,6 @@ type Reporter struct {
 	counter counter.Counter
 
 	requests         counter.RequestCounter
-	countsRequests   atomic.Bool   // see ClientStatus.counts_requests
 	requestsRejected atomic.Bool   // a rejection of request counts has been logged
 	sendingRequests  chan struct{} // a lock, so that Flush also waits for counts in flight
 
@@ -94,6 +95,7 @@ func New(cfg Config) *Reporter {
 
 		sendingRequests: make(chan struct{}, 1),
 	}
+	r.requests.Flags, r.requests.Logger, r.requests.OnStatusChange = cfg.Flags, cfg.Logger, r.ReportStatus
 	if cfg.SampleContexts {
 		r.counter.SampleContexts()
 	}
@@ -213,6 +215,7 @@ func (r *Reporter) Flush(ctx context.Context) error {
 	if r == nil || !r.marked.Load() {
 		return nil
 	}
+	r.requests.MarkIdle()
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { r.sendRequests(ctx) })

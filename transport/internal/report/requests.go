@@ -28,8 +28,8 @@ func (r *Reporter) Requests() *counter.RequestCounter {
 
 // AnnounceRequestCounting makes the status report that the application counts requests.
 func (r *Reporter) AnnounceRequestCounting() {
-	if r != nil && !r.countsRequests.Load() && !r.countsRequests.Swap(true) {
-		r.ReportStatus()
+	if r != nil {
+		r.requests.Announce()
 	}
 }
 

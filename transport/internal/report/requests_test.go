@@ -18,8 +18,8 @@ import (
 // countRequestInRollouts counts one request that evaluates the flags of n rollouts.
 func (f *reporterFixture) countRequestInRollouts(t *testing.T, n int) {
 	var request counter.Request
-	request.Begin()
-	defer request.End()
+	request.BeginJob(nil, nil)
+	defer request.End("")
 	for i := range n {
 		definition, err := evaluator.DecodeFlag(fmt.Appendf(nil, `{"key":"flag-%d","type":"boolean","enabled":true,
 			"variants":[{"key":"on","value":true},{"key":"off","value":false}],
@@ -50,5 +50,16 @@ func TestRequests_AreSplitAndSentOnce(t *testing.T) {
 		f.countRequestInRollouts(t, 3)
 		f.close()
 		require.Len(t, f.firstUpstream.takeRequests()[0].GetRequests(), 3)
+	})
+}
+
+func TestRequests_EndIdlenessAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startReporter(t, Config{}, &hoistv1.Progress{AcceptsReports: true})
+		f.firstUpstream.takeRequests()
+		require.NoError(t, f.Flush(t.Context()))
+		require.True(t, f.firstUpstream.takeRequests()[0].GetStatus().GetIdle())
+		f.Requests().BeginUnobserved()
+		require.False(t, f.firstUpstream.takeRequests()[0].GetStatus().GetIdle())
 	})
 }

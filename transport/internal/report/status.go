@@ -88,7 +88,7 @@ func (r *Reporter) status(closing bool) *hoistv1.ClientStatus {
 	at := r.cfg.Position()
 	return &hoistv1.ClientStatus{
 		Client: r.client, Sequence: r.statusSequence, Epoch: at.Epoch, Revision: at.Revision,
-		Form: evaluator.NewestSchemaVersion, Closing: closing, CountsRequests: r.countsRequests.Load(),
+		Form: evaluator.NewestSchemaVersion, Closing: closing, CountsRequests: r.requests.Announced(), Idle: r.requests.Idle(),
 		LastChange: &hoistv1.LastChange{Epoch: at.Epoch, Revision: at.Snapshot.Revision(), ChangedAt: at.Snapshot.ChangedAt()},
 		Unreadable: at.Unreadable[:min(len(at.Unreadable), maxUnreadable)], UnreadableCount: uint32(len(at.Unreadable)),
 	}

@@ -16,8 +16,10 @@ interface Backend extends Exposures {
   /** Records an outcome. Throws IllegalStateException if that is no longer possible. */
   default void track(String event, Context context, double value) {}
 
-  /** Reports to the server that the application counts requests. */
-  default void announceRequestCounting() {}
+  /** Returns the counter for requests, or null if they are not reported. */
+  default RequestCounter requestCounter() {
+    return null;
+  }
 
   /** Completes the start with the cache file, if there is one. */
   default void fallBack(String reason) {}

@@ -298,15 +298,13 @@ public final class HoistClient implements AutoCloseable {
   }
 
   /**
-   * Runs a job on this thread as one request, and returns its result. It is {@link HoistFilter} for
-   * workers and for frameworks without servlets. The job has failed if it throws, unless it was
-   * interrupted or cancelled. If it returns a {@link CompletionStage}, the request ends with that
-   * stage.
+   * Runs a job on this thread as one request, and returns its result. If the job throws, it has
+   * failed, or is abandoned if it was interrupted or cancelled. If it returns a {@link
+   * CompletionStage}, the request ends with that stage.
    */
   public <T, E extends Throwable> T countRequest(Job<T, E> job) throws E {
-    announceRequestCounting();
-    Request request = new Request();
-    Request outer = Request.swap(request);
+    Request request = Request.beginJob(announceRequestCounting());
+    RequestScope outer = RequestScope.swap(request);
     try {
       T result = job.run();
       if (result instanceof CompletionStage<?> stage) {
@@ -319,7 +317,7 @@ public final class HoistClient implements AutoCloseable {
       endJob(request, e);
       throw e;
     } finally {
-      Request.swap(outer);
+      RequestScope.swap(outer);
     }
   }
 
@@ -337,43 +335,37 @@ public final class HoistClient implements AutoCloseable {
    * Outside a request it does nothing.
    */
   public void failRequest() {
-    Request request = Request.current();
-    if (request != null) {
-      request.fail();
+    RequestScope scope = RequestScope.current();
+    if (scope != null) {
+      scope.request().fail();
     }
   }
 
   /**
    * Returns a task that belongs to this thread's request, on whichever thread it runs. In Spring,
-   * use it as a TaskDecorator.
+   * use it as a TaskDecorator. It does not see the task's failure, and ignores the evaluations of a
+   * task that outlives a successful request. For work that the response does not wait for, call
+   * {@link #countRequest(Job)} inside the task.
    */
   public Runnable bindRequest(Runnable task) {
-    Request request = Request.current();
-    if (request == null) {
-      return task;
+    RequestScope scope = RequestScope.current();
+    return scope == null ? task : new BoundTask(scope, task);
+  }
+
+  /** Returns the counter for requests, or null if they are not reported. */
+  RequestCounter announceRequestCounting() {
+    RequestCounter requests = backend.requestCounter();
+    if (requests != null) {
+      requests.activity.announce();
     }
-    return () -> {
-      Request outer = Request.swap(request);
-      try {
-        task.run();
-      } finally {
-        Request.swap(outer);
-      }
-    };
-  }
-
-  void announceRequestCounting() {
-    backend.announceRequestCounting();
-  }
-
-  boolean needsRequestCounts() {
-    return counter != null && replica.evaluated.environment().hasCountedSplits;
+    return requests;
   }
 
   private static void endJob(Request request, Throwable thrown) {
     Throwable cause = thrown instanceof CompletionException ? thrown.getCause() : thrown;
-    if (thrown != null
-        && !(cause instanceof InterruptedException || cause instanceof CancellationException)) {
+    if (cause instanceof InterruptedException || cause instanceof CancellationException) {
+      request.abandon();
+    } else if (thrown != null) {
       request.fail();
     }
     request.end();

@@ -12,9 +12,9 @@ import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 
 /**
- * A servlet filter that counts failed and slow requests by variant, so that a rollout can compare
- * its candidate with the stable variant. In Spring Boot, declare it as a bean. Elsewhere, register
- * it first, with support for asynchronous requests.
+ * A servlet filter that counts requests by variant, status and duration, so that a rollout can
+ * compare its candidate with the stable variant. In Spring Boot, declare it as a bean. Elsewhere,
+ * register it first, with support for asynchronous requests.
  *
  * <p>A request has failed if its status is 5xx, if an exception ends it, or after {@link
  * HoistClient#failRequest}. Its time runs until the response is committed. While no rollout needs
@@ -22,22 +22,27 @@ import java.io.IOException;
  */
 @Priority(-200) // Before Spring Security, which turns exceptions into 401 and 403.
 public final class HoistFilter implements Filter {
-  private final HoistClient client;
+  /** Null if requests are not reported. */
+  private final RequestCounter counter;
 
   /** Creates a filter for a client. With OpenFeature, pass the provider's client. */
   public HoistFilter(HoistClient client) {
-    this.client = client;
-    client.announceRequestCounting();
+    counter = client.announceRequestCounting();
   }
 
   @Override
   public void doFilter(ServletRequest request, ServletResponse response, FilterChain chain)
       throws IOException, ServletException {
-    if (!client.needsRequestCounts() || Request.current() != null) {
+    if (counter == null) {
+      chain.doFilter(request, response);
+    } else if (counter.currentLabels().isEmpty()) {
+      serveUnobserved(request, response, chain);
+    } else if (RequestScope.current() != null) {
+      RequestScope.current().request().addCounter(counter);
       chain.doFilter(request, response);
     } else if (request.getDispatcherType() == DispatcherType.ASYNC
-        && request.getAttribute(ServletObserver.ATTRIBUTE) instanceof Request running) {
-      continueIn(running, request, response, chain);
+        && request.getAttribute(ServletObserver.ATTRIBUTE) instanceof ServletObserver observer) {
+      continueIn(observer, request, response, chain);
     } else if (request.getDispatcherType() == DispatcherType.REQUEST
         && request instanceof HttpServletRequest httpRequest
         && response instanceof HttpServletResponse httpResponse) {
@@ -47,32 +52,40 @@ public final class HoistFilter implements Filter {
     }
   }
 
-  private static void serveCounted(
+  private void serveUnobserved(ServletRequest request, ServletResponse response, FilterChain chain)
+      throws IOException, ServletException {
+    counter.activity.beginUnobserved();
+    try {
+      chain.doFilter(request, response);
+    } finally {
+      counter.activity.endUnobserved();
+    }
+  }
+
+  private void serveCounted(
       HttpServletRequest request, HttpServletResponse response, FilterChain chain)
       throws IOException, ServletException {
-    ServletObserver observer = new ServletObserver(response);
+    ServletObserver observer =
+        new ServletObserver(
+            Request.beginHttp(counter, request.getMethod(), request.getRequestURI()), response);
     try {
-      continueIn(
-          observer.request,
-          observer.wrap(request),
-          new ObservedResponse(response, observer),
-          chain);
-    } catch (Throwable e) {
-      observer.recordException(e);
-      throw e;
+      continueIn(observer, observer.wrap(request), new ObservedResponse(response, observer), chain);
     } finally {
       observer.endUnlessAsync();
     }
   }
 
   private static void continueIn(
-      Request running, ServletRequest request, ServletResponse response, FilterChain chain)
+      ServletObserver observer, ServletRequest request, ServletResponse response, FilterChain chain)
       throws IOException, ServletException {
-    Request outer = Request.swap(running);
+    RequestScope outer = RequestScope.swap(observer.request);
     try {
       chain.doFilter(request, response);
+    } catch (Throwable e) {
+      observer.recordException(e);
+      throw e;
     } finally {
-      Request.swap(outer);
+      RequestScope.swap(outer);
     }
   }
 }

@@ -48,6 +48,14 @@ final class ObservedResponse extends HttpServletResponseWrapper {
       originalWriter = original;
       writer =
           new PrintWriter(new ObservedWriter(original)) {
+            /** Jetty's writer formats in the response's locale. */
+            @Override
+            public PrintWriter format(String format, Object... arguments) {
+              original.format(format, arguments);
+              observer.recordOutput();
+              return this;
+            }
+
             @Override
             public boolean checkError() {
               boolean broken = original.checkError(); // It flushes.

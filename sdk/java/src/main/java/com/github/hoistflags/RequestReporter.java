@@ -13,7 +13,7 @@ final class RequestReporter {
   private static final int REPORT_EVERY_MS = 5000;
   private static final int ENTRIES_PER_REPORT = 200;
 
-  final RequestCounter counter = new RequestCounter();
+  final RequestCounter counter;
 
   private final StatusReporter status;
   private final Supplier<Server> server;
@@ -22,10 +22,11 @@ final class RequestReporter {
   /** Makes a flush wait for the counts in flight. */
   private final ReentrantLock sending = new ReentrantLock();
 
-  RequestReporter(StatusReporter status, Supplier<Server> server, Events events) {
+  RequestReporter(Replica replica, StatusReporter status, Supplier<Server> server, Events events) {
     this.status = status;
     this.server = server;
     this.events = events;
+    counter = new RequestCounter(replica, events, status.activity);
   }
 
   /** Reports periodically until the thread is interrupted. */
@@ -47,7 +48,7 @@ final class RequestReporter {
     sending.lockInterruptibly();
     try {
       List<Wire.Writer> entries = new ArrayList<>();
-      counter.take().forEach((key, counts) -> entries.add(encode(key, counts)));
+      counter.take().forEach((label, counts) -> entries.addAll(encode(label, counts)));
       for (int i = 0;
           i < entries.size() && status.serverAcceptsReports();
           i += ENTRIES_PER_REPORT) {
@@ -69,26 +70,45 @@ final class RequestReporter {
     }
   }
 
-  /** Encodes a RequestCounts. */
-  private Wire.Writer encode(RequestCounter.Key key, RequestCounter.Counts counts) {
-    Wire.Writer entry =
-        new Wire.Writer()
-            .text(1, status.identity.application())
-            .text(2, key.flag())
-            .text(3, key.label())
-            .text(4, key.variant());
-    for (int i = 0; i < counts.groups.length; i++) {
-      RequestCounter.Group group = counts.groups[i];
+  /** Encodes a RequestCounts for each variant. */
+  private List<Wire.Writer> encode(CountedLabel label, RequestCounter.LabelCounts counts) {
+    if (counts.byVariant.isEmpty()) { // The other requests need an entry.
+      counts.byVariant.put(label.candidate, new RequestCounter.Counts());
+    }
+    List<Wire.Writer> entries = new ArrayList<>();
+    counts.byVariant.forEach(
+        (variant, ofVariant) -> {
+          Wire.Writer entry =
+              new Wire.Writer()
+                  .text(1, status.identity.application())
+                  .text(2, label.flag)
+                  .text(3, label.name)
+                  .text(4, variant)
+                  .number(6, ofVariant.withoutKey)
+                  .bool(7, true);
+          encodeGroups(entry, 5, ofVariant.groups);
+          encodeGroups(entry, 8, ofVariant.keyless);
+          entries.add(entry);
+        });
+    entries.get(0).number(9, counts.otherRequests).number(10, counts.otherFailed);
+    return entries;
+  }
+
+  private static void encodeGroups(Wire.Writer entry, int field, RequestCounter.Group[] groups) {
+    for (int i = 0; i < groups.length; i++) {
+      RequestCounter.Group group = groups[i];
       if (group != null) {
         entry.message(
-            5,
+            field,
             new Wire.Writer()
                 .number(1, i)
                 .numbers(2, group.durations)
                 .number(3, group.hanging)
-                .number(4, group.failed));
+                .number(4, group.failed)
+                .number(5, group.clientErrors)
+                .number(6, group.redirects)
+                .number(7, group.abandoned));
       }
     }
-    return entry.number(6, counts.withoutKey);
   }
 }

@@ -3,6 +3,7 @@ package com.github.hoistflags;
 import jakarta.servlet.AsyncContext;
 import jakarta.servlet.AsyncEvent;
 import jakarta.servlet.AsyncListener;
+import jakarta.servlet.DispatcherType;
 import jakarta.servlet.ServletRequest;
 import jakarta.servlet.ServletRequestWrapper;
 import jakarta.servlet.ServletResponse;
@@ -23,17 +24,21 @@ final class ServletObserver implements AsyncListener {
 
   private static final int MAX_CAUSES = 20;
 
-  /** The attribute that carries a request to its asynchronous dispatches. */
+  /** The attribute that carries an observer to its asynchronous dispatches. */
   static final String ATTRIBUTE = Request.class.getName();
 
-  final Request request = new Request();
+  private static final String SPRING_ROUTE =
+      "org.springframework.web.servlet.HandlerMapping.bestMatchingPattern";
+
+  final Request request;
 
   private final HttpServletResponse response;
   private volatile boolean responded;
-  private volatile boolean abandoned;
-  private volatile boolean async;
+  private volatile boolean disconnected;
+  private volatile boolean threw;
 
-  ServletObserver(HttpServletResponse response) {
+  ServletObserver(Request request, HttpServletResponse response) {
+    this.request = request;
     this.response = response;
   }
 
@@ -43,6 +48,18 @@ final class ServletObserver implements AsyncListener {
    */
   HttpServletRequest wrap(HttpServletRequest original) {
     return new HttpServletRequestWrapper(original) {
+      @Override
+      public void setAttribute(String name, Object value) {
+        super.setAttribute(name, value);
+        // "/**" matches every path without a controller, and later dispatches have other routes.
+        if (SPRING_ROUTE.equals(name)
+            && value instanceof String route
+            && !route.equals("/**")
+            && getDispatcherType() == DispatcherType.REQUEST) {
+          request.setRoute(route);
+        }
+      }
+
       /** Uses the container's request and response, as specified, but observes the response. */
       @Override
       public AsyncContext startAsync() {
@@ -61,9 +78,9 @@ final class ServletObserver implements AsyncListener {
       @Override
       public AsyncContext startAsync(ServletRequest in, ServletResponse out) {
         AsyncContext context = super.startAsync(in, out);
-        if (!async) {
-          async = true;
-          setAttribute(ATTRIBUTE, request);
+        if (!request.async) {
+          request.async = true;
+          setAttribute(ATTRIBUTE, ServletObserver.this);
           context.addListener(ServletObserver.this);
         }
         return context;
@@ -79,7 +96,7 @@ final class ServletObserver implements AsyncListener {
   }
 
   void recordDisconnect() {
-    abandoned = true;
+    disconnected = true;
   }
 
   void recordException(Throwable thrown) {
@@ -87,13 +104,14 @@ final class ServletObserver implements AsyncListener {
         .limit(MAX_CAUSES)
         .anyMatch(cause -> DISCONNECTS.contains(cause.getClass().getSimpleName()))) {
       recordDisconnect();
-    } else if (!abandoned) {
+    } else if (!disconnected) {
+      threw = true;
       request.fail();
     }
   }
 
   void endUnlessAsync() {
-    if (!async) {
+    if (!request.async) {
       end();
     }
   }
@@ -131,8 +149,14 @@ final class ServletObserver implements AsyncListener {
 
   private void recordStatus() {
     responded = true;
-    request.respond();
-    if (response.getStatus() / 100 == 5 && !abandoned) {
+    if (disconnected) {
+      request.abandon();
+      return;
+    }
+    int status = response.getStatus();
+    // The container sets the status for an exception only after the filter has returned.
+    request.respond(threw && status < 500 ? 0 : status);
+    if (status / 100 == 5) {
       request.fail();
     }
   }

@@ -19,6 +19,7 @@ final class StatusReporter {
   private static final int FIRST_PAUSE_MS = 200;
 
   final Identity identity;
+  final RequestActivity activity = new RequestActivity(this::reportSoon);
 
   /** The last progress mark, which states what the server accepts; null before the first. */
   volatile Frame.Progress lastMark;
@@ -39,7 +40,6 @@ final class StatusReporter {
   /** The revision that was served when a report last became due. */
   private long reported;
 
-  private boolean countsRequests;
   private boolean due;
   private boolean closing;
 
@@ -100,13 +100,7 @@ final class StatusReporter {
     }
   }
 
-  /** Makes this and every later status report that the application counts requests. */
-  synchronized void announceRequestCounting() {
-    countsRequests = true;
-    reportSoon();
-  }
-
-  private void reportSoon() {
+  private synchronized void reportSoon() {
     if (serverAcceptsReports() && !closing) {
       reported = replica.copy.revision();
       due = true;
@@ -131,7 +125,8 @@ final class StatusReporter {
         .number(7, unreadable.size())
         .bool(8, closing)
         .message(16, lastChange(copy))
-        .bool(20, countsRequests);
+        .bool(20, activity.isAnnounced())
+        .bool(23, activity.isIdle());
   }
 
   /** Stops sending, and makes every later status announce the exit. */

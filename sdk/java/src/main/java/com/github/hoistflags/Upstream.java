@@ -40,8 +40,6 @@ final class Upstream implements Backend {
   private final UsageReporter usage;
   private final RequestReporter requests;
 
-  private final AtomicBoolean countsRequests = new AtomicBoolean();
-
   /** Null without a cache file. */
   private final CacheFile cache;
 
@@ -66,7 +64,7 @@ final class Upstream implements Backend {
     http = new Http(options.sslContext);
     follower = new Follower(Server.all(options, http), replica, events, workers, status);
     usage = counter == null ? null : new UsageReporter(counter, status, follower, events);
-    requests = counter == null ? null : new RequestReporter(status, this::server, events);
+    requests = counter == null ? null : new RequestReporter(replica, status, this::server, events);
     tracker = new Tracker(replica, events, this::server, options.exposureAttributes);
     cache = options.cacheFile == null ? null : new CacheFile(options, replica, events);
     restored = cache != null && cache.restore();
@@ -108,10 +106,8 @@ final class Upstream implements Backend {
   }
 
   @Override
-  public void announceRequestCounting() {
-    if (status != null && !countsRequests.get() && !countsRequests.getAndSet(true)) {
-      status.announceRequestCounting();
-    }
+  public RequestCounter requestCounter() {
+    return requests == null ? null : requests.counter;
   }
 
   @Override
@@ -150,11 +146,12 @@ final class Upstream implements Backend {
     if (closed) {
       return allSent;
     }
+    boolean idle = status != null && status.activity.markIdle();
     AtomicBoolean accepted = new AtomicBoolean();
     runAll(
         timeoutMs,
         () -> accepted.set(tracker.send()),
-        usage == null ? null : () -> usage.send(server(), false),
+        usage == null ? null : () -> usage.send(server(), idle),
         requests == null ? null : requests::send);
     return accepted.get();
   }

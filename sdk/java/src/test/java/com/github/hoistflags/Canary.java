@@ -25,7 +25,8 @@ final class Canary implements Backend {
   static final String COUNTED_LABEL = "rollout/r/1+requests";
   private static final Logger TOMCAT_LOG = Logger.getLogger("org.apache");
 
-  final RequestCounter counter = new RequestCounter();
+  final RequestCounter counter;
+  final Log log = new Log();
   final HoistClient client;
   private final Replica replica;
 
@@ -35,8 +36,9 @@ final class Canary implements Backend {
 
   Canary() {
     Options options = Options.builder().addr("unused.invalid").build();
-    Events events = new Events(new Log());
+    Events events = new Events(log);
     replica = new Replica(events, options);
+    counter = new RequestCounter(replica, events, new RequestActivity(() -> {}));
     client = new HoistClient(options, events, replica, this, new Counter(false));
     setLabel(COUNTED_LABEL);
   }
@@ -58,13 +60,17 @@ final class Canary implements Backend {
   /** Returns a word for each count. */
   String takeCounts() {
     return counter.take().values().stream()
+        .flatMap(counts -> counts.byVariant.values().stream())
         .flatMap(counts -> Arrays.stream(counts.groups))
         .filter(Objects::nonNull)
         .map(
             group ->
                 "timed ".repeat(Arrays.stream(group.durations).sum())
                     + "hanging ".repeat(group.hanging)
-                    + "failed ".repeat(group.failed))
+                    + "failed ".repeat(group.failed)
+                    + "abandoned ".repeat(group.abandoned)
+                    + "4xx ".repeat(group.clientErrors)
+                    + "redirect ".repeat(group.redirects))
         .collect(Collectors.joining())
         .strip();
   }
@@ -108,6 +114,11 @@ final class Canary implements Backend {
   @Override
   public void record(Flag flag, Result result, Value context) {
     counter.assign(flag, result, context);
+  }
+
+  @Override
+  public RequestCounter requestCounter() {
+    return counter;
   }
 
   @Override

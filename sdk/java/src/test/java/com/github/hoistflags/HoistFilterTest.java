@@ -14,7 +14,9 @@ import java.io.IOException;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.apache.catalina.connector.ClientAbortException;
 import org.apache.catalina.startup.Tomcat;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -90,7 +92,14 @@ class HoistFilterTest {
   void doFilter_countsResults() throws Exception {
     assertCounts("timed", (in, out) -> out.getWriter().println("größer"));
     assertCounts("timed", (in, out) -> out.getOutputStream().println("ok"));
-    assertCounts("timed", (in, out) -> out.sendError(404));
+    assertCounts("timed 4xx", (in, out) -> out.sendError(404));
+    assertCounts("timed redirect", (in, out) -> out.sendRedirect("/sign-in"));
+    assertCounts("timed", (in, out) -> out.setStatus(304));
+    assertCounts(
+        "timed abandoned",
+        (in, out) -> {
+          throw new IllegalStateException(new ClientAbortException());
+        });
     assertCounts("timed failed", (in, out) -> out.sendError(503));
     assertCounts("timed failed", (in, out) -> out.setStatus(500));
     assertCounts("timed failed", (in, out) -> canary.client.failRequest());
@@ -159,7 +168,7 @@ class HoistFilterTest {
   }
 
   @Test
-  void doFilter_doesNotFailAbandonedRequest() throws Exception {
+  void doFilter_countsStreamThatCallerLeavesAsHealthy() throws Exception {
     Canary.Handler endless =
         (in, out) -> {
           while (true) {
@@ -173,6 +182,79 @@ class HoistFilterTest {
   }
 
   @Test
+  void countRequest_alsoAssignsEnclosingHttpRequest() throws Exception {
+    fetch(
+        (in, out) -> {
+          canary.client.countRequest(canary::evaluate);
+          out.setStatus(500);
+        });
+    assertEquals("timed timed failed", awaitCounts());
+  }
+
+  @Test
+  void bindRequest_countsRunningTaskOnlyForFailedRequest() {
+    for (boolean fails : new boolean[] {false, true}) {
+      Canary own = new Canary();
+      CompletableFuture<Boolean> evaluated = new CompletableFuture<>();
+      CompletableFuture<Void> released = new CompletableFuture<>();
+      Runnable task =
+          () -> {
+            evaluated.complete(own.evaluate());
+            released.join();
+          };
+      own.client.countRequest(
+          () -> {
+            new Thread(own.client.bindRequest(task)).start();
+            if (evaluated.join() && fails) {
+              own.client.failRequest();
+            }
+          });
+      released.complete(null);
+      assertEquals(fails ? "timed failed" : "", own.takeCounts());
+      assertEquals(!fails, own.log.lines.get(0).contains("was evaluated outside a request"));
+    }
+  }
+
+  @Test
+  void bindRequest_countsTaskThatHasReturned() {
+    canary.client.countRequest(() -> canary.client.bindRequest(canary::evaluate).run());
+    assertEquals("timed", canary.takeCounts());
+  }
+
+  @Test
+  void doFilter_warnsOnceOfEvaluationOutsideRequest() throws Exception {
+    Canary own = new Canary();
+    own.evaluate(); // The application does not count requests yet.
+    own.setLabel("rollout/r");
+    new HoistFilter(own.client)
+        .doFilter(
+            null,
+            null,
+            (in, out) -> {
+              own.setLabel(Canary.COUNTED_LABEL);
+              own.evaluate(); // The request began before the rollout.
+            });
+    assertEquals(List.of(), own.log.lines);
+    own.evaluate();
+    own.evaluate();
+    assertEquals(1, own.log.lines.size());
+  }
+
+  @Test
+  void end_logsFirstUnhealthyRequestsWithoutPathParameters() {
+    Canary own = new Canary();
+    for (int i = 0; i < 5; i++) {
+      own.setLabel(Canary.COUNTED_LABEL);
+      Request request = Request.beginHttp(own.counter, "GET", "/\n\";jsessionid=secret");
+      new BoundTask(request, own::evaluate).run();
+      request.respond(404);
+      request.end();
+    }
+    assertEquals(3, own.log.lines.size());
+    assertTrue(own.log.lines.get(0).contains("method=GET path=\"/\\n\\\"\" status=404 duration="));
+  }
+
+  @Test
   void countRequest_endsWithItsStage() {
     CompletableFuture<String> stage = new CompletableFuture<>();
     assertSame(stage, canary.client.countRequest(() -> canary.evaluate() ? stage : null));
@@ -182,14 +264,14 @@ class HoistFilterTest {
   }
 
   @Test
-  void countRequest_doesNotFailInterruptedJob() {
+  void countRequest_abandonsInterruptedJob() {
     HoistClient.VoidJob<InterruptedException> job =
         () -> {
           canary.evaluate();
           throw new InterruptedException();
         };
     assertThrows(InterruptedException.class, () -> canary.client.countRequest(job));
-    assertEquals("timed", canary.takeCounts());
+    assertEquals("timed abandoned", canary.takeCounts());
   }
 
   /** Exits in one job while another is running, and prints the counts. */

@@ -34,8 +34,8 @@ public final class Environment {
   /** The slots of {@link FlagIndex}. Callers must not modify them. */
   public final Flag[] index;
 
-  /** Whether a flag has a split for which requests are counted. */
-  public final boolean hasCountedSplits;
+  /** The flags that have a split for which requests are counted. */
+  public final List<Flag> countedFlags;
 
   private final HashMap<String, Flag> flags;
   private final HashMap<String, Segment> segments;
@@ -49,7 +49,7 @@ public final class Environment {
   private Environment(Builder builder) {
     flags = builder.flags;
     index = FlagIndex.build(flags.values());
-    hasCountedSplits = flags.values().stream().anyMatch(flag -> !flag.countedSplits.isEmpty());
+    countedFlags = flags.values().stream().filter(flag -> !flag.countedSplits.isEmpty()).toList();
     segments = builder.segments;
     unreadable = Collections.unmodifiableMap(builder.unreadable);
   }

@@ -7,7 +7,6 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BiFunction;
 
 /** A compiled split. */
@@ -41,7 +40,7 @@ public final class Splitter {
   private final Result withoutKey;
 
   /** The variant of the first weight, which is the candidate of a rollout. */
-  private final String candidate;
+  public final String candidate;
 
   private record Range(long end, String variant) {}
 
@@ -118,14 +117,14 @@ public final class Splitter {
     return selector.findKey(context);
   }
 
-  /** Returns the group for the requests of a context that got a variant, or NO_GROUP. */
-  public int groupOf(Value context, String variant) {
+  /** Returns the group for the requests of a context, or NO_GROUP if it has no key. */
+  public int groupOf(Value context) {
     Value value = selector.find(context);
     long position = value == null ? Bucketing.NO_KEY : GROUPING.position(value);
     if (position != Bucketing.NO_KEY) {
       return (int) (position >>> 28);
     }
-    return variant.equals(candidate) ? ThreadLocalRandom.current().nextInt(GROUPS) : NO_GROUP;
+    return NO_GROUP;
   }
 
   /**

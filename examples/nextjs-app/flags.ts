@@ -1,3 +1,4 @@
 import { getClient } from 'hoistflags/next';
 
-export const getFlags = () => getClient({ addr: process.env.HOIST_ADDR!, token: process.env.HOIST_TOKEN });
+export const options = { addr: process.env.HOIST_ADDR!, token: process.env.HOIST_TOKEN };
+export const getFlags = () => getClient(options);

@@ -29,8 +29,8 @@ const handle = async (request, response) => {
   response.setHeader('content-type', 'text/plain; charset=utf-8');
   response.end(`${user}: new checkout is ${d.value} (${d.reason}, variant ${d.variant})\n`);
 };
-const count = provider.middleware(); // lets a rollout compare the requests of its variants
-const server = createServer((request, response) => count(request, response, () => handle(request, response)));
+provider.countHttpRequests(); // lets a rollout compare the requests of its variants
+const server = createServer(handle);
 server.listen(Number(process.env.PORT ?? 8081), '127.0.0.1', () => {
   const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
   console.log(`listening on 127.0.0.1:${port}`);

@@ -6,6 +6,7 @@ import { NO_METADATA, NOT_FOUND } from "./evaluator/flag.js";
 import { failure, messageOf, success, type Result } from "./evaluator/result.js";
 import { runToEnd } from "./evaluator/steps.js";
 import type { ClientEvent, EventKind } from "./events.js";
+import { countHttpServers } from "./http-servers.js";
 import { createMiddleware, type Middleware } from "./middleware.js";
 import { BuildUpstream, inNextBuild, inNextServer } from "./next-host.js";
 import { Offline } from "./offline.js";
@@ -183,14 +184,23 @@ export class Client {
   }
 
   /**
-   * Returns a middleware that counts failed and slow requests by the variants that they got, so that a rollout can compare them. Add it
-   * before the routes: `app.use(flags.middleware())`. While no rollout compares requests, it only calls the handler.
+   * Counts the requests of every http, https and http2 server of this process by the variants that they got, so that a rollout can compare
+   * them. It works with any framework, and lasts until `close`. Further calls have no effect.
    */
+  countHttpRequests(): void {
+    const { requests } = this.#source;
+    if (requests) countHttpServers(requests);
+  }
+
+  /** Like `countHttpRequests`, but counts only the requests that pass the returned middleware: `app.use(flags.middleware())`. */
   middleware(): Middleware {
     return createMiddleware(this.#source.requests);
   }
 
-  /** Runs a job as one request, which fails if the job throws or rejects. Returns its result, or for an async job a promise of it. */
+  /**
+   * Runs a job as one request, which fails if the job throws or rejects. Returns its result, or for an async job a promise of it.
+   * It sees no HTTP status, so use `countHttpRequests` for HTTP handlers.
+   */
   countRequest<T>(job: () => T): T {
     if (typeof job !== "function")
       throw new TypeError("hoist: invalid job: expected a function, as in countRequest(() => handle(message))");

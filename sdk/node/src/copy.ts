@@ -13,6 +13,21 @@ export const EXPERIMENT = "experiment/";
 /** The label suffix of results under which requests are counted. */
 export const COUNTED = "+requests";
 
+/** A label under which a rollout compares requests. */
+export interface CountedLabel {
+  readonly flag: string;
+  readonly label: string;
+  readonly candidate: string;
+}
+
+function countedLabelsOf(flag: Flag): CountedLabel[] {
+  const found = new Map<string, CountedLabel>();
+  for (const { label, firstVariant: candidate } of flag.splits("")) {
+    if (label?.endsWith(COUNTED) && candidate && !found.has(label)) found.set(label, { flag: flag.key, label, candidate });
+  }
+  return [...found.values()];
+}
+
 /** The flags of one change that are not checked yet. */
 interface Layer {
   readonly records: Batch["flags"];
@@ -32,7 +47,7 @@ interface Selection {
 
 const CLIENT_VISIBLE: Selection = { hint: "clientVisible", matches: (flag) => flag.clientVisible };
 const IN_EXPERIMENT: Selection = { hint: "experiment", matches: (flag) => flag.splits(EXPERIMENT).length > 0 };
-const COUNTS_REQUESTS: Selection = { hint: COUNTED, matches: (flag) => flag.splits("").some(({ label }) => label?.endsWith(COUNTED)) };
+const COUNTS_REQUESTS: Selection = { hint: COUNTED, matches: (flag) => countedLabelsOf(flag).length > 0 };
 const SELECTIONS = [CLIENT_VISIBLE, IN_EXPERIMENT, COUNTS_REQUESTS];
 
 /**
@@ -55,7 +70,7 @@ export class Copy extends Environment {
   /** The flags whose entry in `flags` is a kill that overtook a change, each with the revision that includes the kill. */
   readonly #earlyKills = new Map<string, number>();
   /** Undefined after a change. */
-  #hasCountedLabel: boolean | undefined;
+  #countedLabels: CountedLabel[] | undefined;
 
   constructor(
     /** Changes when the cluster is restored from a backup. Empty before the first snapshot. */
@@ -82,9 +97,9 @@ export class Copy extends Environment {
     return newest;
   }
 
-  /** Whether a rollout compares requests. */
-  get hasCountedLabel(): boolean {
-    return (this.#hasCountedLabel ??= this.#select(COUNTS_REQUESTS).length > 0);
+  /** The labels of the rollouts that compare requests. */
+  get countedLabels(): readonly CountedLabel[] {
+    return (this.#countedLabels ??= this.#select(COUNTS_REQUESTS).flatMap(countedLabelsOf));
   }
 
   override flag(key: string): Flag | undefined {
@@ -106,7 +121,7 @@ export class Copy extends Environment {
    * keeps its version from this copy, or from `fallback`.
    */
   apply({ flags, segments, flagSize }: Batch, fallback?: Copy): string[] {
-    this.#hasCountedLabel = undefined;
+    this.#countedLabels = undefined;
     const changed = [...segments].flatMap(([name, segment]) => (this.#applySegment(name, segment, fallback) ? [name] : []));
     const layer: Layer = { records: flags, replaced: [], fallback, searched: new Set() };
     for (const key of (this.flags.size < flags.size ? this.flags : flags).keys()) {
@@ -134,7 +149,7 @@ export class Copy extends Environment {
     for (const [key, killRevision] of this.#earlyKills) {
       if (killRevision > this.revision) continue;
       const kill = this.flags.get(key);
-      this.#hasCountedLabel = undefined;
+      this.#countedLabels = undefined;
       this.#earlyKills.delete(key);
       this.flags.delete(key);
       if (this.flag(key)?.record !== kill?.record) changed.push(key);

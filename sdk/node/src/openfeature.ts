@@ -27,6 +27,7 @@ export class HoistProvider implements Provider {
   readonly #from: Options | OfflineOptions | Client;
   #client: Client | undefined;
   #subscriptions: (() => void)[] = [];
+  #countsHttpRequests = false;
   #usesMiddleware = false;
   /** The middleware of the running client. */
   #middleware: Middleware | undefined;
@@ -41,6 +42,7 @@ export class HoistProvider implements Provider {
   async initialize(): Promise<void> {
     if (this.#client) return this.#client.ready();
     const client = (this.#client = isClient(this.#from) ? this.#from : new Client(this.#from));
+    if (this.#countsHttpRequests) client.countHttpRequests();
     if (this.#usesMiddleware) this.#middleware = client.middleware();
     this.#subscriptions.push(
       client.on("CHANGED", ({ flags }) => this.events.emit(ProviderEvents.ConfigurationChanged, { flagsChanged: [...flags] })),
@@ -60,6 +62,12 @@ export class HoistProvider implements Provider {
   async waitCurrent(timeoutMs?: number): Promise<void> {
     if (!this.#client) throw new Error("hoist: flags are not current: the provider has not started");
     await this.#client.waitCurrent(timeoutMs);
+  }
+
+  /** `Client.countHttpRequests`. It may be called before the provider has started. */
+  countHttpRequests(): void {
+    this.#countsHttpRequests = true;
+    this.#client?.countHttpRequests();
   }
 
   /** `Client.middleware`. It counts requests whenever the provider is running. */

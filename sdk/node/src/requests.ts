@@ -1,51 +1,58 @@
 // Attributes requests to the variants that their evaluations got; see sdk/spec/requests.md.
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { RequestCounts } from "./api/hoist/v1/sync_pb.js";
-import { COUNTED } from "./copy.js";
+import { COUNTED, type CountedLabel } from "./copy.js";
 import { bucketing } from "./evaluator/bucket.js";
 import type { Context } from "./evaluator/context.js";
 import type { Flag } from "./evaluator/flag.js";
 import type { Result } from "./evaluator/result.js";
-import { HANGING_MS, RequestTotals, type Assignment } from "./request-counts.js";
+import { HANGING_MS, isCompared, RequestTotals, type Assignment, type Outcome } from "./request-counts.js";
+import { SLOW_MS, type RequestLog, type Target } from "./request-log.js";
 import type { StatusReporter } from "./status.js";
 
 const GROUPS = 16;
+/** An HTTP request that began before the rollout has no context. For this time, its evaluations cause no warning. */
+const UNTRACKED_MS = 5000;
 const groupPosition = bucketing(undefined, "requests");
 
 /** One HTTP request or job. */
 export class CountedRequest {
-  /** The HTTP response until the request ends, by which the middleware recognizes a second pass. */
-  response: object | undefined;
+  /** The status of the response, once it has one. */
+  status: number | undefined;
+  /** For a job, the HTTP request that it runs in. */
+  outer: CountedRequest | undefined;
   readonly #startedAt = performance.now();
   readonly #assignments: Assignment[] = [];
   #durationMs: number | undefined;
   #failed = false;
+  #abandoned = false;
   #counted = false;
-  #ended = false;
 
+  /** `key` and `describe` are cleared at the end, because timers and connections keep the context of a request. */
   constructor(
-    private readonly totals: RequestTotals,
-    private readonly uncounted: Set<CountedRequest>,
+    private readonly counter: RequestCounter,
+    /** The response or stream, by which a second pass finds an HTTP request. */
+    public key: object | undefined,
+    /** Undefined for a job. */
+    public describe: (() => Target) | undefined,
   ) {}
 
-  /** Records an evaluation, if its label is counted. Timers and connections keep the context of a request, so it may have ended. */
-  assign(flag: Flag, { label, variant }: Result, context: Context): void {
-    if (!variant || !label?.endsWith(COUNTED)) return;
-    const known = this.#assignments.find((other) => other.label === label && other.flag === flag.key);
-    if (this.#ended || known?.group !== undefined) return;
+  /** Records an evaluation. Returns false if it is outside the request; a handler that continues after its caller has left is not. */
+  assign(flag: Flag, label: string, variant: string, context: Context): boolean {
+    const inOuter = this.outer?.assign(flag, label, variant, context) ?? false;
+    if (!this.key) return inOuter || this.#abandoned;
+    const known = this.#findAssignment(flag.key, label);
+    if (known && (isCompared(known) || this.#counted)) return true;
     const split = flag.splits(label)[0];
-    if (!split) return;
+    if (!split) return true;
     const position = groupPosition(split.keyOf(context));
-    const group =
-      position !== undefined ? position >>> 28 : variant === split.firstVariant ? Math.floor(Math.random() * GROUPS) : undefined;
-    if (known) {
-      if (!this.#counted) Object.assign(known, { variant, group });
-      return;
-    }
-    const assignment = { flag: flag.key, label, variant, group };
-    this.#assignments.push(assignment);
+    const hasKey = position !== undefined;
+    const group = hasKey ? position >>> 28 : Math.floor(Math.random() * GROUPS);
+    const assignment = { flag: flag.key, label, variant, isCandidate: variant === split.firstVariant, hasKey, group };
+    if (known) Object.assign(known, assignment);
+    else this.#assignments.push(assignment);
     if (this.#counted) this.#add(assignment);
-    else this.uncounted.add(this);
+    return true;
   }
 
   /** Stops the clock at the first call, and returns the duration. */
@@ -53,50 +60,102 @@ export class CountedRequest {
     return (this.#durationMs ??= performance.now() - this.#startedAt);
   }
 
+  /** Records the status of the response, unless the request has ended. */
+  respond(status: number): void {
+    if (!this.key) return;
+    this.stopClock();
+    this.status = status;
+    if (status >= 500 && status <= 599) this.fail();
+  }
+
+  /** Records that no response was sent. */
+  abandon(): void {
+    this.#abandoned = true;
+    if (!this.#failed) this.status = this.#durationMs = undefined;
+  }
+
   /** Marks the request as failed, also after it was counted. */
   fail(): void {
-    if (this.#counted && !this.#failed) for (const assignment of this.#assignments) this.totals.addFailure(assignment);
+    if (this.#failed) return;
     this.#failed = true;
+    if (this.#counted) for (const assignment of this.#assignments) this.#addOutcome(assignment, "failed");
   }
 
-  /** Counts the request, unless it was counted while it ran. */
+  /** Counts the request, unless it was counted while it ran. For the labels that do not compare it, it is one of the other requests. */
   end(): void {
-    this.#ended = true;
-    this.response = undefined;
+    if (!this.key) return;
+    const { counter } = this;
+    counter.release(this.key);
+    this.key = undefined;
     this.#count();
+    const failed = this.#failed && this.status !== 503;
+    for (const counted of counter.labels()) {
+      const assignment = this.#findAssignment(counted.flag, counted.label);
+      if (assignment && isCompared(assignment)) continue;
+      counter.totals.addOther(counted, failed);
+      if (failed) counter.log.logUnhealthy("other", assignment ?? counted, this);
+    }
+    this.describe = undefined;
   }
 
-  /** Counts a request that has run for too long to wait for its end. */
-  countIfOverdue(): void {
+  /** Counts a request that has run for too long to wait for its end, and returns whether it is counted. */
+  countIfOverdue(): boolean {
     if (performance.now() - this.#startedAt >= HANGING_MS) this.#count();
+    return this.#counted;
+  }
+
+  #findAssignment(flag: string, label: string): Assignment | undefined {
+    return this.#assignments.find((other) => other.label === label && other.flag === flag);
   }
 
   #count(): void {
     if (this.#counted) return;
     this.#counted = true;
-    this.uncounted.delete(this);
     for (const assignment of this.#assignments) this.#add(assignment);
   }
 
   #add(assignment: Assignment): void {
-    this.totals.addRequest(assignment, this.stopClock());
-    if (this.#failed) this.totals.addFailure(assignment);
+    const durationMs = this.stopClock();
+    const hanging = durationMs >= HANGING_MS;
+    this.counter.totals.addRequest(assignment, durationMs);
+    const outcome = this.#classify(hanging);
+    if (outcome) this.#addOutcome(assignment, outcome);
+    else if (assignment.isCandidate && durationMs > SLOW_MS) this.counter.log.logUnhealthy(hanging ? "hanging" : "slow", assignment, this);
+  }
+
+  #addOutcome(assignment: Assignment, outcome: Outcome): void {
+    this.counter.totals.addOutcome(assignment, outcome);
+    if (assignment.isCandidate) this.counter.log.logUnhealthy(outcome, assignment, this);
+  }
+
+  #classify(hanging: boolean): Outcome | undefined {
+    const { status = 200 } = this;
+    if (this.#failed) return "failed";
+    if (hanging) return undefined;
+    if (this.#abandoned) return "abandoned";
+    if (status >= 400 && status <= 499) return "4xx";
+    return status >= 300 && status <= 399 && status !== 304 ? "redirect" : undefined;
   }
 }
 
 /** Counts the requests of one client. */
 export class RequestCounter {
   readonly current = new AsyncLocalStorage<CountedRequest>();
-  readonly #totals: RequestTotals;
-  /** The running requests that have an assignment and are not counted yet. */
-  readonly #uncounted = new Set<CountedRequest>();
+  readonly totals: RequestTotals;
+  /** The running requests that are not counted yet, by key. A request that never ends stays here only until it is overdue. */
+  readonly #uncounted = new Map<object, CountedRequest>();
+  #running = 0;
+  /** When the last HTTP request began while no flag had a counted label. */
+  #untrackedAt = -Infinity;
 
   constructor(
     private readonly status: StatusReporter,
-    /** Returns whether the client is open and a flag has a counted label. */
-    readonly isActive: () => boolean,
+    readonly log: RequestLog,
+    /** Returns the counted labels of the client's flags. */
+    readonly labels: () => readonly CountedLabel[],
+    readonly closing: AbortSignal,
   ) {
-    this.#totals = new RequestTotals(status.client.application);
+    this.totals = new RequestTotals(status.client.application);
   }
 
   /** Reports that the application counts requests. */
@@ -104,16 +163,54 @@ export class RequestCounter {
     this.status.announceRequests();
   }
 
+  /** Is called at the start of every HTTP request, and returns whether to count it. */
+  admitHttp(): boolean {
+    this.status.clearIdle();
+    if (this.#isActive()) return true;
+    this.#untrackedAt = performance.now();
+    return false;
+  }
+
   /** Starts the clock of a request. The caller runs its work in `current`, and ends it. */
-  begin(): CountedRequest {
-    return new CountedRequest(this.#totals, this.#uncounted);
+  begin(key: object, describe?: () => Target): CountedRequest {
+    const request = new CountedRequest(this, key, describe);
+    this.#uncounted.set(key, request);
+    this.#running++;
+    return request;
+  }
+
+  /** Returns the running request with this key. */
+  find(key: object): CountedRequest | undefined {
+    const request = this.current.getStore();
+    return request?.key === key ? request : this.#uncounted.get(key);
+  }
+
+  /** Forgets a request that has ended. */
+  release(key: object): void {
+    this.#uncounted.delete(key);
+    this.#running--;
+  }
+
+  /** Attributes an evaluation to the current request, if its label is counted. */
+  assign(flag: Flag, { label, variant }: Result, context: Context): void {
+    if (!this.status.countsRequests || !variant || !label?.endsWith(COUNTED)) return;
+    if (this.current.getStore()?.assign(flag, label, variant, context)) return;
+    if (this.#isActive() && performance.now() - this.#untrackedAt > UNTRACKED_MS) this.log.logOutsideRequest(flag.key);
+  }
+
+  /** Marks the status as idle if the application counts requests and none is running, and returns whether it did. */
+  markIdle(): boolean {
+    return (this.status.idle = this.status.countsRequests && this.#running === 0);
   }
 
   /** Runs a job as a request of its own. */
   runJob<T>(job: () => T): T {
     this.announce();
-    if (!this.isActive()) return job();
-    const request = this.begin();
+    this.status.clearIdle();
+    if (!this.#isActive()) return job();
+    const outer = this.current.getStore();
+    const request = this.begin({});
+    request.outer = outer?.describe ? outer : outer?.outer;
     const succeed = <V>(value: V) => {
       request.end();
       return value;
@@ -136,10 +233,15 @@ export class RequestCounter {
 
   /** Removes the counts, and returns them in parts that each fit into a report. */
   take(): RequestCounts[][] {
-    for (const request of this.#uncounted) request.countIfOverdue();
+    for (const [key, request] of this.#uncounted) if (request.countIfOverdue()) this.#uncounted.delete(key);
+    if (this.status.countsRequests) this.log.retain(this.labels());
     // Before Node 24, an enabled storage slows down every promise of the process. The next `run` enables it again.
-    if (this.status.countsRequests && !this.isActive()) this.current.disable();
-    return this.#totals.take();
+    if (this.status.countsRequests && !this.#isActive()) this.current.disable();
+    return this.totals.take();
+  }
+
+  #isActive(): boolean {
+    return this.labels().length > 0 && !this.closing.aborted;
   }
 }
 

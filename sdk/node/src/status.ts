@@ -17,6 +17,8 @@ export class StatusReporter {
   accepts: { acceptsReports: boolean; acceptsContexts: boolean } | undefined;
   /** Whether the application has created the middleware or called the wrapper. */
   countsRequests = false;
+  /** Whether the application has flushed while no request was running, and has begun none since. */
+  idle = false;
   #sequence = 0n;
   /** Whether a progress mark of the open stream was served. */
   #marked = false;
@@ -70,6 +72,13 @@ export class StatusReporter {
     if (this.#marked) this.#schedule();
   }
 
+  /** Clears `idle` and reports that at once, because the request that begins may block the process. */
+  clearIdle(): void {
+    if (!this.idle) return;
+    this.idle = false;
+    if (this.#marked) this.#schedule();
+  }
+
   #schedule(): void {
     if (!this.accepts?.acceptsReports || this.#closed) return;
     this.#reported = this.replica.copy.revision;
@@ -92,6 +101,7 @@ export class StatusReporter {
       unreadableCount: unreadable.size,
       closing: this.#closed,
       countsRequests: this.countsRequests,
+      idle: this.idle,
     });
   }
 

@@ -11,6 +11,7 @@ import { Follower } from "./follower.js";
 import { identify } from "./identity.js";
 import type { Options } from "./options.js";
 import { Replica } from "./replica.js";
+import { RequestLog } from "./request-log.js";
 import { RequestCounter } from "./requests.js";
 import { Server, ServerError } from "./server.js";
 import type { Source } from "./source.js";
@@ -85,7 +86,7 @@ export class Upstream implements Source {
         sampleContexts,
       ));
 
-    this.requests = status && new RequestCounter(status, () => replica.copy.hasCountedLabel && !closing.aborted);
+    this.requests = status && new RequestCounter(status, new RequestLog(events), () => replica.copy.countedLabels, closing);
 
     const following = follower.run(closing);
     const jobs = [
@@ -157,7 +158,7 @@ export class Upstream implements Source {
 
   #recordLabelled(flag: Flag, result: Result, context: Context | undefined): void {
     if (context) this.#tracker.exposed(flag, result, context);
-    this.requests?.current.getStore()?.assign(flag, result, context ?? {});
+    this.requests?.assign(flag, result, context ?? {});
   }
 
   track(event: string, context: StringKeyContext, value: number): void {
@@ -166,7 +167,8 @@ export class Upstream implements Source {
   }
 
   async flush(): Promise<boolean> {
-    const [taken] = await Promise.all([this.#tracker.send(), this.#usage?.send(this.#follower.server, false), this.#reportRequests()]);
+    const idle = this.requests?.markIdle() ?? false;
+    const [taken] = await Promise.all([this.#tracker.send(), this.#usage?.send(this.#follower.server, idle), this.#reportRequests()]);
     return taken;
   }
 

@@ -198,9 +198,13 @@ test("Next.js: the example", async (t) => {
       "app",
       "pages",
       "flags.ts",
+      "instrumentation.ts",
       "plain.ts",
       "proxy.ts",
     ]);
-    await run(resolve("node_modules/.bin/prettier"), ["--check", ...["flags.ts", "app"].map((path) => join(repository, EXAMPLE, path))]);
+    await run(resolve("node_modules/.bin/prettier"), [
+      "--check",
+      ...["flags.ts", "instrumentation.ts", "app"].map((path) => join(repository, EXAMPLE, path)),
+    ]);
   });
 });

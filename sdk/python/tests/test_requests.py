@@ -2,15 +2,17 @@
 
 import asyncio
 import io
+import logging
 import os
 import socket
 import subprocess
 import sys
 import time
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
 from http.client import HTTPException
+from itertools import islice
 from pathlib import Path
 from typing import Any
 from urllib.error import HTTPError
@@ -65,6 +67,7 @@ def take_totals(server: Scripted, flags: Client | None = None) -> dict[str, int]
         for group in entry["groups"]:
             durations = group["durations"]
             totals.update(prompt=sum(durations[:10]), slow=sum(durations[10:]), hanging=group["hanging"], failed=group["failed"])
+            totals.update({name: group[name] for name in ("abandoned", "clientErrors", "redirects")})
     return dict(+totals)
 
 
@@ -174,13 +177,18 @@ def test_wsgi_middleware_only_calls_the_application_after_the_rollout(server: Sc
 @pytest.mark.parametrize(
     ("steps", "want"),
     [
-        ("wait receive raise", {"slow": 1}),
-        ("wait cancel", {"slow": 1}),
-        ("", {"prompt": 1, "failed": 1}),
-        ("websocket.accept wait receive raise", {"prompt": 1}),
-        ("http.response.start wait http.response.body receive raise", {"prompt": 1, "failed": 1}),
+        pytest.param("wait receive raise", {"slow": 1, "abandoned": 1}, id="caller left"),
+        pytest.param("wait timeout", {"slow": 1, "abandoned": 1}, id="cancelled"),
+        pytest.param("cancel", {"prompt": 1, "failed" if sys.version_info >= (3, 11) else "abandoned": 1}, id="awaited a cancelled task"),
+        pytest.param("", {"prompt": 1, "failed": 1}, id="no response"),
+        pytest.param("http.response.start", {"prompt": 1, "failed": 1}, id="unfinished response"),
+        pytest.param("http.response.start http.response.pathsend", {"prompt": 1}, id="file"),
+        pytest.param("http.response.start receive", {"prompt": 1}, id="caller left a stream"),
+        pytest.param("http.response.start http.response.body trailers", {"prompt": 1, "failed": 1}, id="gRPC error"),
+        pytest.param("websocket.accept wait receive raise", {"prompt": 1}, id="WebSocket"),
+        pytest.param("websocket.close", {"prompt": 1, "clientErrors": 1}, id="rejected WebSocket"),
+        pytest.param("http.response.start wait http.response.body receive raise", {"prompt": 1, "failed": 1}, id="background task"),
     ],
-    ids=["abandoned", "cancelled", "no response", "WebSocket", "background task"],
 )
 def test_asgi_middleware_endings(server: Scripted, flags: Client, skipped: list[float], steps: str, want: dict[str, int]) -> None:
     kind = "websocket" if "websocket" in steps else "http"
@@ -192,6 +200,11 @@ def test_asgi_middleware_endings(server: Scripted, flags: Client, skipped: list[
                 raise RuntimeError if step == "raise" else asyncio.CancelledError
             if step == "wait":
                 skipped.append(13)
+            elif step == "timeout" and (task := asyncio.current_task()):
+                task.cancel()
+                await asyncio.Event().wait()
+            elif step == "trailers":
+                await send({"type": "http.response.trailers", "headers": [(b"grpc-status", b"13")]})
             else:
                 await (receive() if step == "receive" else send({"type": step}))
 
@@ -199,9 +212,148 @@ def test_asgi_middleware_endings(server: Scripted, flags: Client, skipped: list[
         return {"type": f"{kind}.disconnect"}
 
     request: Any = flags.asgi_middleware(app)({"type": kind}, disconnect, disconnect)
-    with pytest.raises((RuntimeError, asyncio.CancelledError)) if steps else nullcontext():
+    with pytest.raises((RuntimeError, asyncio.CancelledError)) if steps.endswith(("raise", "cancel", "timeout")) else nullcontext():
         asyncio.run(request)
     assert take_totals(server, flags) == want
+
+
+@pytest.mark.parametrize(("parts", "leaves"), [(1, False), (1, True), (3, False), (3, True)])
+def test_asgi_middleware_reads_ahead_without_losing_a_message(server: Scripted, flags: Client, parts: int, leaves: bool) -> None:
+    body = [{"type": "http.request", "body": b"%d" % n, "more_body": n < parts - 1} for n in range(parts)]
+    unread, started, drained = list(body), asyncio.Event(), asyncio.Event()
+
+    async def receive() -> object:
+        started.set()
+        if unread:
+            return unread.pop(0)
+        drained.set()
+        return {"type": "http.disconnect"} if leaves else await asyncio.Event().wait()
+
+    async def app(_: Any, receive: Any, send: Any) -> None:
+        flags.boolean("f", False, STAFF)
+        await started.wait()
+        assert len(unread) == parts - 1
+        assert [await receive() for _ in body] == body
+        await drained.wait()
+        await send({"type": "http.response.start", "status": 200})
+        await send({"type": "http.response.body"})
+
+    async def run() -> None:
+        await asyncio.wait_for(flags.asgi_middleware(app)({"type": "http"}, receive, asyncio.Queue[object]().put), PATIENCE)
+        await asyncio.sleep(0)
+        assert len(asyncio.all_tasks()) == 1
+
+    asyncio.run(run())
+    assert take_totals(server, flags) == ({"prompt": 1, "abandoned": 1} if leaves else {"prompt": 1})
+
+
+@pytest.mark.parametrize(
+    ("status", "header", "chunks", "reads", "want"),
+    [
+        pytest.param("304 Not Modified", ("a", "é"), [], 1, {}, id="not modified"),
+        pytest.param("200 OK", ("a", "€"), [b"a"], 1, {"failed": 1}, id="invalid header"),
+        pytest.param("200 OK", ("grpc-status", "5"), [], 1, {"clientErrors": 1}, id="gRPC error"),
+        pytest.param("", None, [b"a"], 1, {"failed": 1}, id="no start_response"),
+        pytest.param("200 OK", ("a", "b"), [b"a"], 0, {"abandoned": 1}, id="never sent"),
+        pytest.param("200 OK", ("a", "b"), [b"a", None, b"b"], 2, {"failed": 1}, id="the server stops at None"),
+        pytest.param("200 OK", ("a", "b"), [b"a", None, b"b"], 4, {}, id="the server skips None"),
+    ],
+)
+def test_wsgi_middleware_endings(
+    server: Scripted, flags: Client, status: str, header: object, chunks: list[Any], reads: int, want: dict[str, int]
+) -> None:
+    def app(_: Any, start_response: Any) -> Iterator[bytes]:
+        flags.boolean("f", False, STAFF)
+        if status:
+            start_response(status, [header])
+        return iter(chunks)
+
+    body: Any = flags.wsgi_middleware(app)({}, lambda *_: print)
+    assert list(islice(body, reads)) == chunks[:reads]
+    body.close()
+    assert take_totals(server, flags) == {"prompt": 1, **want}
+
+
+def respond(flags: Client, status: int, work: Callable[[], object], path: str = "/") -> None:
+    """Pass one request through the WSGI middleware."""
+
+    def app(_: Any, start_response: Any) -> list[bytes]:
+        work()
+        start_response(f"{status} Status", [])
+        return []
+
+    flags.wsgi_middleware(app)({"REQUEST_METHOD": "GET", "PATH_INFO": path}, lambda *_: print)
+
+
+def test_middleware_counts_other_and_keyless_requests(server: Scripted, flags: Client) -> None:
+    for status in (200, 500, 503):
+        respond(flags, status, lambda: None)
+    respond(flags, 500, lambda: flags.boolean("f", False))
+    flags.flush(PATIENCE)
+    entries = [entry for report in server.reports for entry in report.get("requests", [])]
+    assert [sum(entry[name] for entry in entries) for name in ("otherRequests", "otherFailed", "withoutKey")] == [4, 2, 1]
+    assert [group["failed"] for entry in entries for group in entry["keyless"]] == [1]
+    assert all(entry["classified"] and entry["variant"] and not entry["groups"] for entry in entries)
+
+
+def test_middleware_logs_three_requests_of_a_kind(flags: Client, caplog: pytest.LogCaptureFixture) -> None:
+    for _ in range(5):
+        respond(flags, 403, lambda: flags.boolean("f", False, STAFF), '/"\n' + "a" * 200)
+    want = f'unhealthy request for flag f: kind=4xx variant=on method=GET path="/\\"\\n{"a" * 97}" status=403'
+    assert [line.split(" duration=")[0] for line in caplog.messages] == [want] * 3
+    caplog.clear()
+    logging.getLogger("hoistflags.requests").setLevel(logging.ERROR)
+    try:
+        respond(flags, 500, lambda: flags.boolean("f", False, STAFF))
+        for _ in range(2):
+            flags.boolean("f", False, STAFF)
+    finally:
+        logging.getLogger("hoistflags.requests").setLevel(logging.NOTSET)
+    assert [line.split(",")[0] for line in caplog.messages] == ["flag f was evaluated outside a request"]
+
+
+def test_middleware_does_not_warn_about_a_request_from_before_the_rollout(
+    server: Scripted, flags: Client, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    stream = server.accept()
+    stream.send(difference(1, 2, record("f", True)))
+    until(lambda: flags.status.revision == 2)
+
+    def start_rollout() -> None:
+        stream.send(difference(2, 3, record("f", True, variants=VARIANTS, default={"label": "rollout/2+requests", "split": SPLIT})))
+        until(lambda: flags.status.revision == 3)
+        flags.boolean("f", False, STAFF)
+
+    monkeypatch.setattr("hoistflags._requests.monotonic", lambda: 0)
+    respond(flags, 200, start_rollout)
+    assert "outside a request" not in caplog.text
+    monkeypatch.setattr("hoistflags._requests.monotonic", lambda: 6)
+    flags.boolean("f", False, STAFF)
+    assert "outside a request" in caplog.text
+
+
+def test_count_request_evaluations_also_count_for_the_http_request(server: Scripted, flags: Client) -> None:
+    def run_job() -> None:
+        with flags.count_request():
+            flags.boolean("f", False, STAFF)
+
+    respond(flags, 500, run_job)
+    assert take_totals(server, flags) == {"prompt": 2, "failed": 1}
+
+
+def test_flush_marks_the_status_idle_until_the_next_request(server: Scripted, flags: Client) -> None:
+    def is_idle() -> bool:
+        statuses = [report["status"] for report in server.reports if "status" in report]
+        return bool(max(statuses, key=lambda status: status["sequence"]).get("idle"))
+
+    until(lambda: server.reports)
+    for _ in range(2):
+        with flags.count_request():
+            until(lambda: not is_idle())
+            flags.flush(PATIENCE)
+            assert not is_idle()
+        flags.flush(PATIENCE)
+        assert is_idle()
 
 
 def test_count_request_nested_hanging_and_keyless_jobs(server: Scripted, flags: Client, skipped: list[float]) -> None:

@@ -11,9 +11,10 @@ import time
 from collections.abc import AsyncGenerator, Callable, Iterable
 from contextlib import AbstractContextManager, aclosing, nullcontext, suppress
 from dataclasses import dataclass, replace
-from functools import partial
+from functools import partial, update_wrapper
 from typing import TYPE_CHECKING, Any
 
+from ._asgi import ASGIApp, ASGIRequest
 from ._attributes import check_attribute_names
 from ._background import Stop, spawn
 from ._cache import Cache
@@ -26,7 +27,7 @@ from ._getters import ContextLike, Getters, Hook, WhenStale, context_of, context
 from ._identity import identify
 from ._json import Fields
 from ._live import Event, Live, Status, log
-from ._middleware import ASGIApp, ASGIRequest, Job, WSGIApp, WSGIRequest, is_second_pass
+from ._middleware import Job
 from ._offline import read_offline_file
 from ._pacing import paced
 from ._publisher import Publisher
@@ -35,6 +36,7 @@ from ._requests import RequestCounter
 from ._start import DEFAULT_CACHE_WAIT, Start
 from ._status import Session
 from ._usage import Usage
+from ._wsgi import WSGIApp, WSGIRequest
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -191,6 +193,8 @@ class Client(Getters):
         self._record: ProcessRecord | None = None  # set in a forked child
         self._counts_requests = False
         self._subscriptions: set[Subscription] = set()
+        # Sentry assigns to __call__ of each Starlette middleware, which a bound method does not allow.
+        self.asgi_middleware = update_wrapper(partial(self.asgi_middleware), self.asgi_middleware)  # type: ignore[method-assign]
 
     @property
     def status(self) -> Status:
@@ -303,15 +307,14 @@ class Client(Getters):
         reporter.track(event, context, value)
 
     def wsgi_middleware(self, app: WSGIApp) -> WSGIApp:
-        """Return a WSGI application that counts failed and slow requests by the variants that they got, so that a rollout can compare them.
+        """Return a WSGI application that counts requests by result and by the variants that they got, so that a rollout can compare them.
 
         While no rollout compares requests, it only calls app.
         """
         self._announce_requests()
-        live = self._live
 
         def application(environ: Any, start_response: Any) -> Iterable[bytes]:
-            if live.state.snapshot.counted and (counter := self._request_counter()) and not is_second_pass(counter):
+            if (counter := self._request_counter()) and counter.admit_http():
                 return WSGIRequest(counter).serve(app, environ, start_response)
             return app(environ, start_response)
 
@@ -320,11 +323,9 @@ class Client(Getters):
     def asgi_middleware(self, app: ASGIApp) -> ASGIApp:
         """Like wsgi_middleware, for ASGI. In FastAPI and Starlette, write app.add_middleware(flags.asgi_middleware)."""
         self._announce_requests()
-        live = self._live
 
         async def application(scope: Any, receive: Any, send: Any) -> None:
-            counter = self._request_counter() if live.state.snapshot.counted and scope["type"] in ("http", "websocket") else None
-            if counter and not is_second_pass(counter):
+            if scope["type"] in ("http", "websocket") and (counter := self._request_counter()) and counter.admit_http():
                 await ASGIRequest(counter).serve(app, scope, receive, send)
             else:
                 await app(scope, receive, send)
@@ -332,9 +333,13 @@ class Client(Getters):
         return application
 
     def count_request(self) -> AbstractContextManager[None]:
-        """Count a with block as one request, which fails if the block raises. It also works in a coroutine."""
+        """Count a with block as one job, which fails if the block raises. It also works in a coroutine, but sees no HTTP status."""
         self._announce_requests()
-        return Job(counter) if self._live.state.snapshot.counted and (counter := self._request_counter()) else nullcontext()
+        if counter := self._request_counter():
+            if self._live.state.snapshot.counted:
+                return Job(counter)
+            counter.clear_idle()
+        return nullcontext()
 
     def fail_request(self) -> None:
         """Mark the current request as failed, such as one that reports an error with status 200. Outside a request, it does nothing."""
@@ -355,9 +360,11 @@ class Client(Getters):
             return True
         deadline = time.monotonic() + timeout
         accepted = reporter.flush(timeout)
+        idle = False
         if reporter.requests:
+            idle = reporter.requests.mark_idle()
             reporter.requests.send(deadline - time.monotonic())
-        reporter.send_usage(deadline - time.monotonic(), always=False)
+        reporter.send_usage(deadline - time.monotonic(), always=idle)
         return accepted
 
     def close(self) -> None:

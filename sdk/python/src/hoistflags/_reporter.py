@@ -52,8 +52,8 @@ class Reporter:
 
     def exposed(self, flag: Flag, result: Result, context: Context) -> None:
         """Queue an exposure if an experiment decided the variant, and attribute the evaluation to the current request."""
-        if self.requests and (request := self.requests.current.get()):
-            request.assign(flag, result, context)
+        if self.requests:
+            self.requests.assign(flag, result, context)
         if not (result.label or "").startswith(EXPERIMENT):
             return
         for name, key in _ids((split.by for split in flag.splits() if split.label == result.label), context).items():

@@ -1,11 +1,10 @@
-"""Counts failed and slow requests by the variants that their evaluations got; see sdk/spec/requests.md."""
+"""Counts requests by their results and by the variants that their evaluations got; see sdk/spec/requests.md."""
 
+import math
 import threading
 from bisect import bisect_left
-from collections import defaultdict
 from contextvars import ContextVar
 from time import monotonic
-from typing import TypeAlias
 
 from ._background import Stop, chance
 from ._connect import FAILURES, ServerError, describe
@@ -14,21 +13,28 @@ from ._evaluator.hashes import salted
 from ._follower import Follower
 from ._json import Fields
 from ._live import Live, log
+from ._request_counts import (
+    ABANDONED,
+    BUCKET_LIMITS,
+    CLIENT_ERROR,
+    FAILED,
+    HANGING,
+    HANGING_AFTER,
+    REDIRECT,
+    Assignment,
+    Counts,
+    Rollout,
+    is_compared,
+)
+from ._request_log import FIRST_SLOW_BUCKET, KINDS, RequestLog
 from ._status import Session
 
 _SEND_EVERY = 5.0  # seconds, like all times here
 _LAST_WAIT = 2.0
-_HANGING_AFTER = 30.0
+_UNTRACKED = 5.0  # an HTTP request that began before the rollout has no context; for this time, its evaluations cause no warning
 _MAX_AGE = 30.0  # older counts, such as those of a process that was frozen, would be mistaken for recent requests
 _ENTRIES_PER_REPORT = 200
 _GROUPS = 16
-
-# A group's counts are one list: the duration buckets, then the hanging and the failed requests.
-_BUCKET_LIMITS = (*(0.025 * 2**n for n in range(11)), _HANGING_AFTER)
-_HANGING, _FAILED = len(_BUCKET_LIMITS), len(_BUCKET_LIMITS) + 1
-
-_Assignment: TypeAlias = tuple[str, str, str, int | None]
-"""A flag, label, variant and group. The group is None if the context had no key and got the stable variant."""
 
 _group_position = salted("", "requests")
 
@@ -37,71 +43,116 @@ class Request:
     """One HTTP request or job. Any thread may call its methods."""
 
     # Defaults in the class keep the start of a request cheap.
+    is_http = False
+    outer: "Request | None" = None  # for a job, the HTTP request that it runs in
     duration: float | None = None
-    abandoned = False  # the caller has left, so neither an exception nor a status is a failure
+    status = 0
+    responded = False  # the caller was sent the response headers, or the job came to its own end
     _failed = _counted = _ended = False
 
     def __init__(self, counter: "RequestCounter") -> None:
-        self.counter, self._started_at = counter, monotonic()
-        self._assignments: dict[tuple[str, str], _Assignment] = {}  # by flag and label
+        self.counter, self.started_at = counter, monotonic()
+        self.assignments: dict[Rollout, Assignment] = {}
+        counter.uncounted.add(self)
+        if counter.session.idle:  # read after the line above; see mark_idle
+            counter.clear_idle()
 
-    def assign(self, flag: Flag, result: Result, context: Context) -> None:
-        """Record an evaluation, if its label is counted. Tasks keep the context of a request, so it may have ended."""
-        label, counter = result.label, self.counter
-        if not label.endswith(COUNTED) or not (split := flag.find_split(label)):
-            return
-        group = None
-        if (position := _group_position(split.by.find(context))) is not None:
-            group = position >> 28
-        elif result.variant == split.first_variant:
-            group = chance.randrange(_GROUPS)
+    def describe(self) -> tuple[object, object]:
+        """Return the method and the path for the log, as far as the request has them."""
+        return None, None
+
+    def assign(self, assignment: Assignment) -> bool:
+        """Record an evaluation, and return whether it is inside a request. Tasks keep the context of a request, so it may have ended."""
+        in_outer, counter = self.outer is not None and self.outer.assign(assignment), self.counter
         with counter.lock:
-            known = self._assignments.get(rollout := (flag.key, label))
-            if self._ended or (known and (known[3] is not None or self._counted)):
-                return
-            assignment = self._assignments[rollout] = (flag.key, label, result.variant, group)
+            if self._ended:
+                return in_outer
+            if (known := self.assignments.get(assignment[0])) and (is_compared(known) or self._counted):
+                return True
+            self.assignments[assignment[0]] = assignment
             if self._counted:
                 self._add(assignment)
-            else:
-                counter.watch(self)
+            elif record := counter.session.record:
+                record.set_has_requests(True)
+        return True
 
     def stop_clock(self) -> float:
         """Stop the clock at the first call, and return the duration."""
         if self.duration is None:
-            self.duration = monotonic() - self._started_at
+            self.duration = monotonic() - self.started_at
         return self.duration
 
     def fail(self) -> None:
         """Mark the request as failed, also after it was counted."""
         with self.counter.lock:
             if self._counted and not self._failed:
-                for assignment in self._assignments.values():
-                    self.counter.add(assignment, _FAILED)
+                for assignment in self.assignments.values():
+                    self.counter.current_counts().groups[assignment][FAILED] += 1
+                    self._log(assignment, FAILED)
             self._failed = True
 
     def end(self) -> None:
-        """Count the request, unless it was counted while it ran."""
+        """Count the request, unless it was counted while it ran. For rollouts that do not compare it, it is one of the other requests."""
         self.stop_clock()
-        with self.counter.lock:
+        counter = self.counter
+        candidates = counter.find_candidates()
+        with counter.lock:
+            if self._ended:
+                return
             self._ended = True
-            self._count()
+            if self._counted:
+                counter.overdue -= 1
+            else:
+                self._count()
+            for rollout in candidates:
+                if not (assignment := self.assignments.get(rollout)) or not is_compared(assignment):
+                    self._add_other(rollout, candidates[rollout], assignment[1] if assignment else "")
+        if counter.log.pending:
+            counter.log.write_pending()
 
     def count_if_overdue(self) -> None:
         """Count a request that has run for too long to wait for its end. The caller holds the lock."""
-        if monotonic() - self._started_at > _HANGING_AFTER:
+        if not self._counted and monotonic() - self.started_at > HANGING_AFTER:
+            self.counter.overdue += 1
             self._count()
 
     def _count(self) -> None:
-        if not self._counted:
-            self._counted = True
-            self.counter.uncounted.discard(self)
-            for assignment in self._assignments.values():
-                self._add(assignment)
+        self._counted = True
+        self.counter.uncounted.discard(self)
+        for assignment in self.assignments.values():
+            self._add(assignment)
 
-    def _add(self, assignment: _Assignment) -> None:
-        self.counter.add(assignment, bisect_left(_BUCKET_LIMITS, self.stop_clock()))
+    def _add(self, assignment: Assignment) -> None:
+        numbers = self.counter.current_counts().groups[assignment]
+        numbers[bucket := bisect_left(BUCKET_LIMITS, self.stop_clock())] += 1
+        if outcome := self._classify(bucket):
+            numbers[outcome] += 1
+        if outcome or bucket >= FIRST_SLOW_BUCKET:
+            self._log(assignment, outcome or bucket)
+
+    def _classify(self, bucket: int) -> int | None:
         if self._failed:
-            self.counter.add(assignment, _FAILED)
+            return FAILED
+        if bucket == HANGING:
+            return None
+        if not self.responded and self._ended:
+            self.status = 0  # it was not sent
+            return ABANDONED
+        if not 300 <= self.status <= 499 or self.status == 304:
+            return None
+        return CLIENT_ERROR if self.status >= 400 else REDIRECT
+
+    def _log(self, assignment: Assignment, index: int) -> None:
+        rollout, variant, _, _, is_candidate = assignment
+        if is_candidate:
+            self.counter.log.queue_unhealthy(KINDS.get(index, "slow"), rollout, variant, self)
+
+    def _add_other(self, rollout: Rollout, candidate: str, variant: str) -> None:
+        numbers = self.counter.current_counts().others[rollout, candidate]
+        numbers[0] += 1
+        if self._failed and self.status != 503:
+            numbers[1] += 1
+            self.counter.log.queue_unhealthy("other", rollout, variant, self)
 
 
 class RequestCounter:
@@ -110,24 +161,66 @@ class RequestCounter:
     def __init__(self, live: Live, follower: Follower, session: Session) -> None:
         self.current: ContextVar[Request | None] = ContextVar("hoistflags.request", default=None)
         self.lock = threading.RLock()  # reentrant, because the garbage collector can end a request that is a coroutine
-        self.uncounted: set[Request] = set()  # the running requests that have an assignment
-        self._live, self._follower, self._session = live, follower, session
-        self._counts: defaultdict[_Assignment, list[int]] = defaultdict(lambda: [0] * (_FAILED + 1))
-        self._first_count_at = 0.0
+        self.uncounted: set[Request] = set()  # the running requests that are not counted yet; they add themselves without the lock
+        self.overdue = 0  # the number of the other running requests
+        self.session, self.log = session, RequestLog()
+        self._live, self._follower = live, follower
+        self._counts = Counts(-math.inf)
+        self._candidates: tuple[object, dict[Rollout, str]] = (None, {})  # with the snapshot that they are from
+        self._untracked_at = -math.inf  # when the last HTTP request began while no flag had a counted label
         self._sending = threading.Lock()  # makes flush wait for a report in flight
 
-    def watch(self, request: Request) -> None:
-        """Count a request even if it never ends. The caller holds the lock."""
-        self.uncounted.add(request)
-        if record := self._session.record:
-            record.set_has_requests(True)
+    def admit_http(self) -> bool:
+        """Note the start of an HTTP request, and return whether to count it."""
+        if self._live.state.snapshot.counted:
+            # An outer middleware may count it already. An outer request that has responded is the previous one of the connection.
+            outer = self.current.get()
+            return outer is None or outer.duration is not None or not outer.is_http
+        self._untracked_at = monotonic()
+        self.clear_idle()
+        return False
 
-    def add(self, assignment: _Assignment, index: int) -> None:
-        """Increment one count. The caller holds the lock."""
-        if (now := monotonic()) - self._first_count_at > _MAX_AGE or not self._counts:
-            self._counts.clear()
-            self._first_count_at = now
-        self._counts[assignment][index] += 1
+    def assign(self, flag: Flag, result: Result, context: Context) -> None:
+        """Attribute an evaluation to the current request, if its label is counted."""
+        if not self.session.counts_requests or not (label := result.label).endswith(COUNTED) or not (split := flag.find_split(label)):
+            return
+        if request := self.current.get():
+            position, variant = _group_position(split.by.find(context)), result.variant
+            group = chance.randrange(_GROUPS) if position is None else position >> 28
+            if request.assign(((flag.key, label), variant, group, position is not None, variant == split.first_variant)):
+                return
+        if monotonic() - self._untracked_at > _UNTRACKED:
+            self.log.warn_outside_request(flag.key)
+
+    def find_candidates(self) -> dict[Rollout, str]:
+        """Return the candidate of each rollout that compares requests."""
+        snapshot, (known, candidates) = self._live.state.snapshot, self._candidates
+        if known is not snapshot:
+            splits = ((flag.key, split) for flag in snapshot.load(snapshot.counted) for split in reversed(flag.splits()))
+            candidates = {(key, split.label): split.first_variant for key, split in splits if split.label.endswith(COUNTED)}
+            self._candidates = snapshot, candidates
+        return candidates
+
+    def current_counts(self) -> Counts:
+        """Return the counts to add to, without those that are too old. The caller holds the lock."""
+        if (now := monotonic()) - self._counts.since > _MAX_AGE:
+            self._counts = Counts(now)
+        return self._counts
+
+    def mark_idle(self) -> bool:
+        """Mark the status as idle if the application counts requests and none is running, and return whether it is idle."""
+        with self.lock:
+            if self.session.counts_requests and not self.uncounted and not self.overdue:
+                self.session.idle = True
+        if self.uncounted:  # a request that began meanwhile may have missed the mark
+            self.clear_idle()
+        return self.session.idle
+
+    def clear_idle(self) -> None:
+        """End the idle state and report that at once, because the request that begins may block the process."""
+        if self.session.idle:
+            self.session.idle = False
+            self._follower.report_status()
 
     def run(self, stopped: Stop) -> None:
         """Send reports until stopped, and then the remainder."""
@@ -141,7 +234,7 @@ class RequestCounter:
         deadline = monotonic() + timeout
         if self._sending.acquire(timeout=max(0, timeout)):
             try:
-                self._send_entries(_encode(self._take(), self._session.client["application"]), deadline)
+                self._send_entries(self._take().encode(self.session.client["application"]), deadline)
             finally:
                 self._sending.release()
 
@@ -157,35 +250,14 @@ class RequestCounter:
                 else:  # an outage also breaks the stream, and is reported there
                     log.debug("%s", message)
 
-    def _take(self) -> dict[_Assignment, list[int]]:
+    def _take(self) -> Counts:
+        candidates = self.find_candidates() if self.session.counts_requests else {}
         with self.lock:
             for request in self.uncounted.copy():
                 request.count_if_overdue()
-            counts = dict(self._counts) if monotonic() - self._first_count_at <= _MAX_AGE else {}
-            self._counts.clear()
-            if record := self._session.record:
-                record.set_has_requests(bool(self.uncounted))
+            counts, self._counts = self.current_counts(), Counts(-math.inf)
+            self.log.retain(candidates)
+            if record := self.session.record:
+                record.set_has_requests(any(request.assignments for request in self.uncounted.copy()))
+        self.log.write_pending()
         return counts
-
-
-def _encode(counts: dict[_Assignment, list[int]], application: object) -> list[Fields]:
-    """Return the counts as RequestCounts messages."""
-    groups: defaultdict[tuple[str, str, str], list[Fields]] = defaultdict(list)
-    without_key: dict[tuple[str, str, str], int] = {}
-    for (flag, label, variant, group), numbers in counts.items():
-        if group is not None:
-            fields: Fields = {"group": group, "durations": numbers[:_HANGING], "hanging": numbers[_HANGING], "failed": numbers[_FAILED]}
-            groups[flag, label, variant].append(fields)
-        elif total := sum(numbers[:_FAILED]):
-            without_key[flag, label, variant] = total
-    return [
-        {
-            "application": application,
-            "flag": key[0],
-            "label": key[1],
-            "variant": key[2],
-            "groups": groups[key],
-            "withoutKey": without_key.get(key, 0),
-        }
-        for key in sorted({*groups, *without_key})
-    ]

@@ -38,6 +38,7 @@ class Session:
         self.closing = False  # every later status announces the exit
         self.crashed = False  # an exception ends the process, so it must not announce its exit
         self.counts_requests = False
+        self.idle = False  # the application has flushed while no request was running, and has begun none since
         self._live, self._sequence = live, 0
         self._lock = threading.Lock()  # a higher sequence never has an older position
 
@@ -51,7 +52,7 @@ class Session:
         """Return the current ClientStatus. Its position is the newest one at which all unreadable definitions are known."""
         with self._lock:
             self._sequence += 1
-            sequence, state, closing = self._sequence, self._live.checked, self.closing
+            sequence, state, closing, idle = self._sequence, self._live.checked, self.closing, self.idle
         last = state.snapshot
         return {
             "client": self.client,
@@ -64,6 +65,7 @@ class Session:
             "unreadableCount": len(last.unreadable),
             "closing": closing,
             **({"countsRequests": True} if self.counts_requests else {}),
+            **({"idle": True} if idle else {}),
         }
 
     def report_ended_children(self, server: Server, timeout: float) -> None:

@@ -226,7 +226,8 @@ $(PYTHON_TOOLS): sdk/python/requirements-dev.txt
 bin/bench-python: bench/python/requirements.txt
 bin/package/$(notdir $(PYTHON)): tools/package/requirements.txt
 bin/package/twine: tools/package/requirements-twine.txt
-$(PYTHON_TOOLS) bin/bench-python bin/package/$(notdir $(PYTHON)) bin/package/twine:
+bin/frameworks/python: sdk/frameworks/python/requirements.txt
+$(PYTHON_TOOLS) bin/bench-python bin/frameworks/python bin/package/$(notdir $(PYTHON)) bin/package/twine:
 	$(PYTHON) -m venv --clear $@ && $@/bin/pip install -q --disable-pip-version-check --no-compile -r $^ || { rm -rf $@; exit 1; }
 
 .PHONY: package-python sdk-python same-answers-python bench-python
@@ -325,6 +326,11 @@ frameworks-go:
 
 frameworks: $(framework_sdks:%=frameworks-%) ## Check the SDKs' request counts in real frameworks (installs them): SDK=node,go RUN=/gin for some
 	cd sdk/frameworks && HOIST_FRAMEWORK_SDKS='$(framework_sdks)' $(TEST) $(PARALLEL) -count=1 -run '$(RUN)' .
+
+frameworks-python: bin/frameworks/python
+frameworks-node: package-node sdk/frameworks/node/node_modules/.package-lock.json
+	cd sdk/frameworks/node && npm install --no-save --no-audit --no-fund --prefer-offline --loglevel error $(CURDIR)/bin/hoistflags.tgz
+	cd sdk/frameworks/node && NEXT_TELEMETRY_DISABLED=1 node_modules/.bin/next build nextjs
 
 # The packages are built with the machine's tools, as for a release, and Maven keeps the machine's Java and its certificates.
 # Each runtime has its own prefix, because their libraries conflict.

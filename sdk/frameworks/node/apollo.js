@@ -1,0 +1,17 @@
+import { ApolloServer } from '@apollo/server';
+import { startStandaloneServer } from '@apollo/server/standalone';
+import { address, user, work } from './cases.js';
+import { flags } from './flags.js';
+
+async function run(_, { name }, { res }) {
+  const on = flags.boolean(name, false, user);
+  await work(name, res);
+  return on;
+}
+
+const server = new ApolloServer({
+  typeDefs: 'type Query { run(name: String!): Boolean }',
+  resolvers: { Query: { run } },
+  plugins: [{ requestDidStart: async () => ({ didEncounterErrors: async () => flags.failRequest() }) }],
+});
+await startStandaloneServer(server, { listen: address, context: async ({ res }) => ({ res }) });

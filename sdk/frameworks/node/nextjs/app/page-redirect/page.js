@@ -1,0 +1,7 @@
+import { redirect } from 'next/navigation';
+import { evaluate } from '../../evaluate.js';
+
+export default async function Page() {
+  await evaluate('page-redirect');
+  redirect('/ok');
+}

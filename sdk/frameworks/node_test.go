@@ -1,0 +1,80 @@
+package frameworks
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestNode_CountsRequests(t *testing.T) {
+	nodeCases := httpCases.with(cases{
+		"server-timeout": {status: noResponse, kind: failed}, // Node destroys the socket
+		"stream-broken":  {status: 200, kind: failed},
+	})
+	newRow := func(name string, c cases, guideLines ...string) framework {
+		return framework{
+			name: name, command: []string{"node", name + ".js"}, sources: []string{"flags.js", name + ".js"},
+			guideLines: append(guideLines, "flags.countHttpRequests();"), cases: c,
+		}
+	}
+	express := newRow("express", nodeCases.with(cases{
+		"exception":      {status: 500, kind: failed, logged: `method=GET path="/:name" status=500`},
+		"lost-callback":  {status: 200, kind: outside},
+		"bound-callback": {status: 200, kind: healthy},
+	}), "app.use(flags.middleware())", "AsyncResource.bind(callback)")
+	monitored := express
+	monitored.name, monitored.env = "express-opentelemetry", []string{"NODE_OPTIONS=--require ./opentelemetry.cjs"}
+
+	apollo := newRow("apollo", cases{
+		"ok":             nodeCases["ok"],
+		"exception":      {status: 200, kind: failed},
+		"caller-timeout": nodeCases["caller-timeout"],
+		"server-timeout": nodeCases["server-timeout"],
+	}, "plugins: [{ requestDidStart: async () => ({ didEncounterErrors: async () => flags.failRequest() }) }]")
+	apollo.call = callGraphQL
+
+	readyFile := filepath.Join(t.TempDir(), "ready")
+	next := framework{
+		name: "nextjs", command: strings.Fields("node node_modules/next/dist/bin/next start nextjs --hostname 127.0.0.1 --port $PORT"),
+		env: []string{"NEXT_TELEMETRY_DISABLED=1", "READY_FILE=" + readyFile}, call: callOnceFileExists(readyFile),
+		sources: []string{"nextjs/instrumentation.js"}, guideLines: []string{"countHttpRequests(options)"},
+		cases: nodeCases.without("server-timeout").with(cases{
+			"page-redirect":           {status: 307, kind: redirect},
+			"page-exception":          {status: 500, kind: failed},
+			"page-streamed-exception": {status: 200, kind: failed},
+		}),
+	}
+	testFrameworks(t, "node", []framework{
+		express, monitored, newRow("fastify", nodeCases), newRow("koa", nodeCases), newRow("hono", nodeCases), apollo, next,
+	})
+}
+
+func callGraphQL(ctx context.Context, url, name string, _ func()) int {
+	body := fmt.Sprintf(`{"query": "{ run(name: \"%s\") }"}`, name)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(body))
+	if err != nil {
+		panic(err)
+	}
+	request.Header.Set("Content-Type", "application/json")
+	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
+	if err != nil {
+		return noResponse
+	}
+	defer response.Body.Close()
+	return response.StatusCode
+}
+
+// callOnceFileExists returns a caller for an application that listens before it has its flags.
+func callOnceFileExists(path string) caller {
+	return func(ctx context.Context, url, name string, onFirstPart func()) int {
+		for _, err := os.Stat(path); err != nil && ctx.Err() == nil; _, err = os.Stat(path) {
+			time.Sleep(50 * time.Millisecond)
+		}
+		return callHTTP(ctx, url, name, onFirstPart)
+	}
+}

@@ -1,0 +1,25 @@
+import contextvars
+from concurrent.futures import ThreadPoolExecutor
+
+from flask import Flask, redirect
+from flask.typing import ResponseReturnValue
+
+from cases import STATUSES, evaluate, flags, stream_lines, work
+
+app = Flask(__name__)
+app.wsgi_app = flags.wsgi_middleware(app.wsgi_app)
+pool = ThreadPoolExecutor()
+
+
+@app.get("/<name>")
+def handle(name: str) -> ResponseReturnValue:
+    if name == "lost-thread":
+        return str(pool.submit(evaluate, name).result())
+    if name == "bound-thread":
+        return str(pool.submit(contextvars.copy_context().run, work, name).result())
+    work(name)
+    if name == "redirect":
+        return redirect("/ok")
+    if name == "invalid-header":
+        return name, {"Currency": "€"}
+    return stream_lines(name) if name.startswith("stream") else name, STATUSES.get(name, 200)

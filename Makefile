@@ -55,8 +55,8 @@ clean: ## Remove what was built
 
 ##@ Check a change
 
-check: ## Format, vet, lint and test the packages that changed since the last commit (BASE=main: since there), in about a minute
-	@tools/check.sh $(BASE)
+check: ## Format, lint and test what the uncommitted changes can break (BASE=main: the changes since there; PKG=./fsm: only that)
+	@tools/check.sh $(or $(BASE),HEAD) $(if $(filter file,$(origin PKG)),,$(PKG))
 
 fmt: ## Format every Go file, and the web UI (needs Node)
 	$(GO) build -C tools -o $(CURDIR)/bin/golangci-lint github.com/golangci/golangci-lint/v2/cmd/golangci-lint
@@ -158,7 +158,7 @@ sim-bugs: ## Plant every known defect in turn and show which test catches it: DE
 
 chaos: build ## Inject faults into a cluster of real processes and check its history: make chaos DURATION=1h SEED=7 NEMESIS=kill-leader+halves
 	HOIST_BINARY=$(CURDIR)/$(BIN) HOIST_CHAOS_DURATION=$(DURATION) HOIST_CHAOS_SEED=$(SEED) HOIST_CHAOS_NEMESIS=$(NEMESIS) \
-		$(TEST) ./chaos -count=1 -timeout 72h -run '^TestProcesses' -v
+		$(TEST) ./chaos -count=1 -timeout 72h -run '^TestProcesses' -skip '_Long$$' -v
 
 .PHONY: mutate
 mutate: ## Disable a random sample of conditions, and list those that no test notices: make mutate PKG=./fsm COUNT=20 SEED=1
@@ -382,12 +382,12 @@ docs: $(MDBOOK) tools/docs/node_modules/.package-lock.json ## Build the manual a
 ##@ Compatibility
 
 .PHONY: compat release
-compat: build ## Check backward compatibility with the programs, scripts and data of every release
-	@tools/compat.sh
+compat: build ## Check backward compatibility with the programs, scripts and data of every release; RELEASES=newest builds only that release
+	@tools/compat.sh $(RELEASES)
 
 .PHONY: sdk-releases
 sdk-releases: build $(PYTHON_TOOLS) $(NODE_BUILD) ## Run the Go, Node and Python SDKs against every released server and edge
-	cd conformance && HOIST_BINARY=$(abspath $(BIN)) HOIST_PYTHON=$(abspath $(PYTHON_TOOLS))/bin/python $(TEST) -count=1 -parallel 3 -run '^TestSDKs_' ./released
+	cd conformance && HOIST_BINARY=$(abspath $(BIN)) HOIST_PYTHON=$(abspath $(PYTHON_TOOLS))/bin/python $(TEST) -count=1 -parallel 3 -run '$(or $(RUN),^TestSDKs_)' ./released
 
 NEWEST_GO_BIN = bin/$(NEWEST_GO)/hoist
 WITH_NEWEST_GO = GOTOOLCHAIN=$(NEWEST_GO) $(MAKE) --no-print-directory BIN=$(NEWEST_GO_BIN)

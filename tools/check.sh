@@ -1,33 +1,79 @@
 #!/usr/bin/env bash
-# Checks the Go packages that differ from a commit, for daily use: make check [BASE=main]. `make test` and `make lint` check everything.
-set -eu
+# Checks what the changes since a commit can break, or only the given Go packages: tools/check.sh COMMIT [PACKAGE...]. See `make check`.
+set -euo pipefail
 cd "$(dirname "$0")/.."
 export GOGC=400 # faster, with more memory
-base=$(git merge-base "${1:-HEAD}" HEAD)
+base=$(git merge-base "${1:-HEAD}" HEAD) linter=$PWD/bin/golangci-lint failed=0
+go_files=() checks=()
+declare -A packages=() # by the folder of their module
 
-mapfile -t files < <({ git diff --name-only --diff-filter=d "$base"; git ls-files -o --exclude-standard; } | grep '\.go$' | sort -u)
-if [ ${#files[@]} = 0 ]; then
-	echo "no Go file differs from ${1:-the last commit}; name an older one: make check BASE=main"
-	exit
-fi
-[ -x bin/golangci-lint ] || go build -C tools -o "$PWD/bin/golangci-lint" github.com/golangci/golangci-lint/v2/cmd/golangci-lint
-linter=$PWD/bin/golangci-lint failed=0
-"$linter" fmt "${files[@]}"
-
-module() { # module FOLDER: the folder of the go.mod it belongs to
+# find_above PATH GLOB prints the nearest folder, from the path upwards, that has a matching file.
+find_above() {
 	local folder=$1
-	while [ ! -f "$folder/go.mod" ]; do folder=$(dirname "$folder"); done
+	until [ "$folder" = . ] || compgen -G "$folder/$2" >/dev/null; do folder=$(dirname "$folder"); done
 	echo "$folder"
 }
-declare -A packages=()
-for folder in $(printf '%s\n' "${files[@]}" | grep -v '/testdata/' | xargs -r -n1 dirname | sort -u); do
-	root=$(module "$folder")
-	packages[$root]+=" ./$(realpath --relative-to="$root" "$folder")"
-done
-for root in "${!packages[@]}"; do
-	read -ra changed <<<"${packages[$root]}"
-	(cd "$root" && "$linter" run "${changed[@]}") & # go vet is among its linters; it works while the tests wait
-	go -C "$root" test -vet=off -short -parallel 6 "${changed[@]}" || failed=1
+
+add_package() {
+	local module package
+	module=$(find_above "$1" go.mod)
+	package=./$(realpath -m --relative-to="$module" "$1")
+	[[ "${packages[$module]-} " == *" $package "* ]] || packages[$module]+=" $package"
+}
+
+# has_own_tests FOLDER reports whether tests are at least a tenth of the package.
+has_own_tests() { awk 'FILENAME ~ /_test\.go$/ { tests++ } END { exit tests * 10 < NR }' "$1"/*.go; }
+
+# list_test_packages PACKAGE... prints the packages and, for those without tests of their own, the nearest importers with tests.
+list_test_packages() {
+	local imports package module pending=("$@")
+	local -A seen=()
+	module=$(go list -m) && imports=$(go list -e -f '{{.ImportPath}} {{.Imports}} {{.TestImports}} {{.XTestImports}}' ./...) || return
+	imports=$(tr '[]' '  ' <<<"$imports" | sed "s|$module |./. |g; s|$module/|./|g")
+	while [ ${#pending[@]} != 0 ]; do
+		package=${pending[0]} pending=("${pending[@]:1}")
+		[ ! "${seen[$package]-}" ] || continue
+		seen[$package]=1
+		echo "$package"
+		has_own_tests "$package" || mapfile -t -O ${#pending[@]} pending < <(grep -F " $package " <<<"$imports" | cut -d ' ' -f 1)
+	done
+}
+
+if [ $# -gt 1 ]; then
+	for package in "${@:2}"; do add_package "$package"; done
+else
+	while IFS= read -rd '' file; do
+		if [[ $file == *.go && -f $file ]]; then go_files+=("$file"); fi
+		# Test data and embedded files belong to the package above them.
+		folder=$(find_above "${file%%/testdata/*}" '*.go')
+		case $file in
+		sdk/contract/*) checks+=(contract) ;; # a plain go test skips these suites
+		sdk/frameworks/*) checks+=(frameworks) ;;
+		*/testdata/*) ;;
+		*.md | web/app/*) continue ;;
+		esac
+		[ "$folder" = . ] || add_package "$folder"
+	done < <(git diff -z --name-only --no-renames "$base" && git ls-files -z -o --exclude-standard)
+	affected=$(.ci/run --affected="$base")
+	for name in $affected; do checks+=("$name"); done
+fi
+if [ ${#packages[@]} = 0 ] && [ ${#checks[@]} = 0 ]; then
+	echo "nothing was checked: no file that has a check differs from ${1:-HEAD}; name an older commit, as in: make check BASE=main"
+	exit
+fi
+
+if [ ${#packages[@]} != 0 ] && [ ! -x "$linter" ]; then
+	go build -C tools -o "$linter" github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+fi
+[ ${#go_files[@]} = 0 ] || "$linter" fmt "${go_files[@]}"
+for module in "${!packages[@]}"; do
+	read -ra changed <<<"${packages[$module]}"
+	if [ $# -gt 1 ]; then tested=${changed[*]}; else tested=$(cd "$module" && list_test_packages "${changed[@]}"); fi
+	echo "testing in $module: ${tested//$'\n'/ }"
+	(cd "$module" && "$linter" run "${changed[@]}") & # go vet is among its linters; it works while the tests wait
+	# shellcheck disable=SC2086 # a list of packages
+	go -C "$module" test -vet=off -short -parallel 6 -timeout 20m $tested || failed=1
 	wait $! || failed=1
 done
+[ ${#checks[@]} = 0 ] || .ci/run "${checks[@]}" || failed=1
 exit $failed

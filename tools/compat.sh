@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # Checks that programs, scripts and data of every release still work with this checkout (docs/reference/compatibility.md): make compat.
+# With the argument "newest", it checks the interfaces and the data of every release, but builds and runs only the newest release.
 set -eu
 cd "$(dirname "$0")/.."
-failed=0
+failed=0 releases=${1:-all}
+[[ $releases =~ ^(all|newest)$ ]] || { echo "invalid RELEASES \"$releases\": expected all or newest" >&2; exit 2; }
 
 check() { # check WHAT COMMAND...: a failure does not stop the remaining checks
 	local from=$SECONDS
@@ -16,8 +18,24 @@ for image in conformance/released/*/api.binpb; do
 		echo "skip clusters of two releases, go get: $commit is not in the history of this checkout, and it could not be fetched"
 	check "protobuf API of $commit" npx --yes @bufbuild/buf@1.75.0 breaking transport/proto --against "$image"
 done
-check "Go API, commands, settings, routes, metrics, go get" env HOIST_BINARY="$PWD/bin/hoist" go -C conformance test -vet=off -count=1 -timeout 30m ./released
+
+cluster_tests='^TestReleases_' sdk_tests='^TestSDKs_' omitted_tests=
+if [ "$releases" = newest ]; then
+	omitted_tests='^TestGoInstall_'
+	if newest=$(tools/newest-release.sh); then
+		cluster_tests=^TestReleases_RollingUpgradeLosesNoWrite/$newest sdk_tests=^TestSDKs_WorkWithEveryRelease/$newest
+	else
+		cluster_tests= # the loop above has reported the skip
+	fi
+fi
+
+export GOGC=400 # the compiler needs less CPU time
+check "Go API, commands, settings, routes, metrics, go get" \
+	env HOIST_BINARY="$PWD/bin/hoist" go -C conformance test -vet=off -count=1 -timeout 30m -skip "$omitted_tests" ./released
 check "data of releases" go test -vet=off -count=1 -timeout 30m -run EveryRelease ./cmd/hoist
-check "clusters of two releases" env HOIST_BINARY="$PWD/bin/hoist" HOIST_RELEASES=1 go test -vet=off -count=1 -timeout 30m -run '^TestReleases_' ./chaos
-check "SDKs with every released server and edge" make --no-print-directory sdk-releases
+if [ "$cluster_tests" ]; then
+	check "clusters of two releases: $releases" \
+		env HOIST_BINARY="$PWD/bin/hoist" HOIST_RELEASES=1 go test -vet=off -count=1 -timeout 60m -run "$cluster_tests" ./chaos
+	check "SDKs with released servers and edges: $releases" make --no-print-directory -o build sdk-releases RUN="$sdk_tests"
+fi
 exit $failed

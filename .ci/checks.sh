@@ -1,0 +1,126 @@
+# shellcheck shell=bash
+# The checks of .ci/run, in the order in which they start: check NAME TIER QUEUE NEEDS COMMAND...
+#
+# TIER   first    runs always, and a failure ends the run
+#        always   runs always
+#        changed  runs for a release, or if one of its paths has changed since the newest release
+#        release  runs for a release
+#        named    is a part of another check, and runs only if it is named
+# QUEUE  Checks of one queue run in order, beside those of the other queues. A check with "-" runs alone. Checks that build an SDK or
+#        reinstall its dependencies belong in the queue "sdk".
+# NEEDS  Programs without which the check is skipped, and what .ci/install.sh provides. "hoist" selects the check "build" too.
+
+check gofmt           first   -    -                                   check_format
+check web             first   -    npm                                 check_web_dist
+check checkgenerate   first   -    npx                                 make_target checkgenerate
+check build           first   -    -                                   make --no-print-directory build
+check docs            first   -    npm,micromamba                      make_target docs
+check lint            first   -    -                                   make_target lint
+check test            first   -    hoist,servers                       run_go_tests
+check test-long       always  -    hoist,servers                       make_target test-long
+check manual          named   -    hoist                               go_test -run '^Test(Manual|Glossary|ShellExamples)_' ./docs ./cmd/hoist/internal/program
+
+check tools           always  go   -                                   test_tools
+check rest            always  go   hoist,python3                       make_target rest
+check conformance     always  go   hoist,servers                       make_target conformance
+check chaos           always  go   hoist,servers                       make_target chaos DURATION=40s
+check sim             always  go   -                                   make_target sim SEEDS=16
+check terraform       changed go   hoist,servers,tofu                  make_target terraform
+check chart           changed go   servers,helm,python3                make_target chart
+
+check sdk-java        always  sdk  hoist,mvn                           make_target sdk-java
+check sdk-node        always  sdk  hoist,npm                           make_target sdk-node -o sdk-nextjs
+check sdk-python      always  sdk  hoist,python3                       make_target sdk-python
+check sdk-browser     always  sdk  hoist,debian,npm,chromium           make_target sdk-browser
+check same-answers    always  sdk  npm,python3                         make_target same-answers
+check importers       changed sdk  npm,python3                         make_target importers
+check sdk-nextjs      changed sdk  hoist,npm                           make_target sdk-nextjs
+check compat          always  sdk  hoist,npm,python3                   make_target compat RELEASES=newest
+check frameworks      always  sdk  hoist,npm,python3,mvn               make_target frameworks
+check contract        always  sdk  hoist,debian,oldest,npm,python3     run_contract_tests
+check checkweb        always  sdk  hoist,servers,npm,python3,chromium  make_target checkweb -o web
+
+check race-cluster    changed -    cc                                  make_target race PKG=./cluster/...
+check packages        changed -    debian,root                         check_packages
+check race-transport  release -    servers,cc                          make_target race PKG=./transport/...
+check race-rollout    release -    servers,cc                          make_target race PKG=./rollout/...
+check race-server     release -    servers,cc                          make_target race PKG='./chaos ./cmd/hoist/internal/server ./cmd/hoist/internal/backup'
+check compat-all      release -    hoist,npm,python3                   make_slow_target compat
+check demo            release -    hoist                               timeout 120 bin/hoist demo --chaos --duration 20s --rate 500 -o json
+check test-newest-go  release -    servers,newest-go                   make_slow_target test-newest-go modules-newest-go
+check compat-go       release -    newest-go                           make_target compat-go
+check contract-newest release -    hoist,debian,newest,newest-go,npm   make_target contract-newest
+check sim-bugs        release -    -                                   make_target sim-bugs
+check sim-experiments release -    -                                   go_test ./rollout/internal/sequential -v -run '^TestSimulation' -runs 1000
+check sim-requests    release -    -                                   go_test ./internal/leader/requesthealth -v -run '^TestSimulation' -runs 500
+check growthbook      release -    python3                             go -C bench test -vet=off -count=1 -run '^TestStatistics_' .
+
+# paths NAME PATHSPEC... lists the files that select a check: in the tier "changed", and in `make check` unless they are Go files.
+paths web           web/app web/dist
+paths checkweb      web/app web/dist
+paths checkgenerate transport/proto
+paths docs          docs tools/docs
+paths manual        '*.md' examples
+paths lint          '*.sh' .ci .golangci.yml tools 'bench/*.py' 'bench/*.mjs' ':!tools/docs'
+paths test          go.mod go.sum Makefile
+paths tools         .ci tools/check.sh tools/newest-release.sh
+paths rest          conformance/rest
+paths conformance   conformance/{java,node,python} examples/{proxies,react-page} README.md docs/getting-started.md \
+	docs/guides/{api,event-export,sdk-go,triggers}.md docs/operations/install.md
+paths terraform     deploy/terraform
+paths chart         deploy/helm tools/package/chart.sh
+paths sdk-java      sdk/java sdk/spec examples/spring-service
+paths sdk-node      sdk/node sdk/spec examples/node-service
+paths sdk-python    sdk/python sdk/spec examples/python-service
+paths sdk-browser   sdk/browser
+paths importers     conformance/engines fsm/manifest/importer
+paths sdk-nextjs    examples/nextjs-app sdk/node/test/nextjs.ts
+paths frameworks    sdk/frameworks
+paths contract      sdk/contract examples/cluster/haproxy.cfg
+paths race-cluster  'cluster/*.go'
+paths packages      tools/package cmd/hoist/internal/dist
+
+# make_target TARGET [ARGUMENT...] reuses the bin/hoist and the SDK packages that this run has built. A target that hangs fails after
+# 25 minutes, so that the run still ends with its summary.
+make_target() {
+	local sdk built=(-o build)
+	for sdk in java node python browser; do
+		if has_passed "sdk-$sdk"; then built+=(-o "package-$sdk"); fi
+	done
+	timeout --foreground --verbose "${time_limit:-25m}" make --no-print-directory "${built[@]}" "$@"
+}
+
+make_slow_target() { time_limit=90m make_target "$@"; }
+
+go_test() { HOIST_BINARY=$PWD/bin/hoist go test -vet=off -count=1 -timeout 2h "$@"; }
+
+check_format() {
+	local files
+	files=$(git ls-files -co --exclude-standard '*.go' | while read -r f; do [ -f "$f" ] && echo "$f"; done | xargs gofmt -l) || return
+	[ -z "$files" ] || { echo "run 'make fmt', gofmt would change:"; echo "$files"; return 1; }
+}
+
+check_web_dist() {
+	local before
+	before=$(hash_files) && make_target web || return
+	git diff --stat --exit-code "$before" "$(hash_files)" -- web/dist ||
+		{ echo "web/dist was out of date and has been rebuilt; add it with: git add web/dist"; return 1; }
+}
+
+# go test prints nothing about a skipped test in a package that passes, so the missing data is reported here.
+run_go_tests() {
+	local folder
+	for folder in ../shared/data/{argo,cloudbees,conformance/{launchdarkly-eval,openfeature,unleash-spec}}; do
+		[ -d "$folder" ] || echo "skip the tests that read $folder: it is missing; see \"Test data\" in CONTRIBUTING.md"
+	done
+	make_target test
+}
+
+test_tools() { .ci/test.sh && go -C bench test -vet=off ./tables; }
+
+run_contract_tests() {
+	if [ -d bin/runtimes/oldest ]; then make_target contract-oldest; else make_target contract; fi
+}
+
+# The checks of the other SDKs build their packages with the same script; only Java's have additional steps in a release.
+check_packages() { make_target dist PLATFORMS=linux/amd64 SDKS="$(have mvn && echo java)" && tools/package/try.sh; }

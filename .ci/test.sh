@@ -1,0 +1,77 @@
+#!/usr/bin/env bash
+# Tests .ci/run and tools/check.sh in a small repository that has its own table of checks, and no remote.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+repository=$(mktemp -d)
+trap 'rm -rf "$repository"' EXIT
+tar -c .ci tools/{check.sh,newest-release.sh,oldest-go.sh,versions.env} | tar -x -C "$repository"
+cd "$repository"
+mkdir bin chart inner middle outer
+echo /bin/ >.gitignore
+ln -s "$(type -P true)" bin/golangci-lint
+mkfifo bin/pipe
+cat >.ci/checks.sh <<'TABLE'
+check build  first   - -               step build
+check lint   first   - -               step lint
+check writer always  a -               timeout 60 sh -c 'echo >bin/pipe'
+check reader always  b -               timeout 60 cat bin/pipe
+check sdk    always  b hoist           step sdk
+check absent always  b no-such-program step absent
+check chart  changed - -               step chart
+check slow   release - -               step slow
+paths chart chart
+step() { echo "skip a part of $1"; [ "${KILLED-}" != "$1" ] || kill -KILL 0; [ "${FAILING-}" != "$1" ]; }
+free_disk_space() { :; }
+compile_dependencies() { :; }
+TABLE
+printf 'module example.com/m\ngo 1.26\n' >go.mod
+echo 'package inner; const N = 1' >inner/inner.go
+echo 'package middle; import "example.com/m/inner"; const N = inner.N' >middle/middle.go
+echo 'package outer; import ("testing"; "example.com/m/middle"); func TestN(t *testing.T) { if middle.N != 1 { t.Fail() } }' >outer/n_test.go
+git init -q
+
+commit() { git add -A && git -c user.name=test -c user.email=test@localhost commit -q --no-gpg-sign -m files; }
+
+record_release() {
+	local folder
+	folder=conformance/released/$(git rev-parse --short=7 HEAD)
+	mkdir -p "$folder" && touch "$folder/api.binpb" && commit
+}
+
+# expect CODE PATTERN COMMAND... requires the exit code, and a line of output that matches.
+expect() {
+	local code=0 output
+	output=$("${@:3}" 2>&1) || code=$?
+	if [ $code = "$1" ] && grep -qE "$2" <<<"$output"; then return; fi
+	printf '%s: expected exit code %s and "%s", got %s:\n%s\n' "${*:3}" "$1" "$2" $code "$output"
+	exit 1
+}
+
+commit
+expect 0 '^ok   chart' .ci/run # no release to compare with
+record_release
+expect 0 '^not run without --release: chart slow$' .ci/run
+expect 0 '^lint +first +ok' .ci/run --list
+expect 2 'not found' .ci/run lnt
+expect 0 '^checks: build sdk slow$' .ci/run slow sdk
+expect 1 '^FAIL absent' .ci/run absent
+expect 1 '^ok   slow' .ci/run --release
+FAILING=lint expect 1 '^not finished: writer reader sdk absent$' .ci/run
+FAILING=lint expect 1 '^ok   sdk' .ci/run --keep-going
+FAILING=build expect 1 '^not finished: sdk$' .ci/run sdk
+KILLED=sdk expect 1 '^not finished: sdk absent$' .ci/run
+FAILING=sdk expect 1 '^4 passed, 1 failed$' .ci/run
+expect 0 '^checks: build sdk absent$' .ci/run --resume
+expect 0 '^skip a part of lint$' .ci/run --resume
+expect 0 '^nothing was checked' tools/check.sh
+
+touch chart/values.yaml
+expect 0 '^checks: build lint writer reader sdk absent chart$' .ci/run --resume
+FAILING=chart expect 1 '^FAIL chart' tools/check.sh
+commit && record_release
+expect 0 '^not run without --release: chart slow$' .ci/run
+
+echo 'package inner; const N = 2' >inner/inner.go
+expect 1 'FAIL: TestN' tools/check.sh
+expect 0 'no test files' tools/check.sh HEAD ./inner
+echo "ok   .ci/run and tools/check.sh"

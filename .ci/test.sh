@@ -51,7 +51,7 @@ commit
 expect 0 '^ok   chart' .ci/run # no release to compare with
 record_release
 expect 0 '^not run without --release: chart slow$' .ci/run
-expect 0 '^lint +first +ok' .ci/run --list
+expect 0 '^lint +first +ok +\([0-9]+ s, CPU' .ci/run --list
 expect 2 'not found' .ci/run lnt
 expect 0 '^checks: build sdk slow$' .ci/run slow sdk
 expect 1 '^FAIL absent' .ci/run absent

@@ -67,6 +67,10 @@ func TestDeliveryCommands_NeedStateVersionOfTheirFields(t *testing.T) {
 		},
 		7: {observed(fsm.GuardObservation{Lagging: "edge-1"}), observed(fsm.GuardObservation{Wait: "a freeze"})},
 		8: {observed(fsm.GuardObservation{ExtendTo: 1})},
+		10: {
+			metric(`"requests":{"allow":["4xx"]}`),
+			fsm.Measured{Rollouts: []fsm.RolloutMeasured{{Metrics: []model.MetricMeasured{{Table: "{}"}}}}},
+		},
 	} {
 		before, since := nodeOfVersion(t, version-1).store.State(), nodeOfVersion(t, version).store.State()
 		for i, c := range commands {

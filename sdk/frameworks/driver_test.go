@@ -33,7 +33,7 @@ type result struct {
 	status int    // as the caller received it, or noResponse
 	kind   string // how the SDK counts the request
 	logged string // text that the log line must also contain
-	jobs   uint32 // successful jobs that the request runs, which are requests of their own and evaluate no flag
+	jobs   uint32 // jobs that the request runs, which are requests of their own
 }
 
 const noResponse = 0

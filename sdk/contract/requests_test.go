@@ -3,6 +3,7 @@ package contract
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -97,19 +98,134 @@ func (s *scenario) sentRequestCounts() map[requestGroup]requestTotals {
 			alone := &hoistv1.ReportUseRequest{Environment: report.GetEnvironment(), Requests: report.GetRequests()}
 			require.True(s, proto.Equal(alone, report), "request counts have a call of their own")
 			require.Equal(s, []string{"shop", countedLabelOf(entry.GetFlag())}, []string{entry.GetApplication(), entry.GetLabel()})
+			require.True(s, entry.GetClassified())
 			if n := entry.GetWithoutKey(); n > 0 {
 				add(requestGroup{entry.GetFlag(), entry.GetVariant(), -1}, n, 0, 0)
 			}
 			for _, g := range entry.GetGroups() {
-				requests := g.GetHanging()
-				for _, n := range g.GetDurations() {
-					requests += n
-				}
-				add(requestGroup{entry.GetFlag(), entry.GetVariant(), int(g.GetGroup())}, requests, g.GetHanging(), g.GetFailed())
+				add(requestGroup{entry.GetFlag(), entry.GetVariant(), int(g.GetGroup())}, countRequests(g), g.GetHanging(), g.GetFailed())
 			}
 		}
 	}
 	return sums
+}
+
+func countRequests(g *hoistv1.RequestGroup) uint32 {
+	requests := g.GetHanging()
+	for _, n := range g.GetDurations() {
+		requests += n
+	}
+	return requests
+}
+
+// sentCountsOf returns the sums of a flag's counts that are not zero, by names such as "on keyless failed".
+func (s *scenario) sentCountsOf(flag string) map[string]uint32 {
+	sums := map[string]uint32{}
+	addGroups := func(name string, groups []*hoistv1.RequestGroup) {
+		for _, g := range groups {
+			sums[name] += countRequests(g)
+			sums[name+" failed"] += g.GetFailed()
+			sums[name+" abandoned"] += g.GetAbandoned()
+			sums[name+" 4xx"] += g.GetClientErrors()
+			sums[name+" redirects"] += g.GetRedirects()
+		}
+	}
+	for _, entry := range s.sentEntriesOf(flag) {
+		addGroups(entry.GetVariant(), entry.GetGroups())
+		addGroups(entry.GetVariant()+" keyless", entry.GetKeyless())
+		sums[entry.GetVariant()+" without key"] += entry.GetWithoutKey()
+		sums["other"] += entry.GetOtherRequests()
+		sums["other failed"] += entry.GetOtherFailed()
+	}
+	maps.DeleteFunc(sums, func(_ string, n uint32) bool { return n == 0 })
+	return sums
+}
+
+func (s *scenario) sentEntriesOf(flag string) (entries []*hoistv1.RequestCounts) {
+	for _, report := range recordedMessages[*hoistv1.ReportUseRequest](s.proxy) {
+		entries = append(entries, report.GetRequests()...)
+	}
+	return slices.DeleteFunc(entries, func(entry *hoistv1.RequestCounts) bool { return entry.GetFlag() != flag })
+}
+
+func TestRequests_CountKeylessAndOtherRequests(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		c := s.startCanaryClient(true)
+		for _, outcome := range []string{"ok", "ok", "throw"} {
+			c.runJob(outcome, booleanEvaluation("canary", object{}), booleanEvaluation("canary-by-account", object{}))
+		}
+		c.runJob("fail", booleanEvaluation("canary", userContext("ann")))
+		c.runJob("ok", booleanEvaluation("payments", userContext("ann")))
+		c.flush()
+		require.Equal(s, map[string]uint32{
+			"on": 1, "on failed": 1, "off without key": 3, "off keyless": 3, "off keyless failed": 1, "other": 4, "other failed": 1,
+		}, s.sentCountsOf("canary"))
+		require.Equal(s, map[string]uint32{
+			"on": 3, "on failed": 1, "on keyless": 3, "on keyless failed": 1, "other": 2, "other failed": 1,
+		}, s.sentCountsOf("canary-by-account"))
+		for _, entry := range s.sentEntriesOf("canary-by-account") {
+			for _, keyless := range entry.GetKeyless() {
+				repeats := func(g *hoistv1.RequestGroup) bool { return proto.Equal(g, keyless) }
+				require.True(s, slices.ContainsFunc(entry.GetGroups(), repeats), "the server subtracts keyless from the same group")
+			}
+		}
+	})
+}
+
+func TestRequests_ReportOtherRequestsOfUnevaluatedFlag(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		c := s.startCanaryClient(true)
+		c.runJob("throw", booleanEvaluation("payments", userContext("ann")))
+		c.flush()
+		require.Empty(s, s.sentRequestCounts())
+		require.Equal(s, map[string]uint32{"other": 1, "other failed": 1}, s.sentCountsOf("canary-by-account"))
+		require.Equal(s, "on", s.sentEntriesOf("canary-by-account")[0].GetVariant())
+		require.Empty(s, c.exitAndGrepLog("rejected"))
+	})
+}
+
+func TestRequests_LogFirstFailuresAndEvaluationOutsideRequest(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		c := s.startCanaryClient(true)
+		c.evaluateBooleanForAnn("canary-by-account") // the application does not count requests yet
+		for range 5 {
+			c.runJob("throw", booleanEvaluation("canary", userContext("ann")))
+			c.evaluateBooleanForAnn("canary")
+		}
+		log := strings.Join(c.exitAndGrepLog("flag canary"), "\n")
+		for text, want := range map[string]int{
+			"unhealthy request for flag canary: kind=failed variant=on duration=": 3,
+			"unhealthy request for flag canary-by-account: kind=other ":           3,
+			"flag canary was evaluated outside a request":                         1,
+			"flag canary-by-account was evaluated outside a request":              0,
+		} {
+			require.Equal(s, want, strings.Count(log, text), "%q in:\n%s", text, log)
+		}
+	})
+}
+
+func TestRequests_FlushMarksIdleUntilNextRequest(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		c := s.startCanaryClient(true)
+		idle := func() bool {
+			var newest *hoistv1.ClientStatus
+			for _, report := range recordedMessages[*hoistv1.ReportUseRequest](s.proxy) {
+				if report.GetStatus().GetSequence() > newest.GetSequence() {
+					newest = report.GetStatus()
+				}
+			}
+			return newest.GetIdle()
+		}
+		for range 2 {
+			c.beginJob("job", booleanEvaluation("canary", userContext("ann")))
+			waitFor(s, "a status that is not idle", func() bool { return !idle() })
+			c.flush()
+			require.False(s, idle(), "a request is running")
+			c.endJob("job", "ok")
+			c.flush() // without pending usage
+			require.True(s, idle())
+		}
+	})
 }
 
 func TestRequests_CountOncePerRollout(t *testing.T) {
@@ -210,38 +326,49 @@ analysis:
 `
 
 func TestRequests_RollBackFailingCandidate(t *testing.T) {
-	forEachInProcessSDK(t, func(s *scenario) {
-		c := s.startReadyClient(nil)
-		announced := func() bool {
-			return slices.ContainsFunc(recordedMessages[*hoistv1.ReportUseRequest](s.proxy), func(r *hoistv1.ReportUseRequest) bool {
-				return r.GetStatus().GetCountsRequests()
-			})
-		}
-		s.waitForStatusReport()
-		require.False(s, announced())
-		c.runJob("ok", booleanEvaluation("payments", userContext("ann")))
-		waitFor(s, "a status with counts_requests", announced)
-		c.flush()
+	forEachInProcessSDK(t, (*scenario).rollBackFailingCandidate)
+}
 
-		plan := s.tempFilePath() + ".yaml"
-		require.NoError(s, os.WriteFile(plan, []byte(requestsPlan), 0o600))
-		s.runCLI("rollout start -f " + plan)
-		counted := func() bool {
-			return strings.HasSuffix(c.evaluate("button", "string", userContext("ann")).Label, "+requests")
-		}
-		waitFor(s, "the rollout", counted)
-		users := 0
-		waitFor(s, "the rollback", func() bool {
-			for range 5 {
-				users++
-				user := userContext(fmt.Sprint("user-", users))
-				outcome := map[string]string{"red": "ok", "blue": "throw"}[c.evaluate("button", "string", user).Variant]
-				c.runJob(outcome, object{"flag": "button", "type": "string", "default": "", "context": user})
-			}
-			return !counted()
-		})
-		for i := range 20 {
-			require.Equal(s, "red", c.evaluate("button", "string", userContext(fmt.Sprint("user-", i))).Variant)
-		}
+func TestRequests_RollBackFailingCandidateBehindEdge(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		s.proxy = newFaultProxy(s.T, s.startEdge())
+		s.rollBackFailingCandidate()
 	})
+}
+
+func (s *scenario) rollBackFailingCandidate() {
+	c := s.startReadyClient(nil)
+	announced := func() bool {
+		return slices.ContainsFunc(recordedMessages[*hoistv1.ReportUseRequest](s.proxy), func(r *hoistv1.ReportUseRequest) bool {
+			return r.GetStatus().GetCountsRequests()
+		})
+	}
+	s.waitForStatusReport()
+	require.False(s, announced())
+	c.runJob("ok", booleanEvaluation("payments", userContext("ann")))
+	waitFor(s, "a status with counts_requests", announced)
+	c.flush()
+
+	plan := s.tempFilePath() + ".yaml"
+	require.NoError(s, os.WriteFile(plan, []byte(requestsPlan), 0o600))
+	s.runCLI("rollout start -f " + plan)
+	counted := func() bool {
+		return strings.HasSuffix(c.evaluate("button", "string", userContext("ann")).Label, "+requests")
+	}
+	waitFor(s, "the rollout", counted)
+	users := 0
+	waitFor(s, "the rollback", func() bool {
+		for range 5 {
+			users++
+			user := userContext(fmt.Sprint("user-", users))
+			outcome := map[string]string{"red": "ok", "blue": "throw"}[c.evaluate("button", "string", user).Variant]
+			c.runJob(outcome, object{"flag": "button", "type": "string", "default": "", "context": user})
+		}
+		c.runJob("ok", booleanEvaluation("payments", userContext("ann"))) // an other request
+		return !counted()
+	})
+	for i := range 20 {
+		require.Equal(s, "red", c.evaluate("button", "string", userContext(fmt.Sprint("user-", i))).Variant)
+	}
+	require.Empty(s, c.exitAndGrepLog("rejected"))
 }

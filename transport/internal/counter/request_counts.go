@@ -33,7 +33,7 @@ type RequestCounter struct {
 	labels   sync.Map   // from labelKey to *countedLabel
 
 	warnedFlags sync.Map                           // the keys of flags that were evaluated outside a request
-	lastWarned  atomic.Pointer[evaluator.Compiled] // saves the lookup in warnedFlags for one flag
+	warnedFlag  atomic.Pointer[evaluator.Compiled] // saves the lookup in warnedFlags for one flag
 
 	activity
 

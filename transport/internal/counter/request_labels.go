@@ -64,7 +64,7 @@ func (c *RequestCounter) currentIndex() *labelIndex {
 		}
 	}
 	c.index.Store(x)
-	c.lastWarned.Store(nil)
+	c.warnedFlag.Store(nil)
 	return x
 }
 

@@ -73,11 +73,11 @@ func (l *countedLabel) logRequest(r *Request, kind requestKind, variant string) 
 
 // EvaluatedOutside warns once for each flag that a result with a counted label belongs to no request. c may be nil.
 func (c *RequestCounter) EvaluatedOutside(flag *evaluator.Compiled, result *evaluator.Result) {
-	if c == nil || !c.Announced() || c.lastWarned.Load() == flag {
+	if c == nil || !c.Announced() || c.warnedFlag.Load() == flag {
 		return
 	}
 	if _, warned := c.warnedFlags.Load(flag.Key()); warned {
-		c.lastWarned.CompareAndSwap(nil, flag)
+		c.warnedFlag.CompareAndSwap(nil, flag)
 		return
 	}
 	if c.unobserved.Load() > 0 {

@@ -114,7 +114,7 @@ final class RequestCounter {
   /** Assigns this thread's request to the variant of a result, if that has a counted label. */
   void assign(Flag flag, Result result, Value context) {
     RequestScope scope = RequestScope.current();
-    if (scope == null && (!activity.isAnnounced() || warnedFlags.contains(flag.key))) {
+    if (scope == null && !mayWarnOf(flag)) {
       return;
     }
     for (int i = 0; i < flag.countedSplits.size(); i++) { // An iterator would allocate.
@@ -147,6 +147,14 @@ final class RequestCounter {
     if (!scope.assign(new Request.Assignment(label, variant, group, keyless, null))) {
       warnOutsideRequest(flag.key);
     }
+  }
+
+  private boolean mayWarnOf(Flag flag) {
+    if (flag.warnedOutsideRequest || !activity.isAnnounced()) {
+      return false;
+    }
+    flag.warnedOutsideRequest = warnedFlags.contains(flag.key);
+    return !flag.warnedOutsideRequest;
   }
 
   void warnOutsideRequest(String flag) {

@@ -57,6 +57,9 @@ public final class Flag {
   /** The splits for which requests are counted. */
   public final List<Splitter> countedSplits;
 
+  /** Saves evaluations a lookup. It needs no lock, because a stale false only repeats that. */
+  public boolean warnedOutsideRequest;
+
   /**
    * The flags and segments that it names. They are resolved during evaluation, so their changes
    * need no recompilation.

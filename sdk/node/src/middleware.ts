@@ -22,17 +22,16 @@ export function createMiddleware(counter: RequestCounter | undefined): Middlewar
 
 /** Runs a handler as a part of its request. A second pass restores the context of the first. */
 export function serveRequest<T>(counter: RequestCounter, request: Request, response: ServerResponse, handler: () => T): T {
-  if (!counter.admitHttp()) return handler();
   const stream = request.httpVersionMajor === 2 && (request as unknown as Partial<Http2ServerRequest>).stream;
   if (stream) return serveStream(counter, stream, request.headers, handler);
   // The response of a closed or upgraded connection emits no further event, so its request would seem to hang.
-  if (response.destroyed || request.upgrade) return handler();
+  if (response.destroyed || request.upgrade || !counter.admitHttp(response)) return handler();
   return runHandler(counter, counter.find(response) ?? observeResponse(counter, request, response), handler);
 }
 
 /** Like `serveRequest`, for an HTTP/2 stream. */
 export function serveStream<T>(counter: RequestCounter, stream: ServerHttp2Stream, headers: IncomingHttpHeaders, handler: () => T): T {
-  if (!counter.admitHttp() || stream.destroyed) return handler();
+  if (stream.destroyed || !counter.admitHttp(stream)) return handler();
   return runHandler(counter, counter.find(stream) ?? observeStream(counter, stream, headers), handler);
 }
 

@@ -1,5 +1,6 @@
 // Attributes requests to the variants that their evaluations got; see sdk/spec/requests.md.
 import { AsyncLocalStorage } from "node:async_hooks";
+import type { EventEmitter } from "node:events";
 import type { RequestCounts } from "./api/hoist/v1/sync_pb.js";
 import { COUNTED, type CountedLabel } from "./copy.js";
 import { bucketing } from "./evaluator/bucket.js";
@@ -11,8 +12,6 @@ import { SLOW_MS, type RequestLog, type Target } from "./request-log.js";
 import type { StatusReporter } from "./status.js";
 
 const GROUPS = 16;
-/** An HTTP request that began before the rollout has no context. For this time, its evaluations cause no warning. */
-const UNTRACKED_MS = 5000;
 const groupPosition = bucketing(undefined, "requests");
 
 /** One HTTP request or job. */
@@ -145,8 +144,10 @@ export class RequestCounter {
   /** The running requests that are not counted yet, by key. A request that never ends stays here only until it is overdue. */
   readonly #uncounted = new Map<object, CountedRequest>();
   #running = 0;
-  /** When the last HTTP request began while no flag had a counted label. */
+  /** The running requests that began while no flag had a counted label, and the start of the last. They have no context. */
+  #untracked = 0;
   #untrackedAt = -Infinity;
+  readonly #endUntracked = () => void this.#untracked--;
 
   constructor(
     private readonly status: StatusReporter,
@@ -163,11 +164,10 @@ export class RequestCounter {
     this.status.announceRequests();
   }
 
-  /** Is called at the start of every HTTP request, and returns whether to count it. */
-  admitHttp(): boolean {
-    this.status.clearIdle();
-    if (this.#isActive()) return true;
-    this.#untrackedAt = performance.now();
+  /** Is called at the start of every HTTP request, and returns whether to count it. The response must not have closed. */
+  admitHttp(response: EventEmitter): boolean {
+    if (this.#admit()) return true;
+    response.on("close", this.#endUntracked);
     return false;
   }
 
@@ -195,39 +195,25 @@ export class RequestCounter {
   assign(flag: Flag, { label, variant }: Result, context: Context): void {
     if (!this.status.countsRequests || !variant || !label?.endsWith(COUNTED)) return;
     if (this.current.getStore()?.assign(flag, label, variant, context)) return;
-    if (this.#isActive() && performance.now() - this.#untrackedAt > UNTRACKED_MS) this.log.logOutsideRequest(flag.key);
+    const mayBeUntracked = this.#untracked > 0 && performance.now() - this.#untrackedAt < HANGING_MS;
+    if (!mayBeUntracked && this.#isActive()) this.log.logOutsideRequest(flag.key);
   }
 
   /** Marks the status as idle if the application counts requests and none is running, and returns whether it did. */
   markIdle(): boolean {
-    return (this.status.idle = this.status.countsRequests && this.#running === 0);
+    return (this.status.idle = this.status.countsRequests && this.#running + this.#untracked === 0);
   }
 
   /** Runs a job as a request of its own. */
   runJob<T>(job: () => T): T {
     this.announce();
-    this.status.clearIdle();
-    if (!this.#isActive()) return job();
+    if (!this.#admit()) return observeJob(job, this.#endUntracked);
     const outer = this.current.getStore();
     const request = this.begin({});
     request.outer = outer?.describe ? outer : outer?.outer;
-    const succeed = <V>(value: V) => {
+    return this.current.run(request, observeJob<T>, job, (failed) => {
+      if (failed) request.fail();
       request.end();
-      return value;
-    };
-    const fail = (error: unknown) => {
-      request.fail();
-      request.end();
-      throw error;
-    };
-    return this.current.run(request, () => {
-      try {
-        const result = job();
-        // Returning the job's own promise would hide an unhandled rejection, because that promise has a handler now.
-        return isThenable(result) ? (result.then(succeed, fail) as T) : succeed(result);
-      } catch (error) {
-        return fail(error);
-      }
     });
   }
 
@@ -240,8 +226,36 @@ export class RequestCounter {
     return this.totals.take();
   }
 
+  /** Returns whether to count a request that begins. If not, the caller calls `#endUntracked` at its end. */
+  #admit(): boolean {
+    this.status.clearIdle();
+    if (this.#isActive()) return true;
+    this.#untracked++;
+    this.#untrackedAt = performance.now();
+    return false;
+  }
+
   #isActive(): boolean {
     return this.labels().length > 0 && !this.closing.aborted;
+  }
+}
+
+/** Runs a job, and calls `onEnd` when it returns, throws or settles. */
+function observeJob<T>(job: () => T, onEnd: (failed: boolean) => void): T {
+  const succeed = <V>(value: V) => {
+    onEnd(false);
+    return value;
+  };
+  const fail = (error: unknown) => {
+    onEnd(true);
+    throw error;
+  };
+  try {
+    const result = job();
+    // Returning the job's own promise would hide an unhandled rejection, because that promise has a handler now.
+    return isThenable(result) ? (result.then(succeed, fail) as T) : succeed(result);
+  } catch (error) {
+    return fail(error);
   }
 }
 

@@ -222,7 +222,6 @@ test("middleware: warns once about evaluations outside a request, but not about 
   });
   await fetch(url);
   assert.equal(countWarnings(), 0);
-  mockClock(t)(5001);
   assert.deepEqual([evaluate(), evaluate(), countWarnings()], [true, true, 1]);
 });
 
@@ -307,18 +306,21 @@ test("countHttpRequests: classifies the endings of HTTP/2 streams", async (t) =>
   }
 });
 
-test("flush: marks the status idle until the next request", async (t) => {
-  const { client, fake } = await startShop(t);
-  const isIdle = () => fake.reports.flatMap(({ status }) => status ?? []).sort((a, b) => Number(b.sequence - a.sequence))[0]?.idle;
-  await until(() => isIdle() === false);
-  await client.flush();
-  assert.equal(isIdle(), true);
-  await client.countRequest(async () => {
-    await until(() => !isIdle());
+for (const label of ["rollout/f+requests", "rollout/f"])
+  test(`flush: marks the status idle until the next request, with ${label}`, async (t) => {
+    const { client, fake, stream } = await startShop(t);
+    stream.send(difference(1n, 2n, [rollout(label)]));
+    await until(() => client.status().revision === 2);
+    const isIdle = () => fake.reports.flatMap(({ status }) => status ?? []).sort((a, b) => Number(b.sequence - a.sequence))[0]?.idle;
+    await until(() => isIdle() === false);
     await client.flush();
-    assert.equal(isIdle(), false);
+    assert.equal(isIdle(), true);
+    await client.countRequest(async () => {
+      await until(() => !isIdle());
+      await client.flush();
+      assert.equal(isIdle(), false);
+    });
   });
-});
 
 test("countRequest: its evaluations also count for the HTTP request", async (t) => {
   const { client, app, url, totals, evaluate } = await startShop(t);

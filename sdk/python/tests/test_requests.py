@@ -313,7 +313,7 @@ def test_middleware_logs_three_requests_of_a_kind(flags: Client, caplog: pytest.
 
 
 def test_middleware_does_not_warn_about_a_request_from_before_the_rollout(
-    server: Scripted, flags: Client, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+    server: Scripted, flags: Client, caplog: pytest.LogCaptureFixture
 ) -> None:
     stream = server.accept()
     stream.send(difference(1, 2, record("f", True)))
@@ -324,10 +324,8 @@ def test_middleware_does_not_warn_about_a_request_from_before_the_rollout(
         until(lambda: flags.status.revision == 3)
         flags.boolean("f", False, STAFF)
 
-    monkeypatch.setattr("hoistflags._requests.monotonic", lambda: 0)
     respond(flags, 200, start_rollout)
     assert "outside a request" not in caplog.text
-    monkeypatch.setattr("hoistflags._requests.monotonic", lambda: 6)
     flags.boolean("f", False, STAFF)
     assert "outside a request" in caplog.text
 
@@ -347,7 +345,10 @@ def test_flush_marks_the_status_idle_until_the_next_request(server: Scripted, fl
         return bool(max(statuses, key=lambda status: status["sequence"]).get("idle"))
 
     until(lambda: server.reports)
-    for _ in range(2):
+    for has_rollout in (True, True, False):
+        if not has_rollout:
+            server.accept().send(difference(1, 2, record("f", True)))
+            until(lambda: flags.status.revision == 2)
         with flags.count_request():
             until(lambda: not is_idle())
             flags.flush(PATIENCE)

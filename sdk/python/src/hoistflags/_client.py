@@ -312,20 +312,29 @@ class Client(Getters):
         While no rollout compares requests, it only calls app.
         """
         self._announce_requests()
+        live = self._live
 
         def application(environ: Any, start_response: Any) -> Iterable[bytes]:
-            if (counter := self._request_counter()) and counter.admit_http():
-                return WSGIRequest(counter).serve(app, environ, start_response)
-            return app(environ, start_response)
+            if not (counter := self._request_counter()):
+                return app(environ, start_response)
+            if not live.state.snapshot.counted:
+                with counter.untracked:
+                    return app(environ, start_response)
+            return app(environ, start_response) if counter.is_second_pass() else WSGIRequest(counter).serve(app, environ, start_response)
 
         return application
 
     def asgi_middleware(self, app: ASGIApp) -> ASGIApp:
         """Like wsgi_middleware, for ASGI. In FastAPI and Starlette, write app.add_middleware(flags.asgi_middleware)."""
         self._announce_requests()
+        live = self._live
 
         async def application(scope: Any, receive: Any, send: Any) -> None:
-            if scope["type"] in ("http", "websocket") and (counter := self._request_counter()) and counter.admit_http():
+            counter = self._request_counter() if scope["type"] in ("http", "websocket") else None
+            if counter and not live.state.snapshot.counted:
+                with counter.untracked:
+                    await app(scope, receive, send)
+            elif counter and not counter.is_second_pass():
                 await ASGIRequest(counter).serve(app, scope, receive, send)
             else:
                 await app(scope, receive, send)
@@ -336,9 +345,7 @@ class Client(Getters):
         """Count a with block as one job, which fails if the block raises. It also works in a coroutine, but sees no HTTP status."""
         self._announce_requests()
         if counter := self._request_counter():
-            if self._live.state.snapshot.counted:
-                return Job(counter)
-            counter.clear_idle()
+            return Job(counter) if self._live.state.snapshot.counted else counter.untracked
         return nullcontext()
 
     def fail_request(self) -> None:

@@ -31,7 +31,6 @@ from ._status import Session
 
 _SEND_EVERY = 5.0  # seconds, like all times here
 _LAST_WAIT = 2.0
-_UNTRACKED = 5.0  # an HTTP request that began before the rollout has no context; for this time, its evaluations cause no warning
 _MAX_AGE = 30.0  # older counts, such as those of a process that was frozen, would be mistaken for recent requests
 _ENTRIES_PER_REPORT = 200
 _GROUPS = 16
@@ -155,6 +154,24 @@ class Request:
             self.counter.log.queue_unhealthy("other", rollout, variant, self)
 
 
+class UntrackedRequests:
+    """The requests that began while no flag had a counted label. Each is a with block, and has no context."""
+
+    def __init__(self, counter: "RequestCounter") -> None:
+        self.running: list[None] = []  # a count that needs no lock
+        self.last_start = -math.inf
+        self._counter = counter
+
+    def __enter__(self) -> None:
+        self.running.append(None)
+        self.last_start = monotonic()
+        if self._counter.session.idle:
+            self._counter.clear_idle()
+
+    def __exit__(self, kind: object, error: object, traceback: object) -> None:
+        self.running.pop()
+
+
 class RequestCounter:
     """Counts and reports the requests of one client in one process. A forked child has its own, and so starts outside any request."""
 
@@ -167,18 +184,13 @@ class RequestCounter:
         self._live, self._follower = live, follower
         self._counts = Counts(-math.inf)
         self._candidates: tuple[object, dict[Rollout, str]] = (None, {})  # with the snapshot that they are from
-        self._untracked_at = -math.inf  # when the last HTTP request began while no flag had a counted label
+        self.untracked = UntrackedRequests(self)
         self._sending = threading.Lock()  # makes flush wait for a report in flight
 
-    def admit_http(self) -> bool:
-        """Note the start of an HTTP request, and return whether to count it."""
-        if self._live.state.snapshot.counted:
-            # An outer middleware may count it already. An outer request that has responded is the previous one of the connection.
-            outer = self.current.get()
-            return outer is None or outer.duration is not None or not outer.is_http
-        self._untracked_at = monotonic()
-        self.clear_idle()
-        return False
+    def is_second_pass(self) -> bool:
+        """Return whether an outer middleware counts this request. One that has responded is the previous request of the connection."""
+        outer = self.current.get()
+        return outer is not None and outer.duration is None and outer.is_http
 
     def assign(self, flag: Flag, result: Result, context: Context) -> None:
         """Attribute an evaluation to the current request, if its label is counted."""
@@ -189,7 +201,7 @@ class RequestCounter:
             group = chance.randrange(_GROUPS) if position is None else position >> 28
             if request.assign(((flag.key, label), variant, group, position is not None, variant == split.first_variant)):
                 return
-        if monotonic() - self._untracked_at > _UNTRACKED:
+        if not self.untracked.running or monotonic() - self.untracked.last_start > HANGING_AFTER:
             self.log.warn_outside_request(flag.key)
 
     def find_candidates(self) -> dict[Rollout, str]:
@@ -210,9 +222,9 @@ class RequestCounter:
     def mark_idle(self) -> bool:
         """Mark the status as idle if the application counts requests and none is running, and return whether it is idle."""
         with self.lock:
-            if self.session.counts_requests and not self.uncounted and not self.overdue:
+            if self.session.counts_requests and not (self.uncounted or self.overdue or self.untracked.running):
                 self.session.idle = True
-        if self.uncounted:  # a request that began meanwhile may have missed the mark
+        if self.uncounted or self.untracked.running:  # a request that began meanwhile may have missed the mark
             self.clear_idle()
         return self.session.idle
 

@@ -2,7 +2,7 @@
 
 import select
 import socket
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from time import monotonic
 from typing import Any, TypeAlias, TypeVar
 
@@ -129,7 +129,7 @@ def _is_complete(body: object, environ: dict[str, Any]) -> bool:
     )
 
 
-def _has_caller_left(environ: dict[str, Any]) -> bool:
+def _has_caller_left(environ: Mapping[str, Any]) -> bool:
     """Return whether the connection is known to be closed, without blocking or consuming data. WSGI has no standard for this."""
     if is_disconnected := environ.get("waitress.client_disconnected"):
         return bool(is_disconnected())

@@ -3,7 +3,9 @@
 import asyncio
 import sys
 from collections.abc import Awaitable, Callable
-from typing import Any, TypeAlias
+from contextvars import Context, copy_context
+from time import monotonic
+from typing import Any, ClassVar, TypeAlias
 
 from ._middleware import CHECK_CALLER_AFTER, HTTPRequest
 
@@ -12,6 +14,23 @@ ASGIApp: TypeAlias = Callable[[Any, Any, Any], Awaitable[None]]  # frameworks de
 # The messages that can start a response, with the status that they imply.
 _RESPONSES = {"http.response.start": 200, "websocket.accept": 101, "websocket.close": 403, "websocket.http.response.start": 200}
 _BODIES = {"http.response.body", "http.response.pathsend", "http.response.zerocopysend"}
+
+
+class _CheckTimer:
+    """Checks the callers of one event loop's recent requests. They share a timer, because most end before it fires."""
+
+    pending: ClassVar["_CheckTimer | None"] = None
+
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
+        self.loop = loop
+        self.requests: dict[ASGIRequest, Context] = {}
+        loop.call_later(CHECK_CALLER_AFTER, self._fire)
+
+    def _fire(self) -> None:
+        _CheckTimer.pending = None
+        while self.requests:
+            request, context = self.requests.popitem()
+            context.run(request.check_caller)
 
 
 class ASGIRequest(HTTPRequest):
@@ -25,7 +44,7 @@ class ASGIRequest(HTTPRequest):
     _caller_left = False
     _more_body: bool | None = None  # None before the first message
     _receivers = 0  # the application's running calls of receive
-    _timer: asyncio.TimerHandle | None = None
+    _timer: _CheckTimer | None = None
     _reads: tuple["asyncio.Task[Any]", ...] = ()  # the messages that are read ahead, in order
 
     async def serve(self, app: ASGIApp, scope: Any, receive: Callable[[], Awaitable[Any]], send: Callable[[Any], Awaitable[None]]) -> None:
@@ -49,7 +68,7 @@ class ASGIRequest(HTTPRequest):
                 current.set(outer)
             self.end()
             if self._timer:
-                self._timer.cancel()
+                self._timer.requests.pop(self, None)
             for read in self._reads:
                 read.cancel()
 
@@ -62,16 +81,20 @@ class ASGIRequest(HTTPRequest):
 
     def _schedule_check(self) -> None:
         try:
-            self._timer = asyncio.get_running_loop().call_later(CHECK_CALLER_AFTER, self._check_caller)
+            loop = asyncio.get_running_loop()
         except RuntimeError:  # the server does not use asyncio
             return
+        if not (timer := _CheckTimer.pending) or timer.loop is not loop:
+            timer = _CheckTimer.pending = _CheckTimer(loop)
+        self._timer, timer.requests[self] = timer, copy_context()
 
-    def _check_caller(self) -> None:
+    def check_caller(self) -> None:
+        """Start to read ahead if the response is late, or try again later."""
         if self.duration is not None or self._caller_left:
             return
         # The first read would make the server send 100 Continue, which is the application's decision.
         awaits_continue = self._more_body is None and any(name == b"expect" for name, _ in self._environ.get("headers", ()))
-        if self._receivers or self._reads or awaits_continue:
+        if self._receivers or self._reads or awaits_continue or monotonic() - self.started_at < CHECK_CALLER_AFTER:
             self._schedule_check()
         else:
             self._reads = (asyncio.create_task(self._read_ahead()),)

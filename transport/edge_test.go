@@ -157,7 +157,7 @@ func TestEdge_RepeatsChangeEvents(t *testing.T) {
 		n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme"})
 		event := s.ReadBlock()
 		require.NotEqual(t, keepAlive, event)
-		for range 10 {
+		for range 10 + 3 { // one for each keep-alive, and three because it is a disable
 			require.Equal(t, event, s.ReadBlock())
 		}
 		require.Equal(t, keepAlive, s.ReadBlock())

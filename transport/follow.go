@@ -16,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/clients"
+	"github.com/hoistflags/hoist/transport/internal/reconnect"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/stream"
@@ -78,10 +79,12 @@ func (s *Server) subscribe(ctx context.Context, caller auth.Caller, address stri
 		}
 	}()
 	reports := reportsUse(caller, r)
+	shouldEvict := s.prepareEviction(ctx, r)
 	sub.cursor, err = s.openCursor(ctx, caller, r)
 	if err != nil {
 		return nil, s.followError(err, sub.scope)
 	}
+	sub.cursor.ShouldEvict = shouldEvict
 	followed := s.environments.Find(sub.scope)
 	if !reports {
 		sub.unreported = followed
@@ -95,6 +98,21 @@ func (s *Server) subscribe(ctx context.Context, caller auth.Caller, address stri
 		sub.cursor.ShouldConfirm, r.Client = sub.client.ShouldConfirm, nil // the registry has a bounded copy
 	}
 	return sub, nil
+}
+
+// prepareEviction makes the connection close with a stream that a stale server ends, and returns the stream's Cursor.ShouldEvict.
+func (s *Server) prepareEviction(ctx context.Context, r *hoistv1.FollowRequest) func() bool {
+	if s.evictor == nil {
+		return nil
+	}
+	if r.GetPoll() || r.GetRevision() == stream.HeadRevision { // these streams end by themselves
+		if s.evictor.ShouldEvict() {
+			reconnect.AfterCall(ctx, model.KindBehind)
+		}
+		return nil
+	}
+	s.evictor.CloseWithCall(ctx)
+	return s.evictor.ShouldEvict
 }
 
 // sendFrames sends the frames that next returns, until the stream ends or next parks the cursor. The error is nil, an *model.Error or the

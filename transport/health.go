@@ -5,17 +5,17 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"time"
 
 	"connectrpc.com/connect"
 	"connectrpc.com/grpchealth"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/internal/reconnect"
 	"github.com/hoistflags/hoist/transport/rest"
 )
 
 // currentWithin is the maximum age of data that counts as current.
-const currentWithin = 5 * time.Second
+const currentWithin = reconnect.StaleAfter
 
 // check is the result of one readiness check.
 type check struct {

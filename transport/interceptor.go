@@ -36,6 +36,9 @@ func (i interceptor) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 			i.closeReportConnectionIfStale(ctx, caller, req)
 			res, err = next(ctx, req)
 		}
+		if err == nil {
+			err = i.checkExitReachesLeader(caller, req)
+		}
 		took := time.Since(began)
 		i.meters.Latency.WithLabelValues(procedure).Observe(took.Seconds())
 		if err != nil {
@@ -79,6 +82,16 @@ func (i interceptor) closeReportConnectionIfStale(ctx context.Context, caller au
 			reconnect.AfterCall(ctx, model.KindBehind)
 		}
 	}
+}
+
+// checkExitReachesLeader fails a closing report that a stale server has recorded, so that the SDK repeats it at its next address. The
+// leader would otherwise take the exit for a crash. The report stays recorded, because the SDK may have no other address.
+func (i interceptor) checkExitReachesLeader(caller auth.Caller, req connect.AnyRequest) error {
+	report, _ := req.Any().(*hoistv1.ReportUseRequest)
+	if i.clients == nil || !report.GetStatus().GetClosing() || i.ageOf(caller, req) <= currentWithin {
+		return nil
+	}
+	return &model.Error{Kind: apierror.KindNotReady, Detail: "this server is not current; send the closing report to another server too"}
 }
 
 // ageOf returns the age of the state of a request's environment.

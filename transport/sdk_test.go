@@ -76,13 +76,11 @@ func TestSDK_LeavesStaleServer(t *testing.T) {
 	})
 }
 
-func TestReplica_SpreadsReconnectionsToStaleServer(t *testing.T) {
+// An edge does not evict its subscribers, so they leave by themselves.
+func TestReplica_SpreadsReconnectionsToStaleEdge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const replicas = 100
-		n := apitest.NewNode(t)
-		n.SetAge(time.Minute)
-		web, _, stop := apitest.StartInMemoryServer(t, n)
-		defer stop()
+		web := startStaleEdge(t)
 		connections := &connectionFreezer{}
 		connections.attachTo(web)
 		for range replicas {

@@ -98,7 +98,8 @@ type Config struct {
 
 // Server serves the public API of a cluster server or an edge. It is safe for concurrent use.
 type Server struct {
-	reportCloses reconnect.Pacer // see closeReportConnectionIfStale
+	reportCloses reconnect.Pacer    // see closeReportConnectionIfStale
+	evictor      *reconnect.Evictor // of Follow streams; nil on an edge
 
 	cfg          Config
 	source       source.Source
@@ -214,6 +215,7 @@ func newServer(cfg Config, from source.Source, k auth.TokenSource) (*Server, err
 	s := &Server{
 		cfg:      cfg,
 		source:   from,
+		evictor:  newEvictor(from),
 		auth:     auth.New(k, from, cfg.NoAuth, cfg.Logger),
 		previews: make(service.Semaphore, 1),
 		logger:   cfg.Logger,
@@ -258,12 +260,20 @@ func newServer(cfg Config, from source.Source, k auth.TokenSource) (*Server, err
 		AcceptsContexts: s.acceptsContexts,
 	})
 	s.ofrep = ofrep.New(ofrep.Config{Auth: s.auth, Places: s.environments, Streams: s.streams, Meters: s.meters, Prefix: cfg.PublicPrefix,
-		NotFound: s.notFound, Logger: cfg.Logger, PeerMayLag: s.peerMayLag})
+		NotFound: s.notFound, Logger: cfg.Logger, PeerMayLag: s.peerMayLag, Evictor: newEvictor(from)})
 	s.decision = &decision.Handler{Auth: s.auth, Places: s.environments, Fail: s.writeProblem}
 	s.bridges = s.newBridges()
 	s.evaluate = newFastEvaluation(s)
 	s.http = newHTTPServer(s, cfg.Logger)
 	return s, nil
+}
+
+// newEvictor returns nil for an edge, whose subscribers usually have no other address.
+func newEvictor(from source.Source) *reconnect.Evictor {
+	if _, isServer := from.(source.Local); !isServer {
+		return nil
+	}
+	return &reconnect.Evictor{Age: func() time.Duration { return from.Age(model.Scope{}) }}
 }
 
 // newHTTPServer returns a server for HTTP/1.1 and unencrypted HTTP/2, so that gRPC, gRPC-Web, Connect, OFREP and server-sent events share

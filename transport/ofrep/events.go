@@ -1,6 +1,7 @@
 package ofrep
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -21,8 +22,9 @@ import (
 // commentEvery is the keep-alive interval of an idle event stream, well below the inactivity delay that clients are given.
 const commentEvery = 15 * time.Second
 
-// repeatBounds delimits the intervals after a change in each of which a rate-limited stream repeats its event. All clients refetch at
-// the first event, the rate limit rejects some of them, and OFREP does not oblige a provider to retry.
+// repeatBounds delimits the intervals after a change in each of which a stream repeats its event, because OFREP does not oblige a provider
+// to retry a failed refetch. Every stream repeats a kill or a disable. A rate-limited stream repeats every change, because all clients
+// refetch at the first event, and the limit rejects some of them.
 var repeatBounds = [...]time.Duration{time.Second, 5 * time.Second, 20 * time.Second, 80 * time.Second}
 
 // repeatWhilePeerLags is how long after a change each keep-alive repeats the event while another server may be missing writes. A load
@@ -54,8 +56,6 @@ func (hd *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := hd.Streams.UntilClose(ctx)
 	defer cancel()
 	start := auth.Header(r.Header, "Last-Event-Id", query.Get("since"))
-	mustEnd := reconnect.WhileCutOff(w.Header(), func() time.Duration { return hd.Places.Source.Age(v.env.Scope) })
-	hd.openStream(paced, v.env.Scope, retrySoonMs)
 	s := eventStream{
 		out:      paced,
 		env:      v.env,
@@ -63,11 +63,19 @@ func (hd *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
 		limited:  v.token != nil && v.token.Rate != nil,
 		notified: hd.Meters.Notified.Observe,
 		polls:    hd.Places.Others[v.env.Scope] != nil,
-		mustEnd:  mustEnd,
+		evictor:  hd.Evictor,
 
 		peerMayLag: hd.PeerMayLag,
 	}
-	s.run(ctx, v.env.Live, start)
+	if s.evictor != nil {
+		s.evictor.CloseWithStream(w.Header(), r.ProtoMajor)
+	} else {
+		s.mustEnd = reconnect.WhileCutOff(w.Header(), func() time.Duration { return hd.Places.Source.Age(v.env.Scope) })
+	}
+	hd.openStream(paced, v.env.Scope, retrySoonMs)
+	snapshot := v.env.Live.Snapshot()
+	s.begin(snapshot, start, cmp.Or(query.Get("since"), start))
+	s.run(ctx, v.env.Live, snapshot)
 }
 
 // listener is the client of an event stream.
@@ -142,7 +150,10 @@ type eventStream struct {
 	env      *source.ServedEnvironment
 	sent     *contentVersion // the version that the client has
 	notified func(seconds float64)
-	mustEnd  func() bool // see reconnect.WhileCutOff
+
+	mustEnd       func() bool        // only on an edge; see reconnect.WhileCutOff
+	evictor       *reconnect.Evictor // only on a server
+	evictionCheck time.Time          // when to query the evictor next
 
 	peerMayLag func() bool // may be nil
 	changedAt  time.Time   // when the last change was announced
@@ -150,18 +161,9 @@ type eventStream struct {
 
 // run sends events until ctx ends or a write fails. After 15 s without a change it sends a comment, which keeps proxies from closing the
 // connection and detects a dead client.
-func (s *eventStream) run(ctx context.Context, live *evaluator.Live, start string) {
-	snapshot := live.Snapshot()
-	// The flags changed since the response that provided the stream URL, or while the client was disconnected.
-	if s.begin(snapshot, start) {
-		s.notifyChange(snapshot)
-	}
-	for due := time.Now().Add(commentEvery); !s.out.Failed.Load(); {
-		wake := due
-		if len(s.repeats) > 0 && s.repeats[0].Before(due) {
-			wake = s.repeats[0]
-		}
-		quiet, cancel := context.WithDeadline(ctx, wake)
+func (s *eventStream) run(ctx context.Context, live *evaluator.Live, snapshot *evaluator.Snapshot) {
+	for due := time.Now().Add(commentEvery); !s.out.Failed.Load() && !s.isEvicted(); {
+		quiet, cancel := context.WithDeadline(ctx, s.nextWake(due))
 		next, err := live.Wait(quiet, snapshot)
 		cancel()
 		if ctx.Err() != nil {
@@ -177,13 +179,17 @@ func (s *eventStream) run(ctx context.Context, live *evaluator.Live, start strin
 			if snapshot.Epoch() == s.sent.epoch && snapshot.Branch() == s.sent.branch {
 				s.notified(time.Since(time.UnixMilli(snapshot.ChangedAt())).Seconds())
 			}
+			before := s.sent
 			s.notifyChange(snapshot)
+			if s.sent.branch != before.branch || s.sent.stopsFlagSince(before.position()) {
+				s.scheduleRepeats()
+			}
 		case len(s.repeats) > 0 && !now.Before(s.repeats[0]):
 			s.repeats = s.repeats[1:]
 			s.notify(snapshot)
 			continue // a repeat must not postpone the check for a partition
 		case !now.Before(due): // changes invisible to this client must not postpone the keep-alive
-			if s.mustEnd() {
+			if s.mustEnd != nil && s.mustEnd() {
 				return
 			}
 			if s.polls || s.refetchMayHaveFailed(now) {
@@ -203,20 +209,54 @@ func (s *eventStream) refetchMayHaveFailed(now time.Time) bool {
 	return now.Sub(s.changedAt) <= repeatWhilePeerLags && s.peerMayLag != nil && s.peerMayLag()
 }
 
-// begin sets the stream's initial version and reports whether the client missed a change. Any ID other than the current one counts as
-// missed.
-func (s *eventStream) begin(snapshot *evaluator.Snapshot, start string) (missed bool) {
-	s.sent = versionOf(s.env, snapshot, s.client)
-	return start != "" && start != s.sent.id
+// nextWake returns the time of the next keep-alive, repeat or eviction check.
+func (s *eventStream) nextWake(keepAlive time.Time) time.Time {
+	wake := keepAlive
+	if len(s.repeats) > 0 && s.repeats[0].Before(wake) {
+		wake = s.repeats[0]
+	}
+	if s.evictor != nil && s.evictionCheck.Before(wake) {
+		wake = s.evictionCheck
+	}
+	return wake
 }
 
-// notifyChange sends the event for a change, and schedules its repeats instead of those of the previous change.
+// isEvicted runs the eviction check if it is due.
+func (s *eventStream) isEvicted() bool {
+	if s.evictor == nil || time.Now().Before(s.evictionCheck) {
+		return false
+	}
+	s.evictionCheck = s.evictor.NextCheck()
+	return s.evictor.ShouldEvict()
+}
+
+// begin announces a change that the client has missed. announced is the ID of the client's last event, and any ID other than the current
+// one counts as missed. fetched is the ID of the last flags that the client is known to have: its refetch may have failed together with
+// its previous stream.
+func (s *eventStream) begin(snapshot *evaluator.Snapshot, announced, fetched string) {
+	if s.evictor != nil {
+		s.evictionCheck = s.evictor.NextCheck()
+	}
+	s.sent = versionOf(s.env, snapshot, s.client)
+	if announced != "" && announced != s.sent.id {
+		s.notifyChange(snapshot)
+	}
+	if fetched != "" && fetched != s.sent.id && s.sent.stopsFlagSince(fetched) {
+		s.scheduleRepeats()
+	}
+}
+
+// notifyChange sends the event for a change.
 func (s *eventStream) notifyChange(snapshot *evaluator.Snapshot) {
 	s.notify(snapshot)
 	s.changedAt = time.Now()
-	if !s.limited {
-		return
+	if s.limited {
+		s.scheduleRepeats()
 	}
+}
+
+// scheduleRepeats replaces the repeats of an earlier change.
+func (s *eventStream) scheduleRepeats() {
 	now := time.Now()
 	s.repeats = make([]time.Time, len(repeatBounds)-1)
 	for i := range s.repeats {

@@ -49,8 +49,8 @@ func TestOFREPEvents_Golden(t *testing.T) {
 			web, _, stop := apitest.StartInMemoryServer(t, n)
 			defer stop()
 			uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))
-			for _, on := range []bool{false, true, false} {
-				n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: on})
+			for _, variant := range []string{"off", "on", "off"} {
+				n.PutFlagJSON(t, apitest.BoolFlagServing("added", variant))
 			}
 			lastEventIDs := []string{
 				apitest.Epoch + ".42", apitest.Epoch + ".44", apitest.Epoch + ".45", apitest.Epoch + ".45-0000000000000000",
@@ -233,16 +233,15 @@ func TestOFREPEvents_StaleServerEndsStreams(t *testing.T) {
 		uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))
 		s := apitest.OpenEventStream(t, web, uri).ReadPreamble()
 		defer s.Close()
-		n.SetAge(50 * time.Second) // an election does not end streams
+		require.True(t, s.Res.Close, "a TCP load balancer chooses another server only for a new connection")
+		n.SetAge(5 * time.Second) // an election does not end streams
 		require.Equal(t, []string{":"}, s.ReadBlock())
-		n.SetAge(65 * time.Second)
-		require.Equal(t, 15*time.Second, s.WaitForEnd())
+		n.SetAge(6 * time.Second)
+		require.LessOrEqual(t, s.WaitForEnd(), 2*time.Second)
+		require.Equal(t, 200, apitest.EvaluateBulk(t, web, "").Status)
 		again := apitest.OpenEventStream(t, web, uri).ReadPreamble()
 		defer again.Close()
-		for range 3 {
-			require.Equal(t, []string{":"}, again.ReadBlock())
-		}
-		require.Equal(t, 15*time.Second, again.WaitForEnd(), "a load balancer may choose a current server the next time")
+		require.Equal(t, 2*time.Second, again.WaitForEnd(), "a load balancer may choose a current server the next time")
 
 		recovered := apitest.OpenEventStream(t, web, uri).ReadPreamble()
 		defer recovered.Close()
@@ -284,7 +283,7 @@ func TestOFREPEvents_HiddenChangesDoNotSuppressHeartbeats(t *testing.T) {
 	})
 }
 
-func TestOFREPEvents_RepeatsChangesOnlyWithRateLimit(t *testing.T) {
+func TestOFREPEvents_RepeatsOrdinaryChangesOnlyWithRateLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewGoldenNode(t)
 		limited := apitest.ServerGrant()
@@ -292,12 +291,11 @@ func TestOFREPEvents_RepeatsChangesOnlyWithRateLimit(t *testing.T) {
 		tokens := []string{n.CreateToken(t, "free", apitest.ServerGrant()), n.CreateToken(t, "limited", limited)}
 		web, _, stop := apitest.StartInMemoryServer(t, n, apitest.WithAuth)
 		defer stop()
-		enabled := true
 		// eventTimes changes a flag, and returns the seconds after which a new stream gets its events.
 		eventTimes := func(token string, connected bool) (seconds []float64) {
+			n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme"})
 			uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, "", apitest.BearerHeader(token)...))
-			enabled = !enabled
-			change := fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: enabled}
+			change := fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: true}
 			if !connected {
 				n.Write(t, change)
 			}
@@ -345,12 +343,51 @@ func TestOFREPEvents_RepeatsAChangeWhileAnotherServerIsCutOff(t *testing.T) {
 			defer stop()
 			s := apitest.OpenEventStream(t, web, apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))).ReadPreamble()
 			defer s.Close()
-			n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme"})
+			n.PutFlagJSON(t, apitest.BoolFlagServing("added", "on"))
 			event := s.ReadBlock()
 			for range repeats {
 				require.Equal(t, event, s.ReadBlock())
 			}
 			require.Equal(t, []string{":"}, s.ReadBlock())
+		})
+	}
+}
+
+func TestOFREPEvents_RepeatsKillsAndDisables(t *testing.T) {
+	for _, command := range []fsm.Command{
+		fsm.Kill{Scope: apitest.DevScope, Key: "theme"}, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := apitest.NewGoldenNode(t)
+			web, _, stop := apitest.StartInMemoryServer(t, n)
+			defer stop()
+			var lastID string
+			countEvents := func(s *apitest.EventStream) (events int) {
+				defer s.Close()
+				for began := time.Now(); time.Since(began) < 2*time.Minute; {
+					if id, ok := strings.CutPrefix(s.ReadBlock()[0], "id: "); ok {
+						lastID, events = id, events+1
+					}
+				}
+				return events
+			}
+			uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))
+			open := func(headers ...string) *apitest.EventStream {
+				return apitest.OpenEventStream(t, web, uri, headers...).ReadPreamble()
+			}
+			s := open()
+			synctest.Wait()
+			n.Write(t, command)
+			s.ReadEventPosition()
+			n.PutFlagJSON(t, apitest.BoolFlagServing("added", "on"))
+			require.Equal(t, 4, countEvents(s), "a later change does not cancel the repeats")
+			require.Equal(t, 4, countEvents(open()), "the page was disconnected")
+			require.Equal(t, 3, countEvents(open("Last-Event-ID", lastID)), "its refetch and its stream failed together")
+
+			uri = apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))
+			require.Zero(t, countEvents(open()), "the page has the kill")
+			n.PutFlagJSON(t, apitest.BoolFlagServing("added", "off"))
+			require.Equal(t, 1, countEvents(open()))
 		})
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/pool"
+	"github.com/hoistflags/hoist/transport/internal/reconnect"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/metrics"
 	"github.com/hoistflags/hoist/transport/source"
@@ -53,6 +54,8 @@ type Config struct {
 
 	// PeerMayLag reports whether another server may have missed writes since the last keep-alive. It must not block, and may be nil.
 	PeerMayLag func() bool
+	// Evictor ends the event streams of a stale server. If it is nil, as on an edge, they end after a minute without contact.
+	Evictor *reconnect.Evictor
 }
 
 // fixedHeaders holds header values that all responses share. net/http only reads them.

@@ -18,6 +18,7 @@ type contentVersion struct {
 	epoch    string
 	branch   uint64
 	revision uint64 // the scope revision
+	lastStop uint64 // the latest revision of a killed or disabled flag that is visible, or that a visible flag refers to
 	id       string // "<epoch>.<revision>-<digest>": the event id, and part of the ETag
 }
 
@@ -52,7 +53,8 @@ func versionOf(p *source.ServedEnvironment, s *evaluator.Snapshot, client bool) 
 		return v
 	}
 	v := &contentVersion{epoch: s.Epoch(), branch: s.Branch(), revision: s.ScopeRevision(client)}
-	digest, newest := cache.digest(s, source.View{Client: client})
+	digest, newest, lastStop := cache.digest(s, source.View{Client: client})
+	v.lastStop = lastStop
 	if !p.Filtered() { // the scope revision of a filtered snapshot depends on when this server read it
 		newest = v.revision
 	}
@@ -67,19 +69,41 @@ func (v *contentVersion) position() string { return v.epoch + "." + strconv.Form
 // epochOf returns the epoch of a version's id or position.
 func epochOf(id string) string { return id[:max(strings.LastIndexByte(id, '.'), 0)] }
 
+// stopsFlagSince reports whether a flag may have been killed or disabled after the version with this id or position.
+func (v *contentVersion) stopsFlagSince(id string) bool {
+	digits, _, _ := strings.Cut(strings.TrimPrefix(id, v.epoch+"."), "-")
+	revision, err := strconv.ParseUint(digits, 10, 64)
+	if err != nil || epochOf(id) != v.epoch {
+		revision = 0
+	}
+	return v.lastStop > revision
+}
+
+// isStopped reports whether a flag is killed or disabled.
+func isStopped(flag *evaluator.Compiled) bool {
+	result := flag.Constant()
+	return result != nil && (result.Reason == evaluator.ReasonDisabled || result.Label == evaluator.LabelKill)
+}
+
 // digest hashes the visible flags and everything that they refer to. None of that changes without the scope revision. Segments can
 // be large, so their hashes are kept for the next call. newest is the latest revision of a visible flag.
-func (c *versionCache) digest(s *evaluator.Snapshot, view source.View) (digest string, newest uint64) {
+func (c *versionCache) digest(s *evaluator.Snapshot, view source.View) (digest string, newest, lastStop uint64) {
 	h := sha256.New()
 	segments := map[*evaluator.CompiledSegment][sha256.Size]byte{}
 	referred := map[*evaluator.Compiled]bool{}
 	var follow func(evaluator.References)
+	addFlag := func(flag *evaluator.Compiled, revision uint64) {
+		if isStopped(flag) {
+			lastStop = max(lastStop, revision)
+		}
+		h.Write(flag.Record())
+		follow(flag.References())
+	}
 	follow = func(refs evaluator.References) {
 		for _, r := range refs.Flags {
-			if flag, _, ok := s.Flag(r.Flag); ok && !flag.Archived() && !view.Sees(flag) && !referred[flag] {
+			if flag, revision, ok := s.Flag(r.Flag); ok && !flag.Archived() && !view.Sees(flag) && !referred[flag] {
 				referred[flag] = true
-				h.Write(flag.Record())
-				follow(flag.References())
+				addFlag(flag, revision)
 			}
 		}
 		for _, r := range refs.Segments {
@@ -100,10 +124,9 @@ func (c *versionCache) digest(s *evaluator.Snapshot, view source.View) (digest s
 		if view.Sees(flag) {
 			_, revision, _ := s.Flag(flag.Key())
 			newest = max(newest, revision)
-			h.Write(flag.Record())
-			follow(flag.References())
+			addFlag(flag, revision)
 		}
 	}
 	c.segments = segments
-	return hex.EncodeToString(h.Sum(nil)[:8]), newest
+	return hex.EncodeToString(h.Sum(nil)[:8]), newest, lastStop
 }

@@ -14,6 +14,9 @@ import (
 type Cursor struct {
 	// ShouldConfirm reports whether the subscriber gets a request of Hub.RequestConfirmation. If it is nil, the subscriber gets none.
 	ShouldConfirm func(epoch string, revision uint64) bool
+	// ShouldEvict is called at each periodic progress mark, when the subscriber has all flags. If it returns true, a go-away follows the
+	// mark. It may be nil.
+	ShouldEvict func() bool
 
 	feed           *feed     // the feed for the subscriber's environment and format
 	at             *node     // the last node processed
@@ -24,6 +27,7 @@ type Cursor struct {
 	needsCatchUp   bool      // after pending, catch up from the snapshot's revision
 	needsFirstMark bool      // the first catch-up ends with a progress mark
 	leaving        bool      // the pending frame is the last one
+	evicted        bool      // a go-away follows the pending frames
 	expired        bool      // life has ended, and the last catch-up has begun
 	closed         bool
 	poll           bool // see Request.Poll
@@ -88,6 +92,8 @@ func (c *Cursor) advance(ctx context.Context) (_ *Frame, err error) {
 			return frame, nil
 		case c.leaving:
 			err = io.EOF
+		case c.evicted:
+			err = c.goAway("the data of this server is not current", evictWithin)
 		case c.transitional:
 			err = c.awaitTransition(ctx)
 		case c.needsCatchUp:
@@ -142,6 +148,7 @@ func (c *Cursor) step(ctx context.Context) error {
 		return c.catchUp(ctx)
 	case next.to > c.revision, next.mark && next.to == c.revision:
 		c.pending = next.frames
+		c.evicted = next.mark && c.ShouldEvict != nil && c.ShouldEvict()
 		c.feed.hub.cfg.Observe.Sent(max(c.feed.tail.Load().to, c.revision) - c.revision)
 	}
 	return nil

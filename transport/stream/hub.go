@@ -24,6 +24,7 @@ const (
 	lagWait        = 100 * time.Millisecond // the part of behindWait before the cluster is queried for its newest revision
 	transitionTime = 2 * time.Second        // see Cursor.resetReleased
 	resetWithin    = 500 * time.Millisecond // reconnect window after an edge's state was replaced
+	evictWithin    = 500 * time.Millisecond // reconnect window after an eviction, which is paced already
 	rebuildEvery   = 10 * time.Second       // minimum age of the shared snapshot before it is rebuilt
 	buildersMax    = 8                      // maximum concurrent snapshot encodings
 	retryWithin    = 3 * time.Second        // reconnect window of a go-away

@@ -23,8 +23,8 @@ func After(kind model.Kind, response http.Header) {
 	}
 }
 
-// cutOffAfter is how long a server may be without contact to its leader or upstream before it ends the streams of clients that cannot
-// notice that themselves. It is also how long it keeps each such stream, which limits the reconnections while no server is current.
+// cutOffAfter is how long a server may be without contact to its leader or upstream before it ends the streams that have no
+// Evictor. It is also how long it keeps each such stream, which limits the reconnections while no server is current.
 const cutOffAfter = time.Minute
 
 // WhileCutOff returns a function that reports whether a stream that opens now must end, so that its client can find a current server.
@@ -59,16 +59,22 @@ func (p *Pacer) Allow() bool {
 	return p.closed <= closesPerSecond
 }
 
-type headerKey struct{}
+type exchangeKey struct{}
 
-// WithResponse returns a request whose context has the header of its response, for AfterCall.
-func WithResponse(r *http.Request, response http.Header) *http.Request {
-	return r.WithContext(context.WithValue(r.Context(), headerKey{}, response))
+// exchange is what a Connect handler needs of its HTTP request and response.
+type exchange struct {
+	response   http.Header
+	protoMajor int
 }
 
-// AfterCall is After for a unary Connect or gRPC call. The metadata of its error would not do, because gRPC sends that as trailers.
+// WithResponse returns a request whose context has the header of its response, for AfterCall and Evictor.CloseWithCall.
+func WithResponse(r *http.Request, response http.Header) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), exchangeKey{}, exchange{response, r.ProtoMajor}))
+}
+
+// AfterCall is After for a Connect or gRPC call. The metadata of its error would not do, because gRPC sends that as trailers.
 func AfterCall(ctx context.Context, kind model.Kind) {
-	if response, ok := ctx.Value(headerKey{}).(http.Header); ok {
-		After(kind, response)
+	if call, ok := ctx.Value(exchangeKey{}).(exchange); ok {
+		After(kind, call.response)
 	}
 }

@@ -1,0 +1,139 @@
+package transport_test
+
+import (
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"connectrpc.com/connect"
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/transport"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
+	"github.com/hoistflags/hoist/transport/client"
+	"github.com/hoistflags/hoist/transport/internal/apitest"
+)
+
+func TestEviction_SendsFlagsThenGoAwayAndClosesConnection(t *testing.T) {
+	for name, c := range map[string]struct {
+		options     []connect.ClientOption
+		http2, poll bool
+	}{
+		"protobuf": {},
+		"JSON":     {options: []connect.ClientOption{connect.WithProtoJSON()}},
+		"gRPC":     {options: []connect.ClientOption{connect.WithGRPC()}, http2: true},
+		"poll":     {poll: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := apitest.NewNode(t)
+				n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+				n.SetAge(6 * time.Second)
+				web, _, stop := apitest.StartInMemoryServer(t, n)
+				defer stop()
+				if c.http2 {
+					protocols := new(http.Protocols)
+					protocols.SetUnencryptedHTTP2(true)
+					web.Transport.(*http.Transport).Protocols = protocols
+				}
+				connections := &connectionFreezer{}
+				connections.attachTo(web)
+				service := hoistv1connect.NewSyncServiceClient(web, "http://node", c.options...)
+				for i := range 3 {
+					began := time.Now()
+					stream, err := service.Follow(t.Context(), &hoistv1.FollowRequest{Poll: c.poll})
+					require.NoError(t, err)
+					var frames []*hoistv1.FollowResponse
+					for stream.Receive() && time.Since(began) <= 2*time.Second {
+						frames = append(frames, stream.Msg())
+					}
+					require.NoError(t, stream.Err())
+					require.NoError(t, stream.Close())
+					require.Len(t, frames[0].GetSnapshot().GetRecords(), 1)
+					require.NotNil(t, frames[1].GetProgress())
+					require.NotNil(t, frames[len(frames)-1].GetGoAway())
+					require.Equal(t, i+1, connections.dialCount())
+					synctest.Wait()
+				}
+			})
+		})
+	}
+}
+
+func TestEviction_IsPacedAndOnlyWhileStale(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := apitest.NewNode(t)
+		web, _, stop := apitest.StartInMemoryServer(t, n)
+		defer stop()
+		var ended atomic.Int32
+		for range 250 {
+			stream, err := hoistv1connect.NewSyncServiceClient(web, "http://node").Follow(t.Context(), &hoistv1.FollowRequest{})
+			require.NoError(t, err)
+			go func() {
+				defer stream.Close()
+				for stream.Receive() {
+					if stream.Msg().GetGoAway() != nil {
+						ended.Add(1)
+					}
+				}
+			}()
+		}
+		endedAfter := func(d, age time.Duration) int {
+			n.SetAge(age)
+			time.Sleep(d)
+			synctest.Wait()
+			return int(ended.Load())
+		}
+		require.Zero(t, endedAfter(11*time.Second, 5*time.Second))
+		require.Equal(t, 200, endedAfter(2*time.Second, 6*time.Second))
+		require.Equal(t, 200, endedAfter(10*time.Second, 0))
+		require.Equal(t, 250, endedAfter(2*time.Second, 6*time.Second))
+	})
+}
+
+func TestReportUse_StaleServerDoesNotAcknowledgeClosingReport(t *testing.T) {
+	n := apitest.NewNode(t)
+	web, _ := apitest.StartServer(t, n)
+	report := func(session string, closing bool) error {
+		status := &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: session}, Sequence: 1, Closing: closing}
+		_, err := hoistv1connect.NewSyncServiceClient(web.Client(), web.URL).ReportUse(t.Context(), &hoistv1.ReportUseRequest{Status: status})
+		return err
+	}
+	require.NoError(t, report("first", true))
+	n.SetAge(6 * time.Second)
+	require.NoError(t, report("second", false))
+	require.Equal(t, "NOT_READY", client.Info(report("third", true)).GetCode())
+}
+
+// startStaleEdge starts an edge with data of over a minute ago inside a synctest bubble, and returns a client for it.
+func startStaleEdge(t *testing.T) *http.Client {
+	upstream, _, stop := apitest.StartInMemoryServer(t, apitest.NewNode(t))
+	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: upstream, Environment: "dev"})
+	require.NoError(t, err)
+	require.NoError(t, replica.Ready(t.Context()))
+	edge, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
+	require.NoError(t, err)
+	listener := apitest.NewPipeListener()
+	go edge.Serve(listener)
+	web := &http.Client{Transport: &http.Transport{DialContext: listener.Dial}}
+	t.Cleanup(func() {
+		web.CloseIdleConnections()
+		require.NoError(t, edge.Close())
+		require.NoError(t, replica.Close())
+	})
+	stop()
+	time.Sleep(65 * time.Second)
+	return web
+}
+
+func TestEviction_StaleEdgeKeepsEventStreamForAMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		web := startStaleEdge(t)
+		s := apitest.OpenEventStream(t, web, apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))).ReadPreamble()
+		defer s.Close()
+		require.Equal(t, time.Minute, s.WaitForEnd())
+	})
+}

@@ -9,13 +9,16 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// FetchStatus returns the status of one server. Its timeout is short, so that an unreachable member does not use up --timeout.
+// statusTimeout is short, so that an unreachable member does not use up --timeout.
+const statusTimeout = 2 * time.Second
+
+// FetchStatus returns the status of one server.
 func FetchStatus(ctx context.Context, w Target) (*hoistv1.ClusterStatusResponse, error) {
 	peer, err := Dial(w)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	return peer.Cluster.Status(ctx, &hoistv1.ClusterStatusRequest{})
 }

@@ -3,6 +3,7 @@ package remote
 import (
 	"cmp"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"net/http"
 
@@ -57,6 +58,9 @@ func explainTLS(addr string, err error) error {
 	case errors.As(err, &invalid):
 		f.Message = addr + " presented an invalid certificate: " + invalid.Err.Error()
 		f.Try = "--addr with a name that the certificate covers, or another certificate for the server"
+		if cause, ok := errors.AsType[x509.CertificateInvalidError](err); ok && cause.Reason == x509.Expired {
+			f.Try = "check the clock of this machine; if it is right, renew the certificate of the server"
+		}
 	case errors.As(err, &alert), failure.HasNetworkOp(err, "remote error"):
 		f.Code = failure.ExitDenied
 		f.Message = addr + " rejected the TLS connection: " + err.Error()

@@ -151,7 +151,7 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 		Example: `  hoist token create --kind server -e production --name checkout-service
   hoist token create --kind admin --role editor --owner ann --email ann@example.com --expires 90d
   hoist token create --kind admin --role editor --owner bob --scope owner:payments --scope 'key:checkout.*'
-  hoist token create --kind client -e production --origin https://app.example.com --rate 200
+  hoist token create --kind client -e production --origin https://app.example.com
   hoist token create --kind edge -e staging,production --name edge-berlin
   hoist token create --kind trigger -e production --action kill --flag checkout --name checkout-errors
   hoist token create --kind admin --role operator --act-as --name gateway --owner platform`,

@@ -40,7 +40,7 @@ func singleServerCommand(
 	return a.Remote(c)
 }
 
-// clusterStatusCommand shows one server's view of the cluster. It needs no leader, so it works during an outage.
+// clusterStatusCommand shows the cluster as a current server sees it, if there is one. It needs no leader, so it works during an outage.
 func clusterStatusCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "status",
@@ -49,14 +49,16 @@ func clusterStatusCommand(a *command.App) *cobra.Command {
 		Args:    command.Takes(),
 	}
 	return a.Printing(clusterCommand(a, c, func(ctx context.Context, n *remote.Node, _ []string) error {
-		s, err := n.Cluster.Status(ctx, &hoistv1.ClusterStatusRequest{})
+		view, err := n.FindCurrentServer(ctx)
 		if err != nil {
 			return err
 		}
+		warnOfBypass(a, view)
+		s := view.Status
 		if !a.ShowsTable() {
 			return a.ShowMessage(s)
 		}
-		leader := "none: writes fail, evaluations keep working"
+		leader := "none: writes fail, evaluations keep working; " + describeMissingLeader(s)
 		for _, m := range s.GetMembers() {
 			if m.GetId() == s.GetLeader() {
 				leader = m.GetName() + " (" + m.GetApiAddr() + ")"
@@ -99,6 +101,16 @@ func clusterStatusCommand(a *command.App) *cobra.Command {
 		output.Table(a.Stdout, v.Header[:len(v.Header)-v.Wide], v.Rows)
 		return nil
 	}), "table", "wide", "json", "yaml")
+}
+
+func warnOfBypass(a *command.App, view remote.ClusterView) {
+	if view.Bypassed != nil {
+		a.Notef("warning: %s is not up to date with the leader, so this result is from another server", view.Bypassed.GetNodeName())
+	}
+}
+
+func describeMissingLeader(s *hoistv1.ClusterStatusResponse) string {
+	return s.GetNodeName() + " sees no leader: it is cut off, or too few servers are running"
 }
 
 // describeUpgrade returns the upgrade status. A server reports "complete" if it knows of no newer cluster version, which an older release

@@ -25,7 +25,7 @@ import (
 func clusterBackupCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use: "backup FILE", Short: "Back up the state of a cluster to a file",
-		Long: `Write the state and the audit and rollout archives of the responding server to a file. No leader is needed.
+		Long: `Write the state and the audit and rollout archives of a server to a file. It prefers a current server, but no leader is needed.
 The first line of the file is a JSON manifest: cluster ID, epoch, revision, cluster version, age of the state, and the SHA-256 of the rest.
 A backup contains all data, including token hashes, so protect it like a password file.`,
 		Example: "  hoist cluster backup hoist-backup.bin\n  hoist cluster backup hoist-backup.bin --addr 10.0.0.2:7700",
@@ -34,19 +34,15 @@ A backup contains all data, including token hashes, so protect it like a passwor
 	return backupTransferCommand(a, c, func(ctx context.Context, n *remote.Node, args []string) error {
 		ctx, cancel := context.WithTimeout(ctx, a.Timeout) // streams have no default timeout
 		defer cancel()
-		if n.Servers() > 1 { // selects an up-to-date server, if there is one
-			if _, err := n.Cluster.Members(ctx, &hoistv1.MembersRequest{}); err != nil {
-				return err
-			}
+		view, err := n.FindCurrentServer(ctx)
+		if err != nil { // a backup does not need the status, and the download reports an error that concerns it too
+			view = remote.ClusterView{Node: n}
 		}
+		warnOfBypass(a, view)
 		defer a.Progress("downloading the backup")()
-		file, err := downloadBackup(ctx, n)
+		file, m, err := downloadCurrentBackup(ctx, view)
 		if err != nil {
 			return err
-		}
-		m, _, err := cluster.ReadBackup(file)
-		if err != nil {
-			return fmt.Errorf("the downloaded backup is invalid: %w", err)
 		}
 		if err := writeOutputFile(args[0], file); err != nil {
 			return failure.New("another path for FILE", "cannot write the backup: %v", err)
@@ -54,7 +50,7 @@ A backup contains all data, including token hashes, so protect it like a passwor
 		a.Print("%s holds revision %d of epoch %s, %s old when %s wrote it\nsha256 %s\n",
 			args[0], m.Revision, m.Epoch, ageText(m.AgeMS), m.Node, m.SHA256)
 		warnOfArchives(a, m)
-		n.ReportAge(time.Duration(m.AgeMS) * time.Millisecond)
+		view.Node.ReportAge(time.Duration(m.AgeMS) * time.Millisecond)
 		return nil
 	})
 }
@@ -83,6 +79,27 @@ func backupTransferCommand(
 		return inner(cmd, args)
 	}
 	return c
+}
+
+// downloadCurrentBackup fetches and validates a backup. An HTTP load balancer chooses a server for each request, so a stale backup is
+// fetched again if a current server exists.
+func downloadCurrentBackup(ctx context.Context, view remote.ClusterView) (file []byte, m cluster.Manifest, err error) {
+	const attempts = 8
+	for range attempts {
+		file, err = downloadBackup(ctx, view.Node)
+		if err != nil {
+			return nil, m, err
+		}
+		m, _, err = cluster.ReadBackup(file)
+		if err != nil {
+			return nil, m, fmt.Errorf("the downloaded backup is invalid: %w", err)
+		}
+		if m.AgeMS <= remote.StaleAfter.Milliseconds() || !view.IsCurrent() {
+			break
+		}
+		view.Node.NextServer()
+	}
+	return file, m, nil
 }
 
 // downloadBackup fetches a backup from the first available server.

@@ -107,15 +107,18 @@ func showFindings(a *command.App, all []cluster.Finding) error {
 }
 
 // diagnosis collects findings about a running cluster.
-type diagnosis struct{ findings []cluster.Finding }
+type diagnosis struct {
+	findings []cluster.Finding
+	cutOff   []string // IDs of the servers that have been reported as cut off
+}
 
 func (d *diagnosis) add(severity, fix, format string, args ...any) {
 	d.findings = append(d.findings, cluster.Finding{Severity: severity, What: fmt.Sprintf(format, args...), Fix: fix})
 }
 
-// diagnose checks the cluster as seen by the addressed server and by each member.
+// diagnose checks the cluster as seen by a current server, if there is one, and by each member.
 func diagnose(ctx context.Context, n *remote.Node) ([]cluster.Finding, error) {
-	s, err := n.Cluster.Status(ctx, &hoistv1.ClusterStatusRequest{})
+	view, err := n.FindCurrentServer(ctx)
 	if client.Info(err).GetCode() == string(apierror.KindNotReady) {
 		return []cluster.Finding{notReadyFinding(err)}, nil
 	}
@@ -124,13 +127,15 @@ func diagnose(ctx context.Context, n *remote.Node) ([]cluster.Finding, error) {
 	}
 	e := &diagnosis{}
 	e.checkAddresses(ctx, n)
+	n, s := view.Node, view.Status
 	e.checkQuorum(s)
 	e.checkElections(s)
 	e.checkClusterTime(s)
+	e.checkCutOff(s, view.Bypassed)
+	responded := e.compareServers(ctx, n, s)
 	for _, m := range s.GetMembers() {
 		e.checkMember(m, s.GetLeader() != "")
 	}
-	responded := e.compareServers(ctx, n, s)
 	e.checkSnapshots(responded)
 	production := responded.inProduction()
 	e.checkSetup(production)
@@ -219,9 +224,10 @@ func (d *diagnosis) checkQuorum(s *hoistv1.ClusterStatusResponse) {
 	case s.GetLeader() == "":
 		d.add(
 			cluster.SeverityProblem,
-			"wait a few seconds for an election, then start any missing servers; if a majority is permanently lost: hoist help cluster recover",
-			"there is no leader: writes fail, evaluations keep working (%s)",
-			s.GetMargin(),
+			"wait a few seconds for an election, try --addr with each other server, and start any missing servers; "+
+				"if a majority is permanently lost: hoist help cluster recover",
+			"%s; its writes fail, evaluations keep working (%s)",
+			describeMissingLeader(s), s.GetMargin(),
 		)
 	case slices.ContainsFunc(s.GetMembers(), isFull) && !slices.ContainsFunc(s.GetMembers(), hasSpace):
 		d.add(cluster.SeverityProblem, "free up space or enlarge the disks; no restart is needed",
@@ -240,6 +246,19 @@ func (d *diagnosis) checkQuorum(s *hoistv1.ClusterStatusResponse) {
 	}
 }
 
+// checkCutOff reports a running server that has lost contact with the leader of the view s. member may be nil.
+func (d *diagnosis) checkCutOff(s, member *hoistv1.ClusterStatusResponse) {
+	hasLostLeader := member.GetLeader() == "" && member.GetApplied() > 0 && remote.IsStale(member)
+	if s.GetLeader() == "" || !hasLostLeader || slices.Contains(d.cutOff, member.GetNodeId()) {
+		return
+	}
+	d.cutOff = append(d.cutOff, member.GetNodeId())
+	age := time.Duration(member.GetPosition().GetAgeMs()) * time.Millisecond
+	d.add(cluster.SeverityProblem,
+		"check its log, its peer_advertise, and any firewall or proxy between the peer ports; meanwhile it serves outdated flags",
+		"%s is cut off: it last heard from the leader %s ago", member.GetNodeName(), duration.Format(age.Round(time.Second)))
+}
+
 // checkClusterTime reports a cluster time that differs from the servers' wall clocks.
 func (d *diagnosis) checkClusterTime(s *hoistv1.ClusterStatusResponse) {
 	if offset := clustertime.DescribeOffset(time.Duration(s.GetClusterTimeOffsetMs()) * time.Millisecond); offset != "" {
@@ -253,11 +272,12 @@ const maxDoctorLag = 1000
 // checkMember checks a server's health, lag and disk space, as reported by the addressed server.
 func (d *diagnosis) checkMember(m *hoistv1.Member, hasLeader bool) {
 	name := cmp.Or(m.GetName(), m.GetId())
-	startOrRemove := "start it; if it never returns: hoist cluster remove " + m.GetId()
+	startOrRemove := "start it; if it never returns: hoist cluster remove " + name
 	if !hasLeader { // a removal needs a quorum
 		startOrRemove = "start it; if a majority never returns: hoist help cluster recover"
 	}
 	switch {
+	case slices.Contains(d.cutOff, m.GetId()):
 	case m.GetRole() == "gossip-only":
 		d.add(cluster.SeverityWarning, "wait until it is admitted, or stop it",
 			"%s is in the gossip pool but is not a member of the cluster", name)
@@ -317,11 +337,13 @@ func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 		}
 		if err == nil {
 			if status.GetNodeId() != s.GetNodeId() {
+				d.checkCutOff(s, status)
 				d.checkTLS(status)
 				d.checkEventExport(status)
 				responded = append(responded, status)
 			}
 			m = &hoistv1.Member{
+				Id:         m.GetId(),
 				Name:       m.GetName(),
 				Version:    status.GetVersion(),
 				Applied:    status.GetApplied(),
@@ -337,7 +359,7 @@ func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 		if age := time.Duration(m.GetAgeMs()) * time.Millisecond; age > remote.StaleAfter && m.GetApplied() == 0 {
 			d.add(cluster.SeverityProblem, "check its log and --join; it receives the data once the cluster has a leader",
 				"%s has no data yet, and serves no evaluations", m.GetName())
-		} else if age > remote.StaleAfter {
+		} else if age > remote.StaleAfter && !slices.Contains(d.cutOff, m.GetId()) {
 			d.add(cluster.SeverityProblem, "check its log and its connection to the leader; meanwhile it serves outdated flags",
 				"%s is stale: it last heard from the leader %s ago", m.GetName(), duration.Format(age.Round(time.Second)))
 		}

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm"
 )
@@ -49,6 +51,7 @@ func (pr *progressTracker) runSaveLoop() {
 	tick := time.NewTicker(progressEvery)
 	defer tick.Stop()
 	var changes <-chan struct{} // nil after a save, so that the next change waits for the tick
+	warnings := rate.Sometimes{Interval: time.Minute}
 	for {
 		var err error
 		select {
@@ -62,7 +65,7 @@ func (pr *progressTracker) runSaveLoop() {
 		}
 		changed, before := pr.node.cfg.Store.Changed(), pr.saved
 		if err = errors.Join(err, pr.saveProgress()); err != nil {
-			pr.node.log.Warn("cannot save the progress of this server; retrying", "error", err)
+			warnings.Do(func() { pr.node.log.Warn("cannot save the progress of this server; retrying", "error", err) })
 		}
 		if changes = nil; pr.saved == before {
 			changes = changed

@@ -48,6 +48,8 @@ type Archiver struct {
 	trail      *fsm.Trail      // yields every state since before the node replayed its log
 	events     []model.Written // events waiting to be written
 
+	appendErrorLoggedAt time.Time // a full disk fails every fetch, which is logged once a minute
+
 	restored bool                        // a restore began the current epoch, and the archive has not caught up since
 	status   atomic.Pointer[epochStatus] // never nil; read by other goroutines
 }

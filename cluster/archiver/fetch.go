@@ -98,8 +98,11 @@ func (a *Archiver) fetch(until uint64, required bool) (moved bool, retryIn time.
 			continue
 		}
 		if err := a.appendFetched(got.events[:indexAfter(got.events, until-1)]); err != nil {
-			a.cfg.Log.Error("cannot append the audit events of another server to this archive",
-				"log", a.folder, "peer", id, "after", seq, "error", err)
+			if time.Since(a.appendErrorLoggedAt) >= time.Minute {
+				a.appendErrorLoggedAt = time.Now()
+				a.cfg.Log.Error("cannot append the audit events of another server to this archive",
+					"log", a.folder, "peer", id, "after", seq, "error", err)
+			}
 			continue
 		}
 		return true, 0

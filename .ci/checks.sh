@@ -50,6 +50,7 @@ check demo            release -    hoist                               timeout 1
 check test-newest-go  release -    servers,newest-go                   make_slow_target test-newest-go modules-newest-go
 check compat-go       release -    newest-go                           make_target compat-go
 check contract-newest release -    hoist,debian,newest,newest-go,npm   make_target contract-newest
+check bench-reports   release -    hoist                               make_target bench-reports
 check sim-bugs        release -    -                                   make_target sim-bugs
 check sim-experiments release -    -                                   go_test ./rollout/internal/sequential -v -run '^TestSimulation' -runs 1000
 check sim-requests    release -    -                                   go_test ./internal/leader/requesthealth -v -run '^TestSimulation' -runs 500
@@ -110,7 +111,7 @@ check_web_dist() {
 # go test prints nothing about a skipped test in a package that passes, so the missing data is reported here.
 run_go_tests() {
 	local folder
-	for folder in ../shared/data/{argo,cloudbees,conformance/{launchdarkly-eval,openfeature,unleash-spec}}; do
+	for folder in ../shared/data/{argo,cloudbees,traffic,conformance/{launchdarkly-eval,openfeature,unleash-spec}}; do
 		[ -d "$folder" ] || echo "skip the tests that read $folder: it is missing; see \"Test data\" in CONTRIBUTING.md"
 	done
 	make_target test

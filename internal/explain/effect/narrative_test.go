@@ -174,9 +174,8 @@ func TestDescribe_LaterStagesOfRollouts(t *testing.T) {
 			"When the rollout of `api` completes: everyone gets `blue` instead of `on`.",
 			putAPI("off"), follower("on"), rolloutOfAPICommand(`"steps":[{"hold":{}},{"setWeight":10},{"hold":"1h"}]`), follower("blue")),
 		newCase(
-			"a rollout of a prerequisite hides the edit from users with a key",
-			"Everyone gets `blue` instead of `on`, unless prerequisite `api` fails. "+
-				"If the rollout of `api` is aborted: everyone gets `blue` instead of `on`.",
+			"a rollout of a prerequisite at full weight hides the edit from all users",
+			"If the rollout of `api` is aborted: everyone gets `blue` instead of `on`.",
 			putAPI("off"),
 			putEnabled("f", requiresField("api", "off"), "on"),
 			rolloutOfAPICommand(`"steps":[{"setWeight":100},{"hold":"1h"}]`),

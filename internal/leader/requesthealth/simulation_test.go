@@ -102,8 +102,8 @@ type outcome struct {
 	median                           time.Duration
 }
 
-func simulateRollouts(s scenario, load traffic) outcome {
-	count, ended := cmp.Or(*runs, 25), map[model.Verdict][]time.Duration{}
+func simulateRollouts(s scenario, load traffic, count int) outcome {
+	ended := map[model.Verdict][]time.Duration{}
 	for run := range count {
 		verdict, after := simulateRollout(rand.New(rand.NewPCG(1, uint64(run))), s, load)
 		ended[verdict] = append(ended[verdict], after)
@@ -124,7 +124,7 @@ type column struct {
 }
 
 // simulateTable logs a table in Markdown, and asserts the goals of its cells.
-func simulateTable(t *testing.T, scenarios []scenario, columns ...column) {
+func simulateTable(t *testing.T, defaultRuns int, scenarios []scenario, columns ...column) {
 	columns = slices.DeleteFunc(columns, func(c column) bool { return *runs == 0 && c.assertGoals == nil })
 	header := "| candidate |"
 	for _, c := range columns {
@@ -134,7 +134,7 @@ func simulateTable(t *testing.T, scenarios []scenario, columns ...column) {
 	for _, s := range scenarios {
 		row := "| " + s.name + " |"
 		for _, c := range columns {
-			o := simulateRollouts(s, c.load)
+			o := simulateRollouts(s, c.load, cmp.Or(*runs, defaultRuns))
 			row += fmt.Sprintf(" %.4g/%.4g/%.4g", o.completed, o.undecided, o.rolledBack)
 			if s.isBad && o.rolledBack > 0 {
 				row += fmt.Sprintf(", %.0f s", o.median.Seconds())
@@ -148,8 +148,12 @@ func simulateTable(t *testing.T, scenarios []scenario, columns ...column) {
 	}
 }
 
-func TestSimulation_MeetsGoalsOnARealLog(t *testing.T) {
-	simulateTable(t, []scenario{healthy, manyErrors, manyRefusals, slower, moreErrors, failingUsers},
+func TestSimulation_MeetsGoalsOnARealLog_Long(t *testing.T) {
+	scenarios := []scenario{healthy, manyErrors, manyRefusals, slower}
+	if *runs > 0 {
+		scenarios = append(scenarios, moreErrors, failingUsers)
+	}
+	simulateTable(t, 100, scenarios,
 		column{"the real log, 100 times as fast", loggedTraffic(t, 100), func(s scenario, o outcome) {
 			if !s.isBad {
 				assert.LessOrEqual(t, o.rolledBack, 5.0)
@@ -196,7 +200,7 @@ func TestSimulation_MeetsGoalsWithSimulatedUsers(t *testing.T) {
 	if *runs > 0 {
 		columns = append(columns, column{"500 a second, 5000 users", simulatedTraffic(500, 5000), assertGoals})
 	}
-	simulateTable(t, []scenario{
+	simulateTable(t, 25, []scenario{
 		healthy,
 		{"healthy, no errors", false, func(r *simulatedRequest) { r.failures = 0 }},
 		{"healthy, 3 % errors", false, failing(0.03)},

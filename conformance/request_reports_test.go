@@ -21,7 +21,7 @@ import (
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
 
-// 1,000 processes of 50 applications report requests in every group of both variants of ten rollouts, which the server also judges.
+// 1,000 processes of 50 applications report requests in every group of both variants of ten rollouts, which the server also evaluates.
 func TestRequestReports_CostLittleOfAServer(t *testing.T) {
 	if os.Getenv("HOIST_BENCH_REPORTS") == "" {
 		t.Skip("it measures for over a minute; run it with: make bench-reports")

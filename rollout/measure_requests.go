@@ -3,7 +3,6 @@ package rollout
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -55,8 +54,11 @@ func (s *session) measureRequests(q metricKey, r *model.Rollout, spec *model.Met
 	}, evidence)
 	result.Detail = safetext.Sanitize(result.Detail+adviseAllow(q.objectKey, r, spec, &result), maxRequestsDetail)
 
-	isCrashing := s.withholdDuringCrashes(q.objectKey, r, spec, evidence, &result.Measurement)
-	if result.Reason != "" && !isCrashing {
+	if s.withholdDuringCrashes(q.objectKey, r, spec, evidence, &result.Measurement) {
+		for i := range result.Table.Rows {
+			result.Table.Rows[i].Deciding = false
+		}
+	} else if result.Reason != "" {
 		s.notifyOfWait(q.objectKey, r, spec, result.Reason, result.Detail)
 	}
 	return model.MetricMeasured{
@@ -64,7 +66,7 @@ func (s *session) measureRequests(q metricKey, r *model.Rollout, spec *model.Met
 	}
 }
 
-// adviseAllow returns a sentence on how a release declares the difference that was found, after a full stop. It returns "" if no release can.
+// adviseAllow returns a sentence on how a release declares the difference that was found, or "" if no release can.
 func adviseAllow(at objectKey, r *model.Rollout, spec *model.Metric, result *requesthealth.Result) string {
 	if result.Allow == "" || requesthealth.BeganBeforeVersion10(r) {
 		return ""
@@ -72,16 +74,16 @@ func adviseAllow(at objectKey, r *model.Rollout, spec *model.Metric, result *req
 	allow := append(slices.Clone(spec.Requests.Allowed()), result.Allow)
 	options, isBuiltIn := builtinplan.OptionsOf(r)
 	if !isBuiltIn {
-		return fmt.Sprintf(". To accept that, set `allow: [%s]` under `requests` in the plan, and start again", strings.Join(allow, ", "))
+		return requesthealth.AdvicePrefix + "set `allow: [" + strings.Join(allow, ", ") + "]` under `requests` in the plan, and start again"
 	}
 	options.Allow = allow
 	supersede := " --supersede"
 	if result.Verdict == model.VerdictFailed {
 		supersede = ""
 	}
-	advice := ". To accept that, run `" + options.StartCommand(r, at.environment) + supersede + "`"
+	advice := requesthealth.AdvicePrefix + "run `" + options.StartCommand(r, at.environment) + supersede + "`"
 	if safetext.Sanitize(advice, max(maxRequestsDetail-len(result.Detail), 0)) != advice { // such as with a long value of a config
-		return fmt.Sprintf(". To accept that, repeat the start with `--allow %s%s`", strings.Join(allow, ","), supersede)
+		return requesthealth.AdvicePrefix + "repeat the start with `--allow " + strings.Join(allow, ",") + supersede + "`"
 	}
 	return advice
 }

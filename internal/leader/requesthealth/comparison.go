@@ -154,5 +154,8 @@ func (c *comparison) describeLog() string {
 			application, most = name, excess
 		}
 	}
+	if c.measure >= slow && firstMuchSlower.rateOf(c.Applications[application].AtWeight.Candidate.sum()).bad == 0 {
+		return ". The requests are those of " + application // SDKs log only slower ones
+	}
 	return c.adviseSearch(application)
 }

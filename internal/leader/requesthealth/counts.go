@@ -20,7 +20,7 @@ type Tally struct {
 	Hanging   uint64          `json:"hanging,omitzero"`
 	Failed    uint64          `json:"failed,omitzero"` // can include late failures of requests that another Tally has
 
-	Untimed        uint64 `json:"untimed,omitzero"`        // requests whose duration is not judged: without a key, or during a warm-up
+	Untimed        uint64 `json:"untimed,omitzero"`        // requests whose duration is not compared: without a key, or during a warm-up
 	UntimedHanging uint64 `json:"untimedHanging,omitzero"` // such requests in Hanging
 	WarmUp         uint64 `json:"warmUp,omitzero"`         // requests that do not count towards minRequests
 

@@ -15,6 +15,9 @@ import (
 // MinTimeAtWeight is how long a weight must have been served before it can pass. Its first hanging requests are reported by then.
 const MinTimeAtWeight = hangingAfter + 10*time.Second
 
+// AdvicePrefix starts the last sentence of a detail, if that explains how to accept the finding.
+const AdvicePrefix = ". To accept that, "
+
 // allApplications stands for the sum of all applications. No application has this name.
 const allApplications = ""
 
@@ -76,6 +79,7 @@ type finding struct {
 
 	comparison *comparison // that has decided, or nil
 	row        string      // the ID of the deciding row, if no comparison has decided
+	others     rate        // the failures outside the comparison, if they have decided
 }
 
 // Judge returns the verdict of a requests metric: failed, successful or undecided. It ignores e.Crashes; see CrashingApplication.

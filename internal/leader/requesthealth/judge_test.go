@@ -70,7 +70,7 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 		"late":    {shop: lateFailure, verdict: fail, detail: "failed in the last minute"},
 		"few":     {shop: lastMinuteOf(fast(2, 0), stable), verdict: wait, detail: "32 of 100 requests"},
 		"no keys": {
-			shop: &Periods{AtWeight: Counts{WithoutKey: 7}, LastMinute: Counts{WithoutKey: 7}}, verdict: wait, detail: "7 that have no targetingKey",
+			shop: &Periods{AtWeight: Counts{WithoutKey: 7}, LastMinute: Counts{WithoutKey: 7}}, verdict: wait, detail: "7 without targetingKey",
 		},
 		"idle":    {shop: &Periods{AtWeight: healthy.AtWeight, LastMinute: Counts{Stable: stable}}, verdict: wait, detail: "none in the last minute"},
 		"unclear": {shop: lastMinuteOf(fast(40, 1), fast(200, 1)), verdict: wait, detail: "above the allowance of 1.8 %"},
@@ -105,6 +105,13 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 		"slower at 100 %":      {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{3: 20}}, Tally{}), edit: atFull, verdict: pass},
 		"much slower at 100 %": {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{4: 20}}, Tally{}), edit: atFull, verdict: fail},
 		"warm-up":              {shop: lastMinuteOf(Tally{Untimed: 20, WarmUp: 20}, stable), verdict: wait, detail: "initialDelay"},
+
+		"doubt delays a step": {
+			shop: lastMinuteOf(fast(40, 1), fast(200, 1)), edit: func(r *Rollout, _ *Evidence) { r.IsStepDue = true },
+			verdict: wait, attention: true,
+		},
+		"too fast for the log": {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{3: 5}}, stable), verdict: fail, detail: "those of shop"},
+		"guests":               {shop: lastMinuteOf(Tally{Untimed: 20}, Tally{}), edit: atFull, verdict: pass, detail: "requests without targetingKey"},
 
 		"rare route":          {shop: rareRoute, verdict: wait, detail: "more than twice as frequent", attention: true},
 		"accepted rare route": {shop: rareRoute, settings: model.Requests{FailureMargin: new(0.01)}, verdict: pass},
@@ -177,7 +184,7 @@ func TestJudge_MarksTheDecidingRow(t *testing.T) {
 	}
 	assert.Equal(t, []string{
 		"shop at 25 %", "Requests|160|2000|false", "Failed|0 %|0.5 %|false", "Hanging|0 %|0 %|false", "Abandoned|-|0 %|false",
-		"4xx|-|0 %|false", "Redirects|-|2 %|false", "Over 50 ms|100 %|0 %|true", "Median|400–800 ms|25–50 ms|false",
+		"4xx|-|0 %|false", "Redirects|-|2 %|false", "Over 800 ms|20 %|0 %|true", "Median|400–800 ms|25–50 ms|false",
 		"95th percentile|800 ms–1.6 s|25–50 ms|false",
 	}, lines)
 }

@@ -95,19 +95,19 @@ type symptom struct {
 	margin        float64
 }
 
-// symptoms returns the symptoms that are judged against the given stable requests, in the order in which they are reported.
+// symptoms returns the symptoms that are checked against the given stable requests, in the order in which they are reported.
 func (j *judge) symptoms(stable *Tally) []symptom {
 	failureMargin := valueOr(j.settings.FailureMargin, defaultFailureMargin)
 	list := []symptom{
 		{failed, failed, failureMargin}, {hanging, hanging, failureMargin}, {abandoned, abandoned, failureMargin},
 		{clientErrors, clientErrors, statusMargin}, {redirects, redirects, statusMargin},
 	}
+	for m := measures - 1; m >= firstMuchSlower && !j.BeforeVersion10; m-- {
+		list = append(list, symptom{m, m - 1, valueOr(j.settings.SlowMargin, defaultMuchSlowerMargin)})
+	}
 	// At 100 %, the stable durations are from another time, so only a large difference counts.
 	if m := slow + measure(stable.percentile(95)); m < measures && (!j.atFullWeight() || j.BeforeVersion10) {
 		list = append(list, symptom{m, m, valueOr(j.settings.SlowMargin, defaultSlowMargin)})
-	}
-	for m := measures - 1; m >= firstMuchSlower && !j.BeforeVersion10; m-- {
-		list = append(list, symptom{m, m - 1, valueOr(j.settings.SlowMargin, defaultMuchSlowerMargin)})
 	}
 	return slices.DeleteFunc(list, func(s symptom) bool {
 		return !s.measure.isFailure() && (allows(j.settings, s.measure.allowedBy()) || s.stableMeasure.rateOf(stable).all == 0)

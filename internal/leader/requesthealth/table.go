@@ -14,6 +14,7 @@ import (
 
 const (
 	requestsRow = "requests"
+	otherRow    = "other"
 	unknown     = "-"
 )
 
@@ -40,6 +41,9 @@ func (j *judge) table(f *finding) metrictable.Table {
 		})
 	}
 	slowness := min(slow+measure(stable.percentile(95)), measures-1)
+	if j.atFullWeight() { // smaller differences are not checked
+		slowness = max(slowness, firstMuchSlower)
+	}
 	if c.measure >= slow {
 		slowness = c.measure
 	}
@@ -49,6 +53,11 @@ func (j *judge) table(f *finding) metrictable.Table {
 	}
 	add("median", "Median", func(t *Tally) string { return t.formatPercentile(50) })
 	add("p95", "95th percentile", func(t *Tally) string { return t.formatPercentile(95) })
+	if deciding == otherRow {
+		t.Rows = append(t.Rows, metrictable.Row{
+			ID: otherRow, Label: "Other failures", Candidate: formatPercent(f.others.fraction()) + " of all", Deciding: true,
+		})
+	}
 	return t
 }
 
@@ -97,6 +106,8 @@ func (j *judge) describeUnchecked() string {
 	var sentences []string
 	if j.failures(false).stable.all == 0 {
 		sentences = append(sentences, fmt.Sprintf("Without requests with %s, only failed and hanging requests are checked", j.Stable))
+	} else if candidate := j.total.AtWeight.Candidate.sum(); candidate.Untimed > candidate.WarmUp {
+		sentences = append(sentences, fmt.Sprintf("Of the requests without %s, only failed and hanging ones are checked", j.By))
 	}
 	unchecked := slices.DeleteFunc(slices.Sorted(maps.Keys(j.Presence)), func(name string) bool {
 		p := j.Applications[name]

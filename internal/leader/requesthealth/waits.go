@@ -9,13 +9,14 @@ import (
 	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 )
 
-// Reason identifies a wait that more requests alone will not end. Operators are notified once for each reason and weight.
+// Reason identifies a wait that may need an operator. Operators are notified once for each reason and weight.
 type Reason string
 
 // The reasons.
 const (
 	SharedFailure Reason = "shared failure"
 	Unattributed  Reason = "unclear cause"
+	HighRate      Reason = "high rate"
 	FewUsers      Reason = "few users"
 	RareFailures  Reason = "rare failures"
 	LongRequests  Reason = "long requests"
@@ -56,8 +57,8 @@ func (j *judge) findSharedFailure() *finding {
 	case recent.candidate.fraction() <= j.maxFailureRate:
 	case !j.atFullWeight() && recent.stable.independent(spread).clearlyExceeds(j.maxFailureRate):
 		return recent.waitFor(SharedFailure, "Both variants fail more often than the maxFailureRate of "+limit)
-	case j.atFullWeight() && recent.candidate.fraction() <= recent.allowance && recent.candidate.clearlyExceeds(j.maxFailureRate):
-		return recent.waitFor(SharedFailure, "That is not clearly worse, but above the maxFailureRate of "+limit)
+	case j.atFullWeight() && !recent.isWorse() && recent.candidate.clearlyExceeds(j.maxFailureRate):
+		return recent.waitFor(SharedFailure, "The difference may be chance, but the rate is above the maxFailureRate of "+limit)
 	}
 	return nil
 }
@@ -72,9 +73,6 @@ func (j *judge) findUnclearDifference() *finding {
 	}
 	if c := j.find((*comparison).hasDoubledWithinMargin); c != nil {
 		return c.waitFor(RareFailures, "That is within the failureMargin, but more than twice as frequent, as if a rare route were broken")
-	}
-	if c := j.failures(true); j.IsStepDue && c.candidate.clearlyExceeds(j.maxFailureRate) {
-		return c.waitFor(Unattributed, "That is not clearly worse, but above the maxFailureRate of "+formatPercent(j.maxFailureRate))
 	}
 	return nil
 }
@@ -116,16 +114,12 @@ func (j *judge) findOtherFailures() *finding {
 		if !failures.clearlyExceeds(j.maxFailureRate) {
 			continue
 		}
-		f := &finding{
+		return &finding{
 			text: fmt.Sprintf("%s of the requests of %s failed outside the comparison %s (%.0f of %.0f). They have no variant, "+
 				"but the release may be the cause%s", formatPercent(failures.fraction()), name, period, failures.bad, failures.all,
 				j.adviseSearch(name)),
-			allow: rolloutrule.AllowOther,
+			allow: rolloutrule.AllowOther, reason: j.onceStepIsDue(OtherFailures), row: otherRow, others: failures,
 		}
-		if j.IsStepDue {
-			f.reason = OtherFailures
-		}
-		return f
 	}
 	return nil
 }
@@ -141,7 +135,7 @@ func (j *judge) findTooFewRequests() *finding {
 	case j.judged < j.minRequests:
 		f.text = fmt.Sprintf("Waiting for requests with %s: %d of %d requests so far", j.Candidate, j.judged, j.minRequests)
 		if n := j.total.AtWeight.WithoutKey; n > 0 {
-			f.text += fmt.Sprintf(", besides %d that have no %s and do not count", n, j.By)
+			f.text += fmt.Sprintf(", not counting %d without %s", n, j.By)
 		}
 		if j.total.AtWeight.Candidate.sum().WarmUp > 0 {
 			f.text += ". Those during the initialDelay do not count"
@@ -155,18 +149,27 @@ func (j *judge) findTooFewRequests() *finding {
 // findDoubt finds a rate that is too high for a pass, although it may be chance.
 func (j *judge) findDoubt() *finding {
 	atWeight, recent, limit := j.failures(false), j.failures(true), formatPercent(j.maxFailureRate)
+	reason := j.onceStepIsDue(HighRate)
 	switch c := j.find((*comparison).isDoubtful); {
 	case c != nil:
-		return c.waitFor("", fmt.Sprintf("That is above the allowance of %s, and a verdict needs more requests", formatPercent(c.allowance)))
+		return c.waitFor(reason, "That is above the allowance of "+formatPercent(c.allowance)+", and a verdict needs more requests")
 	case recent.candidate.all == 0:
 		return &finding{text: fmt.Sprintf("Waiting for requests with %s: there were none in the last minute", j.Candidate)}
 	case recent.candidate.fraction() > j.maxFailureRate:
-		return recent.waitFor("", fmt.Sprintf("Waiting until at most %s fail", limit))
+		return recent.waitFor(reason, fmt.Sprintf("Waiting until at most %s fail", limit))
 	case atWeight.candidate.fraction() > j.maxFailureRate && !j.showsRecovery(recent.candidate):
-		return atWeight.waitFor("", fmt.Sprintf("Waiting until at most %s fail, at this weight or in a minute with %d requests",
+		return atWeight.waitFor(reason, fmt.Sprintf("Waiting until at most %s fail, at this weight or in a minute with %d requests",
 			limit, j.minRequests))
 	}
 	return nil
+}
+
+// onceStepIsDue returns the reason if the wait delays a step, and otherwise "".
+func (j *judge) onceStepIsDue(reason Reason) Reason {
+	if !j.IsStepDue || j.TimeAtWeight < MinTimeAtWeight {
+		return ""
+	}
+	return reason
 }
 
 func (j *judge) findTooLittleTime() *finding {

@@ -167,6 +167,6 @@ const (
 // State version 10.
 const (
 	FullWeight      = 10 // every rollout stores its StartVersion, and at 100 % serves exactly what its completion writes
-	RequestSymptoms = 10 // the setting "allow" of a requests metric; the leader judges 4xx, redirects and abandoned requests
+	RequestSymptoms = 10 // the setting "allow" of a requests metric; the leader checks 4xx, redirects and abandoned requests
 	MetricTables    = 10 // a metric stores the table of its newest measurement
 )

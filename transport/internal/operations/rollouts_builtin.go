@@ -84,7 +84,7 @@ var middlewareLines = []struct{ sdk, line string }{
 	{"go", "`handler = flags.Middleware(handler)` in Go, with `flags.WithContext(r.Context())` in handlers"},
 	{"java", "the servlet filter `new HoistFilter(flags)` in Java"},
 	{"node", "`flags.countHttpRequests()` in Node"},
-	{"python", "`app = flags.wsgi_middleware(app)` or `flags.asgi_middleware(app)` in Python"},
+	{"python", "`flags.wsgi_middleware(app)` or `flags.asgi_middleware(app)` in Python, as in docs/guides/sdk-python.md"},
 }
 
 // describeUncounted returns why the requests metric of a plan would have no data, with the line to add. It returns "" if the plan has no

@@ -50,7 +50,7 @@ func addGroups(into *requesthealth.ByGroup, groups []*hoistv1.RequestGroup, isCl
 }
 
 // subtractKeyless removes the requests without a key from all rates but those of failed and hanging requests. Signed-out visitors are
-// often redirected or refused, and signed-in users are no reference for them.
+// often redirected or rejected, and signed-in users are no reference for them.
 func subtractKeyless(t, keyless *requesthealth.Tally) {
 	take := func(from *uint64, n uint64) uint64 {
 		n = min(n, *from) // the sender is not trusted

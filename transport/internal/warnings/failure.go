@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/leader/requesthealth"
 	"github.com/hoistflags/hoist/internal/replay/verdict"
 	"github.com/hoistflags/hoist/transport/internal/changereview"
 	"github.com/hoistflags/hoist/transport/internal/problem"
@@ -60,8 +61,9 @@ func describeFailure(f verdict.Failure) string {
 		if value := r.Plan().Target.Value; value != nil {
 			candidate = fmt.Sprintf("%.60s", value.AppendJSON(nil))
 		}
+		cause, _, _ := strings.Cut(sentence.RollbackCause(r, f.Rollback), requesthealth.AdvicePrefix)
 		return fmt.Sprintf("%s serves %s again, which rollout %s rolled back at %s: %s", object, candidate, r.ID, at,
-			strings.TrimSuffix(sentence.RollbackCause(r, f.Rollback), "."))
+			strings.TrimSuffix(cause, "."))
 	}
 	cause := strings.TrimSuffix(cmp.Or(sentence.GuardFailure(f.Guard), fsm.Reword(f.Guard.Reason)), ".")
 	if f.Candidate != "" {

@@ -1178,7 +1178,7 @@ func (x *MetricTable) GetNote() string {
 // MetricTableRow is one figure of both variants.
 type MetricTableRow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// requests, failed, hanging, abandoned, 4xx, redirects, slow, median or p95. Unlike the label, it does not change.
+	// requests, failed, hanging, abandoned, 4xx, redirects, slow, median, p95 or other. Unlike the label, it does not change.
 	Id    string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Label string `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
 	// A figure with its unit, or "-" if it is unknown.

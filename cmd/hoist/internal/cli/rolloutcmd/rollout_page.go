@@ -152,7 +152,7 @@ func stepProgress(r *hoistv1.Rollout, s *hoistv1.RolloutStep, now time.Time) str
 			" left, until " + until
 	}
 	if missing := r.GetEvidenceMissing(); len(missing) > 0 {
-		return output.ProgressBar(1) + " waiting for " + output.Enumerate(missing, 3)
+		return output.ProgressBar(1) + " waiting for a verdict on " + output.Enumerate(missing, 3)
 	}
 	return output.ProgressBar(1)
 }

@@ -68,5 +68,6 @@ func statusOfRPC(err error) int {
 	if !connect.IsWireError(err) {
 		return noResponse
 	}
-	return map[connect.Code]int{connect.CodeNotFound: 404, connect.CodeInternal: 500, connect.CodeDeadlineExceeded: 504}[connect.CodeOf(err)]
+	statuses := map[connect.Code]int{connect.CodeNotFound: 404, connect.CodeInternal: 500, connect.CodeDeadlineExceeded: 504}
+	return statuses[connect.CodeOf(err)]
 }

@@ -4,8 +4,10 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -14,6 +16,22 @@ import (
 
 	"github.com/hoistflags/hoist/cluster/freeport"
 )
+
+// processGroups holds the IDs of the running applications, which the terminal's signals do not reach.
+var processGroups sync.Map
+
+func TestMain(m *testing.M) {
+	interrupted := make(chan os.Signal, 1)
+	signal.Notify(interrupted, syscall.SIGINT, syscall.SIGTERM)
+	go func() {
+		<-interrupted
+		for id := range processGroups.Range {
+			syscall.Kill(-id.(int), syscall.SIGKILL)
+		}
+		os.Exit(1)
+	}()
+	m.Run()
+}
 
 // application is the running process of a framework.
 type application struct{ url, logPath string }
@@ -35,6 +53,7 @@ func startApplication(t *testing.T, dir string, f framework, hoistURL string) *a
 	process.Dir, process.Stdout, process.Stderr, process.SysProcAttr = dir, log, log, &syscall.SysProcAttr{Setpgid: true}
 	process.Env = append(append(process.Environ(), "HOIST_ADDR="+hoistURL, "HOIST_TOKEN=test", "PORT="+port), f.env...)
 	require.NoError(t, process.Start())
+	processGroups.Store(process.Process.Pid, true)
 	exited := make(chan struct{})
 	go func() {
 		process.Wait()
@@ -42,6 +61,7 @@ func startApplication(t *testing.T, dir string, f framework, hoistURL string) *a
 	}()
 	t.Cleanup(func() {
 		syscall.Kill(-process.Process.Pid, syscall.SIGKILL)
+		processGroups.Delete(process.Process.Pid)
 		<-exited
 		if t.Failed() {
 			t.Logf("log of the application:\n%s", app.readLog(t))

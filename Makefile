@@ -428,6 +428,11 @@ benchdocs: build ## Measure and write the tables of docs/reference/benchmarks.md
 bench-pauses: build ## Measure what a large write costs applications: LANGUAGES=node,edge ROWS=flags,start REPEAT=5 for a part
 	@cd bench && $(GO) run ./pauses -hoist $(abspath $(BIN)) -languages '$(LANGUAGES)' -rows '$(ROWS)' $(REPEAT:%=-rounds %)
 
+.PHONY: bench-kills
+bench-kills: RUN = ^TestLoadBalancer_
+bench-kills: build $(contract_packages) ## Cut off and freeze servers behind HAProxy, and fail if a kill reaches the SDKs too late
+	HOIST_LOAD_BALANCER=1 $(CONTRACT) -v -timeout 1h
+
 .PHONY: bench-overload
 bench-overload: build ## Measure kills and failover under overload beside a release, in six minutes: ROWS=killed,silent REPEAT=9 for a part
 	@cd bench && $(GO) run ./overload -hoist $(abspath $(BIN)) -rows '$(ROWS)' $(REPEAT:%=-rounds %)

@@ -50,6 +50,7 @@ check demo            release -    hoist                               timeout 1
 check test-newest-go  release -    servers,newest-go                   make_slow_target test-newest-go modules-newest-go
 check compat-go       release -    newest-go                           make_target compat-go
 check contract-newest release -    hoist,debian,newest,newest-go,npm   make_target contract-newest
+check bench-kills     release -    hoist,debian,haproxy,npm,python3    make_slow_target bench-kills
 check bench-reports   release -    hoist                               make_target bench-reports
 check sim-bugs        release -    -                                   make_target sim-bugs
 check sim-experiments release -    -                                   go_test ./rollout/internal/sequential -v -run '^TestSimulation' -runs 1000

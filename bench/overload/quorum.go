@@ -34,7 +34,11 @@ func (t sdkTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 // measureLostQuorum measures the last of three servers while Go SDKs keep reconnecting to it, and then restores the quorum and kills a
 // flag. It has no baseline, because it depends on the SDK of the checkout.
 func (b *benchmark) measureLostQuorum() ([]row, error) {
-	r := row{what: fmt.Sprintf("a server with 10,000 SDKs and no quorum for %s", b.duration), goal: "below one core; responses within 1 s"}
+	r := row{
+		what: fmt.Sprintf("a server with 10,000 SDKs and no quorum for %s", b.duration),
+		goal: "below one core; the next kill within 5 s",
+	}
+	responses := row{what: "its slowest evaluation", goal: "within 1 s"}
 	err := withCluster(b.binaries[0], 3, func(c *cluster) error {
 		subscribers, err := c.openSubscribers()
 		defer closeAll(subscribers)
@@ -58,16 +62,20 @@ func (b *benchmark) measureLostQuorum() ([]row, error) {
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
+		delivery := time.Since(killed)
 		peak, err := peakMemory(c.servers[0].process.Pid())
-		r.figures[0] = fmt.Sprintf("%.2f cores, %.0f MiB, slowest response %.2f s; the next kill reaches all in %.1f s",
-			cores, peak, slowest.Seconds(), time.Since(killed).Seconds())
-		r.met = cores < 1 && slowest < time.Second
+		responses.figures[0], responses.met = fmt.Sprintf("%.2f s", slowest.Seconds()), slowest < time.Second
+		r.figures[0] = fmt.Sprintf("%.2f cores, %.0f MiB; the next kill reaches all in %.1f s", cores, peak, delivery.Seconds())
+		r.met = cores < 1 && delivery <= 5*time.Second
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return []row{r}, nil
+	if !r.met {
+		err = errors.New("missed the goal: " + r.goal)
+	}
+	return []row{r, responses}, err
 }
 
 // openSubscribers connects SDKs to the first server. The caller closes them, also after an error.
@@ -80,8 +88,9 @@ func (c *cluster) openSubscribers() (subscribers []*client.Client, err error) {
 		streams: &http.Transport{DisableKeepAlives: true},
 		reports: &http.Transport{MaxConnsPerHost: reportConnections, MaxIdleConnsPerHost: reportConnections},
 	}
+	began := time.Now()
 	for i := range quorumSubscribers {
-		time.Sleep(3 * time.Millisecond) // applications do not all start together
+		time.Sleep(time.Duration(i)*3*time.Millisecond - time.Since(began)) // applications do not all start together
 		subscriber, err := client.Open(context.Background(), client.Config{
 			Addr: c.servers[0].HTTP, Token: token, StartEmpty: true,
 			Instance: fmt.Sprint(i), Logger: slog.New(slog.DiscardHandler),

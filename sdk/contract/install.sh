@@ -53,6 +53,8 @@ node)
 browser)
 	install_npm_package
 	cp "$root/sdk/browser/test/contract-service.mjs" service.js
+	mkdir generic && cp "$root"/conformance/node/{package.json,package-lock.json,page.mjs} generic
+	npm ci --prefix generic --no-audit --no-fund --prefer-offline --ignore-scripts
 	;;
 python)
 	redirect_git_url

@@ -4,181 +4,108 @@ package contract
 
 import (
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/hoistflags/hoist/cluster/freeport"
 )
 
-// The idle timeouts exceed the interval of usage reports, so HAProxy ends no connection that a subscriber still uses.
-const haproxyDefaults = `defaults
-  timeout connect 10s
-  timeout client 35s
-  timeout server 35s
-  timeout client-fin 1s
-  timeout server-fin 1s
-  option abortonclose
-`
+// The tests of this file do not run in parallel with the others, whose load would cause elections.
 
-var haproxyModes = []string{"tcp", "http"}
-
-func freeAddresses(t *testing.T, n int) []string {
-	addresses, err := freeport.Addresses(n)
-	require.NoError(t, err)
-	return addresses
-}
-
-type haproxy struct {
-	t       *testing.T
-	admin   string // address of the runtime API
-	process *exec.Cmd
-}
-
-func startHAProxy(t *testing.T, proxies string) *haproxy {
-	h, file := &haproxy{t: t, admin: freeAddresses(t, 1)[0]}, filepath.Join(t.TempDir(), "haproxy.cfg")
-	global := fmt.Sprintf("global\n  maxconn 200\n  nbthread 1\n  stats socket ipv4@%s level admin\n", h.admin)
-	require.NoError(t, os.WriteFile(file, []byte(global+haproxyDefaults+proxies), 0o600))
-	out, err := exec.Command("haproxy", "-c", "-f", file).CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	h.process = exec.Command("haproxy", "-db", "-f", file)
-	require.NoError(t, h.process.Start())
-	t.Cleanup(h.kill)
-	h.runCommand("show info")
-	return h
-}
-
-func (h *haproxy) kill() {
-	h.process.Process.Kill()
-	h.process.Wait()
-}
-
-func (h *haproxy) runCommand(command string) string {
-	var conn net.Conn
-	waitFor(h.t, "HAProxy", func() bool {
-		conn, _ = net.Dial("tcp", h.admin)
-		return conn != nil
-	})
-	defer conn.Close()
-	fmt.Fprintln(conn, command)
-	out, err := io.ReadAll(conn)
-	require.NoError(h.t, err)
-	return strings.TrimSpace(string(out))
-}
-
-// setWeight decides whether a server gets new connections. It does not affect open connections.
-func (h *haproxy) setWeight(server string, weight int) {
-	for _, mode := range haproxyModes {
-		require.Empty(h.t, h.runCommand(fmt.Sprintf("set weight %s/%s %d", mode, server, weight)))
-	}
-}
-
-func (h *haproxy) countConnections(server string) int {
-	return strings.Count(h.runCommand("show sess"), " srv="+server+" ")
-}
-
-// startCluster starts the servers faulty, healthy-1 and healthy-2. The Raft connections of the first pass through link.
-func startCluster(t *testing.T) (servers []*server, link *haproxy) {
-	var relays string
-	var gossip, via []string
-	for i, relay := range freeAddresses(t, 3) {
-		s := &server{dir: t.TempDir(), addresses: freeAddresses(t, 3)}
-		servers, gossip, via = append(servers, s), append(gossip, s.addresses[2]), append(via, s.addresses[1]+"="+relay)
-		relays += fmt.Sprintf("listen relay-%d\n  bind %s\n  server peer %s\n", i, relay, s.addresses[1])
-	}
-	link = startHAProxy(t, relays)
-	for i, name := range []string{"faulty", "healthy-1", "healthy-2"} {
-		dialVia := via[0]
-		if i == 0 {
-			dialVia = strings.Join(via[1:], ",")
-		}
-		servers[i].launch(t, "--bootstrap-expect=3", "--node-name", name, "--join", strings.Join(gossip, ","), "--dial-via", dialVia)
-		t.Cleanup(servers[i].kill)
-	}
-	for _, s := range servers {
-		s.runCLI(t, "health", "--current", "--wait")
-	}
-	token := servers[0].runCLI(t, "token", "bootstrap")
-	for _, s := range servers {
-		s.adminToken = token
-	}
-	return servers, link
-}
-
-// Each case has its own cluster, so that the cases run in parallel. In both of HAProxy's modes, an edge and every SDK have only HAProxy's
-// address, and start on the server that then fails.
-func TestLoadBalancer_KillReachesEverySubscriber(t *testing.T) {
+func skipWithoutLoadBalancer(t *testing.T) {
 	if _, err := exec.LookPath("haproxy"); err != nil || len(inProcessSDKs()) == 0 {
 		t.Skip("it needs haproxy and a server SDK; run it with: make contract")
 	}
-	// The test does not run in parallel with the others, whose load would cause elections.
-	for role, leader := range map[string]string{"leader": "faulty", "follower": "healthy-1"} {
-		for _, fault := range []string{"cut off", "frozen"} {
-			t.Run(role+" "+fault, func(t *testing.T) {
-				t.Parallel()
-				testKillBehindLoadBalancer(t, leader, fault)
-			})
-		}
+}
+
+type faultCase struct{ config, role, fault string }
+
+func (c faultCase) String() string { return c.config + ", " + c.role + " " + c.fault }
+
+func TestLoadBalancer_KillReachesEverySubscriber(t *testing.T) {
+	skipWithoutLoadBalancer(t)
+	for _, c := range []faultCase{{manualConfig, "leader", frozen}, {plainConfig, "follower", cutOff}} {
+		t.Run(c.String(), func(t *testing.T) {
+			t.Parallel()
+			testKillBehindLoadBalancer(t, c)
+		})
 	}
 }
 
-func testKillBehindLoadBalancer(t *testing.T, leader, fault string) {
-	servers, link := startCluster(t)
-	s := newScenario(t, inProcessSDKs()[0], servers[1])
-	var proxies string
-	addresses := freeAddresses(t, len(haproxyModes))
-	for i, mode := range haproxyModes {
-		proxies += fmt.Sprintf(`listen %[1]s
-  mode %[1]s
-  bind %s
-  balance roundrobin
-  server faulty %s
-  server healthy-1 %s weight 0
-  server healthy-2 %s weight 0
-`, mode, addresses[i], servers[0].addresses[0], servers[1].addresses[0], servers[2].addresses[0])
+// A frozen server behind plain round robin is missing, because the generic web provider never leaves a silent connection.
+func TestLoadBalancer_KillSurvivesRemainingFaults(t *testing.T) {
+	skipUnlessExhaustive(t)
+	for _, c := range []faultCase{
+		{manualConfig, "leader", cutOff}, {manualConfig, "follower", cutOff}, {manualConfig, "follower", frozen},
+		{plainConfig, "leader", cutOff},
+	} {
+		t.Run(c.String(), func(t *testing.T) { testKillBehindLoadBalancer(t, c) })
 	}
-	balancer := startHAProxy(t, proxies)
+}
 
+func skipUnlessExhaustive(t *testing.T) {
+	if os.Getenv("HOIST_LOAD_BALANCER") == "" {
+		t.Skip("takes several minutes; run it with: make bench-kills")
+	}
+}
+
+func testKillBehindLoadBalancer(t *testing.T, c faultCase) {
+	cluster := startBalancedCluster(t, c.config)
+	s := newScenario(t, sdk{remote: true}, cluster.servers[1]) // pages need client-visible flags
+	kinds := slices.Clone(selectedSDKs)
+	if browsers := remoteSDKs(); len(browsers) > 0 {
+		kinds = append(kinds, sdk{name: browsers[0].name, command: []string{"node", "generic/page.mjs"}, remote: true})
+	}
 	subscribers := map[string]*client{}
-	for i, mode := range haproxyModes {
-		subscribers[mode+" edge"] = s.startReadyClient(object{"addr": s.startEdgeOf("http://" + addresses[i])})
-		for _, sdk := range inProcessSDKs() {
-			ofSDK := *s
-			ofSDK.sdk = sdk
-			subscribers[mode+" "+sdk.name] = ofSDK.startReadyClient(object{"addr": addresses[i]})
+	for mode, balancer := range cluster.balancers {
+		url := "http://" + balancer.address
+		subscribers[mode+" edge"] = s.startSubscriber(inProcessSDKs()[0], s.startEdgeOf(url))
+		for _, kind := range kinds {
+			subscribers[fmt.Sprint(mode, " ", kind.name, " ", filepath.Base(kind.command[len(kind.command)-1]))] = s.startSubscriber(kind, url)
 		}
 	}
-	waitFor(t, leader+" to lead", func() bool {
-		_, err := servers[1].tryCLI("cluster", "transfer", leader)
-		return err == nil
-	})
-	waitFor(t, "all streams", func() bool { return balancer.countConnections("faulty") >= len(subscribers) })
+	cluster.openGates(map[string]string{"leader": "node-1", "follower": "node-2"}[c.role])
 
-	if fault == "frozen" {
-		require.NoError(t, servers[0].process.Process.Signal(syscall.SIGSTOP))
-	} else {
-		link.kill()
-	}
-	began := time.Now()
-	balancer.setWeight("healthy-1", 1)
-	balancer.setWeight("healthy-2", 1)
-	flags := []string{"payments", "search"}
+	cluster.injectFault(c.fault)
+	began, flags := time.Now(), []string{"payments", "search"}
 	for i, flag := range flags {
-		s.runCLI("flag kill " + flag + " --addr " + addresses[i])
+		s.runCLI("flag kill " + flag + " --addr " + cluster.balancers[haproxyModes[i]].address)
 	}
-	// A subscriber could otherwise return to the faulty server any number of times.
-	balancer.setWeight("faulty", 0)
-	t.Logf("both kills succeeded after %s", time.Since(began).Round(time.Second))
+	waitForKills(t, subscribers, flags...)
+	t.Logf("all subscribers served the kills %s after the fault", time.Since(began).Round(time.Second))
+	if c.config == manualConfig {
+		for _, balancer := range cluster.balancers {
+			waitFor(t, "all connections to leave the faulty server", func() bool { return balancer.countConnections("node-1") == 0 })
+		}
+	}
+	if c.fault == cutOff {
+		s := subscribers["tcp edge"].s // it has a server token
+		waitFor(t, "the faulty server to close a report's connection", func() bool { return s.closesReportConnection(cluster.servers[0]) })
+		waitFor(t, "a healthy server to keep it", func() bool { return !s.closesReportConnection(cluster.servers[1]) })
+		requireCommandsBypassFaultyServer(t, cluster)
+	}
+}
 
+// startSubscriber starts a client of any SDK in the scenario's environment.
+func (s *scenario) startSubscriber(kind sdk, url string) *client {
+	ofSDK := *s
+	ofSDK.sdk = kind
+	if !kind.remote {
+		ofSDK.token = s.createToken("srv")
+	}
+	c := ofSDK.startReadyClient(object{"addr": url})
+	c.requireVariant("payments", "on")
+	return c
+}
+
+func waitForKills(t *testing.T, subscribers map[string]*client, flags ...string) {
 	for name, c := range subscribers {
 		for _, flag := range flags {
 			waitFor(t, name+" to serve the kill", func() bool {
@@ -188,14 +115,90 @@ func testKillBehindLoadBalancer(t *testing.T, leader, fault string) {
 			})
 		}
 	}
-	t.Logf("all subscribers served them after %s", time.Since(began).Round(time.Second))
-	waitFor(t, "all connections to leave the faulty server", func() bool { return balancer.countConnections("faulty") == 0 })
-	t.Logf("the last connection left after %s", time.Since(began).Round(time.Second))
+}
 
-	if fault == "cut off" {
-		waitFor(t, "the faulty server to close a report's connection", func() bool { return s.closesReportConnection(servers[0]) })
-		waitFor(t, "a healthy server to keep it", func() bool { return !s.closesReportConnection(servers[1]) })
+func requireCommandsBypassFaultyServer(t *testing.T, cluster *balancedCluster) {
+	faulty := cluster.servers[0]
+	for _, addr := range []string{faulty.url(), cluster.balancers["tcp"].address, cluster.balancers["http"].address} {
+		_, err := faulty.tryCLI("doctor", "--addr", addr)
+		require.ErrorContains(t, err, "node-1 is cut off")
+		require.NotRegexp(t, `recover|no leader|node-1 is stale|does not respond to the other servers at`, err.Error())
+		require.Regexp(t, `leader +node-[23]`, faulty.runCLI(t, "cluster", "status", "--addr", addr))
+		for range cluster.servers {
+			require.Regexp(t, `node-[23] wrote it`, faulty.runCLI(t, "cluster", "backup", filepath.Join(t.TempDir(), "backup"), "--addr", addr))
+		}
 	}
+}
+
+func TestLoadBalancer_ServesWithoutQuorum(t *testing.T) {
+	skipUnlessExhaustive(t)
+	cluster := startBalancedCluster(t, manualConfig)
+	s := newScenario(t, inProcessSDKs()[0], cluster.servers[0])
+	cluster.openGates("node-2")
+	cluster.injectFault(cutOff)
+	third := cluster.servers[2].process.Process
+	require.NoError(t, third.Signal(syscall.SIGSTOP))
+	cluster.waitForState("DOWN", "node-1", "node-2", "node-3", "node-3-stale")
+
+	subscribers := map[string]*client{}
+	for mode, balancer := range cluster.balancers {
+		subscribers[mode] = s.startReadyClient(object{"addr": balancer.address})
+		subscribers[mode].requireVariant("payments", "on")
+		_, err := s.server.tryCLI("doctor", "--addr", balancer.address)
+		require.ErrorContains(t, err, "sees no leader: it is cut off, or too few servers are running")
+		s.server.runCLI(t, "cluster", "backup", s.tempFilePath(), "--addr", balancer.address)
+	}
+	require.NoError(t, third.Signal(syscall.SIGCONT))
+	cluster.waitForState("UP", "node-2", "node-3")
+	s.runCLI("flag kill payments --addr " + cluster.balancers["tcp"].address)
+	waitForKills(t, subscribers, "payments")
+}
+
+// This benchmark is a test because the harness needs a testing.T. It fails if a median misses its goal.
+func TestLoadBalancer_KillMeetsTimeGoals(t *testing.T) {
+	skipUnlessExhaustive(t)
+	const runs = 5
+	for _, row := range []struct {
+		config, fault string
+		goal          time.Duration
+	}{{manualConfig, cutOff, 15 * time.Second}, {manualConfig, frozen, 15 * time.Second}, {plainConfig, cutOff, 20 * time.Second}} {
+		t.Run(row.config+", "+row.fault, func(t *testing.T) {
+			times := measureKills(t, row.config, row.fault, runs)
+			slices.Sort(times)
+			t.Logf("median %.1f s, from %.1f to %.1f s; goal %s", times[runs/2].Seconds(), times[0].Seconds(), times[runs-1].Seconds(), row.goal)
+			require.LessOrEqual(t, times[runs/2], row.goal)
+		})
+	}
+}
+
+// measureKills returns the times from the fault of a follower, which a kill follows at once, until the last of its 20 SDKs serves the kill.
+func measureKills(t *testing.T, config, fault string, runs int) (times []time.Duration) {
+	cluster := startBalancedCluster(t, config)
+	s := newScenario(t, sdk{remote: true}, cluster.servers[1])
+	subscribers := map[string]*client{}
+	for mode, balancer := range cluster.balancers {
+		for i := range 10 {
+			kind := selectedSDKs[i%len(selectedSDKs)]
+			subscribers[fmt.Sprint(mode, " ", kind.name, " ", i)] = s.startSubscriber(kind, "http://"+balancer.address)
+		}
+	}
+	for run := range runs {
+		if run > 0 {
+			cluster.reset(fault)
+			s.runCLI("flag unkill payments")
+			for _, c := range subscribers {
+				c.waitForVariant("payments", "on")
+			}
+		}
+		cluster.openGates("node-2")
+		cluster.injectFault(fault)
+		began := time.Now()
+		s.killFlag("payments")
+		waitForKills(t, subscribers, "payments")
+		times = append(times, time.Since(began))
+		t.Logf("run %d: %.1f s", run+1, times[run].Seconds())
+	}
+	return times
 }
 
 func (s *scenario) closesReportConnection(target *server) bool {

@@ -158,13 +158,19 @@ test("screenshot: flag editor", async (t) => {
 });
 
 test("screenshot: a canary that the check of requests has rolled back", (t) =>
-  takeScreenshot(t, "rollout", `?env=production&rollout=${rollout.id}`, async (page) => {
-    await page
-      .getByRole("region", { name: "Rolled back" })
-      .getByText(/of requests with on failed/)
-      .waitFor();
-    await page.getByRole("img", { name: /^requests: new/ }).waitFor();
-  }));
+  takeScreenshot(
+    t,
+    "rollout",
+    `?env=production&rollout=${rollout.id}`,
+    async (page) => {
+      await page
+        .getByRole("region", { name: "Rolled back" })
+        .getByText(/of requests with on failed/)
+        .waitFor();
+      await page.getByRole("row", { name: /^Failed failing/ }).waitFor();
+    },
+    { viewport: { width: 1280, height: 930 } },
+  ));
 
 test("screenshot: Activity on a phone in dark mode", (t) =>
   takeScreenshot(

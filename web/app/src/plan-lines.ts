@@ -4,13 +4,14 @@ import { decodeRecord } from "./diff";
 import { counted } from "./format";
 import { formatLimit, metricLimit } from "./measurements";
 import type { PlanMetric } from "./plan-metric";
+import { allowedDifferences, describeDifferences } from "./plan-requests";
 import { formatSeconds, parseSeconds } from "./rollout-steps";
 
 const readableDuration = (text: string) => (Number.isInteger(parseSeconds(text)) ? formatSeconds(parseSeconds(text)) : text);
 
 function describeCondition(m: PlanMetric): string {
   if (m.requests) {
-    return "fails if the new variant's requests fail, hang or are slow significantly more often than the stable variant's";
+    return "fails if the new variant's requests are significantly less healthy than the stable variant's";
   }
   const conditions = [
     m.failureCondition && `fails if ${m.failureCondition}`,
@@ -46,11 +47,16 @@ function describeMetric(m: PlanMetric): string {
     "web",
     "outcomes",
     "requests",
+    "allow",
+    "minRequests",
   ];
   const others = Object.entries({ ...m, ...m.requests }).flatMap(([name, value]) =>
     described.includes(name) ? [] : [typeof value === "object" ? name : `${name} ${value as string}`],
   );
+  const allowed = allowedDifferences(m.requests);
   const settings = [
+    allowed.length > 0 && `Allowed: ${describeDifferences(allowed)}`,
+    m.requests?.minRequests && `Needs ${counted(m.requests.minRequests, "request")} at each step`,
     m.interval && `Measured every ${readableDuration(m.interval)}`,
     m.scope === "global" && "Covers all users",
     failures < 0

@@ -1,6 +1,7 @@
 // Converts between the metrics of a rollout plan and the form that edits them.
 import type { MetricJson } from "./api/hoist/v1/experiment_pb";
 import { type Conditions, metricLimit, unitScale, withLimit } from "./measurements";
+import { allowedDifferences, type RequestSettings, withAllowed } from "./plan-requests";
 import { freeKey } from "./results";
 import { parseSeconds } from "./rollout-steps";
 import { numberError, parseNumber } from "./values";
@@ -18,12 +19,12 @@ export interface PlanMetric extends Conditions {
   prometheus?: { address?: string; source?: string; query?: string };
   web?: { url?: string; source?: string; path?: string; jsonPath?: string; body?: string };
   outcomes?: { metric: string };
-  requests?: Record<string, number>;
+  requests?: RequestSettings;
   burnRate?: { [field: string]: unknown; bad?: string };
   traffic?: { [field: string]: unknown; route?: string };
 }
 
-export type Provider = "prometheus" | "web" | "outcomes";
+export type Provider = "prometheus" | "web" | "outcomes" | "requests";
 
 export interface MetricForm {
   /** Identifies the form while others are added and removed. */
@@ -57,6 +58,10 @@ export interface MetricForm {
   good: string;
   window: string;
   zeroIsHealthy: boolean;
+  /** The differences in requests that the release intends. */
+  allow: string[];
+  /** Empty for the default. */
+  minRequests: string;
 }
 
 let lastId = 0;
@@ -71,7 +76,7 @@ export const newMetricForm = (provider: Provider | undefined, source = ""): Metr
     failures: provider === "outcomes" ? "0" : "2",
     interval: provider === "outcomes" ? "30s" : "1m",
   },
-  ...{ outcome: "", event: "", good: "down", window: "5m", zeroIsHealthy: false },
+  ...{ outcome: "", event: "", good: "down", window: "5m", zeroIsHealthy: false, allow: [], minRequests: "" },
 });
 
 /** precise removes the binary rounding error of a conversion between a fraction and a percentage. */
@@ -81,7 +86,7 @@ export function metricFormOf(m: PlanMetric): MetricForm {
   const limit = metricLimit(m);
   return {
     ...newMetricForm(
-      (["prometheus", "web", "outcomes"] as const).find((p) => m[p]),
+      (["prometheus", "web", "outcomes", "requests"] as const).find((p) => m[p]),
       (m.prometheus ?? m.web)?.source,
     ),
     ...{
@@ -104,6 +109,7 @@ export function metricFormOf(m: PlanMetric): MetricForm {
       cohorts: m.scope ? "all" : m.guardStable ? "both" : "candidate",
     },
     ...{ outcome: m.outcomes?.metric ?? "", zeroIsHealthy: m.noData === "pass" },
+    ...{ allow: allowedDifferences(m.requests), minRequests: String(m.requests?.minRequests ?? "") },
   };
 }
 
@@ -158,6 +164,8 @@ export function metricErrors(form: MetricForm): MetricErrors {
         form.failures !== String(form.base?.failureLimit) &&
         !/^\d{1,6}$/.test(form.failures.trim()) &&
         "Tolerated failures: enter a whole number, such as 0 or 2.",
+      minRequests:
+        !/^([1-9]\d{0,14})?$/.test(form.minRequests.trim()) && "Minimum requests: enter a whole number of at least 1, such as 100.",
       interval: form.interval !== (form.base && (form.base.interval ?? "")) && durationError("Interval", form.interval),
     }),
   };
@@ -189,6 +197,8 @@ function providerFields(form: MetricForm): Partial<PlanMetric> {
           jsonPath: form.jsonPath.trim() || undefined,
         },
       };
+    case "requests":
+      return { requests: withAllowed({ ...base?.requests, minRequests: Number(form.minRequests) || undefined }, form.allow) };
     case "outcomes":
       return {
         outcomes: { metric: form.outcome },

@@ -22,9 +22,9 @@ export function requestCounting(applications: FlagUserJson[], clients: ClientJso
   const lacking = names.filter((name) => !counting.includes(name));
   const sentences = [
     counting.length > 0 && `Counted by ${listNames(counting)}.`,
-    lacking.length > 0 && `Not counted by ${listNames(lacking)}, which must run with the middleware of a server SDK.`,
+    lacking.length > 0 && `Not counted by ${listNames(lacking)}, which must count requests with a server SDK.`,
     names.length === 0 && "No application has evaluated this flag in the last day.",
-    names.length === 0 && !clients.some((c) => c.countsRequests) && "The application also needs the middleware of a server SDK.",
+    names.length === 0 && !clients.some((c) => c.countsRequests) && "The application must also count its requests with a server SDK.",
   ];
   return { isCounted: counting.length > 0, description: sentences.filter(Boolean).join(" ") };
 }

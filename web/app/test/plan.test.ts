@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { expandSteps, newPlanForm, type Plan, planError, planFormOf, planOf, presets, reusableMetrics, stepsError } from "../src/plan";
+import { describeDetail } from "../src/plan-lines";
 import { metricErrors, metricFormOf, metricOf, metricsOf, newMetricForm, type PlanMetric, withUnit } from "../src/plan-metric";
 import { planDuration } from "../src/rollout-steps";
 
@@ -113,6 +114,37 @@ test("reusableMetrics: fills in the plan's own arguments only", () => {
     analysis: { args: { job: 'a"b' }, background: { metrics: [{ name: "m", prometheus: { query: "{{ args.job }} {{args.cohort}}" } }] } },
   };
   assert.equal(reusableMetrics(plan)[0]?.prometheus?.query, 'a"b {{args.cohort}}');
+});
+
+test("metricOf: a requests metric keeps its other settings, and omits an empty allow", () => {
+  const base = {
+    name: "requests",
+    initialDelay: "1m",
+    failureLimit: 2,
+    requests: { failureMargin: 0.02, minRequests: 20, allow: ["4xx"] },
+  };
+  const edit = (changes: object) => jsonRoundTrip(metricOf({ ...metricFormOf(base), ...changes }));
+  assert.deepEqual(edit({}), base);
+  assert.deepEqual(edit({ allow: [], minRequests: " " }), { ...base, requests: { failureMargin: 0.02 } });
+  assert.deepEqual(edit({ allow: ["slow"], minRequests: "5" }), {
+    ...base,
+    requests: { failureMargin: 0.02, minRequests: 5, allow: ["slow"] },
+  });
+  for (const minRequests of ["0", "-1", "1.5", "1,000", "many"]) {
+    assert.deepEqual(Object.keys(metricErrors({ ...metricFormOf(base), minRequests })), ["minRequests"]);
+  }
+});
+
+test("metricOf: a slowMargin of 1 allows slower requests until that is cleared", () => {
+  const form = metricFormOf({ name: "requests", requests: { slowMargin: 1 } });
+  assert.deepEqual(form.allow, ["slow"]);
+  assert.deepEqual(jsonRoundTrip(metricOf(form).requests), { slowMargin: 1 });
+  assert.deepEqual(jsonRoundTrip(metricOf({ ...form, allow: [] }).requests), {});
+});
+
+test("describeDetail: a reviewer sees what a requests metric allows", () => {
+  const record = btoa(JSON.stringify({ name: "requests", requests: { allow: ["slow", "4xx"], minRequests: 20 } }));
+  assert.match(describeDetail({}, { code: "metric", record }), /Allowed: slower requests, more 4xx responses\. Needs 20 requests/);
 });
 
 test("planOf: adding the check of requests sets the deadline, and an existing plan keeps its own", () => {

@@ -18,6 +18,7 @@ import { ChangedObject, type DefinitionChange, definitionChange } from "./activi
 import { EventAuthor, EventList } from "./audit-event";
 import { definitionKind } from "./differences";
 import { EventLabel } from "./event-label";
+import { RolloutSummary } from "./rollout-summary";
 
 const maxEvents = 3000;
 
@@ -117,7 +118,7 @@ function ObjectRow({ env, range, plan, planPending, target, events, index }: Row
                 {summary && reversal ? ":" : "."}
               </b>
             )}{" "}
-            {summary} {effect && <VersionEffect object={object} revision={latest.revision ?? "0"} />}
+            <RolloutSummary text={summary} /> {effect && <VersionEffect object={object} revision={latest.revision ?? "0"} />}
           </p>
           {(!summary || latest.actor?.kind !== "system") && (
             <p class="small muted">

@@ -18,6 +18,7 @@ import { type LoadedTimeline, ServedNow } from "./timeline";
 import { KillDelivery } from "./delivery";
 import { flagOf } from "../change-forms";
 import { experimentOf } from "../flag-rows";
+import { RolloutSummary } from "./rollout-summary";
 
 /** EnvironmentSummaries shows who gets the flag in the environments other than env. */
 export function EnvironmentSummaries({ env, flag }: { env: string; flag: string }) {
@@ -78,7 +79,8 @@ function RecentRollback({ env, flag }: { env: string; flag: string }) {
     <p class="note harm">
       <Icon name="back" />
       <span>
-        <b>Rolled back:</b> {latest.summary} (<When at={latest.endedAt} />) <a href={screen({ rollout: latest.id })}>View rollout</a>
+        <b>Rolled back:</b> <RolloutSummary text={latest.summary} /> (<When at={latest.endedAt} />){" "}
+        <a href={screen({ rollout: latest.id })}>View rollout</a>
       </span>
     </p>
   ) : null;
@@ -134,7 +136,11 @@ export function Releases({ env, state }: { env: string; state: FlagStateJson }) 
           <Icon name="rollout" />
           <span>
             <b>Rollout{r.seat?.startsWith("rule:") && ` in the rule ${targetRuleName(state, r.seat)}`}:</b> {rolloutStatus(r)}.{" "}
-            {r.phase === "paused" && `${r.summary} `}
+            {r.phase === "paused" && (
+              <>
+                <RolloutSummary text={r.summary} />{" "}
+              </>
+            )}
             <a href={screen({ rollout: r.id })}>View rollout</a>
           </span>
         </p>

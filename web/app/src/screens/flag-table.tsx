@@ -10,6 +10,7 @@ import { attributionText, authorNames } from "../parts/attribution";
 import { Ago, Icon } from "../parts/basics";
 import { PlannedMark } from "../parts/planned";
 import { StatusLabel } from "../parts/status-label";
+import { withoutAdvice } from "../request-findings";
 import { currentEnv, flags, rollouts } from "../store";
 import { kill, UnkillButton } from "../switch";
 
@@ -83,7 +84,7 @@ function Progress({ flag }: { flag: string }) {
     );
   }
   return r ? (
-    <a class={r.needsHuman ? "badge wait" : "badge live"} href={screen({ rollout: r.id })} title={r.summary}>
+    <a class={r.needsHuman ? "badge wait" : "badge live"} href={screen({ rollout: r.id })} title={withoutAdvice(r.summary)}>
       <Icon name={r.phase === "paused" ? "pause" : "rollout"} />
       <span class={r.phase === "paused" ? undefined : "hide"}>{r.phase === "paused" ? "paused" : "rollout"}</span>
     </a>

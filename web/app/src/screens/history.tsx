@@ -16,6 +16,7 @@ import { Diff } from "../parts/diff";
 import { Disclosure } from "../parts/disclosure";
 import { LoadState } from "../parts/load-state";
 import { missingRole } from "../permissions";
+import { withoutAdvice } from "../request-findings";
 import { flags, rolloutsOf } from "../store";
 import { loadVersions, type ObjectRef } from "../versions";
 import { confirmRestore, UndoButton } from "./restore";
@@ -43,7 +44,7 @@ function rolloutEntries(r: RolloutJson): Entry[] {
   const started = { event: { at: r.createdAt, actor: r.by, verb: "rollout.start" }, summary: "Rollout started", rollout: r.id };
   const { revision, actor } = r.endEvent ?? {};
   const event = { at: r.endedAt, revision, actor, verb: r.phase === "rolled_back" ? "rollout.rollback" : undefined };
-  const summary = r.phase === "rolled_back" ? `Rolled back: ${r.summary}` : `Rollout ${r.phase}`;
+  const summary = r.phase === "rolled_back" ? `Rolled back: ${withoutAdvice(r.summary)}` : `Rollout ${r.phase}`;
   return r.endedAt ? [{ event, summary, rollout: r.id }, started] : [started];
 }
 

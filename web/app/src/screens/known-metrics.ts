@@ -58,7 +58,7 @@ function lastValue(key: string, experiments: ExperimentJson[], rollouts: Rollout
 /** loadRequestCounting reports a failed read in its description, because the rest of the form does not depend on it. */
 async function loadRequestCounting(environment: string, key?: string): Promise<RequestCounting> {
   if (!key) {
-    return { isCounted: false, description: "Needs the middleware of a server SDK in the application." };
+    return { isCounted: false, description: "The application must count its requests with a server SDK." };
   }
   try {
     const [{ flag }, { clients = [] }] = await Promise.all([
@@ -105,7 +105,7 @@ export async function loadKnownMetrics(
   const inherited = planned.find((p) => p.metric.requests && p.isPreselected);
   const requests = {
     metric: inherited?.metric ?? { name: freeKey("requests", new Set(others.map((k) => k.metric.name)), "requests"), requests: {} },
-    title: "Failed and slow requests",
+    title: "Request health",
     origin: counting.description,
     isPreselected: Boolean(inherited) || (counting.isCounted && !templates.some((t) => t.default && t.metrics?.length)),
   };

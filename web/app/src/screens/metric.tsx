@@ -6,9 +6,12 @@ import { formatLimit, formatResult, metricLimit, numberOf } from "../measurement
 import { When } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
 import { formatClock, Plot, type Point, type StepMark } from "../parts/plot";
+import { isDecidedByOtherSymptom } from "../request-findings";
 import { describeCounts, metricHealth, verdictHealth } from "../rollout-text";
 import { HealthLabel } from "./health";
+import { EvidenceTable } from "./metric-evidence";
 import { type Measurement, secondsOf } from "./rollout-series";
+import { InlineCode, RolloutSummary } from "./rollout-summary";
 
 const maxRows = 10;
 
@@ -20,6 +23,8 @@ const MeasuredAt = ({ of: x }: { of: Measurement }) =>
 
 function Details({ metric: m, measurements }: { metric: RolloutMetricJson; measurements: Measurement[] }) {
   const detail = measurements.at(-1)?.detail;
+  // The values of a requests metric are its failure rates, whichever symptom has decided.
+  const hasValues = m.provider !== "requests";
   const fields = {
     Query: m.query,
     "Fails if": m.failureCondition,
@@ -43,7 +48,7 @@ function Details({ metric: m, measurements }: { metric: RolloutMetricJson; measu
       <table class="table wraps">
         <thead>
           <tr>
-            {["Time", "Value", "Stable", "Result"].map((label) => (
+            {(hasValues ? ["Time", "Value", "Stable", "Result"] : ["Time", "Finding", "Result"]).map((label) => (
               <th key={label} scope="col">
                 {label}
               </th>
@@ -59,8 +64,16 @@ function Details({ metric: m, measurements }: { metric: RolloutMetricJson; measu
                 <th scope="row">
                   <MeasuredAt of={x} />
                 </th>
-                <td>{formatResult(x.result, m) || "–"}</td>
-                <td>{formatResult(x.stableResult, m) || "–"}</td>
+                {hasValues ? (
+                  <>
+                    <td>{formatResult(x.result, m) || "–"}</td>
+                    <td>{formatResult(x.stableResult, m) || "–"}</td>
+                  </>
+                ) : (
+                  <td>
+                    <RolloutSummary text={x.detail ? `${x.detail}.` : "–"} />
+                  </td>
+                )}
                 <td>
                   {verdictHealth(x.verdict, m.provider).label}
                   {hasFailed(x) && (x.count ?? 1) > 1 && `, the first of ${x.count}`}
@@ -88,7 +101,7 @@ interface Props {
   summary?: string;
 }
 
-export function Metric({ metric: m, measurements, steps = [], end, isComplete, cohort, summary = "" }: Props) {
+function Chart({ metric: m, measurements, steps = [], end, cohort }: Props) {
   const [hovered, setHovered] = useState<Point | undefined>();
   const last = measurements.at(-1);
   const points = useMemo(
@@ -107,16 +120,10 @@ export function Metric({ metric: m, measurements, steps = [], end, isComplete, c
   ];
   const limitLabel = limit ? `, limit ${formatLimit(limit, m.unit)}` : "";
   return (
-    <section class="metric" aria-label={m.name}>
-      <div class="head">
-        <h3>{m.name}</h3>
-        {m.dryRun && <span class="tag">report only</span>}
-        <HealthLabel health={metricHealth(m)} />
-      </div>
-      {m.provider === "requests" && last?.detail && !summary.includes(last.detail) && <p>{last.detail}.</p>}
+    <>
       {shown && (
         <ul class="key">
-          {m.provider === "requests" && <li>Failed requests:</li>}
+          {m.provider === "requests" && <li>Total failed:</li>}
           <li>
             <i class="line-new" />
             {cohort} <b>{value}</b>
@@ -151,13 +158,54 @@ export function Metric({ metric: m, measurements, steps = [], end, isComplete, c
           hover={setHovered}
         />
       )}
-      <p class="small muted">
-        {describeCounts(m)}{" "}
-        {!isComplete &&
-          measurements.length > 0 &&
-          (m.count ?? 0) > measurements.length &&
-          `Only the newest ${measurements.length} are shown.`}
-      </p>
+    </>
+  );
+}
+
+export function Metric(props: Props) {
+  const { metric: m, measurements, end, isComplete, summary = "" } = props;
+  const last = measurements.at(-1);
+  const isRequests = m.provider === "requests";
+  const hasChart =
+    !isRequests || (measurements.filter((x) => Number.isFinite(numberOf(x.result))).length > 1 && !isDecidedByOtherSymptom(m));
+  const isFailing = last !== undefined && hasFailed(last);
+  const needsDetail = isRequests && (!m.table || isFailing || (last?.verdict === "Undecided" && !end));
+  return (
+    <section class="metric" aria-label={m.name}>
+      <div class="head">
+        <h3>{m.name}</h3>
+        {m.dryRun && <span class="tag">report only</span>}
+        <HealthLabel health={metricHealth(m)} />
+      </div>
+      {needsDetail && last?.detail && !summary.includes(last.detail) && (
+        <p>
+          <InlineCode text={`${last.detail}.`} />
+        </p>
+      )}
+      {m.table ? (
+        <div class="metric-columns">
+          <EvidenceTable
+            table={m.table}
+            mark={isFailing ? verdictHealth("Failed") : { level: "unknown", label: end ? "no verdict" : "waiting" }}
+          />
+          {hasChart && (
+            <div class="metric-chart">
+              <Chart {...props} />
+            </div>
+          )}
+        </div>
+      ) : (
+        hasChart && <Chart {...props} />
+      )}
+      {(!m.table || Boolean(m.failureLimit)) && (
+        <p class="small muted">
+          {describeCounts(m)}{" "}
+          {!isComplete &&
+            measurements.length > 0 &&
+            (m.count ?? 0) > measurements.length &&
+            `Only the newest ${measurements.length} are shown.`}
+        </p>
+      )}
       {last?.verdict === "Error" && <ErrorMessage text={`The last query failed: ${last.detail}`} />}
       <Details metric={m} measurements={measurements} />
     </section>

@@ -19,6 +19,8 @@ import { cannotApprove, DismissRollback, mainMoves, MoveButton } from "./rollout
 import { type Measurements, stepMarks, useMeasurements } from "./rollout-series";
 import { Routes } from "./routes";
 import { ActionMenu } from "../parts/action-bar";
+import { RolloutAdvice } from "./rollout-advice";
+import { RolloutSummary } from "./rollout-summary";
 
 const gateIcons: Record<string, "check" | "pause" | undefined> = { open: "check", closed: "pause" };
 
@@ -90,7 +92,7 @@ function Status({ rollout: r }: { rollout: RolloutJson }) {
             {rolloutStatus(r)}
           </h2>
           <p>
-            {summary} {r.outcome} {awaitsApproval(r) && cannotApprove(r)}
+            <RolloutSummary text={summary} /> {r.outcome} {awaitsApproval(r) && cannotApprove(r)}
           </p>
           {diagnosis && (
             <details class="small">
@@ -110,6 +112,7 @@ function Status({ rollout: r }: { rollout: RolloutJson }) {
           </ul>
         )}
       </div>
+      <RolloutAdvice rollout={r} />
       <Ladder steps={r.steps ?? []} times={times} rollout={r} />
     </section>
   );
@@ -128,7 +131,7 @@ function Details({ rollout: r, series, error, put }: DetailsProps) {
   const since = Date.parse(r.events?.filter((e) => e.move === "retry").at(-1)?.at ?? "") || 0;
   const metrics = latestMetrics(r, since);
   const steps = stepMarks(r, series);
-  const compared = metrics.some((m) => m.measurements?.some((x) => x.stable));
+  const compared = metrics.some((m) => !m.table && m.measurements?.some((x) => x.stable));
   return (
     <>
       <div class="title rollout-title">
@@ -213,7 +216,8 @@ function Details({ rollout: r, series, error, put }: DetailsProps) {
                     {r.value === undefined ? <Variant name={r.stable} /> : "the stored value"}.{" "}
                   </>
                 )}
-                If a metric fails more often than tolerated, the rollout {r.plan?.onFailure === "pause" ? "pauses" : "rolls back"}.
+                If a metric fails{metrics.some((m) => !m.table || m.failureLimit) && " more often than tolerated"}, the rollout{" "}
+                {r.plan?.onFailure === "pause" ? "pauses" : "rolls back"}.
               </span>
             </div>
             <div class="plots">
@@ -239,7 +243,9 @@ function Details({ rollout: r, series, error, put }: DetailsProps) {
             {logEntries(r, seen).map(({ at, text }) => (
               <li key={at + text}>
                 <When at={at} />
-                <span>{text}</span>
+                <span>
+                  <RolloutSummary text={text} />
+                </span>
               </li>
             ))}
           </ol>

@@ -28,6 +28,7 @@ import { currentEnv } from "../store";
 import { GuardedChanges } from "./guards";
 import { HealthLabel } from "./health";
 import { cannotApprove, DismissRollback, mainMoves, MoveButton, moves } from "./rollout-actions";
+import { RolloutSummary } from "./rollout-summary";
 
 /** isStuck reports whether a live rollout waits for an operator. */
 const isStuck = (r: RolloutJson) => isLive(r) && (Boolean(r.needsHuman || r.stalled) || r.reason === "manual" || r.reason === "unseen");
@@ -51,7 +52,9 @@ function Case({ rollout: r }: { rollout: RolloutJson }) {
           </span>
           {isLive(r) && <HealthLabel health={overallHealth(r.metrics)} />}
         </div>
-        <h2>{r.summary}</h2>
+        <h2>
+          <RolloutSummary text={r.summary} />
+        </h2>
         <p>
           {actorName(r.by)} requested the rollout of <Variant name={candidateLabel(r)} />, which started at <When at={r.createdAt} />.{" "}
           {r.outcome} {awaitsApproval(r) && cannotApprove(r)}
@@ -90,9 +93,11 @@ function InProgress({ rollout: r }: { rollout: RolloutJson }) {
         <HealthLabel health={overallHealth(r.metrics)} />
       </td>
       <td>
-        {nextAt === undefined
-          ? r.summary
-          : `${next ? audience(next) : "Completion"} ${nextAt > now ? `in ${formatSeconds((nextAt - now) / 1000)}` : "is due"}`}
+        {nextAt === undefined ? (
+          <RolloutSummary text={r.summary} />
+        ) : (
+          `${next ? audience(next) : "Completion"} ${nextAt > now ? `in ${formatSeconds((nextAt - now) / 1000)}` : "is due"}`
+        )}
       </td>
       <td class="who">{allAt === undefined ? "–" : <Estimate at={allAt} />}</td>
       <td class="num">
@@ -125,7 +130,9 @@ function Finished({ rollouts }: { rollouts: RolloutJson[] }) {
                 <a href={screen({ rollout: r.id })}>{r.flag}</a>
               </th>
               <td class={r.phase === "rolled_back" || r.phase === "aborted" ? "killed" : undefined}>{rolloutStatus(r)}</td>
-              <td class="muted">{r.summary}</td>
+              <td class="muted">
+                <RolloutSummary text={r.summary} />
+              </td>
               <td class="who">
                 <When at={r.endedAt} />
               </td>

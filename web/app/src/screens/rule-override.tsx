@@ -20,6 +20,7 @@ import { ActionButton } from "../parts/act";
 import { plannedChangesOf } from "../parts/planned";
 import { isReturn } from "../planned";
 import { confirmScheduleAction } from "./planned-actions";
+import { RolloutSummary } from "./rollout-summary";
 
 export interface Override {
   /** Why the result cannot be edited. */
@@ -45,7 +46,11 @@ function RolloutProgress({ rollout: r, off }: { rollout: RolloutJson; off?: stri
           View rollout
         </a>
       </div>
-      {r.phase === "paused" && <p class="small">{r.summary}</p>}
+      {r.phase === "paused" && (
+        <p class="small">
+          <RolloutSummary text={r.summary} />
+        </p>
+      )}
       {r.stable && <Shares serve={splitOf(arms)} off={off} />}
     </div>
   );

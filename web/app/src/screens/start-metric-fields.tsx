@@ -1,9 +1,11 @@
 // The fields of one guardrail metric. There is no confirm button: a metric is part of the plan as soon as it is added.
 import type { ComponentChildren } from "preact";
-import { duration } from "../format";
+import { capitalized, duration } from "../format";
 import { unitSymbol } from "../measurements";
+import { CheckField } from "../parts/choices";
 import { TextField } from "../parts/fields";
 import { canGuardRollout, hasLimit, isQuery, metricErrors, type MetricForm, withUnit } from "../plan-metric";
+import { differences } from "../plan-requests";
 import { displayName } from "../results";
 import type { Catalog } from "./start-data";
 
@@ -35,7 +37,7 @@ interface Props {
   children: ComponentChildren;
 }
 
-type TextName = "name" | "address" | "query" | "path" | "jsonPath" | "limit" | "failures" | "interval" | "event" | "window";
+type TextName = "name" | "address" | "query" | "path" | "jsonPath" | "limit" | "failures" | "interval" | "event" | "window" | "minRequests";
 type ChoiceName = "source" | "stays" | "unit" | "cohorts" | "outcome" | "good";
 
 export function MetricFields({ form, catalog, change, showMissing, children }: Props) {
@@ -77,6 +79,31 @@ export function MetricFields({ form, catalog, change, showMissing, children }: P
       )}
     </div>
   );
+  if (form.provider === "requests") {
+    return (
+      <>
+        <fieldset class="field" aria-describedby={id("allow-hint")}>
+          <legend class="label">Allow intended differences</legend>
+          {[...differences].map(([name, words]) => (
+            <CheckField
+              key={name}
+              id={id(`allow-${name}`)}
+              label={capitalized(words)}
+              value={form.allow.includes(name)}
+              change={(on) => change({ allow: on ? [...form.allow, name] : form.allow.filter((other) => other !== name) })}
+            />
+          ))}
+          <p class="small muted" id={id("allow-hint")}>
+            An allowed difference does not stop the rollout. Failed and hanging requests are always compared.
+          </p>
+        </fieldset>
+        {text("minRequests", "Minimum requests", {
+          placeholder: "100",
+          hint: "The number of requests that the new variant needs at each step.",
+        })}
+      </>
+    );
+  }
   if (form.provider === "outcomes") {
     const usable = catalog.outcomes.filter(canGuardRollout);
     const chosen = usable.find((m) => m.key === form.outcome);
@@ -148,7 +175,7 @@ export function MetricFields({ form, catalog, change, showMissing, children }: P
       <div class="plan-fields">
         {web && text("jsonPath", "JSON path", { placeholder: "For example, $.errorRate" })}
         {isQuery(form) && choice("cohorts", "Measure", cohorts, cohorts.find(([value]) => value === form.cohorts)?.[2])}
-        {!form.base?.requests && choice("unit", "Unit", units)}
+        {choice("unit", "Unit", units)}
       </div>
       {children}
       <div class="plan-fields narrow">

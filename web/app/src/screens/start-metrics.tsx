@@ -2,7 +2,7 @@
 import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { RolloutProbeJson } from "../api/hoist/v1/rollout_pb";
 import { formatResult, isBeyond, metricLimit, numberOf, unitSymbol } from "../measurements";
-import { capitalized } from "../format";
+import { capitalized, counted } from "../format";
 import { ActionMenu } from "../parts/action-bar";
 import { errorText } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
@@ -18,6 +18,7 @@ import {
   type Provider,
   queryErrors,
 } from "../plan-metric";
+import { describeDifferences } from "../plan-requests";
 import { parseNumber } from "../values";
 import type { KnownMetric } from "./known-metrics";
 import type { Catalog, QueryRunner } from "./start-data";
@@ -91,7 +92,10 @@ function Condition({ form, change }: { form: MetricForm; change?: (changes: Part
         {base.failureCondition ? "fails if" : "passes if"} <code>{condition}</code>
       </span>
     ) : (
-      <span>{base?.outcomes || base?.requests ? "not worse than the stable variant" : "within its error budget"}</span>
+      <span>
+        {base?.outcomes || base?.requests ? "not worse than the stable variant" : "within its error budget"}
+        {form.allow.length > 0 && <span class="metric-origin">Allowed: {describeDifferences(form.allow)}</span>}
+      </span>
     );
   }
   const error = form.selected ? metricErrors(form).limit : "";
@@ -133,6 +137,17 @@ function Query({ of: { prometheus, web, burnRate, traffic } }: { of: PlanMetric 
   const parts = [prometheus?.query, web?.source, web?.url, web?.path, web?.body, burnRate?.bad, traffic && `route ${traffic.route}`];
   const text = parts.filter(Boolean).join(" ");
   return text ? <code class="metric-origin metric-query">{text}</code> : null;
+}
+
+/** describeTolerance avoids a bare number for a requests metric, where it would read as a number of requests. */
+function describeTolerance({ provider, failures }: MetricForm): string {
+  if (failures === "-1") {
+    return "unlimited";
+  }
+  if (provider !== "requests") {
+    return failures;
+  }
+  return failures === "0" ? "–" : counted(Number(failures), "measurement");
 }
 
 interface TableProps {
@@ -190,7 +205,7 @@ export function MetricTable({ forms, known = [], change, runner }: TableProps) {
             <td>
               <Condition form={form} change={change && ((changes) => change(form.id, changes))} />
             </td>
-            <td class="who">{form.failures === "-1" ? "unlimited" : form.failures}</td>
+            <td class="who">{describeTolerance(form)}</td>
             {change && (
               <td class="num">
                 <button

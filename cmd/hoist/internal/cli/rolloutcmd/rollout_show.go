@@ -167,7 +167,8 @@ func metricLines(indent string, m *hoistv1.RolloutMetric) []string {
 		} else if showsValue && (newest || x.GetVerdict() != string(model.VerdictUndecided)) {
 			lines[0] += "  " + measurementText(x)
 		}
-		if newest && x.GetDetail() != "" {
+		isCause := m.GetTable() != nil && m.GetPhase() == string(model.RunFailed) && !m.GetDryRun() // which the summary has
+		if newest && x.GetDetail() != "" && !isCause {
 			lines = append(lines, wrapAtSemicolons(indent+"  ", x.GetDetail())...)
 		}
 	}

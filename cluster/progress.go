@@ -5,8 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm"
 )
@@ -51,7 +49,7 @@ func (pr *progressTracker) runSaveLoop() {
 	tick := time.NewTicker(progressEvery)
 	defer tick.Stop()
 	var changes <-chan struct{} // nil after a save, so that the next change waits for the tick
-	warnings := rate.Sometimes{Interval: time.Minute}
+	var warnedAt time.Time
 	for {
 		var err error
 		select {
@@ -64,8 +62,9 @@ func (pr *progressTracker) runSaveLoop() {
 			return
 		}
 		changed, before := pr.node.cfg.Store.Changed(), pr.saved
-		if err = errors.Join(err, pr.saveProgress()); err != nil {
-			warnings.Do(func() { pr.node.log.Warn("cannot save the progress of this server; retrying", "error", err) })
+		if err = errors.Join(err, pr.saveProgress()); err != nil && time.Since(warnedAt) >= time.Minute {
+			warnedAt = time.Now()
+			pr.node.log.Warn("cannot save the progress of this server; retrying", "error", err)
 		}
 		if changes = nil; pr.saved == before {
 			changes = changed

@@ -97,9 +97,10 @@ func TestEviction_IsPacedAndOnlyWhileStale(t *testing.T) {
 func TestReportUse_StaleServerDoesNotAcknowledgeClosingReport(t *testing.T) {
 	n := apitest.NewNode(t)
 	web, _ := apitest.StartServer(t, n)
+	service := hoistv1connect.NewSyncServiceClient(web.Client(), web.URL)
 	report := func(session string, closing bool) error {
 		status := &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: session}, Sequence: 1, Closing: closing}
-		_, err := hoistv1connect.NewSyncServiceClient(web.Client(), web.URL).ReportUse(t.Context(), &hoistv1.ReportUseRequest{Status: status})
+		_, err := service.ReportUse(t.Context(), &hoistv1.ReportUseRequest{Status: status})
 		return err
 	}
 	require.NoError(t, report("first", true))
@@ -114,7 +115,8 @@ func startStaleEdge(t *testing.T) *http.Client {
 	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: upstream, Environment: "dev"})
 	require.NoError(t, err)
 	require.NoError(t, replica.Ready(t.Context()))
-	edge, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
+	followed := []transport.Followed{{Environment: "dev", Replica: replica}}
+	edge, err := transport.NewEdge(transport.EdgeConfig{Followed: followed, NoAuth: true})
 	require.NoError(t, err)
 	listener := apitest.NewPipeListener()
 	go edge.Serve(listener)

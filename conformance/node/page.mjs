@@ -1,5 +1,5 @@
-// A page with OpenFeature's generic web provider, for the load balancer tests of sdk/contract. It implements the operations "start", "ready"
-// and "evaluate" of sdk/spec/contract.md. It fetches flags only when the provider does so by itself.
+// A page with OpenFeature's generic web provider, for the load balancer tests of sdk/contract. It implements the operations "start",
+// "ready" and "evaluate" of sdk/spec/contract.md. It fetches flags only when the provider does so by itself.
 import { createInterface } from 'node:readline';
 import { EventSource } from 'eventsource';
 import { OpenFeature } from '@openfeature/web-sdk';

@@ -68,7 +68,7 @@ func testKillBehindLoadBalancer(t *testing.T, c faultCase) {
 		url := "http://" + balancer.address
 		subscribers[mode+" edge"] = s.startSubscriber(inProcessSDKs()[0], s.startEdgeOf(url))
 		for _, kind := range kinds {
-			subscribers[fmt.Sprint(mode, " ", kind.name, " ", filepath.Base(kind.command[len(kind.command)-1]))] = s.startSubscriber(kind, url)
+			subscribers[mode+" "+kind.name+" "+kind.command[len(kind.command)-1]] = s.startSubscriber(kind, url)
 		}
 	}
 	cluster.openGates(map[string]string{"leader": "node-1", "follower": "node-2"}[c.role])
@@ -118,14 +118,14 @@ func waitForKills(t *testing.T, subscribers map[string]*client, flags ...string)
 }
 
 func requireCommandsBypassFaultyServer(t *testing.T, cluster *balancedCluster) {
-	faulty := cluster.servers[0]
+	faulty, file := cluster.servers[0], filepath.Join(t.TempDir(), "backup")
 	for _, addr := range []string{faulty.url(), cluster.balancers["tcp"].address, cluster.balancers["http"].address} {
 		_, err := faulty.tryCLI("doctor", "--addr", addr)
 		require.ErrorContains(t, err, "node-1 is cut off")
 		require.NotRegexp(t, `recover|no leader|node-1 is stale|does not respond to the other servers at`, err.Error())
 		require.Regexp(t, `leader +node-[23]`, faulty.runCLI(t, "cluster", "status", "--addr", addr))
 		for range cluster.servers {
-			require.Regexp(t, `node-[23] wrote it`, faulty.runCLI(t, "cluster", "backup", filepath.Join(t.TempDir(), "backup"), "--addr", addr))
+			require.Regexp(t, `node-[23] wrote it`, faulty.runCLI(t, "cluster", "backup", file, "--addr", addr))
 		}
 	}
 }
@@ -165,7 +165,7 @@ func TestLoadBalancer_KillMeetsTimeGoals(t *testing.T) {
 		t.Run(row.config+", "+row.fault, func(t *testing.T) {
 			times := measureKills(t, row.config, row.fault, runs)
 			slices.Sort(times)
-			t.Logf("median %.1f s, from %.1f to %.1f s; goal %s", times[runs/2].Seconds(), times[0].Seconds(), times[runs-1].Seconds(), row.goal)
+			t.Logf("median %.1f s; goal %s", times[runs/2].Seconds(), row.goal)
 			require.LessOrEqual(t, times[runs/2], row.goal)
 		})
 	}

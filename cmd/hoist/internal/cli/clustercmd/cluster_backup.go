@@ -25,7 +25,7 @@ import (
 func clusterBackupCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use: "backup FILE", Short: "Back up the state of a cluster to a file",
-		Long: `Write the state and the audit and rollout archives of a server to a file. It prefers a current server, but no leader is needed.
+		Long: `Write the state and the audit and rollout archives of a server to a file. It prefers a current server, but needs no leader.
 The first line of the file is a JSON manifest: cluster ID, epoch, revision, cluster version, age of the state, and the SHA-256 of the rest.
 A backup contains all data, including token hashes, so protect it like a password file.`,
 		Example: "  hoist cluster backup hoist-backup.bin\n  hoist cluster backup hoist-backup.bin --addr 10.0.0.2:7700",

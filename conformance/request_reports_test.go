@@ -3,12 +3,11 @@ package conformance
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -37,7 +36,7 @@ func TestRequestReports_CostLittleOfAServer(t *testing.T) {
 		}
 	}
 	client := hoistv1connect.NewSyncServiceClient(&http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: processes}}, s.url)
-	cpu, memory := s.readMetric(t, "process_cpu_seconds_total"), s.readMetric(t, "process_resident_memory_bytes")
+	cpuBefore, memoryBefore := s.readUsage(t)
 	began := time.Now()
 	var sending sync.WaitGroup
 	for n := range processes * rounds {
@@ -50,8 +49,8 @@ func TestRequestReports_CostLittleOfAServer(t *testing.T) {
 		})
 	}
 	sending.Wait()
-	cpu = 100 * (s.readMetric(t, "process_cpu_seconds_total") - cpu) / (rounds * interval).Seconds()
-	memory = (s.readMetric(t, "process_resident_memory_bytes") - memory) / 1e6
+	cpuAfter, memoryAfter := s.readUsage(t)
+	cpu, memory := 100*(cpuAfter-cpuBefore)/(rounds*interval).Seconds(), (memoryAfter-memoryBefore)/1e6
 	t.Logf("%.1f %% of a core, and %.1f MB more resident memory", cpu, memory)
 	assert.Contains(t, s.runCLI(t, "rollout", "status", "flag-0"), "and 48 more")
 	assert.Less(t, cpu, 10.0)
@@ -80,18 +79,15 @@ func fullCounts(application, flag, label string) (entries []*hoistv1.RequestCoun
 	return entries
 }
 
-func (s server) readMetric(t *testing.T, name string) float64 {
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.url+"/metrics", nil)
+// readUsage returns the CPU time and the resident memory of the server's process on Linux.
+func (s server) readUsage(t *testing.T) (seconds, bytes float64) {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.pid))
 	require.NoError(t, err)
-	request.Header.Set("Authorization", "Bearer "+s.adminToken)
-	response, err := http.DefaultClient.Do(request)
-	require.NoError(t, err)
-	defer response.Body.Close()
-	page, err := io.ReadAll(response.Body)
-	require.NoError(t, err)
-	match := regexp.MustCompile(`(?m)^` + name + ` (\S+)$`).FindSubmatch(page)
-	require.NotNil(t, match, name)
-	value, err := strconv.ParseFloat(string(match[1]), 64)
-	require.NoError(t, err)
-	return value
+	field := func(number int) float64 {
+		value, err := strconv.ParseFloat(strings.Fields(string(stat))[number-1], 64)
+		require.NoError(t, err)
+		return value
+	}
+	const userTicks, systemTicks, residentPages, ticksPerSecond = 14, 15, 24, 100
+	return (field(userTicks) + field(systemTicks)) / ticksPerSecond, field(residentPages) * float64(os.Getpagesize())
 }

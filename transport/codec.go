@@ -68,7 +68,7 @@ func (c protoCodec) Unmarshal(data []byte, message any) error {
 	switch {
 	case err != nil:
 		return err
-	case limit.CountValues(data, m.ProtoReflect().Descriptor()) > limit.MaxValues:
+	case len(data) > fewValuesSize && limit.CountValues(data, m.ProtoReflect().Descriptor()) > limit.MaxValues:
 		return limit.ErrTooManyValues
 	case c.strict:
 		return unmarshalStrict(data, m)
@@ -258,3 +258,6 @@ func protoMessage(message any) (proto.Message, error) {
 	}
 	return m, nil
 }
+
+// fewValuesSize is a size of an encoded message that cannot exceed limit.MaxValues, because no byte counts as more than 31 values.
+const fewValuesSize = limit.MaxValues / 64

@@ -36,28 +36,31 @@ func (j *judge) compare(in *sample, s symptom) *comparison {
 	return c
 }
 
-// exceeds reports whether a rate of the candidate is above a limit, and chance cannot explain its difference from the stable rate. The
+// exceeds reports whether a rate of the candidate is above a limit, and differs from the stable rate by at least minG. The
 // candidate's spread is limited to the stable one, because a candidate that breaks some users would otherwise excuse itself.
-func (c *comparison) exceeds(candidate rate, limit float64) bool {
+func (c *comparison) exceeds(candidate rate, limit, minG float64) bool {
 	if c.stable.all == 0 {
 		return candidate.clearlyExceeds(limit)
 	}
 	spread := c.baseline.spread(c.stableMeasure)
-	return candidate.fraction() > limit && candidate.independent(min(c.groups.spread(), spread)).differsFrom(c.stable.independent(spread))
+	return candidate.fraction() > limit &&
+		candidate.independent(min(c.groups.spread(), spread)).distance(c.stable.independent(spread)) >= minG
 }
 
 // exceedsForManyUsers reports whether the candidate exceeds a limit whichever group is left out, which one user cannot cause.
-func (c *comparison) exceedsForManyUsers(limit float64) bool {
+func (c *comparison) exceedsForManyUsers(limit, minG float64) bool {
 	for _, group := range c.groups {
-		if !c.exceeds(c.candidate.minus(group), limit) {
+		if !c.exceeds(c.candidate.minus(group), limit, minG) {
 			return false
 		}
 	}
-	return c.exceeds(c.candidate, limit)
+	return c.exceeds(c.candidate, limit, minG)
 }
 
-func (c *comparison) isWorse() bool             { return c.exceeds(c.candidate, c.allowance) }
-func (c *comparison) isWorseForManyUsers() bool { return c.exceedsForManyUsers(c.allowance) }
+func (c *comparison) isWorse() bool { return c.exceeds(c.candidate, c.allowance, significantG) }
+func (c *comparison) isWorseForManyUsers() bool {
+	return c.exceedsForManyUsers(c.allowance, significantG)
+}
 
 // affectsMostGroups reports whether most groups with requests, and at least the given number, are above the allowance.
 func (c *comparison) affectsMostGroups(atLeast int) bool {
@@ -97,7 +100,7 @@ func (c *comparison) isDoubtful() bool {
 	if !isAboveAllowance && !c.isWorse() {
 		return false
 	}
-	return c.measure.isFailure() || c.affectsMostGroups(1) || !c.lastMinute && c.isWorseForManyUsers()
+	return c.measure.isFailure() || c.affectsMostGroups(1) || !c.lastMinute && c.exceedsForManyUsers(c.allowance, suspiciousG)
 }
 
 // isWorseForFewUsers reports whether a significant difference holds the rollout, but comes from few groups. It needs the minimum of
@@ -117,7 +120,7 @@ func (c *comparison) isWorseForFewUsers() bool {
 // hasDoubledWithinMargin reports whether failures are significantly more than twice as frequent, as when one rare route is broken.
 func (c *comparison) hasDoubledWithinMargin() bool {
 	return c.measure == failed && !c.lastMinute && c.settings.FailureMargin == nil && c.stable.all > 0 &&
-		c.candidate.fraction() <= c.allowance && c.exceedsForManyUsers(2*c.stable.fraction())
+		c.candidate.fraction() <= c.allowance && c.exceedsForManyUsers(2*c.stable.fraction(), significantG)
 }
 
 // String describes both rates, as in "21 % of requests with on failed in shop (63 of 300), against 0.5 % with off (14 of 2700)".

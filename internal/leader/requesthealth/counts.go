@@ -77,6 +77,15 @@ func (t *Tally) percentile(percent uint64) (bucket int) {
 // ByGroup holds the requests of one variant by group of users.
 type ByGroup [Groups]Tally
 
+func (g *ByGroup) add(other *ByGroup) {
+	if *other == (ByGroup{}) { // an entry of a report has only one variant
+		return
+	}
+	for group := range g {
+		g[group].Add(&other[group])
+	}
+}
+
 func (g *ByGroup) sum() *Tally {
 	var sum Tally
 	for group := range g {
@@ -96,10 +105,8 @@ type Counts struct {
 
 // Add adds the requests of other.
 func (c *Counts) Add(other *Counts) {
-	for group := range Groups {
-		c.Candidate[group].Add(&other.Candidate[group])
-		c.StableGroups[group].Add(&other.StableGroups[group])
-	}
+	c.Candidate.add(&other.Candidate)
+	c.StableGroups.add(&other.StableGroups)
 	c.Stable.Add(&other.Stable)
 	c.WithoutKey += other.WithoutKey
 	c.StableKeyless.Add(&other.StableKeyless)
@@ -137,7 +144,7 @@ type Periods struct {
 	OthersAtWeight   Others `json:"othersAtWeight,omitzero"`
 	OthersLastMinute Others `json:"othersLastMinute,omitzero"`
 
-	Age time.Duration `json:"age,omitzero"` // of the first report at this weight
+	AgeMs int64 `json:"ageMs,omitzero"` // of the first report at this weight
 }
 
 // Add adds the requests of other.
@@ -146,5 +153,5 @@ func (p *Periods) Add(other *Periods) {
 	p.LastMinute.Add(&other.LastMinute)
 	p.OthersAtWeight.add(other.OthersAtWeight)
 	p.OthersLastMinute.add(other.OthersLastMinute)
-	p.Age = max(p.Age, other.Age)
+	p.AgeMs = max(p.AgeMs, other.AgeMs)
 }

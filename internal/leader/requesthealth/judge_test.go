@@ -47,6 +47,10 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 	for group := range 5 {
 		fewRefused.AtWeight.Candidate[group].ClientErrors = 20
 	}
+	smallSample := lastMinuteOf(fast(7, 0), fast(84, 0))
+	for group := range 7 {
+		smallSample.AtWeight.Candidate[group].Durations[7] = 1
+	}
 	brokenForm := lastMinuteOf(fast(20, 0), stable)
 	brokenForm.OthersAtWeight, brokenForm.OthersLastMinute = Others{2320, 320}, Others{2320, 320}
 	longJobs, rareRoute := lastMinuteOf(Tally{Hanging: 20}, Tally{Hanging: 2000}), lastMinuteOf(fast(900, 7), fast(16_000, 32))
@@ -110,8 +114,9 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 			shop: lastMinuteOf(fast(40, 1), fast(200, 1)), edit: func(r *Rollout, _ *Evidence) { r.IsStepDue = true },
 			verdict: wait, attention: true,
 		},
-		"too fast for the log": {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{3: 5}}, stable), verdict: fail, detail: "those of shop"},
-		"guests":               {shop: lastMinuteOf(Tally{Untimed: 20}, Tally{}), edit: atFull, verdict: pass, detail: "requests without targetingKey"},
+		"slow tail of few requests": {shop: smallSample, verdict: wait, detail: "needs more requests"},
+		"too fast for the log":      {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{3: 5}}, stable), verdict: fail, detail: "those of shop"},
+		"guests":                    {shop: lastMinuteOf(Tally{Untimed: 20}, Tally{}), edit: atFull, verdict: pass, detail: "requests without targetingKey"},
 
 		"rare route":          {shop: rareRoute, verdict: wait, detail: "more than twice as frequent", attention: true},
 		"accepted rare route": {shop: rareRoute, settings: model.Requests{FailureMargin: new(0.01)}, verdict: pass},

@@ -73,7 +73,7 @@ func (p Presence) Next(o Observation) Presence {
 	if next.servingSince.IsZero() {
 		next.servingSince = o.Now
 		if o.Counts != nil && !p.wasAway {
-			next.servingSince = o.Now.Add(-counts.Age - reportInterval)
+			next.servingSince = o.Now.Add(-time.Duration(counts.AgeMs)*time.Millisecond - reportInterval)
 		}
 	}
 	if o.Now.Sub(next.servingSince) >= MinTimeAtWeight {

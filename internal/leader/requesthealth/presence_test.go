@@ -15,7 +15,7 @@ func observeAfter(elapsed time.Duration, counts *Periods, processes ...Process) 
 func TestPresence_FollowsCountsAndRevisions(t *testing.T) {
 	const early, late = 3 * time.Minute, 11 * time.Minute
 	busy, hung := lastMinuteOf(fast(1, 0), Tally{}), &Periods{AtWeight: Counts{Candidate: ByGroup{{Hanging: 1}}}}
-	busy.Age = time.Minute
+	busy.AgeMs = 60_000
 	for name, c := range map[string]struct {
 		Observation
 		want State
@@ -36,7 +36,7 @@ func TestPresence_FollowsCountsAndRevisions(t *testing.T) {
 }
 
 func TestPresence_StartsAgainAfterAnAbsence(t *testing.T) {
-	counts := &Periods{Age: 3 * time.Minute}
+	counts := &Periods{AgeMs: 180_000}
 	p := Presence{}.Next(observeAfter(3*time.Minute, counts, Process{HeardAgo: 2 * time.Minute}))
 	p = p.Next(observeAfter(4*time.Minute, counts, Process{HasWeight: true}))
 	assert.Equal(t, Starting, p.State)

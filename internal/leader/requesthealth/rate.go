@@ -11,6 +11,9 @@ import (
 // rollout repeats the test hundreds of times.
 const significantG = 16
 
+// suspiciousG corresponds to two standard deviations. It is enough for a wait, which more requests end.
+const suspiciousG = 4
+
 // rate is a number of bad requests among all requests.
 type rate struct{ bad, all float64 }
 
@@ -40,10 +43,10 @@ func (r rate) deviance(expected float64) float64 {
 	return term(r.bad, expected) + term(r.all-r.bad, 1-expected)
 }
 
-// differsFrom reports whether two rates differ significantly.
-func (r rate) differsFrom(other rate) bool {
+// distance returns the G statistic of the difference between two rates.
+func (r rate) distance(other rate) float64 {
 	pooled := r.plus(other).fraction()
-	return r.deviance(pooled)+other.deviance(pooled) >= significantG
+	return r.deviance(pooled) + other.deviance(pooled)
 }
 
 // clearlyExceeds reports whether the rate is significantly above a fixed limit.

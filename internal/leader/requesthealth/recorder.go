@@ -11,14 +11,11 @@ const (
 // moment in the past.
 type Recorder struct {
 	created time.Duration
-	total   slot
-	slots   [slotCount]slot
-}
+	numbers [slotCount]int // of the time that each slot covers
 
-type slot struct {
-	number int
-	counts *Counts // nil until there are any, because most applications do not evaluate the flag
-	others Others
+	// Each report is added to one slot. The last slot holds the expired ones.
+	counts *[slotCount + 1]Counts // nil until there are any, because most applications do not evaluate the flag
+	others [slotCount + 1]Others
 }
 
 // NewRecorder returns the recorder for an application whose first report has just arrived.
@@ -27,41 +24,47 @@ func NewRecorder(now time.Duration) *Recorder { return &Recorder{created: now} }
 // Add records counts that have just arrived.
 func (r *Recorder) Add(now time.Duration, c *Counts, others Others) {
 	number := int(now / slotLength)
-	current := &r.slots[number%slotCount]
-	if current.number != number {
-		*current = slot{number: number}
+	slot := number % slotCount
+	if r.numbers[slot] != number {
+		r.expire(slot)
+		r.numbers[slot] = number
 	}
-	current.add(c, others)
-	r.total.add(c, others)
+	if r.counts == nil && !c.IsEmpty() {
+		r.counts = new([slotCount + 1]Counts)
+	}
+	if r.counts != nil {
+		r.counts[slot].Add(c)
+	}
+	r.others[slot].add(others)
 }
 
-func (s *slot) add(c *Counts, others Others) {
-	s.others.add(others)
-	if s.counts != nil {
-		s.counts.Add(c)
-	} else if !c.IsEmpty() {
-		s.counts = new(*c)
+func (r *Recorder) expire(slot int) {
+	r.others[slotCount].add(r.others[slot])
+	r.others[slot] = Others{}
+	if r.counts != nil {
+		r.counts[slotCount].Add(&r.counts[slot])
+		r.counts[slot] = Counts{}
 	}
 }
 
 // HasCounts reports whether a recorded request has evaluated the flag. r may be nil.
-func (r *Recorder) HasCounts() bool { return r != nil && r.total.counts != nil }
+func (r *Recorder) HasCounts() bool { return r != nil && r.counts != nil }
 
 // Read returns the counts so far. The last minute covers between 50 and 60 s.
 func (r *Recorder) Read(now time.Duration) *Periods {
-	p := &Periods{Age: now - r.created}
-	r.total.addTo(&p.AtWeight, &p.OthersAtWeight)
-	for i := range r.slots {
-		if int(now/slotLength)-r.slots[i].number < slotCount {
-			r.slots[i].addTo(&p.LastMinute, &p.OthersLastMinute)
+	p := &Periods{AgeMs: (now - r.created).Milliseconds()}
+	for slot := range slotCount + 1 {
+		r.addSlot(slot, &p.AtWeight, &p.OthersAtWeight)
+		if slot < slotCount && int(now/slotLength)-r.numbers[slot] < slotCount {
+			r.addSlot(slot, &p.LastMinute, &p.OthersLastMinute)
 		}
 	}
 	return p
 }
 
-func (s *slot) addTo(c *Counts, others *Others) {
-	others.add(s.others)
-	if s.counts != nil {
-		c.Add(s.counts)
+func (r *Recorder) addSlot(slot int, c *Counts, others *Others) {
+	others.add(r.others[slot])
+	if r.counts != nil {
+		c.Add(&r.counts[slot])
 	}
 }

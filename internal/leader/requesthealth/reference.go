@@ -62,15 +62,18 @@ func (r Reference) Encode() string {
 	if r == nil {
 		return ""
 	}
-	kept := maps.Clone(r)
+	kept := Reference{allApplications: r[allApplications]}
+	size := len(model.MustEncode(kept))
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(r)), func(name string) bool { return name == allApplications })
-	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(new(r[b]).Requests(), new(r[a]).Requests()) })
-	for ; ; names = names[1:] {
-		if text := model.MustEncode(kept); len(text) <= model.MaxReference {
-			return string(text)
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(new(r[a]).Requests(), new(r[b]).Requests()) })
+	for _, name := range names {
+		size += len(model.MustEncode(Reference{name: r[name]}))
+		if size > model.MaxReference {
+			break
 		}
-		delete(kept, names[0])
+		kept[name] = r[name]
 	}
+	return string(model.MustEncode(kept))
 }
 
 // DecodeReference is the inverse of Encode. It returns nil for any other text: references are stored by the name of their metric, and

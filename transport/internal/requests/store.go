@@ -5,13 +5,14 @@ package requests
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/go-json-experiment/json"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -159,14 +160,16 @@ func (s *Store) Read(ctx context.Context, scope model.Scope, label string) reque
 	}
 	sums := map[string]*requesthealth.Periods{}
 	for server, response := range responses {
-		var applications map[string]requesthealth.Periods
+		var applications map[string]*requesthealth.Periods
 		if json.Unmarshal(response, &applications) != nil {
 			missing = append(missing, server)
 			continue
 		}
 		for name, periods := range applications {
-			sums[name] = cmp.Or(sums[name], &requesthealth.Periods{})
-			sums[name].Add(&periods)
+			if sums[name] != nil {
+				periods.Add(sums[name])
+			}
+			sums[name] = periods
 		}
 	}
 	slices.Sort(missing)

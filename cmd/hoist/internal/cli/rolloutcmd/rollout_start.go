@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -154,9 +153,6 @@ func reportStart(
 		a.Notef("note: %s", warning)
 	}
 	r := started.GetRollout()
-	if len(request.GetFromTemplate().GetAllow()) > 0 && lacksAllow(r) {
-		a.Notef("warning: the server does not support --allow, so this rollout accepts no difference; upgrade the servers")
-	}
 	write.PrintsRecord = w.wait
 	result := fmt.Sprintf("started at revision %d", started.GetReceipt().GetRevision())
 	if !started.GetReceipt().GetChanged() {
@@ -183,12 +179,6 @@ func reportStart(
 	a.Print("rollout %s %s\n", r.GetId(), result)
 	a.Notef("to watch it: hoist rollout watch %s -e %s%s", r.GetId(), n.Environment, a.Target.Options)
 	return a.AwaitClients(ctx, n, write, started)
-}
-
-// lacksAllow reports whether a rollout, which may be nil, has a requests metric without the setting "allow".
-func lacksAllow(r *hoistv1.Rollout) bool {
-	plan, err := decodeRolloutPlan(r) // it fails without a rollout
-	return err == nil && slices.ContainsFunc(plan.Metrics(), func(m *model.Metric) bool { return m.Requests != nil && m.Requests.Allow == nil })
 }
 
 const alreadyServed = "the flag already serves the target: nothing to roll out"

@@ -32,7 +32,9 @@ func TestRequestReports_CostLittleOfAServer(t *testing.T) {
 		flag := fmt.Sprint("flag-", i)
 		label := s.startCountedRollout(t, flag)
 		for application := range reports {
-			reports[application].Requests = append(reports[application].Requests, fullCounts(fmt.Sprint("app-", application), flag, label)...)
+			reports[application].Requests = append(
+				reports[application].Requests,
+				fullCounts(fmt.Sprint("app-", application), flag, label)...)
 		}
 	}
 	client := hoistv1connect.NewSyncServiceClient(&http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: processes}}, s.url)
@@ -72,7 +74,10 @@ func fullCounts(application, flag, label string) (entries []*hoistv1.RequestCoun
 	for _, variant := range []string{"on", "off"} {
 		entry := &hoistv1.RequestCounts{Application: application, Flag: flag, Label: label, Variant: variant, Classified: true}
 		for group := range uint32(16) {
-			entry.Groups = append(entry.Groups, &hoistv1.RequestGroup{Group: group, Durations: []uint32{15, 29, 4, 1}, Failed: 1, Redirects: 2})
+			entry.Groups = append(
+				entry.Groups,
+				&hoistv1.RequestGroup{Group: group, Durations: []uint32{15, 29, 4, 1}, Failed: 1, Redirects: 2},
+			)
 		}
 		entries = append(entries, entry)
 	}

@@ -282,7 +282,7 @@ type Metric struct {
 	Outcomes *Outcomes `json:"outcomes,omitzero"`
 	// Measures the fraction of a variant's requests that failed, as counted by the proxies that split the traffic.
 	Traffic *Traffic `json:"traffic,omitzero"`
-	// Compares the failed, hanging and slow requests of the new and of the old variant, as counted by the middleware of the SDKs.
+	// Compares the statuses and durations of the requests of the new and of the old variant, as counted by the SDKs.
 	Requests *Requests `json:"requests,omitzero"`
 }
 

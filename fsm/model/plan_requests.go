@@ -11,7 +11,7 @@ import (
 type Requests struct {
 	// Number of requests that the new variant needs at each percentage before the metric can pass. Default: 100.
 	MinRequests *int `json:"minRequests,omitzero"`
-	// The new variant may have 1.5 times the old variant's rate of failed, hanging or abandoned requests, plus this fraction. Default: 0.01.
+	// The new variant may have 1.5 times the old rate of failed, hanging or abandoned requests, plus this fraction. Default: 0.01.
 	FailureMargin *float64 `json:"failureMargin,omitzero"`
 	// The new variant may have 1.5 times the old variant's rate of slow requests, plus this fraction. Default: 0.05.
 	SlowMargin *float64 `json:"slowMargin,omitzero"`

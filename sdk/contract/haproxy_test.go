@@ -145,7 +145,8 @@ func startBalancedCluster(t *testing.T, config string) *balancedCluster {
 		if i == 0 {
 			dialVia = strings.Join(via[1:], ",")
 		}
-		s.launch(t, "--bootstrap-expect=3", fmt.Sprint("--node-name=node-", i+1), "--join", strings.Join(gossip, ","), "--dial-via", dialVia)
+		s.launch(t, "--bootstrap-expect=3", fmt.Sprint("--node-name=node-", i+1),
+			"--join", strings.Join(gossip, ","), "--dial-via", dialVia)
 		t.Cleanup(s.kill)
 	}
 	for _, s := range c.servers {

@@ -32,7 +32,10 @@ func TestDecodePlan_NamesInvalidValues(t *testing.T) {
 func TestDecodePlan_ReadsPercentagesOnlyInMetrics(t *testing.T) {
 	const settings = `{"requests":{"failureMargin":"0.7 %"}}`
 	var document any
-	require.NoError(t, json.Unmarshal([]byte(`{"target":{"value":`+settings+`},"analysis":{"background":{"metrics":[`+settings+`]}}}`), &document))
+	require.NoError(
+		t,
+		json.Unmarshal([]byte(`{"target":{"value":`+settings+`},"analysis":{"background":{"metrics":[`+settings+`]}}}`), &document),
+	)
 	plan, problems := DecodePlan(document)
 	require.Empty(t, problems)
 	assert.Equal(t, 0.007, *plan.Analysis.Background.Metrics[0].Requests.FailureMargin)

@@ -43,7 +43,9 @@ func convertRates(requests any, at string) (problems evaluator.Problems) {
 		fraction, err := strconv.ParseFloat(strings.TrimSpace(number)+"e-2", 64) // a division would give 0.7% as 0.006999999999999999
 		if !isPercentage || err != nil || fraction <= 0 || fraction > 1 {
 			problems = append(problems, evaluator.Problem{Field: at + "/" + name, Code: "decode.plan", Message: fmt.Sprintf(
-				"invalid rate %.32q: expected a percentage above 0 and up to 100, such as 2%%, or a fraction without quotes, such as 0.02", text)})
+				"invalid rate %.32q: expected a percentage above 0 and up to 100, such as 2%%, or a fraction without quotes, such as 0.02",
+				text,
+			)})
 		}
 		settings[name] = fraction
 	}

@@ -166,7 +166,14 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 		"failing alone": {shop: lastMinuteOf(fast(20, 4), Tally{}), verdict: fail},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := Rollout{Flag: "checkout", Candidate: "on", Stable: "off", By: "targetingKey", Weight: model.All / 10, TimeAtWeight: time.Minute}
+			r := Rollout{
+				Flag:         "checkout",
+				Candidate:    "on",
+				Stable:       "off",
+				By:           "targetingKey",
+				Weight:       model.All / 10,
+				TimeAtWeight: time.Minute,
+			}
 			e := Evidence{Applications: map[string]*Periods{"shop": c.shop}}
 			if c.edit != nil {
 				c.edit(&r, &e)

@@ -114,7 +114,7 @@ func (j *judge) describeUnchecked() string {
 		return p != nil && p.AtWeight.Candidate.sum().Requests() > 0
 	})
 	if len(unchecked) > 0 {
-		sentences = append(sentences, fmt.Sprintf("Not checked, for lack of requests with %s: %s", j.Candidate, listApplications(unchecked)))
+		sentences = append(sentences, "Not checked, for lack of requests with "+j.Candidate+": "+listApplications(unchecked))
 	}
 	return strings.Join(sentences, ". ")
 }

@@ -174,7 +174,9 @@ func (j *judge) onceStepIsDue(reason Reason) Reason {
 
 func (j *judge) findTooLittleTime() *finding {
 	if j.TimeAtWeight < MinTimeAtWeight {
-		return &finding{text: fmt.Sprintf("Waiting until this weight is %g s old, so that hanging requests show", MinTimeAtWeight.Seconds())}
+		return &finding{
+			text: fmt.Sprintf("Waiting until this weight is %g s old, so that hanging requests show", MinTimeAtWeight.Seconds()),
+		}
 	}
 	if j.LostServer != "" {
 		return &finding{text: fmt.Sprintf("Waiting up to a minute for the clients of server %s, which does not respond", j.LostServer)}

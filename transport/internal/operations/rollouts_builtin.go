@@ -49,7 +49,8 @@ func (s TemplateStart) builtInPlan() (*model.PlanTemplate, error) {
 	}
 	for _, name := range s.Allow {
 		if !rolloutrule.CanAllow(name) {
-			return nil, FieldProblem("/allow", "plan.requests", fmt.Sprintf("invalid difference %.64q: expected %s", name, rolloutrule.AllowChoices))
+			return nil, FieldProblem("/allow", "plan.requests",
+				fmt.Sprintf("invalid difference %.64q: expected %s", name, rolloutrule.AllowChoices))
 		}
 	}
 	return options.Template(), nil

@@ -71,7 +71,8 @@ func subtractKeyless(t, keyless *requesthealth.Tally) {
 func isInInitialDelay(r *model.Rollout) bool {
 	for _, run := range r.OpenRuns() {
 		for i := range run.Metrics {
-			if m := &run.Metrics[i]; m.Newest() == nil && !m.DryRun && r.Metric(run, m).Requests != nil && r.Metric(run, m).InitialDelay > 0 {
+			m := &run.Metrics[i]
+			if m.Newest() == nil && !m.DryRun && r.Metric(run, m).Requests != nil && r.Metric(run, m).InitialDelay > 0 {
 				return true
 			}
 		}

@@ -125,8 +125,11 @@ func TestRequestHealth_IgnoresAnIdleFunctionAndAnUnrelatedApplication(t *testing
 
 func TestRequestHealth_ExcusesSlownessOnlyDuringTheInitialDelay(t *testing.T) {
 	plan := filepath.Join(t.TempDir(), "plan.yaml")
-	require.NoError(t, os.WriteFile(plan, []byte(`{name: checkout, flag: checkout, target: {variant: "on"}, steps: [setWeight: 50, hold: 10s],
-  analysis: {background: {metrics: [{name: requests, initialDelay: 45s, requests: {failureMargin: 2%, maxFailureRate: 1}}]}}}`), 0o600))
+	require.NoError(
+		t,
+		os.WriteFile(plan, []byte(`{name: checkout, flag: checkout, target: {variant: "on"}, steps: [setWeight: 50, hold: 10s],
+  analysis: {background: {metrics: [{name: requests, initialDelay: 45s, requests: {failureMargin: 2%, maxFailureRate: 1}}]}}}`), 0o600),
+	)
 	withCanary(t, func(c *canary) {
 		sdk, _ := c.startProcess("shop", false)
 		cold := behaviour{0, 400 * time.Millisecond}

@@ -15,7 +15,7 @@ check web             first   -    npm                                 check_web
 check checkgenerate   first   -    npx                                 make_target checkgenerate
 check build           first   -    -                                   make --no-print-directory build
 check docs            first   -    npm,micromamba                      make_target docs
-check lint            first   -    -                                   make_target lint
+check lint            first   -    -                                   make_slow_target lint
 check test            first   -    hoist,servers                       run_go_tests
 check test-long       always  -    hoist,servers                       make_target test-long
 check manual          named   -    hoist                               go_test -run '^Test(Manual|Glossary|ShellExamples)_' ./docs ./cmd/hoist/internal/program
@@ -115,7 +115,7 @@ run_go_tests() {
 	for folder in ../shared/data/{argo,cloudbees,traffic,conformance/{launchdarkly-eval,openfeature,unleash-spec}}; do
 		[ -d "$folder" ] || echo "skip the tests that read $folder: it is missing; see \"Test data\" in CONTRIBUTING.md"
 	done
-	make_target test
+	make_slow_target test
 }
 
 test_tools() { .ci/test.sh && go -C bench test -vet=off ./tables; }

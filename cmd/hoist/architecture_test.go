@@ -131,6 +131,7 @@ var restrictions = []restriction{
 				"fsm",
 				"internal/definitions/lint",
 				"internal/explain/sentence",
+				"internal/format/metrictable",
 				"internal/format/phrase",
 				"transport/internal/measurement",
 			},

@@ -91,7 +91,8 @@ func (o *responseObserver) recordStatus(status int) {
 
 func (o *responseObserver) recordWrite(length int) {
 	o.recordStatus(http.StatusOK)
-	if o.written += length; o.written >= minSentBytes {
+	o.written += length
+	if o.written >= minSentBytes {
 		o.recordSending()
 	}
 }

@@ -179,7 +179,7 @@ func TestSimulation_MeetsGoalsWithSimulatedUsers(t *testing.T) {
 		switch {
 		case s.name == alwaysFailing.name:
 		case s.name == brokenUsers.name:
-			assert.GreaterOrEqual(t, o.completed, 95.5)
+			assert.GreaterOrEqual(t, o.completed, 96.0)
 			assert.LessOrEqual(t, o.rolledBack, 1.0)
 		case s.isBad:
 			assert.Zero(t, o.completed, s.name)

@@ -23,7 +23,6 @@ check manual          named   -    hoist                               go_test -
 check tools           always  go   -                                   test_tools
 check rest            always  go   hoist,python3                       make_target rest
 check conformance     always  go   hoist,servers                       make_target conformance
-check chaos           always  go   hoist,servers                       make_target chaos DURATION=40s
 check sim             always  go   -                                   make_target sim SEEDS=16
 check terraform       changed go   hoist,servers,tofu                  make_target terraform
 check chart           changed go   servers,helm,python3                make_target chart
@@ -40,6 +39,7 @@ check frameworks      always  sdk  hoist,npm,python3,mvn               make_targ
 check contract        always  sdk  hoist,debian,oldest,npm,python3     run_contract_tests
 check checkweb        always  sdk  hoist,servers,npm,python3,chromium  make_target checkweb -o web
 
+check chaos           always  -    hoist,servers                       make_target chaos DURATION=40s
 check race-cluster    changed -    cc                                  make_target race PKG=./cluster/...
 check packages        changed -    debian,root                         check_packages
 check race-transport  release -    servers,cc                          make_target race PKG=./transport/...

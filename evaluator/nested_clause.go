@@ -101,7 +101,8 @@ var typeNames = [...]string{
 // checkNested validates the nested clauses of a clause and enforces the nesting limits.
 func (c *checker) checkNested(at fieldPath, clause *Clause) {
 	before := c.nested
-	switch c.nested += len(clause.Clauses); {
+	c.nested += len(clause.Clauses)
+	switch {
 	case len(clause.Clauses) == 0:
 		c.add(at, "clauses.missing", "%s needs clauses", clause.Operator)
 	case c.depth == maxGroupDepth:

@@ -97,6 +97,43 @@ func (d policyDraft) checkLaunches(c Command, nested []Command) error {
 	return e
 }
 
+// checkTimedLaunches rejects a direct write that starts or retries a rollout without analysis in a protected environment. Nothing checks
+// such a rollout, so it needs the approvals of an edit that serves its candidate to all users.
+func (d policyDraft) checkTimedLaunches(c Command, nested []Command) error {
+	if d.state.version < stateversion.TimedRollouts {
+		return nil
+	}
+	if !d.env.protected() || !slices.ContainsFunc(nested, d.env.isTimedLaunch) && (!d.env.isTimedLaunch(c) || d.startsNothing(c)) {
+		return nil
+	}
+	return withDetail(d.newProtectedError(c),
+		textf("%s is protected, so a rollout without analysis needs a change request that %s: send the same write with a title "+
+			"(`--change TITLE` on the command line, the header Hoist-Change over REST)",
+			d.env.key, approvalsText(d.governance().RequiredApprovals)))
+}
+
+// isTimedLaunch reports whether c starts or retries a rollout without analysis.
+func (l *rolloutList) isTimedLaunch(c Command) bool {
+	switch c := c.(type) {
+	case StartRollout:
+		return c.Plan != nil && c.Plan.Analysis.None
+	case TransitionRollout:
+		r, ok := l.Rollout(c.ID)
+		return ok && c.Move == model.RolloutActionRetry && r.Plan().Analysis.None
+	}
+	return false
+}
+
+// startsNothing reports whether c is a start whose plan is running, or whose target is served.
+func (d policyDraft) startsNothing(c Command) bool {
+	start, ok := c.(StartRollout)
+	if !ok {
+		return false
+	}
+	record, found := d.env.Flag(start.Plan.Flag)
+	return d.rollouts().repeatsStart(start) || found && start.Plan.Target.ServedBy(record.Flag(), start.Plan.Seat)
+}
+
 func editsTemplate(c Command) bool { return c.target().Object == model.ObjectTemplate }
 
 // checkLaunchOrder rejects a list of commands in which another command follows a launch. The checks that keep a flag consistent with

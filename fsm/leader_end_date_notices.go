@@ -128,7 +128,8 @@ func (f *noticeFinder) addAction(move TransitionChange) {
 	if !ok || !slices.Contains(actions, move.Move) {
 		return
 	}
-	switch f.now = max(f.now, change.StartTime()); {
+	f.now = max(f.now, change.StartTime())
+	switch {
 	case change.detail != nil && (move.Move == ChangeActionRollback || change.Reverts != ""):
 		for _, m := range change.detail.images {
 			f.addUndo(m.kind, m.key, m.record(), cmp.Or(m.origin, &definitionOrigin{}).revision)

@@ -107,7 +107,8 @@ func (d *draft) rewindRollouts(v *EnvironmentView, flag string) {
 		was := next.Was
 		r.Step, r.Phase, r.Reason, r.Weight, r.Rings, r.Previewed = next.From, was.Phase, was.Reason, was.Weight, was.Rings, false
 		r.Since, r.HoldEnd, r.RaisedAt, r.ClockFrom, r.Waits, r.Gates = was.Since, was.HoldEnd, was.RaisedAt, was.ClockFrom, was.Waits, was.Gates
-		switch r.PausedAt = 0; {
+		r.PausedAt = 0
+		switch {
 		case len(r.Waits) > 0:
 			r.PausedAt = r.Waits[0].Since
 		case r.Phase == model.PhasePaused:

@@ -86,7 +86,7 @@ func (l *snapshotLoader) loadEffect(r *recordReader) error {
 // Overrides have a history like definitions do, so that a flag can be evaluated as of an older revision while both are retained. A flag
 // that never had an override has no history.
 
-// loadOverrideSet is a flag's overrides from a revision until the next loadOverrideSet. It is immutable.
+// overrideSet is a flag's overrides from a revision until the next overrideSet. It is immutable.
 type overrideSet struct {
 	from      uint64
 	overrides []model.Override
@@ -95,6 +95,15 @@ type overrideSet struct {
 
 func newOverrideSet(from uint64, overrides []model.Override) *overrideSet {
 	return &overrideSet{from: from, overrides: overrides, digest: digestOf(mustEncode(overrides))}
+}
+
+// OverridesRevision returns the revision at which the overrides of a flag last changed, or 0 if it never had any.
+func (l *overrideList) OverridesRevision(flag string) uint64 {
+	past, _ := l.overrideHistory.Get(flag)
+	if len(past) == 0 {
+		return 0
+	}
+	return past[len(past)-1].from
 }
 
 // dropOverrideHistory deletes the override history of a deleted flag, even if the flag has no current overrides.

@@ -36,7 +36,7 @@ func (d policyDraft) checkProtection(c Command) error {
 		return nil
 	}
 	nested := nestedCommands(d.state, c)
-	if err := cmp.Or(d.checkLaunches(c, nested), d.checkLaunchOrder(nested)); err != nil {
+	if err := cmp.Or(d.checkTimedLaunches(c, nested), d.checkLaunches(c, nested), d.checkLaunchOrder(nested)); err != nil {
 		return err
 	}
 	d.emergency = d.proposal.Actor.Kind == model.ActorBreakGlass

@@ -234,6 +234,9 @@ func (measured Measured) minStateVersion() int {
 	for _, x := range slices.Concat(measured.Rollouts, measured.Guards) {
 		metrics = append(metrics, x.Metrics...)
 	}
+	if slices.ContainsFunc(metrics, func(m model.MetricMeasured) bool { return m.Progresses }) {
+		return stateversion.MetricProgress
+	}
 	if slices.ContainsFunc(metrics, func(m model.MetricMeasured) bool { return m.Table != "" }) {
 		return stateversion.MetricTables
 	}

@@ -31,7 +31,7 @@ func (d rolloutDraft) checkConfigEdit(t *itemEdit, x model.Override) error {
 	if f, old := t.flagDefinition(), t.before.Flag(); f.Value != nil && f.Value.Equal(*old.Value) && f.Archived == old.Archived {
 		return nil
 	}
-	return withDetail(d.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict, Revision: t.before.Revision}),
+	return withDetail(d.newControlledError(t, x),
 		textf("%s controls the config, so you cannot change its value or archive it; %s that first or wait",
 			x.Owner, d.env.removalAction(x.Owner)))
 }

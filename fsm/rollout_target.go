@@ -50,11 +50,13 @@ func (d rolloutDraft) checkPlan(c Command, p *model.Plan) (stable string, err er
 	case serve == nil:
 		problems = problem("/seat", "rollout.seat",
 			textf("the flag has no %q; set controls to default, or to rule:ID with one of its rules", rolloutTarget))
-	case serve.Split != nil:
+	case serve.Split != nil && d.continuedSplit(p) == nil:
 		problems = problem("/seat", "rollout.split",
 			"the default or rule that the plan controls serves a split; let it serve one variant first, which is the stable one")
 	case !slices.ContainsFunc(f.Variants, func(v evaluator.Variant) bool { return v.Key == p.Target.Variant }):
 		problems = problem("/target/variant", "rollout.variant", textf("the flag has no variant %q", p.Target.Variant))
+	case serve.Split != nil:
+		stable, problems = checkContinuedSplit(serve.Split, p)
 	}
 	problems = append(problems, d.missingSegments(p)...)
 	if len(problems) > 0 {
@@ -65,7 +67,7 @@ func (d rolloutDraft) checkPlan(c Command, p *model.Plan) (stable string, err er
 		}
 		return "", e
 	}
-	return serve.Variant, nil
+	return cmp.Or(stable, serve.Variant), nil
 }
 
 // missingSegments reports segments in the plan that do not exist.
@@ -185,11 +187,11 @@ func (d rolloutDraft) checkFlagEdit(t *itemEdit) error {
 		switch {
 		// Before CompletionEdits, a batch could remove a controlled rule, so previous can be nil.
 		case current == nil, previous == nil, previous.Variant != current.Variant, current.Split != nil && previous.Split == nil,
-			f.Archived && !old.Archived, !model.HasVariants(f, x.Effect):
+			f.Archived && !old.Archived, !model.HasVariants(f, x.Effect), d.changesContinuedSplit(x, current):
 			if controls != nil {
 				return d.targetOf(t).Annotate(controls)
 			}
-			return withDetail(d.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict, Revision: t.before.Revision}),
+			return withDetail(d.newControlledError(t, x),
 				textf(
 					"%s controls its %s, so you cannot change what that serves, remove the variants in use, or archive the flag; %s that first or wait",
 					x.Owner,
@@ -199,6 +201,13 @@ func (d rolloutDraft) checkFlagEdit(t *itemEdit) error {
 		}
 	}
 	return nil
+}
+
+// newControlledError returns the error for an edit that the rollout of an override prevents. The caller adds the detail.
+func (d rolloutDraft) newControlledError(t *itemEdit, x model.Override) *model.Error {
+	id, _ := rolloutOf(x)
+	return withRolloutCommand(d.env.removalAction(x.Owner), id,
+		d.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict, Revision: t.before.Revision}))
 }
 
 // isExemptCompletion reports whether an edit is not checked because its batch completes a rollout or an experiment of the flag.

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 )
 
@@ -56,6 +58,7 @@ func (d rolloutDraft) start(c StartRollout) error {
 		return err
 	}
 	r := model.NewRollout(c.Plan, rolloutTarget, stable)
+	r.Split = d.continuedSplit(c.Plan)
 	r.Compares(compared)
 	if d.state.version >= stateversion.Totals {
 		if len(compared) > 0 {
@@ -204,6 +207,9 @@ func (d rolloutDraft) checkFence(c TransitionRollout, r *model.Rollout) error {
 // transition computes the result of an action without storing it.
 func (d rolloutDraft) transition(c Command, request model.ActionRequest, old *model.Rollout) (*model.Transition, error) {
 	m := model.BeginTransition(d.transitionContext(c, old.Flag), request, old)
+	if request.Move == model.RolloutActionRetry || request.Move == model.RolloutActionPromoteFull { // the flag may have changed since the end
+		m.Rollout.Split = d.continuedSplit(old.Plan())
+	}
 	return m, withCommandInfo(c, m.Execute(request))
 }
 
@@ -426,14 +432,17 @@ func (d rolloutDraft) storeMeasurements(c Measured) error {
 	return nil
 }
 
-// checkPlanPolicy rejects a plan with a weight increase above maxStep, including the final one to 100 %. In a protected environment it also
-// rejects a plan without analysis.
+// checkPlanPolicy rejects a plan with a weight increase above maxStep, including the final one to 100 %. Before state version 10, it also
+// rejects a plan without analysis in a protected environment; see checkTimedLaunches.
 func (d rolloutDraft) checkPlanPolicy(c Command, plan *model.Plan) error {
 	g := d.policies().governance()
-	problems := plan.RaisesAbove(model.Percent(g.MaxStep))
-	if g.Protected && plan.Analysis.None {
-		problems = append(problems,
-			problem("/analysis", "policy.gates", textf("%s is protected, so a rollout there needs an analysis", d.env.key))...)
+	initial := flagrule.WeightsOf(evaluator.Serve{Split: d.continuedSplit(plan)})[plan.Target.Candidate()]
+	problems := plan.RaisesAboveFrom(model.Percent(initial), model.Percent(g.MaxStep))
+	if d.state.version < stateversion.TimedRollouts {
+		if g.Protected && plan.Analysis.None {
+			problems = append(problems,
+				problem("/analysis", "policy.gates", textf("%s is protected, so a rollout there needs an analysis", d.env.key))...)
+		}
 	}
 	if len(problems) == 0 {
 		return nil
@@ -445,7 +454,7 @@ func (d rolloutDraft) checkPlanPolicy(c Command, plan *model.Plan) error {
 // checkMaxStep rejects an action that raises the candidate's weight by more than the policy allows in one step.
 func (d rolloutDraft) checkMaxStep(c TransitionRollout, old, now *model.Rollout) error {
 	step := model.Percent(d.policies().governance().MaxStep)
-	if now.Weight-old.Weight <= step || !now.Phase.Live() && now.Phase != model.PhaseCompleted {
+	if now.Weight-max(old.Weight, now.InitialWeight()) <= step || !now.Phase.Live() && now.Phase != model.PhaseCompleted {
 		return nil
 	}
 	return withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid, Revision: old.Revision,

@@ -59,6 +59,12 @@ func withUnkillCommand(flag string, e *model.Error) *model.Error {
 	return e
 }
 
+// withRolloutCommand returns e with the command that ends a rollout or its preview.
+func withRolloutCommand(action model.RolloutAction, id string, e *model.Error) *model.Error {
+	e.Command, e.Purpose = "hoist rollout "+string(action)+" "+id, "to serve the flag's definition again"
+	return e
+}
+
 // problem returns one problem with the field at a JSON pointer.
 func problem[S message.Source](field, code string, text S) evaluator.Problems {
 	p := evaluator.Problem{Field: field, Code: code}

@@ -147,7 +147,8 @@ func (q guardQuery) periodOfWrite(now time.Time) time.Duration {
 func (q guardQuery) measureWrite(env *fsm.Environment, now time.Time) model.MetricMeasured {
 	g, spec, out := q.guard, &q.metric.Spec, q.measureWhole()
 	whole, period, left := out.Measurement, q.periodOfWrite(now), time.UnixMilli(g.Until).Sub(now)
-	switch out.Measurement = q.confirmFailure(whole, period); {
+	out.Measurement = q.confirmFailure(whole, period)
+	switch {
 	case now.UnixMilli() < g.Recheck.Until && isBad(&whole) && !q.window.CanShorten():
 		out.Measurement.Verdict = model.VerdictUndecided
 		out.Measurement.Detail = "the result includes the time before the revert of " + g.Recheck.Release

@@ -42,6 +42,9 @@ func TestIfHeaders_AssignToNoField(t *testing.T) {
 			if statement, ok := node.(*ast.IfStmt); ok && writesField(statement.Init) {
 				t.Errorf("%s: move the assignment before the if statement", positions.Position(statement.Pos()))
 			}
+			if statement, ok := node.(*ast.SwitchStmt); ok && writesField(statement.Init) {
+				t.Errorf("%s: move the assignment before the switch statement", positions.Position(statement.Pos()))
+			}
 		}
 	})
 }

@@ -297,7 +297,7 @@ func (c *planChecker) checkAnalyses() {
 		c.add(
 			"/analysis",
 			"plan.gates",
-			"the plan has no metrics: give it an analysis or, if the environment is not protected, write `analysis: none` to advance on time alone",
+			"the plan has no metrics: give it an analysis, or write `analysis: none` to advance on time alone",
 		)
 	case len(metrics) > 0 && p.Analysis.None:
 		c.add("/analysis", "plan.gates", "the plan has `analysis: none`, but its steps have an analysis; remove `analysis: none`")

@@ -111,18 +111,21 @@ func (b *BlueGreen) expandSteps() []Step {
 	return out
 }
 
-// RaisesAbove returns a problem for each raise of the plan that is larger than most. It enforces Policy.MaxStep.
-func (p *Plan) RaisesAbove(limit Percent) (problems evaluator.Problems) {
+// RaisesAbove returns a problem for each raise of the plan that is larger than limit. It enforces Policy.MaxStep.
+func (p *Plan) RaisesAbove(limit Percent) evaluator.Problems { return p.RaisesAboveFrom(0, limit) }
+
+// RaisesAboveFrom is RaisesAbove for a rollout with an initial weight.
+func (p *Plan) RaisesAboveFrom(initial, limit Percent) (problems evaluator.Problems) {
 	if limit >= All {
 		return nil
 	}
-	weight := Percent(0)
+	weight := initial
 	add := func(at string, to Percent) {
 		if to-weight > limit {
 			problems = append(problems, problem(at, "policy.max-step",
 				textf("this step raises from %s to %s at once, but the policy allows at most %s", weight, to, limit))...)
 		}
-		weight = to
+		weight = max(to, initial)
 	}
 	steps := p.ExpandedSteps()
 	for i := range steps {

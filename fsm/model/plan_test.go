@@ -160,7 +160,7 @@ func TestPlanCheck_RejectsStepsWithGenerate(t *testing.T) {
 
 func TestPlanCheck_LimitsAdviceOfNoAnalysisToUnprotectedEnvironments(t *testing.T) {
 	p := decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"steps":[{"setWeight":10},{"hold":"1h"}]}`)
-	require.ErrorContains(t, p.Check(), "if the environment is not protected, write `analysis: none`")
+	require.ErrorContains(t, p.Check(), "or write `analysis: none`")
 }
 
 func TestPlanRing_ShareDefaultsToAllMembers(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/go-json-experiment/json"
+
+	"github.com/hoistflags/hoist/evaluator"
 )
 
 // Rollout is the state of a running or ended plan. It is immutable, and keeps the plan as it was at the start.
@@ -14,7 +16,7 @@ type Rollout struct {
 	Flag      string `json:"flag"`
 	Seat      string `json:"seat"`      // the controlled part of the flag: TargetDefault, or TargetRule and a rule ID
 	Candidate string `json:"candidate"` // the variant that is rolled out
-	Stable    string `json:"stable"`    // the variant that the controlled part declares, which all users get after an abort
+	Stable    string `json:"stable"`    // the variant that the controlled part declares, alone or in Split beside the candidate
 	Phase     Phase  `json:"phase"`
 	Reason    Reason `json:"reason,omitempty"` // the most serious reason for which it is paused
 	Waits     []Wait `json:"waits,omitempty"`  // all pause reasons except those of the current step; see Waiting
@@ -53,6 +55,9 @@ type Rollout struct {
 	Series []MetricSeries `json:"series,omitempty"` // of the current attempt; since state version 8
 
 	References []MetricReference `json:"references,omitempty"` // of the current attempt; since state version 9
+
+	// The split of the flag's definition that the current attempt continues, or nil. It is shared. Since state version 10.
+	Split *evaluator.Split `json:"split,omitzero"`
 
 	Comparison // has only StartVersion unless the plan has an outcomes metric
 

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,9 @@ import (
 // Effect returns the override for the rollout's current weight and rings. Ranges are derived from those of old, so a raise takes the
 // candidate from no user, and a decrease removes the most recently added users first.
 func (r *Rollout) Effect(old *Effect) *Effect {
+	if r.Split != nil {
+		return &Effect{Serve: evaluator.Serve{Label: r.Label(), Split: r.extendedSplit()}}
+	}
 	var ranges []evaluator.Range
 	olds := map[string][]evaluator.Range{}
 	if old != nil {
@@ -31,6 +35,37 @@ func (r *Rollout) Effect(old *Effect) *Effect {
 		e.Rings = append(e.Rings, Ring{Name: name, Segments: ring.Segments, Serve: d.split(share, olds[name])})
 	}
 	return e
+}
+
+// extendedSplit returns the continued split at the current weight. The candidate comes first, because SDKs recognize it by that.
+func (r *Rollout) extendedSplit() *evaluator.Split {
+	split, weight := *r.Split, max(r.Weight, r.InitialWeight())
+	split.Weights = []evaluator.Weight{{Variant: r.Candidate, Weight: int(weight)}, {Variant: r.Stable, Weight: int(All - weight)}}
+	if weight > r.InitialWeight() { // imported ranges can exceed their weight by a unit, which Reallocate would take away
+		split.Ranges = evaluator.Reallocate(split.Ranges, split.Weights)
+	}
+	if weight == All {
+		split.Missing = r.Candidate
+	}
+	return &split
+}
+
+// InitialWeight returns the candidate's weight in the split that the rollout continues, or 0. No step serves less.
+func (r *Rollout) InitialWeight() Percent {
+	for _, w := range cmp.Or(r.Split, &evaluator.Split{}).Weights {
+		if w.Variant == r.Candidate {
+			return Percent(w.Weight)
+		}
+	}
+	return 0
+}
+
+// BucketBy returns the attribute by which the rollout assigns users. The empty string stands for targetingKey.
+func (r *Rollout) BucketBy() string {
+	if r.Split != nil {
+		return r.Split.By
+	}
+	return r.Plan().Target.By
 }
 
 // servesAllUsers reports whether the rollout serves exactly what its completion will write, so that no user gets the candidate unchecked.
@@ -60,7 +95,7 @@ func newBucketing(r *Rollout) bucketing {
 		candidate:       r.Candidate,
 		stable:          r.Stable,
 		label:           r.Label(),
-		attribute:       r.Plan().Target.By,
+		attribute:       r.BucketBy(),
 		salt:            r.ID,
 		includesKeyless: r.Plan().Target.Value != nil || r.servesAllUsers(),
 	}
@@ -100,7 +135,7 @@ func (r *Rollout) UnreachableReason(from *evaluator.Snapshot, version int) strin
 	if version < stateversion.Keyless {
 		unseen = from.UnreachableReasonWithKeys
 	}
-	return unseen(r.Flag, r.Label(), r.Candidate, r.Plan().Target.By)
+	return unseen(r.Flag, r.Label(), r.Candidate, r.BucketBy())
 }
 
 // Label returns the label of the rollout's evaluation results. If the rollout compares outcomes, the label starts with OwnerExperiment,

@@ -85,7 +85,7 @@ func evidenceOf(r *Rollout) []Evidence {
 			continue
 		}
 		for _, m := range run.Metrics {
-			m.Last, m.Table = m.Last[max(0, len(m.Last)-maxKeptEvidence):], ""
+			m.Last, m.Table, m.ProgressedAt = m.Last[max(0, len(m.Last)-maxKeptEvidence):], "", 0
 			if !full {
 				m.ErrorsSinceRaise = 0
 			}

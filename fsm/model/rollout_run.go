@@ -101,6 +101,8 @@ type MetricState struct {
 	Last        []Measurement `json:"last,omitempty"` // up to 10, oldest first
 	// Table is the evidence of the newest measurement, which the state machine does not interpret. Events and the rollout log omit it.
 	Table string `json:"table,omitempty"`
+	// ProgressedAt is the time of the last measurement with MetricMeasured.Progresses. Events omit it.
+	ProgressedAt int64 `json:"progressedAt,omitzero"`
 }
 
 const maxMeasurements = 10
@@ -331,6 +333,8 @@ type MetricMeasured struct {
 
 	Reference string `json:"reference,omitempty"` // replaces Rollout.Reference unless it is empty; since state version 9
 	Table     string `json:"table,omitempty"`     // replaces MetricState.Table; at most MaxReference bytes; since state version 10
+
+	Progresses bool `json:"progresses,omitzero"` // the metric waits only for traffic that keeps arriving; since state version 10
 }
 
 // RawResponse is a provider's raw response, possibly truncated.
@@ -397,6 +401,11 @@ func (r *Rollout) addMeasurements(list []MetricMeasured, now int64, version int)
 		}
 		if version >= stateversion.MetricTables {
 			m.Table = x.Table
+		}
+		if version >= stateversion.MetricProgress {
+			if x.Progresses {
+				m.ProgressedAt = now
+			}
 		}
 		if version >= stateversion.MetricSeries {
 			r.addToSeries(&taken[len(taken)-1])

@@ -15,8 +15,9 @@ func (t *Transition) enterStep(step int) {
 	if s := r.Current(); s != nil {
 		switch {
 		case s.SetWeight != nil:
-			raised = *s.SetWeight > r.Weight
-			r.Weight = *s.SetWeight
+			// A step within the continued split adds no users, but needs its own evidence like any other.
+			raised = *s.SetWeight > r.Weight || r.Weight > 0 && r.Weight == r.InitialWeight()
+			r.Weight = max(*s.SetWeight, r.InitialWeight())
 			r.beginRound(r.Weight, now)
 		case s.SetRing != "":
 			raised = !slices.Contains(r.Rings, s.SetRing)

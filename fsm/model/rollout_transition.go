@@ -374,7 +374,8 @@ func (t *Transition) PendingEvent() Event {
 func (t *Transition) restart() {
 	t.Rollout.Cause, t.Rollout.Reason, t.Rollout.Stalled, t.Rollout.Previewed, t.Rollout.EndedAt, t.Rollout.PausedAt =
 		"", "", false, false, 0, 0
-	t.Rollout.Weight, t.Rollout.Rings, t.Rollout.Phase, t.Rollout.RaisedAt, t.Rollout.Waits = 0, nil, PhaseProgressing, 0, nil
+	t.Rollout.Weight = t.Rollout.InitialWeight()
+	t.Rollout.Rings, t.Rollout.Phase, t.Rollout.RaisedAt, t.Rollout.Waits = nil, PhaseProgressing, 0, nil
 	t.Rollout.resetCounts()
 	t.enterStep(0)
 }

@@ -72,7 +72,8 @@ func (g *gzipBody) open(source io.Reader) error {
 
 // fill reads source into the job's buffer. The limit counts decompressed bytes.
 func (j *job) fill(source io.Reader, most int64) (err error) {
-	switch j.body, err = limit.ReadInto(j.body, source, most); {
+	j.body, err = limit.ReadInto(j.body, source, most)
+	switch {
 	case errors.Is(err, limit.ErrTooLarge):
 		return tooLarge(most)
 	case err != nil:

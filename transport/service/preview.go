@@ -38,7 +38,8 @@ func (s EvaluationService) Preview(ctx context.Context, r *hoistv1.PreviewReques
 }
 
 func draftOf(r *hoistv1.PreviewRequest) (draft source.Draft, err error) {
-	switch draft.Change = r.GetChangeId(); {
+	draft.Change = r.GetChangeId()
+	switch {
 	case draft.Change == "":
 		draft.Flag, err = wire.DecodeFlag(r.GetFlag())
 	case r.GetFlag() != nil:

@@ -31,7 +31,8 @@ func (f *Flag) Rules(isDisabled bool, add func()) {
 	notes := strings.Join(f.Notes, "; ")
 	for _, r := range f.Def.Rules[position:] {
 		rule := disabledRule{Rule: r, position: position}
-		switch rule.Disabled = true; f.Status {
+		rule.Disabled = true
+		switch f.Status {
 		case LeftOut:
 			rule.problem = notes
 		case Different:

@@ -166,7 +166,8 @@ func (f *Flag) inferType() {
 			mixed = mixed || kind != v.Value.Kind()
 		}
 	}
-	switch f.Def.Type = types[kind]; {
+	f.Def.Type = types[kind]
+	switch {
 	case mixed || f.Def.Type == "":
 		f.Differs(`its values are lists or of several types; each is served as the object {%q: …}`, Wrapper)
 		f.Def.Type = evaluator.TypeObject

@@ -43,7 +43,8 @@ func addPlanVerdict(ctx context.Context, state *fsm.State, p *fsm.Proposal, now 
 	}
 	u := planUpdate{stateBefore: state, stateAfter: after, before: env, now: now}
 	u.after, _ = after.Environment(action.Tenant, action.Environment)
-	switch u.request, _ = u.after.Change(c.ID); {
+	u.request, _ = u.after.Change(c.ID)
+	switch {
 	case u.request.Status == fsm.ChangeScheduled:
 		u.effect = coverage.Of(after, u.after, u.request, now)
 	case u.request.Executed > 0:

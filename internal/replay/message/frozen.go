@@ -58,7 +58,7 @@ var edits = []edit{
 	{current: "a step is exactly one of setWeight, setRing, hold, approval, analysis and gates",
 		stored: "a step is exactly one of setWeight, setRing, hold, approval and analysis"},
 	{
-		current: "the plan has no metrics: give it an analysis or, if the environment is not protected, write `analysis: none` to advance on time alone",
+		current: "the plan has no metrics: give it an analysis, or write `analysis: none` to advance on time alone",
 		stored:  "the plan has no gates: give it an analysis, or write `analysis: none` if it shall go on by time alone",
 	},
 	{current: "%s: a rollout or an experiment controls it in %s; finish, abort or dismiss that first",

@@ -26,7 +26,7 @@ var neverStored = []string{
 	"fsm.decodeEntry", "fsm.DecodeProposal", // stop the server
 	"model.MetricState.Evaluate",                // Apply discards the explanation
 	"model.Frozen.UnfreezeCommand",              // only in Error.Hint
-	"fsm.freezeRemedy", "fsm.withUnkillCommand", // only in Error.Command and Error.Purpose
+	"fsm.freezeRemedy", "fsm.withUnkillCommand", "fsm.withRolloutCommand", // only in Error.Command and Error.Purpose
 	"evaluator.ContextError.*",
 	"verdict.ErrOutdated", // the leader proposes the entry again
 }

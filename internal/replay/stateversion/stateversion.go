@@ -169,4 +169,8 @@ const (
 	FullWeight      = 10 // every rollout stores its StartVersion, and at 100 % serves exactly what its completion writes
 	RequestSymptoms = 10 // the setting "allow" of a requests metric; the leader checks 4xx, redirects and abandoned requests
 	MetricTables    = 10 // a metric stores the table of its newest measurement
+
+	ContinuedSplits = 10 // a rollout starts from a split of its two variants, and keeps its users
+	TimedRollouts   = 10 // a protected environment accepts a rollout without analysis in a change request
+	MetricProgress  = 10 // a metric stores when it last waited only for traffic that keeps arriving
 )

@@ -125,7 +125,8 @@ func (s summarizer) describe(view *receiverView) (out writeSummary) {
 			return visible
 		},
 	})
-	switch out.text = e.Summary; {
+	out.text = e.Summary
+	switch {
 	case hidden && e.Summary == effect.None:
 		out.text = "No user is affected through the flags that this receiver follows."
 	case e.Count == 1 && e.Summary == e.Flags[0].Sentence && (len(view.events) > 1 || view.events[0].Subject != itemnode.Flag(e.Flags[0].Key)):

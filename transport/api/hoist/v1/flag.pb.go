@@ -875,7 +875,10 @@ type FlagState struct {
 	// Set if no user gets the flag now and a launch is scheduled. The phrase is then "From" and this day, in the launch's time zone.
 	ServesFrom *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=serves_from,json=servesFrom,proto3" json:"serves_from,omitempty"`
 	// "flag files" if the flag is applied from files, or the name of its source, such as "FlagSet shop/checkout". Otherwise empty.
-	ManagedBy     string `protobuf:"bytes,15,opt,name=managed_by,json=managedBy,proto3" json:"managed_by,omitempty"`
+	ManagedBy string `protobuf:"bytes,15,opt,name=managed_by,json=managedBy,proto3" json:"managed_by,omitempty"`
+	// The last change to the definition or to an override, such as a kill, the start of a window or a step of a rollout, and its actor.
+	ChangedAt     *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=changed_at,json=changedAt,proto3" json:"changed_at,omitempty"`
+	ChangedBy     *Actor                 `protobuf:"bytes,17,opt,name=changed_by,json=changedBy,proto3" json:"changed_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -999,6 +1002,20 @@ func (x *FlagState) GetManagedBy() string {
 		return x.ManagedBy
 	}
 	return ""
+}
+
+func (x *FlagState) GetChangedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ChangedAt
+	}
+	return nil
+}
+
+func (x *FlagState) GetChangedBy() *Actor {
+	if x != nil {
+		return x.ChangedBy
+	}
+	return nil
 }
 
 // FlagTimeline is what a flag serves now and later. Its sentences are for display, and their
@@ -3198,7 +3215,7 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x02as\x18\n" +
 	" \x01(\tR\x02as\x12\x16\n" +
 	"\x06scalar\x18\v \x01(\bR\x06scalar\x12*\n" +
-	"\aclauses\x18\f \x03(\v2\x10.hoist.v1.ClauseR\aclauses\"\x96\x04\n" +
+	"\aclauses\x18\f \x03(\v2\x10.hoist.v1.ClauseR\aclauses\"\x81\x05\n" +
 	"\tFlagState\x12\"\n" +
 	"\x04flag\x18\x01 \x01(\v2\x0e.hoist.v1.FlagR\x04flag\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12)\n" +
@@ -3217,7 +3234,11 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\vserves_from\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"servesFrom\x12\x1d\n" +
 	"\n" +
-	"managed_by\x18\x0f \x01(\tR\tmanagedBy\"\x99\x01\n" +
+	"managed_by\x18\x0f \x01(\tR\tmanagedBy\x129\n" +
+	"\n" +
+	"changed_at\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\tchangedAt\x12.\n" +
+	"\n" +
+	"changed_by\x18\x11 \x01(\v2\x0f.hoist.v1.ActorR\tchangedBy\"\x99\x01\n" +
 	"\fFlagTimeline\x12\x16\n" +
 	"\x06serves\x18\x01 \x01(\tR\x06serves\x12!\n" +
 	"\fonly_variant\x18\x02 \x01(\tR\vonlyVariant\x124\n" +
@@ -3499,81 +3520,83 @@ var file_hoist_v1_flag_proto_depIdxs = []int32{
 	44, // 21: hoist.v1.FlagState.updated_by:type_name -> hoist.v1.Actor
 	45, // 22: hoist.v1.FlagState.origin:type_name -> hoist.v1.ChangeOrigin
 	42, // 23: hoist.v1.FlagState.serves_from:type_name -> google.protobuf.Timestamp
-	11, // 24: hoist.v1.FlagTimeline.upcoming:type_name -> hoist.v1.UpcomingChange
-	42, // 25: hoist.v1.UpcomingChange.at:type_name -> google.protobuf.Timestamp
-	42, // 26: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
-	44, // 27: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
-	42, // 28: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
-	44, // 29: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
-	45, // 30: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
-	46, // 31: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
-	0,  // 32: hoist.v1.MergeFlagRequest.base:type_name -> hoist.v1.Flag
-	0,  // 33: hoist.v1.MergeFlagRequest.edited:type_name -> hoist.v1.Flag
-	0,  // 34: hoist.v1.MergeFlagRequest.stored:type_name -> hoist.v1.Flag
-	0,  // 35: hoist.v1.MergeFlagResponse.flag:type_name -> hoist.v1.Flag
-	16, // 36: hoist.v1.MergeFlagResponse.conflicts:type_name -> hoist.v1.MergeConflict
-	47, // 37: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 38: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
-	48, // 39: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
-	47, // 40: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 41: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
-	10, // 42: hoist.v1.GetFlagResponse.timeline:type_name -> hoist.v1.FlagTimeline
-	48, // 43: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
-	0,  // 44: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
-	22, // 45: hoist.v1.PutFlagRequest.target_ends:type_name -> hoist.v1.TargetEnd
-	49, // 46: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	42, // 47: hoist.v1.TargetEnd.at:type_name -> google.protobuf.Timestamp
-	49, // 48: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
-	49, // 49: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
-	49, // 50: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
-	49, // 51: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
-	49, // 52: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
-	49, // 53: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	9,  // 54: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
-	50, // 55: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
-	47, // 56: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
-	32, // 57: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
-	48, // 58: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
-	42, // 59: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
-	33, // 60: hoist.v1.StaleFlag.constant:type_name -> hoist.v1.ConstantResult
-	41, // 61: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
-	47, // 62: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	13, // 63: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
-	40, // 64: hoist.v1.HistoryResponse.removed_until:type_name -> hoist.v1.HistoryResponse.RemovedUntilEntry
-	48, // 65: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
-	49, // 66: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
-	41, // 67: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
-	30, // 68: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
-	17, // 69: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
-	19, // 70: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
-	21, // 71: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
-	23, // 72: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
-	24, // 73: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
-	25, // 74: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
-	26, // 75: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
-	27, // 76: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
-	28, // 77: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
-	34, // 78: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
-	36, // 79: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
-	14, // 80: hoist.v1.FlagService.Merge:input_type -> hoist.v1.MergeFlagRequest
-	31, // 81: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
-	18, // 82: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
-	20, // 83: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
-	29, // 84: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
-	29, // 85: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
-	29, // 86: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
-	29, // 87: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
-	29, // 88: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
-	29, // 89: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
-	29, // 90: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
-	35, // 91: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
-	29, // 92: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
-	15, // 93: hoist.v1.FlagService.Merge:output_type -> hoist.v1.MergeFlagResponse
-	81, // [81:94] is the sub-list for method output_type
-	68, // [68:81] is the sub-list for method input_type
-	68, // [68:68] is the sub-list for extension type_name
-	68, // [68:68] is the sub-list for extension extendee
-	0,  // [0:68] is the sub-list for field type_name
+	42, // 24: hoist.v1.FlagState.changed_at:type_name -> google.protobuf.Timestamp
+	44, // 25: hoist.v1.FlagState.changed_by:type_name -> hoist.v1.Actor
+	11, // 26: hoist.v1.FlagTimeline.upcoming:type_name -> hoist.v1.UpcomingChange
+	42, // 27: hoist.v1.UpcomingChange.at:type_name -> google.protobuf.Timestamp
+	42, // 28: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
+	44, // 29: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
+	42, // 30: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
+	44, // 31: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
+	45, // 32: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
+	46, // 33: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
+	0,  // 34: hoist.v1.MergeFlagRequest.base:type_name -> hoist.v1.Flag
+	0,  // 35: hoist.v1.MergeFlagRequest.edited:type_name -> hoist.v1.Flag
+	0,  // 36: hoist.v1.MergeFlagRequest.stored:type_name -> hoist.v1.Flag
+	0,  // 37: hoist.v1.MergeFlagResponse.flag:type_name -> hoist.v1.Flag
+	16, // 38: hoist.v1.MergeFlagResponse.conflicts:type_name -> hoist.v1.MergeConflict
+	47, // 39: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 40: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
+	48, // 41: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
+	47, // 42: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 43: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
+	10, // 44: hoist.v1.GetFlagResponse.timeline:type_name -> hoist.v1.FlagTimeline
+	48, // 45: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
+	0,  // 46: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
+	22, // 47: hoist.v1.PutFlagRequest.target_ends:type_name -> hoist.v1.TargetEnd
+	49, // 48: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	42, // 49: hoist.v1.TargetEnd.at:type_name -> google.protobuf.Timestamp
+	49, // 50: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
+	49, // 51: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
+	49, // 52: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
+	49, // 53: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
+	49, // 54: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
+	49, // 55: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	9,  // 56: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
+	50, // 57: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
+	47, // 58: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
+	32, // 59: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
+	48, // 60: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
+	42, // 61: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
+	33, // 62: hoist.v1.StaleFlag.constant:type_name -> hoist.v1.ConstantResult
+	41, // 63: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
+	47, // 64: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	13, // 65: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
+	40, // 66: hoist.v1.HistoryResponse.removed_until:type_name -> hoist.v1.HistoryResponse.RemovedUntilEntry
+	48, // 67: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
+	49, // 68: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
+	41, // 69: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
+	30, // 70: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
+	17, // 71: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
+	19, // 72: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
+	21, // 73: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
+	23, // 74: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
+	24, // 75: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
+	25, // 76: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
+	26, // 77: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
+	27, // 78: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
+	28, // 79: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
+	34, // 80: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
+	36, // 81: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
+	14, // 82: hoist.v1.FlagService.Merge:input_type -> hoist.v1.MergeFlagRequest
+	31, // 83: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
+	18, // 84: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
+	20, // 85: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
+	29, // 86: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
+	29, // 87: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
+	29, // 88: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
+	29, // 89: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
+	29, // 90: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
+	29, // 91: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
+	29, // 92: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
+	35, // 93: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
+	29, // 94: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
+	15, // 95: hoist.v1.FlagService.Merge:output_type -> hoist.v1.MergeFlagResponse
+	83, // [83:96] is the sub-list for method output_type
+	70, // [70:83] is the sub-list for method input_type
+	70, // [70:70] is the sub-list for extension type_name
+	70, // [70:70] is the sub-list for extension extendee
+	0,  // [0:70] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_flag_proto_init() }

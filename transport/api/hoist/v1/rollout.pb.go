@@ -100,8 +100,13 @@ type Rollout struct {
 	Outcome string `protobuf:"bytes,43,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	// Set while a metric's measurements are overdue, such as on a full disk: the time of its last recorded measurement.
 	UnrecordedSince *timestamppb.Timestamp `protobuf:"bytes,44,opt,name=unrecorded_since,json=unrecordedSince,proto3" json:"unrecorded_since,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The candidate's weight in the split that the rollout continues, in percent. No step serves less, and a rollback returns to it.
+	InitialWeight float64 `protobuf:"fixed64,45,opt,name=initial_weight,json=initialWeight,proto3" json:"initial_weight,omitempty"`
+	// The command that kills the flag, if users still get the candidate of a stopped rollout and a kill would take it away. Like the
+	// part of `outcome` that names those users, it is omitted from lists.
+	KillCommand   string `protobuf:"bytes,46,opt,name=kill_command,json=killCommand,proto3" json:"kill_command,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Rollout) Reset() {
@@ -440,6 +445,20 @@ func (x *Rollout) GetUnrecordedSince() *timestamppb.Timestamp {
 		return x.UnrecordedSince
 	}
 	return nil
+}
+
+func (x *Rollout) GetInitialWeight() float64 {
+	if x != nil {
+		return x.InitialWeight
+	}
+	return 0
+}
+
+func (x *Rollout) GetKillCommand() string {
+	if x != nil {
+		return x.KillCommand
+	}
+	return ""
 }
 
 // RolloutGate is the status of one gate.
@@ -2559,8 +2578,10 @@ type StartRolloutResponse struct {
 	// Warnings about settings that are valid but probably unintended.
 	Warnings []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// For a dry run: the result of each query. Each that does not pass also has a warning.
-	Probes        []*RolloutProbe `protobuf:"bytes,3,rep,name=probes,proto3" json:"probes,omitempty"`
-	Receipt       *Receipt        `protobuf:"bytes,15,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	Probes []*RolloutProbe `protobuf:"bytes,3,rep,name=probes,proto3" json:"probes,omitempty"`
+	// Unset if nothing would start.
+	Overview      *RolloutOverview `protobuf:"bytes,4,opt,name=overview,proto3" json:"overview,omitempty"`
+	Receipt       *Receipt         `protobuf:"bytes,15,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2616,11 +2637,109 @@ func (x *StartRolloutResponse) GetProbes() []*RolloutProbe {
 	return nil
 }
 
+func (x *StartRolloutResponse) GetOverview() *RolloutOverview {
+	if x != nil {
+		return x.Overview
+	}
+	return nil
+}
+
 func (x *StartRolloutResponse) GetReceipt() *Receipt {
 	if x != nil {
 		return x.Receipt
 	}
 	return nil
+}
+
+// RolloutOverview describes what a new rollout will do. The wording of its first three fields may change.
+type RolloutOverview struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The weights and holds in one line, with an estimate of the first weight's duration if the plan waits for requests.
+	Steps string `protobuf:"bytes,1,opt,name=steps,proto3" json:"steps,omitempty"`
+	// The metrics in one line.
+	Metrics string `protobuf:"bytes,2,opt,name=metrics,proto3" json:"metrics,omitempty"`
+	// The applications that are checked, and those that evaluate the flag unchecked, in one line.
+	Applications string `protobuf:"bytes,3,opt,name=applications,proto3" json:"applications,omitempty"`
+	// The applications that have evaluated the flag within a day and count their requests, whether or not the plan checks them.
+	CountingApplications []string `protobuf:"bytes,4,rep,name=counting_applications,json=countingApplications,proto3" json:"counting_applications,omitempty"`
+	// The other applications that have evaluated the flag within a day.
+	OtherApplications []string `protobuf:"bytes,5,rep,name=other_applications,json=otherApplications,proto3" json:"other_applications,omitempty"`
+	// An application of the environment has recently counted requests, so the built-in plan can start.
+	CountsRequests bool `protobuf:"varint,6,opt,name=counts_requests,json=countsRequests,proto3" json:"counts_requests,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *RolloutOverview) Reset() {
+	*x = RolloutOverview{}
+	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RolloutOverview) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RolloutOverview) ProtoMessage() {}
+
+func (x *RolloutOverview) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RolloutOverview.ProtoReflect.Descriptor instead.
+func (*RolloutOverview) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *RolloutOverview) GetSteps() string {
+	if x != nil {
+		return x.Steps
+	}
+	return ""
+}
+
+func (x *RolloutOverview) GetMetrics() string {
+	if x != nil {
+		return x.Metrics
+	}
+	return ""
+}
+
+func (x *RolloutOverview) GetApplications() string {
+	if x != nil {
+		return x.Applications
+	}
+	return ""
+}
+
+func (x *RolloutOverview) GetCountingApplications() []string {
+	if x != nil {
+		return x.CountingApplications
+	}
+	return nil
+}
+
+func (x *RolloutOverview) GetOtherApplications() []string {
+	if x != nil {
+		return x.OtherApplications
+	}
+	return nil
+}
+
+func (x *RolloutOverview) GetCountsRequests() bool {
+	if x != nil {
+		return x.CountsRequests
+	}
+	return false
 }
 
 type GetRolloutRequest struct {
@@ -2638,7 +2757,7 @@ type GetRolloutRequest struct {
 
 func (x *GetRolloutRequest) Reset() {
 	*x = GetRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2650,7 +2769,7 @@ func (x *GetRolloutRequest) String() string {
 func (*GetRolloutRequest) ProtoMessage() {}
 
 func (x *GetRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2663,7 +2782,7 @@ func (x *GetRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRolloutRequest.ProtoReflect.Descriptor instead.
 func (*GetRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{25}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GetRolloutRequest) GetEnvironment() string {
@@ -2713,7 +2832,7 @@ type GetRolloutResponse struct {
 
 func (x *GetRolloutResponse) Reset() {
 	*x = GetRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2725,7 +2844,7 @@ func (x *GetRolloutResponse) String() string {
 func (*GetRolloutResponse) ProtoMessage() {}
 
 func (x *GetRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2738,7 +2857,7 @@ func (x *GetRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRolloutResponse.ProtoReflect.Descriptor instead.
 func (*GetRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{26}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *GetRolloutResponse) GetRollout() *Rollout {
@@ -2774,7 +2893,7 @@ type MetricSeries struct {
 
 func (x *MetricSeries) Reset() {
 	*x = MetricSeries{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2786,7 +2905,7 @@ func (x *MetricSeries) String() string {
 func (*MetricSeries) ProtoMessage() {}
 
 func (x *MetricSeries) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2799,7 +2918,7 @@ func (x *MetricSeries) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricSeries.ProtoReflect.Descriptor instead.
 func (*MetricSeries) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{27}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *MetricSeries) GetMetric() string {
@@ -2831,7 +2950,7 @@ type SeriesPoint struct {
 
 func (x *SeriesPoint) Reset() {
 	*x = SeriesPoint{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2843,7 +2962,7 @@ func (x *SeriesPoint) String() string {
 func (*SeriesPoint) ProtoMessage() {}
 
 func (x *SeriesPoint) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2856,7 +2975,7 @@ func (x *SeriesPoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesPoint.ProtoReflect.Descriptor instead.
 func (*SeriesPoint) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{28}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SeriesPoint) GetMeasurement() *RolloutMeasurement {
@@ -2895,7 +3014,7 @@ type RolloutHistoryRequest struct {
 
 func (x *RolloutHistoryRequest) Reset() {
 	*x = RolloutHistoryRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2907,7 +3026,7 @@ func (x *RolloutHistoryRequest) String() string {
 func (*RolloutHistoryRequest) ProtoMessage() {}
 
 func (x *RolloutHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2920,7 +3039,7 @@ func (x *RolloutHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutHistoryRequest.ProtoReflect.Descriptor instead.
 func (*RolloutHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{29}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RolloutHistoryRequest) GetEnvironment() string {
@@ -2970,7 +3089,7 @@ type RolloutHistoryResponse struct {
 
 func (x *RolloutHistoryResponse) Reset() {
 	*x = RolloutHistoryResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2982,7 +3101,7 @@ func (x *RolloutHistoryResponse) String() string {
 func (*RolloutHistoryResponse) ProtoMessage() {}
 
 func (x *RolloutHistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2995,7 +3114,7 @@ func (x *RolloutHistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutHistoryResponse.ProtoReflect.Descriptor instead.
 func (*RolloutHistoryResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{30}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RolloutHistoryResponse) GetRows() []*RolloutHistoryRow {
@@ -3036,7 +3155,7 @@ type RolloutHistoryRow struct {
 
 func (x *RolloutHistoryRow) Reset() {
 	*x = RolloutHistoryRow{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3048,7 +3167,7 @@ func (x *RolloutHistoryRow) String() string {
 func (*RolloutHistoryRow) ProtoMessage() {}
 
 func (x *RolloutHistoryRow) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3061,7 +3180,7 @@ func (x *RolloutHistoryRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutHistoryRow.ProtoReflect.Descriptor instead.
 func (*RolloutHistoryRow) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{31}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RolloutHistoryRow) GetRow() *AuditRow {
@@ -3096,7 +3215,7 @@ type NamedMeasurement struct {
 
 func (x *NamedMeasurement) Reset() {
 	*x = NamedMeasurement{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3108,7 +3227,7 @@ func (x *NamedMeasurement) String() string {
 func (*NamedMeasurement) ProtoMessage() {}
 
 func (x *NamedMeasurement) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3121,7 +3240,7 @@ func (x *NamedMeasurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedMeasurement.ProtoReflect.Descriptor instead.
 func (*NamedMeasurement) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{32}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *NamedMeasurement) GetMetric() string {
@@ -3152,7 +3271,7 @@ type ListRolloutsRequest struct {
 
 func (x *ListRolloutsRequest) Reset() {
 	*x = ListRolloutsRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3164,7 +3283,7 @@ func (x *ListRolloutsRequest) String() string {
 func (*ListRolloutsRequest) ProtoMessage() {}
 
 func (x *ListRolloutsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3177,7 +3296,7 @@ func (x *ListRolloutsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolloutsRequest.ProtoReflect.Descriptor instead.
 func (*ListRolloutsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{33}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListRolloutsRequest) GetEnvironment() string {
@@ -3219,7 +3338,7 @@ type ListRolloutsResponse struct {
 
 func (x *ListRolloutsResponse) Reset() {
 	*x = ListRolloutsResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3231,7 +3350,7 @@ func (x *ListRolloutsResponse) String() string {
 func (*ListRolloutsResponse) ProtoMessage() {}
 
 func (x *ListRolloutsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[34]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3244,7 +3363,7 @@ func (x *ListRolloutsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolloutsResponse.ProtoReflect.Descriptor instead.
 func (*ListRolloutsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{34}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListRolloutsResponse) GetRollouts() []*Rollout {
@@ -3276,7 +3395,7 @@ type MoveRolloutRequest struct {
 
 func (x *MoveRolloutRequest) Reset() {
 	*x = MoveRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3288,7 +3407,7 @@ func (x *MoveRolloutRequest) String() string {
 func (*MoveRolloutRequest) ProtoMessage() {}
 
 func (x *MoveRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[35]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3301,7 +3420,7 @@ func (x *MoveRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveRolloutRequest.ProtoReflect.Descriptor instead.
 func (*MoveRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{35}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *MoveRolloutRequest) GetEnvironment() string {
@@ -3349,7 +3468,7 @@ type MoveRolloutResponse struct {
 
 func (x *MoveRolloutResponse) Reset() {
 	*x = MoveRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3361,7 +3480,7 @@ func (x *MoveRolloutResponse) String() string {
 func (*MoveRolloutResponse) ProtoMessage() {}
 
 func (x *MoveRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[36]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3374,7 +3493,7 @@ func (x *MoveRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveRolloutResponse.ProtoReflect.Descriptor instead.
 func (*MoveRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{36}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *MoveRolloutResponse) GetRollout() *Rollout {
@@ -3401,7 +3520,7 @@ type WatchRolloutRequest struct {
 
 func (x *WatchRolloutRequest) Reset() {
 	*x = WatchRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3413,7 +3532,7 @@ func (x *WatchRolloutRequest) String() string {
 func (*WatchRolloutRequest) ProtoMessage() {}
 
 func (x *WatchRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[37]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3426,7 +3545,7 @@ func (x *WatchRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRolloutRequest.ProtoReflect.Descriptor instead.
 func (*WatchRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{37}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *WatchRolloutRequest) GetEnvironment() string {
@@ -3453,7 +3572,7 @@ type WatchRolloutResponse struct {
 
 func (x *WatchRolloutResponse) Reset() {
 	*x = WatchRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[38]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3465,7 +3584,7 @@ func (x *WatchRolloutResponse) String() string {
 func (*WatchRolloutResponse) ProtoMessage() {}
 
 func (x *WatchRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[38]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3478,7 +3597,7 @@ func (x *WatchRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRolloutResponse.ProtoReflect.Descriptor instead.
 func (*WatchRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{38}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *WatchRolloutResponse) GetRollout() *Rollout {
@@ -3506,7 +3625,7 @@ type KillRolloutsRequest struct {
 
 func (x *KillRolloutsRequest) Reset() {
 	*x = KillRolloutsRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[39]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3518,7 +3637,7 @@ func (x *KillRolloutsRequest) String() string {
 func (*KillRolloutsRequest) ProtoMessage() {}
 
 func (x *KillRolloutsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[39]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3531,7 +3650,7 @@ func (x *KillRolloutsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRolloutsRequest.ProtoReflect.Descriptor instead.
 func (*KillRolloutsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{39}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *KillRolloutsRequest) GetEnvironment() string {
@@ -3570,7 +3689,7 @@ type KillRolloutsResponse struct {
 
 func (x *KillRolloutsResponse) Reset() {
 	*x = KillRolloutsResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[40]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3582,7 +3701,7 @@ func (x *KillRolloutsResponse) String() string {
 func (*KillRolloutsResponse) ProtoMessage() {}
 
 func (x *KillRolloutsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[40]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3595,7 +3714,7 @@ func (x *KillRolloutsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRolloutsResponse.ProtoReflect.Descriptor instead.
 func (*KillRolloutsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{40}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *KillRolloutsResponse) GetEnded() []string {
@@ -3644,7 +3763,7 @@ type FreezeRequest struct {
 
 func (x *FreezeRequest) Reset() {
 	*x = FreezeRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[41]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3656,7 +3775,7 @@ func (x *FreezeRequest) String() string {
 func (*FreezeRequest) ProtoMessage() {}
 
 func (x *FreezeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[41]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3669,7 +3788,7 @@ func (x *FreezeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeRequest.ProtoReflect.Descriptor instead.
 func (*FreezeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{41}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FreezeRequest) GetEnvironment() string {
@@ -3733,7 +3852,7 @@ type UnfreezeRequest struct {
 
 func (x *UnfreezeRequest) Reset() {
 	*x = UnfreezeRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[42]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3745,7 +3864,7 @@ func (x *UnfreezeRequest) String() string {
 func (*UnfreezeRequest) ProtoMessage() {}
 
 func (x *UnfreezeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[42]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3758,7 +3877,7 @@ func (x *UnfreezeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnfreezeRequest.ProtoReflect.Descriptor instead.
 func (*UnfreezeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{42}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *UnfreezeRequest) GetEnvironment() string {
@@ -3800,7 +3919,7 @@ type FreezeResponse struct {
 
 func (x *FreezeResponse) Reset() {
 	*x = FreezeResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[43]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3812,7 +3931,7 @@ func (x *FreezeResponse) String() string {
 func (*FreezeResponse) ProtoMessage() {}
 
 func (x *FreezeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[43]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3825,7 +3944,7 @@ func (x *FreezeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeResponse.ProtoReflect.Descriptor instead.
 func (*FreezeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{43}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FreezeResponse) GetFreeze() *Freeze {
@@ -3846,7 +3965,7 @@ var File_hoist_v1_rollout_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\n" +
-	"\x16hoist/v1/rollout.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14hoist/v1/audit.proto\x1a\x15hoist/v1/common.proto\"\x9b\f\n" +
+	"\x16hoist/v1/rollout.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14hoist/v1/audit.proto\x1a\x15hoist/v1/common.proto\"\xe5\f\n" +
 	"\aRollout\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -3895,7 +4014,9 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\tend_event\x18) \x01(\v2\x16.hoist.v1.RolloutEventR\bendEvent\x12\x18\n" +
 	"\asummary\x18* \x01(\tR\asummary\x12\x18\n" +
 	"\aoutcome\x18+ \x01(\tR\aoutcome\x12E\n" +
-	"\x10unrecorded_since\x18, \x01(\v2\x1a.google.protobuf.TimestampR\x0funrecordedSince\"\x84\x01\n" +
+	"\x10unrecorded_since\x18, \x01(\v2\x1a.google.protobuf.TimestampR\x0funrecordedSince\x12%\n" +
+	"\x0einitial_weight\x18- \x01(\x01R\rinitialWeight\x12!\n" +
+	"\fkill_command\x18. \x01(\tR\vkillCommand\"\x84\x01\n" +
 	"\vRolloutGate\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
@@ -4081,12 +4202,20 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\x06stable\x18\x05 \x01(\tR\x06stable\x12\x16\n" +
 	"\x06detail\x18\x06 \x01(\tR\x06detail\x12.\n" +
 	"\x06result\x18\a \x01(\v2\x16.hoist.v1.MetricResultR\x06result\x12;\n" +
-	"\rstable_result\x18\b \x01(\v2\x16.hoist.v1.MetricResultR\fstableResult\"\xbc\x01\n" +
+	"\rstable_result\x18\b \x01(\v2\x16.hoist.v1.MetricResultR\fstableResult\"\xf3\x01\n" +
 	"\x14StartRolloutResponse\x12+\n" +
 	"\arollout\x18\x01 \x01(\v2\x11.hoist.v1.RolloutR\arollout\x12\x1a\n" +
 	"\bwarnings\x18\x02 \x03(\tR\bwarnings\x12.\n" +
-	"\x06probes\x18\x03 \x03(\v2\x16.hoist.v1.RolloutProbeR\x06probes\x12+\n" +
-	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"\xa2\x01\n" +
+	"\x06probes\x18\x03 \x03(\v2\x16.hoist.v1.RolloutProbeR\x06probes\x125\n" +
+	"\boverview\x18\x04 \x01(\v2\x19.hoist.v1.RolloutOverviewR\boverview\x12+\n" +
+	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"\xf2\x01\n" +
+	"\x0fRolloutOverview\x12\x14\n" +
+	"\x05steps\x18\x01 \x01(\tR\x05steps\x12\x18\n" +
+	"\ametrics\x18\x02 \x01(\tR\ametrics\x12\"\n" +
+	"\fapplications\x18\x03 \x01(\tR\fapplications\x123\n" +
+	"\x15counting_applications\x18\x04 \x03(\tR\x14countingApplications\x12-\n" +
+	"\x12other_applications\x18\x05 \x03(\tR\x11otherApplications\x12'\n" +
+	"\x0fcounts_requests\x18\x06 \x01(\bR\x0ecountsRequests\"\xa2\x01\n" +
 	"\x11GetRolloutRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
@@ -4195,7 +4324,7 @@ func file_hoist_v1_rollout_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_rollout_proto_rawDescData
 }
 
-var file_hoist_v1_rollout_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_hoist_v1_rollout_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_hoist_v1_rollout_proto_goTypes = []any{
 	(*Rollout)(nil),                   // 0: hoist.v1.Rollout
 	(*RolloutGate)(nil),               // 1: hoist.v1.RolloutGate
@@ -4222,150 +4351,152 @@ var file_hoist_v1_rollout_proto_goTypes = []any{
 	(*TemplateStart)(nil),             // 22: hoist.v1.TemplateStart
 	(*RolloutProbe)(nil),              // 23: hoist.v1.RolloutProbe
 	(*StartRolloutResponse)(nil),      // 24: hoist.v1.StartRolloutResponse
-	(*GetRolloutRequest)(nil),         // 25: hoist.v1.GetRolloutRequest
-	(*GetRolloutResponse)(nil),        // 26: hoist.v1.GetRolloutResponse
-	(*MetricSeries)(nil),              // 27: hoist.v1.MetricSeries
-	(*SeriesPoint)(nil),               // 28: hoist.v1.SeriesPoint
-	(*RolloutHistoryRequest)(nil),     // 29: hoist.v1.RolloutHistoryRequest
-	(*RolloutHistoryResponse)(nil),    // 30: hoist.v1.RolloutHistoryResponse
-	(*RolloutHistoryRow)(nil),         // 31: hoist.v1.RolloutHistoryRow
-	(*NamedMeasurement)(nil),          // 32: hoist.v1.NamedMeasurement
-	(*ListRolloutsRequest)(nil),       // 33: hoist.v1.ListRolloutsRequest
-	(*ListRolloutsResponse)(nil),      // 34: hoist.v1.ListRolloutsResponse
-	(*MoveRolloutRequest)(nil),        // 35: hoist.v1.MoveRolloutRequest
-	(*MoveRolloutResponse)(nil),       // 36: hoist.v1.MoveRolloutResponse
-	(*WatchRolloutRequest)(nil),       // 37: hoist.v1.WatchRolloutRequest
-	(*WatchRolloutResponse)(nil),      // 38: hoist.v1.WatchRolloutResponse
-	(*KillRolloutsRequest)(nil),       // 39: hoist.v1.KillRolloutsRequest
-	(*KillRolloutsResponse)(nil),      // 40: hoist.v1.KillRolloutsResponse
-	(*FreezeRequest)(nil),             // 41: hoist.v1.FreezeRequest
-	(*UnfreezeRequest)(nil),           // 42: hoist.v1.UnfreezeRequest
-	(*FreezeResponse)(nil),            // 43: hoist.v1.FreezeResponse
-	nil,                               // 44: hoist.v1.TemplateStart.ArgsEntry
-	(*timestamppb.Timestamp)(nil),     // 45: google.protobuf.Timestamp
-	(*Actor)(nil),                     // 46: hoist.v1.Actor
-	(*structpb.Struct)(nil),           // 47: google.protobuf.Struct
-	(*structpb.Value)(nil),            // 48: google.protobuf.Value
-	(*WriteOptions)(nil),              // 49: hoist.v1.WriteOptions
-	(*Receipt)(nil),                   // 50: hoist.v1.Receipt
-	(*ReadOptions)(nil),               // 51: hoist.v1.ReadOptions
-	(*Position)(nil),                  // 52: hoist.v1.Position
-	(*AuditRow)(nil),                  // 53: hoist.v1.AuditRow
+	(*RolloutOverview)(nil),           // 25: hoist.v1.RolloutOverview
+	(*GetRolloutRequest)(nil),         // 26: hoist.v1.GetRolloutRequest
+	(*GetRolloutResponse)(nil),        // 27: hoist.v1.GetRolloutResponse
+	(*MetricSeries)(nil),              // 28: hoist.v1.MetricSeries
+	(*SeriesPoint)(nil),               // 29: hoist.v1.SeriesPoint
+	(*RolloutHistoryRequest)(nil),     // 30: hoist.v1.RolloutHistoryRequest
+	(*RolloutHistoryResponse)(nil),    // 31: hoist.v1.RolloutHistoryResponse
+	(*RolloutHistoryRow)(nil),         // 32: hoist.v1.RolloutHistoryRow
+	(*NamedMeasurement)(nil),          // 33: hoist.v1.NamedMeasurement
+	(*ListRolloutsRequest)(nil),       // 34: hoist.v1.ListRolloutsRequest
+	(*ListRolloutsResponse)(nil),      // 35: hoist.v1.ListRolloutsResponse
+	(*MoveRolloutRequest)(nil),        // 36: hoist.v1.MoveRolloutRequest
+	(*MoveRolloutResponse)(nil),       // 37: hoist.v1.MoveRolloutResponse
+	(*WatchRolloutRequest)(nil),       // 38: hoist.v1.WatchRolloutRequest
+	(*WatchRolloutResponse)(nil),      // 39: hoist.v1.WatchRolloutResponse
+	(*KillRolloutsRequest)(nil),       // 40: hoist.v1.KillRolloutsRequest
+	(*KillRolloutsResponse)(nil),      // 41: hoist.v1.KillRolloutsResponse
+	(*FreezeRequest)(nil),             // 42: hoist.v1.FreezeRequest
+	(*UnfreezeRequest)(nil),           // 43: hoist.v1.UnfreezeRequest
+	(*FreezeResponse)(nil),            // 44: hoist.v1.FreezeResponse
+	nil,                               // 45: hoist.v1.TemplateStart.ArgsEntry
+	(*timestamppb.Timestamp)(nil),     // 46: google.protobuf.Timestamp
+	(*Actor)(nil),                     // 47: hoist.v1.Actor
+	(*structpb.Struct)(nil),           // 48: google.protobuf.Struct
+	(*structpb.Value)(nil),            // 49: google.protobuf.Value
+	(*WriteOptions)(nil),              // 50: hoist.v1.WriteOptions
+	(*Receipt)(nil),                   // 51: hoist.v1.Receipt
+	(*ReadOptions)(nil),               // 52: hoist.v1.ReadOptions
+	(*Position)(nil),                  // 53: hoist.v1.Position
+	(*AuditRow)(nil),                  // 54: hoist.v1.AuditRow
 }
 var file_hoist_v1_rollout_proto_depIdxs = []int32{
 	4,  // 0: hoist.v1.Rollout.steps:type_name -> hoist.v1.RolloutStep
-	45, // 1: hoist.v1.Rollout.created_at:type_name -> google.protobuf.Timestamp
-	45, // 2: hoist.v1.Rollout.since:type_name -> google.protobuf.Timestamp
-	45, // 3: hoist.v1.Rollout.hold_end:type_name -> google.protobuf.Timestamp
-	45, // 4: hoist.v1.Rollout.ended_at:type_name -> google.protobuf.Timestamp
-	46, // 5: hoist.v1.Rollout.by:type_name -> hoist.v1.Actor
-	46, // 6: hoist.v1.Rollout.approvals:type_name -> hoist.v1.Actor
+	46, // 1: hoist.v1.Rollout.created_at:type_name -> google.protobuf.Timestamp
+	46, // 2: hoist.v1.Rollout.since:type_name -> google.protobuf.Timestamp
+	46, // 3: hoist.v1.Rollout.hold_end:type_name -> google.protobuf.Timestamp
+	46, // 4: hoist.v1.Rollout.ended_at:type_name -> google.protobuf.Timestamp
+	47, // 5: hoist.v1.Rollout.by:type_name -> hoist.v1.Actor
+	47, // 6: hoist.v1.Rollout.approvals:type_name -> hoist.v1.Actor
 	5,  // 7: hoist.v1.Rollout.runs:type_name -> hoist.v1.RolloutRun
-	47, // 8: hoist.v1.Rollout.plan:type_name -> google.protobuf.Struct
+	48, // 8: hoist.v1.Rollout.plan:type_name -> google.protobuf.Struct
 	11, // 9: hoist.v1.Rollout.events:type_name -> hoist.v1.RolloutEvent
 	13, // 10: hoist.v1.Rollout.freeze:type_name -> hoist.v1.Freeze
 	3,  // 11: hoist.v1.Rollout.receivers:type_name -> hoist.v1.NoticeReceiver
 	2,  // 12: hoist.v1.Rollout.waits:type_name -> hoist.v1.RolloutWait
 	1,  // 13: hoist.v1.Rollout.gates:type_name -> hoist.v1.RolloutGate
-	48, // 14: hoist.v1.Rollout.value:type_name -> google.protobuf.Value
+	49, // 14: hoist.v1.Rollout.value:type_name -> google.protobuf.Value
 	6,  // 15: hoist.v1.Rollout.metrics:type_name -> hoist.v1.RolloutMetric
 	11, // 16: hoist.v1.Rollout.end_event:type_name -> hoist.v1.RolloutEvent
-	45, // 17: hoist.v1.Rollout.unrecorded_since:type_name -> google.protobuf.Timestamp
-	46, // 18: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
-	45, // 19: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
-	45, // 20: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
-	45, // 21: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
-	45, // 22: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
-	45, // 23: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
-	46, // 24: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
+	46, // 17: hoist.v1.Rollout.unrecorded_since:type_name -> google.protobuf.Timestamp
+	47, // 18: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
+	46, // 19: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
+	46, // 20: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
+	46, // 21: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
+	46, // 22: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
+	46, // 23: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
+	47, // 24: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
 	6,  // 25: hoist.v1.RolloutRun.metrics:type_name -> hoist.v1.RolloutMetric
 	9,  // 26: hoist.v1.RolloutMetric.measurements:type_name -> hoist.v1.RolloutMeasurement
 	7,  // 27: hoist.v1.RolloutMetric.table:type_name -> hoist.v1.MetricTable
 	8,  // 28: hoist.v1.MetricTable.rows:type_name -> hoist.v1.MetricTableRow
-	45, // 29: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
+	46, // 29: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
 	10, // 30: hoist.v1.RolloutMeasurement.result:type_name -> hoist.v1.MetricResult
 	10, // 31: hoist.v1.RolloutMeasurement.stable_result:type_name -> hoist.v1.MetricResult
-	45, // 32: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
-	46, // 33: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
+	46, // 32: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
+	47, // 33: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
 	12, // 34: hoist.v1.RolloutEvent.evidence:type_name -> hoist.v1.RolloutEvidence
 	1,  // 35: hoist.v1.RolloutEvent.gates:type_name -> hoist.v1.RolloutGate
 	6,  // 36: hoist.v1.RolloutEvidence.metric:type_name -> hoist.v1.RolloutMetric
-	46, // 37: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
-	45, // 38: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
-	45, // 39: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
-	45, // 40: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
+	47, // 37: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
+	46, // 38: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
+	46, // 39: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
+	46, // 40: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
 	14, // 41: hoist.v1.SetBudgetRequest.expected:type_name -> hoist.v1.Budget
-	49, // 42: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
+	50, // 42: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
 	14, // 43: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	50, // 44: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
-	51, // 45: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
+	51, // 44: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
+	52, // 45: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
 	14, // 46: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
 	13, // 47: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
-	52, // 48: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
+	53, // 48: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
 	22, // 49: hoist.v1.StartRolloutRequest.from_template:type_name -> hoist.v1.TemplateStart
-	49, // 50: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	48, // 51: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
-	44, // 52: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
+	50, // 50: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	49, // 51: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
+	45, // 52: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
 	10, // 53: hoist.v1.RolloutProbe.result:type_name -> hoist.v1.MetricResult
 	10, // 54: hoist.v1.RolloutProbe.stable_result:type_name -> hoist.v1.MetricResult
 	0,  // 55: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
 	23, // 56: hoist.v1.StartRolloutResponse.probes:type_name -> hoist.v1.RolloutProbe
-	50, // 57: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	51, // 58: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 59: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	27, // 60: hoist.v1.GetRolloutResponse.series:type_name -> hoist.v1.MetricSeries
-	52, // 61: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
-	28, // 62: hoist.v1.MetricSeries.points:type_name -> hoist.v1.SeriesPoint
-	9,  // 63: hoist.v1.SeriesPoint.measurement:type_name -> hoist.v1.RolloutMeasurement
-	51, // 64: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	31, // 65: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
-	52, // 66: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
-	53, // 67: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
-	32, // 68: hoist.v1.RolloutHistoryRow.measurements:type_name -> hoist.v1.NamedMeasurement
-	9,  // 69: hoist.v1.NamedMeasurement.measurement:type_name -> hoist.v1.RolloutMeasurement
-	51, // 70: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 71: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
-	52, // 72: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
-	49, // 73: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 74: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	50, // 75: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	0,  // 76: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	52, // 77: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
-	49, // 78: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
-	50, // 79: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
-	49, // 80: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	49, // 81: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	13, // 82: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
-	50, // 83: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
-	21, // 84: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
-	25, // 85: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
-	33, // 86: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
-	35, // 87: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
-	37, // 88: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
-	29, // 89: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
-	39, // 90: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
-	41, // 91: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
-	42, // 92: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
-	17, // 93: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
-	19, // 94: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
-	15, // 95: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
-	24, // 96: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
-	26, // 97: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
-	34, // 98: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
-	36, // 99: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
-	38, // 100: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
-	30, // 101: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
-	40, // 102: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
-	43, // 103: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
-	43, // 104: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
-	18, // 105: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
-	20, // 106: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
-	16, // 107: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
-	96, // [96:108] is the sub-list for method output_type
-	84, // [84:96] is the sub-list for method input_type
-	84, // [84:84] is the sub-list for extension type_name
-	84, // [84:84] is the sub-list for extension extendee
-	0,  // [0:84] is the sub-list for field type_name
+	25, // 57: hoist.v1.StartRolloutResponse.overview:type_name -> hoist.v1.RolloutOverview
+	51, // 58: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	52, // 59: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 60: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	28, // 61: hoist.v1.GetRolloutResponse.series:type_name -> hoist.v1.MetricSeries
+	53, // 62: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
+	29, // 63: hoist.v1.MetricSeries.points:type_name -> hoist.v1.SeriesPoint
+	9,  // 64: hoist.v1.SeriesPoint.measurement:type_name -> hoist.v1.RolloutMeasurement
+	52, // 65: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	32, // 66: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
+	53, // 67: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
+	54, // 68: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
+	33, // 69: hoist.v1.RolloutHistoryRow.measurements:type_name -> hoist.v1.NamedMeasurement
+	9,  // 70: hoist.v1.NamedMeasurement.measurement:type_name -> hoist.v1.RolloutMeasurement
+	52, // 71: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 72: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
+	53, // 73: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
+	50, // 74: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 75: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	51, // 76: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	0,  // 77: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	53, // 78: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
+	50, // 79: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
+	51, // 80: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
+	50, // 81: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	50, // 82: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	13, // 83: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
+	51, // 84: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
+	21, // 85: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
+	26, // 86: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
+	34, // 87: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
+	36, // 88: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
+	38, // 89: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
+	30, // 90: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
+	40, // 91: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
+	42, // 92: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
+	43, // 93: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
+	17, // 94: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
+	19, // 95: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
+	15, // 96: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
+	24, // 97: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
+	27, // 98: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
+	35, // 99: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
+	37, // 100: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
+	39, // 101: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
+	31, // 102: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
+	41, // 103: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
+	44, // 104: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
+	44, // 105: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
+	18, // 106: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
+	20, // 107: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
+	16, // 108: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
+	97, // [97:109] is the sub-list for method output_type
+	85, // [85:97] is the sub-list for method input_type
+	85, // [85:85] is the sub-list for extension type_name
+	85, // [85:85] is the sub-list for extension extendee
+	0,  // [0:85] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_rollout_proto_init() }
@@ -4382,7 +4513,7 @@ func file_hoist_v1_rollout_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_rollout_proto_rawDesc), len(file_hoist_v1_rollout_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   45,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

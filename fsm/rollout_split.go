@@ -1,0 +1,59 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
+	"github.com/hoistflags/hoist/internal/replay/stateversion"
+)
+
+// A rollout continues the split that its default or rule serves. This file holds the conditions; model.Rollout.Effect keeps the users.
+
+// continuedSplit returns the split that a rollout of the plan would continue, or nil.
+func (d rolloutDraft) continuedSplit(p *model.Plan) *evaluator.Split {
+	if d.state.version < stateversion.ContinuedSplits {
+		return nil
+	}
+	if t := d.editOf(model.ObjectFlag, p.Flag); t.after != nil {
+		return cmp.Or(model.ServeAt(t.flagDefinition(), p.Seat), &evaluator.Serve{}).Split
+	}
+	return nil
+}
+
+// checkContinuedSplit returns the stable variant of a split, or why a rollout of the plan could not keep its users.
+func checkContinuedSplit(split *evaluator.Split, p *model.Plan) (stable string, problems evaluator.Problems) {
+	const code, defaultAttribute = "rollout.split", "targetingKey"
+	candidate, by := p.Target.Variant, cmp.Or(split.By, defaultAttribute)
+	others := flagrule.OtherVariants(split, candidate)
+	switch {
+	case slices.ContainsFunc(split.Weights, func(w evaluator.Weight) bool { return w.Variant == "" }):
+		return "", problem("/flag", code,
+			"the split has a weight without a variant, whose users continue with the next rule; give that weight the stable variant first")
+	case flagrule.WeightsOf(evaluator.Serve{Split: split})[candidate] == int(model.All):
+		return "", problem("/flag", code,
+			textf("the split already serves %q to 100 %%, so there is nothing to roll out; replace it by that variant", candidate))
+	case len(others) > 1:
+		return "", problem("/flag", code,
+			textf("the split serves both %q and %q, but a rollout of %q has one stable variant; take one of them out of the split first",
+				others[0], others[1], candidate))
+	case slices.ContainsFunc(p.ExpandedSteps(), func(s model.Step) bool { return s.SetRing != "" }):
+		return "", problem(ifElse(p.BlueGreen != nil, "/blueGreen", "/rings"), code,
+			"a rollout with rings or a preview cannot keep the users of the flag's split; use a plan that only sets weights")
+	case p.Resalt:
+		return "", problem("/resalt", code, "a new salt would not keep the users of the flag's split; remove resalt")
+	case cmp.Or(p.Target.By, by) != by:
+		return "", problem("/target/by", code,
+			textf("the flag's split is by %[1]q, so a rollout by %[2]q would not keep its users; use %[1]q", by, p.Target.By))
+	}
+	return others[0], nil
+}
+
+// changesContinuedSplit reports whether a serve differs from the split to which the rollout of an override would return.
+func (d rolloutDraft) changesContinuedSplit(x model.Override, serve *evaluator.Serve) bool {
+	id, isRollout := rolloutOf(x)
+	r, found := d.env.Rollout(id)
+	return isRollout && found && r.Split != nil && !flagrule.SameSplit(r.Split, serve.Split)
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
 	"github.com/hoistflags/hoist/rollout/internal/proposal"
 	"github.com/hoistflags/hoist/rollout/internal/safetext"
@@ -38,7 +39,7 @@ func (s Sources) MeasureBudget(ctx context.Context, environment string, b *model
 		return model.Burn{Failing: safetext.Clip(err.Error())}
 	}
 	if r.partial != "" && spent < 1 { // the missing data may contain the errors
-		return model.Burn{Failing: safetext.Clip(partialResponsePrefix + r.partial)}
+		return model.Burn{Failing: safetext.Clip(reasons.PartialResponse + r.partial)}
 	}
 	out := model.Burn{
 		Numbers: fmt.Sprintf("%.1f%% of the budget of %s for %g%% spent%s",

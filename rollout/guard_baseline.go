@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/internal/leader/guardrule"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
@@ -78,7 +79,7 @@ func (b *baseline) before(at int64) (sample *model.Measurement) {
 		case x.Verdict != model.VerdictError && x.Verdict != model.VerdictNoData:
 			return &x
 		case b.needsData && sample == nil:
-			sample = &model.Measurement{At: x.At, Verdict: model.VerdictFailed, Detail: withoutData}
+			sample = &model.Measurement{At: x.At, Verdict: model.VerdictFailed, Detail: reasons.WithoutData}
 		}
 	}
 	return sample

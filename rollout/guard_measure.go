@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"math"
 	"regexp"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/internal/leader/guardrule"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
@@ -74,7 +74,7 @@ func (q guardQuery) measureWhole() model.MetricMeasured {
 // confirmFailure returns a bad measurement of the whole window as undecided, unless the last period shows the failure too. A failure keeps
 // the value of the whole window, so that two values can be compared.
 func (q guardQuery) confirmFailure(whole model.Measurement, period time.Duration) model.Measurement {
-	if !isBad(&whole) || !q.window.CanShorten() || strings.HasPrefix(whole.Detail, withoutData) {
+	if !isBad(&whole) || !q.window.CanShorten() || reasons.Of(&whole).WithoutData {
 		return whole
 	}
 	earlier, out := "the time before the write", model.MetricMeasured{Measurement: whole}

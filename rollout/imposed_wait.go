@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
 	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
@@ -73,7 +73,7 @@ func announceWait(r, predecessor *model.Rollout, spec *model.Metric, now time.Ti
 		return
 	}
 	if w := imposedWaitOf(r, predecessor, spec); now.Before(w.until) && (spec.Outcomes == nil || w.until.UnixMilli() > r.HoldEnd) {
-		text := fmt.Sprintf("%s%s at the latest for %s; %s", phrase.WaitingUntil, w.until.UTC().Format(time.RFC3339), w.subject, m.Detail)
+		text := fmt.Sprintf("%s%s at the latest for %s; %s", reasons.WaitingUntil, w.until.UTC().Format(time.RFC3339), w.subject, m.Detail)
 		m.Detail = safetext.Sanitize(strings.TrimSuffix(text, "; "), maxOutcomesDetail)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/leader/guardrule"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
 	"github.com/hoistflags/hoist/rollout/internal/safetext"
@@ -140,7 +140,7 @@ func (s Sources) queryMetric(ctx context.Context, in queryScope, spec *model.Met
 	out.Measurement, out.Reference = evaluateAtWeight(in.rollout, &whole, candidate, stable)
 	ignoreUnsentQuery(spec, &out.Measurement)
 	out.Raw = model.NewRawResponse(candidate.Raw)
-	if !usedEarlierStable(&out.Measurement) { // otherwise replay reads the stored values
+	if !reasons.Of(&out.Measurement).EarlierStable { // otherwise replay reads the stored values
 		out.StableRaw = model.NewRawResponse(stable.Raw)
 	}
 }
@@ -195,10 +195,6 @@ func argumentReplacer(environment string, r *model.Rollout, cohort string) *stri
 	}
 	return querywindow.NewArgumentReplacer(values, r.Plan().Analysis.Args)
 }
-
-// partialResponsePrefix starts the detail of a measurement that would have succeeded with a complete response. Replay recognizes stored
-// measurements by this prefix, so it must not change.
-const partialResponsePrefix = "the answer is partial: "
 
 // evaluateMetric turns query results into a measurement. Missing data is a success only if the metric's noData setting specifies it.
 func evaluateMetric(m *model.Metric, candidate, stable queryResult) model.Measurement {
@@ -265,7 +261,7 @@ func applyWarnings(m *model.Metric, out model.Measurement, missing, note string)
 		out.Value = ""
 	case missing != "" && out.Verdict == model.VerdictSuccessful && m.NoData != model.NoDataPass:
 		out.Verdict, out.Detail =
-			model.VerdictNoData, safetext.Clip(fmt.Sprintf("%s%s; the rest gives %s", partialResponsePrefix, missing, out.Value))
+			model.VerdictNoData, safetext.Clip(fmt.Sprintf("%s%s; the rest gives %s", reasons.PartialResponse, missing, out.Value))
 		out.Value = ""
 	case missing != "" || note != "":
 		out.Detail = safetext.Clip(
@@ -293,18 +289,15 @@ func cohortVerdict(rule conditionRule, m *model.Metric, r queryResult, stable an
 	return v, why
 }
 
-// withoutData is the detail of a verdict that the metric's noData setting has assigned.
-const withoutData = guardrule.WithoutData
-
 // noDataVerdict returns the verdict that the metric's noData setting assigns to missing data.
 func noDataVerdict(m *model.Metric, why string) (model.Verdict, string) {
 	switch m.NoData {
 	case model.NoDataInconclusive:
-		return model.VerdictInconclusive, withoutData
+		return model.VerdictInconclusive, reasons.WithoutData
 	case model.NoDataFail:
-		return model.VerdictFailed, withoutData
+		return model.VerdictFailed, reasons.WithoutData
 	case model.NoDataPass:
-		return model.VerdictSuccessful, withoutData
+		return model.VerdictSuccessful, reasons.WithoutData
 	}
 	return model.VerdictNoData, why
 }

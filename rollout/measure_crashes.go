@@ -3,10 +3,9 @@ package rollout
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/internal/leader/requesthealth"
 	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
@@ -16,22 +15,22 @@ import (
 func (s *session) withholdDuringCrashes(
 	at objectKey, r *model.Rollout, spec *model.Metric, e requesthealth.Evidence, m *model.Measurement,
 ) (withheld bool) {
-	subject := func(application string) string { return safetext.Clip(phrase.Crashing+application) + ". " }
+	subject := func(application string) reasons.Subject { return reasons.CrashSubject(safetext.Clip(application)) }
 	wasReported := func(application string) bool {
 		return hasEventInAttempt(r, func(e model.Event) bool {
-			return e.Move == model.RolloutActionAlarm && strings.HasPrefix(e.Why, subject(application))
+			return e.Move == model.RolloutActionAlarm && subject(application).Matches(e)
 		})
 	}
 	application := requesthealth.CrashingApplication(e.Crashes, wasReported)
 	unconfirmed := slices.IndexFunc(e.Crashes, requesthealth.Crash.IsUnconfirmed)
 	switch {
 	case application == "" && unconfirmed >= 0 && m.Verdict == model.VerdictSuccessful:
-		m.Detail = safetext.Clip(phrase.LostProcesses + e.Crashes[unconfirmed].Application + " that have just lost their connection")
+		m.Detail = safetext.Clip(reasons.LostProcesses + e.Crashes[unconfirmed].Application + " that have just lost their connection")
 	case application == "" || m.Verdict == model.VerdictFailed || m.Verdict == model.VerdictInconclusive:
 		return false
 	case e.MissingServer != "" && !wasReported(application):
 		m.Detail = safetext.Sanitize(fmt.Sprintf("%s%s that have ended. Server %s does not respond, and may have the reports of their exit",
-			phrase.LostProcesses, application, e.MissingServer), maxOutcomesDetail)
+			reasons.LostProcesses, application, e.MissingServer), maxOutcomesDetail)
 		s.notifyOfWait(at, r, spec, requesthealth.MissingServer, m.Detail)
 	default:
 		m.Detail = fmt.Sprintf("%sIf the variant %s is the cause, run %s", subject(application), r.Candidate, rolloutCommand("abort", at))

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 	"github.com/hoistflags/hoist/rollout/internal/sequential"
 )
@@ -67,7 +67,7 @@ func compareWithLastStable(r *model.Rollout, spec *model.Metric, now time.Time, 
 	result, tested := sequential.ForWeight(r, comparedIndex(r, spec)).Compare(totals)
 	if !tested {
 		if !hasLimit {
-			out.Detail = phrase.NotChecked + "too few users for a comparison; " + out.Detail
+			out.Detail = reasons.NotChecked + "too few users for a comparison; " + out.Detail
 		}
 		return
 	}
@@ -78,6 +78,6 @@ func compareWithLastStable(r *model.Rollout, spec *model.Metric, now time.Time, 
 			out.Verdict = model.VerdictUndecided
 		}
 	} else {
-		out.Detail += "; " + earlierStableNote
+		out.Detail += "; " + reasons.EarlierStable
 	}
 }

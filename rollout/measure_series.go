@@ -12,7 +12,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
-	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
 )
 
@@ -161,7 +161,7 @@ func describeUnpaired(m *model.Metric, unpaired, stable []float64, checked int) 
 	for _, other := range []float64{slices.Min(stable), slices.Max(stable)} {
 		for _, value := range unpaired {
 			if v, _ := condition.Verdict(m, []float64{value}, []float64{other}); v == model.VerdictFailed {
-				return fmt.Sprintf("a series with the value %.3g %s", value, phrase.UnpairedSeries)
+				return fmt.Sprintf("a series with the value %.3g %s", value, reasons.UnpairedSeries)
 			}
 		}
 	}

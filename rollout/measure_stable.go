@@ -8,13 +8,11 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
 )
 
 // At 100 % the stable variant has no requests, so a metric compares with its last stable result from a lower weight.
-
-// earlierStableNote ends the detail of such a measurement. Replay recognizes stored measurements by it, so it must not change.
-const earlierStableNote = "compared with the last stable result from below 100%"
 
 // stableReference is a result of the stable cohort, in the format of model.MetricMeasured.Reference.
 type stableReference struct {
@@ -49,7 +47,7 @@ func evaluateAtWeight(r *model.Rollout, m *model.Metric, candidate, stable query
 		return out, ""
 	}
 	earlier, ok := decodeStableReference(r, m)
-	isMissing := isEmptyResult(stable.Value) || out.Verdict == model.VerdictNoData || strings.HasPrefix(out.Detail, withoutData)
+	isMissing := isEmptyResult(stable.Value) || out.Verdict == model.VerdictNoData || reasons.Of(&out).WithoutData
 	switch {
 	case !ok:
 		if isEmptyResult(stable.Value) && out.Verdict == model.VerdictNoData {
@@ -62,7 +60,7 @@ func evaluateAtWeight(r *model.Rollout, m *model.Metric, candidate, stable query
 	if isMissing {
 		earlier.Partial = stable.Partial
 		out = evaluateMetric(withoutStableGuard(m), candidate, earlier)
-		out.Detail = strings.TrimPrefix(out.Detail+"; "+earlierStableNote, "; ")
+		out.Detail = strings.TrimPrefix(out.Detail+"; "+reasons.EarlierStable, "; ")
 	}
 	return out, ""
 }
@@ -72,11 +70,6 @@ func withoutStableGuard(m *model.Metric) *model.Metric {
 	unguarded := *m
 	unguarded.GuardStable = false
 	return &unguarded
-}
-
-// usedEarlierStable reports whether the stable value of a measurement is from a lower weight.
-func usedEarlierStable(m *model.Measurement) bool {
-	return strings.Contains(m.Detail, earlierStableNote)
 }
 
 // fillMissingSeries returns the current series that have a value, and the earlier series in place of the others. It reports whether

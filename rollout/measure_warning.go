@@ -3,10 +3,9 @@ package rollout
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/internal/leader/requesthealth"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/rollout/internal/safetext"
@@ -17,18 +16,15 @@ const maxNotification = 1000
 
 // notifyOnce notifies of a finding of a deciding metric, once for each reason and audience. reason may be empty.
 func (s *session) notifyOnce(at objectKey, r *model.Rollout, spec *model.Metric, reason requesthealth.Reason, text string) {
-	action, subject := model.RolloutActionWarn, "Metric "+spec.Name+": "
-	if reason != "" {
-		subject = fmt.Sprintf("Metric %s (%s): ", spec.Name, reason)
-	}
+	action, subject := model.RolloutActionWarn, reasons.MetricSubject(spec.Name, string(reason))
 	if reason.IsCritical() {
 		action = model.RolloutActionAlarm
 	}
 	hasNotified := hasEventInAttempt(r, func(e model.Event) bool {
-		return e.Move == action && e.Weight == r.Weight && e.At >= r.RaisedAt && strings.HasPrefix(e.Why, subject)
+		return e.Move == action && e.Weight == r.Weight && e.At >= r.RaisedAt && subject.Matches(e)
 	})
 	if !hasNotified && !r.Plan().DryRun(spec.Name) {
-		s.notify(at, r, action, safetext.Sanitize(subject+text, maxNotification))
+		s.notify(at, r, action, safetext.Sanitize(string(subject)+text, maxNotification))
 	}
 }
 
@@ -40,7 +36,7 @@ func (s *session) notifyOfWait(at objectKey, r *model.Rollout, spec *model.Metri
 
 // warnOfDoubtfulPass notifies of a measurement that has passed without checking all that its plan intends.
 func (s *session) warnOfDoubtfulPass(at objectKey, r *model.Rollout, spec *model.Metric, m *model.Measurement) {
-	if m.Verdict == model.VerdictSuccessful && phrase.CastsDoubt(m.Detail) {
+	if m.Verdict == model.VerdictSuccessful && reasons.Of(m).Doubtful {
 		s.notifyOnce(at, r, spec, "", fmt.Sprintf("%s. The rollout continues; stop it with %s.", m.Detail, rolloutCommand("abort", at)))
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
 )
@@ -181,8 +182,8 @@ func (rp *Replayed) decideWithOtherPlan(r *model.Rollout, known map[seriesKey][]
 // reevaluateRecorded evaluates the stored value of a measurement again. It returns false if the record lacks the full value, because the
 // query failed, the response was partial or the value was truncated, and if the value was not evaluated.
 func reevaluateRecorded(spec *model.Metric, m *model.Measurement) (model.Measurement, bool) {
-	if spec.BurnRate != nil || spec.Outcomes != nil || spec.Requests != nil || m.Verdict == model.VerdictError || isSourceUnavailable(m) ||
-		m.Verdict == model.VerdictUndecided || strings.HasPrefix(m.Detail, partialResponsePrefix) || m.StableUnhealthy && m.Stable == "" {
+	if spec.BurnRate != nil || spec.Outcomes != nil || spec.Requests != nil || m.Verdict == model.VerdictError || reasons.Of(m).SourceUnavailable() ||
+		m.Verdict == model.VerdictUndecided || reasons.Of(m).Partial || m.StableUnhealthy && m.Stable == "" {
 		return model.Measurement{}, false
 	}
 	value, ok := parseRecordedValue(spec, m.Value)
@@ -190,7 +191,7 @@ func reevaluateRecorded(spec *model.Metric, m *model.Measurement) (model.Measure
 	if !ok || !okToo {
 		return model.Measurement{}, false
 	}
-	if usedEarlierStable(m) {
+	if reasons.Of(m).EarlierStable {
 		spec = withoutStableGuard(spec)
 	}
 	queriesStable := spec.GuardStable || condition.ComparesStable(spec)

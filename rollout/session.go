@@ -14,6 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/rollout/internal/notify"
 	"github.com/hoistflags/hoist/rollout/internal/proposal"
@@ -297,7 +298,7 @@ func (s *session) startQuery(q metricKey, metric *model.Metric, raisedAt int64, 
 		}
 		if s.controller.Meters != nil {
 			m := &measured.Measurement
-			s.controller.Meters.Queried(metric.Provider().Name, m.Verdict == model.VerdictError || isOutage(m))
+			s.controller.Meters.Queried(metric.Provider().Name, m.Verdict == model.VerdictError || reasons.Of(m).Outage)
 		}
 		expires := s.controller.Cluster.Now().Add(cmp.Or(metric.Interval.Of(), errorRetry))
 		select {

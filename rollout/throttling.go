@@ -5,38 +5,28 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/rollout/internal/outage"
 	"github.com/hoistflags/hoist/rollout/internal/safetext"
 )
 
-// throttledPrefix starts the detail of a measurement that the source rejected because of a rate limit. A new leader and replay recognize
-// stored measurements by this prefix, so it must not change.
-const throttledPrefix = "throttled: "
-
 // errorDetail returns the detail of a measurement whose query failed. context precedes the error.
 func errorDetail(context string, err error) string {
 	if busy, ok := errors.AsType[*RetryAfterError](err); ok {
-		return safetext.Clip(fmt.Sprintf("%s%sno query is sent for %s, because %v", throttledPrefix, context, busy.For, busy.Err))
+		return safetext.Clip(fmt.Sprintf("%s%sno query is sent for %s, because %v", reasons.Throttled, context, busy.For, busy.Err))
 	}
 	if errors.As(err, new(outage.Error)) {
-		context = phrase.SourceUnavailable + context
+		context = reasons.SourceUnavailable + context
 	}
 	return safetext.Clip(context + err.Error())
-}
-
-// isThrottled reports whether a measurement, which may be nil, was rejected because of a rate limit.
-func isThrottled(m *model.Measurement) bool {
-	return m != nil && (m.Verdict == model.VerdictError || m.Verdict == model.VerdictNoData) && strings.HasPrefix(m.Detail, throttledPrefix)
 }
 
 // countThrottlingOnce turns a throttled measurement that follows another into missing data, whatever the metric's noData setting. The
 // period then neither passes nor fails the metric, and noDataTimeout bounds the wait.
 func countThrottlingOnce(state *model.MetricState, m *model.Measurement) {
-	if isThrottled(m) && isThrottled(state.Newest()) {
+	if reasons.Of(m).Throttled && reasons.Of(state.Newest()).Throttled {
 		m.Verdict = model.VerdictNoData
 	}
 }
@@ -44,23 +34,15 @@ func countThrottlingOnce(state *model.MetricState, m *model.Measurement) {
 // ignoreUnsentQuery turns a throttled measurement of a web metric without a named source into missing data. Its provider
 // reports every rejection as an ordinary error, so such a measurement sent no query.
 func ignoreUnsentQuery(spec *model.Metric, m *model.Measurement) {
-	if isThrottled(m) && spec.Web != nil && spec.Web.Source == "" {
+	if reasons.Of(m).Throttled && spec.Web != nil && spec.Web.Source == "" {
 		m.Verdict = model.VerdictNoData
 	}
 }
 
-// isOutage reports whether a measurement, which may be nil, was taken while Prometheus was down.
-func isOutage(m *model.Measurement) bool {
-	return m != nil && strings.HasPrefix(m.Detail, phrase.SourceUnavailable)
-}
-
-// isSourceUnavailable reports whether the source of a measurement, which may be nil, was down or throttling.
-func isSourceUnavailable(m *model.Measurement) bool { return isOutage(m) || isThrottled(m) }
-
 // waitOutOutage turns an outage into missing data, which no noData setting can pass. It stays an error if the metric specifies a limit
 // for errors, or fails without data.
 func waitOutOutage(spec *model.Metric, m *model.Measurement) {
-	if isOutage(m) && spec.ConsecutiveErrorLimit == nil && spec.NoData != model.NoDataFail {
+	if reasons.Of(m).Outage && spec.ConsecutiveErrorLimit == nil && spec.NoData != model.NoDataFail {
 		m.Verdict = model.VerdictNoData
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/rollout/internal/condition"
 )
 
@@ -73,7 +73,7 @@ func (v *Verifier) reevaluateRaw(spec *model.Metric, x *model.MeasuredRecord) (m
 	if v.Read == nil || spec.BurnRate != nil || !x.Raw.Whole() || x.StableRaw != nil && !x.StableRaw.Whole() {
 		return model.Measurement{}, false
 	}
-	if spec.Web != nil && strings.HasPrefix(x.Measurement.Detail, partialResponsePrefix) { // web.Read returns only the value
+	if spec.Web != nil && reasons.Of(&x.Measurement).Partial { // web.Read returns only the value
 		return model.Measurement{}, false
 	}
 	queriesStable := spec.GuardStable || condition.ComparesStable(spec)

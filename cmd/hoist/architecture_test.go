@@ -106,7 +106,7 @@ var restrictions = []restriction{
 	},
 
 	// Formats, sentences and connections need no state.
-	{folder: "internal/explain/sentence", imports: append([]string{"internal/format/phrase"}, packagesBelowState...), modules: noImports},
+	{folder: "internal/explain/sentence", imports: append([]string{"internal/format/reasons"}, packagesBelowState...), modules: noImports},
 	{folder: "internal/format", imports: append([]string{"internal/format"}, packagesBelowState...)},
 	{folder: "internal/system", imports: []string{"internal/system", "fsm/model", "transport/api"}},
 

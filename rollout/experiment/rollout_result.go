@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	"github.com/hoistflags/hoist/rollout/internal/sequential"
 )
@@ -191,7 +191,7 @@ func (rr *RolloutResult) withoutComparison(m *model.OutcomeMetric, stable, candi
 	}
 	return fmt.Sprintf(
 		"%d users of the candidate and %d of the stable variant %s %d each",
-		candidate.People, stable.People, phrase.UsersNeeded, minUsersPerArm)
+		candidate.People, stable.People, reasons.UsersNeeded, minUsersPerArm)
 }
 
 // ratioText describes the ratio of the candidate's rate to the stable variant's.

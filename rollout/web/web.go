@@ -20,7 +20,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/rollout"
 	"github.com/hoistflags/hoist/rollout/internal/rejection"
 )
@@ -71,7 +71,7 @@ func (s *Source) Query(ctx context.Context, q rollout.Query) (rollout.Response, 
 	if list, isList := response.Value.([]any); response.Value == nil || isList && len(list) == 0 {
 		response.Note = "it was " + rejection.Explanation(raw)
 		if text := rejection.Messages(raw); text != "" { // some sources reject a query with status 200
-			response.Note = phrase.SourceError + ": " + text
+			response.Note = reasons.SourceError + ": " + text
 		}
 	} else if isDataWithErrors(raw) && strings.HasPrefix(q.JSONPath, "$.data") {
 		response.Partial = rejection.Messages(raw)
@@ -130,9 +130,9 @@ func checkPlainText(q rollout.Query, raw []byte) (note string, err error) {
 	case q.FailureOnly && expectsJSON:
 		return "", errors.New("the response is not JSON, but the metric has a jsonPath; remove it to evaluate plain text")
 	case expectsJSON:
-		return phrase.PathIgnored, nil
+		return reasons.PathIgnored, nil
 	case q.FailureOnly && isHTML:
-		return phrase.HTMLEvaluated, nil
+		return reasons.HTMLEvaluated, nil
 	}
 	return "", nil
 }

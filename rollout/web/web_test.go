@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/rollout"
 	"github.com/hoistflags/hoist/rollout/web"
 )
@@ -61,7 +61,7 @@ func TestQuery_PlainText(t *testing.T) {
 		{body: "<html>", path: "$.down", failureOnly: true, err: "not JSON"},
 		{body: `{"down": tr`, path: "$.down", failureOnly: true, err: "not JSON"},
 		{body: "<!DOCTYPE html><p>Sign in", path: "$.status", err: "HTML"},
-		{body: "<html>", failureOnly: true, want: "<html>", note: phrase.HTMLEvaluated},
+		{body: "<html>", failureOnly: true, want: "<html>", note: reasons.HTMLEvaluated},
 		{body: "<html>", want: "<html>"},
 		{body: " ", path: "$.status", err: "empty"},
 		{body: "\n", failureOnly: true, err: "empty"},

@@ -7,8 +7,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/phrase"
-	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 )
 
 // metric is a deciding metric with its state. Dry-run metrics are never described.
@@ -81,7 +80,7 @@ func (ms metrics) describe() string {
 		}
 		return "The query of " + m.Name + " failed."
 	case model.VerdictInconclusive:
-		if x := m.newest(); strings.HasPrefix(x.Detail, rolloutrule.WorsenedPrefix) {
+		if x := m.newest(); reasons.Of(x).Worsened {
 			return fmt.Sprintf("%s is much worse at 100 %% than the stable variant was before: %s, against %s. "+
 				"All users still get the new variant. Abort the rollout, or promote it to accept that.",
 				m.Name, FormatResult(x.Value, m.spec), FormatResult(x.Stable, m.spec))
@@ -117,10 +116,10 @@ func (ms metrics) withoutData() (names, explanations string) {
 		if m.verdict() != model.VerdictNoData {
 			continue
 		}
-		switch detail := m.newest().Detail; {
-		case strings.HasPrefix(detail, phrase.SourceUnavailable):
+		switch why := reasons.Of(m.Newest()); {
+		case why.Outage:
 			silent = append(silent, m.Name+" (its source is unavailable)")
-		case strings.Contains(detail, phrase.UsersNeeded):
+		case why.TooFewUsers:
 			silent = append(silent, m.Name+" (too few users)")
 		default:
 			silent = append(silent, m.Name)
@@ -135,8 +134,7 @@ func (ms metrics) withoutData() (names, explanations string) {
 // describeWait describes the longest wait that hoist imposes on a metric. It returns "" if there is none.
 func (ms metrics) describeWait() (longest string) {
 	for _, m := range ms {
-		if rest, ok := strings.CutPrefix(m.newest().Detail, phrase.WaitingUntil); ok && m.verdict() == model.VerdictUndecided {
-			wait, _, _ := strings.Cut(rest, ";")
+		if wait := reasons.Of(m.Newest()).ImposedWait; wait != "" && m.verdict() == model.VerdictUndecided {
 			longest = max(longest, "Waiting until "+wait+".") // the times are in RFC 3339 and UTC, so they sort as strings
 		}
 	}
@@ -145,11 +143,10 @@ func (ms metrics) describeWait() (longest string) {
 
 // describesItself reports whether the detail of the newest measurement is a sentence for the status, without its final full stop.
 func (m metric) describesItself() bool {
-	detail := m.newest().Detail
 	if m.spec.Requests != nil { // a pass needs no words beside its table
-		return detail != "" && (m.Table == "" || m.verdict() != model.VerdictSuccessful)
+		return m.newest().Detail != "" && (m.Table == "" || m.verdict() != model.VerdictSuccessful)
 	}
-	return m.spec.Outcomes != nil && (strings.HasPrefix(detail, phrase.Crashing) || strings.HasPrefix(detail, phrase.LostProcesses))
+	return m.spec.Outcomes != nil && reasons.Of(m.Newest()).Crashes
 }
 
 // describeRequests returns the comparison of the variants' requests, or what it waits for. It returns "" if there is none.

@@ -63,8 +63,3 @@ func findCode(text string, matches func(text, phrase string) bool, pairs [][2]st
 func IsInformationalFinding(code, message string) bool {
 	return code == CodeUnusedSegment || code == "lint.unserved" && strings.HasSuffix(message, "is never served")
 }
-
-// CastsDoubt reports whether the detail of a successful measurement names a reason why it may have passed wrongly.
-func CastsDoubt(detail string) bool {
-	return strings.Contains(detail, PathIgnored) || strings.Contains(detail, HTMLEvaluated) || strings.Contains(detail, UnpairedSeries)
-}

@@ -25,28 +25,6 @@ const (
 	MemoryNeeded = "MiB of memory"
 	// UpgradeComplete starts a server's upgrade status if it knows of no newer cluster version.
 	UpgradeComplete = "complete:"
-	// SourceError precedes the error that a metric provider returned with a successful status, in the detail of a measurement.
-	SourceError = "the source reports an error"
-	// SourceUnavailable starts the detail of a measurement during an outage of Prometheus. Replay reads it in stored measurements.
-	SourceUnavailable = "the source is unavailable: "
-	// UsersNeeded precedes the minimum number of users, in the detail of an outcomes measurement that has too few.
-	UsersNeeded = "were counted since the weight changed; a verdict needs"
-	// NotChecked starts the detail of a measurement that lets a rollout continue, although nothing was compared with its value.
-	NotChecked = "not checked: "
-	// WithoutData starts the detail of a verdict that the noData setting of a metric has assigned. Guards read it in stored measurements.
-	WithoutData = "without data"
-	// PathIgnored is part of the detail of a measurement whose conditions were applied to plain text, although the metric has a jsonPath.
-	PathIgnored = "the response is not JSON, so jsonPath was ignored"
-	// HTMLEvaluated is part of the detail of a measurement that passed only because an HTML page does not match a failureCondition.
-	HTMLEvaluated = "the response is an HTML page, which may be a sign-in or maintenance page; add a successCondition"
-	// UnpairedSeries is part of the detail of a measurement with a series that has no stable counterpart, and would fail against another.
-	UnpairedSeries = "has no stable series with the same labels, so it cannot fail; add a fixed limit to the condition"
-	// WaitingUntil starts the detail of a measurement that is undecided because of a wait that hoist imposes. A semicolon ends that part.
-	WaitingUntil = "waiting until "
-	// Crashing starts the detail of a measurement that is undecided because an application keeps crashing. Its name follows.
-	Crashing = "The rollout waits because of repeated crashes of "
-	// LostProcesses starts the detail of a measurement that is undecided because processes may have crashed. Their application follows.
-	LostProcesses = "The rollout waits for processes of "
 	// FlagSubject precedes the quoted key at the start of a flag's sentence, in the summary of an effect. Released CLIs read it.
 	FlagSubject = "Flag "
 )

@@ -2,17 +2,13 @@ package guardrule
 
 import (
 	"cmp"
-	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	"github.com/hoistflags/hoist/internal/leader/querywindow"
 )
-
-// WithoutData starts the detail of a verdict that the noData setting of a metric has assigned.
-const WithoutData = phrase.WithoutData
 
 // Alarms describes the new signs of harm for which a running guard does not revert its write, so that an operator has to decide: a metric
 // that keeps failing, that fails again after a repair, or that has lost its data. A write that only turns something off or undoes a change
@@ -34,7 +30,7 @@ func Alarms(env *fsm.Environment, g *model.Guard) (failure, relapse, dataStopped
 		}
 		if !g.DataStopped && g.Exposure.Mask == "" && hasLostData(g, m) {
 			dataStopped = "metric " + m.Spec.Name + " had data, and has lost it after the write (" +
-				cmp.Or(m.State.Newest().Detail, WithoutData) + "), so the guard cannot tell whether the write does harm"
+				cmp.Or(m.State.Newest().Detail, reasons.WithoutData) + "), so the guard cannot tell whether the write does harm"
 		}
 	}
 	return withConcurrent(failure, env, g), withConcurrent(relapse, env, g), withConcurrent(dataStopped, env, g)
@@ -92,5 +88,5 @@ func hasLostData(g *model.Guard, m *model.GuardMetric) bool {
 }
 
 func isEmpty(x *model.Measurement) bool {
-	return x.Verdict == model.VerdictNoData || strings.HasPrefix(x.Detail, WithoutData)
+	return x.Verdict == model.VerdictNoData || reasons.Of(x).WithoutData
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
-	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/measurement"
@@ -69,13 +69,13 @@ func probeWarning(spec *model.Metric, m model.Measurement) string {
 	switch {
 	case m.Verdict == model.VerdictError:
 		return fmt.Sprintf("cannot be measured (a dry run waits at most %s): %s", probeTimeout, m.Detail)
-	case noData && strings.Contains(m.Detail, phrase.SourceError):
+	case noData && reasons.Of(&m).SourceError:
 		return "has no data: " + m.Detail
 	case noData && m.Stable == "":
 		return "has no data: " + m.Detail + "; check the query's names and labels, and that it selects enough traffic"
 	case !noData && m.Verdict != model.VerdictSuccessful:
 		return "does not pass now: its value is " + sentence.FormatResult(m.Value, spec)
-	case phrase.CastsDoubt(m.Detail):
+	case reasons.Of(&m).Doubtful:
 		return "may check the wrong value: " + m.Detail
 	case m.StableUnhealthy:
 		return "already fails for the stable variant: its value is " + sentence.FormatResult(m.Stable, spec)

@@ -12,7 +12,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/operations"
 )
@@ -187,11 +187,11 @@ func TestRolloutDryRun_WarnsAboutQueriesThatDoNotPass(t *testing.T) {
 	f.putFlags(dev, checkoutFlagWith(t, checkoutServingOff))
 	for warning, m := range map[string]model.Measurement{
 		"": {Verdict: model.VerdictSuccessful},
-		"metric errors may check the wrong value: " + phrase.PathIgnored: {
-			Verdict: model.VerdictSuccessful, Detail: phrase.PathIgnored},
+		"metric errors may check the wrong value: " + reasons.PathIgnored: {
+			Verdict: model.VerdictSuccessful, Detail: reasons.PathIgnored},
 		"metric errors does not pass now: its value is 7":                      {Verdict: model.VerdictFailed, Value: "7"},
 		"metric errors cannot be measured (a dry run waits at most 5s): reset": {Verdict: model.VerdictError, Detail: "reset"},
-		"metric errors has no data: " + phrase.SourceError:                     {Verdict: model.VerdictNoData, Detail: phrase.SourceError},
+		"metric errors has no data: " + reasons.SourceError:                    {Verdict: model.VerdictNoData, Detail: reasons.SourceError},
 		"metric errors has no data: empty; check the query's names and labels, and that it selects enough traffic": {
 			Verdict: model.VerdictNoData, Detail: "empty"},
 	} {

@@ -8,7 +8,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
-	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/internal/format/reasons"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -46,10 +46,10 @@ func readMetric(m *hoistv1.RolloutMetric) metricReading {
 		}
 		switch model.Verdict(newest.GetVerdict()) {
 		case model.VerdictSuccessful:
-			switch {
-			case strings.HasPrefix(r.detail, phrase.NotChecked), strings.HasPrefix(r.detail, phrase.WithoutData):
+			switch why := reasons.Of(&model.Measurement{Detail: r.detail}); {
+			case why.NotChecked, why.WithoutData:
 				r.value = strings.TrimSpace(r.value + " not checked")
-			case phrase.CastsDoubt(r.detail):
+			case why.Doubtful:
 				r.symbol = output.Attention
 			default:
 				r.symbol, r.detail = output.Passed, ""

@@ -86,7 +86,7 @@ func (d policyDraft) checkLaunches(c Command, nested []Command) error {
 	if _, starts := c.(StartRollout); starts && g.Rollouts == model.RolloutsTemplates {
 		return withDetail(d.newProtectedError(c),
 			textf("the policy of %s lets a rollout start directly only from a template, with its own arguments and bucketing attribute; "+
-				"use a template of `hoist template list`, or open a change request (required approvals: %d; "+
+				"use a template of `hoist template list -e %[1]s`, or open a change request (required approvals: %[2]d; "+
 				"`--change TITLE` on the command line, the header Hoist-Change over REST)", d.env.key, g.RequiredApprovals))
 	}
 	e := withDetail(d.newProtectedError(c),

@@ -188,7 +188,7 @@ func (d experimentDraft) transition(c TransitionExperiment) error {
 		}
 	case model.ExperimentResume:
 		if model.Killed(d.editOf(model.ObjectFlag, old.Flag).overrides) {
-			return withUnkillCommand(old.Flag,
+			return withUnkillCommand(d.env, old.Flag,
 				withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: old.Revision}),
 					textf("flag %q is killed; unkill it first", old.Flag)))
 		}
@@ -388,7 +388,7 @@ func (d experimentDraft) checkStartable(c Command, x *model.Experiment) error {
 		reason = textf("flag %q is disabled, so no user would see a treatment; start with --enable", x.Flag)
 	case model.Killed(t.overrides):
 		reason = textf("flag %q is killed; unkill it first", x.Flag)
-		conflict = withUnkillCommand(x.Flag, conflict)
+		conflict = withUnkillCommand(d.env, x.Flag, conflict)
 	default:
 		return nil
 	}

@@ -44,7 +44,7 @@ func (d rolloutDraft) checkPlan(c Command, p *model.Plan) (stable string, err er
 		problems = problem("/flag", "rollout.archived", "the flag is archived; unarchive it first")
 	case !f.Enabled:
 		problems = problem("/flag", "rollout.disabled",
-			"the flag is disabled, so no user would see the candidate; start with --enable")
+			textf("the flag is disabled, so no user would see the candidate; start with --enable%s", changeOption(d.env)))
 	case model.Killed(t.overrides):
 		problems = problem("/flag", "rollout.killed", "the flag is killed; unkill it first")
 	case serve == nil:
@@ -63,7 +63,7 @@ func (d rolloutDraft) checkPlan(c Command, p *model.Plan) (stable string, err er
 		e := withDetail(forCommand(c, &model.Error{Kind: model.KindInvalid, Problems: problems}),
 			"the plan does not fit the flag; correct the named fields")
 		if problems[0].Code == "rollout.killed" {
-			e = withUnkillCommand(p.Flag, e)
+			e = withUnkillCommand(d.env, p.Flag, e)
 		}
 		return "", e
 	}

@@ -100,8 +100,8 @@ func (d rolloutDraft) checkStableIsServed(c StartRollout, rolloutTarget string) 
 		if r.Flag == c.Plan.Flag && r.Seat == rolloutTarget && r.Phase.Live() {
 			return withDetail(
 				forCommand(c, &model.Error{Kind: model.KindConflict, Revision: r.Revision}),
-				textf("rollout %[1]s is moving users away from the plan's target; to return them to it, run: hoist rollout abort %[1]s",
-					r.ID).WithAdvice(),
+				textf("rollout %[1]s is moving users away from the plan's target; to return them to it, run: hoist rollout abort %[1]s -e %[2]s",
+					r.ID, d.env.key).WithAdvice(),
 			)
 		}
 	}

@@ -54,10 +54,13 @@ func withCode(code string, e *model.Error) *model.Error {
 }
 
 // withUnkillCommand returns e with the command that ends the kill of a flag.
-func withUnkillCommand(flag string, e *model.Error) *model.Error {
-	e.Command, e.Purpose = "hoist flag unkill "+flag, "to end the kill; in a protected environment, add --change TITLE"
+func withUnkillCommand(env *Environment, flag string, e *model.Error) *model.Error {
+	e.Command, e.Purpose = "hoist flag unkill "+flag+changeOption(env), "to end the kill"
 	return e
 }
+
+// changeOption returns what an advised command needs to edit an environment.
+func changeOption(env *Environment) string { return ifElse(env.protected(), " --change TITLE", "") }
 
 // withRolloutCommand returns e with the command that ends a rollout or its preview.
 func withRolloutCommand(action model.RolloutAction, id string, e *model.Error) *model.Error {

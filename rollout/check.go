@@ -111,6 +111,9 @@ func Warnings(p *model.Plan) (out []string) {
 					fmt.Sprintf("metric %s has its first result after %s, but a hold is %s: the hold is extended until there is evidence",
 						m.Name, m.InitialDelay+m.Interval, shortest))
 			}
+			if m := &b.Metrics[i]; m.Requests != nil && m.Count > 0 {
+				out = append(out, fmt.Sprintf("metric %s has a count, so its check can end before a hold does; remove count", m.Name))
+			}
 		}
 	}
 	out = append(out, endlessAnalysisWarnings(p)...)

@@ -78,12 +78,13 @@ func announceWait(r, predecessor *model.Rollout, spec *model.Metric, now time.Ti
 	}
 }
 
-// imposedWaitsEnd returns when the last wait of the deciding metrics ends, in Unix milliseconds, or 0 if there is none.
+// imposedWaitsEnd returns when the last wait of the deciding metrics ends, in Unix milliseconds, or 0 if there is none. That includes
+// the wait of the built-in plan for requests that keep arriving.
 func imposedWaitsEnd(r, predecessor *model.Rollout) (end int64) {
 	for _, run := range r.OpenRuns() {
 		for i := range run.Metrics {
 			if m := &run.Metrics[i]; !m.DryRun {
-				end = max(end, imposedWaitOf(r, predecessor, r.Metric(run, m)).until.UnixMilli())
+				end = max(end, m.ProgressedAt, imposedWaitOf(r, predecessor, r.Metric(run, m)).until.UnixMilli())
 			}
 		}
 	}
@@ -93,7 +94,7 @@ func imposedWaitsEnd(r, predecessor *model.Rollout) (end int64) {
 // mayImposeWait reports whether a rollout can have a wait. The record of an event does not hold its end.
 func mayImposeWait(r *model.Rollout) bool {
 	for _, m := range r.Plan().MetricsAt() {
-		if m.Outcomes != nil || awaitsWindow(r, m) {
+		if m.Outcomes != nil || m.Requests != nil || awaitsWindow(r, m) {
 			return true
 		}
 	}

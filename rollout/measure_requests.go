@@ -45,16 +45,17 @@ func (s *session) measureRequests(q metricKey, r *model.Rollout, spec *model.Met
 		Flag:            r.Flag,
 		Candidate:       r.Candidate,
 		Stable:          r.Stable,
-		By:              cmp.Or(r.Plan().Target.By, "targetingKey"),
+		By:              cmp.Or(r.BucketBy(), "targetingKey"),
 		Weight:          r.Weight,
 		TimeAtWeight:    now.Sub(time.UnixMilli(r.RaisedAt)),
 		IsStepDue:       r.StepDone(now.UnixMilli()) || r.Current().Analysis != nil,
 		Reference:       requesthealth.DecodeReference(r.Reference(spec.Name)),
 		BeforeVersion10: requesthealth.BeganBeforeVersion10(r),
 	}, evidence)
-	result.Detail = safetext.Sanitize(result.Detail+adviseAllow(q.objectKey, r, spec, &result), maxRequestsDetail)
+	result.Detail = safetext.Sanitize(result.Detail+adviseAllow(q.objectKey, r, spec, &result)+adviseFullWeight(q.objectKey, r, &result), maxRequestsDetail)
 
 	if s.withholdDuringCrashes(q.objectKey, r, spec, evidence, &result.Measurement) {
+		result.Progresses = false
 		for i := range result.Table.Rows {
 			result.Table.Rows[i].Deciding = false
 		}
@@ -63,6 +64,7 @@ func (s *session) measureRequests(q metricKey, r *model.Rollout, spec *model.Met
 	}
 	return model.MetricMeasured{
 		Run: q.run, Index: q.index, Measurement: result.Measurement, Reference: result.Reference.Encode(), Table: result.Table.Encode(),
+		Progresses: result.Progresses && hasBuiltInPlan(r),
 	}
 }
 
@@ -81,9 +83,35 @@ func adviseAllow(at objectKey, r *model.Rollout, spec *model.Metric, result *req
 	if result.Verdict == model.VerdictFailed {
 		supersede = ""
 	}
-	advice := requesthealth.AdvicePrefix + "run `" + options.StartCommand(r, at.environment) + supersede + "`"
-	if safetext.Sanitize(advice, max(maxRequestsDetail-len(result.Detail), 0)) != advice { // such as with a long value of a config
-		return requesthealth.AdvicePrefix + "repeat the start with `--allow " + strings.Join(allow, ",") + supersede + "`"
+	return requesthealth.AdvicePrefix +
+		adviseStart(result, options.StartCommand(r, at.environment)+supersede, "--allow "+strings.Join(allow, ",")+supersede)
+}
+
+// adviseFullWeight returns the end of the sentence on a config that is only read without a key, or "".
+func adviseFullWeight(at objectKey, r *model.Rollout, result *requesthealth.Result) string {
+	const purpose = ", or check the value for all callers at once: "
+	if result.Reason != requesthealth.NoKeys || r.Plan().Target.Value == nil {
+		return ""
 	}
-	return advice
+	options, isBuiltIn := builtinplan.OptionsOf(r)
+	if !isBuiltIn {
+		return purpose + "start a plan whose only weight is 100, with `--supersede`"
+	}
+	const changed = "--steps 100 --supersede"
+	options.Steps = nil
+	return purpose + adviseStart(result, options.StartCommand(r, at.environment)+" "+changed, changed)
+}
+
+// adviseStart advises a command, or only its changed options if the detail cannot hold it, such as with a long value of a config.
+func adviseStart(result *requesthealth.Result, command, options string) string {
+	const maxIntroduction = 60
+	if safetext.Sanitize(command, max(maxRequestsDetail-maxIntroduction-len(result.Detail), 0)) != command {
+		return "repeat the start with `" + options + "`"
+	}
+	return "run `" + command + "`"
+}
+
+func hasBuiltInPlan(r *model.Rollout) bool {
+	_, isBuiltIn := builtinplan.OptionsOf(r)
+	return isBuiltIn
 }

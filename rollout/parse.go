@@ -18,6 +18,9 @@ func ParsePlan(document []byte) (*model.Plan, error) {
 	if len(problems) > 0 {
 		return nil, problems
 	}
+	if plan.Name == "" && plan.Flag != "" {
+		plan.Name = model.TemplatePlanName(plan.Flag)
+	}
 	if problems := Check(plan); len(problems) > 0 {
 		return nil, planfile.PreferredNames(problems)
 	}

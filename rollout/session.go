@@ -416,6 +416,9 @@ func (s *session) commitEntry(batch []pendingMeasurement) bool {
 		if s.controller.Store.State().ClusterVersion() < stateversion.MetricTables {
 			a.measured.Table = ""
 		}
+		if s.controller.Store.State().ClusterVersion() < stateversion.MetricProgress {
+			a.measured.Progresses = false
+		}
 		list := &c.Rollouts
 		if a.run == guardRun {
 			list = &c.Guards

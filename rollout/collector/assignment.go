@@ -20,11 +20,7 @@ func experimentAssignment(x *model.Experiment) assignment {
 		split = effect.Rings[0].Serve.Split
 	}
 	return func(id string, arm int) bool {
-		hash := uint64(evaluator.Bucket(split.Salt, id))
-		return (x.Group == "" || inGroupAllocation(x, id)) &&
-			slices.ContainsFunc(split.Ranges, func(r evaluator.Range) bool {
-				return r.From <= hash && hash < r.To && r.Variant == x.Arms[arm].Variant
-			})
+		return (x.Group == "" || inGroupAllocation(x, id)) && assigns(split, id, x.Arms[arm].Variant)
 	}
 }
 
@@ -39,8 +35,8 @@ func inGroupAllocation(x *model.Experiment, id string) bool {
 }
 
 // rolloutAssignment checks against every weight of the current attempt, and against the plan's rings, whose members an event does not
-// reveal. All these splits use the same salt and give the candidate the lowest buckets.
-func rolloutAssignment(r *model.Rollout, salt string) assignment {
+// reveal. A higher weight always includes the users of a lower one.
+func rolloutAssignment(r *model.Rollout) assignment {
 	var weights []model.Percent
 	for _, round := range r.Rounds {
 		weights = append(weights, round.Shares[1])
@@ -48,13 +44,26 @@ func rolloutAssignment(r *model.Rollout, salt string) assignment {
 	for _, ring := range r.Plan().Rings {
 		weights = append(weights, ring.Share())
 	}
-	lowest, highest := slices.Min(weights), slices.Max(weights)
+	lowest, highest := splitAt(r, slices.Min(weights)), splitAt(r, slices.Max(weights))
 	return func(id string, arm int) bool {
 		if arm == 0 {
-			return bucketOf(salt, id) >= lowest
+			return assigns(lowest, id, r.Stable)
 		}
-		return bucketOf(salt, id) < highest
+		return assigns(highest, id, r.Candidate)
 	}
+}
+
+// splitAt returns the split that a rollout serves at a weight.
+func splitAt(r *model.Rollout, weight model.Percent) *evaluator.Split {
+	atWeight := *r
+	atWeight.Weight = weight
+	return atWeight.Effect(nil).Serve.Split
+}
+
+// assigns reports whether a split serves a variant to the user with an ID.
+func assigns(split *evaluator.Split, id, variant string) bool {
+	hash := uint64(evaluator.HashPosition(split.Hash, split.Salt, id))
+	return slices.ContainsFunc(split.Ranges, func(r evaluator.Range) bool { return r.From <= hash && hash < r.To && r.Variant == variant })
 }
 
 func bucketOf(salt, id string) model.Percent {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/rollout/outcomes"
@@ -33,7 +34,7 @@ type subject struct {
 	pausedAt   time.Time     // set only for a paused experiment that counts users
 	openFor    time.Duration // how late an exposure may arrive
 	assignment assignment
-	salt       string // of a rollout's splits
+	split      *evaluator.Split // of a rollout's current weight
 
 	experiment *model.Experiment // exactly one of experiment and rollout is set
 	rollout    *model.Rollout
@@ -196,14 +197,13 @@ func countsUsers(metrics []model.MetricOutcomes) bool {
 
 // newRolloutSubject returns the subject of a rollout's current attempt. Each attempt is counted separately.
 func newRolloutSubject(scope model.Scope, r *model.Rollout) *subject {
-	salt := r.Effect(nil).Serve.Split.Salt
 	return &subject{
 		id:      subjectID(scope, r.Owner(), uint64(r.Attempt)),
 		scope:   scope,
 		name:    "rollout " + strconv.Quote(r.ID),
 		label:   model.BaseLabel(r.Label()),
 		flag:    r.Flag,
-		by:      r.Plan().Target.By,
+		by:      r.BucketBy(),
 		arms:    []string{r.Stable, r.Candidate},
 		metrics: r.Compared,
 		rounds:  r.Rounds,
@@ -213,8 +213,8 @@ func newRolloutSubject(scope model.Scope, r *model.Rollout) *subject {
 		settleTime:   propagationDelay,
 		rollout:      r,
 		storedIntake: r.Intake,
-		assignment:   rolloutAssignment(r, salt),
-		salt:         salt,
+		assignment:   rolloutAssignment(r),
+		split:        splitAt(r, r.Weight),
 	}
 }
 

@@ -46,7 +46,7 @@ func (s *subject) attachWeight(known *subject, capacity int) (isNew bool) {
 // assignedAtWeight reports whether the current weight assigns an arm to a user. Members of rings and users of stale clients may get the
 // other arm, which would bias the comparison.
 func (s *subject) assignedAtWeight(id string, arm int) bool {
-	return s.weight != nil && (bucketOf(s.salt, id) < s.rollout.Weight) == (arm == 1)
+	return s.weight != nil && assigns(s.split, id, s.arms[arm])
 }
 
 // exposeAtWeight counts an exposure at the current weight and returns its effect there. The caller holds Collector.mu.

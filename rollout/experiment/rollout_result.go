@@ -88,8 +88,8 @@ func rolloutEvidence(r *model.Rollout, metric int) metricEvidence {
 	if len(r.Rounds) > 0 {
 		e.runningFor = model.Duration(r.UpdatedAt - r.Rounds[0].At)
 	}
-	if plan := r.Plan(); plan != nil {
-		e.by = plan.Target.By
+	if r.Plan() != nil {
+		e.by = r.BucketBy()
 	}
 	switch all := append(slices.Clip(m.Strata), m.Arms); {
 	case r.AtWeight != nil:

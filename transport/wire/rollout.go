@@ -28,12 +28,16 @@ func EncodeRollout(env *fsm.Environment, r *model.Rollout, detail bool) (*hoistv
 		By: EncodeActor(r.By), Stalled: r.Stalled, Revision: r.Revision,
 		Seq: r.Seq, PlanHash: r.PlanHash(), Steps: EncodeSteps(r.Steps()), Freeze: EncodeFreeze(env.FrozenFor(r.Flag)),
 		Gates: encodeGates(r.Gates), Value: encodeOptional(r.Plan().Target.Value), Template: r.Template,
-		Metrics: encodeCurrentMetrics(r), EndEvent: encodeEndEvent(r),
+		Metrics: encodeCurrentMetrics(r), EndEvent: encodeEndEvent(r), InitialWeight: percent(r.InitialWeight()),
+		Outcome: sentence.Outcome(r, ""),
 	}
 	if r.Phase.Live() {
 		m.EvidenceMissing, m.Proxies = r.EvidenceMissing(), env.RoutesLack(r.Flag)
 	}
-	m.Summary, m.Outcome = sentence.Rollout(r, sentence.Hindrances{Frozen: m.Freeze != nil, Proxies: m.Proxies != ""}), sentence.Outcome(r)
+	m.Summary = sentence.Rollout(r, sentence.Hindrances{Frozen: m.Freeze != nil, Proxies: m.Proxies != ""})
+	for _, step := range m.GetSteps() {
+		step.Weight = max(step.GetWeight(), m.GetInitialWeight())
+	}
 	for _, a := range r.Approvals {
 		m.Approvals = append(m.Approvals, EncodeActor(a))
 	}

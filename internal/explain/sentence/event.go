@@ -115,14 +115,15 @@ func describeAdvance(e *model.Event, increase string, list metrics) string {
 	return ""
 }
 
-// Notification describes a transition for a reader who does not see the rollout's history. It is never empty.
-func Notification(r *model.Rollout, e *model.Event) string {
+// Notification describes a transition for a reader who does not see the rollout's history. It is never empty. remaining is as for
+// Outcome.
+func Notification(r *model.Rollout, e *model.Event, remaining string) string {
 	text := Event(r, e)
 	if end := EndEvent(r); end != nil && end.Seq == e.Seq {
 		if r.Phase == model.PhaseCompleted {
 			return join(text, describeCompletion(r))
 		}
-		return join(text, Outcome(r))
+		return join(text, Outcome(r, remaining))
 	}
 	at, _ := stageAt(r, e.Step)
 	return cmp.Or(text, "The rollout stays at "+at.audience()+" for its next step.")

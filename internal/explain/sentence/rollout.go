@@ -59,20 +59,25 @@ func EndEvent(r *model.Rollout) *model.Event {
 	return nil
 }
 
-// Outcome describes what users get after a rollout was stopped. It returns "" for a live or completed rollout.
-func Outcome(r *model.Rollout) string {
+// Outcome describes what users get after a rollout was stopped. remaining describes the users who still get the candidate, and may
+// be empty. It returns "" for a live or completed rollout.
+func Outcome(r *model.Rollout, remaining string) string {
 	if r.Phase.Live() || r.Phase == model.PhaseCompleted {
 		return ""
 	}
 	at, _ := stageAt(r, r.Step)
 	text := "It stopped at " + at.audience()
-	if r.Phase != model.PhaseSuperseded {
+	switch {
+	case r.Phase == model.PhaseSuperseded:
+	case r.InitialWeight() > 0:
+		text += ", and returned to the split of " + stage{weight: r.InitialWeight()}.audience()
+	case remaining == "":
 		text += ", and no longer serves " + candidateName(r)
 	}
 	if len(r.Rings) > 0 {
-		return text + ". The preview audience keeps " + candidateName(r) + "."
+		text += ". The preview audience keeps " + candidateName(r)
 	}
-	return text + "."
+	return join(text+".", remaining)
 }
 
 // currentMetrics returns the metrics of the runs that apply to the current step.

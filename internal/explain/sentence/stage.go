@@ -1,8 +1,6 @@
 package sentence
 
-import (
-	"github.com/hoistflags/hoist/fsm/model"
-)
+import "github.com/hoistflags/hoist/fsm/model"
 
 // stage is a step that changes the audience of a rollout, with the waiting steps that follow it.
 type stage struct {
@@ -21,11 +19,11 @@ func (s stage) audience() string {
 
 // stagesOf ends with a stage for all users even if no step sets that weight, because every rollout completes at 100 %.
 func stagesOf(r *model.Rollout) (stages []stage) {
-	weight := model.Percent(0)
+	weight := r.InitialWeight()
 	for i, step := range r.Steps() {
 		previous := weight
 		if step.SetWeight != nil {
-			weight = *step.SetWeight
+			weight = max(*step.SetWeight, r.InitialWeight())
 		}
 		if i == 0 || weight != previous || step.SetRing != "" {
 			stages = append(stages, stage{first: i, weight: weight, ring: step.SetRing})

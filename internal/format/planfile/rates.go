@@ -26,6 +26,9 @@ func convertPercentages(value any, at string) (problems evaluator.Problems) {
 			problems = append(problems, convertPercentages(fields[name], at+"/"+name)...)
 		}
 	}
+	if settings, isSet := fields["requests"]; isSet && settings == nil && len(problems) == 0 && strings.Contains(at, "/metrics/") {
+		return evaluator.Problems{{Field: at + "/requests", Code: "decode.null", Message: "for the default settings, write requests: {}"}}
+	}
 	return append(problems, convertRates(fields["requests"], at+"/requests")...)
 }
 

@@ -87,7 +87,7 @@ func (o Options) StartCommand(r *model.Rollout, environment string) string {
 	}
 	addIf(r.Seat != model.TargetDefault, "--controls", r.Seat)
 	addIf(target.By != "", "--by", target.By)
-	addIf(!slices.Equal(o.Steps, defaultSteps), "--steps", strings.Join(steps, ","))
+	addIf(len(steps) > 0 && !slices.Equal(o.Steps, defaultSteps), "--steps", strings.Join(steps, ","))
 	addIf(o.Hold != defaultHold, "--hold", o.Hold.String())
 	addIf(len(o.Allow) > 0, "--allow", strings.Join(o.Allow, ","))
 	if o.NoAnalysis {

@@ -145,6 +145,8 @@ type Periods struct {
 	OthersLastMinute Others `json:"othersLastMinute,omitzero"`
 
 	AgeMs int64 `json:"ageMs,omitzero"` // of the first report at this weight
+
+	IsRising bool `json:"isRising,omitzero"` // a request with the candidate was reported within maxPause
 }
 
 // Add adds the requests of other.
@@ -154,4 +156,5 @@ func (p *Periods) Add(other *Periods) {
 	p.OthersAtWeight.add(other.OthersAtWeight)
 	p.OthersLastMinute.add(other.OthersLastMinute)
 	p.AgeMs = max(p.AgeMs, other.AgeMs)
+	p.IsRising = p.IsRising || other.IsRising
 }

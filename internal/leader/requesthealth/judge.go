@@ -56,6 +56,8 @@ type Result struct {
 	Reason    Reason    // set if the verdict is undecided, and an operator should be notified
 	Allow     string    // the item of the setting "allow" that would accept the finding, or ""
 	Reference Reference // the stable counts to keep for 100 %; nil to keep the earlier ones
+
+	Progresses bool // the only wait is for minRequests, and requests keep arriving
 }
 
 type judge struct {
@@ -80,6 +82,7 @@ type finding struct {
 	comparison *comparison // that has decided, or nil
 	row        string      // the ID of the deciding row, if no comparison has decided
 	others     rate        // the failures outside the comparison, if they have decided
+	progresses bool
 }
 
 // Judge returns the verdict of a requests metric: failed, successful or undecided. It ignores e.Crashes; see CrashingApplication.
@@ -92,13 +95,17 @@ func Judge(settings *model.Requests, r Rollout, e Evidence) Result {
 	var f *finding
 	out.Verdict, f = j.decide()
 	out.Detail, out.Reason, out.Allow, out.Table = f.text, f.reason, f.allow, j.table(f)
+	out.Progresses = f.progresses
 	return out
 }
+
+// MinRequests returns how many requests with the candidate a weight needs.
+func MinRequests(settings *model.Requests) uint64 { return uint64(valueOr(settings.MinRequests, 100)) }
 
 func newJudge(settings *model.Requests, r Rollout, e Evidence) *judge {
 	j := &judge{
 		Rollout: r, Evidence: e, settings: settings,
-		minRequests: uint64(valueOr(settings.MinRequests, 100)), maxFailureRate: valueOr(settings.MaxFailureRate, 0.05),
+		minRequests: MinRequests(settings), maxFailureRate: valueOr(settings.MaxFailureRate, 0.05),
 	}
 	for _, name := range slices.Sorted(maps.Keys(e.Applications)) {
 		j.total.Add(e.Applications[name])

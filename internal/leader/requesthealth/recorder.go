@@ -5,13 +5,16 @@ import "time"
 const (
 	slotLength = 10 * time.Second
 	slotCount  = int(time.Minute / slotLength)
+
+	maxPause = 24 * time.Hour // between the candidate's requests, before a wait for them is a lack of progress
 )
 
 // Recorder accumulates one application's counts at one weight, in a bounded amount of memory. Its methods take the time since any fixed
 // moment in the past.
 type Recorder struct {
-	created time.Duration
-	numbers [slotCount]int // of the time that each slot covers
+	created     time.Duration
+	risingUntil time.Duration  // maxPause after the last request with the candidate
+	numbers     [slotCount]int // of the time that each slot covers
 
 	// Each report is added to one slot. The last slot holds the expired ones.
 	counts *[slotCount + 1]Counts // nil until there are any, because most applications do not evaluate the flag
@@ -36,6 +39,9 @@ func (r *Recorder) Add(now time.Duration, c *Counts, others Others) {
 		r.counts[slot].Add(c)
 	}
 	r.others[slot].add(others)
+	if c.Candidate != (ByGroup{}) {
+		r.risingUntil = now + maxPause
+	}
 }
 
 func (r *Recorder) expire(slot int) {
@@ -52,7 +58,7 @@ func (r *Recorder) HasCounts() bool { return r != nil && r.counts != nil }
 
 // Read returns the counts so far. The last minute covers between 50 and 60 s.
 func (r *Recorder) Read(now time.Duration) *Periods {
-	p := &Periods{AgeMs: (now - r.created).Milliseconds()}
+	p := &Periods{AgeMs: (now - r.created).Milliseconds(), IsRising: now < r.risingUntil}
 	for slot := range slotCount + 1 {
 		r.addSlot(slot, &p.AtWeight, &p.OthersAtWeight)
 		if slot < slotCount && int(now/slotLength)-r.numbers[slot] < slotCount {

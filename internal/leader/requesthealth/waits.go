@@ -24,6 +24,7 @@ const (
 	Absence       Reason = "absent application"
 	MissingServer Reason = "missing server"
 	NoRequests    Reason = "no requests"
+	NoKeys        Reason = "no keys"
 )
 
 // IsCritical reports whether users are harmed while the rollout waits.
@@ -33,7 +34,7 @@ func (r Reason) IsCritical() bool { return r == SharedFailure }
 func (j *judge) findWait() *finding {
 	for _, find := range []func() *finding{
 		j.findSharedFailure, j.findAbsence, j.findUnclearDifference, j.findLongRequests, j.findOtherFailures,
-		j.findTooFewRequests, j.findDoubt, j.findTooLittleTime,
+		j.findMissingKeys, j.findTooFewRequests, j.findDoubt, j.findTooLittleTime,
 	} {
 		if f := find(); f != nil {
 			return f
@@ -124,8 +125,28 @@ func (j *judge) findOtherFailures() *finding {
 	return nil
 }
 
+// minKeylessRequests is the number of requests after which a rollout reports that none had a key.
+const minKeylessRequests = 100
+
+// findMissingKeys finds a rollout whose split cannot assign any request, as when a config is read without a context.
+func (j *judge) findMissingKeys() *finding {
+	c := &j.total.AtWeight
+	if c.WithoutKey < minKeylessRequests || c.Stable.Requests()+c.Candidate.sum().Requests() > 0 {
+		return nil
+	}
+	return &finding{reason: NoKeys, row: requestsRow, text: fmt.Sprintf(
+		"None of %d requests had %s in its context, so none gets %s below 100 %%. Add that attribute to the context",
+		c.WithoutKey, j.By, j.Candidate)}
+}
+
+// expectsRequests reports whether the candidate's count has risen within maxPause. Its first request at a weight gets as much time, if the
+// split has assigned any request in this attempt.
+func (j *judge) expectsRequests() bool {
+	return j.total.IsRising || j.TimeAtWeight < maxPause && (j.total.AtWeight.Stable.Requests() > 0 || j.Reference != nil)
+}
+
 func (j *judge) findTooFewRequests() *finding {
-	f := &finding{row: requestsRow}
+	f := &finding{row: requestsRow, progresses: j.judged < j.minRequests && j.expectsRequests()}
 	switch {
 	case j.total.LastMinute.IsEmpty() && j.TimeAtWeight >= time.Minute && j.LostServer == "":
 		f.reason = NoRequests

@@ -341,7 +341,7 @@ var edits = []edit{
 		stored: "nobody had seen a variant by then"},
 	{current: "the flag is archived; unarchive it first",
 		stored: "the flag is archived; bring it back first"},
-	{current: "the flag is disabled, so no user would see the candidate; start with --enable",
+	{current: "the flag is disabled, so no user would see the candidate; start with --enable%s",
 		stored: "the flag is disabled, so nobody would see the candidate; enable it first"},
 	{current: "a route plan is required",
 		stored: "say which flag sends people where"},

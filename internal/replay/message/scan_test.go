@@ -24,9 +24,10 @@ const (
 var neverStored = []string{
 	"fsm.snapshotLoader.*", "fsm.snapshotWriter.*", "fsm.loadSnapshot", // errors of snapshots
 	"fsm.decodeEntry", "fsm.DecodeProposal", // stop the server
-	"model.MetricState.Evaluate",                // Apply discards the explanation
-	"model.Frozen.UnfreezeCommand",              // only in Error.Hint
+	"model.MetricState.Evaluate",                                          // Apply discards the explanation
+	"model.Frozen.UnfreezeCommand",                                        // only in Error.Hint
 	"fsm.freezeRemedy", "fsm.withUnkillCommand", "fsm.withRolloutCommand", // only in Error.Command and Error.Purpose
+	"fsm.changeOption", // also in the current wording of an error
 	"evaluator.ContextError.*",
 	"verdict.ErrOutdated", // the leader proposes the entry again
 }

@@ -108,10 +108,19 @@ func (o *outbox) summaryOf(state *fsm.State, n *fsm.Notification) string {
 	}
 	if r, ok := env.Rollout(id); ok && kind == string(model.ObjectRollout) {
 		if at := slices.IndexFunc(r.History(), func(e model.Event) bool { return e.Seq == data.Event }); at >= 0 {
-			return sentence.Notification(r, &r.History()[at])
+			return sentence.Notification(r, &r.History()[at], describeRemaining(env, r))
 		}
 	}
 	return ""
+}
+
+// describeRemaining returns who still gets the candidate of a stopped rollout, and how to end that. It returns "" if no user does.
+func describeRemaining(env *fsm.Environment, r *model.Rollout) string {
+	remaining := effect.RemainingUsers(env, r)
+	if remaining.KillCommand == "" {
+		return remaining.Text
+	}
+	return remaining.Text + " To take it from them too, run `" + remaining.KillCommand + "`."
 }
 
 // describeAlarm returns the summary of an event that leaves a guard running, and asks an operator to decide.

@@ -75,6 +75,8 @@ type query struct {
 	OnlyEdges    bool `json:"onlyEdges,omitempty"`    // servers of earlier releases ignore it
 	OnlyCounting bool `json:"onlyCounting,omitempty"` // likewise
 
+	ByApplication bool `json:"byApplication,omitempty"` // with OnlyCounting: the applications instead of their processes
+
 	LostWithin time.Duration `json:"lostWithin,omitempty"` // if not 0, only the clients that may have been lost in this period
 }
 
@@ -96,6 +98,8 @@ func (d *Directory) serveQuery(_ context.Context, request []byte) ([]byte, error
 		switch {
 		case q.OnlyEdges:
 			report.Downstream = e.edges()
+		case q.ByApplication:
+			report.Downstream = e.countingApplications()
 		case q.OnlyCounting:
 			report.Downstream = e.countingClients()
 		case q.LostWithin > 0:

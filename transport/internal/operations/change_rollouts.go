@@ -9,13 +9,15 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
+func startsRollout(c fsm.Command) bool {
+	_, starts := c.(fsm.StartRollout)
+	return starts
+}
+
 // skippedRollouts returns the indexes of the commands that start a rollout whose flag serves the target already, once the other commands
 // have run. Such a start is a no-op.
 func skippedRollouts(state *fsm.State, env *fsm.Environment, actor model.Actor, commands []fsm.Command) (indexes []int, err error) {
-	others := slices.DeleteFunc(slices.Clone(commands), func(c fsm.Command) bool {
-		_, starts := c.(fsm.StartRollout)
-		return starts
-	})
+	others := slices.DeleteFunc(slices.Clone(commands), startsRollout)
 	if len(others) > 0 && len(others) < len(commands) {
 		if env, err = state.AfterCommands(env, actor, others); err != nil {
 			return nil, err

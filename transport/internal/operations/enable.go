@@ -24,12 +24,12 @@ func enableFlag(state *fsm.State, env *fsm.Environment, key, controls, code stri
 	if !ok {
 		return flagEnabling{}, nil
 	}
-	flag := record.Flag()
+	flag, options := record.Flag(), "-e "+env.Key()+changeOptionIn(env)
 	switch schedule := holdingSchedule(env, key, false); {
 	case schedule != "" && !flag.Archived:
-		remedy := fmt.Sprintf("hoist flag schedule delete %s -e %s", schedule, env.Key())
+		remedy := fmt.Sprintf("hoist flag schedule delete %s %s", schedule, options)
 		if flag.Enabled { // the deletion alone would release the flag
-			remedy = fmt.Sprintf("hoist flag disable %s -e %s && %s", key, env.Key(), remedy)
+			remedy = fmt.Sprintf("hoist flag disable %s %s && %s", key, options, remedy)
 		}
 		return flagEnabling{}, FieldProblem("/enable", code,
 			fmt.Sprintf("schedule %s keeps the flag disabled; to start from what users get now, first run: %s", schedule, remedy))
@@ -37,14 +37,14 @@ func enableFlag(state *fsm.State, env *fsm.Environment, key, controls, code stri
 		return flagEnabling{}, nil
 	case flag.Off == "":
 		return flagEnabling{}, FieldProblem("/enable", code,
-			"the flag has no off variant for its users to keep; choose one: hoist flag set "+key+" --off VARIANT")
+			"the flag has no off variant for its users to keep; choose one: hoist flag set "+key+" --off VARIANT "+options)
 	}
 	off := evaluator.Serve{Variant: flag.Off}
 	flag = model.WithServe(model.WithServe(flag, model.TargetDefault, off), cmp.Or(controls, model.TargetDefault), off)
 	if schedule := holdingSchedule(env, key, true); schedule != "" && !reflect.DeepEqual(flag, record.Flag()) {
 		return flagEnabling{}, FieldProblem("/enable", code, fmt.Sprintf(
-			"schedule %s keeps the flag enabled, so its users do not start from %s; to keep what they get: hoist flag enable %s -e %s; "+
-				"to return them to %[2]s: hoist flag disable %[3]s -e %[4]s", schedule, flag.Off, key, env.Key()))
+			"schedule %s keeps the flag enabled, so its users do not start from %s; to keep what they get: hoist flag enable %s %s; "+
+				"to return them to %[2]s: hoist flag disable %[3]s %[4]s", schedule, flag.Off, key, options))
 	}
 	flag.Enabled = true
 	return flagEnabling{enabled: flag, since: state.Index()}, nil

@@ -5,6 +5,8 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/explain/effect"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
@@ -35,6 +37,8 @@ func (rollouts Rollouts) Get(scope model.Scope, id string) (*hoistv1.Rollout, er
 		return nil, err
 	}
 	m.Receivers = wire.EncodeReceivers(state, r.Plan())
+	remaining := effect.RemainingUsers(env, r)
+	m.Outcome, m.KillCommand = sentence.Outcome(r, remaining.Text), remaining.KillCommand
 	return m, nil
 }
 

@@ -3,7 +3,6 @@ package operations
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -85,21 +84,14 @@ var middlewareLines = []struct{ sdk, line string }{
 	{"go", "`handler = flags.Middleware(handler)` in Go, with `flags.WithContext(r.Context())` in handlers"},
 	{"java", "the servlet filter `new HoistFilter(flags)` in Java"},
 	{"node", "`flags.countHttpRequests()` in Node"},
-	{"python", "`flags.wsgi_middleware(app)` or `flags.asgi_middleware(app)` in Python, as in docs/guides/sdk-python.md"},
+	{"python", "`flags.wsgi_middleware(app)` or `flags.asgi_middleware(app)` in Python, and `flags.count_request()` around a job"},
 }
 
-// describeUncounted returns why the requests metric of a plan would have no data, with the line to add. It returns "" if the plan has no
-// such metric, or a connected application counts requests.
-func (rollouts Rollouts) describeUncounted(ctx context.Context, scope model.Scope, plan *model.Plan) string {
-	if !slices.ContainsFunc(plan.Metrics(), func(m *model.Metric) bool { return m.Requests != nil }) {
-		return ""
-	}
+// describeUncounted returns the message for an environment in which no application counts requests, with the line to add.
+func (rollouts Rollouts) describeUncounted(ctx context.Context, scope model.Scope) string {
 	var connected []clients.Client
 	if rollouts.directory != nil {
 		connected = rollouts.directory.Connected(ctx, scope).Clients
-	}
-	if slices.ContainsFunc(connected, func(c clients.Client) bool { return c.CountsRequests }) {
-		return ""
 	}
 	var all, used []string
 	for _, m := range middlewareLines {
@@ -114,16 +106,13 @@ func (rollouts Rollouts) describeUncounted(ctx context.Context, scope model.Scop
 
 // checkCounted rejects a start of the built-in plan that nothing would measure. A start that changes nothing, or that fails for another
 // reason, keeps that result.
-func (rollouts Rollouts) checkCounted(ctx context.Context, req Request, c rolloutStart) error {
-	reason := rollouts.describeUncounted(ctx, c.Scope, c.Plan)
-	if reason == "" {
+func (rollouts Rollouts) checkCounted(ctx context.Context, req Request, state *fsm.State, env *fsm.Environment, c rolloutStart) error {
+	if requestCheckOf(c.Plan) == nil || len(rollouts.countingApplications(ctx, c.Scope)) > 0 {
 		return nil
 	}
-	receipt, err := rollouts.simulate(ctx, fsm.Proposal{RequestID: "probe", Actor: req.Caller.Actor}, c.command(), &checkedWrite{})
-	rejection, isRejected := errors.AsType[*model.Error](err)
-	if err == nil && !receipt.Changed || isRejected && rejection.Kind != model.KindProtected {
+	if c.preview(state, env, req.Caller.Actor) == nil {
 		return nil
 	}
 	return c.Target(model.ObjectFlag, c.Plan.Flag).Annotate(&model.Error{Kind: model.KindState, Op: c.Verb(),
-		Detail: reason + "; to advance by time alone, use --no-analysis"})
+		Detail: rollouts.describeUncounted(ctx, c.Scope) + "; to advance by time alone, use --no-analysis" + changeOptionIn(env)})
 }

@@ -26,7 +26,7 @@ const probeTimeout = 5 * time.Second
 //
 // The queries use the server's credentials, so they run only for a caller who could start this very plan now, and who would then see the
 // same results in the rollout. Being allowed to open a change request is enough only in the cases of mayProbeProposal.
-func (rollouts Rollouts) addProbes(ctx context.Context, req Request, c rolloutStart, out *hoistv1.StartRolloutResponse) {
+func (rollouts Rollouts) addProbes(ctx context.Context, req Request, c rolloutStart, planned *model.Rollout, out *hoistv1.StartRolloutResponse) {
 	names, metrics, uncounted := queriedMetrics(c.Plan)
 	for _, name := range uncounted {
 		out.Warnings = append(out.Warnings, "metric "+name+" was not measured: hoist counts it only while the rollout runs")
@@ -35,7 +35,7 @@ func (rollouts Rollouts) addProbes(ctx context.Context, req Request, c rolloutSt
 	if !ok || len(metrics) == 0 {
 		return
 	}
-	r, err := rollouts.trialRollout(ctx, req, c, metrics)
+	r, err := rollouts.trialRollout(ctx, req, c, planned, metrics)
 	if err != nil {
 		out.Warnings = append(out.Warnings, "no query was run, because you could not start this plan directly: "+apierror.From(err).Detail)
 		return
@@ -89,7 +89,7 @@ func probeWarning(spec *model.Metric, m model.Measurement) string {
 // the metrics that send none.
 func queriedMetrics(p *model.Plan) (names []string, metrics []*model.Metric, uncounted []string) {
 	for _, m := range p.Metrics() {
-		if m.Requests != nil { // describeUncounted warns if it would have no data
+		if m.Requests != nil { // addOverview warns if it would have no data
 			continue
 		}
 		if m.Provider().Address == "" {
@@ -107,34 +107,24 @@ func queriedMetrics(p *model.Plan) (names []string, metrics []*model.Metric, unc
 	return names, metrics, uncounted
 }
 
-// trialRollout returns the rollout that c would start, at its first weight. It fails if the caller could not run c as a direct write.
-func (rollouts Rollouts) trialRollout(ctx context.Context, req Request, c rolloutStart, metrics []*model.Metric) (*model.Rollout, error) {
-	receipt, err := rollouts.simulate(ctx, fsm.Proposal{RequestID: "probe", Actor: req.Caller.Actor}, c.command(), &checkedWrite{})
+// trialRollout returns the planned rollout of c, which may be nil, at its first weight. It fails if the caller could not run c as a direct
+// write.
+func (rollouts Rollouts) trialRollout(
+	ctx context.Context, req Request, c rolloutStart, planned *model.Rollout, metrics []*model.Metric,
+) (*model.Rollout, error) {
+	_, err := rollouts.simulate(ctx, fsm.Proposal{RequestID: "probe", Actor: req.Caller.Actor}, c.command(), &checkedWrite{})
 	if known, ok := errors.AsType[*model.Error](err); ok && known.Kind == model.KindProtected && rollouts.mayProbeProposal(c, metrics) {
-		// The dry run of the request has validated c.
-		receipt, err = fsm.Receipt{Changed: true, Revision: rollouts.store.State().Index() + 1}, nil
+		err = nil // the dry run of the request has validated c
 	}
 	if err != nil {
 		return nil, err
 	}
-	if !receipt.Changed {
+	if planned == nil {
 		return nil, &model.Error{Kind: model.KindState, Detail: "the target is already served"}
 	}
-	place, stable := cmp.Or(c.Plan.Seat, model.TargetDefault), model.ConfigStable
-	if c.enabled != nil {
-		stable = c.enabled.Off
-	} else if env, ok := rollouts.store.State().Environment(c.Tenant, c.Environment); ok {
-		if record, ok := env.Flag(c.Plan.Flag); ok {
-			if serve := model.ServeAt(record.Flag(), place); serve != nil {
-				stable = serve.Variant
-			}
-		}
-	}
-	r := model.NewRollout(c.Plan, place, stable)
-	r.ID, r.Attempt = model.RolloutID(r.Name, receipt.Revision), 1
-	if at := slices.IndexFunc(r.Steps(), func(step model.Step) bool { return step.SetWeight != nil }); at >= 0 {
-		r.Weight = *r.Steps()[at].SetWeight
-	}
+	r := model.NewRollout(c.Plan, planned.Seat, planned.Stable)
+	r.ID, r.Attempt = planned.ID, planned.Attempt
+	r.Weight, _ = weightRange(planned)
 	return r, nil
 }
 

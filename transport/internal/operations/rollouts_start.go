@@ -78,6 +78,19 @@ func (s *rolloutStart) enabling(state *fsm.State, caller auth.Caller) (fsm.Comma
 
 func (s rolloutStart) command() fsm.Command { return s.followedBy(s.Scope, s.StartRollout) }
 
+// preview returns the rollout that the start would create if it had its approvals, or nil if it would fail or change nothing.
+func (s rolloutStart) preview(state *fsm.State, env *fsm.Environment, actor model.Actor) *model.Rollout {
+	if fsm.Check(s.command()) != nil {
+		return nil
+	}
+	after, err := state.AfterCommands(env, actor, commandsOf(s.command()))
+	if err != nil {
+		return nil
+	}
+	r, _ := after.Rollout(model.RolloutID(s.Plan.Name, state.Index()+1))
+	return r
+}
+
 // StartOptions are the options of a start from a template. See hoistv1.StartRolloutRequest.
 type StartOptions struct{ Supersede, Enable bool }
 
@@ -137,7 +150,7 @@ func (rollouts Rollouts) StartFromTemplate(
 			_, err = c.enabling(state, req.Caller)
 		}
 		if err == nil && t.Key == "" {
-			err = rollouts.checkCounted(ctx, req, c)
+			err = rollouts.checkCounted(ctx, req, state, env, c)
 		}
 		return c.command(), err
 	}))
@@ -152,25 +165,31 @@ func (rollouts Rollouts) startResponse(
 	ctx context.Context, req Request, c rolloutStart, name string, warnings []string, receipt *hoistv1.Receipt,
 ) (*hoistv1.StartRolloutResponse, error) {
 	out := &hoistv1.StartRolloutResponse{Warnings: warnings, Receipt: receipt}
-	if env, ok := rollouts.store.State().Environment(c.Tenant, c.Environment); ok && c.Plan != nil && receipt.GetChanged() {
-		out.Warnings = append(out.Warnings, lateRollbackWarnings(env, c.Plan)...)
-		if reason := rollouts.describeUncounted(ctx, c.Scope, c.Plan); reason != "" {
-			out.Warnings = append(out.Warnings, reason)
-		}
+	state := rollouts.store.State()
+	env, ok := state.Environment(c.Tenant, c.Environment)
+	if !ok { // it was deleted since
+		return out, nil
 	}
+	var planned *model.Rollout
 	var err error
-	switch {
-	case !receipt.GetChanged():
-		if env, ok := rollouts.store.State().Environment(c.Tenant, c.Environment); ok {
-			if r := runningRollout(env, c.Plan, name, receipt.GetRevision()); r != nil {
-				out.Rollout, err = rollouts.Get(c.Scope, r.ID)
-			}
-			out.Warnings = append(out.Warnings, scheduledDisableWarning(env, c.Plan)...)
+	switch id := model.RolloutID(name, receipt.GetRevision()); {
+	case !receipt.GetChanged() && receipt.GetChangeId() == "":
+		if r := runningRollout(env, c.Plan, name, receipt.GetRevision()); r != nil {
+			out.Rollout, err = rollouts.Get(c.Scope, r.ID)
 		}
-	case receipt.GetDryRun():
-		rollouts.addProbes(ctx, req, c, out)
-	case receipt.GetChangeId() == "":
-		out.Rollout, err = rollouts.rolloutAfter(c.Scope, model.RolloutID(name, receipt.GetRevision()), receipt)
+		out.Warnings = append(out.Warnings, scheduledDisableWarning(env, c.Plan)...)
+	case !receipt.GetDryRun() && receipt.GetChangeId() == "":
+		out.Rollout, err = rollouts.rolloutAfter(c.Scope, id, receipt)
+		planned, _ = env.Rollout(id)
+	case c.Plan != nil:
+		planned = c.preview(state, env, req.Caller.Actor)
+	}
+	if planned != nil && c.Plan != nil {
+		out.Warnings = append(out.Warnings, lateRollbackWarnings(env, c.Plan)...)
+		rollouts.addOverview(ctx, env, c, planned, out)
+	}
+	if receipt.GetDryRun() && receipt.GetChanged() {
+		rollouts.addProbes(ctx, req, c, planned, out)
 	}
 	return out, err
 }

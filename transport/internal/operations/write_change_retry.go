@@ -59,12 +59,15 @@ func isRedundantStart(state *fsm.State, open fsm.OpenChange, req Request) bool {
 }
 
 // findEqualChange returns the ID of the caller's open change request that has the same title, content, start time and guard, and can
-// still be applied. It returns "" if there is none.
+// still be applied. The title of a rollout's start may differ. It returns "" if there is none.
 func findEqualChange(state *fsm.State, open fsm.OpenChange, req Request) string {
 	env, ok := state.Environment(open.Tenant, open.Environment)
 	guard, err := parseGuardOptions(req.Options.GetGuard(), req.Options.GetGuardTemplate())
 	if !ok || err != nil || req.Caller.May(auth.Permission{Verb: open.Verb()}, env.Key()) != nil {
 		return "" // the write reports the error
+	}
+	hasTitle := func(c *fsm.Change) bool { // the title of a pipeline often names its run
+		return c.Title == open.Title || slices.ContainsFunc(open.Commands, startsRollout)
 	}
 	for _, c := range env.Changes() {
 		if c.StartAt != open.StartAt || c.Direct != open.Direct || !slices.Equal(c.Named, open.Named) {
@@ -73,7 +76,7 @@ func findEqualChange(state *fsm.State, open fsm.OpenChange, req Request) string 
 		if open.Direct && (c.Status != fsm.ChangeScheduled || c.NotBefore != open.StartAt) { // it was stopped or postponed
 			continue
 		}
-		if c.Kind != fsm.ChangeEdit || !c.Open() || c.Status == fsm.ChangeRequested || c.Title != open.Title || c.Files != open.Files ||
+		if c.Kind != fsm.ChangeEdit || !c.Open() || c.Status == fsm.ChangeRequested || !hasTitle(c) || c.Files != open.Files ||
 			!model.SameApprover(c.Author, req.Caller.Actor) || guard != c.Guard && (guard == nil || c.Guard == nil || *guard != *c.Guard) {
 			continue
 		}

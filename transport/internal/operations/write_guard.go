@@ -64,6 +64,9 @@ func (wr *writer) prepareGuard(ctx context.Context, w *checkedWrite, p *fsm.Prop
 		return nil // it also rejects the caller, who must not learn about templates or cause queries
 	}
 	g, err := state.RequestedGuard(cmd, options)
+	if g == nil && template == "" {
+		return adviseRolloutForGuard(state, cmd, err)
+	}
 	if g == nil {
 		return err
 	}

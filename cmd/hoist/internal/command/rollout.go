@@ -11,6 +11,7 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
@@ -25,12 +26,29 @@ func rolloutStarts(done writeResponse) (c *hoistv1.Change, keys []string) {
 	if c = response.GetChange(); !ok || done.GetReceipt().GetDryRun() || c.GetExecutedRevision() != done.GetReceipt().GetRevision() {
 		return nil, nil
 	}
+	return c, rolloutKeys(c)
+}
+
+func rolloutKeys(c *hoistv1.Change) (keys []string) {
 	for _, item := range c.GetItems() {
 		if item.GetKind() == string(model.ObjectRollout) && item.GetChange() == "added" {
 			keys = append(keys, item.GetKey())
 		}
 	}
-	return c, keys
+	return keys
+}
+
+// RolloutsOfChange returns the rollout of each start in an applied change request; see findRolloutOfChange.
+func RolloutsOfChange(ctx context.Context, n *remote.Node, c *hoistv1.Change, epoch string) (list []*hoistv1.Rollout, err error) {
+	all, err := n.Rollouts.List(ctx, &hoistv1.ListRolloutsRequest{Environment: c.GetEnvironment(),
+		Read: &hoistv1.ReadOptions{Epoch: epoch, MinRevision: c.GetExecutedRevision()}})
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range rolloutKeys(c) {
+		list = append(list, findRolloutOfChange(all.GetRollouts(), c, key))
+	}
+	return list, nil
 }
 
 // reportRollouts returns the result of the rollouts that an applied change request has started. With --wait it follows them. Without it,
@@ -42,8 +60,7 @@ func (a *App) reportRollouts(ctx context.Context, n *remote.Node, w *Writing, do
 	}
 	target := *n
 	target.Environment = c.GetEnvironment()
-	all, err := n.Rollouts.List(ctx, &hoistv1.ListRolloutsRequest{Environment: target.Environment,
-		Read: &hoistv1.ReadOptions{Epoch: done.GetReceipt().GetEpoch(), MinRevision: c.GetExecutedRevision()}})
+	started, err := RolloutsOfChange(ctx, n, c, done.GetReceipt().GetEpoch())
 	if err != nil {
 		return err
 	}
@@ -52,15 +69,14 @@ func (a *App) reportRollouts(ctx context.Context, n *remote.Node, w *Writing, do
 		ctx, cancel = context.WithTimeout(ctx, w.GuardTimeout)
 		defer cancel()
 	}
-	for _, key := range keys {
-		r := findRolloutOfChange(all.GetRollouts(), c, key)
+	for i, r := range started {
 		switch {
 		case r == nil:
-			a.Notef("note: the request started no rollout of plan %s, or that rollout is no longer kept", key)
+			a.Notef("note: the request started no rollout of plan %s, or that rollout is no longer kept", keys[i])
 		case w.Wait:
 			err = a.awaitRolloutResult(ctx, &target, r)
 		case r.GetPhase() == "rolled_back" || r.GetPhase() == "aborted":
-			err = RolloutResult(r, r.GetPhase(), false)
+			err = RolloutResult(r, r.GetPhase(), a.Target.Options, false)
 		}
 		if err != nil {
 			return err
@@ -97,7 +113,7 @@ func (a *App) awaitRolloutResult(ctx context.Context, n *remote.Node, last *hois
 			return err
 		}
 	}
-	err := RolloutResult(last, last.GetPhase(), false)
+	err := RolloutResult(last, last.GetPhase(), a.Target.Options, false)
 	if err == nil {
 		a.Notef("rollout %s completed", last.GetId())
 	}
@@ -106,27 +122,32 @@ func (a *App) awaitRolloutResult(ctx context.Context, n *remote.Node, last *hois
 }
 
 // RolloutResult maps the phase of a rollout after a wait to an exit code. A rollout that is still running means a timeout, whose message
-// ends with status.
-func RolloutResult(r *hoistv1.Rollout, status string, throughPause bool) error {
-	id := r.GetId()
+// ends with status. options selects the server in hints.
+func RolloutResult(r *hoistv1.Rollout, status, options string, throughPause bool) error {
+	id, scope := r.GetId(), " -e "+r.GetEnvironment()+options
 	switch {
 	case r.GetPhase() == "completed":
 		return nil
 	case r.GetPhase() == "superseded":
-		return &failure.Error{Code: failure.ExitConflict, Message: "the rollout was superseded: " + r.GetCause(), Try: "hoist rollout list"}
+		return &failure.Error{Code: failure.ExitConflict, Message: "the rollout was superseded: " + r.GetCause(), Try: "hoist rollout list" + scope}
+	case r.GetKillCommand() != "":
+		return &failure.Error{
+			Code: failure.ExitRolledBack, Message: describeStop(r) + "\n  " + output.Escaped(r.GetOutcome(), ""),
+			Try: "hoist rollout explain " + id + scope + "\n   or: " + failure.Step(r.GetKillCommand()+options, "to take it from those users too"),
+		}
 	case r.GetEndedAt() != nil:
-		return &failure.Error{Code: failure.ExitRolledBack, Message: describeStop(r), Try: "hoist rollout explain " + id}
+		return &failure.Error{Code: failure.ExitRolledBack, Message: describeStop(r), Try: "hoist rollout explain " + id + scope}
 	case r.GetNeedsHuman() && !throughPause:
 		return &failure.Error{
 			Code:    failure.ExitPaused,
 			Message: "the rollout is paused and needs an operator: " + r.GetReason(),
-			Try:     ContinueCommand(r) + " && hoist rollout status " + id + " --wait, or hoist rollout abort " + id,
+			Try:     ContinueCommand(r) + scope + " && hoist rollout status " + id + " --wait" + scope + "\n   or: hoist rollout abort " + id + scope,
 		}
 	}
 	return &failure.Error{
 		Code:    failure.ExitTimeout,
 		Message: "timed out; the rollout continues: " + status,
-		Try:     "hoist rollout status " + id + " --wait",
+		Try:     "hoist rollout status " + id + " --wait" + scope,
 	}
 }
 

@@ -141,7 +141,7 @@ func TestRequestHealth_RollsBackAndCompletesAfterAFix(t *testing.T) {
 				c.serve(sdk, time.Minute, bad, healthyRequests)
 				c.requireEnded(model.PhaseRolledBack)
 				require.Contains(c.t, c.status(), "of requests with on "+symptom)
-				require.Contains(c.t, sentence.Outcome(c.rollout()), "at 10 %")
+				require.Contains(c.t, sentence.Outcome(c.rollout(), ""), "at 10 %")
 
 				c.mustRun("rollout retry checkout")
 				c.serve(sdk, 10*time.Minute, healthyRequests, healthyRequests)

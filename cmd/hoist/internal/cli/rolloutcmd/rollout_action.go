@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,7 +14,6 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/client"
 )
 
 // rolloutActionCommand returns the command for one manual transition.
@@ -81,15 +79,10 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 				f.Try = restart
 				return f
 			}
-			if f := failure.From(err); before != nil && slices.ContainsFunc(client.Info(err).GetProblems(), isKilledFlag) {
-				f.Try = failure.Step(fmt.Sprintf("hoist flag unkill %s -e %s%s", before.GetFlag(), n.Environment, a.Target.Options),
-					"then retry")
-				return f
-			}
 			if f := failure.From(err); action() == "abort" && f.Code == failure.ExitConflict {
 				if r, err := getRollout(ctx, n, args[0]); err == nil && model.Phase(r.GetPhase()) == model.PhaseCompleted {
 					f.Message = "rollout " + r.GetId() + " has completed; undo reverts it, unless the flag has been edited since"
-					f.Try = fmt.Sprintf("hoist flag undo %s -e %s%s", r.GetFlag(), n.Environment, a.Target.Options)
+					f.Try = fmt.Sprintf("hoist flag undo %s -e %s%s", r.GetFlag(), n.Environment, a.Target.Options) + changeOption(ctx, n)
 					return f
 				}
 			}
@@ -99,13 +92,13 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 			return cmp.Or[error](a.Report(ctx, n, w, response, "rollout "+args[0]+" is still paused"), &failure.Error{
 				Code:    failure.ExitPaused,
 				Message: "resume does not end a wait for data. " + response.GetRollout().GetSummary(),
-				Try:     restart + "; or hoist rollout promote, to advance without data",
+				Try:     restart + "\n   or: " + failure.Step("hoist rollout promote "+args[0]+a.ScopedOptions(), "to advance without data"),
 			})
 		}
 		receipt := response.GetReceipt()
 		isApplied, result := !receipt.GetDryRun() && receipt.GetChangeId() == "", "rollout "+args[0]+" "+pastTense
-		if action() == "retry" && w.Wait && isApplied {
-			return awaitRetry(ctx, a, n, w, response, result, a.WaitLimit(c))
+		if action() == "retry" && w.Wait && !receipt.GetDryRun() && w.EditChange == "" {
+			return awaitRetry(ctx, a, n, w, response, args[0], a.WaitLimit(c))
 		}
 		if err := a.Report(ctx, n, w, response, result); err != nil {
 			return err
@@ -113,6 +106,10 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 		if r := response.GetRollout(); w.Wait && isApplied && action() != "pause" && model.Phase(r.GetPhase()).Live() {
 			a.Notef("note: the rollout continues and can still fail; --wait has only waited for the servers to apply this write")
 			a.Notef("to wait for its result: hoist rollout status %s --wait -e %s%s", r.GetId(), n.Environment, a.Target.Options)
+		}
+		if r := response.GetRollout(); isApplied && r.GetKillCommand() != "" {
+			a.Notef("note: %s", r.GetOutcome())
+			a.Notef("to take it from those users too: %s%s", r.GetKillCommand(), a.Target.Options)
 		}
 		for _, x := range response.GetRollout().GetWaits() {
 			if m := action(); m == "resume" || m == "approve" { // the rollout is still blocked
@@ -131,11 +128,20 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 // awaitRetry reports a retry, and follows the new attempt as "rollout start --wait" does. With -o json or yaml, the only document on
 // standard output is the response to the retry. A limit of 0 means none.
 func awaitRetry(
-	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, retried *hoistv1.MoveRolloutResponse, result string,
+	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, retried *hoistv1.MoveRolloutResponse, id string,
 	limit time.Duration,
 ) (err error) {
 	w.Wait, w.PrintsRecord = false, a.Output == "table" // it waits for the rollout, and not for the servers
-	receipt, id := retried.GetReceipt(), retried.GetRollout().GetId()
+	wait := &waitOptions{timeout: limit, noRecord: !w.PrintsRecord}
+	if retried.GetReceipt().GetChangeId() != "" {
+		change, err := awaitApplied(ctx, a, n, retried.GetReceipt(), wait, rolloutSummary{Rollout: id})
+		if err != nil {
+			return err
+		}
+		retried.Receipt = receiptOfApplied(retried.GetReceipt(), change)
+	}
+	receipt, result := retried.GetReceipt(), "rollout "+id+" restarted"
+	wait.fromRevision = receipt.GetRevision()
 	if w.PrintsRecord {
 		a.Notef("%s at revision %d", result, receipt.GetRevision())
 		err = a.AwaitClients(ctx, n, w, retried)
@@ -150,7 +156,16 @@ func awaitRetry(
 		Read: &hoistv1.ReadOptions{Epoch: receipt.GetEpoch(), MinRevision: receipt.GetRevision()}}); err != nil {
 		return err
 	}
-	return awaitRollout(ctx, a, n, id, true, &waitOptions{timeout: limit, fromRevision: receipt.GetRevision(), noRecord: !w.PrintsRecord})
+	return awaitRollout(ctx, a, n, id, true, wait)
 }
 
-func isKilledFlag(p *hoistv1.Problem) bool { return p.GetCode() == "rollout.killed" }
+// changeOption returns what an advised command needs to edit the environment. If the policy cannot be read, that command reports why.
+func changeOption(ctx context.Context, n *remote.Node) string {
+	list, _ := n.Envs.List(ctx, &hoistv1.ListEnvironmentsRequest{})
+	for _, e := range list.GetEnvironments() {
+		if e.GetKey() == n.Environment && e.GetPolicy().GetProtected() {
+			return " --change TITLE"
+		}
+	}
+	return ""
+}

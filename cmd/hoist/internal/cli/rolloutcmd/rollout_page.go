@@ -48,6 +48,9 @@ func addRollout(p *output.Page, r *hoistv1.Rollout, options string, now time.Tim
 	}
 	p.Field("Rollout", origin+", started "+output.Ago(r.GetCreatedAt(), now)+" "+output.ByActor(r.GetBy()))
 	p.Field("Template", r.GetTemplate())
+	if kill := r.GetKillCommand(); kill != "" {
+		p.Commands("Kill", kill+options)
+	}
 	options = " -e " + r.GetEnvironment() + options
 	if r.GetPhase() == string(model.PhaseRolledBack) {
 		p.Commands("Details", "hoist rollout explain "+r.GetId()+options)

@@ -106,7 +106,7 @@ func replayRollout(ctx context.Context, a *command.App, n *remote.Node, id strin
 		chain)
 	if mismatches > 0 {
 		return failure.New(
-			"hoist rollout explain "+id,
+			"hoist rollout explain "+id+a.ScopedOptions(),
 			"the decisions that were made do not match %s",
 			message.Counted(mismatches, "record"),
 		)

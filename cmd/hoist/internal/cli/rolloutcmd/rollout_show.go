@@ -33,6 +33,9 @@ func rolloutStatusLines(r *hoistv1.Rollout, now time.Time) []string {
 	if r.GetSummary() != "" { // empty from an older server
 		lines = append(lines, strings.TrimRight("  "+r.GetSummary()+" "+r.GetOutcome(), " "))
 	}
+	if r.GetKillCommand() != "" {
+		lines = append(lines, "  to take it from those users too: "+r.GetKillCommand())
+	}
 	if r.GetCause() != "" {
 		lines = append(lines, "  cause: "+r.GetCause())
 	}

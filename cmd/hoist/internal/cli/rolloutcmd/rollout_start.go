@@ -58,9 +58,10 @@ docs/reference/rollout-plans.md). --dry-run runs each query of the plan on the s
 With --wait the command returns when the rollout ends, when it needs an operator, or when --timeout expires, and prints one JSON record of the
 outcome. Exit codes: 0 completed, 6 aborted or rolled back, 7 timed out while the rollout continues, 10 paused and waiting for an operator,
 5 another rollout controls the same rule or default, or the environment is frozen. If the same plan is already running, the
-command follows that rollout.
+command follows that rollout. With --change, it first waits for the approvals and applies the request; it exits with 5 if the request
+is rejected, cancelled or conflicts.
 
-A small plan. The flag's default must serve a single variant, which becomes the stable variant. For a disabled flag, add --enable:
+If the flag already serves a percentage, the rollout continues from it and keeps its users. For a disabled flag, add --enable. A small plan:
 
   kind: RolloutPlan
   name: checkout
@@ -81,6 +82,7 @@ A small plan. The flag's default must serve a single variant, which becomes the 
 		Example: "  hoist rollout start checkout --wait\n  hoist rollout start checkout --steps 5,50,100 --hold 10m\n" +
 			"  hoist rollout start checkout --allow 4xx,slow\n  hoist rollout start checkout --enable --no-analysis\n" +
 			"  hoist rollout start query.timeout --value 60s --template careful --dry-run\n" +
+			"  hoist rollout start checkout -e production --change \"Release checkout\" --wait\n" +
 			"  hoist rollout start -f plan.yaml --wait --timeout 2h",
 		Args: command.Between(0, "FLAG|PLAN"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -93,9 +95,9 @@ A small plan. The flag's default must serve a single variant, which becomes the 
 			if err := from.check(cmd, file); err != nil {
 				return err
 			}
-			if w.wait && write.Change+write.EditChange != "" {
+			if w.wait && write.EditChange != "" {
 				return failure.Usage(cmd,
-					"--wait cannot be combined with a change request; after it is applied, run hoist rollout status ID --wait")
+					"--wait cannot be combined with --edit-change; once the request is approved, run hoist change apply ID --wait")
 			}
 			request := &hoistv1.StartRolloutRequest{Supersede: supersede, Enable: enable}
 			if file != "" {
@@ -146,11 +148,21 @@ func reportStart(
 	ctx context.Context, a *command.App, n *remote.Node, w *waitOptions, write *command.Writing,
 	request *hoistv1.StartRolloutRequest, started *hoistv1.StartRolloutResponse,
 ) error {
+	if o := started.GetOverview(); o != nil && a.Output == "table" {
+		a.Notef("steps:        %s", o.GetSteps())
+		a.Notef("metrics:      %s", o.GetMetrics())
+		a.Notef("applications: %s", o.GetApplications())
+	}
 	if started.GetReceipt().GetDryRun() {
 		return reportDryRun(a, started)
 	}
 	for _, warning := range started.GetWarnings() {
 		a.Notef("note: %s", warning)
+	}
+	if w.wait && started.GetReceipt().GetChangeId() != "" {
+		if err := awaitStart(ctx, a, n, w, request, started); err != nil {
+			return err
+		}
 	}
 	r := started.GetRollout()
 	write.PrintsRecord = w.wait
@@ -183,17 +195,43 @@ func reportStart(
 
 const alreadyServed = "the flag already serves the target: nothing to roll out"
 
+// awaitStart waits until the change request of a start is applied, and then makes started the response of a direct start.
+func awaitStart(
+	ctx context.Context, a *command.App, n *remote.Node, w *waitOptions,
+	request *hoistv1.StartRolloutRequest, started *hoistv1.StartRolloutResponse,
+) error {
+	summary, err := summarizeRequest(request)
+	if err != nil {
+		return err
+	}
+	change, err := awaitApplied(ctx, a, n, started.GetReceipt(), w, summary)
+	if err != nil {
+		return err
+	}
+	rollouts, err := command.RolloutsOfChange(ctx, n, change, started.GetReceipt().GetEpoch())
+	started.Rollout, started.Receipt = cmp.Or(rollouts...), receiptOfApplied(started.GetReceipt(), change)
+	return err
+}
+
+// summarizeRequest returns the part of the record of --wait that is known without a rollout.
+func summarizeRequest(request *hoistv1.StartRolloutRequest) (rolloutSummary, error) {
+	if request.GetPlan() == "" {
+		return rolloutSummary{Flag: request.GetFromTemplate().GetFlag(), Candidate: request.GetFromTemplate().GetVariant()}, nil
+	}
+	plan, err := rollout.ParsePlan([]byte(request.GetPlan()))
+	if err != nil {
+		return rolloutSummary{}, err
+	}
+	return rolloutSummary{Flag: plan.Flag, Candidate: plan.Target.Variant}, nil
+}
+
 // printServedSummary prints the record of --wait for a start that needed no rollout, such as that of a repeated pipeline.
 func printServedSummary(a *command.App, request *hoistv1.StartRolloutRequest) error {
-	summary := rolloutSummary{Verdict: "completed", Weight: 100, Cause: alreadyServed,
-		Flag: request.GetFromTemplate().GetFlag(), Candidate: request.GetFromTemplate().GetVariant()}
-	if request.GetPlan() != "" {
-		plan, err := rollout.ParsePlan([]byte(request.GetPlan()))
-		if err != nil {
-			return err
-		}
-		summary.Flag, summary.Candidate = plan.Flag, plan.Target.Variant
+	summary, err := summarizeRequest(request)
+	if err != nil {
+		return err
 	}
+	summary.Verdict, summary.Weight, summary.Cause = "completed", 100, alreadyServed
 	return printSummary(a, summary)
 }
 

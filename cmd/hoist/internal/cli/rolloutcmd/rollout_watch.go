@@ -22,6 +22,7 @@ import (
 type waitOptions struct {
 	wait         bool
 	timeout      time.Duration // for the whole wait; 0: no limit
+	deadline     time.Time     // set by limit
 	throughPause bool          // keep waiting while the rollout needs an operator
 	fromRevision uint64        // earlier events are not printed
 	noRecord     bool          // standard output already has another document
@@ -40,14 +41,20 @@ func (w *waitOptions) applyTimeout(cmd *cobra.Command, a *command.App) {
 	}
 }
 
+// limit returns a context that ends with the timeout, which runs from the first call.
+func (w *waitOptions) limit(ctx context.Context) (context.Context, context.CancelFunc) {
+	if w.timeout == 0 {
+		return context.WithCancel(ctx)
+	}
+	w.deadline = cmp.Or(w.deadline, time.Now().Add(w.timeout))
+	return context.WithDeadline(ctx, w.deadline)
+}
+
 // awaitRollout follows a rollout until it ends, needs an operator, or the timeout expires. It prints one JSON record for pipelines and
 // returns the outcome as an exit code.
 func awaitRollout(ctx context.Context, a *command.App, n *remote.Node, id string, reached bool, w *waitOptions) error {
-	if w.timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, w.timeout)
-		defer cancel()
-	}
+	ctx, cancel := w.limit(ctx)
+	defer cancel()
 	var last *hoistv1.Rollout
 	printed := uint64(0)
 	err := a.FollowRollout(ctx, n, id, reached, func(r *hoistv1.Rollout) bool {
@@ -64,7 +71,7 @@ func awaitRollout(ctx context.Context, a *command.App, n *remote.Node, id string
 		}
 	}
 	a.WarnOfLaggingEdges(ctx, n, last)
-	return rolloutExitError(last, w.throughPause)
+	return rolloutExitError(last, a.Target.Options, w.throughPause)
 }
 
 // printNewEvents prints the events after seq to standard error and returns the last sequence number. It omits the start of
@@ -105,7 +112,8 @@ func eventLine(e *hoistv1.RolloutEvent) string {
 //
 //	{"verdict": "rolled_back", "rollout": "checkout-42", "flag": "new-checkout", "candidate": "on", "attempt": 1, "step": 1, …}
 type rolloutSummary struct {
-	Verdict   string          `json:"verdict"` // completed, rolled_back, aborted, superseded, paused, or in progress
+	Verdict   string          `json:"verdict"`          // completed, rolled_back, aborted, superseded, paused, not_started, or in progress
+	Change    string          `json:"change,omitempty"` // with not_started: the change request that was not applied
 	Rollout   string          `json:"rollout"`
 	Flag      string          `json:"flag"`
 	Candidate string          `json:"candidate"`
@@ -192,12 +200,12 @@ func summarizeRollout(r *hoistv1.Rollout) rolloutSummary {
 }
 
 // rolloutExitError returns the result of a wait for a rollout.
-func rolloutExitError(r *hoistv1.Rollout, throughPause bool) error {
+func rolloutExitError(r *hoistv1.Rollout, options string, throughPause bool) error {
 	status := phaseText(r)
 	if r.GetProxies() != "" {
 		status += "; it waits for proxies: " + r.GetProxies()
 	}
-	return command.RolloutResult(r, status, throughPause)
+	return command.RolloutResult(r, status, options, throughPause)
 }
 
 func rolloutWatchCommand(a *command.App) *cobra.Command {

@@ -12,7 +12,7 @@ import (
 
 func TestRolloutWait_ReportsPendingProxy(t *testing.T) {
 	waiting := &hoistv1.Rollout{Id: "shop-7", Phase: "progressing", Proxies: "web-1 of route shop: HAProxy has no backend v2"}
-	require.ErrorContains(t, rolloutExitError(waiting, false), "waits for proxies: web-1 of route shop")
+	require.ErrorContains(t, rolloutExitError(waiting, "", false), "waits for proxies: web-1 of route shop")
 }
 
 func TestRolloutWait_DescribesStop(t *testing.T) {
@@ -22,6 +22,6 @@ func TestRolloutWait_DescribesStop(t *testing.T) {
 		"the rollout was rolled back: it broke": {Phase: "rolled_back", Cause: "it broke"},
 	} {
 		r.EndedAt = timestamppb.Now()
-		require.Equal(t, want, failure.From(rolloutExitError(r, false)).Message)
+		require.Equal(t, want, failure.From(rolloutExitError(r, "", false)).Message)
 	}
 }

@@ -1,0 +1,152 @@
+package operations
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/leader/requesthealth"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/usage"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
+)
+
+const maxNamedApplications = 5
+
+// flagTraffic is what the last day has shown about the applications of a flag.
+type flagTraffic struct {
+	counting, other []string // the applications that evaluate the flag, by whether they count requests
+	possible        []string // those that get all flags, and do not report which of them they evaluate
+	countsRequests  bool     // any application of the environment does
+	perSecond       float64  // the evaluations of the counting applications
+}
+
+// countingApplications returns the applications that have recently counted requests, with the names that usage counts have.
+func (rollouts Rollouts) countingApplications(ctx context.Context, scope model.Scope) (names []string) {
+	if rollouts.directory == nil {
+		return nil
+	}
+	for _, name := range rollouts.directory.CountingApplications(ctx, scope) {
+		names = append(names, usage.StoredName(name))
+	}
+	return names
+}
+
+func (rollouts Rollouts) readTraffic(ctx context.Context, env *fsm.Environment, key string) flagTraffic {
+	counting := rollouts.countingApplications(ctx, model.Scope{Tenant: env.Tenant(), Environment: env.Key()})
+	t := flagTraffic{countsRequests: len(counting) > 0}
+	flag, ok := env.Flag(key)
+	if !ok || rollouts.usage == nil { // a change request can create the flag
+		return t
+	}
+	counts, period := rollouts.usage.Get(ctx, env, flag, day, time.Minute), day
+	if intervals := counts.GetIntervals(); len(intervals) > 0 {
+		period = max(time.Since(intervals[0].GetStart().AsTime()), time.Minute)
+	}
+	for _, a := range counts.GetFlag().GetApplications() {
+		if a.GetClientToken() || !slices.Contains(counting, a.GetApplication()) {
+			t.other = append(t.other, a.GetApplication())
+			continue
+		}
+		t.counting = append(t.counting, a.GetApplication())
+		t.perSecond += float64(max(a.GetEvaluations(), a.GetIndirectEvaluations())) / period.Seconds()
+	}
+	for _, route := range env.Routes() {
+		if route.Flag == key {
+			t.other = append(t.other, "route "+route.Key)
+		}
+	}
+	for _, reader := range counts.GetBulkReaders() {
+		if !reader.GetReportsUsage() && !slices.Contains(slices.Concat(t.counting, t.other), reader.GetApplication()) {
+			t.possible = append(t.possible, reader.GetApplication())
+		}
+	}
+	return t
+}
+
+// addOverview adds what a new rollout will do, and the warnings about what it will not check.
+func (rollouts Rollouts) addOverview(
+	ctx context.Context, env *fsm.Environment, c rolloutStart, r *model.Rollout, out *hoistv1.StartRolloutResponse,
+) {
+	t, check := rollouts.readTraffic(ctx, env, r.Flag), requestCheckOf(c.Plan)
+	out.Overview = &hoistv1.RolloutOverview{
+		Steps: sentence.Steps(r) + t.estimateFirstWeight(r, check), Metrics: sentence.Metrics(c.Plan), Applications: t.describe(check),
+		CountingApplications: t.counting, OtherApplications: t.other, CountsRequests: t.countsRequests,
+	}
+	warnIf := func(applies bool, format string, args ...any) {
+		if applies {
+			out.Warnings = append(out.Warnings, fmt.Sprintf(format, args...))
+		}
+	}
+	_, last := weightRange(r)
+	warnIf(last < model.All, "the last weight is %s, and the completion then jumps to 100 %% without a hold or a check; "+
+		"to check that too, end the steps with 100", sentence.Percent(sentence.PercentOfWeight(int(last))))
+	warnIf(len(t.counting)+len(t.other)+len(t.possible) == 0,
+		"no application has evaluated %s in %s in the last day; check the key, the environment and the deployment", r.Flag, env.Key())
+	warnIf(check == nil && c.Template != "" && t.countsRequests, "template %s drops the request check of the built-in plan; "+
+		"to keep it, add `{name: requests, requests: {}}` to the template's background metrics", c.Template)
+	if check != nil && !t.countsRequests {
+		out.Warnings = append(out.Warnings, rollouts.describeUncounted(ctx, c.Scope))
+	}
+}
+
+// requestCheckOf returns the settings of a plan's deciding requests metric, or nil.
+func requestCheckOf(p *model.Plan) *model.Requests {
+	for _, m := range p.Metrics() {
+		if m.Requests != nil && !p.DryRun(m.Name) {
+			return m.Requests
+		}
+	}
+	return nil
+}
+
+// weightRange returns the first weight above 0 and the last weight that the steps of a rollout serve.
+func weightRange(r *model.Rollout) (first, last model.Percent) {
+	last = r.InitialWeight()
+	for _, step := range r.Steps() {
+		if step.SetWeight != nil {
+			last = max(*step.SetWeight, r.InitialWeight())
+			first = cmp.Or(first, last)
+		}
+	}
+	return first, last
+}
+
+// estimateFirstWeight returns a clause on how long the first weight waits for its requests, or "". It takes each evaluation for a request.
+func (t flagTraffic) estimateFirstWeight(r *model.Rollout, check *model.Requests) string {
+	weight, _ := weightRange(r)
+	if check == nil || t.perSecond == 0 || weight == 0 {
+		return ""
+	}
+	needed := requesthealth.MinRequests(check)
+	seconds := float64(needed) / t.perSecond * float64(model.All) / float64(weight)
+	estimate, unit := time.Duration(min(seconds, (999*day).Seconds()))*time.Second, time.Minute
+	if estimate > 2*time.Hour {
+		unit = time.Hour
+	}
+	return fmt.Sprintf("; the first weight needs about %s for %d requests", sentence.FormatDuration(max(estimate.Round(unit), unit)), needed)
+}
+
+// describe names the applications of a flag in one line. check may be nil.
+func (t flagTraffic) describe(check *model.Requests) string {
+	var parts []string
+	add := func(names []string, state string) {
+		if len(names) > 0 {
+			parts = append(parts, warnings.JoinFirst(names, maxNamedApplications)+" ("+state+")")
+		}
+	}
+	if check == nil {
+		add(slices.Concat(t.counting, t.other), "requests unchecked")
+	} else {
+		add(t.counting, "checked")
+		add(t.other, "unchecked: no requests are counted")
+	}
+	add(t.possible, "unchecked: may evaluate the flag")
+	return cmp.Or(strings.Join(parts, "; "), "none in the last day")
+}

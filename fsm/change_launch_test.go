@@ -266,7 +266,7 @@ func TestRetry_ChecksTheCurrentPolicy(t *testing.T) {
 	id := n.startRollout(planForFlagF(t, stepsWithManualHold))
 	n.transitionRollout(id, model.RolloutActionAbort)
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
-	require.Equal(t, "/analysis", n.requireRejected(model.KindInvalid, rolloutTransition(id, model.RolloutActionRetry)).Problems[0].Field)
+	require.Contains(t, n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionRetry)).Detail, "without analysis")
 }
 
 // addSampleLaunches is the part of the sample log in which launches need approval.
@@ -357,4 +357,34 @@ func TestLaunchApproval_OpenRolloutRequestLocksItsMetric(t *testing.T) {
 	n.mustApply(unused)
 	n.mustApply(changeTransition(dev, id, fsm.ChangeActionCancel))
 	n.mustApply(used)
+}
+
+func TestTimedLaunch_NeedsItsOwnRequestUnderEveryPolicy(t *testing.T) {
+	for _, rollouts := range []string{model.RolloutsDirect, model.RolloutsTemplates, model.RolloutsApproval} {
+		n := newNode(t)
+		n.putFlags(flagServingOff("f"))
+		template := &model.PlanTemplate{Key: "timed", Plan: decodePlan(t, `{"analysis":"none","steps":`+twoHeldWeights+`}`)}
+		n.mustApply(fsm.PutTemplate{Scope: dev, Template: template})
+		n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true), RequiredApprovals: new(2), Rollouts: &rollouts}})
+		start := fsm.StartRollout{Scope: dev, Template: "timed", Plan: template.PlanFor("f", "", model.PlanTarget{Variant: "on"})}
+		later := fsm.OpenChange{Scope: dev, Title: "later", Direct: true, StartAt: n.now + 1000, Commands: []fsm.Command{start}}
+		for _, direct := range []fsm.Command{start, fsm.Batch{Scope: dev, Commands: []fsm.Command{start}}, later} {
+			n.requireRejected(model.KindProtected, direct)
+		}
+		id := model.RolloutID("f", n.applyViaApprovedRequest(start))
+		require.InDelta(t, 10, n.percentServedOn("f"), 2)
+
+		if rollouts == model.RolloutsDirect { // a repeated start is no launch, but becomes one after the abort
+			require.False(t, n.mustApply(start).Changed)
+			scheduled := n.openChangeAsUser("ann", dev, later)
+			n.transitionAsController(id, model.RolloutActionRollback)
+			n.now += 1000
+			n.runDueChange(dev, scheduled)
+		}
+		n.transitionRollout(id, model.RolloutActionAbort)
+		n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionRetry))
+		require.Zero(t, n.percentServedOn("f"))
+		n.applyViaApprovedRequest(rolloutTransition(id, model.RolloutActionRetry))
+		require.InDelta(t, 10, n.percentServedOn("f"), 2)
+	}
 }

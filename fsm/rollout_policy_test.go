@@ -37,7 +37,7 @@ func TestMaxStep_RejectsLargeRolloutSteps(t *testing.T) {
 
 	protected := true
 	n.mustApply(fsm.SetPolicy{Scope: dev, Reset: true, Policy: model.Policy{Protected: &protected}})
-	e := n.requireRejected(model.KindInvalid, fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, `[{"setWeight":10},{"hold":"1h"}]`)})
-	require.Equal(t, "/analysis", e.Problems[0].Field)
+	e := n.requireRejected(model.KindProtected, fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, `[{"setWeight":10},{"hold":"1h"}]`)})
+	require.Contains(t, e.Detail, "without analysis")
 	n.startRollout(planForFWithMetricFromStep(t, 0, `[{"setWeight":10},{"hold":"1h"}]`))
 }

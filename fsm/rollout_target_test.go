@@ -40,7 +40,7 @@ func TestStartRollout_RejectsPlanThatDoesNotFitFlag(t *testing.T) {
 	n.requireInvalidField(start(`"flag":"archived"`), "/flag", "unarchive it")
 	n.requireInvalidField(start(`"flag":"disabled"`), "/flag", "--enable")
 	n.requireInvalidField(start(`"flag":"killed"`), "/flag", "unkill it")
-	n.requireInvalidField(start(`"flag":"split"`), "/seat", "serves a split")
+	n.requireInvalidField(start(`"flag":"split","resalt":true`), "/resalt", "the flag's split")
 	n.requireInvalidField(start(`"seat":"rule:staff"`), "/seat", `the flag has no "rule:staff"`)
 	n.requireInvalidField(start(`"target":{"variant":"maybe"}`), "/target/variant", `no variant "maybe"`)
 	n.requireInvalidField(start(`"strategy":"rings","rings":[{"name":"inner","segments":["staff"]}]`),

@@ -160,6 +160,7 @@ func buildSampleLog(t *testing.T) *node {
 	n.recordUse(fsm.RecordUse{Flags: []string{"filed"}, Whole: true})
 	addSampleExperiments(n)
 	addSampleOutcomeRollout(n)
+	addSampleContinuedSplit(n)
 	addSampleDecision(n)
 	addSampleGates(n)
 	addSampleCounters(n)

@@ -52,7 +52,10 @@ func (s *session) measureRequests(q metricKey, r *model.Rollout, spec *model.Met
 		Reference:       requesthealth.DecodeReference(r.Reference(spec.Name)),
 		BeforeVersion10: requesthealth.BeganBeforeVersion10(r),
 	}, evidence)
-	result.Detail = safetext.Sanitize(result.Detail+adviseAllow(q.objectKey, r, spec, &result)+adviseFullWeight(q.objectKey, r, &result), maxRequestsDetail)
+	result.Detail = safetext.Sanitize(
+		result.Detail+adviseAllow(q.objectKey, r, spec, &result)+adviseFullWeight(q.objectKey, r, &result),
+		maxRequestsDetail,
+	)
 
 	if s.withholdDuringCrashes(q.objectKey, r, spec, evidence, &result.Measurement) {
 		result.Progresses = false

@@ -183,7 +183,8 @@ func (rp *Replayed) decideWithOtherPlan(r *model.Rollout, known map[seriesKey][]
 // query failed, the response was partial or the value was truncated, and if the value was not evaluated.
 func reevaluateRecorded(spec *model.Metric, m *model.Measurement) (model.Measurement, bool) {
 	if spec.BurnRate != nil || spec.Outcomes != nil || spec.Requests != nil || m.Verdict == model.VerdictError || reasons.Of(m).SourceUnavailable() ||
-		m.Verdict == model.VerdictUndecided || reasons.Of(m).Partial || m.StableUnhealthy && m.Stable == "" {
+		m.Verdict == model.VerdictUndecided || reasons.Of(m).Partial ||
+		m.StableUnhealthy && m.Stable == "" {
 		return model.Measurement{}, false
 	}
 	value, ok := parseRecordedValue(spec, m.Value)

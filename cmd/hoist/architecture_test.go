@@ -116,6 +116,7 @@ var restrictions = []restriction{
 	{folder: "internal/format/sdkfile", imports: noImports, modules: noImports},
 	{folder: "internal/format/knownfields", imports: noImports, modules: noImports},
 	{folder: "sdk", imports: sdkPackages, modules: sdkModules},
+	{folder: "sdk/randomcases", imports: packagesBelowState, modules: noImports},
 	{folder: "transport/api", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/certificate", imports: noImports, modules: sdkModules},
 	{folder: "transport/client", imports: sdkPackages, modules: sdkModules},

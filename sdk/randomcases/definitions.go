@@ -3,8 +3,10 @@ package main
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
 )
 
 type object = map[string]any
@@ -85,9 +87,12 @@ func (g *generator) serve(inRule bool) object {
 	if g.oneIn(15) {
 		serve["label"] = pick(g, evaluator.LabelKill, "rollout/r-1", "experiment/e-1")
 	}
-	if g.oneIn(5) {
+	switch {
+	case g.oneIn(5):
 		serve["split"] = g.split(inRule)
-	} else {
+	case g.oneIn(15):
+		serve["split"] = g.continuedSplit()
+	default:
 		serve["variant"] = g.variant()
 	}
 	return serve
@@ -114,6 +119,21 @@ func (g *generator) split(inRule bool) object {
 		"hash":    g.hash(),
 		"weights": weights, "ranges": evaluator.Reallocate(evaluator.Reallocate(nil, before), weights),
 	}
+}
+
+// continuedSplit returns what a rollout serves at some weight after it has started from a split of two variants.
+func (g *generator) continuedSplit() *evaluator.Split {
+	r := &model.Rollout{Candidate: "a", Stable: "b", Weight: pick(g, 0, model.Percent(g.IntN(100_000)), model.All)}
+	r.Split = &evaluator.Split{By: g.attribute(g.bucketingKey), Salt: g.salt(), Hash: g.hash(), Missing: pick(g, "", "a", "b")}
+	for range 2 {
+		weight := g.IntN(100_000)
+		r.Split.Weights = []evaluator.Weight{{Variant: "a", Weight: weight}, {Variant: "b", Weight: 100_000 - weight}}
+		if g.oneIn(2) {
+			slices.Reverse(r.Split.Weights)
+		}
+		r.Split.Ranges = evaluator.Reallocate(r.Split.Ranges, r.Split.Weights)
+	}
+	return r.Effect(nil).Serve.Split
 }
 
 func (g *generator) clauses() []object {

@@ -250,3 +250,20 @@ func TestCrashingApplication_NeedsCrashesOneAfterAnother(t *testing.T) {
 	assert.False(t, crash(60, 10).Counts(59*time.Second), "it is older than the attempt")
 	assert.False(t, crash(400, 10).Counts(time.Hour), "it ran for long")
 }
+
+func TestJudge_ProgressesOnlyWhileTheCountHasRisenWithinADay(t *testing.T) {
+	recorder := NewRecorder(0)
+	progresses := func(now time.Duration) bool {
+		e := Evidence{Applications: map[string]*Periods{"shop": recorder.Read(now)}}
+		return Judge(&model.Requests{}, Rollout{Weight: model.All / 10, TimeAtWeight: now}, e).Progresses
+	}
+	require.False(t, progresses(time.Hour), "without any request")
+	recorder.Add(time.Hour, &Counts{Stable: fast(5, 0)}, Others{})
+	require.True(t, progresses(23*time.Hour))
+	require.False(t, progresses(25*time.Hour), "without a request of the candidate")
+	recorder.Add(30*time.Hour, &Counts{Candidate: ByGroup{fast(1, 0)}}, Others{})
+	require.True(t, progresses(53*time.Hour))
+	require.False(t, progresses(55*time.Hour))
+	recorder.Add(60*time.Hour, &Counts{Candidate: ByGroup{fast(100, 4)}}, Others{})
+	require.False(t, progresses(61*time.Hour), "with enough requests")
+}

@@ -130,7 +130,11 @@ func (t flagTraffic) estimateFirstWeight(r *model.Rollout, check *model.Requests
 	if estimate > 2*time.Hour {
 		unit = time.Hour
 	}
-	return fmt.Sprintf("; the first weight needs about %s for %d requests", sentence.FormatDuration(max(estimate.Round(unit), unit)), needed)
+	return fmt.Sprintf(
+		"; the first weight needs about %s for %d requests",
+		sentence.FormatDuration(max(estimate.Round(unit), unit)),
+		needed,
+	)
 }
 
 // describe names the applications of a flag in one line. check may be nil.

@@ -26,7 +26,13 @@ const probeTimeout = 5 * time.Second
 //
 // The queries use the server's credentials, so they run only for a caller who could start this very plan now, and who would then see the
 // same results in the rollout. Being allowed to open a change request is enough only in the cases of mayProbeProposal.
-func (rollouts Rollouts) addProbes(ctx context.Context, req Request, c rolloutStart, planned *model.Rollout, out *hoistv1.StartRolloutResponse) {
+func (rollouts Rollouts) addProbes(
+	ctx context.Context,
+	req Request,
+	c rolloutStart,
+	planned *model.Rollout,
+	out *hoistv1.StartRolloutResponse,
+) {
 	names, metrics, uncounted := queriedMetrics(c.Plan)
 	for _, name := range uncounted {
 		out.Warnings = append(out.Warnings, "metric "+name+" was not measured: hoist counts it only while the rollout runs")

@@ -197,7 +197,7 @@ func TestRolloutDryRun_WarnsAboutQueriesThatDoNotPass(t *testing.T) {
 	} {
 		plans.measurement = m
 		out := dryRunRolloutStart(f, measuredCheckoutPlan, false, "")
-		require.Equal(t, warning, strings.Join(out.GetWarnings(), "\n"))
+		require.Equal(t, warning, probeWarningsOf(t, out))
 		require.Equal(t, string(m.Verdict), out.GetProbes()[0].GetVerdict())
 	}
 	require.Equal(t, "off", plans.trial.Stable)
@@ -228,7 +228,7 @@ func TestRolloutDryRun_ChecksQueryWithStableVariant(t *testing.T) {
 		"[0.01]": "^$", "": "check the query", "[0]": "is exactly 0", "[0.5]": "already fails for the stable variant: its value is 0.5",
 	} {
 		plans.measurement = model.Measurement{Verdict: model.VerdictNoData, Stable: stable, StableUnhealthy: stable == "[0.5]"}
-		require.Regexp(t, warning, strings.Join(dryRunRolloutStart(f, plan, false, "").GetWarnings(), "\n"))
+		require.Regexp(t, warning, probeWarningsOf(t, dryRunRolloutStart(f, plan, false, "")))
 	}
 }
 
@@ -305,4 +305,10 @@ func TestRolloutStart_RejectsMissingEnvironment(t *testing.T) {
 	f := newFixture(t)
 	_, err := f.Rollouts.Start(t.Context(), f.request(f.admin), &hoistv1.StartRolloutRequest{Plan: editedCheckoutPlan("dev", "missing")})
 	requireRejected(t, err, model.KindNotFound, "missing")
+}
+
+// probeWarningsOf returns the warnings that follow the one about the unused flag.
+func probeWarningsOf(t *testing.T, out *hoistv1.StartRolloutResponse) string {
+	require.Contains(t, out.GetWarnings()[0], "no application has evaluated")
+	return strings.Join(out.GetWarnings()[1:], "\n")
 }

@@ -38,7 +38,11 @@ func adviseRolloutForGuard(state *fsm.State, cmd fsm.Command, err error) error {
 	if !flag.Enabled {
 		missing.Command += " --enable"
 	}
-	if policy, _ := state.Governance(env.Tenant(), env.Key()); policy.Rollouts != model.RolloutsDirect || policy.Protected && !flag.Enabled {
+	if policy, _ := state.Governance(
+		env.Tenant(),
+		env.Key(),
+	); policy.Rollouts != model.RolloutsDirect ||
+		policy.Protected && !flag.Enabled {
 		missing.Command += changeOption
 	}
 	return missing

@@ -61,7 +61,7 @@ func TestRolloutWait_LeadsPipelineToResult(t *testing.T) {
 	got := mustFail(t, failure.ExitPaused, "needs an operator: hold", "rollout", "start", "-f", plan, "--wait")
 	id := strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name"))
 	advice := "hoist rollout status " + id + " --wait"
-	require.Contains(t, got.Stderr, "hoist rollout promote "+id+" && "+advice)
+	require.Contains(t, got.Stderr, "hoist rollout promote "+id+" -e dev && "+advice)
 	require.NotContains(t, got.Stderr, "holding")
 	for _, action := range []string{"promote", "pause", "resume"} {
 		got = runHoist(t, "rollout", action, id, "--wait")

@@ -129,11 +129,19 @@ func RolloutResult(r *hoistv1.Rollout, status, options string, throughPause bool
 	case r.GetPhase() == "completed":
 		return nil
 	case r.GetPhase() == "superseded":
-		return &failure.Error{Code: failure.ExitConflict, Message: "the rollout was superseded: " + r.GetCause(), Try: "hoist rollout list" + scope}
+		return &failure.Error{
+			Code:    failure.ExitConflict,
+			Message: "the rollout was superseded: " + r.GetCause(),
+			Try:     "hoist rollout list" + scope,
+		}
 	case r.GetKillCommand() != "":
 		return &failure.Error{
-			Code: failure.ExitRolledBack, Message: describeStop(r) + "\n  " + output.Escaped(r.GetOutcome(), ""),
-			Try: "hoist rollout explain " + id + scope + "\n   or: " + failure.Step(r.GetKillCommand()+options, "to take it from those users too"),
+			Code:    failure.ExitRolledBack,
+			Message: describeStop(r) + "\n  " + output.Escaped(r.GetOutcome(), ""),
+			Try: "hoist rollout explain " + id + scope + "\n   or: " + failure.Step(
+				r.GetKillCommand()+options,
+				"to take it from those users too",
+			),
 		}
 	case r.GetEndedAt() != nil:
 		return &failure.Error{Code: failure.ExitRolledBack, Message: describeStop(r), Try: "hoist rollout explain " + id + scope}
@@ -141,7 +149,9 @@ func RolloutResult(r *hoistv1.Rollout, status, options string, throughPause bool
 		return &failure.Error{
 			Code:    failure.ExitPaused,
 			Message: "the rollout is paused and needs an operator: " + r.GetReason(),
-			Try:     ContinueCommand(r) + scope + " && hoist rollout status " + id + " --wait" + scope + "\n   or: hoist rollout abort " + id + scope,
+			Try: ContinueCommand(
+				r,
+			) + scope + " && hoist rollout status " + id + " --wait" + scope + "\n   or: hoist rollout abort " + id + scope,
 		}
 	}
 	return &failure.Error{

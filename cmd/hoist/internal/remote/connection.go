@@ -52,6 +52,8 @@ type Target struct {
 	OnTokenRejected func(addr string, err error)
 	// OnCall is called when a unary call starts, and its result when the call ends. It may be nil.
 	OnCall func() (done func())
+
+	isResolved bool // the fields no longer show which options were given
 }
 
 // ContextsFile is the content of ~/.config/hoist/config.yaml: named connection settings.
@@ -82,10 +84,11 @@ func (t *Target) Resolve(vars input.Variables) error {
 		{"--context", t.Context}, {"--addr", strings.Join(Addresses(t.Addr), ",")}, {"--tenant", t.Tenant},
 	}
 	for _, o := range options {
-		if o.value != "" {
+		if o.value != "" && !t.isResolved {
 			t.Options += " " + o.name + " " + o.value
 		}
 	}
+	t.isResolved = true
 	saved, err := loadContext(vars, t.Context)
 	if err != nil {
 		return err

@@ -92,7 +92,10 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 			return cmp.Or[error](a.Report(ctx, n, w, response, "rollout "+args[0]+" is still paused"), &failure.Error{
 				Code:    failure.ExitPaused,
 				Message: "resume does not end a wait for data. " + response.GetRollout().GetSummary(),
-				Try:     restart + "\n   or: " + failure.Step("hoist rollout promote "+args[0]+a.ScopedOptions(), "to advance without data"),
+				Try: restart + "\n   or: " + failure.Step(
+					"hoist rollout promote "+args[0]+a.ScopedOptions(),
+					"to advance without data",
+				),
 			})
 		}
 		receipt := response.GetReceipt()

@@ -155,7 +155,9 @@ func (w *approvalWait) note(text string) {
 func (w *approvalWait) newError(code int, predicate string) error {
 	id := w.opened.GetChangeId()
 	return &failure.Error{
-		Code: code, Message: "change request " + id + " " + output.Escaped(predicate, ""), Try: "hoist change get " + id + w.app.Target.Options,
+		Code:    code,
+		Message: "change request " + id + " " + output.Escaped(predicate, ""),
+		Try:     "hoist change get " + id + w.app.Target.Options,
 	}
 }
 

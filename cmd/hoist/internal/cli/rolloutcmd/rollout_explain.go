@@ -55,7 +55,11 @@ func explainRollout(ctx context.Context, a *command.App, n *remote.Node, id stri
 		a.ShowPage(func(p *output.Page) { addDecisions(p, r, bySeq) })
 	}
 	if mismatches > 0 {
-		return failure.New("hoist rollout get "+r.GetId()+a.ScopedOptions(), "the recomputation differs for %s", output.Count(mismatches, "recorded verdict"))
+		return failure.New(
+			"hoist rollout get "+r.GetId()+a.ScopedOptions(),
+			"the recomputation differs for %s",
+			output.Count(mismatches, "recorded verdict"),
+		)
 	}
 	return nil
 }

@@ -1,0 +1,101 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/client"
+)
+
+// runJobs runs one counted job after each pause.
+func (c *canary) runJobs(sdk *client.Client, count int, pause time.Duration, job func(context.Context)) {
+	for range count {
+		time.Sleep(pause)
+		require.NoError(c.t, sdk.CountRequest(c.t.Context(), func(ctx context.Context) error { job(ctx); return nil }))
+	}
+}
+
+func (c *canary) runCheckouts(sdk *client.Client, count int, pause time.Duration) {
+	c.runJobs(sdk, count, pause, func(ctx context.Context) {
+		sdk.WithContext(ctx).Bool("checkout", false, evaluator.NewContext(fmt.Sprint("user-", c.random.IntN(5000))))
+	})
+}
+
+func TestRolloutStart_ChecksAContinuedSplit(t *testing.T) {
+	withCanary(t, func(c *canary) {
+		sdk, _ := c.startProcess("shop", true)
+		c.mustRun("flag set checkout --split off=70%,on=30%")
+		require.Contains(c.t, c.mustRun("rollout start checkout --steps 10,100 --hold 10s"), "30 %, 100 %, each for 10 s")
+		c.serve(sdk, time.Minute, behaviour{0.3, 0}, healthyRequests)
+		require.Equal(c.t, model.PhaseRolledBack, c.rollout().Phase)
+		time.Sleep(10 * time.Second)
+		page, _ := c.pager.summaries.Load(c.rollout().Owner())
+		require.Contains(c.t, page, "30 % of all users still get “on”. To take it from them too, run `hoist flag kill checkout -e dev`.")
+
+		c.mustRun("rollout retry checkout")
+		c.serve(sdk, 3*time.Minute, healthyRequests, healthyRequests)
+		c.requireEnded(model.PhaseCompleted)
+		require.NotContains(c.t, c.mustRun("rollout explain checkout"), "Mismatch")
+	})
+}
+
+func TestRolloutStart_NamesApplicationsAndWhatIsUnchecked(t *testing.T) {
+	withCanary(t, func(c *canary) {
+		worker, _ := c.startProcess("worker", false)
+		require.Contains(c.t, c.mustRun("rollout start checkout --dry-run"), "no application has evaluated checkout")
+		c.runCheckouts(worker, 20, 3*time.Second)
+		worker.Close()
+		c.sdk.Bool("checkout", false, evaluator.NewContext("user-1"))
+		time.Sleep(11 * time.Minute) // longer than a server remembers a process
+
+		output := c.mustRun("rollout start checkout --dry-run")
+		require.Regexp(c.t, `100 %, each for 5 min; the first weight needs about 1[01] h for 100 requests\n`+
+			`metrics: +requests\napplications: worker \(checked\); \S+ \(unchecked`, output)
+		require.NotContains(c.t, output, "warning")
+		require.Contains(c.t, c.mustRun("rollout start checkout --steps 10 --dry-run"), "jumps to 100 %")
+
+		c.mustRun("template put timed --default -f " + writeTempFile(c.t, "t.yaml", "{generate: {list: [100], hold: 1m}, analysis: none}"))
+		require.Contains(c.t, c.mustRun("rollout start checkout"), "template timed drops the request check")
+	})
+}
+
+func TestRequestHealth_OutlastsTheDeadlineOnlyWhileRequestsArrive_Long(t *testing.T) {
+	withCanary(t, func(c *canary) {
+		sdk, _ := c.startProcess("shop", false)
+		c.mustRun("rollout start checkout --steps 100 --hold 1m")
+		time.Sleep(62 * time.Minute)
+		require.Equal(c.t, model.ReasonDeadline, c.rollout().Reason)
+
+		c.mustRun("rollout resume checkout")
+		c.runCheckouts(sdk, 1, time.Minute)
+		c.runCheckouts(sdk, 1, 70*time.Minute)
+		require.Equal(c.t, model.PhaseHolding, c.rollout().Phase, c.status())
+		c.runCheckouts(sdk, 130, time.Second)
+		c.requireEnded(model.PhaseCompleted)
+		require.NotContains(c.t, c.mustRun("rollout explain checkout"), "Mismatch")
+	})
+}
+
+func TestRequestHealth_AdvisesFullWeightForAConfigWithoutKeys(t *testing.T) {
+	withCanary(t, func(c *canary) {
+		c.mustRun("flag create batch --kind config --type number --value 10")
+		sdk, _ := c.startProcess("shop", false)
+		var served float64
+		read := func(ctx context.Context) { served = sdk.WithContext(ctx).Float("batch", 0, evaluator.NewContext("")) }
+		c.mustRun("rollout start batch --value 50 --hold 1m")
+		c.runJobs(sdk, 200, 200*time.Millisecond, read)
+		require.Contains(c.t, c.status(), "requests had targetingKey")
+		require.Equal(c.t, 1, c.countEvents(model.RolloutActionWarn))
+
+		c.followAdvice("rollout start batch --value 50 --hold 1m0s -e dev --steps 100 --supersede")
+		c.runJobs(sdk, 400, 200*time.Millisecond, read)
+		require.Equal(c.t, model.PhaseCompleted, c.rollout().Phase, c.status())
+		require.InDelta(c.t, 50, served, 0)
+	})
+}

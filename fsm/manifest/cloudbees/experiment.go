@@ -121,7 +121,7 @@ func (d *document) parseExperiment(n node, archived bool) *experiment {
 	d.checkHeader(n)
 	x.flag, x.flagAt = d.requiredString(n, "flag", "name the flag"), n.get("flag").at
 	x.name, x.description = d.optionalString(n, "name"), d.optionalString(n, "description")
-	x.stickiness, x.seed = d.optionalString(n, "stickinessProperty"), d.optionalString(n, "seed")
+	x.stickiness, x.seed = d.parseStickiness(n), d.optionalString(n, "seed")
 	x.labels = d.parseLabels(n.get("labels"))
 	if e := n.get("enabled"); !e.isMissing() {
 		if e.kind != scalarNode || e.scalar.kind != boolScalar {
@@ -302,4 +302,14 @@ func (e *experiment) visitConditions(visit func(*condition)) {
 		walk(&e.platforms[i].branch)
 	}
 	walk(&e.root)
+}
+
+// parseStickiness returns the property by which splits assign users. It warns of a misspelling that the format's own documentation has.
+func (d *document) parseStickiness(n node) string {
+	name := d.optionalString(n, "stickinessProperty")
+	if name == "rox.distict_id" {
+		d.warn(n.get("stickinessProperty").at, "key-unknown",
+			"splits fail for contexts without the attribute rox.distict_id; for the targeting key, write "+distinctID)
+	}
+	return name
 }

@@ -97,7 +97,7 @@ func (u *unifyReader) readConfiguration(d *document, n node) {
 	}
 	u.checkUnique(d, at, configurationOf, name)
 	x.file, x.flagAt, x.enabled = d.file, at, d.parseBoolean(n, "enabled")
-	x.stickiness, x.seed = d.optionalString(n, "stickinessProperty"), d.optionalString(n, "seed")
+	x.stickiness, x.seed = d.parseStickiness(n), d.optionalString(n, "seed")
 	x.root = branch{value: d.requiredValue(n, "defaultValue")}
 	list := n.get("conditions")
 	if !list.isMissing() && list.kind != sequenceNode {

@@ -196,3 +196,25 @@ func TestImport_FreezesFlagdTimeBasedRollout(t *testing.T) {
 		require.Equal(t, fixed.Evaluate("f", evalContext).Variant, byClock.Evaluate("f", evalContext).Variant)
 	}
 }
+
+func TestImport_ReportsEmptyUnleashGroup(t *testing.T) {
+	for rest, want := range map[string]importer.Status{
+		`rollout: "50", groupId: ""}`:  importer.Different,
+		`rollout: "50", groupId: g}`:   importer.Exact,
+		`rollout: "50"}`:               importer.Exact,
+		`rollout: "100", groupId: ""}`: importer.Exact,
+		`rollout: "100", groupId: ""}, variants: [{name: a, weight: 500}, {name: b, weight: 500}]`: importer.Different,
+	} {
+		document := `features: [{name: f, enabled: true, strategies: [{name: flexibleRollout, parameters: {stickiness: userId, ` +
+			rest + `}]}]`
+		result, _ := mustImport(t, systems["unleash"], []byte(document), importer.Options{})
+		item := importedItem(t, result, "f")
+		if len(result.Content.Flags) > 1 {
+			item = importedItem(t, result, "f.variant")
+		}
+		require.Equal(t, want, item.Status, rest)
+		if want == importer.Different {
+			require.Contains(t, item.Notes[0], "groupId is empty")
+		}
+	}
+}

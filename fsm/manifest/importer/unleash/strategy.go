@@ -54,6 +54,10 @@ func (s strategy) audienceCondition(it *importer.Item, f *feature) importer.Cond
 	case "default":
 		return importer.Bool(true)
 	case "flexibleRollout":
+		percent, _ := evaluator.LooseNumber(s.parameter("rollout")) // an invalid number counts as 0 %
+		if percent >= 1 && percent < 100 {
+			s.reportEmptyGroup(it)
+		}
 		return rolloutCondition(it, s.parameter("rollout"), cmp.Or(group, f.Name), s.parameter("stickiness"))
 	case "gradualRolloutUserId":
 		return rolloutCondition(it, s.parameter("percentage"), group, "userId")
@@ -72,6 +76,15 @@ func (s strategy) audienceCondition(it *importer.Item, f *feature) importer.Cond
 	}
 	it.Differs("the custom strategy %q is code in your application and never matches here; write it as constraints", s.Name)
 	return importer.Bool(false)
+}
+
+// reportEmptyGroup records a difference if the strategy's group is present, but empty.
+func (s strategy) reportEmptyGroup(it *importer.Item) {
+	if importer.IsScalar(s.Parameters["groupId"]) && s.parameter("groupId") == "" {
+		it.Differs(
+			"groupId is empty: hoist hashes the feature's name, but Unleash's Node SDK hashes the empty group and selects other users",
+		)
+	}
 }
 
 // stickyAttributes lists the attributes to hash for a stickiness, in order of preference: the first that a context has is used.

@@ -153,6 +153,9 @@ func (t *translator) variantFlag(f *feature) {
 	last := -1
 	for i, s := range f.Strategies {
 		if declareVariants(out, s.Variants); totalWeight(s.Variants) > 0 {
+			if len(s.Variants) > 1 {
+				s.reportEmptyGroup(out.Item)
+			}
 			last = i
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
@@ -91,8 +92,15 @@ func (m Manifests) Diff(ctx context.Context, state *fsm.State, caller auth.Calle
 		return nil, err
 	}
 	out := &hoistv1.DiffResponse{
-		Changes: p.changes(), Warnings: append(p.warnings(""), warnings.OfResumedSchedules(p.env, p.commands)...),
-		EnvironmentRevision: p.env.Revision(), Position: m.Position(state), NeedsRecord: len(p.immediateEntries()) > 0,
+		Changes: p.changes(),
+		Warnings: slices.Concat(
+			p.warnings(""),
+			warnings.OfManifestKills(p.env, p.merged),
+			warnings.OfResumedSchedules(p.env, p.commands),
+		),
+		EnvironmentRevision: p.env.Revision(),
+		Position:            m.Position(state),
+		NeedsRecord:         len(p.immediateEntries()) > 0,
 	}
 	return out, m.reviewDiff(ctx, caller, &p, r.GetImpact(), out)
 }
@@ -104,7 +112,7 @@ func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, p *filesP
 	claim := m.memory.Claim()
 	defer claim.Release()
 	after := env
-	var warnings problem.List
+	var found problem.List
 	if len(batch.Commands) > 0 {
 		if err = fsm.Check(batch); err == nil {
 			if denied := state.CheckScope(env, caller.Actor, batch); denied != nil {
@@ -125,7 +133,7 @@ func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, p *filesP
 		}
 		if err == nil {
 			out.Effect = describeEffect(state, fsm.EffectBetween(env, after))
-			warnings = m.checker.ReviewFiles(ctx, state, impact.Write{
+			found = m.checker.ReviewFiles(ctx, state, impact.Write{
 				Before:   env,
 				After:    after,
 				Revision: state.Index() + 1,
@@ -134,12 +142,15 @@ func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, p *filesP
 		} else if p.options.KeepsDrift && p.reportDrift().InvolvedDrift(err) != "" {
 			return p.explainFailure(err)
 		} else {
-			warnings = problem.List{problem.New(problem.PartialData,
+			found = problem.List{problem.New(problem.PartialData,
 				"the changes were not checked against clients, because applying them would fail: %s", errorText(err)).
 				WithRemedy(p.reportDrift().InvolvedDrift(err))}
 		}
 	}
-	for _, w := range warnings {
+	for _, w := range append(warnings.OfRejectedEdits(env, p.commands, state.Index(), ""), found...) {
+		if strings.HasPrefix(w.Command, "hoist flag ") { // a client cannot add the environment to a command within a message
+			w.Command += " -e " + env.Key()
+		}
 		out.Warnings = append(out.Warnings, &hoistv1.ManifestWarning{Kind: "clients", Message: w.Error(), Informational: w.IsInformational})
 	}
 	switch {

@@ -31,6 +31,7 @@ type filesPlan struct {
 	options   drift.Options
 	items     []drift.Item
 	isWritten map[string]bool // by node
+	isDiff    bool
 	scope     model.Scope
 	merged    fsm.Content // the files with the drift that is kept
 	commands  []fsm.Command
@@ -46,7 +47,8 @@ func (m Manifests) planFiles(
 	if err != nil {
 		return p, err
 	}
-	apply, _ := r.(*hoistv1.ApplyRequest)
+	apply, isApply := r.(*hoistv1.ApplyRequest)
+	p.isDiff = !isApply
 	p.options = drift.Options{Actor: caller.Actor, Prune: r.GetPrune(), Force: r.GetForce(),
 		Now: changereview.CurrentTime(state).UnixMilli(), OmitsEndDates: OmitsEndDates(ctx),
 		Applier: drift.Applier{Source: r.GetSource(), KeepsDrift: r.GetKeepDrift(), IsOneTime: apply.GetOneTime()}}
@@ -142,9 +144,9 @@ func (p *filesPlan) changes() []*hoistv1.ManifestChange {
 // warnings returns the warnings that Apply and Diff share. replacedID is the change request whose content the apply replaces, or "".
 func (p *filesPlan) warnings(replacedID string) []*hoistv1.ManifestWarning {
 	comparison := filesComparison{state: p.state, env: p.env, actor: p.options.Actor, files: p.merged, prune: p.options.Prune,
-		keepsDrift: p.options.KeepsDrift, isForced: p.options.Force, isWritten: p.isWritten}
-	return slices.Concat(p.reportDrift().Warnings(p.merged), p.unpruned, warnings.OfManifestSchedules(p.env, p.merged, p.isWritten),
-		comparison.divergingRequestWarnings(replacedID))
+		keepsDrift: p.options.KeepsDrift, isForced: p.options.Force, isDiff: p.isDiff, isWritten: p.isWritten}
+	return slices.Concat(p.reportDrift().Warnings(p.merged), p.unpruned,
+		warnings.OfManifestSchedules(p.env, p.merged, p.isWritten, p.isDiff), comparison.requestWarnings(replacedID))
 }
 
 func (p *filesPlan) reportDrift() *warnings.DriftReport {

@@ -2,6 +2,7 @@ package operations
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -30,21 +31,26 @@ type filesComparison struct {
 	// keepsDrift is set if the apply keeps what other requests write. Only an earlier request from files matters then.
 	keepsDrift bool
 	isForced   bool
+	isDiff     bool
 	isWritten  map[string]bool // by node
 }
 
-// divergingRequestWarnings names the open change requests and promotions that would move the environment away from the files. It skips the
-// request with the ID replacedID, whose content the caller is replacing.
-func (fc filesComparison) divergingRequestWarnings(replacedID string) (found []*hoistv1.ManifestWarning) {
+// requestWarnings names the open change requests and promotions that would move the environment away from the files, and for a diff also
+// those that hold a difference. It skips the request with the ID replacedID, whose content the caller is replacing.
+func (fc filesComparison) requestWarnings(replacedID string) (found []*hoistv1.ManifestWarning) {
 	for _, c := range fc.env.Changes() {
-		if !c.Open() || c.Kind == fsm.ChangeReview || c.ID == replacedID || fc.keepsDrift && !c.Files {
+		mayDiverge, mayHold := !fc.keepsDrift || c.Files, fc.isDiff && len(fc.isWritten) > 0
+		if !c.Open() || c.Kind == fsm.ChangeReview || c.ID == replacedID || !mayDiverge && !mayHold {
 			continue
 		}
-		items := fc.divergingItems(c)
-		if len(items) == 0 {
+		items, held := fc.compareRequest(c)
+		if mayHold && len(held) > 0 {
+			found = append(found, &hoistv1.ManifestWarning{Kind: "pending", Message: describeHoldingRequest(c, held), ChangeId: c.ID})
+		}
+		if !mayDiverge || len(items) == 0 {
 			continue
 		}
-		if len(found) == maxDivergingRequests {
+		if len(found) >= maxDivergingRequests {
 			return append(found, &hoistv1.ManifestWarning{Kind: "request",
 				Message: "further open requests differ from the files; to list all open requests: hoist change list --open"})
 		}
@@ -54,27 +60,40 @@ func (fc filesComparison) divergingRequestWarnings(replacedID string) (found []*
 	return found
 }
 
-// divergingItems returns the differences from the files that applying a request would add or alter, as names such as "flag checkout".
-func (fc filesComparison) divergingItems(c *fsm.Change) (names []string) {
+// compareRequest returns the items in which applying a request would add or alter a difference from the files, and those in which it would
+// only remove differences. Both are names such as "flag checkout".
+func (fc filesComparison) compareRequest(c *fsm.Change) (diverging, held []string) {
 	mayWrite := fc.writtenKeys(c)
 	files := filterContent(fc.files, mayWrite)
 	if !fc.prune && len(files.Flags)+len(files.Segments)+len(files.Templates) == 0 {
-		return nil
+		return nil, nil
 	}
 	after, err := fc.state.AfterChange(fc.env, c.ID)
 	if err != nil {
-		return nil // a request that cannot be applied changes nothing, and its blockers report the error
+		return nil, nil // a request that cannot be applied changes nothing, and its blockers report the error
 	}
 	present := map[string]*hoistv1.ManifestChange{}
 	for _, d := range fc.differences(fc.env, files, mayWrite) {
 		present[d.GetObject()+" "+d.GetKey()] = d
 	}
 	for _, d := range fc.differences(after, files, mayWrite) {
-		if name := d.GetObject() + " " + d.GetKey(); !proto.Equal(d, present[name]) {
-			names = append(names, name)
+		name := d.GetObject() + " " + d.GetKey()
+		if isPartOfDifference(d, present[name]) {
+			continue
 		}
+		if !proto.Equal(d, present[name]) {
+			diverging = append(diverging, name)
+		}
+		delete(present, name)
 	}
-	return names
+	return diverging, slices.Sorted(maps.Keys(present))
+}
+
+// isPartOfDifference reports whether part has some of the lines of whole, but not all, and no others. whole may be nil.
+func isPartOfDifference(part, whole *hoistv1.ManifestChange) bool {
+	isNew := func(line string) bool { return !slices.Contains(whole.GetLines(), line) }
+	lines := part.GetLines()
+	return part.GetAction() == whole.GetAction() && len(lines) < len(whole.GetLines()) && !slices.ContainsFunc(lines, isNew)
 }
 
 // writtenKeys returns a function that reports whether a request may write an object with a key. Comparing only these objects keeps the
@@ -110,15 +129,35 @@ func filterContent(all fsm.Content, selects keyFilter) fsm.Content {
 	return all
 }
 
-func describeDivergingRequest(c *fsm.Change, items []string) string {
+// nameRequest returns the name of a request in a sentence, and the CLI command that manages it.
+func nameRequest(c *fsm.Change) (subject, command string) {
 	noun, command := "change request", "change"
 	if c.Kind == fsm.ChangePromotion {
 		noun, command = "promotion", "promotion"
 	}
-	subject := noun + " " + c.ID
+	subject = noun + " " + c.ID
 	if c.Title != "" {
 		subject += fmt.Sprintf(" (%q)", c.Title)
 	}
+	return subject, command
+}
+
+func describeHoldingRequest(c *fsm.Change, items []string) string {
+	subject, _ := nameRequest(c)
+	status := "awaits approval"
+	switch c.Status {
+	case fsm.ChangeApproved:
+		status = "is approved, but not applied yet"
+	case fsm.ChangeScheduled:
+		status = "is scheduled for " + problem.TimeText(c.NotBefore)
+	case fsm.ChangeRequested:
+		status = "awaits the changes that a reviewer requested"
+	}
+	return fmt.Sprintf("edits of %s are already in %s, which %s", warnings.JoinFirst(items, maxDivergingItems), subject, status)
+}
+
+func describeDivergingRequest(c *fsm.Change, items []string) string {
+	subject, command := nameRequest(c)
 	when := ""
 	if c.Status == fsm.ChangeScheduled {
 		when = " at " + problem.TimeText(c.NotBefore)

@@ -59,7 +59,7 @@ const (
 	UnsafeToShip  Code = "unsafe-to-ship"
 	NoMatch       Code = "no-match"   // a name in the write refers to nothing
 	Ignored       Code = "ignored"    // an option of the write has no effect
-	Reassigned    Code = "reassigned" // a renamed flag assigns the users of a split anew
+	Reassigned    Code = "reassigned" // a split selects other users than its predecessor
 	ReusedKey     Code = "reused-key" // a new flag has the key of a recently deleted flag
 	MoreFindings  Code = "more-findings"
 	NoDifference  Code = phrase.CodeNoDifference // a flag's targets and rules serve what its default serves
@@ -72,6 +72,7 @@ const (
 	Emergency     Code = "emergency"             // the write skipped approval, and is reviewed afterwards
 	NeedsKey      Code = "needs-key"             // a split of 100 % leaves out the users without a targeting key
 
+	RejectedBefore   Code = "rejected-before"         // a request repeats an edit that a reviewer has rejected
 	DiffersFromFiles Code = "differs-from-files"      // the next apply of flag files will overwrite the write
 	OverwritesDrift  Code = drift.CodeOverwritesDrift // a request from flag files undoes a write
 	UndoesWrite      Code = phrase.CodeUndoesWrite    // a promotion undoes a write in its target

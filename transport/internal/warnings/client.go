@@ -29,7 +29,7 @@ const (
 // withFlagWarnings returns a check that first reports how the write interacts with kills, and targeting that has no effect.
 func withFlagWarnings(check writeCheck) writeCheck {
 	return func(ctx context.Context, state *fsm.State, w impact.Write) problem.List {
-		var kills, targeting problem.List
+		var kills, targeting, reassigned, tags problem.List
 		write := w.ItemEffect
 		if write == nil {
 			write = fsm.EffectBetween(w.Before, w.After)
@@ -45,10 +45,13 @@ func withFlagWarnings(check writeCheck) writeCheck {
 				edit := newFlagEdit(write, w.Before, w.After, key)
 				targeting = slices.Concat(targeting, targetingWarning(edit), fullSplitWarning(edit), flagClauseWarnings(edit),
 					lostLaunchWarning(edit, w.StartTime))
+				reassigned = append(reassigned, reassignedWarnings(edit)...)
+				tags = append(tags, replacedTagsWarning(edit)...)
 			}
 		}
 		return slices.Concat(kills.Limit(maxFlagWarnings, "%d more warnings about killed flags"),
-			targeting.Limit(maxFlagWarnings, moreUniformFlags), check(ctx, state, w))
+			targeting.Limit(maxFlagWarnings, moreUniformFlags), reassigned.Limit(maxFlagWarnings, "%d more splits select other users"),
+			tags.Limit(maxFlagWarnings, "%d more flags lose tags"), check(ctx, state, w))
 	}
 }
 
@@ -73,11 +76,16 @@ func (checker *Checker) clientWarnings(ctx context.Context, w *Write) problem.Li
 	c, ok := w.ChangeRequest(after, w.Receipt)
 	intent := writeIntent{
 		isFromFiles: w.IsFromFiles || ok && c.Files,
+		restores:    w.restores,
 		isReviewed:  w.restores || ok && (c.Kind == fsm.ChangeEdit || c.Status == fsm.ChangeRolledBack) && w.Target.Key == c.ID,
 	}
 	if ok && changereview.IsPending(c) {
-		return slices.Concat(duplicateWarnings(after, c, w.Receipt), checker.shipWarnings(w.After, after, c),
-			markInformational(previewWarnings(ctx, w.Preview.Of(w.After, after, c), check, w.After), after, intent))
+		return slices.Concat(
+			rejectedEditWarnings(after, c),
+			duplicateWarnings(after, c, w.Receipt),
+			checker.shipWarnings(w.After, after, c),
+			markInformational(previewWarnings(ctx, w.Preview.Of(w.After, after, c), check, w.After), after, intent),
+		)
 	}
 	authors := []model.Actor{w.Caller.Actor}
 	var shipped problem.List
@@ -120,11 +128,13 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 			ID:    c.ID,
 			Move:  fsm.ChangeActionApply,
 		}
-		warnings = append(undoWarnings(state.UndoRisksOf(apply)), scheduleNotesOf(state, apply).resumed...)
+		notes := scheduleNotesOf(state, apply)
+		warnings = slices.Concat(undoWarnings(state.UndoRisksOf(apply)), notes.resumed, notes.stopped)
 	}
 	warnings = append(markAuthorWarnings(previewDriftWarnings(preview, maxReviewedDrift)), warnings...)
 	warnings = slices.Concat(
 		previewFailureWarnings(preview),
+		rejectedEditWarnings(env, c),
 		warnings,
 		checker.shipWarnings(state, env, c),
 		markInformational(

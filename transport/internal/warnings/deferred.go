@@ -50,6 +50,10 @@ func deferCommands(list problem.List, id string, startsLater bool) problem.List 
 			list[i] = p.WithCommand("to update the files once it has run", exportCommand)
 		case id != "" && (startsWith("hoist flag set ") || startsWith("hoist flag edit ")):
 			list[i].Command += " --edit-change " + id
+		case p.Code == problem.Reassigned && p.Command != "" && id != "":
+			list[i].Command += " --edit-change " + id
+		case p.Code == problem.Reassigned && p.Command != "" && startsLater:
+			list[i] = p.WithCommand("", "")
 		case startsWith("hoist flag set "):
 			_, options, _ := strings.Cut(p.Command, " --")
 			list[i] = p.WithCommand(p.Remedy+", define the flag as with --"+options, "")

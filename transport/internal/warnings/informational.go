@@ -18,6 +18,7 @@ import (
 // writeIntent is what the caller of a write is known to intend.
 type writeIntent struct {
 	isFromFiles bool // the definitions were reviewed as a commit, and further warnings name the writes that they overwrite
+	restores    bool // the write restores an earlier version
 	isReviewed  bool // the write restores an earlier version, or acts on a change request whose diff was shown
 }
 
@@ -27,6 +28,8 @@ func markInformational(list problem.List, env *fsm.Environment, intent writeInte
 		switch p.Code {
 		case problem.Removed:
 			list[i].IsInformational = intent.isFromFiles || intent.isReviewed
+		case problem.Reassigned:
+			list[i].IsInformational = intent.restores
 		case problem.ServesNobody: // files usually enable a flag before its launch
 			list[i].IsInformational = intent.isFromFiles
 		case problem.OtherTeams: // a segment exists to be shared, and the effect lists the flags
@@ -59,8 +62,9 @@ func isInformationalKept(it drift.Item, w drift.Write, isWritten bool) bool {
 func isInformationalEnded(it drift.Item) bool { return !it.AddsEndedKey }
 
 // isInformationalSchedule decides for a schedule that overrides a flag of the files, or is stopped. written has the nodes of the apply.
-func isInformationalSchedule(flag string, written map[string]bool) bool {
-	return !written[itemnode.Flag(flag)]
+// isLastingDrift is set in a diff for an override without an end.
+func isInformationalSchedule(flag string, written map[string]bool, isLastingDrift bool) bool {
+	return !isLastingDrift && !written[itemnode.Flag(flag)]
 }
 
 // IsInformationalRequest decides for an open request that would make items, such as "flag checkout", differ from the files. An outdated

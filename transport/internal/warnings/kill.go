@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/priority"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
@@ -40,6 +41,23 @@ func killWarnings(before, after *fsm.Environment, key string) (warnings problem.
 		warnings = append(warnings, killed("flag %s still serves %s. The edit to %s takes effect when the kill ends",
 			key, describeKillResult(served, declared), describeKillResult(declared, served),
 		).WithCommand("to serve it now", "hoist flag kill "+key+" --update"))
+	}
+	return warnings
+}
+
+// OfManifestKills names the flags that a kill keeps from serving what the files declare.
+func OfManifestKills(env *fsm.Environment, files fsm.Content) (warnings []*hoistv1.ManifestWarning) {
+	for _, f := range files.Flags {
+		overrides := env.Overrides(f.Key)
+		if !model.Killed(overrides) {
+			continue
+		}
+		served, declared := model.KillResultOf(model.Effective(f, overrides)), model.KillResultOf(f)
+		if f.Enabled && !f.Archived || !served.Equal(declared) {
+			warnings = append(warnings, &hoistv1.ManifestWarning{Flag: f.Key, Kind: "overridden", Message: fmt.Sprintf(
+				"flag %s is killed, so it serves %s regardless of the files; to end the kill: hoist flag unkill %[1]s -e %[3]s",
+				f.Key, describeKillResult(served, declared), env.Key())})
+		}
 	}
 	return warnings
 }

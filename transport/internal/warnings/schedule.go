@@ -29,6 +29,7 @@ type scheduleNotes struct {
 	keys     []string        // the flags with overrides or scheduled requests that it writes or proposes to write, even without a change
 	switched map[string]bool // the flags that it enables or disables
 	resumed  problem.List    // warnings about the suspended schedules that it resumes
+	stopped  problem.List    // warnings about the schedules that its unkills do not resume
 }
 
 // scheduleNotesOf returns the notes of a command. Their keys omit flag files, whose response has warnings of its own.
@@ -52,11 +53,11 @@ func scheduleNotesOf(state *fsm.State, cmd fsm.Command) (notes scheduleNotes) {
 			case fsm.ChangeActionApply:
 				commands = change.Commands()
 			case fsm.ChangeActionApprove:
-				return scheduleNotes{resumed: resumeWarnings(env, change.Commands())}
+				return scheduleNotes{resumed: resumeWarnings(env, change.Commands()), stopped: unkillWarnings(env, change.Commands())}
 			}
 		}
 	}
-	notes = scheduleNotes{switched: map[string]bool{}, resumed: resumeWarnings(env, commands)}
+	notes = scheduleNotes{switched: map[string]bool{}, resumed: resumeWarnings(env, commands), stopped: unkillWarnings(env, commands)}
 	scheduled := sync.OnceValue(env.ScheduledChanges)
 	for _, c := range commands {
 		switch c.(type) {
@@ -97,6 +98,25 @@ func resumeWarnings(env *fsm.Environment, commands []fsm.Command) (warnings prob
 	return warnings
 }
 
+// unkillWarnings names the schedules that stay stopped after the unkills among the commands.
+func unkillWarnings(env *fsm.Environment, commands []fsm.Command) (warnings problem.List) {
+	for _, c := range commands {
+		if _, isUnkill := c.(fsm.Unkill); !isUnkill {
+			continue
+		}
+		for _, x := range env.Overrides(fsm.TargetOf(c).Key) {
+			isStopped := x.Schedule != nil && (x.Progress.State == model.ScheduleSuspended || x.Progress.State == model.SchedulePaused)
+			if isStopped {
+				id := wire.ScheduleID(x.Schedule)
+				warning := scheduleWarning(x.Schedule, "schedule %s of flag %s is %s, and an unkill does not resume it",
+					id, x.Flag, x.Progress.State)
+				warnings = append(warnings, warning.WithCommand("to resume it", "hoist flag schedule resume "+id))
+			}
+		}
+	}
+	return warnings.Limit(maxScheduleWarnings, "%d more schedules stay stopped")
+}
+
 func scheduleWarning(s *model.Schedule, format string, args ...any) problem.Problem {
 	return problem.New(problem.Scheduled, format, args...).About(objectSchedule, wire.ScheduleID(s))
 }
@@ -110,7 +130,11 @@ func describeResume(x *model.Override) string {
 // planned changes that override it later.
 func (*Checker) scheduleWarnings(_ context.Context, w *Write) (warnings problem.List) {
 	notes, state, receipt := w.schedules, w.After, w.Receipt
-	if warnings = notes.resumed; len(notes.keys) == 0 {
+	warnings = notes.resumed
+	if w.OpensRequest || w.Options.GetChangeId() != "" || w.Target.Object == model.ObjectChange {
+		warnings = append(warnings, notes.stopped...) // after a direct unkill, the CLI lists them itself
+	}
+	if len(notes.keys) == 0 {
 		return warnings
 	}
 	old, existed := w.environmentIn(w.Before)
@@ -142,14 +166,20 @@ func (*Checker) scheduleWarnings(_ context.Context, w *Write) (warnings problem.
 
 // OfManifestSchedules reports the schedules outside the files that hide what the files declare, and the schedules in
 // the files that stay paused or suspended.
-func OfManifestSchedules(env *fsm.Environment, files fsm.Content, written map[string]bool) (warnings []*hoistv1.ManifestWarning) {
+func OfManifestSchedules(
+	env *fsm.Environment, files fsm.Content, written map[string]bool, isDiff bool,
+) (warnings []*hoistv1.ManifestWarning) {
 	for _, f := range files.Flags {
 		for _, warning := range hidingScheduleWarnings(f, env.Overrides(f.Key), false) {
 			warning.Code = ""          // the kind takes the place of the label
 			if warning.Command != "" { // a client cannot add the environment to a command within a message
 				warning.Command += " -e " + env.Key()
 			}
-			warnings = append(warnings, &hoistv1.ManifestWarning{Flag: f.Key, Kind: "scheduled", Message: warning.Error()})
+			hasNoEnd := slices.ContainsFunc(env.Overrides(f.Key), func(x model.Override) bool {
+				return x.Schedule != nil && x.Schedule.End == "" && warning.Object == string(objectSchedule)+"/"+wire.ScheduleID(x.Schedule)
+			})
+			warnings = append(warnings, &hoistv1.ManifestWarning{Flag: f.Key, Kind: "scheduled", Message: warning.Error(),
+				Informational: isInformationalSchedule(f.Key, written, isDiff && hasNoEnd)})
 		}
 	}
 	for _, s := range files.Schedules {
@@ -157,12 +187,9 @@ func OfManifestSchedules(env *fsm.Environment, files fsm.Content, written map[st
 			if x.Owner == s.Owner() && x.Progress.State != "" && x.Schedule.Equal(s) {
 				warnings = append(warnings, &hoistv1.ManifestWarning{Flag: s.Flag, Kind: "scheduled", Message: fmt.Sprintf(
 					"schedule %[1]s is %[2]s since revision %[3]d; to resume it: hoist flag schedule resume %[1]s",
-					wire.ScheduleID(s), x.Progress.State, x.Revision)})
+					wire.ScheduleID(s), x.Progress.State, x.Revision), Informational: isInformationalSchedule(s.Flag, written, false)})
 			}
 		}
-	}
-	for _, warning := range warnings {
-		warning.Informational = isInformationalSchedule(warning.GetFlag(), written)
 	}
 	return warnings
 }

@@ -105,7 +105,7 @@ func TestFlagHistory_ComparesTwoVersions(t *testing.T) {
 	revision := strings.Fields(strings.Split(mustRun(t, "flag", "history", "timeout"), "\n")[1])[0]
 	require.Contains(t, mustRun(t, "flag", "history", "timeout", "--diff", revision, revision), "the versions are identical")
 	mustFail(t, failure.ExitNotFound, "no version at revision 1", "flag", "history", "timeout", "--diff", "1", "2")
-	mustFail(t, failure.ExitUsage, "both FROM and TO, together with --diff", "flag", "history", "timeout", "1")
+	mustFail(t, failure.ExitUsage, "both FROM and TO", "flag", "history", "timeout", "1")
 	mustFail(t, failure.ExitFailed, "limit: must be between 1 and 1000", "flag", "history", "timeout", "--limit", "5000")
 }
 

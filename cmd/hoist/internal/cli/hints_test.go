@@ -40,9 +40,9 @@ func TestParseWeights_WithoutUnit(t *testing.T) {
 func TestHints_MatchTheCause(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	mustFail(t, failure.ExitUsage, `invalid type "int": expected boolean, string, number or object`,
-		"flag", "create", "retries", "--type", "int", "--variant", "few=1")
-	mustFail(t, failure.ExitUsage, `invalid type "int"`, "flag", "create", "retries", "--kind", "config", "--type", "int", "--value", "1")
+	mustFail(t, failure.ExitUsage, `invalid type "long": expected boolean, string, number or object`,
+		"flag", "create", "retries", "--type", "long", "--variant", "few=1")
+	mustFail(t, failure.ExitUsage, `invalid type "long"`, "flag", "create", "retries", "--kind", "config", "--type", "long", "--value", "1")
 	mustRun(t, "segment", "set", "beta", "--include", "user-7")
 	mustRun(t, "flag", "create",
 		"-f", writeTempFile(t, "uses.yaml", `{key: uses, type: boolean, variants: [{key: "on", value: true}, {key: "off", value: false}],

@@ -43,7 +43,7 @@ func TestFlagDisable_EndsScheduledLaunch(t *testing.T) {
 	for _, hidden := range [][]string{{"diff", file}, {"apply", file}, {"flag", "set", "launch", "--default", "on"}} {
 		got := runHoist(t, append(hidden, "-o", "json")...)
 		require.Regexp(t, `flag launch serves on to all users, because schedule s\d+ keeps it enabled`, got.Stdout, hidden)
-		require.Equal(t, hidden[0] == "flag", strings.Contains(got.Stderr, "keeps it enabled"), "unchanged files print no warning")
+		require.Equal(t, hidden[0] != "apply", strings.Contains(got.Stderr, "keeps it enabled"), "an apply of unchanged files is silent")
 	}
 
 	const ends = `ends the occurrence of schedule s\d+ that kept flag launch enabled; schedule s\d+ enables it again at 209[89]-`

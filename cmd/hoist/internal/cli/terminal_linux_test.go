@@ -186,3 +186,11 @@ func TestTerminal_ShowsExperiments(t *testing.T) {
 	assertScreen(t, "flag-get-experiment", "flag", "get", "button")
 	assertScreen(t, "experiment-get", "experiment", "get", "colour")
 }
+
+func TestAuditList_ShowsChangesOnlyAtTerminal(t *testing.T) {
+	startDevServer(t)
+	mustRunLine(t, "flag create rows --type number --value 20")
+	mustRunLine(t, "flag set rows --value 30 --comment load")
+	assert.Regexp(t, `20\s+→\s+30\s+\(load\)`, runOnTerminal(t, []string{"NO_COLOR=1"}, "audit", "list"))
+	assert.NotContains(t, mustRun(t, "audit", "list"), "→")
+}

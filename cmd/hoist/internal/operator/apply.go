@@ -57,7 +57,7 @@ func (o *operator) apply(ctx context.Context, set *flagSet, all []*flagSet) (str
 	for _, warning := range warnings {
 		if warning.GetKind() == drift.WarningKept {
 			status += "; " + warning.GetMessage()
-		} else if warning.GetKind() != drift.WarningReverted {
+		} else if warning.GetKind() != drift.WarningReverted && warning.GetKind() != "pending" { // the status names the open request
 			o.log.Warn(set.String(), "message", warning.GetMessage())
 		}
 	}

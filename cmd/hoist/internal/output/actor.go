@@ -46,11 +46,16 @@ func Attribution(w Write) string {
 	if o == nil {
 		return ActorDescription(w.GetActor())
 	}
+	return OriginText(o) + " (request " + o.GetChangeId() + ")"
+}
+
+// OriginText returns the authors, the approvers and the title of the request that made a write.
+func OriginText(o *hoistv1.ChangeOrigin) string {
 	text := joinActorNames(o.GetAuthors())
 	if len(o.GetApprovers()) > 0 {
 		text += ", approved by " + joinActorNames(o.GetApprovers())
 	}
-	return text + ": " + o.GetTitle() + " (request " + o.GetChangeId() + ")"
+	return text + ": " + o.GetTitle()
 }
 
 func joinActorNames(actors []*hoistv1.Actor) string {

@@ -17,7 +17,7 @@ import (
 // commandAliases holds the names that other tools have for a subcommand. An alias applies unless a sibling has that name.
 var commandAliases = map[string][]string{
 	"get": {"show", "view", "describe"}, "list": {"ls"}, "set": {"update"}, "enable": {"on"}, "disable": {"off"},
-	"eval": {"evaluate"}, "revoke": {"delete"},
+	"eval": {"evaluate"}, "revoke": {"delete"}, "history": {"log"}, "undo": {"revert"},
 }
 
 // optionAliases holds pairs of a name that other commands or tools have for an option, and the option. An alias applies unless the command
@@ -42,7 +42,6 @@ var optionGuesses = map[string][]string{
 		"--then VARIANT",
 		"--default VARIANT",
 	},
-	"segment": {"--if 'segment KEY'"},
 	"message": {"--comment TEXT"},
 	"m":       {"--comment TEXT"},
 	"title":   {"--change TITLE"},
@@ -57,16 +56,28 @@ var optionGuesses = map[string][]string{
 	"search":  {"--query TEXT"},
 }
 
-// expandShortcut returns the arguments that "hoist --version" and "hoist kill" stand for, and other arguments unchanged.
-func expandShortcut(args []string) []string {
-	switch {
-	case len(args) == 0:
-	case args[0] == "--version" || args[0] == "-v":
-		return append([]string{"version"}, args[1:]...)
-	case args[0] == "kill" || args[0] == "unkill":
-		return append([]string{"flag"}, args...)
-	}
-	return args
+// commandOptionAliases is optionAliases for single commands.
+var commandOptionAliases = map[string][][2]string{
+	"hoist audit list":    {{"actor", "user"}},
+	"hoist eval":          {{"attr", "attribute"}},
+	"hoist flag create":   {{"bucket-by", "by"}, {"enable", "enabled"}},
+	"hoist flag disable":  {{"at", "start-at"}},
+	"hoist flag enable":   {{"at", "start-at"}},
+	"hoist flag get":      {{"all-environments", "all-envs"}, {"all", "all-envs"}},
+	"hoist flag list":     {{"search", "query"}},
+	"hoist flag rule add": {{"when", "if"}, {"serve", "then"}, {"variant", "then"}, {"split", "then"}},
+	"hoist flag set":      {{"at", "start-at"}, {"bucket-by", "by"}, {"enable", "enabled"}},
+	"hoist segment set":   {{"user", "include"}},
+	"hoist token create":  {{"ttl", "expires"}, {"type", "kind"}},
+}
+
+// commandOptionGuesses maps a command with an unknown option to the command that does the job.
+var commandOptionGuesses = map[string]string{
+	"hoist change list --pending": "hoist change list --status PENDING",
+	"hoist env create --from":     "hoist env create KEY, then hoist promotion create FROM KEY",
+	"hoist flag history --from":   "hoist flag diff KEY FROM TO for two revisions, or hoist env diff FROM TO --pattern KEY",
+	"hoist flag list --stale":     "hoist flag stale",
+	"hoist flag list --all-envs":  "hoist flag get KEY --all-envs, or hoist env diff FROM TO",
 }
 
 // addAliases lets the subcommands of parent accept commandAliases, optionAliases and --json.
@@ -78,8 +89,9 @@ func addAliases(parent *cobra.Command) {
 				c.Aliases = append(c.Aliases, alias)
 			}
 		}
+		addOptionShortcuts(c)
 		f := c.Flags()
-		for _, pair := range optionAliases {
+		for _, pair := range slices.Concat(optionAliases, commandOptionAliases[c.CommandPath()]) {
 			if f.Lookup(pair[0]) == nil && f.Lookup(pair[1]) != nil {
 				command.OldName(f, pair[1], pair[0])
 			}
@@ -113,6 +125,10 @@ func optionError(c *cobra.Command, err error) error {
 	usage.Message = output.Sprintf("unknown option --%s", name) // pflag calls it a flag
 	if unknown.GetSpecifiedShortnames() != "" {
 		usage.Message = output.Sprintf("unknown option -%s", name)
+	}
+	if guess := commandOptionGuesses[c.CommandPath()+" --"+name]; guess != "" {
+		usage.Try = guess
+		return usage
 	}
 	var known []string
 	c.Flags().VisitAll(func(option *pflag.Flag) { known = append(known, option.Name) })

@@ -71,7 +71,7 @@ func helpCommand() *cobra.Command {
 			return names, cobra.ShellCompDirectiveNoFileComp
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			topic, _, err := c.Root().Find(expandShortcut(args))
+			topic, _, err := c.Root().Find(expandShortcut(c.Root(), args))
 			if err == nil {
 				topic.InitDefaultHelpFlag()
 				printHelp(topic, true)

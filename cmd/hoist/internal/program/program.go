@@ -45,7 +45,7 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 	if slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd) {
 		addCompletion(a, root)
 	}
-	args = expandShortcut(args)
+	args = expandEvalContexts(expandShortcut(root, args))
 	root.SetArgs(args)
 	if found, _, err := root.Find(args); err == nil && found.HasSubCommands() && slices.Contains(args, "--help") {
 		found.FParseErrWhitelist.UnknownFlags = true // options such as --addr belong to its subcommands
@@ -108,6 +108,9 @@ func permissionHint(command *cobra.Command, code string, usesWorkload bool) stri
 
 // notFoundHint returns the command that lists objects of the kind that was not found.
 func notFoundHint(a *command.App, command *cobra.Command, code string) string {
+	if code == phrase.CodeUnknownEnvironment && a.Target.Environment == "all" {
+		return "hoist flag get KEY --all-envs, or hoist env list"
+	}
 	if code == phrase.CodeUnknownEnvironment {
 		return "hoist env list" + a.Target.Options
 	}
@@ -177,7 +180,7 @@ Three features have no top-level command:
 	group("govern", "Review and track changes:", changecmd.Promotion(a), changecmd.Change(a),
 		accesscmd.Audit(a), clustercmd.Notification(a))
 	group("access", "Manage access:", accesscmd.Token(a), accesscmd.Member(a), envcmd.Tenant(a), accesscmd.Context(a),
-		accesscmd.Login(a), accesscmd.Logout(a))
+		accesscmd.Login(a), accesscmd.Logout(a), accesscmd.Whoami(a))
 	group("operate", "Operate a cluster:", clustercmd.Cluster(a), clustercmd.Certificate(a), clustercmd.Health(a), clustercmd.Doctor(a),
 		server.Settings(a), bench.Command(a))
 	group("other", "Other commands:", versionCommand(a))

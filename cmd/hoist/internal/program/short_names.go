@@ -15,13 +15,14 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // idFinder returns the IDs that a name can mean. It returns none if the name is an ID itself or if the lookup fails, because the command
-// then reports its own error, or retries.
+// then reports its own error, or retries. If there are several IDs, each may be followed by a description.
 type idFinder func(ctx context.Context, n *remote.Node, name string) []string
 
 // minIDPart is the length of the shortest part of an ID. A shorter one could match by accident.
@@ -42,7 +43,7 @@ func addShortNames(a *command.App, c *cobra.Command) {
 		case "promotion":
 			find = findPromotions
 		case "token":
-			find, c.Use = findTokens, strings.Replace(c.Use, " ID", " ID|NAME", 1)
+			find, c.Use = findTokens, strings.Replace(c.Use, "ID", "ID|NAME", 1)
 		}
 	}
 	request := c.Flags().Lookup("edit-change")
@@ -126,10 +127,15 @@ func findTokens(ctx context.Context, n *remote.Node, name string) (ids []string)
 		return nil
 	}
 	list, _ := n.Tokens.List(ctx, &hoistv1.ListTokensRequest{}) // see idFinder
+	var described []string
 	for _, token := range list.GetTokens() {
 		if token.GetName() == name {
 			ids = append(ids, token.GetId())
+			described = append(described, token.GetId()+" (created "+output.Time(token.GetCreatedAt())+")")
 		}
+	}
+	if len(ids) > 1 {
+		return described
 	}
 	return ids
 }

@@ -115,6 +115,9 @@ func auditListCommand(a *command.App) *cobra.Command {
 			if len(response.GetRows()) > 0 && a.Output == "table" && len(response.GetRows()) == int(limit) {
 				defer a.Notef("for older events: --before %d", response.GetRows()[len(response.GetRows())-1].GetSeq())
 			}
+			if a.ShowsTable() && output.IsTerminal(a.Stdout) { // scripts rely on the columns in a pipe
+				v = withAuditChanges(ctx, a, n, v, response.GetRows())
+			}
 			return a.ShowList(v, "No audit events found.")
 		},
 	}

@@ -157,8 +157,12 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
   hoist token create --kind admin --role operator --act-as --name gateway --owner platform`,
 		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if request.Kind == "" && request.Role == "" {
+				return &failure.Error{Code: failure.ExitUsage, Message: "--kind is missing",
+					Try: "--kind server for a backend, --kind client for a browser, or --role editor for an operator or CI"}
+			}
 			var known bool
-			request.Kind, known = parseTokenKind(request.Kind)
+			request.Kind, known = parseTokenKind(cmp.Or(request.Kind, "admin")) // no other kind has roles
 			if !known {
 				return &failure.Error{
 					Code: failure.ExitUsage,
@@ -213,7 +217,7 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 		"admin (operators and CI; needs --role), server (backend SDKs), client (browsers and apps), edge, break-glass or trigger (alerts)")
 	f.StringVar(&request.Action, "action", "", "action of a trigger token: kill its flags, or pause or abort their rollouts")
 	f.StringSliceVar(&request.Flags, "flag", nil, "flags on which a trigger token acts, repeatable or separated by commas")
-	f.StringVar(&request.Role, "role", "", "role of an admin token: viewer, editor, approver, operator or admin")
+	f.StringVar(&request.Role, "role", "", "viewer, editor, approver, operator or admin; implies --kind admin")
 	f.StringVar(&request.Name, "name", "", "display name")
 	f.StringVar(&request.Owner, "owner", "", "user who owns the token and as whom it acts (default: you; for a trigger, its name)")
 	f.StringVar(&request.Email, "email", "", "email address of the owner")
@@ -229,7 +233,7 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 	c, w = a.Changing(c, fsm.CreateToken{})
 	f.Lookup("env").
 		Usage = "environments of the token, separated by commas (server, client and trigger: exactly one; other kinds: all by default)"
-	return command.Required(c, "kind")
+	return c
 }
 
 func tokenListCommand(a *command.App) *cobra.Command {
@@ -252,9 +256,12 @@ func tokenListCommand(a *command.App) *cobra.Command {
 
 func tokenShowCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "show ID", Aliases: []string{"get"}, Short: "Show the permissions and expiry of a token",
-		Example: "  hoist token show 4Jk2mPq8sTvX -o yaml", Args: command.Takes("ID"),
+		Use: "show [ID]", Aliases: []string{"get"}, Short: "Show the permissions and expiry of a token, by default your own",
+		Example: "  hoist token show 4Jk2mPq8sTvX -o yaml", Args: command.Between(0, "ID"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+			if len(args) == 0 {
+				return showCaller(ctx, a, n)
+			}
 			token, err := n.Tokens.Get(ctx, &hoistv1.GetTokenRequest{Id: tokenID(args[0])})
 			if err != nil {
 				return err
@@ -283,12 +290,16 @@ func tokenRevokeCommand(a *command.App) *cobra.Command {
 		Example: `  hoist token revoke checkout-service --reason "leaked"`, Args: command.Takes("ID"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			id := tokenID(args[0])
-			return awaitOwnRevocation(ctx, a, n, w, id, func() error {
+			err := awaitOwnRevocation(ctx, a, n, w, id, func() error {
 				return command.Write(ctx, a, n, w, "token "+id+" revoked",
 					func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.RevokeTokenResponse, error) {
 						return n.Tokens.Revoke(ctx, &hoistv1.RevokeTokenRequest{Id: id, Reason: reason, Write: o})
 					})
 			})
+			if problems := client.Info(err).GetProblems(); len(problems) == 1 && problems[0].GetField() == "/id" {
+				return failure.New("hoist token list"+a.Target.Options, "no such token: no valid token has this name or ID")
+			}
+			return err
 		}),
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason, recorded with the token and in the audit log")

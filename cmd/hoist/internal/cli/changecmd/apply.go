@@ -155,7 +155,7 @@ func withoutStoppedRequests(a *command.App, list []*hoistv1.ManifestWarning, eff
 		return list
 	}
 	return slices.DeleteFunc(slices.Clone(list), func(w *hoistv1.ManifestWarning) bool {
-		return slices.Contains(effect.GetStoppedRequests(), w.GetChangeId())
+		return w.GetKind() == "request" && slices.Contains(effect.GetStoppedRequests(), w.GetChangeId())
 	})
 }
 
@@ -192,6 +192,7 @@ func Diff(a *command.App) *cobra.Command {
 		Long: `Show what apply would change, one line per item. -o yaml and -o json print the full definitions before and after. The exit code is 8 if there
 are differences, and 0 otherwise.
 The comparison includes every acknowledged write; without a quorum it fails with exit code 9.
+Warnings name the open requests that hold a difference, and the flags that a kill or a schedule without an end overrides.
 
 --impact also reports which percentage of recent contexts would get another result, by flag and rule. -o markdown prints a pull request comment.`,
 		Example: "  hoist diff -f examples/shop\n  hoist diff -f examples/shop -e production --prune -o json\n" +

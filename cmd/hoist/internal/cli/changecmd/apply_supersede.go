@@ -23,9 +23,9 @@ import (
 // those about the cancelled requests, and removes such warnings from the apply's own list. If it cannot cancel a request, it still cancels
 // the others, and returns the first error.
 func supersedeRequests(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, applied *hoistv1.ApplyResponse) error {
-	warnings := output.WarningTexts(output.Warnings(applied.GetReceipt(), a.ScopedOptions()))
+	warnings := output.Warnings(applied.GetReceipt(), a.ScopedOptions())
 	defer func() {
-		for _, warning := range warnings {
+		for _, warning := range output.WarningTexts(warnings) {
 			a.Notef("warning: %s", warning)
 		}
 	}()
@@ -51,7 +51,9 @@ func supersedeRequests(ctx context.Context, a *command.App, n *remote.Node, w *c
 			}
 			continue
 		}
-		warnings = slices.DeleteFunc(warnings, func(warning string) bool { return strings.Contains(warning, id) })
+		warnings = slices.DeleteFunc(warnings, func(warning output.ServerWarning) bool {
+			return warning.Code != "rejected-before" && strings.Contains(warning.Text, id) // a review outlasts its request
+		})
 		applied.Warnings = slices.DeleteFunc(applied.Warnings, func(warning *hoistv1.ManifestWarning) bool {
 			return strings.Contains(warning.GetMessage(), id)
 		})

@@ -137,14 +137,22 @@ func changeListCommand(a *command.App) *cobra.Command {
 				Header:  []string{"ID", "STATUS", "APPROVALS", "ENV", "AUTHOR", "TITLE", "KIND", "CREATED"},
 				Wide:    2,
 			}
+			titleCounts := map[string]int{}
+			for _, c := range all.GetChanges() {
+				titleCounts[c.GetTitle()]++
+			}
 			for _, c := range all.GetChanges() {
 				if blockers := c.GetBlockers(); len(blockers) > 0 && a.Output != "json" && a.Output != "yaml" {
 					a.Notef("%s cannot be applied: %s", c.GetId(), blockerText(blockers[0]))
 				}
+				title := c.GetTitle()
+				if a.ShowsPages() && titleCounts[title] > 1 && c.GetNotes() != "" { // a pipeline's requests differ only in their comments
+					title += fmt.Sprintf(" (%.40s)", c.GetNotes())
+				}
 				v.Names = append(v.Names, c.GetId())
 				v.Rows = append(v.Rows, []string{
 					c.GetId(), statusText(c), fmt.Sprintf("%d/%d", countApprovals(c.GetApprovals()), c.GetRequiredApprovals()),
-					c.GetEnvironment(), output.ActorName(c.GetAuthor()), c.GetTitle(), c.GetKind(), output.Time(c.GetCreatedAt()),
+					c.GetEnvironment(), output.ActorName(c.GetAuthor()), title, c.GetKind(), output.Time(c.GetCreatedAt()),
 				})
 			}
 			if output.IsTerminal(a.Stdout) { // scripts rely on the columns in a pipe

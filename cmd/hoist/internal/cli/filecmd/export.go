@@ -77,6 +77,9 @@ CloudBees format cannot express is reported with its flag and field, and nothing
 				noteOmittedEndDates(a, content)
 			}
 			noteOmittedKills(cmd.Context(), a, n)
+			if err := noteOmittedRequests(cmd.Context(), a, n, content, exported.GetOutsideScope()); err != nil {
+				a.Notef("warning: cannot check whether edits of the files await approval: %s", failure.From(err).Message)
+			}
 			switch {
 			case src.Format == flagfiles.FormatCloudBees && (src.Path == "" || src.Path == "-"):
 				return failure.Usage(cmd, "a CloudBees tree is written to a folder: specify it with --file")
@@ -145,6 +148,33 @@ func noteOmittedKills(ctx context.Context, a *command.App, n *remote.Node) {
 	if response.GetNextPageToken() != "" {
 		a.Notef("warning: the export omits the kills of further flags")
 	}
+}
+
+// noteOmittedRequests warns about the open requests from flag files, whose edits are in the files but not yet in the export.
+func noteOmittedRequests(ctx context.Context, a *command.App, n *remote.Node, content fsm.Content, outsideScope []string) error {
+	open, err := n.Changes.List(ctx, &hoistv1.ListChangesRequest{Environment: n.Environment, Open: true})
+	if err != nil || len(open.GetChanges()) == 0 {
+		return err
+	}
+	content, _ = partitionByScope(content, outsideScope, nil)
+	diff, err := flagfiles.Diff(ctx, n,
+		&hoistv1.DiffRequest{Environment: n.Environment, Manifest: flagfiles.Manifest(content), Prune: true, Force: true})
+	if err != nil {
+		return err
+	}
+	for _, c := range open.GetChanges() {
+		// In a forced diff, the warnings about all other requests are informational.
+		isFromFiles := func(w *hoistv1.ManifestWarning) bool { return w.GetChangeId() == c.GetId() && !w.GetInformational() }
+		if slices.ContainsFunc(diff.GetWarnings(), isFromFiles) {
+			a.Notef(
+				"warning: the export omits the edits of flag files that wait in change request %s (%q), so committing it reverts them; "+
+					"to keep them, export again after the request is applied",
+				c.GetId(),
+				c.GetTitle(),
+			)
+		}
+	}
+	return nil
 }
 
 // exportNative prints the content in hoist's own format, writes it to a file, or updates the flag files of a folder.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -45,6 +47,9 @@ func validateFiles(ctx context.Context, a *command.App, src *flagfiles.Source, a
 		}
 	}
 	if l.Findings.Errors() > 0 {
+		if src.Format == flagfiles.FormatHoist && resemblesCloudBeesTree(src.Path) {
+			a.Notef("note: if these are CloudBees files, add --format cloudbees")
+		}
 		return invalidFilesError(l, src.Path, "hoist validate", allowExternal)
 	}
 	if a.Output == "table" {
@@ -178,4 +183,10 @@ Nothing is sent to a server. Each finding is one line: file:line:column: severit
 	c.Flags().BoolVar(&allowExternal, "allow-external", false,
 		"only warn about segments and prerequisites that the files do not define, such as those of other teams")
 	return command.Required(a.Printing(c, "table", "json", "yaml"), "file")
+}
+
+// resemblesCloudBeesTree reports whether a folder has the layout of either CloudBees format.
+func resemblesCloudBeesTree(folder string) bool {
+	info, err := os.Stat(filepath.Join(folder, "experiments"))
+	return err == nil && info.IsDir() || flagfiles.IsUnify(folder)
 }

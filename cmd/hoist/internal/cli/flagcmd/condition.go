@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/internal/definitions/lint"
 	"github.com/hoistflags/hoist/internal/definitions/merge"
@@ -157,9 +158,14 @@ func lintUnquoted(clause evaluator.Clause, values []conditionValue) error {
 
 // describeAmbiguity returns how a condition is read if its author may have meant something else, and otherwise "".
 func describeAmbiguity(clause evaluator.Clause, values []conditionValue, typed string, hasSymbol bool) string {
+	negation := ""
+	if clause.Negate {
+		negation = "not "
+	}
 	switch operator := clause.Operator; {
 	case clause.Attribute == evaluator.OpSegment:
-		return "segment is the name of an attribute here; for the members of a segment, write 'segment KEY'"
+		return "this tests an attribute that is named segment; for the members of a segment, replace the rule, with --if " +
+			output.ShellWord(negation+"segment "+typed)
 	case operator == evaluator.OpIn && thousandsPattern.MatchString(typed) && len(values[0].text) < 3:
 		return fmt.Sprintf("%s is read as %d values; for one number, write %s", typed, len(values), strings.ReplaceAll(typed, ",", ""))
 	case operator == evaluator.OpIn && hasSymbol && len(values) > 1 && !values[0].isQuoted:
@@ -173,7 +179,11 @@ func describeAmbiguity(clause evaluator.Clause, values []conditionValue, typed s
 		return "the slashes are part of the pattern; remove them, or put the pattern in double quotes to confirm them"
 	case slices.Contains(thresholdOperators, operator) && (namesVersion(clause.Attribute) || minorVersionPattern.MatchString(typed) ||
 		platformPattern.MatchString(clause.Attribute) && strings.Contains(typed, ".")):
-		return fmt.Sprintf("%s compares numbers, and no version such as 3.10.0; for versions, use semver-%[1]s", operator)
+		return fmt.Sprintf(
+			`%s is compared as a number, so a version such as "3.10.0" never matches; for versions, replace the rule, with --if %s`,
+			typed,
+			output.ShellWord(clause.Attribute+" "+negation+"semver-"+operator+" "+typed),
+		)
 	}
 	pattern, kind := compoundValuePattern, "literal value"
 	if clause.Operator == evaluator.OpMatches {

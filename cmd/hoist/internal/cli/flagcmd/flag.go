@@ -217,6 +217,7 @@ func overridesText(s *hoistv1.FlagState) string {
 }
 
 func flagGetCommand(a *command.App) *cobra.Command {
+	var allEnvironments bool
 	c := &cobra.Command{
 		Use:     "get KEY",
 		Short:   "Show a flag: its rules, upcoming changes, usage and last change",
@@ -224,6 +225,9 @@ func flagGetCommand(a *command.App) *cobra.Command {
 		Example: "  hoist flag get new-checkout\n  hoist flag get new-checkout -o wide | less\n  hoist flag get new-checkout -o yaml",
 		Args:    command.Takes("KEY"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+			if allEnvironments {
+				return showFlagInAllEnvironments(ctx, a, n, args[0])
+			}
 			response, err := n.Flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: n.Environment, Key: args[0]})
 			if err != nil {
 				return err
@@ -256,5 +260,6 @@ func flagGetCommand(a *command.App) *cobra.Command {
 			return nil
 		}),
 	}
+	c.Flags().BoolVarP(&allEnvironments, "all-envs", "A", false, "show one row for each environment that has the flag")
 	return a.Printing(a.Scoped(c), output.ListFormats...)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -59,7 +60,7 @@ func showVersionDiff(
 	if a.Output != "table" && a.Output != "wide" {
 		return showHistoryRecords(a, &hoistv1.HistoryResponse{Versions: pair[:]})
 	}
-	lines, err := diffVersions("flag", pair[0], pair[1])
+	lines, err := flagfiles.DiffVersions("flag", pair[0], pair[1])
 	if err != nil {
 		return err
 	}

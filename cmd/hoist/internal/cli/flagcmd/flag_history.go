@@ -13,6 +13,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
@@ -36,8 +37,8 @@ terminal shows one line for each; -o wide shows all changes and their effect. JS
 		Example: "  hoist flag history new-checkout\n  hoist flag history new-checkout -o json --limit 100\n  hoist flag history new-checkout --diff 12 15",
 		Args:    command.Between(1, "KEY", "FROM", "TO"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if !diff && len(args) > 1 || len(args) == 2 {
-				return failure.Usage(cmd, "specify both FROM and TO, together with --diff")
+			if len(args) == 2 {
+				return failure.Usage(cmd, "specify both FROM and TO")
 			}
 			n, err := a.Connect()
 			if err != nil {
@@ -46,7 +47,7 @@ terminal shows one line for each; -o wide shows all changes and their effect. JS
 			ctx, cancel := context.WithTimeout(cmd.Context(), a.Timeout)
 			defer cancel()
 			request.Environment, request.Key = n.Environment, args[0]
-			if diff {
+			if diff || len(args) == 3 {
 				return showVersionDiff(ctx, a, cmd, n, request, args[1:])
 			}
 			return showHistory(ctx, a, n, n.Flags.History, request, "flag")
@@ -68,6 +69,7 @@ type historyLine struct {
 	at                   *timestamppb.Timestamp
 	actor, verb, changes string
 	effect               string
+	comment              string // of the change request
 }
 
 // showHistory prints what each version changed, newest first. JSON and YAML output contain the full definitions.
@@ -108,7 +110,11 @@ func showHistory(
 func showHistoryPage(a *command.App, lines []historyLine, wideCommand string) {
 	rows := [][]string{{"REVISION", "AT", "ACTOR", "CHANGES"}}
 	for _, l := range lines {
-		rows = append(rows, []string{output.Revision(l.revision), output.Time(l.at), l.actor, cmp.Or(l.changes, l.verb)})
+		changes := cmp.Or(l.changes, l.verb)
+		if l.comment != "" {
+			changes += " (" + l.comment + ")"
+		}
+		rows = append(rows, []string{output.Revision(l.revision), output.Time(l.at), l.actor, changes})
 	}
 	a.ShowPage(func(p *output.Page) {
 		if isCut := p.OneLineTable(rows[0], rows[1:]); isCut {
@@ -122,7 +128,7 @@ func showHistoryPage(a *command.App, lines []historyLine, wideCommand string) {
 func versionLines(object string, versions []*hoistv1.Version, limit int) (lines []historyLine, err error) {
 	versions = append(versions, &hoistv1.Version{})
 	for i, v := range versions[:min(limit, len(versions)-1)] {
-		changes, err := diffVersions(object, versions[i+1], v)
+		changes, err := flagfiles.DiffVersions(object, versions[i+1], v)
 		if err != nil {
 			return nil, err
 		}
@@ -130,7 +136,7 @@ func versionLines(object string, versions []*hoistv1.Version, limit int) (lines 
 			_, changes[i], _ = strings.Cut(change, ": ")
 		}
 		lines = append(lines, historyLine{v.GetRevision(), v.GetAt(), output.Attribution(v), v.GetVerb(), strings.Join(changes, "; "),
-			output.EffectLine(v.GetEffect())})
+			output.EffectLine(v.GetEffect()), v.GetOrigin().GetReason()})
 	}
 	return lines, nil
 }

@@ -25,9 +25,14 @@ type definitionOptions struct {
 	name, description, owner string
 	schema                   string // a file, or inline JSON
 	tags, variants           []string
+	addedTags, removedTags   []string // set only
+	prerequisites            []string
+	by                       string
 	off, serve, split, value string
 	enabled, clientVisible   bool
 }
+
+const byUsage = "attribute by which the split assigns users, such as company"
 
 func (d *definitionOptions) addFlags(c *cobra.Command) {
 	f := c.Flags()
@@ -41,6 +46,8 @@ func (d *definitionOptions) addFlags(c *cobra.Command) {
 	f.StringVar(&d.off, "off", "", "variant served while the flag is disabled or killed")
 	f.StringVar(&d.serve, "default", "", "variant served when no rule matches")
 	f.StringVar(&d.split, "split", "", "percentage split served when no rule matches: on=10%, or a=20%,b=30%,c=50%")
+	f.StringVar(&d.by, "by", "", byUsage)
+	f.StringArrayVar(&d.prerequisites, "prerequisite", nil, "add a flag that must serve on, or FLAG=VARIANT; repeat for more")
 	f.StringVar(&d.value, "value", "", "value of a config")
 	f.StringVar(&d.schema, "schema", "", "JSON Schema that every value must match: a YAML or JSON file, or inline JSON; none removes it")
 	f.BoolVar(&d.enabled, "enabled", false, "enable the flag; otherwise a new flag serves its off variant")
@@ -65,6 +72,10 @@ func (d *definitionOptions) apply(cmd *cobra.Command, flag *hoistv1.Flag) error 
 	if isSet("tag") {
 		flag.Tags = d.tags
 	}
+	if err := d.editTags(flag); err != nil {
+		return err
+	}
+	d.addPrerequisites(flag)
 	if isSet("enabled") {
 		flag.Enabled = d.enabled
 	}
@@ -93,6 +104,35 @@ func (d *definitionOptions) apply(cmd *cobra.Command, flag *hoistv1.Flag) error 
 		return err
 	}
 	return d.applyServe(cmd, flag)
+}
+
+// editTags applies --add-tag and --remove-tag.
+func (d *definitionOptions) editTags(flag *hoistv1.Flag) error {
+	for _, tag := range d.removedTags {
+		i := slices.Index(flag.Tags, tag)
+		if i < 0 {
+			return failure.New("hoist flag get "+flag.GetKey(), "--remove-tag: flag %s has no tag %q", flag.GetKey(), tag)
+		}
+		flag.Tags = slices.Delete(flag.Tags, i, i+1)
+	}
+	for _, tag := range d.addedTags {
+		if !slices.Contains(flag.Tags, tag) {
+			flag.Tags = append(flag.Tags, tag)
+		}
+	}
+	return nil
+}
+
+// addPrerequisites replaces the prerequisites on the same flags, and adds the others.
+func (d *definitionOptions) addPrerequisites(flag *hoistv1.Flag) {
+	for _, pair := range d.prerequisites {
+		key, variants, hasVariants := strings.Cut(pair, "=")
+		if !hasVariants {
+			variants = "on"
+		}
+		flag.Prerequisites = slices.DeleteFunc(flag.Prerequisites, func(p *hoistv1.Prerequisite) bool { return p.GetFlag() == key })
+		flag.Prerequisites = append(flag.Prerequisites, &hoistv1.Prerequisite{Flag: key, Variants: input.SplitList(variants)})
+	}
 }
 
 // readSchema parses a JSON Schema that is given inline or as the path of a file. It returns nil for "none".
@@ -152,6 +192,7 @@ func (d *definitionOptions) applyServe(cmd *cobra.Command, flag *hoistv1.Flag) e
 	case isSet("default") && isSet("split"):
 		return failure.Usage(cmd, "--default and --split are mutually exclusive")
 	case isSet("default"):
+		d.serve = resolveBooleanVariant(flag, d.serve)
 		flag.Default = &hoistv1.Serve{Variant: d.serve}
 	case isSet("split"):
 		weights, err := input.ParseWeights(d.split, variantKeysOf(flag)...)
@@ -160,7 +201,28 @@ func (d *definitionOptions) applyServe(cmd *cobra.Command, flag *hoistv1.Flag) e
 		}
 		setWeights(flag, weights)
 	}
+	if isSet("by") {
+		if flag.GetDefault().GetSplit() == nil {
+			return failure.Usage(cmd, "--by needs a split, such as --split on=10%%")
+		}
+		flag.Default.Split.By = d.by
+	}
 	return nil
+}
+
+// resolveBooleanVariant returns the key of the only variant with the value true or false, if name is that value and not a key.
+// Otherwise it returns name.
+func resolveBooleanVariant(flag *hoistv1.Flag, name string) string {
+	if flag.GetType() != "boolean" || slices.Contains(variantKeysOf(flag), name) {
+		return name
+	}
+	matches := slices.DeleteFunc(slices.Clone(flag.GetVariants()), func(v *hoistv1.Variant) bool {
+		return v.GetValue() == nil || output.Value(v.GetValue()) != name
+	})
+	if len(matches) != 1 {
+		return name
+	}
+	return matches[0].GetKey()
 }
 
 // setWeights makes a flag's default a split. It keeps the salt and clears the ranges, so the server reassigns as few users as possible.

@@ -33,6 +33,7 @@ func showFlagPage(ctx context.Context, a *command.App, n *remote.Node, response 
 		return err
 	}
 	usage := fetchUsageSummary(ctx, n, f.GetKey(), now)
+	elsewhere := describeOtherEnvironments(ctx, n, f.GetKey())
 	suspended := schedulesInState(ctx, n, model.ScheduleSuspended, f.GetKey())
 	a.ShowPage(func(p *output.Page) {
 		status := stateText(s)
@@ -59,6 +60,7 @@ func showFlagPage(ctx context.Context, a *command.App, n *remote.Node, response 
 		}
 		p.Field("Schedules", strings.Join(schedules, ", "))
 		p.Commands("Resume", resumeCommands...)
+		p.Field("Elsewhere", elsewhere...)
 		p.Field("Usage", usage...)
 		p.Field("Tags", strings.Join(f.GetTags(), ", "))
 		p.Field("Expires", f.GetExpires())

@@ -10,11 +10,11 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/internal/replay/enddate"
 	"github.com/hoistflags/hoist/internal/replay/itemnode"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -224,35 +224,11 @@ func requireShownRevision(o *hoistv1.WriteOptions, current *hoistv1.Version) {
 // showRestoreDiff prints what a restore changes.
 func showRestoreDiff(a *command.App, current, target *hoistv1.Version, object string) error {
 	record := enddate.AsWritten(target.GetRecord(), current.GetRecord(), time.Now().UnixMilli())
-	lines, err := diffVersions(object, current, &hoistv1.Version{Revision: target.GetRevision(), Record: record})
+	lines, err := flagfiles.DiffVersions(object, current, &hoistv1.Version{Revision: target.GetRevision(), Record: record})
 	if a.Output == "table" {
 		for _, line := range lines {
 			a.Print("~ %s\n", line)
 		}
 	}
 	return err
-}
-
-// diffVersions describes the changes between two versions of a flag or segment.
-//
-//	flag checkout: enabled false → true
-//	flag checkout: rule beta: weight new 25% → 50%
-func diffVersions(object string, from, to *hoistv1.Version) ([]string, error) {
-	var contents [2]fsm.Content
-	for i, version := range []*hoistv1.Version{from, to} {
-		var err error
-		switch record := version.GetRecord(); {
-		case len(record) == 0: // deleted, or not created yet
-		case object == "segment":
-			contents[i].Segments = make([]*evaluator.Segment, 1)
-			contents[i].Segments[0], err = evaluator.DecodeSegment(record)
-		default:
-			contents[i].Flags = make([]*evaluator.Flag, 1)
-			contents[i].Flags[0], err = evaluator.DecodeFlag(record)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("reading revision %d: %w", version.GetRevision(), err)
-		}
-	}
-	return manifest.Describe(contents[0], contents[1], true), nil
 }

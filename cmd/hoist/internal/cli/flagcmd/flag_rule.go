@@ -97,7 +97,7 @@ func requireVariant(flag *evaluator.Flag, key string) error {
 
 func ruleAddCommand(a *command.App) *cobra.Command {
 	var conditions []string
-	var then string
+	var then, by string
 	var position int
 	var rule evaluator.Rule
 	var w *command.Writing
@@ -125,6 +125,7 @@ Operators: ` + joinOnTwoLines(
 	f := c.Flags()
 	f.StringArrayVar(&conditions, "if", nil, "condition, such as 'app_version semver-gte 3.2.0'; repeat for more, which must all be met")
 	f.StringVar(&then, "then", "", "variant to serve, or a split such as on=10%,off=90%")
+	f.StringVar(&by, "by", "", byUsage)
 	f.StringVar(&rule.ID, "id", "", "ID of the rule (default: derived from the first condition)")
 	f.StringVar(&rule.Description, "description", "", "what the rule is for")
 	f.IntVar(&position, "position", 0, "position among the rules, from 1; lists of individual targets count too (default: last)")
@@ -136,7 +137,7 @@ Operators: ` + joinOnTwoLines(
 					Try: conditionExample}
 			}
 			if note != "" {
-				a.Notef("note: %s", note)
+				a.Notef("warning: %s", note)
 			}
 			rule.If = append(rule.If, clause)
 		}
@@ -144,11 +145,17 @@ Operators: ` + joinOnTwoLines(
 		if err != nil {
 			return failure.Usage(cmd, "--then: %v", err)
 		}
+		if by != "" && rule.Then.Split == nil {
+			return failure.Usage(cmd, "--by needs a split, such as --then on=10%%")
+		}
 		err = editTargeting(a, cmd, w, args[0], func(flag *evaluator.Flag) (string, error) {
 			if f.Changed("position") && (position < 1 || position > len(flag.Rules)+1) {
 				return "", failure.Usage(cmd, "invalid --position %d: expected 1 to %d", position, len(flag.Rules)+1)
 			}
 			rule.Then, _ = parseServe(then, variantKeys(flag)...) // its syntax was checked above
+			if by != "" {
+				rule.Then.Split.By = by
+			}
 			result, err := addRule(flag, rule, position, a.ScopedOptions())
 			if err == nil && position > 0 {
 				if i := slices.IndexFunc(flag.Rules[position-1:], evaluator.Rule.IsTargetList); i >= 0 {

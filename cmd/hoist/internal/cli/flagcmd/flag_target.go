@@ -26,6 +26,8 @@ import (
 
 func flagTargetCommand(a *command.App) *cobra.Command {
 	var remove bool
+	var variantOption string
+	var userOptions []string
 	var w *command.Writing
 	c := &cobra.Command{
 		Use:   "target FLAG VARIANT USER...",
@@ -46,16 +48,34 @@ To select users by another attribute, use "hoist flag rule add". For long lists,
   hoist flag target new-checkout on acme-corp --remove
   hoist flag target new-checkout on acme-corp -e production --change "Acme pilot"`,
 		Args: func(cmd *cobra.Command, args []string) error {
+			if len(userOptions) > 0 {
+				return command.Takes("FLAG")(cmd, args)
+			}
+			if cmd.Flags().Changed("variant") {
+				return failure.Usage(cmd, "--variant needs --user")
+			}
+			if len(args) == 2 {
+				try := "hoist flag target " + args[0] + " on USER"
+				if remove {
+					try += " --remove"
+				}
+				return &failure.Error{Code: failure.ExitUsage, Message: "VARIANT or USER is missing", Try: try}
+			}
 			return command.Takes("FLAG", "VARIANT", "USER")(cmd, args[:min(len(args), 3)])
 		},
 	}
 	c.Flags().BoolVar(&remove, "remove", false, "remove the users from the targets of the variant, so that the rules apply to them")
+	c.Flags().StringArrayVar(&userOptions, "user", nil, "targeting key, instead of the arguments VARIANT and USER; repeat for more")
+	c.Flags().StringVar(&variantOption, "variant", "on", "with --user: the variant")
 	addUntilOption(c)
 	c.MarkFlagsMutuallyExclusive("remove", "until")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		until, err := readUntilOption(a, cmd, w)
 		if err != nil {
 			return err
+		}
+		if len(userOptions) > 0 {
+			args = append([]string{args[0], variantOption}, userOptions...)
 		}
 		variant := args[1]
 		users, err := readTargets(cmd, a, args[2:], remove)

@@ -162,7 +162,7 @@ func explainExistingKey(ctx context.Context, a *command.App, n *remote.Node, key
 }
 
 // typeAliases maps the names that other tools have for a value type to the type.
-var typeAliases = map[string]string{"json": "object", "bool": "boolean"}
+var typeAliases = map[string]string{"json": "object", "bool": "boolean", "int": "number", "integer": "number", "float": "number"}
 
 // newFlag builds a new flag from the options of create.
 func (d *definitionOptions) newFlag(cmd *cobra.Command, args []string) (*hoistv1.Flag, error) {
@@ -220,6 +220,7 @@ func flagSetCommand(a *command.App) *cobra.Command {
 The write fails if the flag was edited concurrently. With -f the file replaces the whole
 definition, and only --if-revision guards against concurrent edits.`,
 		Example: `  hoist flag set search-v2 --split on=25% --enabled --comment "quarter"
+  hoist flag set search-v2 --split on=25% --by company
   hoist flag set search-v2 --default off --enabled
   hoist flag set search-v2 --default on -e production --change "Release search"
   hoist flag set query.timeout --value 60s
@@ -229,6 +230,8 @@ definition, and only --if-revision guards against concurrent edits.`,
 	}
 	d.addFlags(c)
 	fields.addFlags(c)
+	c.Flags().StringArrayVar(&d.addedTags, "add-tag", nil, "add a tag, and keep the others; repeat for more")
+	c.Flags().StringArrayVar(&d.removedTags, "remove-tag", nil, "remove a tag; repeat for more")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		n, err := a.Connect()
 		if err != nil {
@@ -258,14 +261,14 @@ func namedFields(cmd *cobra.Command) (fields []string) {
 	for option, field := range map[string]string{
 		"name": "name", "description": "description", "owner": "owner", "off": "off", "tag": "tags", "enabled": "enabled",
 		"client-visible": "clientVisible", "value": "value", "schema": "schema", "variant": "variants",
-		"default": "default", "split": "default",
+		"default": "default", "split": "default", "by": "default", "add-tag": "tags", "remove-tag": "tags", "prerequisite": "prerequisites",
 	} {
 		if cmd.Flags().Changed(option) {
 			fields = append(fields, field)
 		}
 	}
 	slices.Sort(fields)
-	return fields
+	return slices.Compact(fields)
 }
 
 // loadFlagForEdit returns the definition to edit: the file, or the result of readFlagForEdit.

@@ -51,7 +51,7 @@ when the schedule is deleted or its window ends, the flag serves as before. With
 
 Times have a UTC offset, or are local times in --timezone. A local time that daylight saving skips means the end of the gap, and one that occurs
 twice means the first occurrence.`,
-		Example: `  hoist flag schedule create new-checkout --enable --at 2030-12-24T18:00 --timezone Europe/Berlin
+		Example: `  hoist flag schedule create new-checkout --enable --at 2030-12-24T18:00 --timezone Europe/Berlin --permanent
   hoist flag schedule create banner --enable --at 2030-11-27T00:00:00Z --until 2030-11-30T00:00:00Z --name "black friday"
   hoist flag schedule create search-v2 --percentage 25 --cron "0 9 * * 1-5" --timezone America/New_York
   hoist flag schedule create query.timeout --value 60s --at 2030-12-01T03:00:00Z --permanent`,

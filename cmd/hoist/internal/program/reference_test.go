@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -114,7 +115,8 @@ func commandReference(t *testing.T, root *cobra.Command) splitReference {
 			for _, f := range visibleOptions(c) {
 				uses[optionRow(f, true)]++
 				count, other := uses[optionRow(f, true)], shared[f.Name]
-				if count >= sharedFrom && (other == nil || count > uses[optionRow(other, true)]) {
+				if count >= sharedFrom && (other == nil || includesOption(f, other) ||
+					count > uses[optionRow(other, true)] && !includesOption(other, f)) {
 					shared[f.Name] = f
 				}
 			}
@@ -145,9 +147,25 @@ func commandReference(t *testing.T, root *cobra.Command) splitReference {
 		index += tableRow("["+title+"](commands/"+page+")", strings.Join(links, ", "))
 	}
 	byName := func(a, b *pflag.Flag) int { return cmp.Compare(a.Name, b.Name) }
-	index += "\n## Shared options\n\n" + optionTable(slices.SortedFunc(maps.Values(shared), byName), true)
+	var connection, others []*pflag.Flag
+	for _, f := range slices.SortedFunc(maps.Values(shared), byName) {
+		if slices.Contains(connectionOptionNames, f.Name) {
+			connection = append(connection, f)
+		} else {
+			others = append(others, f)
+		}
+	}
+	index += "\n## Shared options\n\n" + optionTable(others, true) + "\n### Connection options\n\n" + optionTable(connection, true)
 	return splitReference{index, pages}
 }
+
+// includesOption reports whether the description of general also describes f. That of --wait covers writes with and without a guard.
+func includesOption(general, f *pflag.Flag) bool {
+	return optionRow(general, true) == optionRow(f, true) || strings.HasSuffix(general.Usage, "; without a guard, "+f.Usage)
+}
+
+// connectionOptionNames lists the shared options that the section of a command names as one group, if the command has all of them.
+var connectionOptionNames = []string{"addr", "ca-file", "cert-file", "context", "key-file", "tenant", "timeout", "token"}
 
 func commandSection(c *cobra.Command, shared map[string]*pflag.Flag) string {
 	text := fmt.Sprintf("\n## %s\n\n`%s`\n\n%s.\n", c.CommandPath(), strings.TrimSuffix(c.UseLine(), " [flags]"), c.Short)
@@ -157,11 +175,19 @@ func commandSection(c *cobra.Command, shared map[string]*pflag.Flag) string {
 	var own []*pflag.Flag
 	var names []string
 	for _, f := range visibleOptions(c) {
-		if other := shared[f.Name]; other != nil && optionRow(other, true) == optionRow(f, true) {
+		if other := shared[f.Name]; other != nil && includesOption(other, f) {
 			names = append(names, "`--"+f.Name+"`")
+		} else if formats, ok := strings.CutPrefix(f.Usage, "output: "); ok && f.DefValue == shared["output"].DefValue {
+			names = append(names, "`--output` ("+formats+")")
 		} else {
 			own = append(own, f)
 		}
+	}
+	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return slices.Contains(connectionOptionNames, strings.Trim(name, "`-"))
+	})
+	if len(names)-len(others) == len(connectionOptionNames) {
+		names = slices.Insert(others, 0, "[connection options](#connection-options)")
 	}
 	if len(own) > 0 {
 		text += "\n" + optionTable(own, true)
@@ -218,6 +244,17 @@ func (s *jsonSchema) typeName(link func(name string) string) string {
 	return strings.ReplaceAll(strings.Trim(fmt.Sprint(s.Type), "[]"), " ", " or ")
 }
 
+// baseTypes maps a type to another type that describes most of its fields.
+var baseTypes = map[string]string{"Config": "Flag", "ConfigState": "Flag", "FlagState": "Flag", "SegmentState": "Segment"}
+
+// commonFields maps the fields that many responses have to a type from which their one description is taken.
+var commonFields = map[string]string{"epoch": "Position", "revision": "Position", "nextCursor": "ChangeList"}
+
+func isCommonField(types map[string]*jsonSchema, field string, value *jsonSchema) bool {
+	source := types[commonFields[field]]
+	return source != nil && source.Properties[field].Description == value.Description
+}
+
 // typeSections describes the roots and every type that they refer to, except those already described.
 func typeSections(types map[string]*jsonSchema, roots []string, suffix string, described map[string]bool) (text string) {
 	queue := slices.Clone(roots)
@@ -240,15 +277,31 @@ func typeSections(types map[string]*jsonSchema, roots []string, suffix string, d
 			text += "\nType: " + s.typeName(link) + ".\n"
 		}
 		for _, object := range slices.Concat([]*jsonSchema{s}, s.AnyOf, s.OneOf) {
-			if len(object.Properties) > 0 {
-				text += "\n" + tableHeader("field", "type", "meaning")
-			}
+			var rows string
+			var common, repeated []string
 			for _, field := range slices.Sorted(maps.Keys(object.Properties)) {
 				label, value := "`"+field+"`", object.Properties[field]
 				if slices.Contains(object.Required, field) {
 					label += " (required)"
 				}
-				text += tableRow(label, value.typeName(link), value.Description)
+				if isCommonField(types, field, value) && name != commonFields[field] {
+					common = append(common, label)
+					continue
+				}
+				if base := types[baseTypes[name]]; base != nil && reflect.DeepEqual(base.Properties[field], value) {
+					repeated = append(repeated, label)
+					continue
+				}
+				rows += tableRow(label, value.typeName(link), value.Description)
+			}
+			if rows != "" {
+				text += "\n" + tableHeader("field", "type", "meaning") + rows
+			}
+			if len(repeated) > 0 {
+				text += "\nFields as in " + link(baseTypes[name]) + ": " + strings.Join(repeated, ", ") + ".\n"
+			}
+			if len(common) > 0 {
+				text += "\n[Common fields](#common-fields): " + strings.Join(common, ", ") + ".\n"
 			}
 		}
 	}
@@ -350,8 +403,20 @@ func apiReference(t *testing.T) splitReference {
 			index += tableRow("`"+p.Name+"`", p.In, p.Description)
 		}
 	}
+	index += "\n## Paging\n\n" + tableHeader("parameter", "meaning")
+	for _, key := range pagingParameters {
+		p := document.Components.Parameters[key]
+		index += tableRow("`"+p.Name+"`", p.Description)
+	}
+	index += "\n## Common fields\n\n" + tableHeader("field", "type", "meaning")
+	for _, field := range slices.Sorted(maps.Keys(commonFields)) {
+		value := document.Components.Schemas[commonFields[field]].Properties[field]
+		index += tableRow("`"+field+"`", value.typeName(nil), value.Description)
+	}
 	return splitReference{index + "\n## Errors\n" + errorTypes, pages}
 }
+
+var pagingParameters = []string{"query.limit", "query.cursor"}
 
 func isOwnParameter(key string) bool {
 	return strings.HasPrefix(key, "query.") && key != "query.environment"
@@ -362,10 +427,16 @@ func (op apiOperation) describe(parameters map[string]apiParameter, link func(na
 	if op.Permission.Role != "" {
 		text += " (" + op.Permission.Role + ")"
 	}
+	var paging []string
 	for _, p := range op.Parameters {
-		if key := refName(p.Ref); isOwnParameter(key) {
+		if key := refName(p.Ref); slices.Contains(pagingParameters, key) {
+			paging = append(paging, "`?"+parameters[key].Name+"=`")
+		} else if isOwnParameter(key) {
 			text += strings.TrimSuffix("\n- `?"+parameters[key].Name+"=`: "+parameters[key].Description, ": ")
 		}
+	}
+	if len(paging) > 0 {
+		text += "\n- [Paging](#paging): " + strings.Join(paging, ", ")
 	}
 	if body := op.RequestBody.Content["application/json"].Schema; body != nil {
 		text += "\n- Body: " + body.typeName(link)

@@ -41,7 +41,7 @@ func TestFirstGuess_Works(t *testing.T) {
 		{"flag target cart --user alice", "changed"},
 		{"flag eval cart --context targetingKey=alice --attr plan=pro", "true"},
 		{"env policy staging --approvals 0", "staging"},
-		{"flag promote cart --from dev --to staging", "staging"},
+		{"flag promote cart --from dev --to staging", "executed"},
 		{"flag get cart --all-envs -o name", "dev\nstaging"},
 		{"flag get cart --all-envs --json", `"staging": {`},
 		{"flag rule list cart", "Elsewhere"},

@@ -23,6 +23,21 @@ func (d rolloutDraft) continuedSplit(p *model.Plan) *evaluator.Split {
 	return nil
 }
 
+// inheritedSalt returns the salt of the live rollout of the same target that a start would supersede, or "". With it, the new rollout adds
+// users in the same order, as a retry does.
+func (d rolloutDraft) inheritedSalt(p *model.Plan) string {
+	if d.state.version < stateversion.ContinuedSplits {
+		return ""
+	}
+	for _, r := range d.env.LiveRollouts() {
+		isSameRelease := r.Flag == p.Flag && r.Seat == cmp.Or(p.Seat, model.TargetDefault) && r.Plan().Target.Equal(p.Target)
+		if isSameRelease && r.Phase.Live() && r.Split == nil && !p.Resalt {
+			return r.Effect(nil).Serve.Split.Salt
+		}
+	}
+	return ""
+}
+
 // checkContinuedSplit returns the stable variant of a split, or why a rollout of the plan could not keep its users.
 func checkContinuedSplit(split *evaluator.Split, p *model.Plan) (stable string, problems evaluator.Problems) {
 	const code, defaultAttribute = "rollout.split", "targetingKey"

@@ -170,6 +170,19 @@ func TestContinuedSplit_NeedsEvidenceForEachStepWithinIt(t *testing.T) {
 	require.NotEmpty(t, n.rollout(id).EvidenceMissing())
 }
 
+func TestSupersede_KeepsTheUsersOfTheSameCandidate(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOff("f"))
+	plan := planForFlagF(t, twoHeldWeights)
+	n.startRollout(plan)
+	first := n.variantsOfF()
+	for _, resalts := range []bool{false, false, true} {
+		plan.Resalt = resalts
+		n.mustApply(fsm.StartRollout{Scope: dev, Plan: plan, Supersede: true})
+		require.Equal(t, !resalts, slices.Equal(first, n.variantsOfF()))
+	}
+}
+
 func TestStartRollout_RejectsSplitsAndTimedPlansInVersion9(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.raiseStateVersion(9)

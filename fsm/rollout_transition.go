@@ -47,6 +47,7 @@ func (d rolloutDraft) start(c StartRollout) error {
 	if err := d.checkGates(c); err != nil {
 		return err
 	}
+	salt := d.inheritedSalt(c.Plan)
 	if err := d.clearTarget(c, c.Plan.Flag, rolloutTarget); err != nil {
 		return err
 	}
@@ -58,7 +59,7 @@ func (d rolloutDraft) start(c StartRollout) error {
 		return err
 	}
 	r := model.NewRollout(c.Plan, rolloutTarget, stable)
-	r.Split = d.continuedSplit(c.Plan)
+	r.Split, r.Salt = d.continuedSplit(c.Plan), salt
 	r.Compares(compared)
 	if d.state.version >= stateversion.Totals {
 		if len(compared) > 0 {
@@ -100,8 +101,8 @@ func (d rolloutDraft) checkStableIsServed(c StartRollout, rolloutTarget string) 
 		if r.Flag == c.Plan.Flag && r.Seat == rolloutTarget && r.Phase.Live() {
 			return withDetail(
 				forCommand(c, &model.Error{Kind: model.KindConflict, Revision: r.Revision}),
-				textf("rollout %[1]s is moving users away from the plan's target; to return them to it, run: hoist rollout abort %[1]s -e %[2]s",
-					r.ID, d.env.key).WithAdvice(),
+				textf("rollout %[1]s is moving users away from the plan's target; "+
+					"to return them to it, run: hoist rollout abort %[1]s -e %[2]s", r.ID, d.env.key).WithAdvice(),
 			)
 		}
 	}
@@ -207,8 +208,8 @@ func (d rolloutDraft) checkFence(c TransitionRollout, r *model.Rollout) error {
 // transition computes the result of an action without storing it.
 func (d rolloutDraft) transition(c Command, request model.ActionRequest, old *model.Rollout) (*model.Transition, error) {
 	m := model.BeginTransition(d.transitionContext(c, old.Flag), request, old)
-	if request.Move == model.RolloutActionRetry || request.Move == model.RolloutActionPromoteFull { // the flag may have changed since the end
-		m.Rollout.Split = d.continuedSplit(old.Plan())
+	if request.Move == model.RolloutActionRetry || request.Move == model.RolloutActionPromoteFull {
+		m.Rollout.Split = d.continuedSplit(old.Plan()) // the flag may have changed since the rollout ended
 	}
 	return m, withCommandInfo(c, m.Execute(request))
 }

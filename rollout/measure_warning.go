@@ -3,6 +3,7 @@ package rollout
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/reasons"
@@ -30,8 +31,12 @@ func (s *session) notifyOnce(at objectKey, r *model.Rollout, spec *model.Metric,
 
 // notifyOfWait notifies of a wait that an operator should look at, and names the ways out.
 func (s *session) notifyOfWait(at objectKey, r *model.Rollout, spec *model.Metric, reason requesthealth.Reason, detail string) {
+	var options []string
+	if policy, _ := s.controller.Store.State().Governance(at.tenant, at.environment); policy.Rollouts != model.RolloutsDirect {
+		options = []string{"--change", "TITLE"}
+	}
 	s.notifyOnce(at, r, spec, reason, fmt.Sprintf("%s. The rollout waits at its weight. Stop it with %s, or advance it with %s.",
-		detail, rolloutCommand("abort", at), rolloutCommand("promote", at)))
+		detail, rolloutCommand("abort", at), rolloutCommand("promote", at, options...)))
 }
 
 // warnOfDoubtfulPass notifies of a measurement that has passed without checking all that its plan intends.
@@ -41,8 +46,8 @@ func (s *session) warnOfDoubtfulPass(at objectKey, r *model.Rollout, spec *model
 	}
 }
 
-func rolloutCommand(action string, at objectKey) string {
-	return fmt.Sprintf("`hoist rollout %s %s -e %s`", action, at.id, at.environment)
+func rolloutCommand(action string, at objectKey, options ...string) string {
+	return "`" + strings.Join(append([]string{"hoist rollout", action, at.id, "-e", at.environment}, options...), " ") + "`"
 }
 
 func hasEventInAttempt(r *model.Rollout, matches func(model.Event) bool) bool {

@@ -182,8 +182,8 @@ func (rp *Replayed) decideWithOtherPlan(r *model.Rollout, known map[seriesKey][]
 // reevaluateRecorded evaluates the stored value of a measurement again. It returns false if the record lacks the full value, because the
 // query failed, the response was partial or the value was truncated, and if the value was not evaluated.
 func reevaluateRecorded(spec *model.Metric, m *model.Measurement) (model.Measurement, bool) {
-	if spec.BurnRate != nil || spec.Outcomes != nil || spec.Requests != nil || m.Verdict == model.VerdictError || reasons.Of(m).SourceUnavailable() ||
-		m.Verdict == model.VerdictUndecided || reasons.Of(m).Partial ||
+	why, hasOwnRule := reasons.Of(m), spec.BurnRate != nil || spec.Outcomes != nil || spec.Requests != nil
+	if hasOwnRule || m.Verdict == model.VerdictError || m.Verdict == model.VerdictUndecided || why.SourceUnavailable() || why.Partial ||
 		m.StableUnhealthy && m.Stable == "" {
 		return model.Measurement{}, false
 	}

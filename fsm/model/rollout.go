@@ -58,6 +58,7 @@ type Rollout struct {
 
 	// The split of the flag's definition that the current attempt continues, or nil. It is shared. Since state version 10.
 	Split *evaluator.Split `json:"split,omitzero"`
+	Salt  string           `json:"salt,omitempty"` // that of the rollout of the same target which this one superseded; since state version 10
 
 	Comparison // has only StartVersion unless the plan has an outcomes metric
 

@@ -89,14 +89,14 @@ type bucketing struct {
 	includesKeyless                           bool // a split of 100 % also serves the candidate to contexts without a key
 }
 
-// newBucketing gives each rollout its own salt, so that different rollouts do not start with the same users.
+// newBucketing gives each release its own salt, so that different releases do not start with the same users.
 func newBucketing(r *Rollout) bucketing {
 	d := bucketing{
 		candidate:       r.Candidate,
 		stable:          r.Stable,
 		label:           r.Label(),
 		attribute:       r.BucketBy(),
-		salt:            r.ID,
+		salt:            cmp.Or(r.Salt, r.ID),
 		includesKeyless: r.Plan().Target.Value != nil || r.servesAllUsers(),
 	}
 	if r.Plan().Resalt && r.Attempt > 1 {

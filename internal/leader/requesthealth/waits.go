@@ -70,7 +70,7 @@ func (j *judge) findUnclearDifference() *finding {
 		return c.waitFor(Unattributed, c.describeOtherCause())
 	}
 	if c := j.find((*comparison).isWorseForFewUsers); c != nil {
-		return c.waitFor(FewUsers, "Only a few users are affected, so the cause may be theirs")
+		return c.waitFor(FewUsers, "Only a few users are affected so far, so the cause may be theirs or the release's")
 	}
 	if c := j.find((*comparison).hasDoubledWithinMargin); c != nil {
 		return c.waitFor(RareFailures, "That is within the failureMargin, but more than twice as frequent, as if a rare route were broken")
@@ -151,7 +151,8 @@ func (j *judge) findTooFewRequests() *finding {
 	case j.total.LastMinute.IsEmpty() && j.TimeAtWeight >= time.Minute && j.LostServer == "":
 		f.reason = NoRequests
 		f.text = fmt.Sprintf("No request was reported in the last minute, and the variant %s has %d of %d requests. "+
-			"Check that the application responds and has traffic, and search its log for `flag %s was evaluated outside a request`",
+			"Check that the application has the middleware, responds and has traffic, "+
+			"and search its log for `flag %s was evaluated outside a request`",
 			j.Candidate, j.judged, j.minRequests, j.Flag)
 	case j.judged < j.minRequests:
 		f.text = fmt.Sprintf("Waiting for requests with %s: %d of %d requests so far", j.Candidate, j.judged, j.minRequests)

@@ -88,12 +88,31 @@ func (rollouts Rollouts) addOverview(
 	warnIf(last < model.All, "the last weight is %s, and the completion then jumps to 100 %% without a hold or a check; "+
 		"to check that too, end the steps with 100", sentence.Percent(sentence.PercentOfWeight(int(last))))
 	warnIf(len(t.counting)+len(t.other)+len(t.possible) == 0,
-		"no application has evaluated %s in %s in the last day; check the key, the environment and the deployment", r.Flag, env.Key())
+		"no application has evaluated %s in %s in the last day; check the key and the environment, "+
+			"unless it was deployed in the last minute", r.Flag, env.Key())
 	warnIf(check == nil && c.Template != "" && t.countsRequests, "template %s drops the request check of the built-in plan; "+
 		"to keep it, add `{name: requests, requests: {}}` to the template's background metrics", c.Template)
+	warnIf(check != nil && t.countsRequests && len(t.counting) == 0 && len(t.other) > 0,
+		"no application of %s counts requests, so the rollout will wait; add the SDK's middleware, or use --no-analysis%s",
+		r.Flag, changeOptionIn(env))
+	if earlier := lastCompletion(env, r); earlier != nil && earlier.Plan().Target.Equal(c.Plan.Target) {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("rollout %s has released this before, and a later edit reverted it; "+
+			"to see why: hoist flag history %s -e %s", earlier.ID, r.Flag, env.Key()))
+	}
 	if check != nil && !t.countsRequests {
 		out.Warnings = append(out.Warnings, rollouts.describeUncounted(ctx, c.Scope))
 	}
+}
+
+// lastCompletion returns the other rollout that last completed on the default or rule of r, or nil.
+func lastCompletion(env *fsm.Environment, r *model.Rollout) (last *model.Rollout) {
+	for _, other := range env.Rollouts() {
+		isEarlier := other.ID != r.ID && other.Flag == r.Flag && other.Seat == r.Seat && other.Phase == model.PhaseCompleted
+		if isEarlier && (last == nil || other.Revision > last.Revision) {
+			last = other
+		}
+	}
+	return last
 }
 
 // requestCheckOf returns the settings of a plan's deciding requests metric, or nil.

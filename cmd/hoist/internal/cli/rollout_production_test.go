@@ -98,6 +98,7 @@ func TestRolloutHints_WorkAsPrintedInProduction(t *testing.T) {
 	p.followHint("rollout status beta --wait", "rollout promote")
 	p.followHint("rollout abort beta", "flag undo")
 	require.Contains(t, mustRun(t, "eval", "beta", "--user", "cy", "-e", "production"), "false")
+	require.Contains(t, p.complete(start+" --change Again -e production"), "a later edit reverted it")
 }
 
 func TestGuard_AdvisesARolloutOnlyForAReleaseToAllUsers(t *testing.T) {

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"testing"
 	"time"
 
@@ -49,13 +50,15 @@ func TestRolloutStart_NamesApplicationsAndWhatIsUnchecked(t *testing.T) {
 	withCanary(t, func(c *canary) {
 		worker, _ := c.startProcess("worker", false)
 		require.Contains(c.t, c.mustRun("rollout start checkout --dry-run"), "no application has evaluated checkout")
+		c.sdk.Bool("checkout", false, evaluator.NewContext("user-1"))
+		time.Sleep(2 * time.Minute)
+		require.Contains(c.t, c.mustRun("rollout start checkout --dry-run"), "so the rollout will wait")
 		c.runCheckouts(worker, 20, 3*time.Second)
 		worker.Close()
-		c.sdk.Bool("checkout", false, evaluator.NewContext("user-1"))
 		time.Sleep(11 * time.Minute) // longer than a server remembers a process
 
 		output := c.mustRun("rollout start checkout --dry-run")
-		require.Regexp(c.t, `100 %, each for 5 min; the first weight needs about 1[01] h for 100 requests\n`+
+		require.Regexp(c.t, `100 %, each for 5 min; the first weight needs about 1[12] h for 100 requests\n`+
 			`metrics: +requests\napplications: worker \(checked\); \S+ \(unchecked`, output)
 		require.NotContains(c.t, output, "warning")
 		require.Contains(c.t, c.mustRun("rollout start checkout --steps 10 --dry-run"), "jumps to 100 %")
@@ -97,5 +100,18 @@ func TestRequestHealth_AdvisesFullWeightForAConfigWithoutKeys(t *testing.T) {
 		c.runJobs(sdk, 400, 200*time.Millisecond, read)
 		require.Equal(c.t, model.PhaseCompleted, c.rollout().Phase, c.status())
 		require.InDelta(c.t, 50, served, 0)
+	})
+}
+
+func TestRequestHealth_AdvisesARequestIfAPromotionNeedsApproval(t *testing.T) {
+	withCanary(t, func(c *canary) {
+		c.startProcess("shop", false)
+		c.mustRun("rollout start checkout")
+		c.mustRun("env policy --rollouts approval --approvals 1")
+		time.Sleep(90 * time.Second)
+		history := c.rollout().History()
+		advice := regexp.MustCompile("`hoist (rollout promote .*)`").FindStringSubmatch(history[len(history)-1].Why)
+		require.NotNil(c.t, advice)
+		require.Contains(c.t, c.mustRun(advice[1]), "opened")
 	})
 }

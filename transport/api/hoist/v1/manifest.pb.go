@@ -209,6 +209,8 @@ type ManifestWarning struct {
 	// request: without a flag; an open change request or promotion would make items differ from the files.
 	// ended: the files list a key whose end date has passed.
 	// dated: the files newly list a key without an end date, and its stored end date remains.
+	// overridden: only in a diff; a kill keeps the flag from serving what the files declare.
+	// pending: only in a diff, without a flag; an open change request or promotion holds a difference.
 	Kind    string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
 	// See Problem.informational.

@@ -18,7 +18,8 @@ const (
 
 // audience is the users who get a feature from a flag: true from a boolean flag, and otherwise any variant but the off variant.
 type audience struct {
-	rules      int              // the number of rules that users can reach
+	rules      int              // the number of rules that users can reach, without the lists of individual targets
+	hasTargets bool             // users can reach a list of individual targets
 	fallback   *evaluator.Serve // what the users get who match none of them
 	groups     []string         // the users of the rules that serve a feature; "" for those without a short name
 	others     int              // the weight of all other users who get a feature
@@ -68,7 +69,12 @@ func targetedAudience(f *evaluator.Flag) *audience {
 			fallback = &r.Then
 			break
 		}
-		switch a.rules++; {
+		if r.IsTargetList() {
+			a.hasTargets = true
+		} else {
+			a.rules++
+		}
+		switch {
 		case with > 0:
 			a.groups, a.exceptions, withheld = append(a.groups, partOf(with, groupName(r))), append(a.exceptions, withheld...), nil
 		case without > 0 && len(a.groups) > 0: // some of them may have matched an earlier rule
@@ -174,6 +180,9 @@ func (a *audience) prerequisitesText() string {
 // outline counts the rules, and adds the default if it serves a feature, as in "2 rules, 50 %".
 func (a *audience) outline(f *evaluator.Flag) string {
 	var parts []string
+	if a.hasTargets {
+		parts = append(parts, "Targets")
+	}
 	if a.rules > 0 {
 		parts = append(parts, counted(a.rules, "rule"))
 	}

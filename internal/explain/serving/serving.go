@@ -65,7 +65,7 @@ func (s *Summarizer) Summarize(definition *evaluator.Flag, revision uint64, over
 	case a.isEmpty():
 		return Summary{Phrase: "Rolled back"}
 	}
-	return Summary{Phrase: a.phrase(f) + " (rolled back)"}
+	return Summary{Phrase: a.phrase(f) + " (after a rollback)"}
 }
 
 // isLaunched reports whether some user gets a feature from a flag.

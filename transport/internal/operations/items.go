@@ -173,11 +173,12 @@ type WrittenItem struct {
 	Record      *fsm.FlagRecord // nil after a dry run or a deletion, or if the state no longer holds that version
 	Overrides   []model.Override
 	Created     bool // the write created the item
+	revision    uint64
 }
 
 // After returns an item as of the receipt's write.
 func (items Items) After(item ItemRef, receipt *hoistv1.Receipt) WrittenItem {
-	out := WrittenItem{State: items.store.State()}
+	out := WrittenItem{State: items.store.State(), revision: receipt.GetRevision()}
 	env, ok := out.State.Environment(item.Scope.Tenant, item.Scope.Environment)
 	if !ok || receipt.GetDryRun() {
 		return out
@@ -239,12 +240,17 @@ func (w WrittenItem) FlagState() *hoistv1.FlagState {
 	if w.Record == nil {
 		return nil
 	}
-	return NewFlagEncoder(w.State, w.Environment).Encode(w.Record, w.State.Decode(w.Record), w.Overrides)
+	encoder := NewFlagEncoder(w.State, w.Environment)
+	encoder.revision = w.revision
+	return encoder.Encode(w.Record, w.State.Decode(w.Record), w.Overrides)
 }
 
 // FlagEncoder encodes the flags of one environment. It is not safe for concurrent use.
 type FlagEncoder struct {
+	state      *fsm.State
 	env        *fsm.Environment
+	revision   uint64                  // flags are encoded as of this revision
+	events     map[uint64]*model.Audit // caches auditEventAt
 	now        time.Time
 	summarizer *serving.Summarizer
 }
@@ -252,10 +258,13 @@ type FlagEncoder struct {
 // NewFlagEncoder returns the encoder of an environment of state.
 func NewFlagEncoder(state *fsm.State, env *fsm.Environment) FlagEncoder {
 	now := LeaderTime(state)
-	return FlagEncoder{env: env, now: now, summarizer: serving.NewSummarizer(state, env, now)}
+	return FlagEncoder{
+		state: state, env: env, revision: state.Index(), events: map[uint64]*model.Audit{},
+		now: now, summarizer: serving.NewSummarizer(state, env, now),
+	}
 }
 
-// Encode encodes a flag together with what it serves and the author of its definition.
+// Encode encodes a flag together with what it serves, the author of its definition and its last change.
 func (e FlagEncoder) Encode(record *fsm.FlagRecord, flag *evaluator.Flag, overrides []model.Override) *hoistv1.FlagState {
 	state, summary := wire.EncodeFlagState(record, flag, overrides, e.now), e.summarizer.Summarize(flag, record.Revision, overrides)
 	state.Status, state.Serves = effect.Status(flag, overrides), summary.Phrase
@@ -268,6 +277,13 @@ func (e FlagEncoder) Encode(record *fsm.FlagRecord, flag *evaluator.Flag, overri
 	if author, ok := e.env.AuthorAt(model.ObjectFlag, record.Key, record.Revision); ok {
 		state.UpdatedBy = wire.EncodeActor(author)
 		state.Origin = wire.EncodeOrigin(e.env.OriginAt(model.ObjectFlag, record.Key, record.Revision))
+	}
+	state.ChangedAt, state.ChangedBy = state.GetUpdatedAt(), state.GetUpdatedBy()
+	if at, by := e.lastOverrideChange(record, overrides); at != 0 {
+		state.ChangedAt, state.ChangedBy = timestamppb.New(time.UnixMilli(at)), nil
+		if by != nil {
+			state.ChangedBy = wire.EncodeActor(*by)
+		}
 	}
 	return state
 }

@@ -69,7 +69,7 @@ func TestFlagEncoder_SumsUpDefinition(t *testing.T) {
 		},
 		{boolean + enabled + serving(rule("plan-pro", pro, tenth), off), "10 % of plan pro"},
 		{boolean + enabled + serving(rule("employees", email, on), off), "Users whose email ends with @a.io"},
-		{boolean + enabled + serving(rule("targets-on", acme, on)+rule("c", pro, on), off), "2 rules"},
+		{boolean + enabled + serving(rule("targets-on", acme, on)+rule("c", pro, on), off), "Targets, 1 rule"},
 		{boolean + enabled + serving(rule("r0", staff+","+pro, on), off), "1 rule"},
 		{boolean + enabled + serving(rule("r0", email+","+pro, on)+rule("r1", email+","+staff, on), off), "2 rules"},
 		{boolean + enabled + serving(rule("rule-1", email, on), off), "Users whose email ends with @a.io"},
@@ -165,6 +165,16 @@ func TestFlagEncoder_NamesOnlyLaunchThatWillHappen(t *testing.T) {
 	require.Equal(t, "Nobody", inStaging().GetServes(), "the promotion is stale")
 }
 
+// rollBack rolls a rollout of dev back, as the controller does.
+func (f *fixture) rollBack(r *model.Rollout) {
+	f.t.Helper()
+	rollback, err := fsm.EncodeCommand(fsm.TransitionRollout{Scope: dev, ID: r.ID, Move: model.RolloutActionRollback, Seq: r.Seq + 1})
+	require.NoError(f.t, err)
+	_, err = f.node.Propose(f.t.Context(), &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: rollback,
+		ControllerTerm: 1, ExpectedRevision: &r.Revision})
+	require.NoError(f.t, err)
+}
+
 func TestFlagEncoder_FollowsRollout(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
@@ -172,11 +182,7 @@ func TestFlagEncoder_FollowsRollout(t *testing.T) {
 	f.apply(canaryStart(t, dev, "shop"))
 	r := f.env(dev).LiveRollouts()[0]
 	require.NotEqual(t, "Rolled back", f.listedFlag("shop").GetServes())
-	rollback, err := fsm.EncodeCommand(fsm.TransitionRollout{Scope: dev, ID: r.ID, Move: model.RolloutActionRollback, Seq: r.Seq + 1})
-	require.NoError(t, err)
-	_, err = f.node.Propose(t.Context(), &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: rollback,
-		ControllerTerm: 1, ExpectedRevision: &r.Revision})
-	require.NoError(t, err)
+	f.rollBack(r)
 	require.Equal(t, "Rolled back", f.listedFlag("shop").GetServes())
 	f.putFlags(dev, flagServing(t, "shop", "on"))
 	require.Equal(t, "Everyone", f.listedFlag("shop").GetServes())

@@ -78,9 +78,9 @@ SERVES sums up who gets each flag now. "hoist flag get" shows the exact rules.`,
 				return err
 			}
 			if len(args) > 0 || request.GetQuery()+request.GetOwner()+request.GetKind() != "" || len(request.GetTags()) > 0 || killed {
-				return a.ShowList(flagsView(list), "No flags in %s match the filters.", n.Environment)
+				return a.ShowList(flagListView(a, list), "No flags in %s match the filters.", n.Environment)
 			}
-			return a.ShowList(flagsView(list), "No flags in %s. Create one with: hoist flag create KEY", n.Environment)
+			return a.ShowList(flagListView(a, list), "No flags in %s. Create one with: hoist flag create KEY", n.Environment)
 		},
 	}
 	f := c.Flags()
@@ -143,6 +143,19 @@ func flagsView(list *hoistv1.ListFlagsResponse) output.View {
 		v.Names = append(v.Names, f.GetKey())
 		v.Rows = append(v.Rows, []string{f.GetKey(), typeText(f), stateText(s), servesText(s), output.Revision(s.GetRevision()),
 			f.GetOwner(), strings.Join(f.GetTags(), ","), output.Time(s.GetUpdatedAt()), overridesText(s)})
+	}
+	return v
+}
+
+// flagListView is flagsView, except that a terminal shows the last change including overrides. Scripts keep the time of the definition.
+func flagListView(a *command.App, list *hoistv1.ListFlagsResponse) output.View {
+	v := flagsView(list)
+	if output.IsTerminal(a.Stdout) {
+		column := slices.Index(v.Header, "UPDATED")
+		v.Header[column] = "CHANGED"
+		for i, s := range list.GetFlags() {
+			v.Rows[i][column] = output.Time(cmp.Or(s.GetChangedAt(), s.GetUpdatedAt()))
+		}
 	}
 	return v
 }

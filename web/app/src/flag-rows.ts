@@ -10,8 +10,13 @@ export interface Row {
   state: FlagStateJson;
   /** The searchable text, in lower case. */
   text: string;
-  /** When the definition last changed, in Unix milliseconds. */
+  /** When the definition or an override last changed, in Unix milliseconds. */
   changedAt: number;
+}
+
+/** lastChangeOf includes kills, schedules and rollout steps. A server of an earlier release reports only changes of the definition. */
+export function lastChangeOf({ changedAt, changedBy, updatedAt, updatedBy, origin }: FlagStateJson) {
+  return changedAt && changedAt !== updatedAt ? { at: changedAt, actor: changedBy } : { at: updatedAt, actor: updatedBy, origin };
 }
 
 /** rowsOf returns the flags of all environments, sorted by key. An environment that comes first supplies a row's state. */
@@ -24,7 +29,7 @@ export function rowsOf(flags: FlagsByEnvironment, envs: string[]): Row[] {
         rows.set(key, {
           key,
           state,
-          changedAt: Date.parse(state.updatedAt ?? "") || 0,
+          changedAt: Date.parse(lastChangeOf(state).at ?? "") || 0,
           text: `${key} ${name} ${description} ${tags.join(" ")}`.toLowerCase(),
         });
       }

@@ -84,6 +84,7 @@ export function kill(env: string, key: string): void {
     action: "Kill now",
     icon: "stop",
     danger: true,
+    slowText: "Not killed yet: the servers have not confirmed the kill. Still trying.",
     describeFailure: describeFailedKill,
     act: async (reason) => {
       const { state, receipt } = await write("FlagService/Kill", { environment: env, key, reason, write: { comment: reason } });

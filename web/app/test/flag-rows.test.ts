@@ -22,7 +22,7 @@ test("statusOf: shows the server's phrase, and the day of a launch in the browse
   const servesFrom = new Date(2099, 0, 5, 0, 30).toISOString();
   assert.equal(statusOf({ flag: flag({}), status: "off", serves: "From 4 January 2099", servesFrom }).text, "From 5 January 2099");
   assert.deepEqual(
-    ["Nobody", "Nobody (needs payments)", "Rolled back", "Staff (rolled back)"].map(
+    ["Nobody", "Nobody (needs payments)", "Rolled back", "Staff (after a rollback)"].map(
       (serves) => statusOf({ flag: flag({}), status: "on", serves }).kind,
     ),
     ["off", "off", "rolled-back", "on"],

@@ -178,7 +178,7 @@ export const IconButton = ({ icon, label, onClick }: { icon: IconName; label: st
 export const Variant = ({ name }: { name: string | undefined }) => (name ? <Literal text={name} /> : <>the default in your code</>);
 
 /** keepPercentages prevents a line break between a number and its percent sign. */
-const keepPercentages = (text: string) =>
+export const keepPercentages = (text: string) =>
   text.split(/(\d+ %)/).map((part, i) =>
     i % 2 === 1 ? (
       <span key={i} class="unbroken">

@@ -34,6 +34,8 @@ export interface DialogOptions {
   dismiss?: string;
   /** The dialog only shows information, so it has no Cancel button. */
   informs?: boolean;
+  /** Is shown while act takes unusually long. */
+  slowText?: string;
   /** Words a failure of act as an outcome, which then replaces the effect and the text. */
   describeFailure?: (error: unknown) => string;
   act: (answer: string) => Promise<unknown>;
@@ -103,6 +105,8 @@ export function errorText(e: unknown): string {
   return withLocalTimes(problems || cause || message, e.detail?.times);
 }
 
+const slowAfterMs = 2000;
+
 function Dialog({ question }: { question: DialogOptions }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [answer, setAnswer] = useState(question.field?.value ?? "");
@@ -110,6 +114,7 @@ function Dialog({ question }: { question: DialogOptions }) {
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState("");
   const [failure, setFailure] = useState<string>();
+  const [slow, setSlow] = useState(false);
   const unsaved = useRef(false);
   /** Escape also closes menus and suggestions, so one press too many must not discard a form. */
   const warnOfUnsaved = (e: Event) => {
@@ -142,6 +147,7 @@ function Dialog({ question }: { question: DialogOptions }) {
     }
     setBusy(true);
     pending.current = true;
+    const timer = setTimeout(() => setSlow(true), slowAfterMs);
     try {
       await question.act(answer.trim()).finally(() => (pending.current = false));
       dialog.current?.close();
@@ -154,6 +160,8 @@ function Dialog({ question }: { question: DialogOptions }) {
       setError(outcome ? "" : errorText(err));
       setBusy(false);
     }
+    clearTimeout(timer);
+    setSlow(false);
   };
   return (
     <dialog
@@ -201,7 +209,7 @@ function Dialog({ question }: { question: DialogOptions }) {
             />
           </div>
         )}
-        <ErrorMessage text={error} reveal />
+        <ErrorMessage text={(slow && question.slowText) || error} reveal />
         <div class="btns">
           {!question.informs && (
             <button class="btn quiet" type="button" onClick={() => dialog.current?.close()}>

@@ -4,7 +4,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { href, navigate, screen } from "../address";
 import { draftOf } from "../draft";
-import { experimentOf, type Row, statusOf, targetingOf } from "../flag-rows";
+import { experimentOf, lastChangeOf, type Row, statusOf, targetingOf } from "../flag-rows";
 import { ActionButton } from "../parts/act";
 import { attributionText, authorNames } from "../parts/attribution";
 import { Ago, Icon } from "../parts/basics";
@@ -160,7 +160,8 @@ const lettersOf = (text: string) => text.toLowerCase().replace(/[\s._-]/g, "");
 function FlagRow({ row: { key, state }, columns, selected, select, notes }: Props & { row: Row }) {
   const { name, description, owner, tags = [] } = state.flag ?? {};
   const note = notes?.get(key) ?? (name && lettersOf(name) !== lettersOf(key) ? name : description);
-  const write = state.updatedBy && { actor: state.updatedBy, origin: state.origin };
+  const change = lastChangeOf(state);
+  const write = change.actor && change;
   return (
     <tr class={selected.has(key) ? "flag selected" : "flag"}>
       <th scope="row">
@@ -203,7 +204,7 @@ function FlagRow({ row: { key, state }, columns, selected, select, notes }: Prop
       <td class="last">
         <div class="when">
           <div>
-            <Ago at={state.updatedAt} /> {state.updatedAt && "ago"}
+            <Ago at={change.at} /> {change.at && "ago"}
           </div>
           <span title={write && attributionText(write)}>
             {write && (write.origin ? <a href={screen({ review: write.origin.changeId })}>{authorNames(write)}</a> : authorNames(write))}

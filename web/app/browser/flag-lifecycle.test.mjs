@@ -74,7 +74,7 @@ for (const mode of modes) {
       const revisionOf = async () => Number((await hoist.call("FlagService/Get", { ...dev, key: "checkout" })).state.revision);
       await click(page.getByRole("link", { name: "Roll out" }));
       await page.locator("aside .effect").waitFor();
-      await page.getByText("Guardrail metric: crashes.").waitFor();
+      await page.getByText(/Metrics: .*crashes/).waitFor();
       await assertAccessible(page);
       await click(button(page, mode.label("Start now")));
       await page.waitForURL(/rollout=|review=/);

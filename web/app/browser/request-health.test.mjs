@@ -28,14 +28,17 @@ test("request health: the form preselects the check where it works, and the roll
   t.after(() => browser.close());
   const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev&start=checkout");
   const check = page.getByLabel("Watch Request health");
-  await page.getByText("Not counted by shop, which must count requests").waitFor();
+  await page.getByText(/Applications: .*shop/).waitFor();
+  await page.getByRole("link", { name: "one line of middleware" }).waitFor();
   assert.equal(await check.isChecked(), false);
 
   await sendRequests(1, false);
   await eventually("the counting client", async () => (await read("DeliveryService/ListClients")).clients?.some((c) => c.countsRequests));
   await page.goto(`${hoist.url}/ui/?env=dev&start=unused`);
-  await page.getByText("No application has evaluated this flag").waitFor();
-  assert.equal(await check.isChecked(), false);
+  await page.getByText(/^No application/).waitFor();
+  assert.equal(await check.isChecked(), true, "the application that counts requests may evaluate a new flag soon");
+  await check.uncheck();
+  await page.getByText("There are no guardrail metrics").waitFor();
   await page.goto(`${hoist.url}/ui/?env=dev&start=checkout`);
   await page.getByText("Counted by shop.").waitFor();
   assert.equal(await check.isChecked(), true);

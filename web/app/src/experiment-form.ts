@@ -5,7 +5,7 @@ import { compactDuration } from "./policy";
 import { percent, ruleName } from "./served";
 import { parsePercent } from "./values";
 
-/** Audience is a part of a flag that an experiment can split: its default or one rule. */
+/** Audience is a part of a flag that an experiment or a rollout can split: its default or one rule. */
 export interface Audience {
   controls: string;
   label: string;

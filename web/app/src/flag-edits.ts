@@ -1,7 +1,7 @@
 // Edits of a flag definition that affect several of its fields: variants and individual targets.
 import type { ClauseJson, FlagJson, RuleJson, ServeJson } from "./api/hoist/v1/flag_pb";
 import { typeClause } from "./clause-types";
-import { isTargetList, targetPrefix } from "./served";
+import { isFeature, isTargetList, targetPrefix } from "./served";
 
 /** isEnabledTargetList reports whether a rule is edited under Individual targets. A disabled list needs a rule's card, for its switch. */
 export const isEnabledTargetList = (rule: RuleJson): boolean => isTargetList(rule) && !rule.disabled;
@@ -124,6 +124,12 @@ export const keyFromName = (name: string): string =>
     .replace(/^[^a-z0-9]+/, "")
     .slice(0, 128)
     .replace(/[^a-z0-9]+$/, "");
+
+/** withoutTargeting returns a flag's variants and details for another environment. Even with targeting on, it would serve the off variant. */
+export function withoutTargeting({ enabled, archived, rules, prerequisites, until, ...flag }: FlagJson): FlagJson {
+  const variant = flag.off || (flag.variants?.find((v) => !isFeature(flag, v.key)) ?? flag.variants?.[0])?.key;
+  return { ...flag, default: { variant } };
+}
 
 /** copyOf returns a flag under a new key, with its targeting off. Its splits lose their salts, so that it reaches other users first. */
 export function copyOf({ enabled, archived, ...flag }: FlagJson, key: string, name: string): FlagJson {

@@ -1,28 +1,24 @@
-// Converts between rollout plans and the form that edits them, and finds the parts of a flag that a rollout or experiment can control.
+// Converts between rollout plans and the form that edits them.
 import type { FlagJson, ServeJson } from "./api/hoist/v1/flag_pb";
 import type { RolloutStepJson } from "./api/hoist/v1/rollout_pb";
 import type { TemplateJson } from "./api/hoist/v1/template_pb";
+import { type Audience, audiencesOf } from "./experiment-form";
 import { type MetricForm, metricErrors, metricFormOf, metricsOf, type PlanMetric } from "./plan-metric";
 import { parseSeconds } from "./rollout-steps";
-import { ruleName } from "./served";
+import { isFeature, shares } from "./served";
 import { parsePercent } from "./values";
 
-/** rolloutTargets returns the default and the rules that serve a single variant. A rollout or experiment can control only those. */
-export function rolloutTargets(flag: FlagJson): { controls: string; words: string; from: string }[] {
-  const single = (serve: ServeJson | undefined) => (serve?.variant ? serve.variant : undefined);
-  const all = [
-    {
-      controls: "default",
-      words: flag.rules?.length ? "Users who match no rule" : "All users",
-      from: needsEnabling(flag) ? flag.off || undefined : single(flag.default),
-    },
-    ...(needsEnabling(flag) ? [] : (flag.rules ?? [])).map((r) => ({
-      controls: `rule:${r.id}`,
-      words: `Users who match rule ${ruleName(r)}`,
-      from: single(r.then),
-    })),
-  ];
-  return all.filter((p): p is { controls: string; words: string; from: string } => p.from !== undefined);
+/** rolloutAudiences returns the default, and then the rules. A rollout that turns targeting on can control only the default. */
+export const rolloutAudiences = (flag: FlagJson): Audience[] => audiencesOf({ flag }).slice(0, needsEnabling(flag) ? 1 : undefined);
+
+/** defaultCandidate returns the variant to preselect. There is none if it would withdraw a feature, or decide between two features. */
+export function defaultCandidate(flag: FlagJson, serve: ServeJson = {}): string | undefined {
+  const candidates = (flag.variants ?? [])
+    .map((v) => v.key)
+    .filter((v) => v !== serve.variant && (flag.off ? v !== flag.off : isFeature(flag, v)));
+  const served = shares(needsEnabling(flag) ? { variant: flag.default?.variant } : serve).map((s) => s.variant);
+  const preferred = served.filter((v) => candidates.includes(v));
+  return served.length === 2 && preferred.length === 2 ? undefined : (preferred[0] ?? candidates[0]);
 }
 
 /** needsEnabling reports whether a rollout also turns targeting on. It then moves the default from the off variant. */

@@ -57,6 +57,17 @@ export const stageAt = (r: RolloutJson, step = r.step ?? 0) =>
     .filter((s) => s.first <= step)
     .at(-1);
 
+/** isSkipped reports whether an operator omitted the step that begins a stage. The completion still reaches all users. */
+export const isSkipped = (r: RolloutJson, { first, weight }: Stage): boolean =>
+  (r.events ?? []).some(
+    ({ attempt, move, from = 0, step = 0 }) =>
+      attempt === r.attempt && from < first && weight < 100 && (move === "promote-full" || (move === "skip" && first < step)),
+  );
+
+/** withMinWeight returns the steps of a plan as they are served if the rollout continues a split at that weight. */
+export const withMinWeight = (steps: RolloutStepJson[], weight = 0): RolloutStepJson[] =>
+  steps.map((step) => ({ ...step, weight: Math.max(Number(step.weight ?? 0), weight) }));
+
 /** nextStage returns undefined if only the completion is left. */
 export const nextStage = (r: RolloutJson) => stagesOf(r.steps).find((s) => s.first > (r.step ?? 0));
 

@@ -1,6 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { expandSteps, newPlanForm, type Plan, planError, planFormOf, planOf, presets, reusableMetrics, stepsError } from "../src/plan";
+import {
+  defaultCandidate,
+  expandSteps,
+  newPlanForm,
+  type Plan,
+  planError,
+  planFormOf,
+  planOf,
+  presets,
+  reusableMetrics,
+  stepsError,
+} from "../src/plan";
 import { describeDetail } from "../src/plan-lines";
 import { metricErrors, metricFormOf, metricOf, metricsOf, newMetricForm, type PlanMetric, withUnit } from "../src/plan-metric";
 import { planDuration } from "../src/rollout-steps";
@@ -153,4 +164,13 @@ test("planOf: adding the check of requests sets the deadline, and an existing pl
   assert.equal(planOf(newPlanForm([errors])).progressDeadline, undefined);
   assert.equal(planOf({ ...newPlanForm(requests), base: { plan: { onDeadline: "rollback" }, expanded: [] } }).onDeadline, "rollback");
   assert.equal(planOf(planFormOf({ plan: { analysis: { background: { metrics: requests } } } })).progressDeadline, undefined);
+});
+
+test("defaultCandidate: prefers the variant that a split has begun to release", () => {
+  const flag = { type: "string", enabled: true, off: "grey", variants: ["grey", "red", "blue"].map((key) => ({ key })) };
+  const split = (...variants: string[]) => ({ split: { weights: variants.map((variant) => ({ variant, weight: 50_000 })) } });
+  assert.equal(defaultCandidate(flag, { variant: "grey" }), "red");
+  assert.equal(defaultCandidate(flag, split("grey", "blue")), "blue");
+  assert.equal(defaultCandidate(flag, split("red", "blue")), undefined);
+  assert.equal(defaultCandidate({ ...flag, enabled: false, default: { variant: "blue" } }, { variant: "grey" }), "blue");
 });

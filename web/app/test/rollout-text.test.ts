@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { RolloutJson, RolloutMetricJson } from "../src/api/hoist/v1/rollout_pb";
 import { reasonOf } from "../src/format";
 import { expandSteps } from "../src/plan";
-import { stepTimes } from "../src/rollout-steps";
+import { isSkipped, stagesOf, stepTimes } from "../src/rollout-steps";
 import { overallHealth, rolloutStatus } from "../src/rollout-text";
 
 const normalizeSpaces = (text: string) => text.replace(/\s/g, " ");
@@ -76,4 +76,14 @@ test("reasonOf: omits the messages of the controller", () => {
 test("overallHealth: is not ok for a value that nothing has checked", () => {
   const passed = (name: string, detail: string) => ({ name, measurements: [{ verdict: "Successful", detail }] });
   assert.equal(overallHealth([passed("latency", ""), passed("errors", "not checked: too few users")]).label, "errors: not checked");
+});
+
+test("isSkipped: marks the stages that an operator omitted in this attempt", () => {
+  const stages = stagesOf(expandSteps(["10", "25", "50", "100"].map((weight) => ({ weight, wait: "1m" }))));
+  const skipped = (move: string, step: number, attempt = 1) =>
+    stages.filter((stage) => isSkipped({ attempt, events: [{ attempt: 1, move, from: 1, step }] }, stage)).map((stage) => stage.weight);
+  assert.deepEqual(
+    [skipped("skip", 3), skipped("promote-full", 8), skipped("promote", 2), skipped("skip", 3, 2)],
+    [[25], [25, 50], [], []],
+  );
 });

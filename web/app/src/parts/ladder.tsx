@@ -1,7 +1,7 @@
 // The stages of a rollout or plan, each drawn as a bar whose height is its percentage.
 import type { RolloutJson, RolloutStepJson } from "../api/hoist/v1/rollout_pb";
 import { formatInstant } from "../local-time";
-import { describeWaits, isLive, type Stage, stageAt, stagesOf, type Times } from "../rollout-steps";
+import { describeWaits, isLive, isSkipped, type Stage, stageAt, stagesOf, type Times } from "../rollout-steps";
 import { percent } from "../served";
 
 /** barHeight keeps a ring visible, although its share of all users is unknown. */
@@ -24,7 +24,7 @@ function stageState(stage: Stage, r: RolloutJson | undefined): [string, string] 
   }
   const current = stageAt(r)?.first ?? 0;
   if (r.phase === "completed" || stage.first < current) {
-    return ["done", "done"];
+    return isSkipped(r, stage) ? ["gone", "skipped"] : ["done", "done"];
   }
   if (stage.first > current) {
     return isLive(r) ? ["", "planned"] : ["gone", "not reached"];

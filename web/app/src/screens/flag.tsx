@@ -172,6 +172,9 @@ function About({ env, state }: Props) {
 function FlagNotFound({ env, flag }: { env: string; flag: string }) {
   const elsewhere = environments.value.filter((e) => flags.value.get(e.key ?? "")?.has(flag));
   const source = sourcesOf(environments.value, env).find((key) => elsewhere.some((e) => e.key === key));
+  const copiedFrom = source ?? elsewhere.at(-1)?.key ?? "";
+  const original = flags.value.get(copiedFrom)?.get(flag)?.flag;
+  const canCreate = original && original.kind !== "config"; // a config cannot be turned off
   const allLoaded = environments.value.every((e) => flags.value.has(e.key ?? ""));
   return (
     <div class="empty">
@@ -192,11 +195,22 @@ function FlagNotFound({ env, flag }: { env: string; flag: string }) {
         allLoaded && <p class="muted">It does not exist in any other environment either.</p>
       )}
       <div class="btns">
+        {canCreate && (
+          <ActionButton
+            verb="flag.put"
+            env={env}
+            of={original}
+            class="btn primary"
+            onClick={() => onDemand(async () => (await import("./new-flag")).createTurnedOff(env, copiedFrom, original))}
+          >
+            Create turned off
+          </ActionButton>
+        )}
         {source && (
           <ActionButton
             verb="promotion.open"
             env={env}
-            class="btn primary"
+            class={canCreate ? "btn" : "btn primary"}
             onClick={() => onDemand(async () => (await import("./flag-bulk")).promoteFlags(source, [flag], () => undefined, env))}
           >
             Promote from {source}

@@ -5,10 +5,8 @@ import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import type { TemplateJson } from "../api/hoist/v1/template_pb";
 import { duration } from "../format";
 import { formatResult } from "../measurements";
-import { errorText } from "../parts/dialog";
 import { reusableMetrics } from "../plan";
 import { canGuardRollout, metricOf, newMetricForm, type PlanMetric } from "../plan-metric";
-import { type RequestCounting, requestCounting } from "../request-counting";
 import { displayName, formatValue, freeKey } from "../results";
 
 export interface KnownMetric {
@@ -55,22 +53,6 @@ function lastValue(key: string, experiments: ExperimentJson[], rollouts: Rollout
   return [...inExperiments, ...inRollouts].sort((a, b) => Date.parse(b.at ?? "") - Date.parse(a.at ?? ""))[0];
 }
 
-/** loadRequestCounting reports a failed read in its description, because the rest of the form does not depend on it. */
-async function loadRequestCounting(environment: string, key?: string): Promise<RequestCounting> {
-  if (!key) {
-    return { isCounted: false, description: "The application must count its requests with a server SDK." };
-  }
-  try {
-    const [{ flag }, { clients = [] }] = await Promise.all([
-      api.read("UsageService/Get", { environment, key, window: "24h" }),
-      api.read("DeliveryService/ListClients", { environment }),
-    ]);
-    return requestCounting(flag?.applications ?? [], clients);
-  } catch (e) {
-    return { isCounted: false, description: `Could not check which applications count requests. ${errorText(e)}` };
-  }
-}
-
 /** loadKnownMetrics returns one metric for each name. Of several definitions, it takes that of the first source below. */
 export async function loadKnownMetrics(
   environment: string,
@@ -78,10 +60,9 @@ export async function loadKnownMetrics(
   outcomes: MetricJson[],
   flagKey?: string,
 ): Promise<KnownMetric[]> {
-  const [rollouts, { experiments = [] }, counting] = await Promise.all([
+  const [rollouts, { experiments = [] }] = await Promise.all([
     loadPlans(environment, flagKey),
     api.read("ExperimentService/List", { environment }),
-    loadRequestCounting(environment, flagKey),
   ]);
   const isOfFlag = ({ flag }: { flag?: string }) => flag === flagKey;
   const sources = [
@@ -106,8 +87,8 @@ export async function loadKnownMetrics(
   const requests = {
     metric: inherited?.metric ?? { name: freeKey("requests", new Set(others.map((k) => k.metric.name)), "requests"), requests: {} },
     title: "Request health",
-    origin: counting.description,
-    isPreselected: Boolean(inherited) || (counting.isCounted && !templates.some((t) => t.default && t.metrics?.length)),
+    origin: "The application must count its requests with a server SDK.",
+    isPreselected: Boolean(inherited),
   };
   return [requests, ...others];
 }

@@ -169,7 +169,7 @@ export function Metric(props: Props) {
   const hasChart =
     !isRequests || (measurements.filter((x) => Number.isFinite(numberOf(x.result))).length > 1 && !isDecidedByOtherSymptom(m));
   const isFailing = last !== undefined && hasFailed(last);
-  const needsDetail = isRequests && (!m.table || isFailing || (last?.verdict === "Undecided" && !end));
+  const needsDetail = isRequests && (isFailing || (!end && (!m.table || last?.verdict === "Undecided")));
   return (
     <section class="metric" aria-label={m.name}>
       <div class="head">

@@ -7,7 +7,8 @@ import { navigate, screen } from "../address";
 import { proposalFor } from "../change-draft";
 import type { EditedRequest } from "../draft";
 import { validateFlag } from "../flag-editor";
-import { keyFromName, uniqueName } from "../flag-edits";
+import { keyFromName, uniqueName, withoutTargeting } from "../flag-edits";
+import { listNames } from "../format";
 import { Advanced, Icon } from "../parts/basics";
 import { SelectField } from "../parts/choices";
 import { errorText, openDialog, toast } from "../parts/dialog";
@@ -17,7 +18,8 @@ import { whyNotAllowed } from "../permissions";
 import { messageAt } from "../problems";
 import { cacheFlag, environments, flags, loadReviews, self } from "../store";
 import { checkKey, parseValue } from "../values";
-import { isProtected, launchesNeedApproval, showProposal, write } from "../write";
+import { dryRun, isProtected, launchesNeedApproval, showProposal, write } from "../write";
+import { WriteEffect } from "./effect";
 import { JsonField } from "./json-field";
 import { EditedRequestNote } from "./edited-request";
 import { DescriptionField, DetailFields } from "./flag-details";
@@ -243,7 +245,7 @@ function RolloutOption({ envs, checked, change }: { envs: string[]; checked: boo
         Prepare for a rollout in {envs.join(", ")}
       </label>
       <p class="small muted" id="flag-rollout-hint">
-        Targeting starts on there, with the off variant as the default. The rollout then needs no second approval.
+        Targeting starts on there, with the off variant as the default. A rollout with metrics then needs no second approval.
       </p>
     </div>
   );
@@ -347,6 +349,27 @@ export function editNewFlag(
         navigate(screen({ env, flag: flag.key }));
       }
       done();
+    },
+  });
+}
+
+/** createTurnedOff opens the dialog that creates a flag of the environment source in env, without its targeting. */
+export function createTurnedOff(env: string, source: string, original: FlagJson): void {
+  const prepare = signal(false);
+  const flag = () => (prepare.value ? readyForRollout(withoutTargeting(original)) : withoutTargeting(original));
+  const variants = listNames((original.variants ?? []).map((v) => `“${v.key}”`));
+  openDialog({
+    title: `Create ${original.key} in ${env}?`,
+    effect: () => <WriteEffect dryRun={() => dryRun("FlagService/Put", { environment: env, flag: flag() })} inputs={[prepare.value]} />,
+    text: `It gets the variants that it has in ${source}: ${variants}. Its targets, rules and prerequisites are not copied.`,
+    more: () =>
+      original.off &&
+      startsRolloutsDirectly(env) && <RolloutOption envs={[env]} checked={prepare.value} change={(checked) => (prepare.value = checked)} />,
+    action: isProtected(env) ? "Propose" : "Create",
+    act: async () => {
+      if (!showProposal(await createFlag(env, flag()))) {
+        toast.value = { text: `Created ${original.key} in ${env}.` };
+      }
     },
   });
 }

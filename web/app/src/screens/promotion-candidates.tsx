@@ -39,6 +39,10 @@ function Summary({ candidate }: { candidate: Candidate }) {
     const segments = candidate.items
       .filter((i) => i !== own)
       .map((i) => `Segment ${i.key} ${i.change === "added" ? "created" : "differs"}`);
+    const created = own && !own.before ? decodeRecord<FlagJson>(own.after) : undefined;
+    if (created && created.kind !== "config") {
+      return [`Created, with targeting ${created.enabled ? "on" : "off"}`, ...segments];
+    }
     return [...(own ? summarizeDiff("flag", decodeRecord<FlagJson>(own.before), withoutRanges(decodeRecord(own.after))) : []), ...segments];
   }, [candidate]);
   return <span>{changes.slice(0, 3).join("; ") + (changes.length > 3 ? `; ${changes.length - 3} more` : "")}</span>;

@@ -1,4 +1,5 @@
 // The actions on a rollout, each with its confirmation.
+import { signal } from "@preact/signals";
 import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import { policyOf } from "../inbox";
 import { dismissFromInbox, openRollbacks, rollbackId } from "../inbox";
@@ -7,8 +8,9 @@ import { Icon, type IconName } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
 import { audience, awaitsApproval, isLive, isResumable, nextStage, stageAt } from "../rollout-steps";
 import { rolloutStatus } from "../rollout-text";
+import { percent } from "../served";
 import { currentEnv, flags, self } from "../store";
-import { dryRun, launchesNeedApproval, showProposal, write } from "../write";
+import { dryRun, isProtected, launchesNeedApproval, showProposal, write } from "../write";
 import { MoveEffect } from "./move-effect";
 
 type Move = "pause" | "resume" | "promote" | "approve" | "abort" | "retry" | "skip" | "promote-full" | "dismiss";
@@ -47,11 +49,14 @@ export const moves: Record<Move, { action: string; icon: IconName; text: (r: Rol
     icon: "check",
     text: (r) => `The rollout ${afterStep(r)} when it has enough approvals${r.gates?.length ? " and every gate is open" : ""}.`,
   },
-  retry: { action: "Retry", icon: "rollout", text: () => "The rollout restarts at its first step." },
+  retry: { action: "Retry", icon: "rollout", text: () => "The rollout restarts at its first step.", reason: "optional" },
   abort: {
     action: "Abort",
     icon: "back",
-    text: () => "The rollout ends immediately, and the flag's rules stay in effect. It can be retried later.",
+    text: (r) => {
+      const split = r.initialWeight ? ` The earlier split returns, so ${percent(Number(r.initialWeight))} keep “${r.candidate}”.` : "";
+      return `The rollout ends immediately, and the flag's rules stay in effect.${split} It can be retried later.`;
+    },
     reason: "optional",
   },
   skip: {
@@ -75,15 +80,29 @@ export function confirmMove(r: RolloutJson, name: Move, then?: Then): void {
   const m = moves[name];
   const env = r.environment || currentEnv();
   const mayNeedApproval = launchesNeedApproval(env) && ["resume", "promote", "retry", "skip", "promote-full"].includes(name);
-  const proposes = name === "retry" && policyOf(env)?.rollouts === "approval";
-  const approvalNote = proposes ? " This opens a change request." : " If this needs approval, a change request is opened instead.";
+  const isRetry = name === "retry";
+  const proposes = signal(isRetry && (policyOf(env)?.rollouts === "approval" || (isProtected(env) && r.plan?.analysis === "none")));
   const request = { environment: env, id: r.id, move: name };
+  const preview = async () => {
+    const written = await dryRun("RolloutService/Move", { ...request, reason: "Dry run" });
+    if (!isRetry) {
+      return written;
+    }
+    proposes.value = written.proposed; // a rollout from a list has no plan
+    // The screen behind the dialog already shows that the candidate has failed.
+    return { ...written, receipt: { ...written.receipt, warningDetails: undefined } };
+  };
   openDialog({
     title: `${m.action}: ${r.flag}?`,
-    effect: () => <MoveEffect dryRun={() => dryRun("RolloutService/Move", { ...request, reason: "Dry run" })} />,
-    text: `${m.text(r)}${mayNeedApproval ? approvalNote : ""}`,
+    effect: () => <MoveEffect dryRun={preview} />,
+    get text() {
+      const note = mayNeedApproval ? " If this needs approval, a change request is opened instead." : "";
+      return m.text(r) + (proposes.value ? " This opens a change request." : note);
+    },
     field: m.reason && { label: "Reason", required: m.reason === "required" },
-    action: proposes ? "Propose" : m.action,
+    get action() {
+      return proposes.value ? "Propose" : m.action;
+    },
     danger: name === "abort",
     act: async (why) => {
       const moved = await write(

@@ -9,7 +9,7 @@ import { Skeleton } from "../parts/skeleton";
 import { usePolled } from "../polled";
 import { awaitsApproval, isLive, stagesOf, stepTimes } from "../rollout-steps";
 import { candidateLabel, overallHealth, rolloutStatus } from "../rollout-text";
-import { ruleName } from "../served";
+import { percent, ruleName } from "../served";
 import { currentEnv, flags } from "../store";
 import { Frozen } from "./freeze";
 import { healthIcon } from "./health";
@@ -20,7 +20,7 @@ import { type Measurements, stepMarks, useMeasurements } from "./rollout-series"
 import { Routes } from "./routes";
 import { ActionMenu } from "../parts/action-bar";
 import { RolloutAdvice } from "./rollout-advice";
-import { RolloutSummary } from "./rollout-summary";
+import { InlineCode, RolloutSummary } from "./rollout-summary";
 
 const gateIcons: Record<string, "check" | "pause" | undefined> = { open: "check", closed: "pause" };
 
@@ -83,6 +83,8 @@ function Status({ rollout: r }: { rollout: RolloutJson }) {
   const [health, last] = [overallHealth(r.metrics), stagesOf(r.steps).at(-1)?.first ?? 0];
   // The summary of a wait for data ends with a quotation of the provider, which is written for engineers.
   const [, summary = r.summary, diagnosis] = (r.reason === "no-data" && /^(.*?\.) “(.*)”$/.exec(r.summary ?? "")) || [];
+  const variants = [r.candidate, r.stable];
+  const outcome = <InlineCode text={r.outcome} variants={variants} />;
   const goal = times[last > (r.step ?? 0) ? last : (r.steps?.length ?? 0)];
   return (
     <section aria-labelledby="where">
@@ -92,7 +94,7 @@ function Status({ rollout: r }: { rollout: RolloutJson }) {
             {rolloutStatus(r)}
           </h2>
           <p>
-            <RolloutSummary text={summary} /> {r.outcome} {awaitsApproval(r) && cannotApprove(r)}
+            <RolloutSummary text={summary} variants={variants} /> {!r.killCommand && outcome} {awaitsApproval(r) && cannotApprove(r)}
           </p>
           {diagnosis && (
             <details class="small">
@@ -112,6 +114,12 @@ function Status({ rollout: r }: { rollout: RolloutJson }) {
           </ul>
         )}
       </div>
+      {r.killCommand && (
+        <p class="note loud">
+          <Icon name="warn" />
+          <span>{outcome}</span>
+        </p>
+      )}
       <RolloutAdvice rollout={r} />
       <Ladder steps={r.steps ?? []} times={times} rollout={r} />
     </section>
@@ -155,17 +163,18 @@ function Details({ rollout: r, series, error, put }: DetailsProps) {
                 from the template <a href={screen({ template: r.template })}>{r.template}</a>
               </>
             )}
-            .{r.seat?.startsWith("rule:") && ` It applies to the users who match rule ${seatName(env, r)}.`}
+            .{Boolean(r.initialWeight) && ` It began with a split at ${percent(Number(r.initialWeight))}.`}
+            {r.seat?.startsWith("rule:") && ` It applies to the users who match rule ${seatName(env, r)}.`}
           </p>
         </div>
-        {mainMoves(r).length > 0 && (
+        {(mainMoves(r).length > 0 || r.killCommand) && (
           <div class="btns thumb">
             <DismissRollback rollout={r} />
             {mainMoves(r).map((move, i, all) => (
               // Pause and Resume share a key, so that the focus returns to the button after its dialog.
               <MoveButton key={all.length - i} rollout={r} move={move} then={then} />
             ))}
-            {live && <KillSwitch env={env} flag={r.flag ?? ""} />}
+            {(live || r.killCommand) && <KillSwitch env={env} flag={r.flag ?? ""} />}
             {live && (
               <ActionMenu>
                 <MoveButton rollout={r} move="skip" then={then} quiet />

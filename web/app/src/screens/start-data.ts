@@ -3,10 +3,10 @@ import { api } from "../api";
 import type { MetricJson } from "../api/hoist/v1/experiment_pb";
 import type { RolloutProbeJson } from "../api/hoist/v1/rollout_pb";
 import type { TemplateJson } from "../api/hoist/v1/template_pb";
+import { policyOf } from "../inbox";
 import { planFor, type PlanForm, type Target } from "../plan";
 import { isSameOutcome, outcomeMetricOf, type PlanMetric } from "../plan-metric";
-import { environments } from "../store";
-import { rolloutsNeedApproval, write } from "../write";
+import { launchesNeedApproval, write } from "../write";
 import { type KnownMetric, loadKnownMetrics } from "./known-metrics";
 
 /** Catalog is what a plan in an environment can refer to. */
@@ -50,6 +50,24 @@ export async function createOutcomeMetrics(environment: string, form: PlanForm):
   return { ...form, metrics };
 }
 
+/** tryMetric makes a dry run of a rollout with one metric, whose steps any policy allows. */
+export function tryMetric(
+  environment: string,
+  target: Target,
+  metric: PlanMetric,
+  { args, enable, asRequest }: { args?: Record<string, string>; enable: boolean; asRequest?: boolean },
+) {
+  const plan = planFor(
+    {
+      generate: { linear: { step: Math.max(1, Number(policyOf(environment)?.maxStep || 100)) }, hold: "1h" },
+      analysis: { args, background: { startingStep: 1, metrics: [metric] } },
+    },
+    target,
+  );
+  const request = { environment, plan, enable, supersede: true, write: { dryRun: true } };
+  return write("RolloutService/Start", request, { title: "Validation", always: asRequest });
+}
+
 export interface QueryRunner {
   /** Runs the query of a metric once. It rejects with the reason if the server did not run it. */
   run: (metric: PlanMetric) => Promise<RolloutProbeJson>;
@@ -63,20 +81,8 @@ export interface QueryRunner {
  * the server runs only the queries of templates and earlier rollouts.
  */
 export function queryRunner(environment: string, target: Target, args: Record<string, string>, enable: boolean): QueryRunner {
-  const policy = environments.value.find((e) => e.key === environment)?.policy;
   const run = async (metric: PlanMetric) => {
-    const plan = planFor(
-      {
-        generate: { linear: { step: Math.max(1, Number(policy?.maxStep || 100)) }, hold: "1h" },
-        analysis: { args, background: { startingStep: 1, metrics: [metric] } },
-      },
-      target,
-    );
-    const { probes, proposed } = await write(
-      "RolloutService/Start",
-      { environment, plan, enable, supersede: true, write: { dryRun: true } },
-      "Validation",
-    );
+    const { probes, proposed } = await tryMetric(environment, target, metric, { args, enable });
     const probe = probes?.find((p) => p.name === `metric ${metric.name}`);
     if (!probe) {
       throw new Error(
@@ -87,5 +93,5 @@ export function queryRunner(environment: string, target: Target, args: Record<st
     }
     return probe;
   };
-  return { run, runsNewQueries: !rolloutsNeedApproval(policy), subject: JSON.stringify([target.controls, target.variant, args]) };
+  return { run, runsNewQueries: !launchesNeedApproval(environment), subject: JSON.stringify([target.controls, target.variant, args]) };
 }

@@ -5,7 +5,6 @@ import { screen } from "../address";
 import { TextField } from "../parts/fields";
 import { RestoredNotice, useFormDraft } from "../parts/form-draft";
 import { StatusLabel } from "../parts/status-label";
-import { rolloutTargets } from "../plan";
 import { flags } from "../store";
 import { launchesNeedApproval } from "../write";
 import { StartPanel } from "./start-submit";
@@ -20,8 +19,6 @@ export function flagBlocker({ flag = {}, killed }: FlagStateJson): string {
           killed && "It is killed. Unkill it first.",
           (flag.variants?.length ?? 0) < 2 && "It has only one variant. Add the new variant first.",
           !flag.enabled && !flag.off && "Users outside the rollout need an off variant. Choose one first.",
-          rolloutTargets(flag).length === 0 &&
-            "A rollout replaces one variant with another. First make a rule or the default serve a single variant.",
         ]),
   ];
   return reasons.find(Boolean) || "";

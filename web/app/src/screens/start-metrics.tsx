@@ -244,7 +244,7 @@ const maxOffered = 8;
 
 export function EditMetrics({ forms, change, catalog, runner, showMissing }: Props) {
   const [search, setSearch] = useState("");
-  const known = useMemo(() => catalog.known.map((k) => ({ ...k, form: { ...metricFormOf(k.metric), selected: false } })), [catalog]);
+  const known = useMemo(() => catalog.known.map((k) => ({ ...k, form: { ...metricFormOf(k.metric), selected: false } })), [catalog.known]);
   const offered = known
     .filter((k) => `${k.metric.name} ${k.title ?? ""} ${k.origin}`.toLowerCase().includes(search.trim().toLowerCase()))
     .slice(0, maxOffered)

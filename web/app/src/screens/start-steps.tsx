@@ -9,7 +9,7 @@ import { Icon } from "../parts/basics";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { Ladder, Thumbnail } from "../parts/ladder";
 import { type PlanForm, type StepForm, stepsError, stepsOf } from "../plan";
-import { planDuration, plannedTimes } from "../rollout-steps";
+import { planDuration, plannedTimes, withMinWeight } from "../rollout-steps";
 import { parsePercent } from "../values";
 
 export function PlanCard({
@@ -134,11 +134,23 @@ function EditSteps({ env, steps, change }: { env: string; steps: StepForm[]; cha
 }
 
 /** Timeline shows the steps of a form. With start, in Unix milliseconds, it also shows when each begins. */
-export function Timeline({ env, form, change, start }: { env: string; form: PlanForm; change: (form: PlanForm) => void; start?: number }) {
+export function Timeline({
+  env,
+  form,
+  change,
+  start,
+  minWeight,
+}: {
+  env: string;
+  form: PlanForm;
+  change: (form: PlanForm) => void;
+  start?: number;
+  minWeight?: number;
+}) {
   const [opened, setOpened] = useState(false);
   const error = form.steps ? stepsError(form.steps) : "";
   const editing = opened || error !== "";
-  const steps = stepsOf(form);
+  const steps = withMinWeight(stepsOf(form), minWeight);
   return (
     <div class="stack">
       <div class="head">

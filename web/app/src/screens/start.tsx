@@ -1,9 +1,10 @@
 // The form that starts a rollout: audience, steps and guardrail metrics, or a template.
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { api } from "../api";
 import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
+import type { RolloutOverviewJson } from "../api/hoist/v1/rollout_pb";
 import type { TemplateJson } from "../api/hoist/v1/template_pb";
 import { query, screen } from "../address";
 import { requestOf } from "../change-draft";
@@ -14,14 +15,15 @@ import { useLoaded } from "../loaded";
 import { toLocalInput } from "../local-time";
 import { ActionButton } from "../parts/act";
 import { Estimate } from "../parts/estimate";
-import { Fact } from "../parts/basics";
+import { Fact, Variant } from "../parts/basics";
 import { errorText } from "../parts/dialog";
-import { TextField } from "../parts/fields";
+import { ErrorMessage, TextField } from "../parts/fields";
 import { type FormDraft, RestoredNotice, useFormDraft } from "../parts/form-draft";
 import { Ladder } from "../parts/ladder";
 import { LoadState } from "../parts/load-state";
 import {
   analysisOf,
+  defaultCandidate,
   expandSteps,
   needsEnabling,
   newPlanForm,
@@ -31,22 +33,24 @@ import {
   planOf,
   type PlanForm,
   presets,
-  rolloutTargets,
+  rolloutAudiences,
   stepsOf,
   type Target,
 } from "../plan";
-import { metricsOf } from "../plan-metric";
-import { plannedTimes, stagesOf } from "../rollout-steps";
-import { valueText } from "../served";
+import { isQuery, metricFormOf, metricsOf } from "../plan-metric";
+import { plannedTimes, stagesOf, withMinWeight } from "../rollout-steps";
+import { percent, shares, valueText } from "../served";
 import { currentEnv, environment, flags, rolloutsOf } from "../store";
 import { parseValue } from "../values";
-import { dryRun, isProtected, launchesNeedApproval } from "../write";
+import { isProtected, launchesNeedApproval } from "../write";
+import { PreviewedEffect } from "./effect";
 import { Frozen, useFreezes } from "./freeze";
 import { JsonField } from "./json-field";
-import { MoveEffect } from "./move-effect";
+import { moveEffectOf } from "./move-effect";
 import { type Catalog, createOutcomeMetrics, loadCatalog, queryRunner } from "./start-data";
 import { ChooseFlag, flagBlocker, StartFromFile } from "./start-flag";
 import { EditMetrics, MetricTable } from "./start-metrics";
+import { describeCounting, expectsRequests, OverviewFacts, useApplications, useStartPreview } from "./start-preview";
 import { PlanCard, PlanOptions, Timeline } from "./start-steps";
 import { StartPanel } from "./start-submit";
 import { saveAsTemplate } from "./template-actions";
@@ -73,13 +77,23 @@ interface Input {
   controls: string;
   to?: string;
   custom: PlanForm;
+  /** The metrics of custom are final, so request health is no longer preselected. */
+  keepsMetrics?: boolean;
   chosen?: ReturnType<typeof selection>;
   later?: string;
   comment: string;
 }
 
+interface TargetChoice {
+  target: Target;
+  /** The candidate's percentage today, if the audience gets a split. */
+  splitWeight?: number;
+  error: string;
+  fields: ComponentChildren;
+}
+
 /** useTarget returns the fields that choose what to roll out, and the result. */
-function useTarget({ flag = {} }: FlagStateJson, draft: FormDraft<Input>): { target: Target; error: string; fields: ComponentChildren } {
+function useTarget({ flag = {} }: FlagStateJson, draft: FormDraft<Input>): TargetChoice {
   const [controls, setControls] = draft.field("controls");
   const [to, setTo] = draft.field("to");
   const key = flag.key ?? "";
@@ -115,35 +129,67 @@ function useTarget({ flag = {} }: FlagStateJson, draft: FormDraft<Input>): { tar
       );
     return { target: { flag: key, controls: "default", value }, error: to === undefined ? "Enter the new value." : error, fields };
   }
-  const places = rolloutTargets(flag);
-  const place = controls ? places.find((p) => p.controls === controls) : places[0];
-  const others = (flag.variants ?? []).map((v) => v.key ?? "").filter((v) => v !== place?.from);
-  const variant =
-    to === undefined
-      ? (others.find((v) => !flag.enabled && v === flag.default?.variant) ?? others.find((v) => v !== flag.off) ?? others[0])
-      : others.find((v) => v === to);
+  const audiences = rolloutAudiences(flag);
+  const audience = audiences.find((a) => a.controls === controls);
+  const serve = audience?.serve ?? {};
+  const others = (flag.variants ?? []).map((v) => v.key ?? "").filter((v) => v !== serve.variant);
+  const variant = to === undefined ? defaultCandidate(flag, serve) : others.find((v) => v === to);
+  const splitWeight = serve.split && (shares(serve).find((s) => s.variant === variant)?.percent ?? 0);
   // A colleague's edit can remove what was chosen. Another audience or variant must not take its place unnoticed.
-  const error = !place ? "Choose the audience." : !variant ? "Choose the new variant." : "";
+  const error = !audience ? "Choose the audience." : !variant ? "Choose the new variant." : "";
   const fields = (
-    <div class="inline">
-      <select aria-label="Audience" value={place?.controls ?? ""} onChange={(e) => setControls(e.currentTarget.value)}>
-        {!place && <option value="">Choose</option>}
-        {places.map((p) => (
-          <option key={p.controls} value={p.controls}>
-            {p.words}
-          </option>
-        ))}
-      </select>
-      move from <code>{place?.from}</code> to
-      <select aria-label="To" value={variant ?? ""} onChange={(e) => setTo(e.currentTarget.value)}>
-        {!variant && <option value="">Choose</option>}
-        {others.map((v) => (
-          <option key={v}>{v}</option>
-        ))}
-      </select>
-    </div>
+    <>
+      <div class="inline">
+        <select aria-label="Audience" value={audience?.controls ?? ""} onChange={(e) => setControls(e.currentTarget.value)}>
+          {!audience && <option value="">Choose</option>}
+          {audiences.map((a) => (
+            <option key={a.controls} value={a.controls}>
+              {a.label}
+            </option>
+          ))}
+        </select>
+        <span>
+          move{" "}
+          {serve.variant ? (
+            <>
+              from <Variant name={serve.variant} />
+            </>
+          ) : (
+            serve.split && "from their split"
+          )}{" "}
+          to
+        </span>
+        <select aria-label="To" value={variant ?? ""} onChange={(e) => setTo(e.currentTarget.value)}>
+          {!variant && <option value="">Choose</option>}
+          {others.map((v) => (
+            <option key={v}>{v}</option>
+          ))}
+        </select>
+      </div>
+      {!variant && serve.variant && (
+        <p class="muted">
+          These users already get <Variant name={serve.variant} />.
+        </p>
+      )}
+    </>
   );
-  return { target: { flag: key, controls: place?.controls ?? "default", variant }, error, fields };
+  return { target: { flag: key, controls, variant }, splitWeight, error, fields };
+}
+
+/** useCustomPlan returns the custom plan and its setter. It adds request health once the server reports that it would get data. */
+function useCustomPlan(
+  draft: FormDraft<Input>,
+  { known, templates }: Catalog,
+  overview?: RolloutOverviewJson,
+): [PlanForm, (form: PlanForm) => void] {
+  const { custom, keepsMetrics } = draft.values;
+  const requests = useMemo(() => known.filter((k) => k.metric.requests).map((k) => metricFormOf(k.metric)), [known]);
+  const isDecided =
+    keepsMetrics || custom.metrics.some((m) => m.provider === "requests") || templates.some((t) => t.default && t.metrics?.length);
+  return [
+    !isDecided && expectsRequests(overview) ? { ...custom, metrics: [...requests, ...custom.metrics] } : custom,
+    (form) => draft.update({ custom: form, keepsMetrics: keepsMetrics || Boolean(overview) }),
+  ];
 }
 
 /** selection returns the state of the form while it starts from a template. */
@@ -161,7 +207,7 @@ function inputOf(change: ChangeJson): Input {
   const to = value === undefined ? variant : typeof value === "string" ? value : JSON.stringify(value);
   const custom = planFormOf({ plan: plan as TemplateJson["plan"], expandedSteps: steps });
   const time = change.scheduledAt ?? change.startAt;
-  return { controls: seat || "default", to, custom, later: time && toLocalInput(time), comment: "" };
+  return { controls: seat || "default", to, custom, keepsMetrics: true, later: time && toLocalInput(time), comment: "" };
 }
 
 /** loadRequest returns the change request whose rollout of a flag the form edits. */
@@ -180,7 +226,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
     change
       ? inputOf(change)
       : {
-          controls: "",
+          controls: "default",
           custom: newPlanForm(catalog.known.filter((k) => k.isPreselected).map((k) => k.metric)),
           chosen: templates
             .filter((t) => t.default)
@@ -189,8 +235,14 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
           comment: "",
         },
   );
-  const { target, error: targetError, fields } = useTarget(state, draft);
-  const [custom, setCustom] = draft.field("custom");
+  const { target, splitWeight, error: targetError, fields } = useTarget(state, draft);
+  const enable = needsEnabling(state.flag);
+  const applications = useApplications(env, flagBlocker(state) || targetError ? undefined : target, enable);
+  const known = useMemo(
+    () => catalog.known.map((k) => (k.metric.requests ? { ...k, origin: describeCounting(applications.data) ?? k.origin } : k)),
+    [catalog, applications.data],
+  );
+  const [custom, setCustom] = useCustomPlan(draft, catalog, applications.data);
   const [chosen, setChosen] = draft.field("chosen");
   const isChosen = (t: TemplateJson) => t.key === chosen?.template.key && t.revision === chosen?.template.revision;
   // Not part of the draft, because another rollout may be running when the user returns.
@@ -200,7 +252,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
   const freezes = useFreezes(env).filter((f) => !f.flag || f.flag === target.flag);
   const policy = environment.value?.policy;
   const form = chosen?.form ?? custom;
-  const steps = stepsOf(form);
+  const steps = withMinWeight(stepsOf(form), splitWeight);
   const start = later ? Date.parse(later) || undefined : Date.now();
   const allAt = planError(form) ? undefined : plannedTimes(steps, start)[stagesOf(steps).at(-1)?.first ?? 0];
   const watched = chosen?.template.metrics ?? [
@@ -214,11 +266,12 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
   const unchanged =
     chosen &&
     JSON.stringify([form.by.trim(), chosen.args]) === JSON.stringify([form.base.plan.target?.by ?? "", selection(chosen.template).args]);
-  const enable = needsEnabling(state.flag);
   const rules = state.flag?.rules?.length ?? 0;
   const thaw = freezes.every((f) => f.until) ? Math.max(...freezes.map((f) => Date.parse(f.until ?? ""))) : Infinity;
+  const isTimed = watched.length === 0 && !planError(form) && !applications.pending;
   const proposes =
-    (enable && isProtected(env)) || (launchesNeedApproval(env) && (enable || !(policy?.rollouts === "templates" && unchanged)));
+    ((enable || isTimed) && isProtected(env)) ||
+    (launchesNeedApproval(env) && (enable || !(policy?.rollouts === "templates" && unchanged)));
   const runner =
     flagBlocker(state) || targetError ? undefined : queryRunner(env, target, chosen?.args ?? analysisOf(form.base.plan).args ?? {}, enable);
   const blockers = [
@@ -228,25 +281,30 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
       !templates.some(isChosen) &&
       `The template ${chosen.template.key} was changed or deleted after you chose it. Choose the steps again.`,
     chosen ? "" : planError(form),
-    watched.length === 0 && policy?.protected && `${env} is protected, so a rollout needs at least one guardrail metric.`,
     running && !supersede && "Another rollout controls this audience. Supersede it, or abort it first.",
     freezes.length > 0 && later === undefined && !proposes && !edited && "No rollout starts during a freeze. Select “Later”.",
+    applications.pending && "Checking the applications…",
   ];
   const finishedPlan = async () => planOf(await createOutcomeMetrics(env, custom));
-  // Metrics do not change the effect, but a protected environment requires one, and a dry run sends its query. So the preview has none
-  // whose address is still being typed, and none that is created only with the start. Where every start needs approval, no
-  // new query is sent.
-  const sendsQueries = policy?.rollouts !== "approval";
-  const previewMetrics = custom.metrics.filter(
-    (m) => policy?.protected && m.selected && (m.provider === "outcomes" ? m.outcome : m.source || !m.open || !sendsQueries),
-  );
-  const previewStart = (metrics: typeof previewMetrics) => ({
+  // A dry run sends the queries, so it omits those that are still being typed. A new event metric exists only after the start.
+  const omitted = chosen ? [] : custom.metrics.filter((m) => m.selected && (isQuery(m) ? m.open : m.provider === "outcomes" && !m.outcome));
+  const requestFor = (plan: PlanForm) => ({
     environment: env,
     enable,
-    supersede: Boolean(running),
-    ...(fromTemplate ? { fromTemplate } : { plan: planFor(planOf({ ...custom, metrics }), target) }),
+    supersede: supersede && Boolean(running),
+    ...(fromTemplate ? { fromTemplate } : { plan: planFor(planOf(plan), target) }),
   });
-  const hasPreview = !blockers.some(Boolean) && Boolean(chosen || !policy?.protected || previewMetrics.length > 0);
+  const isComplete = !blockers.some(Boolean);
+  const preview = useStartPreview(
+    isComplete ? requestFor({ ...custom, metrics: custom.metrics.filter((m) => !omitted.includes(m)) }) : undefined,
+    state.revision,
+  );
+  const { response, splitError } = (isComplete && preview.data) || {};
+  const splitBlocker =
+    splitWeight !== undefined &&
+    (splitError
+      ? "This rollout cannot continue the split. See “Audience and variant”."
+      : preview.pending && !response && "Checking the split…");
   const customize = ({ form: { base, ...rest }, args }: ReturnType<typeof selection>) => {
     setCustom({ ...rest, base: { ...base, plan: { ...base.plan, analysis: { ...analysisOf(base.plan), args } } } });
     setChosen(undefined);
@@ -260,6 +318,12 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
         <ol class="steps stack wide">
           <Section n={1} title="Audience and variant">
             {fields}
+            <ErrorMessage text={splitError} />
+            {Boolean(splitWeight) && response && (
+              <p class="muted">
+                The {percent(splitWeight ?? 0)} who get <Variant name={target.variant} /> keep it at every step, and after a rollback.
+              </p>
+            )}
             {running && (
               <label class="plan-check">
                 <input type="checkbox" checked={supersede} onChange={(e) => setSupersede(e.currentTarget.checked)} />
@@ -311,7 +375,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
                 <Ladder steps={steps} times={plannedTimes(steps, start)} labelsOnly />
               </div>
             ) : (
-              <Timeline env={env} form={custom} change={setCustom} start={start} />
+              <Timeline env={env} form={custom} change={setCustom} start={start} minWeight={splitWeight} />
             )}
           </Section>
           <Section
@@ -320,19 +384,23 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
             note={`If a metric fails more often than tolerated, the rollout ${failureAction} automatically.`}
           >
             {chosen ? (
-              <MetricTable
-                known={catalog.known.filter((k) => k.metric.outcomes || k.metric.requests)}
-                forms={form.metrics}
-                runner={runner}
-              />
+              <MetricTable known={known.filter((k) => k.metric.outcomes || k.metric.requests)} forms={form.metrics} runner={runner} />
             ) : (
               <EditMetrics
                 forms={form.metrics}
                 change={(metrics) => setCustom({ ...custom, metrics })}
-                catalog={catalog}
+                catalog={{ ...catalog, known }}
                 runner={runner}
                 showMissing={attempted}
               />
+            )}
+            {applications.data && !expectsRequests(applications.data) && (
+              <p class="small muted">
+                Request health needs <a href={screen({ connect: target.flag })}>one line of middleware</a> in your application.
+              </p>
+            )}
+            {applications.error && !splitError && !preview.error && !preview.pending && (
+              <p class="small muted">Could not check which applications count requests. {applications.error}</p>
             )}
             {chosen && watched.length === 0 && <p class="muted">This template has no metrics.</p>}
             {chosen && (
@@ -380,7 +448,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
             env={env}
             of={state.flag}
             title={`Roll out ${target.flag}: ${target.variant ?? valueText(target.value)}`}
-            blocker={String(blockers.find(Boolean) ?? "")}
+            blocker={blockers.find(Boolean) || splitBlocker || ""}
             proposes={proposes}
             edited={edited}
             later={later}
@@ -390,22 +458,16 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
             reason={draft.field("comment")}
             submitted={draft.discard}
             attempt={() => setAttempted(true)}
-            request={async () => ({
-              enable,
-              supersede: supersede && Boolean(running),
-              ...(fromTemplate ? { fromTemplate } : { plan: planFor(await finishedPlan(), target) }),
-            })}
-            effect={
-              hasPreview && (
-                <MoveEffect
-                  narrow
-                  dryRun={() => dryRun("RolloutService/Start", previewStart(previewMetrics))}
-                  inputs={[JSON.stringify(previewStart(sendsQueries ? [] : previewMetrics))]}
-                />
-              )
-            }
+            request={async () => requestFor(chosen ? custom : await createOutcomeMetrics(env, custom))}
+            effect={isComplete && !splitError && <PreviewedEffect narrow of={{ ...preview, data: response && moveEffectOf(response) }} />}
           >
-            <ul class="facts">
+            <ul class="facts" aria-busy={preview.pending}>
+              <OverviewFacts
+                overview={
+                  response?.overview && omitted.length === 0 ? response.overview : { ...response?.overview, metrics: watched.join(", ") }
+                }
+                warnings={response?.warnings}
+              />
               {allAt !== undefined && (
                 <Fact icon="clock">
                   It reaches 100&nbsp;% no earlier than <Estimate at={allAt} />.
@@ -417,14 +479,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
                   {rules > 0 && `Its ${counted(rules, "rule")} ${rules === 1 ? "applies" : "apply"} at once, even after a rollback. `}
                 </Fact>
               )}
-              {watched.length > 0 ? (
-                <Fact icon="check">
-                  Guardrail {watched.length === 1 ? "metric" : "metrics"}: {watched.join(", ")}.
-                </Fact>
-              ) : (
-                !planError(form) &&
-                !policy?.protected && <Fact icon="warn">There are no guardrail metrics, so nothing rolls back automatically.</Fact>
-              )}
+              {isTimed && <Fact icon="warn">There are no guardrail metrics, so nothing rolls back automatically.</Fact>}
               {steps.some((s) => s.kind === "approval") && <Fact icon="person">A step waits for an approver other than you.</Fact>}
               <Fact icon="back">You can abort the rollout until it completes.</Fact>
             </ul>

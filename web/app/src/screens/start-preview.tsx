@@ -1,0 +1,81 @@
+// What the server's dry runs report about the rollout in the form.
+import { useRef } from "preact/hooks";
+import { ApiError } from "../api";
+import type { RolloutOverviewJson, StartRolloutRequestJson, StartRolloutResponseJson } from "../api/hoist/v1/rollout_pb";
+import { listNames } from "../format";
+import { Fact } from "../parts/basics";
+import type { Target } from "../plan";
+import { asSentence } from "../problems";
+import { dryRun, type Written } from "../write";
+import { type Preview, usePreview } from "./effect";
+import { InlineCode } from "./rollout-summary";
+import { tryMetric } from "./start-data";
+
+interface StartPreview {
+  response?: StartRolloutResponseJson & Written;
+  /** Why the rollout cannot continue the split of its audience. */
+  splitError?: string;
+}
+
+async function previewStart(request: StartRolloutRequestJson): Promise<StartPreview> {
+  try {
+    return { response: await dryRun("RolloutService/Start", request) };
+  } catch (e) {
+    const cause = e instanceof ApiError && e.problems.find((p) => p.code === "rollout.split")?.message;
+    if (!cause) {
+      throw e;
+    }
+    return { splitError: asSentence(cause) };
+  }
+}
+
+/** useStartPreview repeats the dry run whenever the request or the flag's revision changes. An incomplete form has no request. */
+export const useStartPreview = (request: StartRolloutRequestJson | undefined, revision?: string): Preview<StartPreview> =>
+  usePreview(async () => (request ? previewStart(request) : {}), [JSON.stringify(request), revision]);
+
+/** useApplications loads an overview for its applications. They depend only on the flag, so the first valid target is enough. */
+export function useApplications(env: string, target: Target | undefined, enable: boolean): Preview<RolloutOverviewJson> {
+  const overview = useRef<RolloutOverviewJson | undefined>(undefined);
+  const { error, pending } = usePreview(async () => {
+    if (target && !overview.current) {
+      // Unlike a direct start, a change request is also valid during a freeze.
+      const options = { enable, asRequest: true };
+      overview.current = (await tryMetric(env, target, { name: "requests", requests: {} }, options)).overview;
+    }
+  }, [JSON.stringify(target), enable]);
+  return overview.current ? { data: overview.current, pending: false } : { error, pending };
+}
+
+/** expectsRequests reports whether the metric `requests` is likely to get data. A new flag has no applications yet. */
+export const expectsRequests = ({ countingApplications, otherApplications, countsRequests }: RolloutOverviewJson = {}): boolean =>
+  Boolean(countingApplications?.length || (countsRequests && !otherApplications?.length));
+
+/** describeCounting names the applications that count their requests, or returns undefined if there are none. */
+export const describeCounting = ({ countingApplications: names = [] }: RolloutOverviewJson = {}): string | undefined =>
+  names.length > 0 ? `Counted by ${listNames(names)}.` : undefined;
+
+/** OverviewFacts shows the server's three lines and its warnings. */
+export function OverviewFacts({ overview = {}, warnings = [] }: Pick<StartRolloutResponseJson, "overview" | "warnings">) {
+  const lines = [
+    ["rollout", "Steps", overview.steps],
+    ["now", "Metrics", overview.metrics],
+    ["link", "Applications", overview.applications],
+  ] as const;
+  return (
+    <>
+      {lines.map(
+        ([icon, label, text]) =>
+          text && (
+            <Fact key={label} icon={icon}>
+              <b>{label}:</b> <InlineCode text={text} />
+            </Fact>
+          ),
+      )}
+      {warnings.map((warning) => (
+        <Fact key={warning} icon="warn">
+          <InlineCode text={asSentence(warning)} />
+        </Fact>
+      ))}
+    </>
+  );
+}

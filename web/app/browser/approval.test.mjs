@@ -1,7 +1,7 @@
 // The policy `rollouts: approval`, and change requests that can no longer be applied.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { addMetric, addSegmentKeys, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addKeyRule, addMetric, addSegmentKeys, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { waitForPolls, typeInto } from "./typing.mjs";
 
 const boolean = {
@@ -209,7 +209,7 @@ test("team approval: a save that affects another team is proposed in an unprotec
   await addSegmentKeys(page, "bob");
   await saveAsProposal();
   await navigateTo(page, "flag=fee");
-  await button(page, "Add a rule").click();
+  await addKeyRule(page);
   await typeInto(page.getByLabel("Add to Values of targetingKey"), "acme");
   await saveAsProposal();
   const { changes } = await hoist.call("ChangeService/List", dev);

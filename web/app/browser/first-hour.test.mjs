@@ -143,7 +143,8 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await admin.getByText("Saved: beta").waitFor();
     await openFlag(admin);
     await button(admin, "Add a rule").click();
-    await field(admin, "Operator").selectOption("are in the segment");
+    await button(admin, "Use a segment").click();
+    await admin.getByLabel("Add to Segments").and(admin.locator(":focus")).waitFor();
     await typeInto(admin.getByLabel("Add to Segments"), "beta");
     await admin.keyboard.press("Enter");
     await save(admin);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addKeyRule, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
 const dev = { environment: "dev" };
@@ -35,7 +35,7 @@ for (const viewport of [
   test(`draft: the effect and Save are in the window at ${viewport.width} px, and the switch edits the draft`, async (t) => {
     const page = await open(t, "?env=dev&flag=pilot", { viewport });
     const bar = page.getByRole("region", { name: "Not saved yet" });
-    await button(page, "Add a rule").click();
+    await addKeyRule(page);
     await typeInto(page.getByLabel("Add to Values"), "acme");
     await page.getByRole("switch", { checked: false }).click();
     await page.getByRole("heading", { name: "Targeting will be on with this draft" }).waitFor();

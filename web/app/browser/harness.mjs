@@ -171,6 +171,12 @@ export async function chooseAction(page, name) {
   await page.locator(".action-list").getByText(name, { exact: true }).click();
 }
 
+/** addKeyRule adds a rule on targetingKey, without values, to the flag on the screen. */
+export async function addKeyRule(page) {
+  await page.getByRole("button", { name: "Add a rule", exact: true }).click();
+  await pasteInto(page.locator('[aria-label="Attribute"]:focus'), "targetingKey");
+}
+
 /** addMetric adds a metric of a kind, such as Prometheus, to the form of a rollout or a template. */
 export async function addMetric(page, kind) {
   await page.getByRole("button", { name: "Add metric" }).click();

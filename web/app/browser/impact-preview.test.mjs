@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { binary, chooseLater, eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addKeyRule, binary, chooseLater, eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { modes } from "./write-modes.mjs";
 import { typeInto } from "./typing.mjs";
 
@@ -67,7 +67,7 @@ test("preview: names the applications that the sample does not cover", async (t)
     );
   }
   const { page } = await visit(t, browser, own.url, own.admin, "?env=dev&flag=pilot");
-  await page.getByRole("button", { name: "Add a rule" }).click();
+  await addKeyRule(page);
   await typeInto(page.getByLabel("Add to Values"), "acme");
   await page.getByRole("button", { name: "Show changes" }).click();
   const assertCoverage = async () => {
@@ -108,7 +108,7 @@ for (const mode of modes) {
       await button(page, "Hide").click();
       await mode.applyIfProposed(own);
     };
-    await button(page, "Add a rule").click();
+    await addKeyRule(page);
     await typeInto(page.getByLabel("Add to Values"), "acme");
     await button(page, "Turn it on too").click();
     await page.getByRole("switch", { name: "Targeting", checked: true }).waitFor();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { addMetric, addSegmentKeys, launchBrowser, startDevServer, visit, waitForMerge } from "./harness.mjs";
+import { addKeyRule, addMetric, addSegmentKeys, launchBrowser, startDevServer, visit, waitForMerge } from "./harness.mjs";
 import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -218,7 +218,7 @@ test("save: keeps edits that are made while the request is in flight", async (t)
     release();
     await page.getByText("Saved: slow").waitFor();
   };
-  await button(page, "Add a rule").click();
+  await addKeyRule(page);
   await typeInto(page.getByLabel("Add to Values"), "ann");
   await saveWhile(() => typeInto(page.getByLabel("Add to Values"), "bob"));
   await save(page, "slow");

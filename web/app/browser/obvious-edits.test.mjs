@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { chooseLater, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addKeyRule, chooseLater, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto, waitForPolls } from "./typing.mjs";
 
 const pro = { id: "pro", if: [{ attribute: "plan", operator: "in", values: ["pro"] }], then: { variant: "on" } };
@@ -33,7 +33,7 @@ const open = async (t, address) => (await visit(t, browser, hoist.url, hoist.adm
 
 test("rules: a new exclusion precedes the other rules, and keeps the focus", async (t) => {
   const page = await open(t, "flag=reports");
-  await button(page, "Add a rule").click();
+  await addKeyRule(page);
   await typeInto(page.getByLabel("Add to Values"), "acme");
   await page.getByLabel("Variant to serve").focus();
   await page.getByLabel("Variant to serve").selectOption("off");

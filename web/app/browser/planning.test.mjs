@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { chooseAction, chooseLater, eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addKeyRule, chooseAction, chooseLater, eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto, waitForPolls } from "./typing.mjs";
 import { modes } from "./write-modes.mjs";
 import { createWriteTest } from "./write-tests.mjs";
@@ -456,7 +456,7 @@ test("draft: is shared by tabs, is saved by keyboard, and leaves the browser at 
   await hoist.call("FlagService/Put", { flag: flag("kept", { enabled: true, default: { variant: "off" } }) });
   const page = await open(t, "flag=kept");
   const addRule = async (key) => {
-    await button(page, "Add a rule").click();
+    await addKeyRule(page);
     await typeInto(page.getByLabel("Add to Values"), key);
   };
   await addRule("ann");

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addKeyRule, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto, waitForPolls } from "./typing.mjs";
 
 const variants = [
@@ -181,7 +181,7 @@ test("draft: begins with the warning that its result has failed before", async (
 
 test("condition: a probable mistake is not saved, even with Enter, until it is corrected", async (t) => {
   const page = await open(t, "flag=mistaken");
-  await button(page, "Add a rule").click();
+  await addKeyRule(page);
   await typeInto(page.getByLabel("Add to Values"), "*acme");
   await page.keyboard.press("Enter");
   await page.keyboard.press("Enter");

@@ -223,7 +223,8 @@ function compareRules(before: RuleJson[] = [], after: RuleJson[] = []): Differen
     const comparable = (rule?: RuleJson, other?: RuleJson) => rule && { ...rule, then: comparableServe(rule.then, other?.then) };
     const place = now ? capitalized(ruleLabel(after, after.indexOf(now))) : `Removed ${ruleLabel(before, before.indexOf(old ?? {}))}`;
     const edit = old?.disabled === now?.disabled ? "changed" : now?.disabled ? "disabled" : "enabled";
-    const summary = `${!old ? "New rule" : `Rule ${now ? edit : "removed"}`}: ${ruleName(now ?? old ?? {})}`;
+    const result = !old && now?.then ? `, serving ${now.then.variant ?? "a split"}` : "";
+    const summary = `${!old ? "New rule" : `Rule ${now ? edit : "removed"}`}: ${ruleName(now ?? old ?? {})}${result}`;
     const name = givenName(now ?? old ?? {});
     const label = `${place}${name && `: ${name}`}`;
     return compare(label, summary, comparable(old, now), comparable(now, old), describe).map((d): Difference => ({

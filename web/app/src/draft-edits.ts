@@ -11,14 +11,14 @@ export const unsavedRuleId = /^new:/;
 
 let newRuleCount = 0;
 
-/** addRule returns a new rule on targetingKey that serves a variant other than the default. */
+/** addRule returns a new rule with an empty clause that serves a variant other than the default. */
 export function addRule(flag: FlagJson): RuleJson {
   const served = shares(flag.default);
   const defaultVariant = served.length === 1 ? served[0]?.variant : undefined;
   const variants = (flag.variants ?? []).map((v) => v.key ?? "").filter((v) => v !== defaultVariant);
   const variant = variants.find((v) => v !== flag.off) ?? variants[0] ?? defaultVariant;
   const id = uniqueName(`new:${++newRuleCount}`, new Set(flag.rules?.map((r) => r.id))); // a restored draft has IDs of an earlier count
-  return { id, if: [{ attribute: "targetingKey", operator: "in", values: [] }], then: { variant } };
+  return { id, if: [{ attribute: "", operator: "in", values: [] }], then: { variant } };
 }
 
 const isNewExclusion = (flag: FlagJson, { id = "", then }: RuleJson): boolean =>

@@ -22,6 +22,8 @@ export interface Sdk {
   install?: string;
   file?: string;
   run?: string;
+  /** The line that counts the requests of a web application, and where it belongs. */
+  middleware?: { code: string; hint: string };
   code: (input: SnippetInput) => string;
 }
 
@@ -201,6 +203,10 @@ export const sdks: [Sdk, ...Sdk[]] = [
     file: "main.go",
     run: "go run main.go",
     code: go,
+    middleware: {
+      code: 'server := &http.Server{Addr: ":8080", Handler: flags.Middleware(mux)}',
+      hint: "Make this your outermost handler, and evaluate through `flags.WithContext(r.Context())`.",
+    },
   },
   {
     name: "node",
@@ -211,6 +217,7 @@ export const sdks: [Sdk, ...Sdk[]] = [
     file: "main.mjs",
     run: "node main.mjs",
     code: node,
+    middleware: { code: "flags.countHttpRequests();", hint: "Call this before your server handles requests." },
   },
   {
     name: "python",
@@ -221,6 +228,10 @@ export const sdks: [Sdk, ...Sdk[]] = [
     file: "main.py",
     run: "python3 main.py",
     code: python,
+    middleware: {
+      code: "application = flags.wsgi_middleware(application)",
+      hint: "Add this after your other middleware. For ASGI, use `flags.asgi_middleware`.",
+    },
   },
   {
     name: "java",
@@ -232,6 +243,10 @@ export const sdks: [Sdk, ...Sdk[]] = [
     file: "Main.java",
     run: `java -cp ${clonePath}/sdk/java/target/hoistflags.jar Main.java`,
     code: java,
+    middleware: {
+      code: "@Bean HoistFilter flagsFilter(HoistClient flags) { return new HoistFilter(flags); }",
+      hint: "Add this bean. Without Spring, register `HoistFilter` as the first servlet filter.",
+    },
   },
   {
     name: "browser",

@@ -208,7 +208,10 @@ test("summarizeDiff: describes each kind of change", () => {
     }),
     ["Default: off from 100 to 95\u00a0%, on from 0 to 5\u00a0%"],
   );
-  assert.deepEqual(summarize({ default: { variant: "on" }, rules: [{ id: "staff" }] }), ["New rule: staff", "Default: on instead of off"]);
+  assert.deepEqual(summarize({ default: { variant: "on" }, rules: [{ id: "staff", then: { variant: "off" } }] }), [
+    "New rule: staff, serving off",
+    "Default: on instead of off",
+  ]);
   assert.deepEqual(summarizeDiff("segment", { include: ["a"] }, { include: ["b"] }), ["b added; a removed"]);
 });
 

@@ -209,6 +209,7 @@ function ComparisonEditor({ clause, word, before, fresh, problems, change: store
   const isTime = timeOperators.has(operator);
   const mismatch = !clause.coerce && (isTime || types.some((type) => type !== "list" && type !== "object")) && needsCoercion(clause, types);
   const segment = operator === "segment";
+  const [choseSegment, setChoseSegment] = useState(false); // moves the focus from the button, which disappears
   const id = useId();
   const values = (clause.values ?? []).map(text);
   const suggestions = useValueSuggestions(clause).filter((s) => !values.slice(0, -1).includes(s.value));
@@ -241,6 +242,7 @@ function ComparisonEditor({ clause, word, before, fresh, problems, change: store
           <TimePicker clause={clause} wrong={problems.length > 0} change={change} />
         ) : (
           <Chips
+            key={Number(choseSegment)}
             label={segment ? "Segments" : `Values of ${attribute}`}
             values={values}
             known={(before?.values ?? []).map(text)}
@@ -250,7 +252,7 @@ function ComparisonEditor({ clause, word, before, fresh, problems, change: store
             commas={operator === "matches" || numericOperators.has(operator)}
             wrong={problems.length > 0}
             describedBy={problems.length > 0 ? id : undefined}
-            focus={fresh && (segment || Boolean(attribute))}
+            focus={choseSegment || (fresh && (segment || Boolean(attribute)))}
           />
         )}
         <Suggestions id={`${id}-values`} items={suggestions} />
@@ -283,6 +285,18 @@ function ComparisonEditor({ clause, word, before, fresh, problems, change: store
               />
               Also match while that flag is killed or disabled (ifMissing)
             </label>
+          )}
+          {!attribute && !segment && values.length === 0 && (
+            <button
+              class="link"
+              type="button"
+              onClick={() => {
+                setChoseSegment(true);
+                change({ operator: "segment", values: [] });
+              }}
+            >
+              Use a segment
+            </button>
           )}
           {notes && <p>{notes}</p>}
         </div>

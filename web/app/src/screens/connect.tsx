@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { href, navigate, query, screen } from "../address";
 import { api } from "../api";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
-import { Ago, Icon } from "../parts/basics";
+import { Ago, CodeText, Icon } from "../parts/basics";
 import { CodeBlock } from "../parts/copy";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { Skeleton } from "../parts/skeleton";
@@ -243,6 +243,15 @@ function Steps({ env, flag, flagKeys }: { env: string; flag: FlagJson; flagKeys:
           <p class="muted">The first evaluation will appear here.</p>
         )}
       </Step>
+      {sdk.middleware && (
+        <Step id="middleware" title="Count requests (optional)">
+          <p class="small muted">
+            With the middleware, a rollout compares the requests of its two variants, and rolls back automatically.{" "}
+            <CodeText text={sdk.middleware.hint} />
+          </p>
+          <CodeBlock label="the middleware" text={sdk.middleware.code} />
+        </Step>
+      )}
     </ol>
   );
 }

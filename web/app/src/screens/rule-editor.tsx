@@ -1,5 +1,5 @@
 // The rule editor. Its fields replace the rule's sentence in place, in the same word order.
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { ClauseJson, FlagJson, RuleJson } from "../api/hoist/v1/flag_pb";
 import { type DraftRule } from "../draft";
@@ -36,6 +36,14 @@ export function RuleFields({ flag, rule, n, before, lock, problems, change, remo
   const savedId = unsavedRuleId.test(rule.id ?? "") ? "" : (rule.id ?? "");
   const ownFields = ["id", ...clauses.map((_, i) => `if/${i}`)]; // these show their own problems
   const put = (i: number, clause: ClauseJson) => change({ ...rule, if: clauses.map((c, j) => (j === i ? clause : c)) });
+  const result = useRef<HTMLDivElement>(null);
+  // The draft bar appears together with a new rule, and may cover its result.
+  useEffect(() => {
+    if (clauses[0]?.attribute === "") {
+      result.current?.scrollIntoView({ block: "nearest" });
+      document.activeElement?.scrollIntoView({ block: "nearest" }); // a small screen cannot show both
+    }
+  }, []);
   return (
     <>
       {clauses.map((clause, i) => (
@@ -58,7 +66,7 @@ export function RuleFields({ flag, rule, n, before, lock, problems, change, remo
         <Icon name="plus" />
         And …
       </button>
-      <div class="cond serves">
+      <div class="cond serves" ref={result}>
         <span>{clauses.length > 0 ? "they get" : "All get"}</span>
         <select
           aria-label="Variant to serve"

@@ -306,7 +306,7 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
 
   await step("complete the protection", async () => {
     await goTo(admin, "Flags");
-    const exceptions = colleague.getByText("Rollouts need no approval. Editors cannot kill.");
+    const exceptions = colleague.getByText("Not all rollouts need approval. Editors cannot kill.");
     await exceptions.waitFor();
     await button(checklist, "Complete protection").click();
     await dialog.getByText("Editors may kill in dev, staging, production").waitFor();

@@ -38,7 +38,7 @@ test("request health: the form preselects the check where it works, and the roll
   await page.getByText(/^No application/).waitFor();
   assert.equal(await check.isChecked(), true, "the application that counts requests may evaluate a new flag soon");
   await check.uncheck();
-  await page.getByText("There are no guardrail metrics").waitFor();
+  await page.getByText("Metrics: none").waitFor();
   await page.goto(`${hoist.url}/ui/?env=dev&start=checkout`);
   await page.getByText("Counted by shop.").waitFor();
   assert.equal(await check.isChecked(), true);

@@ -13,6 +13,7 @@ before(async () => {
   hoist = await startDevServer({
     flags: [
       { ...boolean, key: "exports", default: { split: { on: "10%", off: "90%" } } },
+      { ...boolean, key: "full", default: { split: { on: "100%", off: "0%" } } },
       { ...boolean, key: "released", default: "on" },
       { ...boolean, ...colours, key: "colour", default: { split: { off: "50%", red: "25%", blue: "25%" } } },
     ],
@@ -73,6 +74,14 @@ test("start form: never chooses a rule or the off variant for the user", async (
   await page.goto(`${hoist.url}/ui/?env=dev&start=released`);
   await page.getByText("These users already get on.").waitFor();
   assert.deepEqual([await audience(page).inputValue(), await button(page, "Start now").isDisabled()], ["default", true]);
+
+  const protect = (on) =>
+    hoist.call("EnvironmentService/SetPolicy", { environment: "dev", policy: { protected: on }, fields: ["protected"] });
+  await protect(true);
+  t.after(() => protect(false));
+  await page.goto(`${hoist.url}/ui/?env=dev&start=full`);
+  await page.getByRole("alert").getByText("The split already serves").waitFor();
+  assert.equal(await button(page, "Propose").isDisabled(), true);
 
   await page.goto(`${hoist.url}/ui/?env=dev&compare=colour`);
   assert.deepEqual([await audience(page).inputValue(), await button(page, "Review and start").isDisabled()], ["default", true]);

@@ -118,6 +118,7 @@ test("rollout: from the form to a rollback that is explained in a sentence", asy
     ["", "Rolled back"],
     ["flag=checkout", "Rolled back: ok was 80 %"],
     ["at=rollouts", "ok was 80 %, below its limit of 98.7 %."],
+    ["", "It stopped at 0.5 %"],
     ["at=activity", "ok was 80 %, below its limit of 98.7 %."],
     ["at=activity&view=events", "Rollout rolled back"],
   ]) {

@@ -16,7 +16,7 @@ const gaps: PolicyGap[] = [
   },
   {
     field: "rollouts",
-    label: "Rollouts need no approval",
+    label: "Not all rollouts need approval",
     text: "Protection does not cover rollouts and experiments: one editor can start them without approval.",
   },
   {

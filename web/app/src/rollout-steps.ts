@@ -101,7 +101,8 @@ function describeWait(s: RolloutStepJson): string {
   return "";
 }
 
-export const describeWaits = (stage: Stage) => stage.steps.map(describeWait).filter(Boolean).join(", then ");
+export const describeWaits = ({ steps }: Stage) =>
+  steps.every(isTimed) && holdSeconds(steps) > 0 ? planDuration(steps) : steps.map(describeWait).filter(Boolean).join(", then ");
 
 /** Times holds when each step begins, in Unix milliseconds. The element after the last step is the completion. */
 export type Times = (number | undefined)[];

@@ -121,7 +121,7 @@ function Status({ rollout: r }: { rollout: RolloutJson }) {
         </p>
       )}
       <RolloutAdvice rollout={r} />
-      <Ladder steps={r.steps ?? []} times={times} rollout={r} />
+      <Ladder steps={r.steps ?? []} times={times} rollout={r} low={!isLive(r) && r.phase !== "completed"} />
     </section>
   );
 }

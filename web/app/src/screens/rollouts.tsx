@@ -5,6 +5,7 @@ import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import { screen } from "../address";
 import { counted } from "../format";
 import { isOpenRollback } from "../inbox";
+import { useLoaded } from "../loaded";
 import { ActionButton } from "../parts/act";
 import { actorName, Icon, Variant, When } from "../parts/basics";
 import { Estimate } from "../parts/estimate";
@@ -24,7 +25,7 @@ import {
   undecidedRollbacks,
 } from "../rollout-steps";
 import { candidateLabel, overallHealth, rolloutStatus } from "../rollout-text";
-import { currentEnv } from "../store";
+import { currentEnv, flags } from "../store";
 import { GuardedChanges } from "./guards";
 import { HealthLabel } from "./health";
 import { cannotApprove, DismissRollback, mainMoves, MoveButton, moves } from "./rollout-actions";
@@ -32,6 +33,13 @@ import { RolloutSummary } from "./rollout-summary";
 
 /** isStuck reports whether a live rollout waits for an operator. */
 const isStuck = (r: RolloutJson) => isLive(r) && (Boolean(r.needsHuman || r.stalled) || r.reason === "manual" || r.reason === "unseen");
+
+/** StoppedOutcome loads the rollout, because a list does not name the users who still get its candidate. */
+function StoppedOutcome({ rollout: { environment = "", id, flag = "" } }: { rollout: RolloutJson }) {
+  const changedAt = flags.value.get(environment)?.get(flag)?.changedAt;
+  const { data, error } = useLoaded(() => api.read("RolloutService/Get", { environment, id }), `${environment}/${id}`, changedAt);
+  return <>{error ? `Its outcome could not be loaded. ${error}` : data?.rollout?.outcome}</>;
+}
 
 function Case({ rollout: r }: { rollout: RolloutJson }) {
   const [first] = mainMoves(r);
@@ -57,7 +65,7 @@ function Case({ rollout: r }: { rollout: RolloutJson }) {
         </h2>
         <p>
           {actorName(r.by)} requested the rollout of <Variant name={candidateLabel(r)} />, which started at <When at={r.createdAt} />.{" "}
-          {r.outcome} {awaitsApproval(r) && cannotApprove(r)}
+          {isLive(r) ? r.outcome : <StoppedOutcome rollout={r} />} {awaitsApproval(r) && cannotApprove(r)}
         </p>
         <Ladder steps={r.steps ?? []} rollout={r} low />
       </div>

@@ -55,10 +55,14 @@ export const describeCounting = ({ countingApplications: names = [] }: RolloutOv
   names.length > 0 ? `Counted by ${listNames(names)}.` : undefined;
 
 /** OverviewFacts shows the server's three lines and its warnings. */
-export function OverviewFacts({ overview = {}, warnings = [] }: Pick<StartRolloutResponseJson, "overview" | "warnings">) {
+export function OverviewFacts({
+  overview = {},
+  warnings = [],
+  isTimed,
+}: Pick<StartRolloutResponseJson, "overview" | "warnings"> & { isTimed: boolean }) {
   const lines = [
     ["rollout", "Steps", overview.steps],
-    ["now", "Metrics", overview.metrics],
+    [isTimed ? "warn" : "now", "Metrics", overview.metrics],
     ["link", "Applications", overview.applications],
   ] as const;
   return (

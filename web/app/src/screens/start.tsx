@@ -219,6 +219,9 @@ async function loadRequest(id: string, env: string, flag: string): Promise<Chang
   return change;
 }
 
+/** Start waits for the first dry runs, because they can add a metric and warnings. */
+const checking = "Checking the plan…";
+
 function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: Catalog; change?: ChangeJson }) {
   const { env, templates } = catalog;
   const edited = change && requestOf(change, true);
@@ -283,7 +286,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
     chosen ? "" : planError(form),
     running && !supersede && "Another rollout controls this audience. Supersede it, or abort it first.",
     freezes.length > 0 && later === undefined && !proposes && !edited && "No rollout starts during a freeze. Select “Later”.",
-    applications.pending && "Checking the applications…",
+    applications.pending && checking,
   ];
   const finishedPlan = async () => planOf(await createOutcomeMetrics(env, custom));
   // A dry run sends the queries, so it omits those that are still being typed. A new event metric exists only after the start.
@@ -300,11 +303,9 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
     state.revision,
   );
   const { response, splitError } = (isComplete && preview.data) || {};
-  const splitBlocker =
-    splitWeight !== undefined &&
-    (splitError
-      ? "This rollout cannot continue the split. See “Audience and variant”."
-      : preview.pending && !response && "Checking the split…");
+  const previewBlocker = splitError
+    ? "This rollout cannot continue the split. See “Audience and variant”."
+    : preview.pending && !response && checking;
   const customize = ({ form: { base, ...rest }, args }: ReturnType<typeof selection>) => {
     setCustom({ ...rest, base: { ...base, plan: { ...base.plan, analysis: { ...analysisOf(base.plan), args } } } });
     setChosen(undefined);
@@ -448,7 +449,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
             env={env}
             of={state.flag}
             title={`Roll out ${target.flag}: ${target.variant ?? valueText(target.value)}`}
-            blocker={blockers.find(Boolean) || splitBlocker || ""}
+            blocker={blockers.find(Boolean) || previewBlocker || ""}
             proposes={proposes}
             edited={edited}
             later={later}
@@ -467,6 +468,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
                   response?.overview && omitted.length === 0 ? response.overview : { ...response?.overview, metrics: watched.join(", ") }
                 }
                 warnings={response?.warnings}
+                isTimed={isTimed}
               />
               {allAt !== undefined && (
                 <Fact icon="clock">
@@ -479,9 +481,10 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
                   {rules > 0 && `Its ${counted(rules, "rule")} ${rules === 1 ? "applies" : "apply"} at once, even after a rollback. `}
                 </Fact>
               )}
-              {isTimed && <Fact icon="warn">There are no guardrail metrics, so nothing rolls back automatically.</Fact>}
+              {isTimed && !response?.overview && (
+                <Fact icon="warn">There are no guardrail metrics, so nothing rolls back automatically.</Fact>
+              )}
               {steps.some((s) => s.kind === "approval") && <Fact icon="person">A step waits for an approver other than you.</Fact>}
-              <Fact icon="back">You can abort the rollout until it completes.</Fact>
             </ul>
           </StartPanel>
         </aside>

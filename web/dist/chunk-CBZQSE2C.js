@@ -1,1 +1,0 @@
-import{R as e}from"./chunk-X3NYUZN3.js";var l=()=>`hoist-checklist/${e.value?.tenant??""}`,o=null;function r(){try{return localStorage.getItem(l())}catch{return o}}function c(t){try{localStorage.setItem(l(),t)}catch{o=t}}export{r as a,c as b};

@@ -1,1 +1,0 @@
-import{a as t}from"./chunk-2LBCWPRM.js";import{k as e}from"./chunk-X3NYUZN3.js";function p({state:l}){let{kind:n,text:s,detail:a}=e(l);return t("span",{class:`status-label is-${n}`,title:a?`${s} ${a}`:s,children:[t("b",{children:s})," ",a&&t("span",{class:"muted",children:a})]})}export{p as a};

@@ -1,1 +1,0 @@
-import{e as o,i as r,j as n}from"./chunk-3WULJVF5.js";import{a as t}from"./chunk-2LBCWPRM.js";function m({dryRun:f,inputs:i=[],narrow:c}){return t(r,{of:o(async()=>{let e=await f(),{changed:s,effect:a,items:w}=e.receipt??{};return s&&!a&&!w&&!e.proposed?{effect:{summary:"What users get does not change now."}}:n(e)},i),narrow:c})}export{m as a};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-MCUYZFUT.js";import"./chunk-UVYZHRAU.js";import"./chunk-VMOSVSLT.js";import"./chunk-HTWADSF7.js";import"./chunk-2LBCWPRM.js";import"./chunk-X3NYUZN3.js";import"./chunk-4MMJBBAB.js";import"./chunk-D76MK2RP.js";export{a as completeProtection};

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-QSA6XKW7.js";import"./chunk-CBZQSE2C.js";import"./chunk-WMHDVO3Z.js";import"./chunk-UVYZHRAU.js";import"./chunk-SZOS3TP6.js";import"./chunk-HBQJFYI4.js";import"./chunk-HTWADSF7.js";import"./chunk-2LBCWPRM.js";import"./chunk-X3NYUZN3.js";import"./chunk-4MMJBBAB.js";import"./chunk-D76MK2RP.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-ETVSYJLQ.js";import"./chunk-GJFZGRDK.js";import"./chunk-BDOKB4JB.js";import"./chunk-QRR2XVRU.js";import"./chunk-3WULJVF5.js";import"./chunk-VMOSVSLT.js";import"./chunk-HBQJFYI4.js";import"./chunk-HTWADSF7.js";import"./chunk-2LBCWPRM.js";import"./chunk-X3NYUZN3.js";import"./chunk-4MMJBBAB.js";import"./chunk-D76MK2RP.js";export{a as removeFlags};

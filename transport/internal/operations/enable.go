@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
@@ -24,7 +25,7 @@ func enableFlag(state *fsm.State, env *fsm.Environment, key, controls, code stri
 	if !ok {
 		return flagEnabling{}, nil
 	}
-	flag, options := record.Flag(), "-e "+env.Key()+changeOptionIn(env)
+	flag, options := record.Flag(), "-e "+env.Key()+warnings.ChangeOptionIn(env)
 	switch schedule := holdingSchedule(env, key, false); {
 	case schedule != "" && !flag.Archived:
 		remedy := fmt.Sprintf("hoist flag schedule delete %s %s", schedule, options)

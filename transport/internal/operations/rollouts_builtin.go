@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/internal/leader/builtinplan"
 	"github.com/hoistflags/hoist/internal/replay/rolloutrule"
 	"github.com/hoistflags/hoist/transport/internal/clients"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // resolveTemplate returns the named or the default template, or else the built-in plan as a template without a key.
@@ -114,5 +115,5 @@ func (rollouts Rollouts) checkCounted(ctx context.Context, req Request, state *f
 		return nil
 	}
 	return c.Target(model.ObjectFlag, c.Plan.Flag).Annotate(&model.Error{Kind: model.KindState, Op: c.Verb(),
-		Detail: rollouts.describeUncounted(ctx, c.Scope) + "; to advance by time alone, use --no-analysis" + changeOptionIn(env)})
+		Detail: rollouts.describeUncounted(ctx, c.Scope) + "; to advance by time alone, use --no-analysis" + warnings.ChangeOptionIn(env)})
 }

@@ -178,13 +178,3 @@ func (wr *writer) changeRequestID(req Request, revision uint64) string {
 	}
 	return ""
 }
-
-const changeOption = " --change TITLE"
-
-// changeOptionIn returns what an advised command needs to edit an environment.
-func changeOptionIn(env *fsm.Environment) string {
-	if env.Policy().Protects(env.Key()) {
-		return changeOption
-	}
-	return ""
-}

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/effect"
 	"github.com/hoistflags/hoist/internal/format/phrase"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // adviseRolloutForGuard adds a command to the error of a guard without a template, if a rollout can make the same release. Only rollouts
@@ -43,7 +44,7 @@ func adviseRolloutForGuard(state *fsm.State, cmd fsm.Command, err error) error {
 		env.Key(),
 	); policy.Rollouts != model.RolloutsDirect ||
 		policy.Protected && !flag.Enabled {
-		missing.Command += changeOption
+		missing.Command += warnings.ChangeOption
 	}
 	return missing
 }

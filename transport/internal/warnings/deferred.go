@@ -51,7 +51,7 @@ func deferCommands(list problem.List, id string, startsLater bool) problem.List 
 		case id != "" && (startsWith("hoist flag set ") || startsWith("hoist flag edit ")):
 			list[i].Command += " --edit-change " + id
 		case p.Code == problem.Reassigned && p.Command != "" && id != "":
-			list[i].Command += " --edit-change " + id
+			list[i].Command = strings.TrimSuffix(p.Command, ChangeOption) + " --edit-change " + id
 		case p.Code == problem.Reassigned && p.Command != "" && startsLater:
 			list[i] = p.WithCommand("", "")
 		case startsWith("hoist flag set "):
@@ -64,4 +64,15 @@ func deferCommands(list problem.List, id string, startsLater bool) problem.List 
 		}
 	}
 	return list
+}
+
+// ChangeOption makes an advised command open a change request.
+const ChangeOption = " --change TITLE"
+
+// ChangeOptionIn returns what an advised command needs to edit an environment.
+func ChangeOptionIn(env *fsm.Environment) string {
+	if env.Policy().Protects(env.Key()) {
+		return ChangeOption
+	}
+	return ""
 }

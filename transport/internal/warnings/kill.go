@@ -56,7 +56,7 @@ func OfManifestKills(env *fsm.Environment, files fsm.Content) (warnings []*hoist
 		if f.Enabled && !f.Archived || !served.Equal(declared) {
 			warnings = append(warnings, &hoistv1.ManifestWarning{Flag: f.Key, Kind: "overridden", Message: fmt.Sprintf(
 				"flag %s is killed, so it serves %s regardless of the files; to end the kill: hoist flag unkill %[1]s -e %[3]s",
-				f.Key, describeKillResult(served, declared), env.Key())})
+				f.Key, describeKillResult(served, declared), env.Key()+ChangeOptionIn(env))})
 		}
 	}
 	return warnings

@@ -39,7 +39,7 @@ func reassignedWarnings(edit flagEdit) (warnings problem.List) {
 			if s := written[part]; s != nil && exchangesUsers(earlier[part], s) {
 				warning := problem.New(problem.Reassigned, "%s of flag %s selects other users than its split at revision %d (%s)",
 					part, edit.key, version.Revision, describeSplit(earlier[part]))
-				restore := fmt.Sprintf("hoist flag restore %s --revision %d", edit.key, version.Revision)
+				restore := fmt.Sprintf("hoist flag restore %s --revision %d%s", edit.key, version.Revision, ChangeOptionIn(edit.before))
 				warnings = append(warnings,
 					warning.About(model.ObjectFlag, edit.key).WithCommand("to return to that version and its users", restore))
 			}

@@ -173,7 +173,7 @@ func OfManifestSchedules(
 		for _, warning := range hidingScheduleWarnings(f, env.Overrides(f.Key), false) {
 			warning.Code = ""          // the kind takes the place of the label
 			if warning.Command != "" { // a client cannot add the environment to a command within a message
-				warning.Command += " -e " + env.Key()
+				warning.Command += " -e " + env.Key() + ChangeOptionIn(env)
 			}
 			hasNoEnd := slices.ContainsFunc(env.Overrides(f.Key), func(x model.Override) bool {
 				return x.Schedule != nil && x.Schedule.End == "" && warning.Object == string(objectSchedule)+"/"+wire.ScheduleID(x.Schedule)

@@ -52,13 +52,18 @@ func TestFirstGuess_Works(t *testing.T) {
 		{"flag set cart --prerequisite reports", "changed"},
 		{"eval cart --user bob", "false"},
 		{"flag schedule cart --disable --at 2100-01-01T00:00Z", "created"},
-		{"flag create theme --type string --variants red,blue --default red --json", `"value": "blue"`},
+		{"flag create theme --variants red,blue --default red --json", `"value": "blue"`},
 		{"audit --flag cart", "flag.put"},
 		{"env policy dev --max-step 10% --json", `"maxStep": 10`},
 		{"env freeze dev --comment release --until tomorrow --timezone UTC", "frozen until"},
 	} {
 		require.Contains(t, mustRun(t, strings.Fields(step[0])...), step[1], step[0])
 	}
+	require.Contains(t, runHoist(t, "env", "diff", "dev", "staging").Stderr, "flag reports is killed in dev")
+	require.NotContains(t, runHoist(t, "env", "diff", "dev", "staging", "--pattern", "cart").Stderr, "killed")
+	mustRun(t, "flag", "rule", "add", "theme", "--if", "email endsWith @example.com", "--then", "blue")
+	mustRun(t, "flag", "enable", "theme")
+	require.Contains(t, mustRun(t, "eval", "theme", "-c", "email=ann@example.com"), "blue")
 }
 
 func TestFirstGuess_NamesTheRemedy(t *testing.T) {
@@ -69,7 +74,11 @@ func TestFirstGuess_NamesTheRemedy(t *testing.T) {
 		mustRun(t, "token", "create", "twin", "--kind", "server")
 	}
 	for line, want := range map[string]string{
-		"backup x --yes":                                         "try: hoist cluster backup",
+		"backup x --yes":   "try: hoist cluster backup",
+		"diff dev staging": "hoist promotion diff FROM TO",
+		"promotion create reports --from dev --to staging": "--flag KEY",
+		"env update dev":                                         "hoist env policy",
+		"flag create sizes --variants 1,2":                       "expected type boolean",
 		"get flags":                                              "try: hoist flag list",
 		"flag set reports --split on=0.5":                        "try: --split on=50%",
 		"flag set reports --split on=110%":                       "at most on=100%",

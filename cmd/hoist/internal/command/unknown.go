@@ -40,6 +40,8 @@ var commandGuesses = map[string]string{
 	"env use":             "context set -e ENV",
 	"env diff":            "promotion diff FROM TO",
 	"env protect":         "env policy ENV --protected",
+	"env set":             "env policy ENV --help",
+	"env update":          "env policy ENV --help",
 	"env get":             "env policy ENV",
 	"flag toggle":         "flag enable KEY, or hoist flag disable KEY",
 	"flag status":         "flag get KEY",

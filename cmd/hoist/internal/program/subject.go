@@ -1,6 +1,8 @@
 package program
 
 import (
+	"cmp"
+	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,13 +22,16 @@ func addSubjectArguments(c *cobra.Command) {
 		return
 	}
 	c.Use = c.Name() + " [" + strings.Join(names, " ") + "]"
-	c.Args = command.Between(0, names...)
+	c.Args = func(cmd *cobra.Command, args []string) error {
+		return withArgumentGuess(cmd, command.Between(0, names...)(cmd, args))
+	}
 	inner := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		for i, arg := range args {
 			option := cmd.Flags().Lookup(options[i])
 			if option.Changed {
-				return failure.Usage(cmd, "%q and --%s %s both specify the %s; omit one", arg, option.Name, option.Value, names[i])
+				return withArgumentGuess(cmd,
+					failure.Usage(cmd, "%q and --%s %s both specify the %s; omit one", arg, option.Name, option.Value, names[i]))
 			}
 			if err := cmd.Flags().Set(option.Name, arg); err != nil {
 				return failure.Usage(cmd, "%s: %s", names[i], err)
@@ -34,4 +39,18 @@ func addSubjectArguments(c *cobra.Command) {
 		}
 		return inner(cmd, nil)
 	}
+}
+
+// argumentGuesses maps a command with a surplus argument to the command that was probably meant.
+var argumentGuesses = map[string]string{
+	"hoist diff":             "hoist diff DIR -e ENV for flag files, or hoist promotion diff FROM TO for two environments",
+	"hoist promotion create": "hoist promotion create FROM TO --flag KEY",
+}
+
+// withArgumentGuess adds the guess for a command to a usage error, which may be nil.
+func withArgumentGuess(cmd *cobra.Command, err error) error {
+	if usage, ok := errors.AsType[*failure.Error](err); ok {
+		usage.Try = cmp.Or(argumentGuesses[cmd.CommandPath()], usage.Try)
+	}
+	return err
 }

@@ -184,7 +184,7 @@ type reviewSubject struct {
 func changeSubject(c *hoistv1.Change) reviewSubject {
 	return reviewSubject{
 		"Change request", c.GetId(), c.GetEnvironment(), c.GetStatus(), c.GetEffect(), c, c.GetItems(), c.GetBlockers(),
-		output.Warnings(c, ""),
+		output.Warnings(c, " -e "+c.GetEnvironment()),
 		c.GetKind() != "review" && slices.Contains(c.GetAllowed(), "cancel"), c.GetDiffHash(),
 	}
 }
@@ -192,7 +192,7 @@ func changeSubject(c *hoistv1.Change) reviewSubject {
 func promotionSubject(p *hoistv1.Promotion) reviewSubject {
 	return reviewSubject{
 		"Promotion", p.GetId(), p.GetTargetEnvironment(), p.GetStatus(), p.GetEffect(), p, p.GetItems(), p.GetBlockers(),
-		output.Warnings(p, ""),
+		output.Warnings(p, " -e "+p.GetTargetEnvironment()),
 		remote.IsPendingPromotion(p), p.GetValidation().GetDiffHash(),
 	}
 }

@@ -232,6 +232,7 @@ func promotionDiffCommand(a *command.App) *cobra.Command {
 			} else {
 				showItems(a, response.GetItems())
 			}
+			warnOfKills(ctx, a, n, r)
 			if len(response.GetItems()) == 0 && response.GetUnchanged() == 0 {
 				a.Notef("nothing was compared: no object in %s matches the kind and pattern", r.SourceEnvironment)
 				return nil
@@ -249,6 +250,27 @@ func promotionDiffCommand(a *command.App) *cobra.Command {
 	f.StringVar(&r.Kind, "kind", "", "only this kind: flag, config or segment")
 	f.StringVar(&r.KeyPattern, "pattern", "", "only keys that match this pattern")
 	return command.Required(command.Required(a.Printing(a.Remote(c), "table", "json", "yaml"), "from"), "to")
+}
+
+// warnOfKills names the compared flags that do not serve their definition, because a promotion neither copies nor ends a kill.
+func warnOfKills(ctx context.Context, a *command.App, n *remote.Node, r *hoistv1.ComparePromotionRequest) {
+	if r.GetKind() != "" && r.GetKind() != "flag" {
+		return
+	}
+	for _, environment := range []string{r.GetSourceEnvironment(), r.GetTargetEnvironment()} {
+		killed, err := n.Flags.List(ctx, &hoistv1.ListFlagsRequest{
+			Environment: environment, Killed: new(true), KeyPattern: r.GetKeyPattern(), PageSize: 20, Read: r.GetRead(),
+		})
+		if err != nil {
+			a.Notef("warning: cannot check for killed flags in %s: %s", environment, failure.From(err).Message)
+		}
+		for _, state := range killed.GetFlags() {
+			a.Notef("warning: flag %s is killed in %s; only its definition is compared", state.GetFlag().GetKey(), environment)
+		}
+		if killed.GetNextPageToken() != "" {
+			a.Notef("warning: further flags are killed in %s", environment)
+		}
+	}
 }
 
 func promotionListCommand(a *command.App) *cobra.Command {

@@ -66,6 +66,7 @@ var (
 		">": {evaluator.OpGreater, false}, ">=": {evaluator.OpGreaterEqual, false},
 		"===": {evaluator.OpIn, false}, "!==": {evaluator.OpIn, true},
 		"≠": {evaluator.OpIn, true}, "≤": {evaluator.OpLessEqual, false}, "≥": {evaluator.OpGreaterEqual, false},
+		"startsWith": {evaluator.OpStartsWith, false}, "endsWith": {evaluator.OpEndsWith, false},
 	}
 	thresholdOperators = []string{evaluator.OpLess, evaluator.OpLessEqual, evaluator.OpGreater, evaluator.OpGreaterEqual}
 

@@ -3,8 +3,10 @@ package flagcmd
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -167,6 +169,9 @@ var typeAliases = map[string]string{"json": "object", "bool": "boolean", "int": 
 // newFlag builds a new flag from the options of create.
 func (d *definitionOptions) newFlag(cmd *cobra.Command, args []string) (*hoistv1.Flag, error) {
 	d.valueType = cmp.Or(typeAliases[d.valueType], d.valueType)
+	if !cmd.Flags().Changed("type") && len(d.variants) > 0 && !slices.ContainsFunc(d.variants, needsType) {
+		d.valueType = "string"
+	}
 	flag := &hoistv1.Flag{Type: d.valueType}
 	if d.file != "" {
 		flag = &hoistv1.Flag{}
@@ -196,6 +201,12 @@ func (d *definitionOptions) newFlag(cmd *cobra.Command, args []string) (*hoistv1
 		flag.Default = &hoistv1.Serve{Variant: "on"}
 	}
 	return flag, d.apply(cmd, flag)
+}
+
+// needsType reports whether the value of a --variant may be anything but a string. A word that repeats its key is a string.
+func needsType(variant string) bool {
+	key, value, _ := strings.Cut(variant, "=")
+	return key != value || json.Valid([]byte(value)) || value == "on" || value == "off"
 }
 
 // putFlag returns a write that replaces the whole definition.

@@ -1,10 +1,11 @@
 // Command overload measures whether kills get through when servers are overloaded or lost, and what that costs otherwise. It interleaves
-// the checkout with a release, and prints a Markdown table. It needs Linux.
+// the checkout with a release, and prints a Markdown table. It fails if a row misses its goal. It needs Linux.
 //
 //	cd bench && go run ./overload -rows killed,silent
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -75,12 +76,10 @@ func main() {
 	}
 	_ = os.Unsetenv("GOGC") // the figures are for the default settings
 	if err := b.run(*baseline, *rows, names); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
+		harness.Exit(err)
 	}
 }
 
-// run prints the selected rows as they are measured. A measurement that fails does not prevent the others.
 func (b *benchmark) run(baseline, rows string, known []string) (err error) {
 	selected, err := harness.Choose("row", rows, known)
 	if err != nil {
@@ -94,19 +93,28 @@ func (b *benchmark) run(baseline, rows string, known []string) (err error) {
 		return err
 	}
 	fmt.Printf("| what | checkout | `%s` | goal | met |\n|---|---|---|---|---|\n", baseline)
-	for _, m := range measurements {
-		if !slices.Contains(selected, m.name) {
-			continue
-		}
+	return b.printRows(os.Stdout, slices.DeleteFunc(slices.Clone(measurements), func(m measurement) bool {
+		return !slices.Contains(selected, m.name)
+	}))
+}
+
+// printRows prints rows as they are measured. A measurement that fails does not prevent the others, and its error takes precedence over
+// harness.ErrMissedGoal.
+func (b *benchmark) printRows(w io.Writer, selected []measurement) error {
+	var err, missed error
+	for _, m := range selected {
 		measured, failed := m.run(b)
 		if failed != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w", m.name, failed))
 		}
 		for _, r := range measured {
-			r.print(os.Stdout)
+			r.print(w)
+			if !r.met {
+				missed = errors.Join(missed, fmt.Errorf("%s: %s: %w: %s", m.name, r.what, harness.ErrMissedGoal, r.goal))
+			}
 		}
 	}
-	return err
+	return cmp.Or(err, missed)
 }
 
 func (r row) print(w io.Writer) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"time"
@@ -193,12 +194,19 @@ type forecastCost struct {
 	mib     float64 // by which the server's resident memory rose, at its peak
 }
 
+// forecastBaseline is the release that the goals of the forecast refer to, whatever -baseline is.
+const forecastBaseline = "1abe8869"
+
 // measureForecast forecasts flags that have a schedule each. Only the checkout gets ten times the flags, for which the baseline can need
 // more memory than the machine has.
 func (b *benchmark) measureForecast() ([]row, error) {
 	const maxRatio, maxGrowth = 0.1, 15
+	released, err := harness.Output(exec.Command("../tools/released.sh", forecastBaseline))
+	if err != nil {
+		return nil, err
+	}
 	own, ownErr := measureForecastOf(b.binaries[0], forecastFlags)
-	baseline, baselineErr := measureForecastOf(b.binaries[1], forecastFlags)
+	baseline, baselineErr := measureForecastOf(released, forecastFlags)
 	large, largeErr := measureForecastOf(b.binaries[0], 10*forecastFlags)
 	if err := errors.Join(ownErr, baselineErr, largeErr); err != nil {
 		return nil, err
@@ -206,7 +214,7 @@ func (b *benchmark) measureForecast() ([]row, error) {
 	compare := func(what, format string, own, baseline float64) row {
 		return row{what: what + " of a forecast for 1,000 flags with a schedule each", met: own <= maxRatio*baseline,
 			figures: [2]string{fmt.Sprintf(format, own), fmt.Sprintf(format, baseline)},
-			goal:    fmt.Sprintf("at most %g ×; is %.3f ×", maxRatio, own/baseline)}
+			goal:    fmt.Sprintf("at most %g × that of `%s`; is %.3f ×", maxRatio, forecastBaseline, own/baseline)}
 	}
 	growth := func(what, format string, small, large float64) row {
 		return row{

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -51,12 +52,12 @@ func (r goalRow) markdown(group string) string {
 	return fmt.Sprintf("| %s | %s | %s | %s | %s |\n", group, r.work, r.hoist, r.baseline, ratio)
 }
 
-// missed reports whether the value is beyond its limit. A miss is printed to standard error; the page has only measurements.
-func (r goalRow) missed() bool {
-	if r.goal.atLeast {
-		return r.value < r.goal.limit
+// checkGoal returns harness.ErrMissedGoal unless the value is within its limit.
+func (r goalRow) checkGoal() error {
+	if r.goal.atLeast && r.value >= r.goal.limit || !r.goal.atLeast && r.value <= r.goal.limit {
+		return nil
 	}
-	return r.value > r.goal.limit
+	return fmt.Errorf("%s: %g %w of %s", r.work, r.value, harness.ErrMissedGoal, fmt.Sprintf(r.goal.format, r.goal.limit))
 }
 
 // fromJSON adapts a function of a command's decoded output to goalGroup.rows.
@@ -70,9 +71,9 @@ func fromJSON[T any](rows func(T) ([]goalRow, error)) func([]byte) ([]goalRow, e
 	}
 }
 
-// writeGoals measures the selected groups and stores the page after each of them.
-func writeGoals(hoist, doc string, selected func(group string) bool) error {
-	groups := goalGroups(hoist)
+// writeGoals measures the selected groups and stores the page after each of them. It reports missed goals after the last group.
+func writeGoals(hoist, doc string, groups []goalGroup, selected func(group string) bool) error {
+	var missed error
 	for _, g := range groups {
 		if !selected(g.name) {
 			continue
@@ -91,10 +92,7 @@ func writeGoals(hoist, doc string, selected func(group string) bool) error {
 			return fmt.Errorf("baselines/%s: %w", g.name, err)
 		}
 		for _, row := range rows {
-			if row.missed() {
-				fmt.Fprintf(os.Stderr, "%s: "+row.goal.format+" misses the limit of "+row.goal.format+"\n",
-					row.work, row.value, row.goal.limit)
-			}
+			missed = errors.Join(missed, row.checkGoal())
 		}
 		page, err := os.ReadFile(doc)
 		if err != nil {
@@ -107,7 +105,7 @@ func writeGoals(hoist, doc string, selected func(group string) bool) error {
 			return err
 		}
 	}
-	return nil
+	return missed
 }
 
 // replaceGoals replaces the rows of one group in the table of baselines. The other groups keep their rows, commands and dates.

@@ -1,5 +1,6 @@
 // Command tables measures and writes the tables of docs/reference/benchmarks.md and bench/README.md: the text between <!-- begin NAME -->
-// and <!-- end NAME --> is replaced by what this machine gives now.
+// and <!-- end NAME --> is replaced by what this machine gives now. If a figure misses its goal, it is written too, and the
+// command fails at the end.
 //
 //	cd bench && go run ./tables -hoist ../bin/hoist -doc ../docs/reference/benchmarks.md
 //	cd bench && go run ./tables -hoist ../bin/hoist -doc ../docs/reference/benchmarks.md -only evaluators,bulk,baselines/grpc
@@ -61,8 +62,7 @@ func main() {
 	flag.Parse()
 	_ = os.Unsetenv("GOGC") // the manual's figures are for the default settings
 	if err := run(*hoist, *doc, *only); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
+		harness.Exit(err)
 	}
 }
 
@@ -75,6 +75,7 @@ func run(hoist, doc, only string) error {
 	if err != nil {
 		return err
 	}
+	var missed error
 	for _, s := range sections() {
 		if !slices.Contains(names, s.name) {
 			continue
@@ -84,7 +85,9 @@ func run(hoist, doc, only string) error {
 		}
 		fmt.Fprintln(os.Stderr, s.name, "…")
 		text, err := s.make(hoist)
-		if err != nil {
+		if errors.Is(err, harness.ErrMissedGoal) {
+			missed = errors.Join(missed, err)
+		} else if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 		if err := writeSection(doc, s.name, text); err != nil {
@@ -92,10 +95,11 @@ func run(hoist, doc, only string) error {
 		}
 	}
 	if only == "" && !bytes.Contains(page, []byte("<!-- begin baselines -->")) { // they belong to another page
-		return nil
+		return missed
 	}
 	allGoals := slices.Contains(names, "baselines")
-	return writeGoals(hoist, doc, func(group string) bool { return allGoals || slices.Contains(names, "baselines/"+group) })
+	isSelected := func(group string) bool { return allGoals || slices.Contains(names, "baselines/"+group) }
+	return errors.Join(missed, writeGoals(hoist, doc, goalGroups(hoist), isSelected))
 }
 
 // furtherFigures is the page with the tables that benchmarks.md omits, relative to that file's folder.
@@ -199,7 +203,15 @@ func withoutRelease(table string) string {
 // program is the table that the program in a sibling folder prints, under its make target.
 func program(folder string) func(string) (string, error) {
 	return func(hoist string) (string, error) {
-		out, err := harness.Output(exec.Command("go", "run", "./"+folder, "-hoist", hoist))
+		binary := "../bin/bench-" + folder // go run would hide its exit code
+		if _, err := harness.Output(exec.Command("go", "build", "-o", binary, "./"+folder)); err != nil {
+			return "", err
+		}
+		command := exec.Command(binary, "-hoist", hoist)
+		out, err := harness.Output(command)
+		if command.ProcessState.ExitCode() == harness.ExitMissedGoal {
+			err = fmt.Errorf("%s %w: %w", folder, harness.ErrMissedGoal, err)
+		}
 		return "```sh\nmake bench-" + folder + "\n```\n\n" + withoutRelease(out) + "\n", err
 	}
 }

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -80,6 +82,28 @@ func TestGoals_ReplacesOnlyMeasuredGroup(t *testing.T) {
 		"): `hoist bench x`\n- a-b (then): `kept`\n<!-- end baselines -->\n"
 	if err != nil || string(got) != want {
 		t.Fatalf("%v, got\n%s", err, got)
+	}
+}
+
+func TestWriteGoals_WritesMissedFigureAndFails(t *testing.T) {
+	for value, want := range map[float64]error{1.25: nil, 1.251: harness.ErrMissedGoal, 0.999: harness.ErrMissedGoal, math.NaN(): harness.ErrMissedGoal} {
+		doc := filepath.Join(t.TempDir(), "page.md")
+		if err := os.WriteFile(doc, []byte("<!-- begin baselines -->\n<!-- end baselines -->\n"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		group := func(name string, g goal) goalGroup {
+			return goalGroup{
+				name: name,
+				rows: func([]byte) ([]goalRow, error) { return []goalRow{{work: "measured", value: value, goal: g}}, nil },
+			}
+		}
+		groups := []goalGroup{group("a", atMost(1.25, "%.2f")), group("b", atLeast(1, "%.2f"))}
+		if err := writeGoals("", doc, groups, func(string) bool { return true }); !errors.Is(err, want) {
+			t.Errorf("%g: got %v, want %v", value, err, want)
+		}
+		if page, err := os.ReadFile(doc); err != nil || strings.Count(string(page), "| measured |") != 2 {
+			t.Errorf("%g: %v, got\n%s", value, err, page)
+		}
 	}
 }
 

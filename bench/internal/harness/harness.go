@@ -7,20 +7,37 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
 )
 
-// Output runs a command and returns its output without the final line breaks. An error includes everything that the command wrote.
+// ErrMissedGoal reports a valid measurement that is beyond its limit.
+var ErrMissedGoal = errors.New("missed the goal")
+
+// ExitMissedGoal is the exit code of a program that has printed all its measurements, of which at least one misses its goal.
+const ExitMissedGoal = 3
+
+// Exit prints the error and ends the program.
+func Exit(err error) {
+	fmt.Fprintln(os.Stderr, err)
+	if errors.Is(err, ErrMissedGoal) {
+		os.Exit(ExitMissedGoal)
+	}
+	os.Exit(1)
+}
+
+// Output runs a command and returns its output without the final line breaks, even if it fails. An error includes everything that the
+// command wrote.
 func Output(cmd *exec.Cmd) (string, error) {
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("%s: %w\n%s%s", cmd, err, out, &stderr)
+		err = fmt.Errorf("%s: %w\n%s%s", cmd, err, out, &stderr)
 	}
-	return strings.TrimRight(string(out), "\n"), nil
+	return strings.TrimRight(string(out), "\n"), err
 }
 
 // Request sends a JSON request to the HTTP API and returns the body of the response. Any status other than 200 is an error.

@@ -117,7 +117,7 @@ func splitShellWords(text string) []string {
 // requireValidCommandLine parses the call as cobra would, without running it.
 func requireValidCommandLine(t *testing.T, line string, args []string) {
 	t.Helper()
-	root := newRootCommand((&command.App{Stdout: io.Discard, Stderr: io.Discard}))
+	root := newRootCommandFor(&command.App{Stdout: io.Discard, Stderr: io.Discard}, args)
 	command, rest, err := root.Find(args)
 	require.NoError(t, err, line)
 	require.NoError(t, command.ParseFlags(rest), line)

@@ -40,12 +40,15 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 		stdout = checked
 	}
 	a := &command.App{Stdout: stdout, Stderr: stderr, Variables: vars}
-	root := newRootCommand(a)
+	root := newRootCommandFor(a, args)
+	expanded := expandEvalContexts(expandShortcut(root, args))
+	if !slices.Equal(expanded, args) { // a shortcut can lead to another branch
+		args, root = expanded, newRootCommandFor(a, expanded)
+	}
 	// Only on demand: cobra keeps completion functions, and with them the whole tree, in a global map.
 	if slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd) {
 		addCompletion(a, root)
 	}
-	args = expandEvalContexts(expandShortcut(root, args))
 	root.SetArgs(args)
 	if found, _, err := root.Find(args); err == nil && found.HasSubCommands() && slices.Contains(args, "--help") {
 		found.FParseErrWhitelist.UnknownFlags = true // options such as --addr belong to its subcommands
@@ -136,8 +139,71 @@ func Commands() *cobra.Command {
 	return newRootCommand(&command.App{Stdout: io.Discard, Stderr: io.Discard})
 }
 
-// newRootCommand builds the command tree. Commands are grouped in the order in which a new user needs them.
+// constructors holds top-level commands by name.
+type constructors map[string]func(*command.App) *cobra.Command
+
+// commandGroups is in the order in which a new user needs the commands.
+var commandGroups = []struct {
+	id, title string
+	commands  constructors
+}{
+	{"run", "Run hoist:", constructors{
+		"server": server.Command, "edge": server.Edge, "operator": operator.Command, "dev": server.Dev,
+		"demo": demo.Command,
+	}},
+	{"flags", "Define and evaluate flags:", constructors{
+		"eval": evalcmd.Eval, "flag": flagcmd.Flag, "segment": flagcmd.Segment, "env": envcmd.Env,
+		"ui": accesscmd.UI,
+	}},
+	{"files", "Keep flags in files, and migrate:", constructors{
+		"apply": changecmd.Apply, "diff": changecmd.Diff, "export": filecmd.Export, "import": imports.Command,
+		"validate": filecmd.Validate, "init": filecmd.Init, "schema": schemaCommand,
+	}},
+	{"release", "Release safely:", constructors{
+		"rollout": rolloutcmd.Rollout, "template": rolloutcmd.Template, "guard": rolloutcmd.Guard, "route": flagcmd.Route,
+		"clients": clustercmd.Clients,
+	}},
+	{"experiment", "Experiment:", constructors{
+		"experiment": experimentcmd.Experiment, "metric": experimentcmd.Metric,
+	}},
+	{"govern", "Review and track changes:", constructors{
+		"promotion": changecmd.Promotion, "change": changecmd.Change, "audit": accesscmd.Audit, "notification": clustercmd.Notification,
+	}},
+	{"access", "Manage access:", constructors{
+		"token": accesscmd.Token, "member": accesscmd.Member, "tenant": envcmd.Tenant, "context": accesscmd.Context,
+		"login": accesscmd.Login, "logout": accesscmd.Logout, "whoami": accesscmd.Whoami,
+	}},
+	{"operate", "Operate a cluster:", constructors{
+		"cluster": clustercmd.Cluster, "certificate": clustercmd.Certificate, "health": clustercmd.Health, "doctor": clustercmd.Doctor,
+		"config": server.Settings, "bench": bench.Command,
+	}},
+	{"other", "Other commands:", constructors{
+		"version": versionCommand,
+	}},
+}
+
+// newRootCommand builds the whole command tree.
 func newRootCommand(a *command.App) *cobra.Command {
+	return buildTree(a, func(string) bool { return true })
+}
+
+// newRootCommandFor builds only the branch that a command line runs, because the whole tree costs more than most commands do. Help,
+// completion and the suggestions for an unknown command get the whole tree.
+func newRootCommandFor(a *command.App, args []string) *cobra.Command {
+	for _, group := range commandGroups {
+		if len(args) == 0 || group.commands[args[0]] == nil {
+			continue
+		}
+		root := buildTree(a, func(name string) bool { return name == args[0] })
+		if found, _, err := root.Find(args); err == nil && !found.HasSubCommands() {
+			return root
+		}
+	}
+	return newRootCommand(a)
+}
+
+// buildTree builds the root command with some of the top-level commands.
+func buildTree(a *command.App, includes func(name string) bool) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "hoist",
 		Short: "Feature flags and progressive delivery in one binary, with embedded Raft",
@@ -163,27 +229,18 @@ Three features have no top-level command:
 	root.SetOut(a.Stdout) // cobra's completion command captures the output when it is created
 	root.SetErr(a.Stderr)
 	root.SetFlagErrorFunc(optionError)
-	group := func(id, title string, commands ...*cobra.Command) {
-		root.AddGroup(&cobra.Group{ID: id, Title: title})
-		for _, c := range commands {
-			c.GroupID = id
-			root.AddCommand(c)
+	for _, group := range commandGroups {
+		root.AddGroup(&cobra.Group{ID: group.id, Title: group.title})
+		for name, construct := range group.commands {
+			if includes(name) {
+				c := construct(a)
+				c.GroupID = group.id
+				root.AddCommand(c)
+			}
 		}
 	}
-	group("run", "Run hoist:", server.Command(a), server.Edge(a), operator.Command(a), server.Dev(a), demo.Command(a))
-	group("flags", "Define and evaluate flags:", evalcmd.Eval(a), flagcmd.Flag(a), flagcmd.Segment(a), envcmd.Env(a), accesscmd.UI(a))
-	group("files", "Keep flags in files, and migrate:", changecmd.Apply(a), changecmd.Diff(a),
-		filecmd.Export(a), imports.Command(a), filecmd.Validate(a), filecmd.Init(a), schemaCommand(a))
-	group("release", "Release safely:", rolloutcmd.Rollout(a), rolloutcmd.Template(a),
-		rolloutcmd.Guard(a), flagcmd.Route(a), clustercmd.Clients(a))
-	group("experiment", "Experiment:", experimentcmd.Experiment(a), experimentcmd.Metric(a))
-	group("govern", "Review and track changes:", changecmd.Promotion(a), changecmd.Change(a),
-		accesscmd.Audit(a), clustercmd.Notification(a))
-	group("access", "Manage access:", accesscmd.Token(a), accesscmd.Member(a), envcmd.Tenant(a), accesscmd.Context(a),
-		accesscmd.Login(a), accesscmd.Logout(a), accesscmd.Whoami(a))
-	group("operate", "Operate a cluster:", clustercmd.Cluster(a), clustercmd.Certificate(a), clustercmd.Health(a), clustercmd.Doctor(a),
-		server.Settings(a), bench.Command(a))
-	group("other", "Other commands:", versionCommand(a))
+	// Defining an option writes its default to a. Defining the shared options last gives the same defaults for any selection of commands.
+	a.Printing(a.Remote(&cobra.Command{}), "table")
 	root.SetHelpCommandGroupID("other")
 	root.SetCompletionCommandGroupID("other")
 	root.SetHelpFunc(func(c *cobra.Command, _ []string) { printHelp(c, false) })

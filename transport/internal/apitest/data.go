@@ -5,20 +5,11 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/hoistflags/hoist/evaluator"
 )
 
 // CheckoutFlagJSON is the JSON of the flag "checkout".
 const CheckoutFlagJSON = `{"key":"checkout","type":"boolean","enabled":true,"tags":["shop"],"owner":"payments",
 	"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`
-
-// BoolFlagServing returns the JSON of a boolean flag that serves variant.
-func BoolFlagServing(key, variant string) string {
-	return `{"key":"` + key +
-		`","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"` +
-		variant + `"}}`
-}
 
 // NewGoldenNode returns a node with the state that the golden responses assume: six flags, at revision 42.
 func NewGoldenNode(t testing.TB) *Node {
@@ -42,16 +33,6 @@ func NewGoldenNode(t testing.TB) *Node {
 	)
 	require.Equal(t, uint64(42), receipt.Revision)
 	return n
-}
-
-// Flag returns the definition of a flag in dev.
-func (n *Node) Flag(t testing.TB, key string) *evaluator.Flag {
-	t.Helper()
-	env, ok := n.Store.State().Environment("default", "dev")
-	require.True(t, ok)
-	record, ok := env.Flag(key)
-	require.True(t, ok)
-	return record.Flag()
 }
 
 // OFREPRequestBody is an OFREP request for the user "user-1".

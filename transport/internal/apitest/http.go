@@ -95,3 +95,6 @@ func RequireHTTPError(t *testing.T, a Response, status int, code string) {
 	require.Equal(t, status, a.Status, a.Body)
 	require.Equal(t, code, JSONField(t, a.Body, "code"), a.Body)
 }
+
+// BearerHeader returns the Authorization header as a name and value pair.
+func BearerHeader(token string) []string { return []string{"Authorization", "Bearer " + token} }

@@ -121,3 +121,6 @@ func StartInMemoryServer(t *testing.T, n *Node, edit ...func(*transport.Config))
 		require.NoError(t, <-done)
 	}
 }
+
+// WithAuth enables authentication.
+func WithAuth(cfg *transport.Config) { cfg.NoAuth = false }

@@ -8,15 +8,15 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/transport/internal/apitest"
+	"github.com/hoistflags/hoist/transport/internal/nodetest"
 	"github.com/hoistflags/hoist/transport/internal/tokenexpiry"
 )
 
 const day = 24 * time.Hour
 
 func TestWatched_ListsProtectingTokensUntilRevokedOrLongExpired(t *testing.T) {
-	n := apitest.NewNodeAtNewestVersion(t)
-	n.PutFlagJSON(t, apitest.BoolFlagServing("pay", "on"))
+	n := nodetest.NewNodeAtNewestVersion(t)
+	n.PutFlagJSON(t, nodetest.BoolFlagServing("pay", "on"))
 	dev := []string{"dev"}
 	for name, grant := range map[string]model.Grant{
 		"server": {Kind: model.TokenServer, Environments: dev}, "edge": {Kind: model.TokenEdge}, "glass": {Kind: model.TokenBreakGlass},
@@ -26,7 +26,7 @@ func TestWatched_ListsProtectingTokensUntilRevokedOrLongExpired(t *testing.T) {
 		n.CreateExpiringToken(t, name, grant, 10*day)
 	}
 	n.CreateToken(t, "forever", model.Grant{Kind: model.TokenEdge})
-	n.Write(t, fsm.RevokeToken{Tenant: "default", ID: apitest.TokenID("revoked")})
+	n.Write(t, fsm.RevokeToken{Tenant: "default", ID: nodetest.TokenID("revoked")})
 	ownersAfter := func(d time.Duration) (owners []string) {
 		for _, token := range tokenexpiry.Watched(n.Store.State(), time.Now().Add(d)) {
 			owners = append(owners, token.Owner)

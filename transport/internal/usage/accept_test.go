@@ -14,7 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/internal/apitest"
+	"github.com/hoistflags/hoist/transport/internal/nodetest"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 )
 
@@ -105,10 +105,10 @@ func TestAccept_CountsAtTheTimeOfTheBatch(t *testing.T) {
 
 // newEdgeRelay returns the sink of an edge, and a function that sends its pending usage to upstream and returns the number of batches.
 func newEdgeRelay(t *testing.T, upstream *usageServer) (edge usage.Relays, flush func() int) {
-	live, _ := upstream.cluster.Store.Live(apitest.DevScope.Tenant, apitest.DevScope.Environment)
+	live, _ := upstream.cluster.Store.Live(nodetest.DevScope.Tenant, nodetest.DevScope.Environment)
 	relay := usage.NewRelay(live, func(_ context.Context, batch *hoistv1.UsageBatch) error { return upstream.acceptBatch(batch) })
 	var sequence uint64
-	return usage.Relays{apitest.DevScope: relay}, func() (batches int) {
+	return usage.Relays{nodetest.DevScope: relay}, func() (batches int) {
 		for more := true; more; {
 			var batch *hoistv1.UsageBatch
 			if batch, more = relay.Take(); batch != nil {
@@ -132,7 +132,7 @@ func TestRelay_AggregatesByApplicationAndCountsRetriesOnce(t *testing.T) {
 		retryWithAge(batchWithSessionAndSequence("three", 1, applicationEvaluationCount("billing", "checkout", "off", 300)),
 			time.Second), batchWithSessionAndSequence("four", 1, applicationEvaluationCount("shop", "checkout", "on", 4000)),
 		{Applications: []*hoistv1.ApplicationUsage{usage.Uncounted("shop", []string{"checkout"}, false)}}} {
-		require.NoError(t, edge.Accept(t.Context(), apitest.DevScope, batch))
+		require.NoError(t, edge.Accept(t.Context(), nodetest.DevScope, batch))
 	}
 	require.Equal(t, 1, flush())
 	require.Zero(t, flush())
@@ -142,7 +142,7 @@ func TestRelay_AggregatesByApplicationAndCountsRetriesOnce(t *testing.T) {
 	require.Equal(t, []bool{false, true}, []bool{users[0].GetUncounted(), users[1].GetUncounted()})
 
 	c.servers[1].setPartitioned(true)
-	require.Error(t, edge.Accept(t.Context(), apitest.DevScope, retryWithAge(batchWithSessionAndSequence("five", 1), time.Second)),
+	require.Error(t, edge.Accept(t.Context(), nodetest.DevScope, retryWithAge(batchWithSessionAndSequence("five", 1), time.Second)),
 		"the client must keep an undecided batch")
 }
 
@@ -152,14 +152,14 @@ func TestRelay_SplitsLargeUsage(t *testing.T) {
 	var keys []string
 	for i := range 30 {
 		keys = append(keys, fmt.Sprint(strings.Repeat("long", 30), i))
-		c.PutFlagJSON(t, apitest.BoolFlagServing(keys[i], "on"))
+		c.PutFlagJSON(t, nodetest.BoolFlagServing(keys[i], "on"))
 	}
 	for session := range 2500 {
 		batch := batchWithSessionAndSequence(fmt.Sprint(session), 1)
 		for _, key := range keys[session%10*3:][:3] {
 			batch.Applications = append(batch.Applications, applicationEvaluationCount(fmt.Sprint("app-", session/10%199), key, "on", 1))
 		}
-		require.NoError(t, edge.Accept(t.Context(), apitest.DevScope, batch))
+		require.NoError(t, edge.Accept(t.Context(), nodetest.DevScope, batch))
 	}
 	require.Greater(t, flush(), 1)
 	for _, flag := range c.servers[0].listUsage(usage.Query{Window: day, Flags: true, Keys: keys}).GetFlags() {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/internal/apitest"
+	"github.com/hoistflags/hoist/transport/internal/nodetest"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 )
 
@@ -22,7 +22,7 @@ const day = 24 * time.Hour
 
 // cluster is a set of stores that share one state. In a synctest bubble the time starts at midnight UTC.
 type cluster struct {
-	*apitest.Node
+	*nodetest.Node
 	t       *testing.T
 	servers []*usageServer
 
@@ -39,12 +39,12 @@ type usageServer struct {
 
 // newClusterWithCheckoutAndSearch starts servers with data directories, and then creates the flags checkout and search.
 func newClusterWithCheckoutAndSearch(t *testing.T, names ...string) *cluster {
-	c := &cluster{Node: apitest.NewNode(t), t: t}
+	c := &cluster{Node: nodetest.NewNode(t), t: t}
 	for _, name := range names {
 		c.addServer(name, t.TempDir())
 	}
-	c.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
-	c.PutFlagJSON(t, apitest.BoolFlagServing("search", "on"))
+	c.PutFlagJSON(t, nodetest.BoolFlagServing("checkout", "on"))
+	c.PutFlagJSON(t, nodetest.BoolFlagServing("search", "on"))
 	return c
 }
 
@@ -92,7 +92,7 @@ func (s *usageServer) QueryServers(
 }
 
 func (c *cluster) devEnvironment() *fsm.Environment {
-	env, _ := c.Store.State().Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
+	env, _ := c.Store.State().Environment(nodetest.DevScope.Tenant, nodetest.DevScope.Environment)
 	return env
 }
 
@@ -109,7 +109,7 @@ func (s *usageServer) reportUsage(applications ...*hoistv1.ApplicationUsage) {
 }
 
 func (s *usageServer) acceptBatch(batch *hoistv1.UsageBatch) error {
-	return s.Accept(s.cluster.t.Context(), apitest.DevScope, batch)
+	return s.Accept(s.cluster.t.Context(), nodetest.DevScope, batch)
 }
 
 func (s *usageServer) runMaintenance() {

@@ -18,21 +18,21 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/internal/apitest"
+	"github.com/hoistflags/hoist/transport/internal/nodetest"
 	"github.com/hoistflags/hoist/transport/internal/peers"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 )
 
 // fuzzFixture opens stores in memory, for an environment with the flag checkout.
 type fuzzFixture struct {
-	node *apitest.Node
+	node *nodetest.Node
 	env  *fsm.Environment
 }
 
 func newFuzzFixtureWithCheckout(f *testing.F) fuzzFixture {
-	n := apitest.NewNode(f)
-	n.PutFlagJSON(f, apitest.BoolFlagServing("checkout", "on"))
-	env, _ := n.Store.State().Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
+	n := nodetest.NewNode(f)
+	n.PutFlagJSON(f, nodetest.BoolFlagServing("checkout", "on"))
+	env, _ := n.Store.State().Environment(nodetest.DevScope.Tenant, nodetest.DevScope.Environment)
 	return fuzzFixture{n, env}
 }
 
@@ -105,14 +105,14 @@ func FuzzReport(f *testing.F) {
 			time.Sleep(30 * time.Minute) // the age of a batch has no effect at the start of an hour
 			files := map[string][]byte{}
 			s := x.openStore(files)
-			require.NoError(t, s.Accept(t.Context(), apitest.DevScope, batch))
+			require.NoError(t, s.Accept(t.Context(), nodetest.DevScope, batch))
 			first := x.listUsage(t, s)
 			require.Equal(t, evaluations, firstFlagEvaluations(first))
 			requirePrintableNames(t, first)
 
 			s.Close()
 			s = x.openStore(files)
-			require.NoError(t, s.Accept(t.Context(), apitest.DevScope, batch))
+			require.NoError(t, s.Accept(t.Context(), nodetest.DevScope, batch))
 			if len(data) < 400 { // too short for a limit, at which the order of a merge decides which names are kept
 				requireSameUsage(t, first, x.listUsage(t, s))
 			}
@@ -120,9 +120,9 @@ func FuzzReport(f *testing.F) {
 
 			batch.Retry, s = false, x.openStore(map[string][]byte{}) // an edge forwards a retry unchanged
 			relay := usage.NewRelay(evaluator.NewLive(x.env.Snapshot()), nil)
-			require.NoError(t, usage.Relays{apitest.DevScope: relay}.Accept(t.Context(), apitest.DevScope, batch))
+			require.NoError(t, usage.Relays{nodetest.DevScope: relay}.Accept(t.Context(), nodetest.DevScope, batch))
 			for aggregated, _ := relay.Take(); aggregated != nil; aggregated, _ = relay.Take() {
-				require.NoError(t, s.Accept(t.Context(), apitest.DevScope, aggregated))
+				require.NoError(t, s.Accept(t.Context(), nodetest.DevScope, aggregated))
 			}
 			require.Equal(t, evaluations, firstFlagEvaluations(x.listUsage(t, s)))
 		})
@@ -192,7 +192,7 @@ func FuzzFiles(f *testing.F) {
 
 			require.NoError(
 				t,
-				s.Accept(t.Context(), apitest.DevScope,
+				s.Accept(t.Context(), nodetest.DevScope,
 					batchWithSessionAndSequence("shop", math.MaxUint64, applicationEvaluationCount("shop", "checkout", "on", 1))),
 			)
 			s.Close()

@@ -18,7 +18,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/internal/apitest"
+	"github.com/hoistflags/hoist/transport/internal/nodetest"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 	"github.com/hoistflags/hoist/transport/sealed"
 )
@@ -35,7 +35,7 @@ func TestStore_MatchesModelAcrossHoursAndDays(t *testing.T) {
 		c, random := newClusterWithCheckoutAndSearch(t), rand.New(rand.NewPCG(1, 2))
 		c.addServer("a", "")
 		c.addServer("b", "")
-		c.PutFlagJSON(t, apitest.BoolFlagServing("fresh", "on"))
+		c.PutFlagJSON(t, nodetest.BoolFlagServing("fresh", "on"))
 		for end := time.Now().Add(34 * day); time.Now().Before(end); {
 			time.Sleep(time.Duration(1+random.IntN([]int{90, 3600, 12 * 3600}[random.IntN(3)])) * time.Second)
 			e := evaluation{
@@ -122,7 +122,7 @@ func TestStore_RollingRestartLosesNothing(t *testing.T) {
 		flag, _, _ := c.devEnvironment().Snapshot().Flag("checkout")
 		for i, s := range c.servers {
 			s.reportUsage(applicationEvaluationCount("shop", "checkout", "on", 10))
-			s.Meter(apitest.DevScope).Evaluated(usage.Application{Name: "web"}, flag, "off", nil)
+			s.Meter(nodetest.DevScope).Evaluated(usage.Application{Name: "web"}, flag, "off", nil)
 			s.Close()
 			require.Error(t, s.acceptBatch(batchWithSessionAndSequence("late", 1, applicationEvaluationCount("shop", "checkout", "on", 1))),
 				"a closed store would lose the batch")
@@ -240,8 +240,8 @@ func TestStore_LateStartIsPartialOnlyForOlderFlags(t *testing.T) {
 		time.Sleep(time.Hour)
 		upgraded := c.addServer("b", t.TempDir())
 		time.Sleep(time.Second)
-		c.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "off")) // an edit does not make it new
-		c.PutFlagJSON(t, apitest.BoolFlagServing("fresh", "on"))
+		c.PutFlagJSON(t, nodetest.BoolFlagServing("checkout", "off")) // an edit does not make it new
+		c.PutFlagJSON(t, nodetest.BoolFlagServing("fresh", "on"))
 		require.Equal(t, []string{"started b"}, coverageGaps(t, upgraded.usageByWindowAndStep("checkout", day, time.Hour).GetCoverage()))
 		require.Equal(t, []string{"started b"},
 			coverageGaps(t, upgraded.listUsage(usage.Query{Window: day, Attributes: true}).GetCoverage()))
@@ -274,25 +274,25 @@ func TestStore_FreesDeletedFlags(t *testing.T) {
 			s.reportUsage(applicationEvaluationCount("shop", "checkout", "on", 1), applicationEvaluationCount("shop", "search", "on", 1))
 			require.Contains(t, stored(), "checkout")
 		}
-		c.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "checkout"})
-		c.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+		c.Write(t, fsm.DeleteFlag{Scope: nodetest.DevScope, Key: "checkout"})
+		c.PutFlagJSON(t, nodetest.BoolFlagServing("checkout", "on"))
 		require.Nil(t, s.usageByWindowAndStep("checkout", 7*day, day).GetFlag().GetLastUsed(), "a new flag does not inherit counts")
 		require.NotContains(t, stored(), "checkout")
 		require.EqualValues(t, 3, s.usageByWindowAndStep("search", 7*day, day).GetFlag().GetEvaluations())
 
-		c.PutFlagJSON(t, apitest.BoolFlagServing("short-lived", "on"))
+		c.PutFlagJSON(t, nodetest.BoolFlagServing("short-lived", "on"))
 		s.reportUsage(applicationEvaluationCount("shop", "short-lived", "on", 1))
-		c.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "short-lived"})
+		c.Write(t, fsm.DeleteFlag{Scope: nodetest.DevScope, Key: "short-lived"})
 		require.NotContains(t, stored(), "short-lived")
 	})
 }
 
 func TestStore_FreesDeletedEnvironmentsButNotWhileReplaying(t *testing.T) {
 	c := newClusterWithCheckoutAndSearch(t, "a")
-	s, scope, replaying := c.servers[0], model.Scope{Tenant: apitest.DevScope.Tenant, Environment: "preview"}, c.RestartedCopy(t)
-	replaying.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "search"})
+	s, scope, replaying := c.servers[0], model.Scope{Tenant: nodetest.DevScope.Tenant, Environment: "preview"}, c.RestartedCopy(t)
+	replaying.Write(t, fsm.DeleteFlag{Scope: nodetest.DevScope, Key: "search"})
 	c.SkipToRevision(100)
-	c.PutFlagJSON(t, apitest.BoolFlagServing("later", "on"))
+	c.PutFlagJSON(t, nodetest.BoolFlagServing("later", "on"))
 	c.Write(t, fsm.CreateEnvironment{Tenant: scope.Tenant, Environment: scope.Environment})
 	s.reportUsage(applicationEvaluationCount("shop", "later", "on", 1))
 	require.NoError(t, s.Accept(t.Context(), scope, &hoistv1.UsageBatch{
@@ -301,7 +301,7 @@ func TestStore_FreesDeletedEnvironmentsButNotWhileReplaying(t *testing.T) {
 	s.Close()
 
 	current := c.Node
-	for _, c.Node = range []*apitest.Node{replaying, current} {
+	for _, c.Node = range []*nodetest.Node{replaying, current} {
 		s.openStore()
 		s.runMaintenance()
 		require.Len(t, s.pathsOfCountFiles(), 2)
@@ -330,8 +330,8 @@ func TestStore_MergesLossesOfOneServer(t *testing.T) {
 func TestStore_CountsUndrainedEvaluationsOfDeletedFlag(t *testing.T) {
 	c := newClusterWithCheckoutAndSearch(t, "a")
 	s, before := c.servers[0], c.devEnvironment()
-	s.Meter(apitest.DevScope).Add(usage.Application{Name: "web"}, "checkout", "on", 1)
-	c.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "checkout"})
+	s.Meter(nodetest.DevScope).Add(usage.Application{Name: "web"}, "checkout", "on", 1)
+	c.Write(t, fsm.DeleteFlag{Scope: nodetest.DevScope, Key: "checkout"})
 	got := s.List(t.Context(), before, usage.Query{Window: time.Hour, Flags: true, Keys: []string{"checkout"}})
 	require.EqualValues(t, 1, got.GetFlags()[0].GetEvaluations())
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/internal/apitest"
+	"github.com/hoistflags/hoist/transport/internal/nodetest"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 )
 
@@ -24,10 +24,17 @@ func TestList_FollowsPrerequisites(t *testing.T) {
 	c := newClusterWithCheckoutAndSearch(t, "a")
 	s := c.servers[0]
 	for _, pair := range [][2]string{{"wallet", "checkout"}, {"rewards", "wallet"}, {"retired", "checkout"}} {
-		c.PutFlagJSON(t,
-			strings.Replace(apitest.BoolFlagServing(pair[0], "on"), "{", `{"prerequisites":[{"flag":"`+pair[1]+`","variants":["on"]}],`, 1))
+		c.PutFlagJSON(
+			t,
+			strings.Replace(
+				nodetest.BoolFlagServing(pair[0], "on"),
+				"{",
+				`{"prerequisites":[{"flag":"`+pair[1]+`","variants":["on"]}],`,
+				1,
+			),
+		)
 	}
-	c.Write(t, fsm.SetArchived{Scope: apitest.DevScope, Key: "retired", Archived: true})
+	c.Write(t, fsm.SetArchived{Scope: nodetest.DevScope, Key: "retired", Archived: true})
 	s.reportUsage(applicationEvaluationCount("app", "rewards", "on", 5), applicationEvaluationCount("shop", "wallet", "on", 20),
 		applicationEvaluationCount("shop", "checkout", "off", 300), applicationEvaluationCount("old", "retired", "", 1))
 
@@ -51,7 +58,7 @@ func TestList_FollowsPrerequisites(t *testing.T) {
 
 func TestList_UnknownKeysAndAttributes(t *testing.T) {
 	c := newClusterWithCheckoutAndSearch(t, "a")
-	s, meter := c.servers[0], c.servers[0].Meter(apitest.DevScope)
+	s, meter := c.servers[0], c.servers[0].Meter(nodetest.DevScope)
 	hidden, _, _ := c.devEnvironment().Snapshot().Flag("search")
 	shop, browser := usage.Application{Name: "shop"}, usage.Application{Name: "browser", ClientToken: true}
 	meter.NotFound(shop, "chekout", nil, evaluator.NewContext("user", evaluator.Attribute{Name: "age", Value: evaluator.Number(7)}))
@@ -59,7 +66,7 @@ func TestList_UnknownKeysAndAttributes(t *testing.T) {
 	meter.NotFound(browser, "search", hidden, evaluator.NewContext("", evaluator.Attribute{Name: "age", Value: evaluator.String("7")}))
 	s.reportUsage(applicationEvaluationCount("stale\x1b[2J\n\u202e", "deleted", "on", 3))
 	s.runMaintenance()
-	c.PutFlagJSON(t, apitest.BoolFlagServing("created-later", "on"))
+	c.PutFlagJSON(t, nodetest.BoolFlagServing("created-later", "on"))
 
 	got := s.listUsage(usage.Query{Window: time.Hour, UnknownKeys: true, Attributes: true})
 	var rows []string
@@ -78,11 +85,11 @@ func TestLimits_ClientTokenCannotDisplaceServerTokens(t *testing.T) {
 	for _, throughEdge := range []bool{false, true} {
 		c := newClusterWithCheckoutAndSearch(t, "a")
 		s := c.servers[0]
-		meter, flush := s.Meter(apitest.DevScope), func() int { s.evaluationsInLastDay("checkout"); return 0 }
+		meter, flush := s.Meter(nodetest.DevScope), func() int { s.evaluationsInLastDay("checkout"); return 0 }
 		if throughEdge {
 			var edge usage.Relays
 			edge, flush = newEdgeRelay(t, s)
-			meter = edge.Meter(apitest.DevScope)
+			meter = edge.Meter(nodetest.DevScope)
 		}
 		token := &fsm.Token{ID: "id", Grant: model.Grant{Kind: model.TokenClient, Name: "browser"}}
 		for i := range 3000 {
@@ -126,7 +133,7 @@ func TestLimits_ExcessApplicationsAndVariantsKeepTheirCounts(t *testing.T) {
 
 func TestMeter_CountsExactlyWhileItIsRead(t *testing.T) {
 	c := newClusterWithCheckoutAndSearch(t, "a")
-	s, meter := c.servers[0], c.servers[0].Meter(apitest.DevScope)
+	s, meter := c.servers[0], c.servers[0].Meter(nodetest.DevScope)
 	flag, _, _ := c.devEnvironment().Snapshot().Flag("checkout")
 	var wg sync.WaitGroup
 	for worker := range 4 {
@@ -147,7 +154,7 @@ func TestMeter_CountsExactlyWhileItIsRead(t *testing.T) {
 func TestMeter_FreesIdleApplications(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterWithCheckoutAndSearch(t, "a")
-		s, meter := c.servers[0], c.servers[0].Meter(apitest.DevScope)
+		s, meter := c.servers[0], c.servers[0].Meter(nodetest.DevScope)
 		for i := range 200 {
 			meter.Add(usage.Application{Name: fmt.Sprint("job-", i)}, "search", "on", 1)
 		}
@@ -168,13 +175,13 @@ func TestList_ReportsFlagsOutsideTokenScope(t *testing.T) {
 			return slices.DeleteFunc(s.listUsage(usage.Query{Window: time.Hour, UnknownKeys: true}).GetCoverage().GetGaps(),
 				func(g *hoistv1.UsageGap) bool { return g.GetKind() != "scope" })
 		}
-		s.Meter(apitest.DevScope).NotFound(shop, "created-later", nil, nil)
-		s.Meter(apitest.DevScope).NotFound(shop, "search", nil, nil)
-		c.CreateToken(t, "all", apitest.ServerGrant())
+		s.Meter(nodetest.DevScope).NotFound(shop, "created-later", nil, nil)
+		s.Meter(nodetest.DevScope).NotFound(shop, "search", nil, nil)
+		c.CreateToken(t, "all", nodetest.ServerGrant())
 		require.Empty(t, gaps(), "no key has a scope")
 
 		time.Sleep(time.Minute) // simulated time
-		c.PutFlagJSON(t, apitest.BoolFlagServing("created-later", "on"))
+		c.PutFlagJSON(t, nodetest.BoolFlagServing("created-later", "on"))
 		c.CreateToken(t, "shop", model.Grant{Kind: model.TokenServer, Environments: []string{"dev"}, Scope: model.Selector{"key:checkout"}})
 		require.Len(t, gaps(), 1)
 		require.Regexp(t, `FLAG_NOT_FOUND for 1 existing flag, .* omits search \(shop\)$`, gaps()[0].GetMessage())

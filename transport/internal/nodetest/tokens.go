@@ -1,4 +1,4 @@
-package apitest
+package nodetest
 
 import (
 	"encoding/hex"
@@ -8,11 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/transport"
 )
-
-// WithAuth enables authentication.
-func WithAuth(cfg *transport.Config) { cfg.NoAuth = false }
 
 // CreateToken creates a token and returns its credential, which is derived from the name and kind.
 func (n *Node) CreateToken(t testing.TB, name string, g model.Grant) string {
@@ -62,6 +58,3 @@ func ClientGrant() model.Grant {
 		Origins:      []string{"https://app.example.com", "http://localhost:*"},
 	}
 }
-
-// BearerHeader returns the Authorization header as a name and value pair.
-func BearerHeader(token string) []string { return []string{"Authorization", "Bearer " + token} }

@@ -1,4 +1,4 @@
-package rest_test
+package restapi_test
 
 import (
 	"strings"

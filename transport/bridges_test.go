@@ -1,4 +1,4 @@
-package bridge_test
+package transport_test
 
 import (
 	"context"

@@ -120,7 +120,8 @@ func allThreadsTraced(t *testing.T, pid int) bool {
 	return len(tasks) > 0
 }
 
-func TestDiskFailure_ReplacesLeaderWithinThreeSeconds_Long(t *testing.T) {
+// The limits allow for a busy machine. TestDisk_FailsOverAndFailsNodeWithinThreeSeconds asserts the documented times in virtual time.
+func TestDiskFailure_ReplacesLeaderAndEndsItsProcess_Long(t *testing.T) {
 	path := hoistBinary(t)
 	for name, inject := range map[string]string{"it hangs": "delay_enter=8000000", "it fails": "error=EIO"} {
 		t.Run(name, func(t *testing.T) {
@@ -129,6 +130,7 @@ func TestDiskFailure_ReplacesLeaderWithinThreeSeconds_Long(t *testing.T) {
 			leader := waitForLeader(t, w)
 			stop := injectSyncFault(t, w.Pid(leader), inject)
 			defer stop()
+			injected := time.Now()
 			took := writeUntilSuccess(t, w, anotherNode(w, leader), "through-another", 15*time.Second)
 			t.Logf("the next write was acknowledged after %v", took)
 			require.Less(t, took, 5*time.Second, "three, and two for a busy machine")
@@ -137,6 +139,7 @@ func TestDiskFailure_ReplacesLeaderWithinThreeSeconds_Long(t *testing.T) {
 				require.Less(t, time.Since(began), 30*time.Second, "the process with the broken disk must end with 70")
 				writeUntilSuccess(t, w, anotherNode(w, leader), fmt.Sprint("more-", began.UnixNano()), 10*time.Second)
 			}
+			t.Logf("the process had exited after %v", time.Since(injected))
 			stop()
 			writeUntilSuccess(t, w, leader, "through-the-victim", 30*time.Second)
 		})

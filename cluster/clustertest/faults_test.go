@@ -255,6 +255,27 @@ func TestDisk_FailingLeaderIsReplaced(t *testing.T) {
 	}
 }
 
+func TestDisk_FailsOverAndFailsNodeWithinThreeSeconds(t *testing.T) {
+	broken := errors.New("input/output error")
+	for name, fault := range map[string]func(*clustertest.Disk){
+		"hang":            (*clustertest.Disk).Hang,
+		"entries fail":    func(d *clustertest.Disk) { d.Fail(broken) },
+		"all writes fail": func(d *clustertest.Disk) { d.FailAll(broken) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withAutoProfile(t, 3, func(t *testing.T, c *clustertest.Cluster, leader *clustertest.Member) {
+				fault(leader.Disk)
+				start := time.Now()
+				require.LessOrEqual(t, timeWrite(t, otherMembers(c, leader)[0]), 3*time.Second)
+				var exit *storage.ExitError
+				require.ErrorAs(t, waitForFatalError(t, leader), &exit)
+				require.Equal(t, storage.ExitDisk, exit.Code)
+				require.LessOrEqual(t, time.Since(start), 3*time.Second)
+			})
+		})
+	}
+}
+
 func TestDisk_SecondFailureFailsNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})

@@ -68,12 +68,19 @@ func fractionOf(runs int, trial func(random *rand.Rand) bool) float64 {
 	return float64(hits) / float64(runs)
 }
 
-// assertFractionBetweenAndFormat checks a simulated fraction against a range, allowing for sampling error, and formats it.
+// fullRuns is the number of runs behind the manual's figures, which .ci/run --release repeats.
+const fullRuns = 1000
+
+// assertFractionBetweenAndFormat checks a simulated fraction against a range, and formats it. A full simulation must be within the range.
+// A smaller one cannot measure the fraction, so it fails only if sampling error cannot explain the result.
 func assertFractionBetweenAndFormat(t *testing.T, got, low, high float64) string {
 	t.Helper()
-	noise := func(p float64) float64 { return 3 * math.Sqrt(p*(1-p)/float64(*simulationRuns)) }
-	assert.GreaterOrEqual(t, got, low-noise(low))
-	assert.LessOrEqual(t, got, high+noise(high)+1/float64(*simulationRuns))
+	if runs := float64(*simulationRuns); runs < fullRuns {
+		noise := func(p float64) float64 { return 3 * math.Sqrt(p*(1-p)/runs) }
+		low, high = low-noise(low), high+noise(high)+1/runs
+	}
+	assert.GreaterOrEqual(t, got, low)
+	assert.LessOrEqual(t, got, high)
 	return fmt.Sprintf("%.1f %%", 100*got)
 }
 

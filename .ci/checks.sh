@@ -16,7 +16,7 @@ check checkgenerate   first   -    npx                                 make_targ
 check build           first   -    -                                   make --no-print-directory build
 check docs            first   -    npm,micromamba                      make_target docs
 check lint            first   -    -                                   make_slow_target lint
-check test            first   -    hoist,servers                       run_go_tests
+check test            first   -    hoist,servers                       make_slow_target test
 check test-long       always  -    hoist,servers                       make_target test-long
 check manual          named   -    hoist                               go_test -run '^Test(Manual|Glossary|ShellExamples)_' ./docs ./cmd/hoist/internal/program
 
@@ -53,9 +53,9 @@ check contract-newest release -    hoist,debian,newest,newest-go,npm   make_targ
 check bench-kills     release -    hoist,debian,haproxy,npm,python3    make_slow_target bench-kills
 check bench-reports   release -    hoist                               make_target bench-reports
 check sim-bugs        release -    -                                   make_target sim-bugs
-check sim-experiments release -    -                                   go_test ./rollout/internal/sequential -v -run '^TestSimulation' -runs 1000
-check sim-requests    release -    -                                   go_test ./internal/leader/requesthealth -v -run '^TestSimulation' -runs 500
-check growthbook      release -    python3                             go -C bench test -vet=off -count=1 -run '^TestStatistics_' .
+check sim-experiments release -    -                                   go_test ./rollout/internal/sequential -run '^TestSimulation' -runs 1000
+check sim-requests    release -    -                                   go_test ./internal/leader/requesthealth -run '^TestSimulation' -runs 500
+check growthbook      release -    python3                             go -C bench test -vet=off -v -count=1 -run '^TestStatistics_' .
 
 # paths NAME PATHSPEC... lists the files that select a check: in the tier "changed", and in `make check` unless they are Go files.
 paths web           web/app web/dist
@@ -65,7 +65,7 @@ paths docs          docs tools/docs
 paths manual        '*.md' examples
 paths lint          '*.sh' .ci .golangci.yml tools 'bench/*.py' 'bench/*.mjs' ':!tools/docs'
 paths test          go.mod go.sum Makefile
-paths tools         .ci tools/check.sh tools/newest-release.sh
+paths tools         .ci tools/{check,newest-release,test-packages}.sh
 paths rest          conformance/rest
 paths conformance   conformance/{java,node,python} examples/{proxies,react-page} README.md docs/getting-started.md \
 	docs/guides/{api,event-export,sdk-go,triggers}.md docs/operations/install.md
@@ -94,7 +94,7 @@ make_target() {
 
 make_slow_target() { time_limit=90m make_target "$@"; }
 
-go_test() { HOIST_BINARY=$PWD/bin/hoist go test -vet=off -count=1 -timeout 2h "$@"; }
+go_test() { HOIST_BINARY=$PWD/bin/hoist go test -vet=off -v -count=1 -timeout 2h "$@"; }
 
 check_format() {
 	local files
@@ -109,16 +109,7 @@ check_web_dist() {
 		{ echo "web/dist was out of date and has been rebuilt; add it with: git add web/dist"; return 1; }
 }
 
-# go test prints nothing about a skipped test in a package that passes, so the missing data is reported here.
-run_go_tests() {
-	local folder
-	for folder in ../shared/data/{argo,cloudbees,traffic,conformance/{launchdarkly-eval,openfeature,unleash-spec}}; do
-		[ -d "$folder" ] || echo "skip the tests that read $folder: it is missing; see \"Test data\" in CONTRIBUTING.md"
-	done
-	make_slow_target test
-}
-
-test_tools() { .ci/test.sh && go -C bench test -vet=off ./tables; }
+test_tools() { .ci/test.sh && go -C bench test -vet=off ./tables ./overload; }
 
 run_contract_tests() {
 	if [ -d bin/runtimes/oldest ]; then make_target contract-oldest; else make_target contract; fi

@@ -3,10 +3,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 repository=$(mktemp -d)
+export GOTEST=$PWD/tools/gotest.sh
 trap 'rm -rf "$repository"' EXIT
-tar -c .ci tools/{check.sh,newest-release.sh,oldest-go.sh,versions.env} | tar -x -C "$repository"
+tar -c .ci tools/{check.sh,newest-release.sh,oldest-go.sh,test-packages.sh,versions.env} | tar -x -C "$repository"
 cd "$repository"
-mkdir bin chart inner middle outer
+mkdir bin chart inner middle outer skipped
 echo /bin/ >.gitignore
 ln -s "$(type -P true)" bin/golangci-lint
 mkfifo bin/pipe
@@ -19,6 +20,8 @@ check sdk    always  b hoist           step sdk
 check absent always  b no-such-program step absent
 check chart  changed - -               step chart
 check slow   release - -               step slow
+check skips  named   - -               "$GOTEST" ./skipped
+check plain  named   - -               go test -vet=off -v ./skipped
 paths chart chart
 step() { echo "skip a part of $1"; [ "${KILLED-}" != "$1" ] || kill -KILL 0; [ "${FAILING-}" != "$1" ]; }
 free_disk_space() { :; }
@@ -27,7 +30,14 @@ TABLE
 printf 'module example.com/m\ngo 1.26\n' >go.mod
 echo 'package inner; const N = 1' >inner/inner.go
 echo 'package middle; import "example.com/m/inner"; const N = inner.N' >middle/middle.go
-echo 'package outer; import ("testing"; "example.com/m/middle"); func TestN(t *testing.T) { if middle.N != 1 { t.Fail() } }' >outer/n_test.go
+echo 'package outer; import ("testing"; "example.com/m/middle")
+func TestN(t *testing.T) { if middle.N != 1 { t.Fail() } }' >outer/n_test.go
+cat >skipped/skipped_test.go <<'GO'
+package skipped
+import "testing"
+func TestA_Long(t *testing.T) { t.Log("started"); t.Skip("no data") }
+func TestB_Long(t *testing.T) { t.Skip("no data") }
+GO
 git init -q
 
 commit() { git add -A && git -c user.name=test -c user.email=test@localhost commit -q --no-gpg-sign -m files; }
@@ -63,6 +73,9 @@ KILLED=sdk expect 1 '^not finished: sdk absent$' .ci/run
 FAILING=sdk expect 1 '^4 passed, 1 failed$' .ci/run
 expect 0 '^checks: build sdk absent$' .ci/run --resume
 expect 0 '^skip a part of lint$' .ci/run --resume
+expect 0 '^skip TestA_Long and 1 more in skips: no data$' .ci/run skips
+expect 0 '^skip TestA_Long and 1 more in plain: no data$' .ci/run plain
+expect 0 '^./outer ./skipped$' echo "$(tools/test-packages.sh short) $(tools/test-packages.sh long)"
 expect 0 '^nothing was checked' tools/check.sh
 
 touch chart/values.yaml
@@ -73,5 +86,6 @@ expect 0 '^not run without --release: chart slow$' .ci/run
 
 echo 'package inner; const N = 2' >inner/inner.go
 expect 1 'FAIL: TestN' tools/check.sh
+expect 1 'FAIL: outer TestN' "$GOTEST" ./outer
 expect 0 'no test files' tools/check.sh HEAD ./inner
 echo "ok   .ci/run and tools/check.sh"

@@ -2,7 +2,7 @@ package chaos_test
 
 // closedLoopDefects reverse fixes of faults that the closed-loop test found. It finds those with a state version gate at version 5.
 func closedLoopDefects() []defect {
-	const folder, test = "cmd/hoist/internal/server", "TestClosedLoop_KeepsSafetyAndProgress"
+	const folder, test = "cmd/hoist/internal/server", "TestClosedLoop_KeepsSafetyAndProgress_Long"
 	return []defect{
 		{
 			name:    "loop-503-is-throttling",
@@ -22,7 +22,7 @@ func closedLoopDefects() []defect {
 				{"if w.Length == 0 || age >= w.Length {", "if PLANTED || w.Length == 0 || age >= w.Length {"},
 			},
 			testFolder: folder,
-			test:       "TestClosedLoop_CompletesRepairedRetry",
+			test:       "TestClosedLoop_CompletesRepairedRetry_Long",
 		},
 		{
 			name:    "loop-repeated-start-conflicts",

@@ -3,7 +3,7 @@ package chaos_test
 // pathDefects make one evaluation path differ from the others. Each names the cell of the suite that must fail.
 func pathDefects() []defect {
 	const (
-		suite = "TestPaths_GiveTheSameResults/"
+		suite = "TestPaths_GiveTheSameResults_Long/"
 		clone = `strings.Clone(strings.ToValidUTF8(text, "\uFFFD"))`
 	)
 	// One edit serves three rows, because each pooled buffer must reveal the missing copy by itself.

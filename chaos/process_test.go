@@ -93,7 +93,7 @@ func ciFaultNames() []string {
 }
 
 // HOIST_CHAOS_DURATION extends the run. HOIST_CHAOS_SEED and HOIST_CHAOS_NEMESIS repeat one case.
-func TestProcesses_RandomFaults(t *testing.T) {
+func TestProcesses_RandomFaults_Long(t *testing.T) {
 	t.Parallel()
 	duration, err := time.ParseDuration(cmp.Or(os.Getenv("HOIST_CHAOS_DURATION"), "15s"))
 	require.NoError(t, err)

@@ -32,7 +32,7 @@ func artifactsDir() string {
 }
 
 // Under any faults, the history satisfies every invariant and the cluster recovers.
-func TestRandomFaults(t *testing.T) {
+func TestRandomFaults_Long(t *testing.T) {
 	first, count := uint64(1), uintFromEnv(t, "HOIST_SIM_SEEDS", 2)
 	if seed := uintFromEnv(t, "HOIST_SIM_SEED", 0); seed > 0 {
 		first, count = seed, 1

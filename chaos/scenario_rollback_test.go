@@ -45,7 +45,7 @@ func rollBackDisks(s *scenarioEnv, lost, written int, wait time.Duration) {
 }
 
 // All disks return to an earlier snapshot under load, with a random network fault before and after.
-func TestRandomFaults_DiskRollback(t *testing.T) {
+func TestRandomFaults_DiskRollback_Long(t *testing.T) {
 	first, count := uint64(1), max(1, uintFromEnv(t, "HOIST_SIM_SEEDS", 0)/8)
 	if seed := uintFromEnv(t, "HOIST_SIM_SEED", 0); seed > 0 {
 		first, count = seed, 1

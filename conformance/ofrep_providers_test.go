@@ -71,7 +71,7 @@ func installDriver(t *testing.T, language string) sdkDriver {
 	skipUnlessInstalled(t, p.programs...)
 	install, _ := installations.LoadOrStore(language, sync.OnceValue(func() error { return p.installIn(language) }))
 	if err := install.(func() error)(); err != nil {
-		skipMissing(t, fmt.Sprintf("the OpenFeature provider for %s could not be installed: %v", language, err))
+		t.Skipf("the OpenFeature provider for %s could not be installed: %v", language, err)
 	}
 	return p
 }

@@ -73,7 +73,7 @@ func socketFolder(t *testing.T) string {
 func newProxyFixtureWithShopRoute(t *testing.T, proxy realProxy) *proxyFixture {
 	skipUnlessInstalled(t, proxy.command[0])
 	if _, err := os.Stat(proxy.requiredFile); err != nil {
-		skipMissing(t, fmt.Sprintf("%s is not installed: %v", proxy.name, err))
+		t.Skipf("%s is not installed: %v", proxy.name, err)
 	}
 	r := &proxyFixture{
 		realProxy: proxy, t: t, folder: socketFolder(t),

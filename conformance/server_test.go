@@ -2,7 +2,6 @@ package conformance
 
 import (
 	"bufio"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -32,16 +31,9 @@ func skipUnlessInstalled(t *testing.T, programs ...string) {
 	}
 	for _, name := range programs {
 		if _, err := exec.LookPath(name); err != nil {
-			skipMissing(t, name+" is not on the PATH; CONTRIBUTING.md says how to get it")
+			t.Skip(name + " is not on the PATH; CONTRIBUTING.md says how to get it")
 		}
 	}
-}
-
-// skipMissing skips a test whose third-party software is missing, and prints a line that the summary of .ci/run repeats.
-func skipMissing(t *testing.T, reason string) {
-	t.Helper()
-	fmt.Printf("skip %s: %s\n", t.Name(), reason)
-	t.SkipNow()
 }
 
 // hoistBinary is the hoist under test: HOIST_BINARY, or one built once for all tests of the process.

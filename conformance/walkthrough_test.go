@@ -76,7 +76,7 @@ func TestWalkthrough_APIGuide(t *testing.T) {
 func TestWalkthrough_ProductionInstallationSatisfiesDoctor(t *testing.T) {
 	skipUnlessInstalled(t, "openssl")
 	if runtime.GOOS != "linux" {
-		skipMissing(t, "it needs the loopback addresses of Linux")
+		t.Skip("it needs the loopback addresses of Linux")
 	}
 	t.Parallel()
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

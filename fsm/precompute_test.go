@@ -42,7 +42,7 @@ func (n *node) proposalsOf(c fsm.Command) (proposals []*fsm.Proposal) {
 }
 
 // One node precomputes, often on an outdated state or during Apply, and restarts in the middle of writes. The other only applies.
-func TestPrecompute_NeverChangesResults(t *testing.T) {
+func TestPrecompute_NeverChangesResults_Long(t *testing.T) {
 	plain, n, random := newNode(t), newNode(t), rand.New(rand.NewPCG(34, 0))
 	want := putStaffExcludingEveCommand(longKeysInRange(0, 1500)).Segment
 	var contested []string // a key of the write, which another write toggles after the precomputation

@@ -24,8 +24,8 @@ import (
 // defaultSequences is the number of seeds of an ordinary test run.
 const defaultSequences = 400
 
-// TestCombinations_KeepInvariants runs the seeds from HOIST_COMBINATIONS_SEED on: a fixed number, or for HOIST_COMBINATIONS_DURATION.
-func TestCombinations_KeepInvariants(t *testing.T) {
+// TestCombinations_KeepInvariants_Long runs the seeds from HOIST_COMBINATIONS_SEED on: a fixed number, or for HOIST_COMBINATIONS_DURATION.
+func TestCombinations_KeepInvariants_Long(t *testing.T) {
 	first, count := uint64(1), uint64(defaultSequences)
 	if testing.Short() {
 		count /= 10
@@ -60,7 +60,7 @@ func TestCombinations_KeepInvariants(t *testing.T) {
 
 // The rules of state version 4 remain for replay, and have known defects. They are the planted defects of this test: if a change to the
 // generator or to an invariant hides one of them, the test has become weaker.
-func TestCombinations_DetectDefectsOfVersion4(t *testing.T) {
+func TestCombinations_DetectDefectsOfVersion4_Long(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs hundreds of sequences; run it with: make test-long")
 	}
@@ -74,8 +74,8 @@ func TestCombinations_DetectDefectsOfVersion4(t *testing.T) {
 		s := newSequence(seed, 4)
 		out := s.run(t)
 		for name := range out.violations {
-			if missing[name] && testing.Verbose() {
-				t.Logf("seed %d %s", seed, s.describeViolation(t, name, out))
+			if missing[name] {
+				t.Logf("seed %d violates %q", seed, name)
 			}
 			delete(missing, name)
 		}

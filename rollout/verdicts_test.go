@@ -171,7 +171,7 @@ func (m *monitoredRelease) requireLogReplays() {
 }
 
 // No bad candidate completes, and each healthy candidate does once it has data.
-func TestVerdicts_EveryProvider(t *testing.T) {
+func TestVerdicts_EveryProvider_Long(t *testing.T) {
 	for provider, metric := range metricsOfProviders {
 		for name, c := range map[string]struct {
 			badFrom        model.Percent

@@ -117,7 +117,7 @@ func TestVerifier_DetectsAlteredLog(t *testing.T) {
 }
 
 // No log entry exceeds the size limit, regardless of the size and number of responses.
-func TestController_SplitsLargeMeasurementBatches(t *testing.T) {
+func TestController_SplitsLargeMeasurementBatches_Long(t *testing.T) {
 	withController(t, func(w *world) {
 		large := []byte(strings.Repeat("x", 1<<20))
 		w.setMetricProvider(func(rollout.Query) (rollout.Response, error) {

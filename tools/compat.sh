@@ -21,7 +21,7 @@ done
 
 cluster_tests='^TestReleases_' sdk_tests='^TestSDKs_' omitted_tests=
 if [ "$releases" = newest ]; then
-	omitted_tests='^TestGoInstall_'
+	omitted_tests='^TestGoInstall_|^TestGoGet_ResolvesTaggedRelease$|^TestGoGet_KeepsKubernetes/compiles'
 	if newest=$(tools/newest-release.sh); then
 		cluster_tests=^TestReleases_RollingUpgradeLosesNoWrite/$newest sdk_tests=^TestSDKs_WorkWithEveryRelease/$newest
 	else
@@ -29,13 +29,17 @@ if [ "$releases" = newest ]; then
 	fi
 fi
 
+test_interfaces() (
+	export HOIST_BINARY=$PWD/bin/hoist
+	cd conformance && ../tools/gotest.sh -count=1 -timeout 30m -skip "$omitted_tests" ./released
+)
+
 export GOGC=400 # the compiler needs less CPU time
-check "Go API, commands, settings, routes, metrics, go get" \
-	env HOIST_BINARY="$PWD/bin/hoist" go -C conformance test -vet=off -count=1 -timeout 30m -skip "$omitted_tests" ./released
-check "data of releases" go test -vet=off -count=1 -timeout 30m -run EveryRelease ./cmd/hoist
+check "Go API, commands, settings, routes, metrics, go get" test_interfaces
+check "data of releases" tools/gotest.sh -count=1 -timeout 30m -run EveryRelease ./cmd/hoist
 if [ "$cluster_tests" ]; then
 	check "clusters of two releases: $releases" \
-		env HOIST_BINARY="$PWD/bin/hoist" HOIST_RELEASES=1 go test -vet=off -count=1 -timeout 60m -run "$cluster_tests" ./chaos
+		env HOIST_BINARY="$PWD/bin/hoist" HOIST_RELEASES=1 tools/gotest.sh -count=1 -timeout 60m -run "$cluster_tests" ./chaos
 	check "SDKs with released servers and edges: $releases" make --no-print-directory -o build sdk-releases RUN="$sdk_tests"
 fi
 exit $failed

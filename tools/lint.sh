@@ -2,6 +2,7 @@
 # Runs the linters over all code, tests too: make lint. One that cannot be installed here is skipped.
 set -u
 cd "$(dirname "$0")/.." || exit 1
+export GOGC=400 # the compiler and golangci-lint are a third faster, with 1.7 GB of memory
 failed=0
 
 lint() { # lint COMMAND...: a finding does not stop the remaining linters
@@ -22,7 +23,7 @@ else
 	for module in $(git ls-files go.mod '*/go.mod' | grep -v '^tools/'); do
 		cd "$(dirname "$module")" || exit 1
 		echo "golangci-lint run of $module"
-		GOGC=400 "$golangci" run ./... || failed=1 # a third faster, with 1.7 GB of memory
+		"$golangci" run ./... || failed=1
 		cd "$OLDPWD" || exit 1
 	done
 fi

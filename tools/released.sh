@@ -12,7 +12,7 @@ if [ ! -x "$folder/hoist" ]; then
 	git archive "$1" | tar -x -C "$source"
 	mkdir -p "$folder"
 	toolchain=$(tools/oldest-go.sh) # the releases up to state version 5 do not compile with Go 1.27
-	GOTOOLCHAIN=$toolchain CGO_ENABLED=0 go build -C "$source" -trimpath -ldflags '-s -w' -o "$partial" ./cmd/hoist >&2
+	GOTOOLCHAIN=$toolchain CGO_ENABLED=0 GOGC=400 go build -C "$source" -trimpath -ldflags '-s -w' -o "$partial" ./cmd/hoist >&2
 	mv "$partial" "$folder/hoist" # an interrupted or concurrent build never leaves half a binary
 fi
 echo "$folder/hoist"

@@ -242,7 +242,7 @@ func startEdgeChain(t *testing.T, network *memoryNetwork, length int, fastPath b
 	return edges, url
 }
 
-func TestPaths_GiveTheSameResults(t *testing.T) {
+func TestPaths_GiveTheSameResults_Long(t *testing.T) {
 	for edges, topology := range []string{"server", "edge", "chain"} {
 		for _, protocol := range evaluationProtocols {
 			for speed, fastPath := range map[string]bool{"fast": true, "plain": false} {

@@ -107,7 +107,7 @@ func (c parityCase) variants() []parityVariant {
 	return slices.DeleteFunc(variants, func(v parityVariant) bool { return c.connect == "" && !v.sameResult })
 }
 
-func TestProtocolParity_EveryWrite(t *testing.T) {
+func TestProtocolParity_EveryWrite_Long(t *testing.T) {
 	t.Parallel()
 	fixture := newParityFixture(t)
 	for area, cases := range parityCases() {

@@ -285,7 +285,7 @@ func (p *nodePair) auditHead() uint64 {
 
 // Every REST and Connect write is replayed on another node: immediately, after all objects were edited, and after they were deleted. The
 // response must match the first. A different body with the same key is rejected.
-func TestReplay_EveryWriteReturnsFirstResponse(t *testing.T) {
+func TestReplay_EveryWriteReturnsFirstResponse_Long(t *testing.T) {
 	seen := map[string]bool{}
 	for i, row := range replayCases() {
 		seen[row.pattern] = true
@@ -342,7 +342,7 @@ func hoistErrorCode(got apitest.Response) string {
 }
 
 // A rejected write returns the same error on a retry, even after its cause is gone.
-func TestReplay_EveryRejectionReturnsFirstError(t *testing.T) {
+func TestReplay_EveryRejectionReturnsFirstError_Long(t *testing.T) {
 	for i, row := range replayCases() {
 		if row.rejectedWrite == nil {
 			continue

@@ -236,7 +236,7 @@ func (c *scopedCluster) writeRandomly(random *rand.Rand) {
 	}
 }
 
-func TestScopedKeys_SubscriberStateEqualsFilteredState(t *testing.T) {
+func TestScopedKeys_SubscriberStateEqualsFilteredState_Long(t *testing.T) {
 	scopes := []model.Selector{{"owner:red"}, {"owner:blue", "key:*5"}, {"key:f0"}, nil}
 	hosts := [][]string{{"node"}, {"last"}, {"node", "edge", "last"}}
 	for _, seed := range proptest.Seeds(t, 4) {

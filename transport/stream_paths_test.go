@@ -349,7 +349,7 @@ var streamScenarios = map[string]func(*testing.T, *streamFixture){
 	},
 }
 
-func TestStreams_BehaveAlikeOnEveryPath(t *testing.T) {
+func TestStreams_BehaveAlikeOnEveryPath_Long(t *testing.T) {
 	for _, kind := range streamKinds {
 		for _, over := range []struct {
 			name          string

@@ -38,7 +38,7 @@ func (f *fleet) flagsOmittedForFlagd(t *testing.T) []string {
 	return slices.Sorted(maps.Keys(document.HoistLeftOut))
 }
 
-func TestWarnings_NameEachFlagBeyondTheSizeLimit(t *testing.T) {
+func TestWarnings_NameEachFlagBeyondTheSizeLimit_Long(t *testing.T) {
 	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerWithConfig("a", nil)
 		f.startServerWithConfig("b", nil)

@@ -11,7 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-func TestTruncateAfter_KeepsPrefixAndSetsRestAside(t *testing.T) {
+func TestTruncateAfter_KeepsPrefixAndSetsRestAside_Long(t *testing.T) {
 	positions := map[string]uint64{
 		"in the last file": 33_000, "in a full file": 20_000, "between files": 16_384, "at the beginning": 0,
 	}

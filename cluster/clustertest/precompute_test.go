@@ -91,7 +91,7 @@ func TestPrecompute_DelaysOnlySegmentWrites(t *testing.T) {
 }
 
 // A frozen follower keeps the commit of many flags in its preparation, and a kill overtakes it.
-func TestPrecompute_KillOvertakesLargeCommit(t *testing.T) {
+func TestPrecompute_KillOvertakesLargeCommit_Long(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const flags = 16_500
 		c, _ := startWithCheckoutAndStagedStaff(t)

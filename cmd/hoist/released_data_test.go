@@ -97,7 +97,7 @@ func servedRecords(t *testing.T, s *evaluator.Snapshot) (records []string) {
 }
 
 // Each folder of testdata holds the on-disk data of one release, written by its make.sh with that release.
-func TestStoredData_EveryReleaseOpensCompletely(t *testing.T) {
+func TestStoredData_EveryReleaseOpensCompletely_Long(t *testing.T) {
 	scripts, err := filepath.Glob("testdata/*/make.sh")
 	require.NoError(t, err)
 	require.NotEmpty(t, scripts)

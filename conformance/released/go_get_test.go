@@ -147,5 +147,10 @@ import (
 	c.run(app, "go", "get", rootModule+"/transport/client@latest", ".")
 	require.Equal(t, before, c.moduleVersion(app, "k8s.io/client-go"))
 	require.Equal(t, before, c.moduleVersion(app, "k8s.io/apimachinery"))
-	c.run(app, "go", "list", "-deps", ".") // compiling the Kubernetes API would take minutes
+	c.run(app, "go", "list", "-deps", ".")
+	t.Run("compiles", func(t *testing.T) { // it takes minutes, so tools/compat.sh omits it unless it checks all releases
+		clone := *c
+		clone.T = t
+		clone.run(app, "go", "build", ".")
+	})
 }

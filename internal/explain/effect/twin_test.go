@@ -20,9 +20,10 @@ import (
 // twinHours is how long the twins run. It covers all generated times, and a weekly run after the last of them.
 const twinHours = (scheduleDays + 8) * 24
 
-// TestTimeline_MatchesTwin forks the state before a random write, and lets time run in both copies. What they really serve must agree with
+// TestTimeline_MatchesTwin_Long forks the state before a random write, and lets time run in both copies. What they really serve must agree
+// with
 // the effect of the write and with the forecast. The twins are driven by the clock alone, and share no code with the timeline.
-func TestTimeline_MatchesTwin(t *testing.T) {
+func TestTimeline_MatchesTwin_Long(t *testing.T) {
 	contexts, deferred := sampleContexts(), 0
 	regressions := []uint64{
 		44,     // the write blocks a request that would reset the approvals of a request for its new prerequisite

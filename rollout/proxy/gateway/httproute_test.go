@@ -43,7 +43,7 @@ func parentStatusJSON(ref string, generation int, accepted string) string {
 
 const webParentRef = `{"name": "web"}`
 
-func TestState_IgnoresStaleStatusEntries(t *testing.T) {
+func TestState_IgnoresStaleStatusEntries_Long(t *testing.T) {
 	const (
 		http    = `{"name": "web", "sectionName": "http"}`
 		https   = `{"name": "web", "sectionName": "https"}`
@@ -95,7 +95,7 @@ func TestState_IgnoresStaleStatusEntries(t *testing.T) {
 	}
 }
 
-func TestState_UnresolvedBackendBlocksOnlyIfTheSplitMayUseIt(t *testing.T) {
+func TestState_UnresolvedBackendBlocksOnlyIfTheSplitMayUseIt_Long(t *testing.T) {
 	for _, c := range []struct {
 		canary   int
 		message  string
@@ -120,7 +120,7 @@ func TestState_UnresolvedBackendBlocksOnlyIfTheSplitMayUseIt(t *testing.T) {
 	}
 }
 
-func TestState_ComparesProportions(t *testing.T) {
+func TestState_ComparesProportions_Long(t *testing.T) {
 	for name, c := range map[string]struct {
 		canary          float64
 		weights         [2]int
@@ -141,7 +141,7 @@ func TestState_ComparesProportions(t *testing.T) {
 	}
 }
 
-func TestScaleWeights_FitEveryTwoWaySplit(t *testing.T) {
+func TestScaleWeights_FitEveryTwoWaySplit_Long(t *testing.T) {
 	for canary := int64(0); canary <= 100_000; canary++ {
 		weights := map[string]int64{"stable": 100_000 - canary, "canary": canary}
 		exact, rounded := scaleWeights(weights, apiMaxWeight)
@@ -158,7 +158,7 @@ func TestScaleWeights_FitEveryTwoWaySplit(t *testing.T) {
 	}
 }
 
-func TestKind_ValidatesMaxWeight(t *testing.T) {
+func TestKind_ValidatesMaxWeight_Long(t *testing.T) {
 	kinds := proxy.Builtin()
 	kinds["gateway"] = Kind(func(proxy.Settings) (Namespace, error) { return Namespace{}, nil })
 	for _, limit := range []string{"-1", "98", "1000001"} {
@@ -173,7 +173,7 @@ func TestKind_ValidatesMaxWeight(t *testing.T) {
 	require.EqualValues(t, 999, opened.(*output).maxWeight)
 }
 
-func TestState_NamesEditorOfRules(t *testing.T) {
+func TestState_NamesEditorOfRules_Long(t *testing.T) {
 	h := routeWithCanaryPercentAndWeights(t, 10, [2]int{50, 50}, webParentRef, parentStatusJSON(webParentRef, 2, "True"))
 	require.NoError(t, json.Unmarshal([]byte(`{"metadata": {"managedFields": [
 		{"manager": "hoist", "fieldsV1": {"f:spec": {"f:rules": {}}}},
@@ -182,7 +182,7 @@ func TestState_NamesEditorOfRules(t *testing.T) {
 	require.Equal(t, "kubectl", h.state("hoist").Editor)
 }
 
-func TestOutput_ReportsMissingHTTPRouteAsProblemOfItsRoute(t *testing.T) {
+func TestOutput_ReportsMissingHTTPRouteAsProblemOfItsRoute_Long(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
 	client, err := dynamic.NewForConfig(&rest.Config{Host: server.URL})

@@ -14,7 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
-func TestHistogram_CountsEachSampleOnce(t *testing.T) {
+func TestHistogram_CountsEachSampleOnce_Long(t *testing.T) {
 	times := []time.Duration{500 * time.Nanosecond, time.Microsecond, 90 * time.Microsecond, 100 * time.Microsecond, 3 * time.Second}
 	bars := histogram(times)
 	total := 0
@@ -29,7 +29,7 @@ func TestHistogram_CountsEachSampleOnce(t *testing.T) {
 	require.Empty(t, histogram(nil))
 }
 
-func TestPace_SpreadsRequestsEvenly(t *testing.T) {
+func TestPace_SpreadsRequestsEvenly_Long(t *testing.T) {
 	start := time.Now().Add(-time.Second) // every request is already due
 	p := &requestSchedule{start: start, end: start.Add(time.Second), interval: 100 * time.Millisecond}
 	count := 0
@@ -40,7 +40,7 @@ func TestPace_SpreadsRequestsEvenly(t *testing.T) {
 	require.Equal(t, 10, count)
 }
 
-func TestPace_LateClientSendsOneRequest(t *testing.T) {
+func TestPace_LateClientSendsOneRequest_Long(t *testing.T) {
 	start := time.Now().Add(-time.Minute)
 	p := &requestSchedule{start: start, end: start.Add(time.Second)}
 	_, first := p.due(0)
@@ -50,7 +50,7 @@ func TestPace_LateClientSendsOneRequest(t *testing.T) {
 }
 
 // Third-party servers may use chunked encoding, Content-Length, status 304 and a path prefix.
-func TestBench_SupportsThirdPartyServers(t *testing.T) {
+func TestBench_SupportsThirdPartyServers_Long(t *testing.T) {
 	isolateConfig(t)
 	seen := make(chan *http.Request, 10_000)
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

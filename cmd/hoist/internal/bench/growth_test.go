@@ -11,7 +11,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
-func TestSimulateTree_SumsLatenciesOfAllLevels(t *testing.T) {
+func TestSimulateTree_SumsLatenciesOfAllLevels_Long(t *testing.T) {
 	const ms = time.Millisecond
 	server, edge := deliveryLatencies{{1 * ms, 2 * ms, 3 * ms}}, deliveryLatencies{{10 * ms, 20 * ms, 30 * ms}}
 	for _, want := range []struct {

@@ -13,7 +13,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-func TestSubscriber_TracksPositionOfDecodedFrames(t *testing.T) {
+func TestSubscriber_TracksPositionOfDecodedFrames_Long(t *testing.T) {
 	snapshot := encodeChunk(&hoistv1.FollowResponse{
 		Frame: &hoistv1.FollowResponse_Snapshot{Snapshot: &hoistv1.SnapshotPart{Epoch: "e", Revision: 5}},
 	})

@@ -61,7 +61,7 @@ func TestSegmentKeys_FromFilesAndStandardInput(t *testing.T) {
 	require.Equal(t, []string{"013"}, exclude)
 }
 
-func TestSegmentKeys_LargeFileInProtectedEnvironment(t *testing.T) {
+func TestSegmentKeys_LargeFileInProtectedEnvironment_Long(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	mustRun(t, "segment", "set", "customers", "--include", "first")

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWrapWords_WrapsLongLines(t *testing.T) {
+func TestWrapWords_WrapsLongLines_Long(t *testing.T) {
 	for text, want := range map[string][]string{
 		"":                             nil,
 		"15:04:05.000  canary a: step": {"15:04:05.000  canary a: step"},
@@ -17,7 +17,7 @@ func TestWrapWords_WrapsLongLines(t *testing.T) {
 	}
 }
 
-func TestBoard_DropsOldestEventsToFitTerminal(t *testing.T) {
+func TestBoard_DropsOldestEventsToFitTerminal_Long(t *testing.T) {
 	b := &board{pinned: []string{"1 first", "", "3 second"}, events: []string{"2 old", "4 new"}}
 	require.Equal(t, []string{"1 first", "2 old", "3 second", "4 new"}, b.statusLines(4))
 	require.Equal(t, []string{"1 first", "3 second", "4 new"}, b.statusLines(3))

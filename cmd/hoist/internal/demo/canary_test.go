@@ -18,7 +18,7 @@ func newEmptyShopMetrics() *shopMetrics {
 	return &shopMetrics{requests: map[cohort][]shopRequest{}, firstBad: map[string]time.Time{}}
 }
 
-func TestShopMetrics_RatioNeedsMinimumSample(t *testing.T) {
+func TestShopMetrics_RatioNeedsMinimumSample_Long(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		shop := newEmptyShopMetrics()
 		for i := range minSample {
@@ -44,7 +44,7 @@ func (oneSecondDelayTransport) RoundTrip(*http.Request) (*http.Response, error) 
 	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(`{"variant":"on"}`))}, nil
 }
 
-func TestCanary_FailsOnTimeDespiteSlowResponses(t *testing.T) {
+func TestCanary_FailsOnTimeDespiteSlowResponses_Long(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &canary{
 			flag: brokenFlag, metrics: newEmptyShopMetrics(), exposed: map[int]bool{}, servers: []*remote.Node{{Base: "http://node.test"}},

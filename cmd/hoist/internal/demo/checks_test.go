@@ -45,7 +45,7 @@ func requireLostWriteCount(t *testing.T, v *writeVerifier, want int) {
 	require.Equal(t, want, lost)
 }
 
-func TestWriteVerifier_DetectsLostWrites(t *testing.T) {
+func TestWriteVerifier_DetectsLostWrites_Long(t *testing.T) {
 	for name, loss := range map[string]struct {
 		command []string
 		lost    int
@@ -69,13 +69,13 @@ func TestWriteVerifier_DetectsLostWrites(t *testing.T) {
 	}
 }
 
-func TestWriteVerifier_DetectsWritesMissingOnOneServer(t *testing.T) {
+func TestWriteVerifier_DetectsWritesMissingOnOneServer_Long(t *testing.T) {
 	v, _ := newVerifierAfterThreeWrites(t)
 	v.children = append(v.children, dialServer(t, startDevServer(t)))
 	requireLostWriteCount(t, v, 3)
 }
 
-func TestWriteVerifier_ContinuesAfterUnacknowledgedWriteWasApplied(t *testing.T) {
+func TestWriteVerifier_ContinuesAfterUnacknowledgedWriteWasApplied_Long(t *testing.T) {
 	v, c := newVerifierAfterThreeWrites(t)
 	_, err := v.children[0].Node.Flags.Put(t.Context(), c.nextWrite())
 	require.NoError(t, err)
@@ -87,14 +87,14 @@ func TestWriteVerifier_ContinuesAfterUnacknowledgedWriteWasApplied(t *testing.T)
 	require.Equal(t, "counter-1\n", mustRun(t, "flag", "list", "-e", writesEnvironment, "-o", "name"))
 }
 
-func TestWriteVerifier_CountsUnacknowledgedWriteAsUnknown(t *testing.T) {
+func TestWriteVerifier_CountsUnacknowledgedWriteAsUnknown_Long(t *testing.T) {
 	v := newWriteVerifier([]*processes.Server{dialServer(t, "127.0.0.1:1")})
 	require.False(t, v.increment(t.Context(), v.addCounter(), 0, 50*time.Millisecond))
 	require.EqualValues(t, 1, v.unknown.Load())
 	require.Zero(t, v.acknowledged.Load())
 }
 
-func TestAppendSample_KeepsNewest(t *testing.T) {
+func TestAppendSample_KeepsNewest_Long(t *testing.T) {
 	var samples []time.Duration
 	for i := range time.Duration(maxSamples + 2) {
 		samples = appendSample(samples, i)
@@ -103,7 +103,7 @@ func TestAppendSample_KeepsNewest(t *testing.T) {
 	require.EqualValues(t, 2, samples[0])
 }
 
-func TestTraffic_CountsFailuresAndBackwardReads(t *testing.T) {
+func TestTraffic_CountsFailuresAndBackwardReads_Long(t *testing.T) {
 	c := dialServer(t, startDevServer(t, shopExampleDir))
 	ask := evaluationRequest{key: "payments-v2", body: []byte(`{"context":{}}`)}
 
@@ -124,7 +124,7 @@ func TestTraffic_CountsFailuresAndBackwardReads(t *testing.T) {
 	require.Contains(t, unknown.first, "404")
 }
 
-func TestTraffic_FailsOnlyIfNoServerResponds(t *testing.T) {
+func TestTraffic_FailsOnlyIfNoServerResponds_Long(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0") // connections succeed, and get no response
 	require.NoError(t, err)
 	defer listener.Close()
@@ -145,7 +145,7 @@ func TestTraffic_FailsOnlyIfNoServerResponds(t *testing.T) {
 	require.Contains(t, load.first, "no server evaluated it")
 }
 
-func TestFlipper_DetectsLostFlip(t *testing.T) {
+func TestFlipper_DetectsLostFlip_Long(t *testing.T) {
 	c := dialServer(t, startDevServer(t, shopExampleDir))
 	f := &flipper{children: []*processes.Server{c}, acknowledged: 1, certain: true, enabled: true}
 	lost, err := f.lost(t.Context())
@@ -157,7 +157,7 @@ func TestFlipper_DetectsLostFlip(t *testing.T) {
 	require.Zero(t, lost)
 }
 
-func TestCanaryHold_ScalesWithDuration(t *testing.T) {
+func TestCanaryHold_ScalesWithDuration_Long(t *testing.T) {
 	for duration, hold := range map[time.Duration]time.Duration{0: 20 * time.Second, 6 * time.Second: 2 * time.Second,
 		time.Minute: 6 * time.Second, 3 * time.Minute: 20 * time.Second, time.Hour: 20 * time.Second} {
 		require.Equal(t, hold, canaryHold(duration), duration)

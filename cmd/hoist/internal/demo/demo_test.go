@@ -45,7 +45,7 @@ func TestDemo_SurvivesLeaderKills_Long(t *testing.T) {
 	require.LessOrEqual(t, r.PoisonedCanary.SharePercent, r.PoisonedCanary.StepPercent+0.5)
 }
 
-func TestResult_ReportsEveryViolation(t *testing.T) {
+func TestResult_ReportsEveryViolation_Long(t *testing.T) {
 	good := result{Evaluations: 1, StateHashesEqual: true}
 	require.Empty(t, good.violations())
 	for words, bad := range map[string]result{

@@ -25,7 +25,7 @@ func startDemoWithShopAndChecks(t *testing.T) *demonstration {
 	return r
 }
 
-func TestOpenShop_CreatesTeamInstallation(t *testing.T) {
+func TestOpenShop_CreatesTeamInstallation_Long(t *testing.T) {
 	r := startDemoWithShopAndChecks(t)
 	v := newWriteVerifier(r.children)
 	require.True(t, v.increment(t.Context(), v.addCounter(), 0, time.Minute))
@@ -51,7 +51,7 @@ func TestOpenShop_CreatesTeamInstallation(t *testing.T) {
 	require.Contains(t, mustRun(t, "change", "apply", open[0]), "APPLIED")
 }
 
-func TestPrepareChecks_SurvivesRevokedVisitorToken(t *testing.T) {
+func TestPrepareChecks_SurvivesRevokedVisitorToken_Long(t *testing.T) {
 	r := startDemoWithShopAndChecks(t)
 	mustRun(t, "token", "revoke", strings.Split(hoisttest.Getenv(t, "HOIST_TOKEN"), "_")[2])
 	v := newWriteVerifier(r.children)
@@ -59,7 +59,7 @@ func TestPrepareChecks_SurvivesRevokedVisitorToken(t *testing.T) {
 	requireLostWriteCount(t, v, 0)
 }
 
-func TestCanary_DetectsVisitorIntervention(t *testing.T) {
+func TestCanary_DetectsVisitorIntervention_Long(t *testing.T) {
 	for name, c := range map[string]struct {
 		command   string
 		disturbed bool
@@ -86,7 +86,7 @@ func TestCanary_DetectsVisitorIntervention(t *testing.T) {
 	}
 }
 
-func TestDemonstration_SlowsDownAfterDefaultDuration(t *testing.T) {
+func TestDemonstration_SlowsDownAfterDefaultDuration_Long(t *testing.T) {
 	old := time.Now().Add(-defaultDuration)
 	require.Equal(t, time.Second, (&demonstration{startedAt: time.Now()}).pace(time.Second))
 	require.Equal(t, 20*time.Second, (&demonstration{startedAt: old}).pace(time.Second))

@@ -20,7 +20,7 @@ func TestDemo_ShiftsTrafficBehindHAProxy_Long(t *testing.T) {
 	require.EqualValues(t, 10, r.Broken.StepPct)
 }
 
-func TestProxiedResult_ReportsEveryViolation(t *testing.T) {
+func TestProxiedResult_ReportsEveryViolation_Long(t *testing.T) {
 	bad := proxiedResult{release{Phase: "completed", StepPct: 10, Requests: 100, ServedByNew: 11}, release{Phase: "paused", Lost: 1}}
 	phrases := []string{
 		"instead of rolled back", "instead of completed", "11.0 % of requests", "1 request reached no version",

@@ -23,7 +23,7 @@ type lineLog []string
 
 func (l *lineLog) logf(format string, args ...any) { *l = append(*l, fmt.Sprintf(format, args...)) }
 
-func TestSimulatedApprover_ApprovesOnlyVisitorRequests(t *testing.T) {
+func TestSimulatedApprover_ApprovesOnlyVisitorRequests_Long(t *testing.T) {
 	r := startDemoWithShopAndChecks(t)
 	var log lineLog
 	approver := &simulatedApprover{node: r.shop.nodes[approvers], logf: log.logf}
@@ -61,7 +61,7 @@ func TestSimulatedApprover_ApprovesOnlyVisitorRequests(t *testing.T) {
 	require.Contains(t, mustRun(t, "change", "get", sample), "PENDING")
 }
 
-func TestRolloutStatus_ReportsLatestEvent(t *testing.T) {
+func TestRolloutStatus_ReportsLatestEvent_Long(t *testing.T) {
 	r := startDemoWithShopAndChecks(t)
 	var log lineLog
 	status := &rolloutStatus{flag: longRolloutFlag, node: r.shop.admin, logf: log.logf}
@@ -98,7 +98,7 @@ func TestRolloutStatus_ReportsLatestEvent(t *testing.T) {
 	requireEvent("5 ?%")
 }
 
-func TestPollUntilDone_LogsRepeatedErrorOnce(t *testing.T) {
+func TestPollUntilDone_LogsRepeatedErrorOnce_Long(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rejected, outage := errors.New("rejected"), connect.NewError(connect.CodeUnavailable, errors.New("no leader"))
 		results := []error{outage, rejected, rejected, nil, rejected, context.Canceled}

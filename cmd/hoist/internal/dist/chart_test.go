@@ -205,7 +205,7 @@ func TestChart_FollowsRunbooks_Long(t *testing.T) {
 }
 
 // Upgrades, rollbacks and GitOps tools only apply rendered objects and run hooks, so none of them can start a Job.
-func TestChart_RendersNothingThatStartsAJob(t *testing.T) {
+func TestChart_RendersNothingThatStartsAJob_Long(t *testing.T) {
 	const secrets = "tls: {existingSecret: tls}, gossip: {existingSecret: gossip}"
 	without, with := renderChart(t, "{"+secrets+"}"), renderChart(t, "{recovery: {enabled: true}, "+secrets+"}")
 	for name, o := range without {
@@ -226,7 +226,7 @@ func TestChart_RendersNothingThatStartsAJob(t *testing.T) {
 	}
 }
 
-func TestChart_ConnectsEdgesToTheirUpstream(t *testing.T) {
+func TestChart_ConnectsEdgesToTheirUpstream_Long(t *testing.T) {
 	const edge = "enabled: true, environments: [a, b], tokenSecret: edge, tls: {enabled: false}"
 	const common = "edge --http=0.0.0.0:7710 --data-dir=/var/lib/hoist --upstream=%s --env=a,b --drain-time=15s %s"
 	const service = "://flags-hoist.default.svc:7700"

@@ -9,7 +9,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/program"
 )
 
-func TestManPage_PreservesHelpText(t *testing.T) {
+func TestManPage_PreservesHelpText_Long(t *testing.T) {
 	root := &cobra.Command{Use: "hoist", Short: "Flags"}
 	c := &cobra.Command{
 		Use: "eval KEY", Short: `Ask for *one* flag`, Example: "  hoist eval a --env 'dev'",
@@ -48,7 +48,7 @@ show the help of this command
 `, pages(root, "2026-01-02", "v1")["hoist-eval.1"])
 }
 
-func TestManPages_CoverEveryCommand(t *testing.T) {
+func TestManPages_CoverEveryCommand_Long(t *testing.T) {
 	all := pages(program.Commands(), "2026-01-02", "v1")
 	for _, name := range []string{"hoist", "hoist-server", "hoist-rollout-start", "hoist-cluster-backup"} {
 		require.Contains(t, all, name+".1")

@@ -26,7 +26,7 @@ func rulesYAMLWithClauses(clauses string) string {
 	return `rules: [{id: r, then: {variant: a}, if: [` + clauses + `]}]`
 }
 
-func TestBooleanWarning_NamesTheField(t *testing.T) {
+func TestBooleanWarning_NamesTheField_Long(t *testing.T) {
 	const country = "the list of values for attribute country has both booleans and strings"
 	for spec, want := range map[string]string{
 		`flags: [{key: f, variants: [{key: a, value: {x: 1, y: 2}}]}]`:                         `flag f /variants/value has the key "true"`,
@@ -55,7 +55,7 @@ func TestBooleanWarning_NamesTheField(t *testing.T) {
 	}
 }
 
-func TestContent_RejectsABooleanInAStringFieldWithAHint(t *testing.T) {
+func TestContent_RejectsABooleanInAStringFieldWithAHint_Long(t *testing.T) {
 	for _, spec := range []string{
 		flagsYAMLWithFields(`description: No`),
 		flagsYAMLWithFields(`off: off`),

@@ -38,7 +38,7 @@ func (a emptyFlagSetAPI) Watch(ctx context.Context, _ metav1.ListOptions) (watch
 	return w, nil
 }
 
-func TestRun_RestartsABrokenWatchWithBackoff(t *testing.T) {
+func TestRun_RestartsABrokenWatchWithBackoff_Long(t *testing.T) {
 	for name, c := range map[string]struct {
 		status *apierrors.StatusError // nil: the server closes the watch
 		warns  bool

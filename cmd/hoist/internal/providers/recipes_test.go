@@ -101,7 +101,7 @@ func recipeBlocksFromFile(t *testing.T, path string) []string {
 }
 
 // Each recipe of the manual drives a rollout in every scenario.
-func TestRecipes_DecideRollouts(t *testing.T) {
+func TestRecipes_DecideRollouts_Long(t *testing.T) {
 	for _, pair := range os.Environ() {
 		if name, _, _ := strings.Cut(pair, "="); strings.HasPrefix(name, "AWS_") {
 			t.Setenv(name, "")
@@ -163,7 +163,7 @@ func TestRecipes_DecideRollouts(t *testing.T) {
 	}
 }
 
-func TestRecipes_PartialResponseDoesNotPass(t *testing.T) {
+func TestRecipes_PartialResponseDoesNotPass_Long(t *testing.T) {
 	for name, reply := range map[string]string{
 		"Datadog":   `{"data":{"attributes":{"columns":[{"name":"bad","values":[]},{"name":"total","values":[100]}]}},"errors":"query timed out"}`,
 		"New Relic": `{"data":{"actor":{"account":{"nrql":{"results":[{"bad":0,"total":100}]}}}},"errors":[{"message":"query timed out"}]}`,
@@ -295,7 +295,7 @@ func runPlan(t *testing.T, sourcesAt func(weight model.Percent) rollout.Sources,
 	}
 }
 
-func TestNamedSource_ServesBurnRatesAndBudgets(t *testing.T) {
+func TestNamedSource_ServesBurnRatesAndBudgets_Long(t *testing.T) {
 	mock := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, `{"status":"success","data":{"resultType":"vector","result":[{"metric":{},"value":[1,"0.5"]}]}}`)
 	}))
@@ -312,7 +312,7 @@ func TestNamedSource_ServesBurnRatesAndBudgets(t *testing.T) {
 		Open(registry).Probe(t.Context(), "dev", model.NewRollout(plan, model.TargetDefault, "old"), plan.Metrics())[0].Measurement.Verdict)
 }
 
-func TestParsePlan_ValidatesRequests(t *testing.T) {
+func TestParsePlan_ValidatesRequests_Long(t *testing.T) {
 	for provider, want := range map[string]string{
 		`prometheus: {source: s, address: "http://h", query: q}`: "either source or address",
 		`prometheus: {address: "source://s", query: q}`:          "expected an http or https URL",

@@ -88,9 +88,9 @@ var faultsOfVersion5 = map[symptom]uint64{
 // defaultLoopSeeds is the number of seeds of an ordinary test run.
 const defaultLoopSeeds = 16
 
-// TestClosedLoop_KeepsSafetyAndProgress runs the seeds from HOIST_COMBINATIONS_SEED on: a fixed number, or for
+// TestClosedLoop_KeepsSafetyAndProgress_Long runs the seeds from HOIST_COMBINATIONS_SEED on: a fixed number, or for
 // HOIST_COMBINATIONS_DURATION. HOIST_COMBINATIONS_VERSION selects an earlier state version.
-func TestClosedLoop_KeepsSafetyAndProgress(t *testing.T) {
+func TestClosedLoop_KeepsSafetyAndProgress_Long(t *testing.T) {
 	first, count, version := uint64(1), uint64(defaultLoopSeeds), fsm.StateVersion
 	if testing.Short() {
 		count /= 4
@@ -141,7 +141,7 @@ func TestClosedLoop_KeepsSafetyAndProgress(t *testing.T) {
 }
 
 // These seeds replace the default of a new flag during its guard, and kill a bad write whose metric was already failing.
-func TestClosedLoop_PassesNoInterruptedWrite(t *testing.T) {
+func TestClosedLoop_PassesNoInterruptedWrite_Long(t *testing.T) {
 	cli := startCLIBridge(t)
 	for _, seed := range []uint64{606, 1917, 2415, 4989} {
 		l := runLoop(t, cli, seed, fsm.StateVersion)
@@ -150,7 +150,7 @@ func TestClosedLoop_PassesNoInterruptedWrite(t *testing.T) {
 }
 
 // These seeds repeat a part of a failed write while a fixed window still holds its errors; see isStoppedAsFailedRepair.
-func TestClosedLoop_StopsPartialRepetition(t *testing.T) {
+func TestClosedLoop_StopsPartialRepetition_Long(t *testing.T) {
 	cli := startCLIBridge(t)
 	for _, seed := range []uint64{1074, 2227, 2353} {
 		l := runLoop(t, cli, seed, fsm.StateVersion)
@@ -159,13 +159,13 @@ func TestClosedLoop_StopsPartialRepetition(t *testing.T) {
 }
 
 // In this seed, the job of a bad commit runs again just before the recheck of the older guards ends.
-func TestClosedLoop_SparesOlderWritesFromRepeatedJob(t *testing.T) {
+func TestClosedLoop_SparesOlderWritesFromRepeatedJob_Long(t *testing.T) {
 	l := runScenario(t, startCLIBridge(t), 298, fsm.StateVersion, (*closedLoop).releaseFromSeveralTeams)
 	require.Empty(t, l.violations, l.transcript.String())
 }
 
 // These seeds retry a repaired candidate within the window of its query, and while the SDK remembers its users.
-func TestClosedLoop_CompletesRepairedRetry(t *testing.T) {
+func TestClosedLoop_CompletesRepairedRetry_Long(t *testing.T) {
 	cli := startCLIBridge(t)
 	for seed, s := range map[uint64]symptom{32: repairedRolloutFails, 40: repairedOutcomesFail} {
 		l := runLoop(t, cli, seed, fsm.StateVersion)
@@ -173,7 +173,7 @@ func TestClosedLoop_CompletesRepairedRetry(t *testing.T) {
 	}
 }
 
-func TestClosedLoop_FindsFaultsOfVersion5(t *testing.T) {
+func TestClosedLoop_FindsFaultsOfVersion5_Long(t *testing.T) {
 	requireFaults(t, faultsOfVersion5, 5)
 }
 

@@ -271,6 +271,7 @@ func TestDisk_FailsOverAndFailsNodeWithinThreeSeconds(t *testing.T) {
 				require.ErrorAs(t, waitForFatalError(t, leader), &exit)
 				require.Equal(t, storage.ExitDisk, exit.Code)
 				require.LessOrEqual(t, time.Since(start), 3*time.Second)
+				c.Crash(leader) // it could not close its files
 			})
 		})
 	}

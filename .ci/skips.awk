@@ -1,6 +1,7 @@
 # Prints a line that starts with "skip" for everything that the log of a check has skipped. Go tests with the same reason share a line.
 
 function add_test(name, reason) {
+	sub(/.*run it with: /, "run with ", reason)
 	if (!count[reason]++) {
 		reasons[++total] = reason
 		first[reason] = name

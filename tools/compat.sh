@@ -29,6 +29,7 @@ if [ "$releases" = newest ]; then
 	fi
 fi
 
+# shellcheck disable=SC2329 # check calls it
 test_interfaces() (
 	export HOIST_BINARY=$PWD/bin/hoist
 	cd conformance && ../tools/gotest.sh -count=1 -timeout 30m -skip "$omitted_tests" ./released

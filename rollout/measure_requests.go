@@ -64,6 +64,9 @@ func (s *session) measureRequests(q metricKey, r *model.Rollout, spec *model.Met
 		}
 	} else if result.Reason != "" {
 		s.notifyOfWait(q.objectKey, r, spec, result.Reason, result.Detail)
+	} else if result.Frozen != "" {
+		s.warnOfPass(q.objectKey, r, spec, "No request of "+result.Frozen+" was checked. A process fell silent after a flush, "+
+			"which is normal for a serverless function, but also happens if a job blocks it")
 	}
 	return model.MetricMeasured{
 		Run: q.run, Index: q.index, Measurement: result.Measurement, Reference: result.Reference.Encode(), Table: result.Table.Encode(),

@@ -42,8 +42,12 @@ func (s *session) notifyOfWait(at objectKey, r *model.Rollout, spec *model.Metri
 // warnOfDoubtfulPass notifies of a measurement that has passed without checking all that its plan intends.
 func (s *session) warnOfDoubtfulPass(at objectKey, r *model.Rollout, spec *model.Metric, m *model.Measurement) {
 	if m.Verdict == model.VerdictSuccessful && reasons.Of(m).Doubtful {
-		s.notifyOnce(at, r, spec, "", fmt.Sprintf("%s. The rollout continues; stop it with %s.", m.Detail, rolloutCommand("abort", at)))
+		s.warnOfPass(at, r, spec, m.Detail)
 	}
+}
+
+func (s *session) warnOfPass(at objectKey, r *model.Rollout, spec *model.Metric, doubt string) {
+	s.notifyOnce(at, r, spec, "", fmt.Sprintf("%s. The rollout continues; stop it with %s.", doubt, rolloutCommand("abort", at)))
 }
 
 func rolloutCommand(action string, at objectKey, options ...string) string {

@@ -10,20 +10,16 @@ import (
 // Steps describes the weights and holds of a rollout in one line, such as "10 %, 50 %, 100 %, each for 5 min".
 func Steps(r *model.Rollout) string {
 	var audiences, waits, parts []string
-	for _, step := range r.Steps() {
-		switch {
-		case step.SetWeight != nil:
-			audiences, waits = append(audiences, stage{weight: max(*step.SetWeight, r.InitialWeight())}.audience()), append(waits, "")
-		case step.SetRing != "":
-			audiences, waits = append(audiences, stage{ring: step.SetRing}.audience()), append(waits, "")
-		case len(waits) == 0:
-			audiences, waits = []string{stage{weight: r.InitialWeight()}.audience()}, []string{describeWaitingStep(step)}
-		default:
-			waits[len(waits)-1] = strings.TrimPrefix(waits[len(waits)-1]+" and "+describeWaitingStep(step), " and ")
+	stages, steps := stagesOf(r), r.Steps()
+	for i, s := range stages {
+		end := len(steps)
+		if i+1 < len(stages) {
+			end = stages[i+1].first
 		}
-	}
-	for i, audience := range audiences {
-		parts = append(parts, strings.TrimSpace(audience+" "+waits[i]))
+		if s.first < end { // the last stage can be the completion
+			audiences, waits = append(audiences, s.audience()), append(waits, describeWaitingSteps(steps[s.first:end]))
+			parts = append(parts, strings.TrimSpace(s.audience()+" "+waits[i]))
+		}
 	}
 	if len(waits) > 1 && waits[0] != "" && len(slices.Compact(waits)) == 1 {
 		parts = slices.Concat(audiences, []string{"each " + waits[0]})
@@ -35,18 +31,28 @@ func Steps(r *model.Rollout) string {
 	return text
 }
 
-func describeWaitingStep(step model.Step) string {
-	switch {
-	case step.Hold != nil && step.Hold.Forever():
-		return "until promoted"
-	case step.Hold != nil:
-		return "for " + FormatDuration(step.Hold.For.Of())
-	case step.Approval != nil:
-		return "until approved"
-	case step.Gates != nil:
-		return "until its gates open"
+// describeWaitingSteps returns how long the steps of a stage last, such as "for 5 min and until approved".
+func describeWaitingSteps(steps []model.Step) string {
+	var held model.Duration
+	var parts []string
+	for _, step := range steps {
+		switch {
+		case step.Hold != nil && step.Hold.Forever():
+			parts = append(parts, "until promoted")
+		case step.Hold != nil:
+			held += step.Hold.For
+		case step.Approval != nil:
+			parts = append(parts, "until approved")
+		case step.Gates != nil:
+			parts = append(parts, "until its gates open")
+		case step.Analysis != nil:
+			parts = append(parts, "until its analysis passes")
+		}
 	}
-	return "until its analysis passes"
+	if held > 0 {
+		parts = slices.Insert(parts, 0, "for "+FormatDuration(held.Of()))
+	}
+	return strings.Join(slices.Compact(parts), " and ")
 }
 
 // Metrics names the metrics of a plan in one line.

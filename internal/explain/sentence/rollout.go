@@ -70,7 +70,7 @@ func Outcome(r *model.Rollout, remaining string) string {
 	switch {
 	case r.Phase == model.PhaseSuperseded:
 	case r.InitialWeight() > 0:
-		text += ", and returned to the split of " + stage{weight: r.InitialWeight()}.audience()
+		text += ", and returned to the earlier split"
 	case remaining == "":
 		text += ", and no longer serves " + candidateName(r)
 	}

@@ -57,7 +57,8 @@ type Result struct {
 	Allow     string    // the item of the setting "allow" that would accept the finding, or ""
 	Reference Reference // the stable counts to keep for 100 %; nil to keep the earlier ones
 
-	Progresses bool // the only wait is for minRequests, and requests keep arriving
+	Frozen     string // with a pass: the unchecked applications that are frozen or blocked, or ""
+	Progresses bool   // the only wait is for minRequests, and requests keep arriving
 }
 
 type judge struct {
@@ -96,6 +97,11 @@ func Judge(settings *model.Requests, r Rollout, e Evidence) Result {
 	out.Verdict, f = j.decide()
 	out.Detail, out.Reason, out.Allow, out.Table = f.text, f.reason, f.allow, j.table(f)
 	out.Progresses = f.progresses
+	if out.Verdict == model.VerdictSuccessful {
+		out.Frozen = listApplications(
+			slices.DeleteFunc(j.uncheckedApplications(), func(name string) bool { return !j.Presence[name].IsFrozen }),
+		)
+	}
 	return out
 }
 

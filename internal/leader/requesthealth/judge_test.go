@@ -267,3 +267,21 @@ func TestJudge_ProgressesOnlyWhileTheCountHasRisenWithinADay(t *testing.T) {
 	recorder.Add(60*time.Hour, &Counts{Candidate: ByGroup{fast(100, 4)}}, Others{})
 	require.False(t, progresses(61*time.Hour), "with enough requests")
 }
+
+func TestJudge_NamesAnIdleApplicationThatMayBeBlocked(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	for worker, frozen := range map[Process]string{
+		{IsIdle: true, IsConnected: true, HeardAgo: 2 * time.Minute}: "worker",
+		{IsIdle: true, IsConnected: true, HeardAgo: time.Second}:     "",
+		{IsIdle: true, IsConnected: true, HeardAgo: time.Hour}:       "",
+		{IsIdle: true, HeardAgo: 2 * time.Minute}:                    "",
+	} {
+		presence := Presence{}.Next(Observation{Now: now, AttemptBegan: now.Add(-5 * time.Minute), Processes: []Process{worker}})
+		result := Judge(&model.Requests{}, Rollout{Weight: model.All / 10, TimeAtWeight: time.Minute}, Evidence{
+			Applications: map[string]*Periods{"shop": lastMinuteOf(fast(20, 0), fast(2000, 0))},
+			Presence:     map[string]Presence{"worker": presence},
+		})
+		require.Equal(t, model.VerdictSuccessful, result.Verdict)
+		require.Equal(t, frozen, result.Frozen, "%+v", worker)
+	}
+}

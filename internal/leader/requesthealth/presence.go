@@ -36,6 +36,7 @@ const (
 type Presence struct {
 	State       State
 	HasFinished bool      // its processes have closed or are idle
+	IsFrozen    bool      // an idle process has fallen silent during the attempt, as it also does if its next job blocks it
 	Until       time.Time // when an absent application is excused; zero if it never is
 
 	servingSince time.Time
@@ -60,7 +61,13 @@ func (p Presence) Next(o Observation) Presence {
 	reporting := slices.DeleteFunc(slices.Clone(active), func(p Process) bool { return p.HeardAgo > silentAfter })
 	switch {
 	case len(active) == 0:
-		return Presence{State: Excused, HasFinished: true, servingSince: p.servingSince, wasAway: p.wasAway}
+		return Presence{
+			State:        Excused,
+			HasFinished:  true,
+			IsFrozen:     slices.ContainsFunc(o.Processes, o.seemsBlocked),
+			servingSince: p.servingSince,
+			wasAway:      p.wasAway,
+		}
 	case !counts.LastMinute.IsEmpty() || counts.OthersLastMinute.Requests > 0:
 	case len(reporting) == 0:
 		return o.absence(Silent, o.silenceEnd(active))
@@ -89,12 +96,16 @@ func (o Observation) absence(state State, until time.Time) Presence {
 	return Presence{State: state, Until: until, wasAway: o.Counts != nil}
 }
 
-// silenceEnd returns when the wait for silent processes ends. It has no end for a process that fell silent during the attempt and is still
-// connected, because the candidate has probably blocked it.
+// seemsBlocked reports whether a process fell silent during the attempt, and is still connected.
+func (o Observation) seemsBlocked(p Process) bool {
+	return p.IsConnected && p.HeardAgo > silentAfter && o.Now.Add(silentAfter-p.HeardAgo).After(o.AttemptBegan)
+}
+
+// silenceEnd returns when the wait for silent processes ends. It has no end if the candidate has probably blocked one.
 func (o Observation) silenceEnd(processes []Process) (end time.Time) {
 	for _, p := range processes {
 		heard := o.Now.Add(-p.HeardAgo)
-		if p.IsConnected && heard.Add(silentAfter).After(o.AttemptBegan) {
+		if o.seemsBlocked(p) {
 			return time.Time{}
 		}
 		if heard.Add(maxAbsence).After(end) {

@@ -109,14 +109,18 @@ func (j *judge) describeUnchecked() string {
 	} else if candidate := j.total.AtWeight.Candidate.sum(); candidate.Untimed > candidate.WarmUp {
 		sentences = append(sentences, fmt.Sprintf("Of the requests without %s, only failed and hanging ones are checked", j.By))
 	}
-	unchecked := slices.DeleteFunc(slices.Sorted(maps.Keys(j.Presence)), func(name string) bool {
-		p := j.Applications[name]
-		return p != nil && p.AtWeight.Candidate.sum().Requests() > 0
-	})
-	if len(unchecked) > 0 {
+	if unchecked := j.uncheckedApplications(); len(unchecked) > 0 {
 		sentences = append(sentences, "Not checked, for lack of requests with "+j.Candidate+": "+listApplications(unchecked))
 	}
 	return strings.Join(sentences, ". ")
+}
+
+// uncheckedApplications returns the sorted names of the applications without a request with the candidate at this weight.
+func (j *judge) uncheckedApplications() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(j.Presence)), func(name string) bool {
+		p := j.Applications[name]
+		return p != nil && p.AtWeight.Candidate.sum().Requests() > 0
+	})
 }
 
 func listApplications(names []string) string {

@@ -76,7 +76,7 @@ func (checker *Checker) clientWarnings(ctx context.Context, w *Write) problem.Li
 	c, ok := w.ChangeRequest(after, w.Receipt)
 	intent := writeIntent{
 		isFromFiles: w.IsFromFiles || ok && c.Files,
-		restores:    w.restores,
+		restores:    w.restores || ok && onlyRestores(c),
 		isReviewed:  w.restores || ok && (c.Kind == fsm.ChangeEdit || c.Status == fsm.ChangeRolledBack) && w.Target.Key == c.ID,
 	}
 	if ok && changereview.IsPending(c) {
@@ -98,6 +98,15 @@ func (checker *Checker) clientWarnings(ctx context.Context, w *Write) problem.Li
 		Before: before, After: after, Revision: w.Receipt.GetRevision(), Authors: authors, ItemEffect: w.ItemEffect(),
 	})
 	return append(shipped, markInformational(found, after, intent)...)
+}
+
+// onlyRestores reports whether a request consists of the restore of one earlier version.
+func onlyRestores(c *fsm.Change) bool {
+	if c.Kind != fsm.ChangeEdit || c.Oversized() || len(c.Commands()) != 1 {
+		return false
+	}
+	_, restores := c.Commands()[0].(fsm.Restore)
+	return restores
 }
 
 // duplicateWarnings names an open change request with the same diff as the one that the write opened, as a repeated job leaves it.
@@ -140,7 +149,7 @@ func (checker *Checker) Review(ctx context.Context, preview *changereview.Previe
 		markInformational(
 			previewWarnings(ctx, preview, withFlagWarnings(checker.Impact.Review), state),
 			env,
-			writeIntent{isFromFiles: c.Files},
+			writeIntent{isFromFiles: c.Files, restores: onlyRestores(c)},
 		),
 		undoneWriteWarnings(state, env, c, false).Limit(maxReviewedDrift, moreUndoneWrites),
 	)

@@ -83,7 +83,7 @@ func TestChangeOption_WorksForEveryCommandThatSuggestsIt(t *testing.T) {
 	plan := writeBetaPlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
 analysis: {background: {metrics: [{name: buys, interval: 30s, outcomes: {metric: sales}}]}}
 `)
-	mustFail(t, failure.ExitUsage, "rollout status ID --wait", "rollout", "start", "-f", plan, "--change", "t", "--wait")
+	mustFail(t, failure.ExitUsage, "change apply ID --wait", "rollout", "start", "-f", plan, "--edit-change", "t", "--wait")
 	id := regexp.MustCompile(`rollout watch (beta-\d+)`).
 		FindStringSubmatch(through("metric {\"name\":\"buys\"", "rollout", "start", "-f", plan))[1]
 	mustRun(t, "rollout", "abort", id)

@@ -53,6 +53,7 @@ func TestFirstGuess_Works(t *testing.T) {
 		{"eval cart --user bob", "false"},
 		{"flag schedule cart --disable --at 2100-01-01T00:00Z", "created"},
 		{"flag create theme --variants red,blue --default red --json", `"value": "blue"`},
+		{"flag target theme blue --user cy", "changed"},
 		{"audit --flag cart", "flag.put"},
 		{"env policy dev --max-step 10% --json", `"maxStep": 10`},
 		{"env freeze dev --comment release --until tomorrow --timezone UTC", "frozen until"},

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -39,4 +40,19 @@ func TestFlagSet_NamesReplacedTags(t *testing.T) {
 	require.NotContains(t, mustRunLine(t, "flag set f --add-tag c"), "warning")
 	require.NotContains(t, mustRunLine(t, "flag set f --remove-tag c"), "warning")
 	require.Contains(t, mustRunLine(t, "flag set f --tag extra"), "replace a, b")
+}
+
+func TestFlagRestore_IsAdvisedAsARequestAndNotQuestioned(t *testing.T) {
+	t.Parallel()
+	p := startProduction(t)
+	p.complete("flag set beta --enabled --split off=80%,on=20% --change Ramp -e production")
+	p.complete("flag set beta --default off --change Incident -e production")
+	id := strings.Fields(mustRun(t, "flag", "set", "beta", "--split", "on=20%", "--change", "Back", "-e", "production"))[2]
+	require.Contains(t, mustRun(t, "change", "get", id), "--edit-change "+id+" -e production")
+	mustRun(t, "change", "approve", id, "--token", p.approver)
+	advice := regexp.MustCompile(`hoist (flag restore .*)`).FindStringSubmatch(runHoist(t, "change", "apply", id).Stderr)
+	require.NotNil(t, advice)
+	mustRun(t, strings.Fields(advice[1])...)
+	id = strings.TrimSpace(mustRun(t, "change", "list", "--open", "-o", "name"))
+	require.NotContains(t, mustRun(t, "change", "get", id), "selects other users")
 }

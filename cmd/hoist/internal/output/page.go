@@ -108,6 +108,18 @@ func (p *Page) Field(label string, values ...string) {
 	}
 }
 
+// Messages is Field for messages that can suggest a command, which is not wrapped.
+func (p *Page) Messages(label string, messages ...string) {
+	for _, message := range messages {
+		if p.width > 0 && suggestedCommand.MatchString(message) {
+			p.Commands(label, strings.Split(wrapMessage(message, p.widthAfter(labelWidth)), "\n")...)
+		} else {
+			p.Field(label, message)
+		}
+		label = ""
+	}
+}
+
 // Detail adds an indented paragraph below the value of a field.
 func (p *Page) Detail(text string) { p.Item(Plain.Of(pad("", labelWidth+columnGap)), Plain.Of(text)) }
 

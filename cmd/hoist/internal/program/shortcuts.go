@@ -12,21 +12,22 @@ import (
 
 // commandShortcuts maps the first words of a command line to the words that they stand for.
 var commandShortcuts = map[string]string{
-	"--version":      "version",
-	"-v":             "version",
-	"audit log":      "audit list",
-	"env diff":       "promotion diff",
-	"flag diff":      "flag history --diff",
-	"flag eval":      "eval",
-	"flag rule list": "flag get -o wide",
-	"flag search":    "flag list",
-	"flag status":    "flag get",
-	"flag unarchive": "flag archive --undo",
-	"flag untarget":  "flag target --remove",
-	"kill":           "flag kill",
-	"schedule":       "flag schedule",
-	"status":         "cluster status",
-	"unkill":         "flag unkill",
+	"--version":         "version",
+	"-v":                "version",
+	"audit log":         "audit list",
+	"env diff":          "promotion diff",
+	"flag diff":         "flag history --diff",
+	"flag eval":         "eval",
+	"flag list --stale": "flag stale",
+	"flag rule list":    "flag get -o wide",
+	"flag search":       "flag list",
+	"flag status":       "flag get",
+	"flag unarchive":    "flag archive --undo",
+	"flag untarget":     "flag target --remove",
+	"kill":              "flag kill",
+	"schedule":          "flag schedule",
+	"status":            "cluster status",
+	"unkill":            "flag unkill",
 }
 
 // expandShortcut returns the arguments that a shortcut such as "hoist kill" stands for, and other arguments unchanged.

@@ -78,7 +78,7 @@ func (r reviewSubject) addReview(p *output.Page, a *command.App, now time.Time) 
 	for _, warning := range output.GroupWarnings(r.warnings) {
 		warnings = append(warnings, strings.Split(strings.ReplaceAll(string(warning), "\n  ", "\n- "), "\n")...)
 	}
-	p.Field("Warnings", warnings...)
+	p.Messages("Warnings", warnings...)
 	p.Field("Findings", findings...)
 	p.Field("Notes", strings.Split(m.GetNotes(), "\n")...)
 	p.Field("Approvals", approvalLines(m)...)

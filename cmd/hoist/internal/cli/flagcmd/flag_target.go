@@ -48,6 +48,10 @@ To select users by another attribute, use "hoist flag rule add". For long lists,
   hoist flag target new-checkout on acme-corp --remove
   hoist flag target new-checkout on acme-corp -e production --change "Acme pilot"`,
 		Args: func(cmd *cobra.Command, args []string) error {
+			if len(userOptions) > 0 && len(args) == 2 && !cmd.Flags().Changed("variant") {
+				variantOption = args[1]
+				return nil
+			}
 			if len(userOptions) > 0 {
 				return command.Takes("FLAG")(cmd, args)
 			}

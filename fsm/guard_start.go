@@ -150,7 +150,7 @@ func (d guardDraft) prepare(c Command) (*storedGuard, error) {
 		g, err = d.before.newGuard(c, *options, d.state.now)
 	}
 	if err == nil {
-		err = d.checkCapacity(c, undo)
+		err = cmp.Or(d.checkCapacity(c, undo), d.rollouts().checkRevertsNoContinuedSplit(c, undo))
 	}
 	if err != nil && byPolicy && slices.ContainsFunc(d.changedEdits, (*itemEdit).killsFlag) {
 		return nil, nil // the policy never blocks a kill

@@ -18,9 +18,14 @@ func (d rolloutDraft) continuedSplit(p *model.Plan) *evaluator.Split {
 		return nil
 	}
 	if t := d.editOf(model.ObjectFlag, p.Flag); t.after != nil {
-		return cmp.Or(model.ServeAt(t.flagDefinition(), p.Seat), &evaluator.Serve{}).Split
+		return splitAt(t.flagDefinition(), p.Seat)
 	}
 	return nil
+}
+
+// splitAt returns the split of a flag's default or rule, or nil.
+func splitAt(f *evaluator.Flag, rolloutTarget string) *evaluator.Split {
+	return cmp.Or(model.ServeAt(f, rolloutTarget), &evaluator.Serve{}).Split
 }
 
 // inheritedSalt returns the salt of the live rollout of the same target that a start would supersede, or "". With it, the new rollout adds
@@ -64,6 +69,34 @@ func checkContinuedSplit(split *evaluator.Split, p *model.Plan) (stable string, 
 			textf("the flag's split is by %[1]q, so a rollout by %[2]q would not keep its users; use %[1]q", by, p.Target.By))
 	}
 	return others[0], nil
+}
+
+// checkSplitUnguarded rejects continuing a split that a running guard may still revert, because the rollout would block that revert.
+func (d rolloutDraft) checkSplitUnguarded(c Command, p *model.Plan) error {
+	split := d.continuedSplit(p)
+	for _, g := range d.env.guards.getAll(d.env.guards.openIDs) {
+		if g.undo.revertsSplit(p, split) {
+			return withGuardCommand(g.ID, withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: g.Revision}),
+				textf("guard %s may still revert the flag's split, which a rollout would prevent; start when the guard has ended", g.ID)))
+		}
+	}
+	return nil
+}
+
+// checkRevertsNoContinuedSplit is checkSplitUnguarded for a guarded write that both edits a split and starts its rollout.
+func (d rolloutDraft) checkRevertsNoContinuedSplit(c Command, undo *guardUndo) error {
+	if !slices.ContainsFunc(d.env.LiveRollouts(), func(r *model.Rollout) bool { return undo.revertsSplit(r.Plan(), r.Split) }) {
+		return nil
+	}
+	return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict}),
+		"a guard could not revert a split that a rollout continues; edit the split and start the rollout separately")
+}
+
+// revertsSplit reports whether the revert would change the split that a rollout of the plan continues. split may be nil.
+func (u *guardUndo) revertsSplit(p *model.Plan, split *evaluator.Split) bool {
+	return split != nil && slices.ContainsFunc(u.images, func(m undoImage) bool {
+		return m.kind == model.ObjectFlag && m.key == p.Flag && (m.before == nil || !flagrule.SameSplit(split, splitAt(m.flag(), p.Seat)))
+	})
 }
 
 // changesContinuedSplit reports whether a serve differs from the split to which the rollout of an override would return.

@@ -170,6 +170,21 @@ func TestContinuedSplit_NeedsEvidenceForEachStepWithinIt(t *testing.T) {
 	require.NotEmpty(t, n.rollout(id).EvidenceMissing())
 }
 
+func TestContinuedSplit_WaitsForAGuardThatMayRevertIt(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.putFlags(flagServingOff("f"))
+	split, start := flagFWithSplit(twentyPercentOn), fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, twoHeldWeights)}
+	n.requireProposalRejected(model.KindConflict,
+		n.guardedProposal(devBatch(putFlagCommand(t, split), start), model.GuardOptions{For: guardMinute}))
+	guard := n.applyWithOneMinuteGuard(putFlagCommand(t, split))
+	require.Contains(t, n.requireRejected(model.KindConflict, start).Detail, "guard "+guard+" may still revert")
+
+	n.mustApply(fsm.EndGuard{Scope: dev, ID: guard, Cancel: true})
+	n.applyWithOneMinuteGuard(putFlagCommand(t, strings.Replace(split, `"enabled"`, `"description":"edited","enabled"`, 1)))
+	require.Len(t, n.devEnv().RunningGuards(), 1)
+	n.startRollout(start.Plan)
+}
+
 func TestSupersede_KeepsTheUsersOfTheSameCandidate(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))

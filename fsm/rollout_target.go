@@ -67,7 +67,7 @@ func (d rolloutDraft) checkPlan(c Command, p *model.Plan) (stable string, err er
 		}
 		return "", e
 	}
-	return cmp.Or(stable, serve.Variant), nil
+	return cmp.Or(stable, serve.Variant), d.checkSplitUnguarded(c, p)
 }
 
 // missingSegments reports segments in the plan that do not exist.

@@ -68,6 +68,12 @@ func withRolloutCommand(action model.RolloutAction, id string, e *model.Error) *
 	return e
 }
 
+// withGuardCommand returns e with the command that waits for the end of a guard.
+func withGuardCommand(id string, e *model.Error) *model.Error {
+	e.Command, e.Purpose = "hoist guard get "+id+" --wait", "to wait for its result"
+	return e
+}
+
 // problem returns one problem with the field at a JSON pointer.
 func problem[S message.Source](field, code string, text S) evaluator.Problems {
 	p := evaluator.Problem{Field: field, Code: code}

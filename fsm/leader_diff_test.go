@@ -34,6 +34,10 @@ func TestDiff_ApplyingItYieldsTarget(t *testing.T) {
 // endRolloutsAndExperiments releases the defaults and rules that rollouts and experiments control, so that they can be edited.
 func (n *node) endRolloutsAndExperiments() {
 	n.mustApply(fsm.KillRollouts{Scope: dev})
+	for _, r := range n.devEnv().LiveRollouts() { // the kill only pauses a rollout that takes a feature away
+		require.Equal(n.t, "off", r.Candidate)
+		n.transitionRollout(r.ID, model.RolloutActionAbort)
+	}
 	for _, experiment := range n.devEnv().Experiments() {
 		if experiment.State.Live() {
 			n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: experiment.Key, Move: model.ExperimentKeep})

@@ -208,7 +208,7 @@ func TestRolloutDryRun_WarnsAboutQueriesThatDoNotPass(t *testing.T) {
 	out := dryRunRolloutStart(f, `{"name":"launch","environment":"dev","flag":"checkout","target":{"variant":"on"},
 		"generate":{"list":[10,50,100],"hold":"1h","gates":[{"name":"ready","web":{"source":"main"}},{"name":"open","approval":{}}]},
 		"analysis":{"background":{"metrics":[{"name":"sales","interval":"1m","outcomes":{"metric":"sales"}}]}}}`, false, "")
-	require.Equal(t, []string{"metric sales was not measured: hoist counts it only while the rollout runs"}, out.GetWarnings())
+	require.Equal(t, "metric sales was not measured: hoist counts it only while the rollout runs", probeWarningsOf(t, out))
 	require.Len(t, out.GetProbes(), 1)
 	require.Equal(t, "gate ready", out.GetProbes()[0].GetName())
 

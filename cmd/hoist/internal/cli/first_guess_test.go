@@ -62,6 +62,7 @@ func TestFirstGuess_Works(t *testing.T) {
 	}
 	require.Contains(t, runHoist(t, "env", "diff", "dev", "staging").Stderr, "flag reports is killed in dev")
 	require.NotContains(t, runHoist(t, "env", "diff", "dev", "staging", "--pattern", "cart").Stderr, "killed")
+	mustRun(t, "env", "policy", "--max-step", "100%")
 	mustRun(t, "flag", "rule", "add", "theme", "--if", "email endsWith @example.com", "--then", "blue")
 	mustRun(t, "flag", "enable", "theme")
 	require.Contains(t, mustRun(t, "eval", "theme", "-c", "email=ann@example.com"), "blue")

@@ -97,13 +97,15 @@ func newOverrideSet(from uint64, overrides []model.Override) *overrideSet {
 	return &overrideSet{from: from, overrides: overrides, digest: digestOf(mustEncode(overrides))}
 }
 
-// OverridesRevision returns the revision at which the overrides of a flag last changed, or 0 if it never had any.
-func (l *overrideList) OverridesRevision(flag string) uint64 {
+// OverridesRevision returns the last revision, up to a limit, at which the overrides of a flag changed. It returns 0 if none is retained.
+func (l *overrideList) OverridesRevision(flag string, limit uint64) (revision uint64) {
 	past, _ := l.overrideHistory.Get(flag)
-	if len(past) == 0 {
-		return 0
+	for _, set := range past {
+		if set.from <= limit {
+			revision = set.from
+		}
 	}
-	return past[len(past)-1].from
+	return revision
 }
 
 // dropOverrideHistory deletes the override history of a deleted flag, even if the flag has no current overrides.

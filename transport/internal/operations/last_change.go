@@ -14,7 +14,7 @@ import (
 // A removed override leaves only a revision, and that of a schedule always names its author, so the audit event comes first. Once the
 // state has dropped that event, the result is the newest time that the state still holds.
 func (e FlagEncoder) lastOverrideChange(record *fsm.FlagRecord, overrides []model.Override) (at int64, by *model.Actor) {
-	revision := min(e.env.OverridesRevision(record.Key), e.revision)
+	revision := e.env.OverridesRevision(record.Key, e.revision)
 	if revision <= record.Revision {
 		return 0, nil
 	}

@@ -325,7 +325,7 @@ frameworks-node: package-node sdk/frameworks/node/node_modules/.package-lock.jso
 bin/runtimes/oldest: RUNTIMES = $(OLDEST_RUNTIMES)
 bin/runtimes/newest: RUNTIMES = $(NEWEST_RUNTIMES)
 bin/runtimes/oldest bin/runtimes/newest: tools/versions.env
-	rm -rf $@ && for package in $(subst $(comma), ,$(RUNTIMES)); do \
+	trap 'rm -rf $@; exit 1' INT TERM HUP; rm -rf $@ && for package in $(subst $(comma), ,$(RUNTIMES)); do \
 		micromamba create -q -y -p $(abspath $@)/$${package%=*} -c conda-forge $$package || { rm -rf $@; exit 1; }; done
 with_runtimes = PATH="$(abspath $(1))/nodejs/bin:$$PATH" PYTHON=$(abspath $(1))/python/bin/python3 JAVA=$(abspath $(1))/openjdk/bin/java
 

@@ -235,6 +235,19 @@ test("save: keeps edits that are made while the request is in flight", async (t)
   assert.deepEqual([include, exclude], [["ann"], ["bob"]]);
 });
 
+test("rollout form: a limit keeps the focus when the first dry run returns", async (t) => {
+  const page = await open(t, "");
+  let release;
+  const focused = new Promise((resolve) => (release = resolve));
+  await page.route(/RolloutService\/Start$/, (route) => focused.then(() => route.continue()));
+  await page.goto(`${hoist.url}/ui/?env=dev&start=check`);
+  await page.getByLabel("Limit of errors").press("End");
+  release();
+  await page.getByText("Request health needs").waitFor();
+  await page.keyboard.press("7");
+  assert.equal(await page.getByLabel("Limit of errors").inputValue(), "0.057");
+});
+
 test("experiment form: typing past another flag's key keeps the other fields", async (t) => {
   const page = await open(t, "compare=");
   await typeInto(page.getByLabel("Question"), "Why?");

@@ -176,7 +176,8 @@ export function MetricTable({ forms, known = [], change, runner }: TableProps) {
       </thead>
       <tbody>
         {forms.map((form) => (
-          <tr key={form.id}>
+          // An offered metric gets a new ID whenever the catalog changes, but its row must keep the focus.
+          <tr key={form.base?.name ?? form.id}>
             <th scope="row" colSpan={runner && form.base?.requests ? 2 : 1}>
               {change ? (
                 <label class="plan-check">

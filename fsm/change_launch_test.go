@@ -374,7 +374,7 @@ func TestTimedLaunch_NeedsItsOwnRequestUnderEveryPolicy(t *testing.T) {
 		id := model.RolloutID("f", n.applyViaApprovedRequest(start))
 		require.InDelta(t, 10, n.percentServedOn("f"), 2)
 
-		if rollouts == model.RolloutsDirect { // a repeated start is no launch, but becomes one after the abort
+		if rollouts == model.RolloutsDirect { // a repeated start changes nothing, but counts as a launch after the abort
 			require.False(t, n.mustApply(start).Changed)
 			scheduled := n.openChangeAsUser("ann", dev, later)
 			n.transitionAsController(id, model.RolloutActionRollback)

@@ -9,7 +9,6 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/internal/warnings"
-	"github.com/hoistflags/hoist/transport/wire"
 )
 
 // flagEnabling is the edit with which the start of a rollout or an experiment enables its flag. The zero value is no edit.
@@ -26,7 +25,7 @@ func enableFlag(state *fsm.State, env *fsm.Environment, key, controls, code stri
 		return flagEnabling{}, nil
 	}
 	flag, options := record.Flag(), "-e "+env.Key()+warnings.ChangeOptionIn(env)
-	switch schedule := holdingSchedule(env, key, false); {
+	switch schedule := warnings.HoldingSchedule(env, key, false); {
 	case schedule != "" && !flag.Archived:
 		remedy := fmt.Sprintf("hoist flag schedule delete %s %s", schedule, options)
 		if flag.Enabled { // the deletion alone would release the flag
@@ -42,23 +41,13 @@ func enableFlag(state *fsm.State, env *fsm.Environment, key, controls, code stri
 	}
 	off := evaluator.Serve{Variant: flag.Off}
 	flag = model.WithServe(model.WithServe(flag, model.TargetDefault, off), cmp.Or(controls, model.TargetDefault), off)
-	if schedule := holdingSchedule(env, key, true); schedule != "" && !reflect.DeepEqual(flag, record.Flag()) {
+	if schedule := warnings.HoldingSchedule(env, key, true); schedule != "" && !reflect.DeepEqual(flag, record.Flag()) {
 		return flagEnabling{}, FieldProblem("/enable", code, fmt.Sprintf(
 			"schedule %s keeps the flag enabled, so its users do not start from %s; to keep what they get: hoist flag enable %s %s; "+
 				"to return them to %[2]s: hoist flag disable %[3]s %[4]s", schedule, flag.Off, key, options))
 	}
 	flag.Enabled = true
 	return flagEnabling{enabled: flag, since: state.Index()}, nil
-}
-
-// holdingSchedule returns the ID of the schedule that keeps a flag in this enabled state, whatever its definition specifies, or "".
-func holdingSchedule(env *fsm.Environment, key string, enabled bool) string {
-	for _, x := range env.Overrides(key) {
-		if x.Effect != nil && x.Effect.Enabled != nil && *x.Effect.Enabled == enabled {
-			return wire.ScheduleID(x.Schedule)
-		}
-	}
-	return ""
 }
 
 // followedBy returns one write that makes the edit and then runs start.

@@ -10,6 +10,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/problem"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 	"github.com/hoistflags/hoist/transport/source"
 )
 
@@ -23,38 +24,9 @@ func (e Experiments) Put(ctx context.Context, req Request, scope model.Scope, pl
 		return nil, err
 	}
 	if env, ok := e.store.State().Environment(scope.Tenant, scope.Environment); ok {
-		addWarnings(receipt, controlWarnings(env, plan)...)
+		addWarnings(receipt, warnings.OfControl(env, plan)...)
 	}
 	return receipt, nil
-}
-
-// controlWarnings reports a draft whose control users would only get once its flag is enabled, or get depending on a schedule.
-func controlWarnings(env *fsm.Environment, plan *model.ExperimentPlan) problem.List {
-	record, ok := env.Flag(plan.Flag)
-	if !ok {
-		return nil
-	}
-	f, control := record.Flag(), plan.Arms[0].Variant
-	var warning problem.Problem
-	switch schedule := holdingSchedule(env, f.Key, !f.Enabled); {
-	case f.Off == control, f.Enabled && schedule == "":
-		return nil
-	case f.Enabled:
-		warning = problem.New(problem.OtherControl, "users do not get the control %s while schedule %s keeps flag %s disabled",
-			control, schedule, f.Key)
-	case schedule != "":
-		warning = problem.New(problem.OtherControl, "flag %s is enabled only by schedule %s, so the experiment cannot start",
-			f.Key, schedule).WithCommand("to keep serving the control regardless of the schedule", "hoist flag enable "+f.Key)
-	case f.Off == "":
-		warning = problem.New(problem.OtherControl, "flag %s is disabled and has no off variant, so users get the default in your code",
-			f.Key).
-			WithCommand("if that equals the control, make the control the off variant and start with --enable",
-				"hoist flag set "+f.Key+" --off "+control)
-	default:
-		warning = problem.New(problem.OtherControl, "flag %s is disabled, so users get %s and not the control %s", f.Key, f.Off, control).
-			WithRemedy("list " + f.Off + " first, and start the experiment with --enable")
-	}
-	return problem.List{warning.About(model.ObjectExperiment, plan.Key)}
 }
 
 // Move performs an action: start, pause, resume, ship, keep or archive. fsm checks that the current state permits it. With enable, a start
@@ -94,7 +66,7 @@ func (e Experiments) Move(ctx context.Context, req Request, c fsm.TransitionExpe
 func checkScheduledEnable(env *fsm.Environment, x *model.Experiment, c fsm.Command) error {
 	if record, ok := env.Flag(x.Flag); ok {
 		f := record.Flag()
-		if schedule := holdingSchedule(env, f.Key, true); schedule != "" && !f.Enabled && !f.Archived && f.Off != x.Control() {
+		if schedule := warnings.HoldingSchedule(env, f.Key, true); schedule != "" && !f.Enabled && !f.Archived && f.Off != x.Control() {
 			return problem.WithAdvice(fsm.TargetOf(c).Annotate(&model.Error{Kind: model.KindConflict, Op: c.Verb(),
 				Detail: fmt.Sprintf("flag %s is enabled only by schedule %s", f.Key, schedule)}),
 				fmt.Sprintf("to keep what users get, first run: hoist flag enable %s -e %s", f.Key, env.Key()))

@@ -93,7 +93,7 @@ func (rollouts Rollouts) addOverview(
 	warnIf(check == nil && c.Template != "" && t.countsRequests, "template %s drops the request check of the built-in plan; "+
 		"to keep it, add `{name: requests, requests: {}}` to the template's background metrics", c.Template)
 	warnIf(check != nil && t.countsRequests && len(t.counting) == 0 && len(t.other) > 0,
-		"no application of %s counts requests, so the rollout will wait; add the SDK's middleware, or use --no-analysis%s",
+		"no application of %s counts requests, so the rollout will wait; add the SDK's middleware, or use other metrics or --no-analysis%s",
 		r.Flag, warnings.ChangeOptionIn(env))
 	if earlier := lastCompletion(env, r); earlier != nil && earlier.Plan().Target.Equal(c.Plan.Target) {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("rollout %s has released this before, and a later edit reverted it; "+

@@ -1,10 +1,8 @@
 package operations
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,11 +10,10 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/explain/sentence"
-	"github.com/hoistflags/hoist/internal/format/reasons"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/measurement"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 // probeTimeout limits the queries of a dry run, so that the response arrives within a client's usual timeout.
@@ -62,33 +59,10 @@ func (rollouts Rollouts) addProbes(
 			StableResult: measurement.EncodeResult(metrics[i], m.Stable),
 		}
 		out.Probes = append(out.Probes, probe)
-		if warning := probeWarning(metrics[i], m); warning != "" {
+		if warning := warnings.OfProbe(metrics[i], m, probeTimeout); warning != "" {
 			out.Warnings = append(out.Warnings, names[i]+" "+warning)
 		}
 	}
-}
-
-// probeWarning returns the warning that follows the name of a metric in a dry run, or "". A candidate without data is expected if the
-// stable variant has data.
-func probeWarning(spec *model.Metric, m model.Measurement) string {
-	noData := m.Verdict == model.VerdictNoData
-	switch {
-	case m.Verdict == model.VerdictError:
-		return fmt.Sprintf("cannot be measured (a dry run waits at most %s): %s", probeTimeout, m.Detail)
-	case noData && reasons.Of(&m).SourceError:
-		return "has no data: " + m.Detail
-	case noData && m.Stable == "":
-		return "has no data: " + m.Detail + "; check the query's names and labels, and that it selects enough traffic"
-	case !noData && m.Verdict != model.VerdictSuccessful:
-		return "does not pass now: its value is " + sentence.FormatResult(m.Value, spec)
-	case reasons.Of(&m).Doubtful:
-		return "may check the wrong value: " + m.Detail
-	case m.StableUnhealthy:
-		return "already fails for the stable variant: its value is " + sentence.FormatResult(m.Stable, spec)
-	case strings.Contains(spec.Provider().Query, "vector(0)") && sentence.ParseResult(cmp.Or(m.Stable, m.Value), spec) == 0:
-		return "is exactly 0; unless there are no errors now, check the names and labels before `or vector(0)`, which hides a mistake"
-	}
-	return ""
 }
 
 // queriedMetrics returns the metrics and gates of a plan that send a request, each with a name such as "metric errors", and the names of

@@ -15,6 +15,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/warnings"
 	"github.com/hoistflags/hoist/transport/source"
 )
 
@@ -162,9 +163,9 @@ func (rollouts Rollouts) StartFromTemplate(
 
 // startResponse completes the response to a successful start of the named plan. c has no plan if a start from a template was replayed.
 func (rollouts Rollouts) startResponse(
-	ctx context.Context, req Request, c rolloutStart, name string, warnings []string, receipt *hoistv1.Receipt,
+	ctx context.Context, req Request, c rolloutStart, name string, planWarnings []string, receipt *hoistv1.Receipt,
 ) (*hoistv1.StartRolloutResponse, error) {
-	out := &hoistv1.StartRolloutResponse{Warnings: warnings, Receipt: receipt}
+	out := &hoistv1.StartRolloutResponse{Warnings: planWarnings, Receipt: receipt}
 	state := rollouts.store.State()
 	env, ok := state.Environment(c.Tenant, c.Environment)
 	if !ok { // it was deleted since
@@ -177,7 +178,7 @@ func (rollouts Rollouts) startResponse(
 		if r := runningRollout(env, c.Plan, name, receipt.GetRevision()); r != nil {
 			out.Rollout, err = rollouts.Get(c.Scope, r.ID)
 		}
-		out.Warnings = append(out.Warnings, scheduledDisableWarning(env, c.Plan)...)
+		out.Warnings = append(out.Warnings, warnings.OfScheduledDisable(env, c.Plan)...)
 	case !receipt.GetDryRun() && receipt.GetChangeId() == "":
 		out.Rollout, err = rollouts.rolloutAfter(c.Scope, id, receipt)
 		planned, _ = env.Rollout(id)
@@ -185,26 +186,13 @@ func (rollouts Rollouts) startResponse(
 		planned = c.preview(state, env, req.Caller.Actor)
 	}
 	if planned != nil && c.Plan != nil {
-		out.Warnings = append(out.Warnings, lateRollbackWarnings(env, c.Plan)...)
+		out.Warnings = append(out.Warnings, warnings.OfLateRollbacks(env, c.Plan)...)
 		rollouts.addOverview(ctx, env, c, planned, out)
 	}
 	if receipt.GetDryRun() && receipt.GetChanged() {
 		rollouts.addProbes(ctx, req, c, planned, out)
 	}
 	return out, err
-}
-
-// scheduledDisableWarning reports that users do not get the target of a start that was a no-op. plan may be nil.
-func scheduledDisableWarning(env *fsm.Environment, plan *model.Plan) []string {
-	if plan == nil {
-		return nil
-	}
-	if record, ok := env.Flag(plan.Flag); ok && record.Flag().Off != plan.Target.Variant {
-		if schedule := holdingSchedule(env, plan.Flag, false); schedule != "" {
-			return []string{"users do not get the target while schedule " + schedule + " keeps the flag disabled"}
-		}
-	}
-	return nil
 }
 
 // runningRollout returns the rollout that made a start at a revision a no-op, or nil. It may have ended since. plan is nil for the replay

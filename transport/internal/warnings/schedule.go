@@ -337,3 +337,13 @@ func describeServe(s *evaluator.Serve) string {
 	}
 	return strings.Join(parts, ", ")
 }
+
+// HoldingSchedule returns the ID of the schedule that keeps a flag in this enabled state, whatever its definition specifies, or "".
+func HoldingSchedule(env *fsm.Environment, key string, enabled bool) string {
+	for _, x := range env.Overrides(key) {
+		if x.Effect != nil && x.Effect.Enabled != nil && *x.Effect.Enabled == enabled {
+			return wire.ScheduleID(x.Schedule)
+		}
+	}
+	return ""
+}

@@ -1,5 +1,7 @@
 # Few linters, each believed: a finding is mended, not silenced. An exception needs a reason beside it.
 version: "2"
+run:
+  build-tags: [collector]
 linters:
   default: none
   enable:

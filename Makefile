@@ -7,7 +7,6 @@ BIN     ?= bin/hoist
 VERSION ?= $(shell tools/version.sh)
 COMMIT  ?= $(shell git rev-parse HEAD 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)
-TOOL    := $(GO) tool -modfile=tools/go.mod
 # buf is a schema compiler that comes as an npm package; only `make generate` needs it.
 BUF     ?= npx --yes @bufbuild/buf@1.75.0
 # What a benchmark run covers; narrow it with BENCH=Evaluate or PKG=./evaluator/...
@@ -68,8 +67,11 @@ fmt: ## Format every Go file, and the web UI (needs Node)
 lint: ## Run the linters over all Go, shell, Python and JavaScript, tests too (installs them the first time)
 	@tools/lint.sh
 
-test: build ## Run the Go tests, and the OpenFeature conformance suite where its data is present
-	@GOGC=400 $(GO) -C tools tool gotestsum --version # otherwise both jobs would build it
+# `go tool` ignores GOFLAGS, so it would compile the standard library again.
+bin/gotestsum: tools/go.mod
+	GOGC=400 $(GO) build -C tools -o $(CURDIR)/$@ gotest.tools/gotestsum
+
+test: build bin/gotestsum ## Run the Go tests, and the OpenFeature conformance suite where its data is present
 	@HOIST_BINARY=$(abspath $(BIN)) $(MAKE) --no-print-directory -k -j 2 units openfeature
 
 # Fewer garbage collections save CPU time, in the compiler and in tests.
@@ -106,9 +108,8 @@ cover: ## Measure which statements the tests of all packages run, and list the o
 		awk '$$3 == "0" {print $$1}' bin/cover/profile | cut -d / -f 4- | sort -V >bin/cover/untested && exit $$status
 	@echo "bin/cover/untested lists the blocks that no test runs; to see them in the code: go tool cover -html=bin/cover/profile"
 
-report: ## Run the tests and write bin/junit.xml for a build server
-	mkdir -p bin
-	$(TOOL) gotestsum --junitfile bin/junit.xml -- ./...
+report: bin/gotestsum ## Run the tests and write bin/junit.xml for a build server
+	bin/gotestsum --junitfile bin/junit.xml -- ./...
 
 generate: ## Generate the API code from transport/proto (needs Node for buf), and embed the toolchain's time zones
 	cd transport/proto && $(BUF) generate
@@ -170,7 +171,7 @@ test-servers: ## Install a Kubernetes API server, Helm, MinIO, DuckDB, OpenTofu 
 	ln -sf ../python/envoy/_bin/envoy $(TEST_SERVERS)/bin/envoy
 
 conformance: build ## Test with third-party software: official clients in JavaScript, Python and Java (installs them), real proxies, MinIO
-	cd conformance && HOIST_BINARY=$(abspath $(BIN)) $(TEST) -count=1 -parallel 4 -timeout 20m .
+	cd conformance && HOIST_BINARY=$(abspath $(BIN)) $(TEST) -tags collector -count=1 -parallel 4 -timeout 20m .
 
 .PHONY: importers
 importers: ## Compare imported flags with the official engines (installs them); IMPORTERS='-seed 2 -flags 1000' for others

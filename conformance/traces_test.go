@@ -1,3 +1,6 @@
+// The Collector takes long to compile, so only `make conformance` sets this tag.
+//go:build collector
+
 package conformance
 
 import (

@@ -28,7 +28,7 @@ has_own_tests() { awk 'FILENAME ~ /_test\.go$/ { tests++ } END { exit tests * 10
 list_test_packages() {
 	local imports package module pending=("$@")
 	local -A seen=()
-	module=$(go list -m) && imports=$(go list -e -f '{{.ImportPath}} {{.Imports}} {{.TestImports}} {{.XTestImports}}' ./...) || return
+	module=$(GOWORK=off go list -m) && imports=$(go list -e -f '{{.ImportPath}} {{.Imports}} {{.TestImports}} {{.XTestImports}}' ./...) || return
 	imports=$(tr '[]' '  ' <<<"$imports" | sed "s|$module |./. |g; s|$module/|./|g")
 	while [ ${#pending[@]} != 0 ]; do
 		package=${pending[0]} pending=("${pending[@]:1}")
@@ -72,7 +72,7 @@ for module in "${!packages[@]}"; do
 	echo "testing in $module: ${tested//$'\n'/ }"
 	(cd "$module" && "$linter" run "${changed[@]}") & # go vet is among its linters; it works while the tests wait
 	# shellcheck disable=SC2086 # a list of packages
-	go -C "$module" test -vet=off -short -parallel 6 -timeout 20m $tested || failed=1
+	go -C "$module" test -vet=off -tags collector -short -parallel 6 -timeout 20m $tested || failed=1
 	wait $! || failed=1
 done
 [ ${#checks[@]} = 0 ] || .ci/run "${checks[@]}" || failed=1

@@ -39,6 +39,9 @@ check frameworks      always  sdk  hoist,npm,python3,mvn               make_targ
 check contract        always  sdk  hoist,debian,oldest,npm,python3     run_contract_tests
 check checkweb        always  sdk  hoist,servers,npm,python3,chromium  make_target checkweb -o web
 
+check sim-experiments release sim1 -                                   simulate ./rollout/internal/sequential 1000
+check sim-requests    release sim2 -                                   simulate ./internal/leader/requesthealth 500
+
 check chaos           always  -    hoist,servers                       make_target chaos DURATION=40s
 check race-cluster    changed -    cc                                  make_target race PKG=./cluster/...
 check packages        changed -    debian,root                         check_packages
@@ -53,8 +56,6 @@ check contract-newest release -    hoist,debian,newest,newest-go,npm   make_targ
 check bench-kills     release -    hoist,debian,haproxy,npm,python3    make_slow_target bench-kills
 check bench-reports   release -    hoist                               make_target bench-reports
 check sim-bugs        release -    -                                   make_target sim-bugs
-check sim-experiments release -    -                                   go_test ./rollout/internal/sequential -run '^TestSimulation' -runs 1000
-check sim-requests    release -    -                                   go_test ./internal/leader/requesthealth -run '^TestSimulation' -runs 500
 check growthbook      release -    python3                             go -C bench test -vet=off -v -count=1 -run '^TestStatistics_' .
 
 # paths NAME PATHSPEC... lists the files that select a check: in the tier "changed", and in `make check` unless they are Go files.
@@ -95,6 +96,9 @@ make_target() {
 make_slow_target() { time_limit=90m make_target "$@"; }
 
 go_test() { HOIST_BINARY=$PWD/bin/hoist go test -vet=off -v -count=1 -timeout 2h "$@"; }
+
+# simulate PACKAGE RUNS needs one core and no real time, so it uses the CPU time that the other queues leave.
+simulate() { GOGC=400 nice -n 19 go test -vet=off -v -count=1 -timeout 3h "$1" -run '^TestSimulation' -runs "$2"; }
 
 check_format() {
 	local files

@@ -78,7 +78,7 @@ paths sdk-python    sdk/python sdk/spec examples/python-service
 paths sdk-browser   sdk/browser
 paths importers     conformance/engines fsm/manifest/importer
 paths sdk-nextjs    examples/nextjs-app sdk/node/test/nextjs.ts
-paths frameworks    sdk/frameworks
+paths frameworks    sdk/frameworks sdk/node/src/middleware.ts sdk/python/src/hoistflags/_{asgi,middleware,wsgi}.py 'sdk/java/*/HoistFilter.java'
 paths contract      sdk/contract examples/cluster/haproxy.cfg
 paths race-cluster  'cluster/*.go'
 paths packages      tools/package cmd/hoist/internal/dist
@@ -95,7 +95,7 @@ make_target() {
 
 make_slow_target() { time_limit=90m make_target "$@"; }
 
-go_test() { HOIST_BINARY=$PWD/bin/hoist go test -vet=off -v -count=1 -timeout 2h "$@"; }
+go_test() { HOIST_BINARY=$PWD/bin/hoist tools/gotest.sh -count=1 "$@"; }
 
 # simulate PACKAGE RUNS needs one core and no real time, so it uses the CPU time that the other queues leave.
 simulate() { GOGC=400 nice -n 19 go test -vet=off -v -count=1 -timeout 3h "$1" -run '^TestSimulation' -runs "$2"; }

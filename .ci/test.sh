@@ -87,5 +87,6 @@ expect 0 '^not run without --release: chart slow$' .ci/run
 echo 'package inner; const N = 2' >inner/inner.go
 expect 1 'FAIL: TestN' tools/check.sh
 expect 1 'FAIL: outer TestN' "$GOTEST" ./outer
-expect 0 'no test files' tools/check.sh HEAD ./inner
+expect 1 'FAIL: TestN' tools/check.sh HEAD ./inner
+expect 1 '^testing in .: ./outer/...$' tools/check.sh HEAD ./outer/...
 echo "ok   .ci/run and tools/check.sh"

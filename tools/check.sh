@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks what the changes since a commit can break, or only the given Go packages: tools/check.sh COMMIT [PACKAGE...]. See `make check`.
+# Checks what the changes since a commit can break, or the given Go packages: tools/check.sh COMMIT [PACKAGE...]. See `make check`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export GOGC=400 # faster, with more memory
@@ -35,7 +35,8 @@ list_test_packages() {
 		[ ! "${seen[$package]-}" ] || continue
 		seen[$package]=1
 		echo "$package"
-		has_own_tests "$package" || mapfile -t -O ${#pending[@]} pending < <(grep -F " $package " <<<"$imports" | cut -d ' ' -f 1)
+		if [[ $package == *... ]] || has_own_tests "$package"; then continue; fi
+		mapfile -t -O ${#pending[@]} pending < <(grep -F " $package " <<<"$imports" | cut -d ' ' -f 1)
 	done
 }
 
@@ -68,7 +69,7 @@ fi
 [ ${#go_files[@]} = 0 ] || "$linter" fmt "${go_files[@]}"
 for module in "${!packages[@]}"; do
 	read -ra changed <<<"${packages[$module]}"
-	if [ $# -gt 1 ]; then tested=${changed[*]}; else tested=$(cd "$module" && list_test_packages "${changed[@]}"); fi
+	tested=$(cd "$module" && list_test_packages "${changed[@]}")
 	echo "testing in $module: ${tested//$'\n'/ }"
 	(cd "$module" && "$linter" run "${changed[@]}") & # go vet is among its linters; it works while the tests wait
 	# shellcheck disable=SC2086 # a list of packages

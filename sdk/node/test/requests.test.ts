@@ -200,6 +200,7 @@ test("middleware: logs three requests of a kind, with their route and without th
   app.use((_request, _response, next) => (evaluate(), next()));
   const orders = express.Router().get("/:id", () => assert.fail("a bug"));
   app.use("/orders", orders);
+  app.use("/a", (_, response) => response.sendStatus(404)); // Express removes the mount path from request.url
   for (const path of ["orders/1", "orders/2", "orders/3", "orders/4", "a?secret", "a".repeat(200)]) await fetch(`${url}/${path}`);
   const line = (kind: string, path: string, status: number) =>
     `hoist: unhealthy request for flag f: kind=${kind} variant=on method=GET path="${path}" status=${status}`;

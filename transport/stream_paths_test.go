@@ -1,6 +1,7 @@
 package transport_test
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
@@ -142,12 +143,35 @@ type testStream struct {
 	err  error
 }
 
-type unreadStreamConn struct {
+// streamConn is the client's end of a pipe. Like a socket, it has a send buffer. Without one, two TLS peers that close at the same time
+// would block each other with their closing alerts.
+type streamConn struct {
 	net.Conn
 	stream *testStream
+	unsent chan []byte
 }
 
-func (c unreadStreamConn) Read(p []byte) (int, error) {
+func (c streamConn) Write(p []byte) (int, error) {
+	select {
+	case c.unsent <- bytes.Clone(p):
+		return len(p), nil
+	case <-c.stream.gone:
+		return 0, net.ErrClosed
+	}
+}
+
+func (c streamConn) sendUntilDisconnected() {
+	for {
+		select {
+		case p := <-c.unsent:
+			_, _ = c.Conn.Write(p) // Read reports a closed pipe
+		case <-c.stream.gone:
+			return
+		}
+	}
+}
+
+func (c streamConn) Read(p []byte) (int, error) {
 	if c.stream.frozen.Load() {
 		<-c.stream.gone
 	}
@@ -165,9 +189,11 @@ func (f *streamFixture) newStreamClient() *testStream {
 	if f.tls != nil {
 		s.base = "https://node"
 	}
-	conn, err := f.listener.Dial(context.Background(), "", "")
+	pipe, err := f.listener.Dial(context.Background(), "", "")
 	require.NoError(f.t, err)
-	carrier.DialContext = func(context.Context, string, string) (net.Conn, error) { return unreadStreamConn{conn, s}, nil }
+	conn := streamConn{Conn: pipe, stream: s, unsent: make(chan []byte, 16)}
+	go conn.sendUntilDisconnected()
+	carrier.DialContext = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
 	s.httpClient = &http.Client{Transport: carrier}
 	s.disconnect = sync.OnceFunc(func() { conn.Close(); close(s.gone) })
 	f.t.Cleanup(s.disconnect)

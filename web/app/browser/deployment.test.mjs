@@ -1,12 +1,10 @@
 // The UI behind a reverse proxy, without a quorum, and during an upgrade.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdtempSync } from "node:fs";
 import { createServer, request } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { binary, eventually, launchBrowser, listen, newContext, startDevServer, startServer, visit } from "./harness.mjs";
+import { binary, eventually, launchBrowser, listen, makeTempDir, newContext, startDevServer, startServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
 const variants = [
@@ -58,7 +56,7 @@ test("quorum loss: the UI shows a banner and still shows flags", async (t) => {
       "3",
       "--insecure-no-auth",
       "--data-dir",
-      mkdtempSync(join(tmpdir(), "hoist-most-")),
+      makeTempDir(),
       ...more,
     ]);
     t.after(() => server.stop());
@@ -104,7 +102,7 @@ test("quorum loss: the UI shows a banner and still shows flags", async (t) => {
 });
 
 test("upgrade: the UI reports an older cluster version and can still kill", async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "hoist-upgrade-"));
+  const folder = makeTempDir();
   execFileSync("tar", ["-xzf", "../../cmd/hoist/testdata/17a7bf1/wal.tgz", "-C", folder]);
   let server;
   t.after(() => server?.stop());

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
@@ -31,6 +31,12 @@ function findBrowser() {
   }
   throw new Error("there is no Chromium; install it, or name one in CHROMIUM");
 }
+
+const tempRoot = mkdtempSync(join(tmpdir(), "hoist-browser-test-"));
+process.on("exit", () => rmSync(tempRoot, { recursive: true, force: true, maxRetries: 5 }));
+
+/** makeTempDir creates a directory that is removed when the process exits. */
+export const makeTempDir = () => mkdtempSync(join(tempRoot, "t"));
 
 /** eventually polls until check returns a truthy value, and returns that value. */
 export async function eventually(what, check) {
@@ -89,7 +95,7 @@ export const launchBrowser = () =>
  * helpers.
  */
 export async function startDevServer(definitions, args = []) {
-  const file = join(mkdtempSync(join(tmpdir(), "hoist-page-")), "flags.json");
+  const file = join(makeTempDir(), "flags.json");
   writeFileSync(file, JSON.stringify(definitions));
   const server = spawn(binary, ["dev", file, "--http", "127.0.0.1:0", "--stop-with-stdin", ...args], { stdio: ["pipe", "pipe", "pipe"] });
   /** The one-time sign-in link that the server prints. */

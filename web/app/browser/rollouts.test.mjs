@@ -1,12 +1,11 @@
 // Starting and operating rollouts, templates and guarded writes, against a mock Prometheus that is a named metric source.
 import assert from "node:assert/strict";
-import { mkdtempSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { addMetric, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { addMetric, launchBrowser, makeTempDir, startDevServer, visit } from "./harness.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -36,7 +35,7 @@ before(async () => {
     response.end(JSON.stringify({ status: "success", data: { resultType: "vector", result } }));
   });
   await new Promise((listening) => prometheus.listen(0, "127.0.0.1", listening));
-  const sources = join(mkdtempSync(join(tmpdir(), "hoist-sources-")), "metrics.yaml");
+  const sources = join(makeTempDir(), "metrics.yaml");
   writeFileSync(sources, `prom: {url: "http://127.0.0.1:${prometheus.address().port}"}`);
   const flags = [
     ...["checkout", "tracked", "ringed", "watched", "urgent"].map((key) => ({ ...boolean, key })),

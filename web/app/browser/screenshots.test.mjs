@@ -1,14 +1,12 @@
 // Screenshots for the README and the manual. `make screenshots` writes them to docs/pictures; a plain test run uses a temporary directory.
 import assert from "node:assert/strict";
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, before, test } from "node:test";
 import { Client } from "../../../sdk/node/dist/src/index.js";
-import { eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { eventually, launchBrowser, makeTempDir, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
-const folder = process.env.PICTURES ? resolve(process.env.PICTURES) : mkdtempSync(join(tmpdir(), "hoist-pictures-"));
+const folder = process.env.PICTURES ? resolve(process.env.PICTURES) : makeTempDir();
 
 const variants = [
   { key: "on", value: true },

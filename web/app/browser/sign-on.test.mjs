@@ -2,13 +2,12 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { after, before, test } from "node:test";
-import { binary, eventually, launchBrowser, listen, newContext, startServer } from "./harness.mjs";
+import { binary, eventually, launchBrowser, listen, makeTempDir, newContext, startServer } from "./harness.mjs";
 import { startIssuer } from "./oidc-issuers.mjs";
 
 let issuer, server, browser, url;
@@ -19,7 +18,7 @@ const relay = createServer((client) => pipeline(client, connect(new URL(server.u
 before(async () => {
   url = `http://127.0.0.1:${await listen(relay)}`;
   issuer = await startIssuer(`${url}/ui/callback`);
-  const folder = mkdtempSync(join(tmpdir(), "hoist-sign-on-"));
+  const folder = makeTempDir();
   writeFileSync(join(folder, "secret"), "a secret\n");
   writeFileSync(
     join(folder, "oidc.yaml"),
@@ -103,7 +102,6 @@ function startCli(home, ...args) {
   return run;
 }
 
-const newHome = () => mkdtempSync(join(tmpdir(), "hoist-home-"));
 const toOpen = /^ {2}(http\S+)$/m;
 
 /** confirmLoginCode opens the link that hoist login printed, checks that the codes match, and confirms. */
@@ -117,7 +115,7 @@ async function confirmLoginCode(t, login, address) {
 test("hoist login: asks for consent even if the browser is signed in at the issuer", async (t) => {
   const page = await signIn(t, "ann");
   await page.locator("nav.nav").waitFor();
-  const login = startCli(newHome(), "login", "--no-browser");
+  const login = startCli(makeTempDir(), "login", "--no-browser");
   t.after(() => login.child.kill());
   await page.goto((await login.waitForOutput(toOpen))[1]);
   await page.getByRole("link", { name: "Cancel" }).click();
@@ -126,7 +124,7 @@ test("hoist login: asks for consent even if the browser is signed in at the issu
 });
 
 test("hoist login: signs in, acts as the user, and signs out", async (t) => {
-  const home = newHome();
+  const home = makeTempDir();
   const login = startCli(home, "login", "--no-browser");
   const page = await logInAtIssuer(await confirmLoginCode(t, login), "ann");
   await page.getByText("You are signed in").waitFor();
@@ -169,7 +167,7 @@ test("hoist login: signs in, acts as the user, and signs out", async (t) => {
 });
 
 test("hoist login: accepts a pasted callback URL from a browser on another machine", async (t) => {
-  const login = startCli(newHome(), "login", "--no-browser");
+  const login = startCli(makeTempDir(), "login", "--no-browser");
   const elsewhere = new URL((await login.waitForOutput(toOpen))[1]);
   const unreachable = createServer((socket) => socket.resetAndDestroy()); // as the terminal is for a browser on another machine
   t.after(() => unreachable.close());
@@ -193,7 +191,7 @@ test("hoist login: accepts a pasted callback URL from a browser on another machi
 });
 
 test("hoist login: reports why a sign-in was rejected", async (t) => {
-  const login = startCli(newHome(), "login", "--no-browser");
+  const login = startCli(makeTempDir(), "login", "--no-browser");
   const page = await logInAtIssuer(await confirmLoginCode(t, login), "zed");
   await page.getByText("You are not signed in").waitFor();
   assert.equal(await login.code, 4);

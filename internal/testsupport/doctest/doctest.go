@@ -13,6 +13,7 @@ import (
 type Step struct {
 	Command, Output string
 	Printed         bool
+	Line            int // on the page, from 1
 }
 
 var (
@@ -28,17 +29,19 @@ var (
 
 // Parse returns the steps of a page: its console blocks, its files and its hidden setup.
 func Parse(page string) (steps []Step) {
-	for _, block := range exampleBlockPattern.FindAllStringSubmatch(page, -1) {
+	for _, span := range exampleBlockPattern.FindAllStringIndex(page, -1) {
+		block, line := exampleBlockPattern.FindStringSubmatch(page[span[0]:span[1]]), 1+strings.Count(page[:span[0]], "\n")
 		setup, language, body := block[1], block[2], block[3]
 		if setup != "" {
-			steps = append(steps, Step{Command: setup})
+			steps = append(steps, Step{Command: setup, Line: line})
 		} else if name := fileCommentPattern.FindStringSubmatch(body); name != nil && language != "console" {
 			write := fmt.Sprintf("mkdir -p %s && cat > %s <<'END_OF_FILE'\n%sEND_OF_FILE", path.Dir(name[1]), name[1], body[len(name[0]):])
-			steps = append(steps, Step{Command: write})
+			steps = append(steps, Step{Command: write, Line: line})
 		} else if language == "console" && !strings.HasPrefix(body, "# needs: ") {
 			outputs := promptLinePattern.Split(body, -1)
-			for i, command := range promptLinePattern.FindAllStringSubmatch(body, -1) {
-				steps = append(steps, Step{command[1], outputs[i+1], true})
+			for i, command := range promptLinePattern.FindAllStringSubmatchIndex(body, -1) {
+				commandLine := line + 1 + strings.Count(body[:command[0]], "\n")
+				steps = append(steps, Step{Command: body[command[2]:command[3]], Output: outputs[i+1], Printed: true, Line: commandLine})
 			}
 		}
 	}

@@ -20,3 +20,11 @@ func TestStep_MatchesOnlyDocumentedOutput(t *testing.T) {
 	require.True(t, steps[1].Matches("0", "hoist: differs\nexit code 8\n"))
 	require.False(t, steps[1].Matches("0", "hoist: differs\nexit code 1\n"))
 }
+
+func TestParse_GivesTheLineOfEachStep(t *testing.T) {
+	var lines []int
+	for _, step := range Parse("# Title\n<!-- setup: a -->\n```yaml\n# plan.yaml\nb\n```\n```console\n$ c \\\n  d\noutput\n$ e\n```\n") {
+		lines = append(lines, step.Line)
+	}
+	require.Equal(t, []int{2, 3, 8, 11}, lines)
+}

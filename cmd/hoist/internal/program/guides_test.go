@@ -37,8 +37,8 @@ func TestManual_GuideExamplesRunAsPrinted_Long(t *testing.T) {
 			for i, result := range runExampleSteps(t, steps) {
 				step := steps[i]
 				require.True(t, step.Matches(result.code, result.output),
-					"$ %s\nThe page has:\n%s\nIt exited with %s and printed:\n%s",
-					step.Command, step.Output, result.code, result.output)
+					"%s:%d: $ %s\nThe page has:\n%s\nIt exited with %s and printed:\n%s",
+					page, step.Line, step.Command, step.Output, result.code, result.output)
 			}
 		})
 	}

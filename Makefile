@@ -90,7 +90,7 @@ openfeature:
 	cd conformance && $(TEST) -short -count=1 -skip '^TestRoutes_' .
 
 # The statistical simulations use one goroutine, so the race detector would only slow them down.
-race: ## Run the tests under the race detector, without the long ones (needs a C compiler); PKG=./cluster/... for some of them
+race: ## Run the tests under the race detector, with -short (needs a C compiler); PKG=./cluster/... for some of them
 	CGO_ENABLED=1 GORACE="suppressions=$(CURDIR)/cluster/testdata/race.suppressions" $(TEST) -race -short $(PARALLEL) -timeout 20m \
 		-skip '^TestSimulation_|^TestOf_FalseAlarmRate' $(PKG)
 

@@ -22,18 +22,16 @@ const (
 
 // neverStored names functions, or with ".*" types, that Apply reaches but whose text it does not store.
 var neverStored = []string{
-	"fsm.snapshotLoader.*",
-	"fsm.snapshotWriter.*",
-	"fsm.loadSnapshot", // errors of snapshots
-	"fsm.decodeEntry",
-	"fsm.DecodeProposal",           // stop the server
+	// errors of snapshots
+	"fsm.snapshotLoader.*", "fsm.snapshotWriter.*", "fsm.loadSnapshot",
+	// stop the server
+	"fsm.decodeEntry", "fsm.DecodeProposal",
+	// only in Error.Command and Error.Purpose
+	"fsm.freezeRemedy", "fsm.withUnkillCommand", "fsm.withRolloutCommand", "fsm.withGuardCommand",
+
 	"model.MetricState.Evaluate",   // Apply discards the explanation
 	"model.Frozen.UnfreezeCommand", // only in Error.Hint
-	"fsm.freezeRemedy",
-	"fsm.withUnkillCommand",
-	"fsm.withRolloutCommand",
-	"fsm.withGuardCommand", // only in Error.Command and Error.Purpose
-	"fsm.changeOption",     // also in the current wording of an error
+	"fsm.changeOption",             // also in the current wording of an error
 	"evaluator.ContextError.*",
 	"verdict.ErrOutdated", // the leader proposes the entry again
 }

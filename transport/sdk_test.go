@@ -104,6 +104,7 @@ func TestSDK_AgeDoesNotJumpOnStalerServer(t *testing.T) {
 		n := apitest.NewNode(t)
 		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
 		old := n.RestartedCopy(t)
+		old.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "off"))
 		old.DataAge = time.Hour
 		s := newMemoryNetwork()
 		open := s.serverStarter(t, true)
@@ -114,11 +115,12 @@ func TestSDK_AgeDoesNotJumpOnStalerServer(t *testing.T) {
 		out()
 		s.httpClient.CloseIdleConnections()
 		time.Sleep(10 * time.Second)
-		status := c.Status()
+		status, served := c.Status(), c.BoolDetails("checkout", false, nil)
 		require.NoError(t, c.Close())
 		outOld()
 		s.httpClient.CloseIdleConnections()
-		require.True(t, status.Connected)
+		require.Equal(t, "off", served.Variant, "it has followed the stale server, which may have evicted it since")
+		require.False(t, served.Stale)
 		require.Less(t, status.Age(), 15*time.Second)
 	})
 }

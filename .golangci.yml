@@ -2,6 +2,7 @@
 version: "2"
 run:
   build-tags: [collector]
+  allow-parallel-runners: true # otherwise a run fails while one in another checkout holds the machine's lock
 linters:
   default: none
   enable:

@@ -9,7 +9,11 @@ tar -c .ci tools/{check.sh,newest-release.sh,oldest-go.sh,test-packages.sh,versi
 cd "$repository"
 mkdir bin chart inner middle outer skipped
 echo /bin/ >.gitignore
-ln -s "$(type -P true)" bin/golangci-lint
+cat >bin/golangci-lint <<'LINTER'
+#!/bin/sh
+[ "$FAILING $1" != "linter run" ]
+LINTER
+chmod +x bin/golangci-lint
 mkfifo bin/pipe
 cat >.ci/checks.sh <<'TABLE'
 check build  first   - -               step build
@@ -23,7 +27,12 @@ check slow   release - -               step slow
 check skips  named   - -               "$GOTEST" ./skipped
 check plain  named   - -               go test -vet=off -v ./skipped
 paths chart chart
-step() { echo "skip a part of $1"; [ "${KILLED-}" != "$1" ] || kill -KILL 0; [ "${FAILING-}" != "$1" ]; }
+step() {
+	echo "skip a part of $1"
+	[ "${KILLED-}" != "$1" ] || kill -KILL 0
+	[ "${INTERRUPTED-}" != "$1" ] || kill -TERM $$
+	[ "${FAILING-}" != "$1" ]
+}
 free_disk_space() { :; }
 compile_dependencies() { :; }
 TABLE
@@ -61,8 +70,11 @@ commit
 expect 0 '^ok   chart' .ci/run # no release to compare with
 record_release
 expect 0 '^not run without --release: chart slow$' .ci/run
-expect 0 '^lint +first +ok +\([0-9]+ s, CPU' .ci/run --list
+expect 0 '^lint +first +ok +\([0-9]+ s, CPU.*\)$' .ci/run --list
 expect 2 'not found' .ci/run lnt
+expect 2 '^commit "nosuch" of --affected not found$' .ci/run --affected=nosuch
+INTERRUPTED=slow expect 130 'continue with: .ci/run --resume sdk slow$' .ci/run sdk slow
+INTERRUPTED=slow expect 130 'continue with: .ci/run --resume sdk slow$' .ci/run sdk --resume slow
 expect 0 '^checks: build sdk slow$' .ci/run slow sdk
 expect 1 '^FAIL absent' .ci/run absent
 expect 1 '^ok   slow' .ci/run --release
@@ -70,6 +82,7 @@ FAILING=lint expect 1 '^not finished: writer reader sdk absent$' .ci/run
 FAILING=lint expect 1 '^ok   sdk' .ci/run --keep-going
 FAILING=build expect 1 '^not finished: sdk$' .ci/run sdk
 KILLED=sdk expect 1 '^not finished: sdk absent$' .ci/run
+FAILING=sdk expect 1 '^FAIL sdk .*, log: bin/ci/sdk.log$' .ci/run sdk
 FAILING=sdk expect 1 '^4 passed, 1 failed$' .ci/run
 expect 0 '^checks: build sdk absent$' .ci/run --resume
 expect 0 '^skip a part of lint$' .ci/run --resume
@@ -79,12 +92,16 @@ expect 0 '^./outer ./skipped$' echo "$(tools/test-packages.sh short) $(tools/tes
 expect 0 '^nothing was checked' tools/check.sh
 
 touch chart/values.yaml
+expect 0 '^lint +first +ok .*, files have changed since$' .ci/run --list
 expect 0 '^checks: build lint writer reader sdk absent chart$' .ci/run --resume
 FAILING=chart expect 1 '^FAIL chart' tools/check.sh
 commit && record_release
 expect 0 '^not run without --release: chart slow$' .ci/run
 
+FAILING=linter expect 1 '^FAIL golangci-lint in .$' tools/check.sh HEAD ./outer
+expect 0 '^ok   go test in .$' tools/check.sh HEAD ./outer
 echo 'package inner; const N = 2' >inner/inner.go
+expect 1 '^FAIL go test in .$' tools/check.sh
 expect 1 'FAIL: TestN' tools/check.sh
 expect 1 'FAIL: outer TestN' "$GOTEST" ./outer
 expect 1 'FAIL: TestN' tools/check.sh HEAD ./inner

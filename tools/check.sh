@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 export GOGC=400 # faster, with more memory
 base=$(git merge-base "${1:-HEAD}" HEAD) linter=$PWD/bin/golangci-lint failed=0
-go_files=() checks=()
+go_files=() checks=() results=()
 declare -A packages=() # by the folder of their module
 
 # find_above PATH GLOB prints the nearest folder, from the path upwards, that has a matching file.
@@ -40,6 +40,9 @@ list_test_packages() {
 	done
 }
 
+# record_result NAME COMMAND... runs the command, and adds its result to the summary.
+record_result() { if "${@:2}"; then results+=("ok   $1"); else results+=("FAIL $1") failed=1; fi; }
+
 if [ $# -gt 1 ]; then
 	for package in "${@:2}"; do add_package "$package"; done
 else
@@ -73,8 +76,9 @@ for module in "${!packages[@]}"; do
 	echo "testing in $module: ${tested//$'\n'/ }"
 	(cd "$module" && "$linter" run "${changed[@]}") & # go vet is among its linters; it works while the tests wait
 	# shellcheck disable=SC2086 # a list of packages
-	go -C "$module" test -vet=off -tags collector -short -parallel 6 -timeout 20m $tested || failed=1
-	wait $! || failed=1
+	record_result "go test in $module" go -C "$module" test -vet=off -tags collector -short -parallel 6 -timeout 20m $tested
+	record_result "golangci-lint in $module" wait $!
 done
-[ ${#checks[@]} = 0 ] || .ci/run "${checks[@]}" || failed=1
+[ ${#checks[@]} = 0 ] || record_result ".ci/run ${checks[*]}" .ci/run "${checks[@]}"
+printf '%s\n' '' "${results[@]}"
 exit $failed

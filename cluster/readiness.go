@@ -143,7 +143,7 @@ func (r *readiness) onLeaderMessage(a *raft.AppendEntriesRequest) {
 		return
 	}
 	now := time.Now()
-	if a.LeaderCommitIndex == 0 { // a heartbeat
+	if a.LeaderCommitIndex == 0 { // a heartbeat, or an outdated request that the leader repeats
 		r.node.freshness.observeApplied(r.node.cfg.Store.State().Index()) // adds a suspension of the machine to the age
 	} else {
 		r.node.appends.observeCommit(a.LeaderCommitIndex)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cluster/clustertest"
 	"github.com/hoistflags/hoist/fsm/model"
 )
@@ -74,5 +75,29 @@ func TestFollower_ServesStaleDataAfterCatchUpLimit(t *testing.T) {
 		time.Sleep(11 * time.Second)
 		writeForDuration(t, leader, 20*time.Second, func() { require.False(t, m.Node().Behind()) })
 		require.Greater(t, m.Node().Age(), time.Minute)
+	})
+}
+
+// The leader repeats a request whose response is lost, and sends no later entry meanwhile. On the WAN profile, the repetitions arrive
+// often enough not to count as a silence.
+func TestFollower_ReportsTrueAgeWhileResponsesAreLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger(), Profile: cluster.ProfileWAN})
+		leader := c.WaitLeader()
+		c.WaitQuiet()
+		m := otherMembers(c, leader)[0]
+		c.Wait("it is current", time.Minute, func() bool { return m.Node().Age() < 200*time.Millisecond })
+
+		c.Network.Set(m.Name, leader.Name, clustertest.Fault{Cut: true})
+		time.Sleep(500 * time.Millisecond) // the leader is then waiting for a response
+		_, err := leader.Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, "missed"))
+		require.NoError(t, err)
+		for acknowledged := time.Now(); time.Since(acknowledged) < 5*time.Second; time.Sleep(100 * time.Millisecond) {
+			require.False(t, hasFlag(m.State(), "missed"))
+			require.GreaterOrEqual(t, m.Node().Age(), time.Since(acknowledged))
+		}
+
+		c.Network.Heal()
+		c.Wait("it is current again", 3*time.Second, func() bool { return hasFlag(m.State(), "missed") && m.Node().Age() < time.Second })
 	})
 }

@@ -222,10 +222,17 @@ func (t *Transport) Consumer() <-chan raft.RPC { return t.consumer }
 func (t *Transport) AppendEntries(
 	id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
+	t.refreshCommitIndex(req)
+	return t.sendEntries(id, target, req, resp)
+}
+
+// sendEntries sends a request unchanged, and records the follower's progress.
+func (t *Transport) sendEntries(
+	id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	if t.closed() {
 		return raft.ErrTransportShutdown
 	}
-	t.refreshCommitIndex(req)
 	requested := time.Now()
 	err := t.RaftTransport.AppendEntries(id, target, req, resp)
 	if err != nil || !resp.Success {

@@ -19,9 +19,10 @@ func (r retryingTransport) AppendEntries(
 ) error {
 	t := r.transport
 	pause := initialBackoff
+	t.refreshCommitIndex(req)
 	for began := time.Now(); ; {
 		back := t.waiters.wait(id) // get the channel before the call, so that no contact is missed
-		err := t.AppendEntries(id, target, req, resp)
+		err := t.sendEntries(id, target, req, resp)
 		if err == nil || time.Since(began) >= retryTimeout || !t.leadsTerm(req.Term) {
 			return err
 		}
@@ -33,6 +34,11 @@ func (r retryingTransport) AppendEntries(
 		}
 		wait.Stop()
 		pause = min(2*pause, t.LongestPause)
+		t.refreshCommitIndex(req)
+		// The follower takes a commit index as proof that nothing later is committed, so an outdated one is omitted.
+		if req.LeaderCommitIndex < t.commitIndex() {
+			req.LeaderCommitIndex = 0
+		}
 	}
 }
 

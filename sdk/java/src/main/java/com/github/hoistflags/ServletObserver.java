@@ -14,6 +14,9 @@ import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /** Derives the result of a {@link Request} from the events of a servlet container. */
@@ -23,6 +26,13 @@ final class ServletObserver implements AsyncListener {
       Set.of("ClientAbortException", "EofException", "AsyncRequestNotUsableException");
 
   private static final int MAX_CAUSES = 20;
+
+  /**
+   * Tomcat omits onComplete if it notices a disconnect just as the first dispatch ends. The delay
+   * lets the task whose write has failed return first, so that its evaluations count.
+   */
+  private static final Executor AFTER_COMPLETION_IS_DUE =
+      CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, Runnable::run);
 
   /** The attribute that carries an observer to its asynchronous dispatches. */
   static final String ATTRIBUTE = Request.class.getName();
@@ -96,7 +106,11 @@ final class ServletObserver implements AsyncListener {
   }
 
   void recordDisconnect() {
+    boolean first = !disconnected;
     disconnected = true;
+    if (first && request.async) {
+      AFTER_COMPLETION_IS_DUE.execute(this::end);
+    }
   }
 
   void recordException(Throwable thrown) {

@@ -181,6 +181,28 @@ class HoistFilterTest {
     assertEquals("timed", awaitCounts());
   }
 
+  /** Tomcat omits onComplete only in a race, so the handler withholds it by not returning. */
+  @Test
+  void doFilter_countsDisconnectedStreamWithoutOnComplete() throws Exception {
+    CompletableFuture<Void> counted = new CompletableFuture<>();
+    Canary.Handler endless =
+        (in, out) -> {
+          in.startAsync(in, out);
+          try {
+            while (true) {
+              out.getOutputStream().write(new byte[8192]);
+            }
+          } finally {
+            counted.join();
+          }
+        };
+    try (Socket socket = send(evaluatingBefore(endless))) {
+      assertEquals('H', socket.getInputStream().read());
+    }
+    assertEquals("timed", awaitCounts());
+    counted.complete(null);
+  }
+
   @Test
   void countRequest_alsoAssignsEnclosingHttpRequest() throws Exception {
     fetch(

@@ -1,7 +1,7 @@
 # Few linters, each believed: a finding is mended, not silenced. An exception needs a reason beside it.
 version: "2"
 run:
-  build-tags: [collector]
+  build-tags: [collector, disable_pgv]
   allow-parallel-runners: true # otherwise a run fails while one in another checkout holds the machine's lock
 linters:
   default: none

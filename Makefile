@@ -24,7 +24,8 @@ PLAIN_TEST = $(GO) test -vet=off
 # With the same settings everywhere, tests use what the build has compiled.
 export CGO_ENABLED = 0
 # Neither the binary nor the tests are linked with debug information, so the compiler need not generate it.
-SHARED_FLAGS = -trimpath -gcflags=all=-dwarf=false
+# disable_pgv omits the validators of Envoy's messages, which hoist never calls.
+SHARED_FLAGS = -trimpath -gcflags=all=-dwarf=false -tags=disable_pgv
 export GOFLAGS := $(SHARED_FLAGS) $(filter-out $(SHARED_FLAGS),$(shell $(GO) env GOFLAGS))
 
 .DEFAULT_GOAL := build
@@ -171,7 +172,7 @@ test-servers: ## Install a Kubernetes API server, Helm, MinIO, DuckDB, OpenTofu 
 	ln -sf ../python/envoy/_bin/envoy $(TEST_SERVERS)/bin/envoy
 
 conformance: build ## Test with third-party software: official clients in JavaScript, Python and Java (installs them), real proxies, MinIO
-	cd conformance && HOIST_BINARY=$(abspath $(BIN)) $(TEST) -tags collector -count=1 -parallel 4 -timeout 20m .
+	cd conformance && HOIST_BINARY=$(abspath $(BIN)) $(TEST) -tags collector,disable_pgv -count=1 -parallel 4 -timeout 20m .
 
 .PHONY: importers
 importers: ## Compare imported flags with the official engines (installs them); IMPORTERS='-seed 2 -flags 1000' for others

@@ -76,7 +76,7 @@ for module in "${!packages[@]}"; do
 	echo "testing in $module: ${tested//$'\n'/ }"
 	(cd "$module" && "$linter" run "${changed[@]}") & # go vet is among its linters; it works while the tests wait
 	# shellcheck disable=SC2086 # a list of packages
-	record_result "go test in $module" go -C "$module" test -vet=off -tags collector -short -parallel 6 -timeout 20m $tested
+	record_result "go test in $module" go -C "$module" test -vet=off -tags collector,disable_pgv -short -parallel 6 -timeout 20m $tested
 	record_result "golangci-lint in $module" wait $!
 done
 [ ${#checks[@]} = 0 ] || record_result ".ci/run ${checks[*]}" .ci/run "${checks[@]}"

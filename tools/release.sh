@@ -5,7 +5,7 @@ cd "$(dirname "$0")/.."
 [ $# = 1 ] || { echo "usage: tools/release.sh COMMIT"; exit 2; }
 top=$PWD commit=$(git rev-parse --short=7 "$1^{commit}") source=$(mktemp -d)
 trap 'rm -rf "$source"' EXIT
-export CGO_ENABLED=0 GOFLAGS='-trimpath -gcflags=all=-dwarf=false'
+export CGO_ENABLED=0 GOFLAGS='-trimpath -gcflags=all=-dwarf=false -tags=disable_pgv'
 
 git archive "$commit" | tar -x -C "$source"
 go build -C "$source" -o hoist ./cmd/hoist

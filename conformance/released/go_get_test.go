@@ -48,7 +48,7 @@ func newRepoClone(t *testing.T) *repoClone {
 		"[url \"file://"+c.dir+"\"]\n\tinsteadOf = https://"+rootModule+"\n"), 0o600))
 	proxy := "file://" + c.run(top, "go", "env", "GOMODCACHE") + "/cache/download," + c.run(top, "go", "env", "GOPROXY")
 	c.environment = append(c.environment, "GIT_CONFIG_GLOBAL="+config, "GOPRIVATE=github.com/hoistflags", "GOSUMDB=off",
-		"GOFLAGS=-trimpath -gcflags=all=-dwarf=false -modcacherw",
+		"GOFLAGS=-trimpath -gcflags=all=-dwarf=false -tags=disable_pgv -modcacherw",
 		"GOWORK=off", "GOMODCACHE="+filepath.Join(scratch, "modules"), "GOPROXY="+proxy)
 	c.run(top, "git", "--git-dir", filepath.Join(c.dir, ".git"), "--work-tree", top, "add", "-A")
 	c.runShell("git commit -q --allow-empty -m 'current files' && git reset -q --hard")

@@ -37,7 +37,8 @@ go)
 	redirect_git_url
 	# A module cache of its own keeps the snapshot out of the user's, which serves the dependencies.
 	GOPROXY=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
-	export GOPROXY GOMODCACHE=$PWD/modules GOPRIVATE=github.com/hoistflags GOSUMDB=off GOFLAGS='-trimpath -gcflags=all=-dwarf=false -modcacherw' GOWORK=off
+	export GOPROXY GOMODCACHE=$PWD/modules GOPRIVATE=github.com/hoistflags GOSUMDB=off
+	export GOFLAGS='-trimpath -gcflags=all=-dwarf=false -tags=disable_pgv -modcacherw' GOWORK=off
 	mkdir app && cd app
 	cp "$root/sdk/contract/goservice/main.go" .
 	go mod init example.com/service

@@ -8,7 +8,7 @@ platforms=${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows
 out=$PWD/dist tools=$PWD/bin/package
 stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
-export CGO_ENABLED=0 GOFLAGS="-trimpath -gcflags=all=-dwarf=false -buildvcs=false" TZ=UTC LC_ALL=C
+export CGO_ENABLED=0 GOFLAGS="-trimpath -gcflags=all=-dwarf=false -tags=disable_pgv -buildvcs=false" TZ=UTC LC_ALL=C
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
 export SOURCE_DATE_EPOCH
 umask 022

@@ -9,7 +9,7 @@ release=$(cd "$1" && pwd) here=$(cd "$(dirname "$0")" && pwd) work=$(mktemp -d)
 trap 'kill $(jobs -p) 2>/dev/null || true; wait || true; rm -rf "$work" "$release/sample"' EXIT
 rm -f "$here"/*.tgz "$here"/*.backup "$here"/*.flags "$here"/*.jsonl
 cd "$release"
-export CGO_ENABLED=0 GOFLAGS='-trimpath -gcflags=all=-dwarf=false'
+export CGO_ENABLED=0 GOFLAGS='-trimpath -gcflags=all=-dwarf=false -tags=disable_pgv'
 go build -o "$work/hoist" ./cmd/hoist
 hoist() { "$work/hoist" "$@"; }
 export HOIST_ADDR=127.0.0.1:27700

@@ -20,6 +20,12 @@ func (s *State) Admit(p *Proposal) error {
 	if err != nil {
 		return err
 	}
+	// Stored logs can hold a client token's revocation of itself, so Can must accept it. No new one may enter the log.
+	if t, ok := s.Token(p.Actor.Token); ok && t.Kind == model.TokenClient {
+		if err := t.Allows(c.Verb(), c.target()); err != nil {
+			return err
+		}
+	}
 	if err := s.CheckSupported(c); err != nil {
 		return err
 	}

@@ -122,7 +122,7 @@ func Can(s *State, actor model.Actor, verb string, target model.Target) error {
 		return err
 	}
 	if verb == verbRevokeToken && target.Key == actor.Token && t.Kind != model.TokenTrigger {
-		return nil // a token may revoke itself, except that a leaked trigger URL must not be able to disable the trigger
+		return nil // a leaked trigger URL must not be able to disable the trigger; Admit also rejects a client token
 	}
 	return s.Allows(t, verb, target)
 }

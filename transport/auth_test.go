@@ -179,12 +179,12 @@ func TestAuth_RejectsApplicationTokensBeforeProposing(t *testing.T) {
 			require.Equal(t, http.StatusForbidden, a.Status, "%s: %s", pattern, a.Body)
 		}
 	}
-	calls, err := client.OpenServices(client.ServicesConfig{Address: web.URL, Token: cli})
+	calls, err := client.OpenServices(client.ServicesConfig{Address: web.URL, Token: srv})
 	require.NoError(t, err)
-	_, err = calls.Tokens.Revoke(t.Context(), &hoistv1.RevokeTokenRequest{Id: apitest.TokenID("srv")})
-	require.Equal(t, connect.CodePermissionDenied, connect.CodeOf(err))
 	_, err = calls.Tokens.Revoke(t.Context(), &hoistv1.RevokeTokenRequest{Id: apitest.TokenID("cli")})
-	require.NoError(t, err, "but any token may end itself")
+	require.Equal(t, connect.CodePermissionDenied, connect.CodeOf(err))
+	_, err = calls.Tokens.Revoke(t.Context(), &hoistv1.RevokeTokenRequest{Id: apitest.TokenID("srv")})
+	require.NoError(t, err, "a secret token may revoke itself")
 }
 
 func TestPromotionsREST_DefaultToTenantOfToken(t *testing.T) {

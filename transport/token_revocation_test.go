@@ -145,6 +145,13 @@ func TestStreams_EndWhenTokenExpires(t *testing.T) {
 // startEdgeWithAuth starts an edge for dev that authenticates clients with its upstream's tokens.
 func (m *memoryNetwork) startEdgeWithAuth(t *testing.T, name, dir, token string, upstreams ...string) (leave func()) {
 	t.Helper()
+	_, leave = m.serveEdgeWithAuth(t, name, dir, token, upstreams...)
+	return leave
+}
+
+// serveEdgeWithAuth is startEdgeWithAuth, and also returns the edge.
+func (m *memoryNetwork) serveEdgeWithAuth(t *testing.T, name, dir, token string, upstreams ...string) (_ *transport.Server, leave func()) {
+	t.Helper()
 	replica, err := client.OpenReplica(client.ReplicaConfig{
 		Addresses: upstreams, HTTPClient: m.httpClient, Environment: "dev", Token: token,
 		CacheFile: filepath.Join(dir, name+".flags"),
@@ -160,7 +167,7 @@ func (m *memoryNetwork) startEdgeWithAuth(t *testing.T, name, dir, token string,
 	})
 	require.NoError(t, err)
 	out := m.serveAs(t, name, server)
-	return func() { out(); require.NoError(t, replica.Close()); require.NoError(t, keyring.Close()) }
+	return server, func() { out(); require.NoError(t, replica.Close()); require.NoError(t, keyring.Close()) }
 }
 
 func (m *memoryNetwork) bannerEvaluationStatus(t *testing.T, host, token string) int {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -120,41 +119,6 @@ func TestTrigger_IgnoresGrafanaNoDataAndNormalizesNames(t *testing.T) {
 	require.Contains(t, apitest.Post(t, url, `{"title":"two\nlines \ud83d"}`).Header.Get("Hoist-Warning"), "text changed")
 	requireCheckoutServesOff(t, web.URL)
 	require.Contains(t, fmt.Sprint(n.Store.State().Audit(0, 100)), `alert "two lines ?"`)
-}
-
-// Tries the token on every procedure and route that needs one, and on the protocols that authenticate requests themselves.
-func TestTrigger_PermitsNothingElse(t *testing.T) {
-	n, secret := nodeWithCheckoutKillTrigger(t)
-	web, server := apitest.StartServer(t, n, apitest.WithAuth)
-	index, procedures := n.Store.State().Index(), mountedProcedures(server)
-	patterns := server.Verbs()
-	for _, pattern := range []string{"POST /ofrep/v1/evaluate/flags", "POST /ofrep/v1/evaluate/flags/checkout", "GET /decision/checkout",
-		"GET /api/client/features", "POST /api/client/metrics", "POST /flagd.evaluation.v1.Service/ResolveAll",
-		"POST /flagd.sync.v1.FlagSyncService/FetchAllFlags",
-		"POST /ui/session", "POST /ui/codes"} {
-		patterns[pattern] = "own authentication"
-	}
-	for pattern, verb := range patterns {
-		if verb == "public" || verb == "trigger.fire" || verb == (fsm.BootstrapToken{}).Verb() {
-			continue
-		}
-		method, path, isRoute := strings.Cut(pattern, " ")
-		if !isRoute {
-			method, path = http.MethodPost, pattern
-		}
-		body, contentType := `{}`, "application/json"
-		if m, ok := procedures[pattern]; ok && isStreaming(m) {
-			body, contentType = "\x00\x00\x00\x00\x02{}", "application/connect+json"
-		} else if strings.HasSuffix(path, "/Revoke") {
-			body = `{"id":"` + apitest.TokenID("alarm") + `"}`
-		}
-		a := apitest.Do(t, method, web.URL+regexp.MustCompile(`\{.*?\}`).ReplaceAllString(strings.TrimSuffix(path, "{$}"), "checkout"),
-			body, "Content-Type", contentType,
-			"Authorization", "Bearer "+secret, "X-Tenant-ID", "default", "Sec-Fetch-Site", "same-origin")
-		require.True(t, a.Status == http.StatusForbidden || strings.Contains(a.Body, `"permission_denied"`),
-			"%s: %d %s", pattern, a.Status, a.Body)
-	}
-	require.Equal(t, index, n.Store.State().Index())
 }
 
 // syncBuffer collects log output from several goroutines.

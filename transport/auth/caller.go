@@ -57,6 +57,8 @@ type Caller struct {
 //
 // The token determines the identity. X-User-ID and X-User-Email may name another user only if the token has act-as. Otherwise they must
 // match its owner or the call is rejected, because ignoring them would record the wrong name in the audit log.
+//
+// The caller with a client token is any visitor, and so is anonymous. It writes nothing, and comparing its headers would reveal the owner.
 func (a *Authenticator) CallerOf(h http.Header) (Caller, error) {
 	if a.NoAuth {
 		return a.Anonymous(h)
@@ -70,6 +72,10 @@ func (a *Authenticator) CallerOf(h http.Header) (Caller, error) {
 	id, email := Header(h, headerUserID, ""), Header(h, headerUserEmail, "")
 	if err := validateHeaders(id, email, c); err != nil {
 		return Caller{}, err
+	}
+	if p.Client {
+		c.Actor = model.Actor{Kind: model.ActorAnonymous, Token: p.Record.ID}
+		return c, nil
 	}
 	c.Actor = p.Record.Actor(id, email)
 	if p.Record.Workload && p.Session != nil {

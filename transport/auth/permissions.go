@@ -181,7 +181,7 @@ var Procedures = map[string]Permission{
 	hoistv1connect.TokenServiceGetProcedure:       {Verb: fsm.VerbReadTokens},
 	hoistv1connect.TokenServiceSelfProcedure:      {Verb: fsm.VerbReadSelf},
 	hoistv1connect.TokenServiceListProcedure:      {Verb: fsm.VerbReadTokens},
-	hoistv1connect.TokenServiceRevokeProcedure:    {Verb: fsm.RevokeToken{}.Verb(), ByApply: true}, // a token may always revoke itself
+	hoistv1connect.TokenServiceRevokeProcedure:    {Verb: fsm.RevokeToken{}.Verb(), ByApply: true}, // a secret token may revoke itself
 	hoistv1connect.SessionServiceOpenProcedure:    {Verb: fsm.OpenSession{}.Verb()},
 	hoistv1connect.SessionServiceListProcedure:    {Verb: fsm.VerbReadSelf},
 	hoistv1connect.SessionServiceCloseProcedure:   {Verb: fsm.CloseSession{}.Verb()},
@@ -260,13 +260,13 @@ func (c Caller) exceptionalEnvironments() []string {
 }
 
 // mayDeferCheck reports whether the permission check for verb may be left to fsm.Apply. That holds for operator tokens, for token kinds
-// that the verb allows, and for revocation, because any token but a trigger may revoke itself. All others are rejected here.
+// that the verb allows, and for revocation, because a token may revoke itself unless outsiders hold it. All others are rejected here.
 func (c Caller) mayDeferCheck(verb string) bool {
 	p, _ := fsm.PermissionOf(verb)
 	switch c.Token.Record.Kind {
 	case model.TokenAdmin, model.TokenBreakGlass:
 		return true
-	case model.TokenTrigger:
+	case model.TokenClient, model.TokenTrigger:
 		return false
 	}
 	return verb == fsm.RevokeToken{}.Verb() || slices.Contains(p.Also, c.Token.Record.Kind)

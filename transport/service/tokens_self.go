@@ -22,6 +22,9 @@ func (s tokenService) Self(ctx context.Context, _ *hoistv1.SelfRequest) (*hoistv
 	if caller.Token != nil {
 		out.Token = wire.EncodeToken(caller.Token.Record)
 	}
+	if caller.Client() {
+		out.Token = publicTokenFields(out.GetToken())
+	}
 	for _, e := range caller.Environments(state) {
 		out.Environments = append(out.Environments, &hoistv1.EnvironmentRights{Environment: e.Key(),
 			Verbs: permittedVerbs(caller, e.Key(), func(r model.Reach) bool { return r == model.ReachEnvironment })})
@@ -34,6 +37,14 @@ func (s tokenService) Self(ctx context.Context, _ *hoistv1.SelfRequest) (*hoistv
 		out.UnreachableServers = uint32(monitor.UnreachableServers())
 	}
 	return out, nil
+}
+
+// publicTokenFields returns the fields of a client token that any visitor may read.
+func publicTokenFields(t *hoistv1.Token) *hoistv1.Token {
+	return &hoistv1.Token{
+		Id: t.GetId(), Tenant: t.GetTenant(), Kind: t.GetKind(), Name: t.GetName(), Environments: t.GetEnvironments(), Scope: t.GetScope(),
+		Origins: t.GetOrigins(), Rate: t.GetRate(), CreatedAt: t.GetCreatedAt(), Expires: t.GetExpires(), Revision: t.GetRevision(),
+	}
 }
 
 // serverMonitor is a ClusterAdmin that knows the health of the other servers without querying them.

@@ -62,7 +62,7 @@ type TokenServiceClient interface {
 	Self(context.Context, *v1.SelfRequest) (*v1.SelfResponse, error)
 	List(context.Context, *v1.ListTokensRequest) (*v1.ListTokensResponse, error)
 	// Revoke permanently invalidates a token and closes its open streams within 5 s. Any token but a
-	// trigger may revoke itself.
+	// client token or a trigger may revoke itself.
 	Revoke(context.Context, *v1.RevokeTokenRequest) (*v1.RevokeTokenResponse, error)
 	// Fire sends a notification to the trigger whose token authenticates the call.
 	Fire(context.Context, *v1.FireTriggerRequest) (*v1.FireTriggerResponse, error)
@@ -223,7 +223,7 @@ type TokenServiceHandler interface {
 	Self(context.Context, *v1.SelfRequest) (*v1.SelfResponse, error)
 	List(context.Context, *v1.ListTokensRequest) (*v1.ListTokensResponse, error)
 	// Revoke permanently invalidates a token and closes its open streams within 5 s. Any token but a
-	// trigger may revoke itself.
+	// client token or a trigger may revoke itself.
 	Revoke(context.Context, *v1.RevokeTokenRequest) (*v1.RevokeTokenResponse, error)
 	// Fire sends a notification to the trigger whose token authenticates the call.
 	Fire(context.Context, *v1.FireTriggerRequest) (*v1.FireTriggerResponse, error)

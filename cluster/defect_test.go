@@ -192,29 +192,26 @@ func TestSnapshot_ThatDoesNotLoadReplacesNothing(t *testing.T) {
 	require.Empty(t, s.node.Status().SnapshotError)
 }
 
-func TestSnapshot_WaitsForMemory(t *testing.T) {
+func TestSnapshot_SucceedsWithoutFreeMemory(t *testing.T) {
 	t.Parallel()
-	var short atomic.Bool
 	var claims atomic.Int32
 	s := startSingleServer(t, func(c *cluster.Config) {
 		c.ClaimMemory = func() (func(int64) error, func()) {
 			claims.Add(1)
-			return func(int64) error {
-				if short.Load() {
-					return errors.New("too little memory")
-				}
-				return nil
-			}, func() { claims.Add(-1) }
+			return func(int64) error { return errors.New("too little memory") }, func() { claims.Add(-1) }
 		}
 	})
-	short.Store(true)
-	_, err := s.node.Snapshot(t.Context())
-	require.ErrorContains(t, err, "cannot be verified: too little memory")
-	require.Contains(t, s.node.Status().SnapshotError, "cannot be verified")
-	short.Store(false)
 	require.Equal(t, s.state().Index(), s.snapshot())
 	require.Empty(t, s.node.Status().SnapshotError)
 	require.Zero(t, claims.Load())
+	s.stop()
+	s.open(t)
+	require.Empty(t, s.node.Status().UnloadableSnapshot)
+	require.Equal(t, "on", s.serves("first"))
+
+	s.createFlags(fault.SnapshotMarker)
+	_, err := s.node.Snapshot(t.Context())
+	require.ErrorContains(t, err, "does not load")
 }
 
 func TestOpen_SetsAsideSnapshotThatDoesNotLoad(t *testing.T) {

@@ -53,38 +53,58 @@ type snapshotVerifier struct {
 	failure     atomic.Pointer[string]                                // why the last snapshot was rejected; nil after a success
 }
 
-// write writes the compressed snapshot of a state to w. If it returns nil, that snapshot loads.
+// write writes the compressed snapshot of a state to w. It returns an error if that snapshot does not load.
+//
+// A lack of memory never prevents a snapshot, because the log would then fill the disk. Definitions are only hashed in that case, and the
+// next snapshot that has the memory compiles them.
 func (v *snapshotVerifier) write(state *fsm.State, w io.Writer) error {
 	need, release := reserveWithoutLimit, func() {}
 	if v.claimMemory != nil {
 		need, release = v.claimMemory()
 	}
 	defer release()
-	written, toVerifier := io.Pipe()
-	destination, saved := &errorRecorder{Writer: w}, make(chan struct{})
-	go func() {
-		defer close(saved)
-		toVerifier.CloseWithError(catchPanic(func() error { return saveCompressed(state, io.MultiWriter(destination, toVerifier)) }))
-	}()
 	var memoryErr error
-	err := verifyCompressed(written, v.loadedUpTo.Load(), func(bytes int64) error {
-		memoryErr = need(bytes)
-		return memoryErr
+	destination := &errorRecorder{Writer: w}
+	err := saveAndVerify(state, destination, func(written io.Reader) error {
+		err := verifyCompressed(written, v.loadedUpTo.Load(), func(bytes int64) error {
+			memoryErr = need(bytes)
+			return memoryErr
+		})
+		if memoryErr != nil {
+			_, err = io.Copy(io.Discard, written)
+		}
+		return err
 	})
-	written.CloseWithError(err)
-	<-saved
+	if err == nil && memoryErr != nil { // a state always has the same encoding
+		err = saveAndVerify(state, io.Discard, func(written io.Reader) error {
+			return verifyCompressed(written, state.Index(), reserveWithoutLimit)
+		})
+	}
 	switch {
 	case destination.err != nil:
 		return destination.err
-	case memoryErr != nil:
-		err = fmt.Errorf("the snapshot of revision %d cannot be verified: %w", state.Index(), err)
 	case err != nil:
 		err = fmt.Errorf("the snapshot of revision %d does not load, which is a defect of hoist: %w", state.Index(), err)
+		v.failure.Store(new(err.Error()))
+	case memoryErr != nil:
+		v.failure.Store(nil)
 	default:
 		v.recordLoaded(state)
-		return nil
 	}
-	v.failure.Store(new(err.Error()))
+	return err
+}
+
+// saveAndVerify writes the compressed snapshot of a state to w, while verify reads the same bytes.
+func saveAndVerify(state *fsm.State, w io.Writer, verify func(written io.Reader) error) error {
+	written, toVerifier := io.Pipe()
+	saved := make(chan struct{})
+	go func() {
+		defer close(saved)
+		toVerifier.CloseWithError(catchPanic(func() error { return saveCompressed(state, io.MultiWriter(w, toVerifier)) }))
+	}()
+	err := verify(written)
+	written.CloseWithError(err)
+	<-saved
 	return err
 }
 

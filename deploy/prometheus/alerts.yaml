@@ -102,7 +102,7 @@ groups:
           runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistcertificateexpires
       - alert: HoistSnapshotProblem
         expr: hoist_snapshot_problem == 1
-        for: 5m # a snapshot that lacked memory is retried every minute
+        for: 5m # a failed snapshot is retried every minute
         labels: {severity: warning}
         annotations:
           summary: "a snapshot of {{ $labels.instance }} does not load, or cannot be verified"

@@ -58,6 +58,9 @@ func inUse(exact bool) int64 {
 // Limited reports whether a memory limit is set.
 func (m *Memory) Limited() bool { return m.budget > 0 }
 
+// Budget returns the bytes that the heap and all reservations may use together, or 0 if there is no limit.
+func (m *Memory) Budget() int64 { return m.budget }
+
 // Held runs a garbage collection and returns the bytes in use.
 func (m *Memory) Held() int64 { return m.held(true) }
 

@@ -25,6 +25,7 @@ const (
 	bytesPerJSONByte     = 2         // byte of JSON, in addition to the decoded copy
 	bytesPerValue        = 48        // value, counted by commas
 	bytesPerMember       = 16        // member of an edited list, since an edit occasionally rewrites the whole list
+	bytesPerLoadedMember = 384       // member of a list, at the peak of a snapshot or a restart
 	bytesPerBracket      = 12        // object or list
 	bytesPerNestedValue  = 128       // object or list in a flag with object values, or in a definition with more than manyBrackets
 	bytesPerPattern      = 160 << 10 // clause with compiled regular expressions
@@ -78,7 +79,7 @@ func (e *memoryEstimate) addCommands(state *fsm.State, list ...fsm.Command) {
 		case fsm.SetEnabled:
 			e.add(writtenSize(StoredRecord(state, c.Scope, model.ObjectFlag, c.Key)))
 		case fsm.EditMembers:
-			e.add(bytesPerMember*includedCount(state, c) + 2*bytesPerValue*(len(c.Add)+len(c.Remove)))
+			e.add(memberEditSize(state, c))
 		case fsm.Restore:
 			e.add(max(writtenSize(StoredRecord(state, c.Scope, c.Object, c.Key)), writtenSize([]byte(c.Record))))
 		default:
@@ -122,7 +123,26 @@ func (wr *writer) reserve(ctx context.Context, claim *limit.Claim, command fsm.C
 	if err := claim.Need(promotedSize(state, command)); err != nil {
 		return MemoryError(err)
 	}
+	// A small edit needs little memory, but must not grow a list that the server then cannot load.
+	if edit, ok := command.(fsm.EditMembers); ok && len(edit.Add) > len(edit.Remove) {
+		loaded := bytesPerLoadedMember * int64(includedCount(state, edit)+len(edit.Add)-len(edit.Remove))
+		if loaded > max(wr.memory.Budget(), limit.SmallRequest) {
+			return MemoryError(&limit.MemoryError{Needs: loaded, Free: wr.memory.Budget()})
+		}
+	}
 	return reserveUpload(ctx, func(e *memoryEstimate) { e.addCommands(state, command) })
+}
+
+// bulkEditKeys is the size from which an edit of a list is assumed to rebuild the whole list, as an edit of end dates does.
+const bulkEditKeys = 10_000
+
+// memberEditSize estimates the memory for an edit of a segment's include list.
+func memberEditSize(state *fsm.State, c fsm.EditMembers) int {
+	stored, edited := includedCount(state, c), len(c.Add)+len(c.Remove)
+	if edited >= bulkEditKeys || c.Until != "" {
+		return 2 * bytesPerValue * (stored + edited)
+	}
+	return bytesPerMember*stored + 2*bytesPerValue*edited
 }
 
 // includedCount returns the size of the segment's include list before the edit.

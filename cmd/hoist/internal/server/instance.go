@@ -49,19 +49,19 @@ type Config struct {
 	NoCounts     bool                  // does not count evaluations, for benchmarks
 	TraceEvery   int                   // traces one in this many evaluations; 0 for none
 	Debug        http.Handler          // serves /debug/; may be nil
-	Memory       *limit.Memory         // budget shared by large requests and backups; may be nil without backups
 	Export       *export.Config        // event export, which requires Registry; nil disables it
 	Loaded       *atomic.Bool          // if not nil, the server is not ready until this is true
 
 	beforeServing func(context.Context, *cluster.Node, *Config) // called once the node is open; may be nil
 
-	setup func(*fsm.State) *hoistv1.ServerSetup // reports the settings that "hoist doctor" checks; may be nil
+	setup func(*fsm.State, *limit.Memory) *hoistv1.ServerSetup // reports the settings that "hoist doctor" checks; may be nil
 
 	now func() time.Time // the collector's clock, for tests that cannot wait for metric windows; nil uses real time
 }
 
 // Instance is a running server: a cluster node, its API and the rollout controller.
 type Instance struct {
+	memory         *limit.Memory // budget shared by large requests, snapshots and backups
 	store          *fsm.Store
 	node           *cluster.Node
 	api            *transport.Server
@@ -102,6 +102,7 @@ func Start(ctx context.Context, c Config) (*Instance, error) {
 // hands the listener to the API. Any failure after the node was opened closes the node, which locks the data directory.
 func startComponents(ctx context.Context, early *transport.Listener, c Config) (*Instance, error) {
 	tuneRuntime(serverGCPercent, c.Cluster.Logger) // before loading the data, which allocates heavily
+	memory := limit.NewMemory()                    // reads the limit that tuneRuntime has set
 	if c.Integrations == nil {
 		var err error
 		c.Integrations, err = readIntegrations("", "")
@@ -114,11 +115,9 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 	if c.Registry != nil {
 		cfg.Registerer = c.Registry
 	}
-	if c.Memory != nil {
-		cfg.ClaimMemory = func() (func(int64) error, func()) {
-			claim := c.Memory.Claim()
-			return claim.Need, claim.Release
-		}
+	cfg.ClaimMemory = func() (func(int64) error, func()) {
+		claim := memory.Claim()
+		return claim.Need, claim.Release
 	}
 	ballast := make([]byte, loadingBallast) // kept alive until the data is loaded; see loadingBallast
 	node, err := cluster.Open(ctx, cfg)
@@ -140,7 +139,7 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 	}
 	var setup func() *hoistv1.ServerSetup
 	if c.setup != nil {
-		setup = func() *hoistv1.ServerSetup { return c.setup(cfg.Store.State()) }
+		setup = func() *hoistv1.ServerSetup { return c.setup(cfg.Store.State(), memory) }
 	}
 	traced, endTraces := startTraces(ctx, cfg.Logger)
 	api, err := transport.NewCore(transport.Config{
@@ -150,13 +149,13 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 		Judge: experimentAnalyzer{c.Integrations}, Events: events, Logger: cfg.Logger, Registry: c.Registry, Version: build.Version,
 		PublicPrefix: c.PublicPrefix, SignOn: c.SignOn, NoAuth: c.NoAuth, NoFastPath: c.NoFastPath,
 		NoPreview: c.NoPreview, Loaded: c.Loaded, Debug: c.Debug,
-		NoFlagd: c.NoFlagd, NoUnleash: c.NoUnleash, Memory: c.Memory, Peers: node, Notifications: c.Integrations, DataDir: cfg.DataDir,
+		NoFlagd: c.NoFlagd, NoUnleash: c.NoUnleash, Memory: memory, Peers: node, Notifications: c.Integrations, DataDir: cfg.DataDir,
 		NoEvaluationCounts: c.NoCounts, Traced: traced, TraceEvery: c.TraceEvery, Workloads: &c.Integrations.workloads,
 	})
 	if err != nil {
 		return nil, errors.Join(err, events.Close(), node.Close())
 	}
-	i := &Instance{node: node, store: cfg.Store, api: api, events: events, endTraces: endTraces, logger: cfg.Logger}
+	i := &Instance{memory: memory, node: node, store: cfg.Store, api: api, events: events, endTraces: endTraces, logger: cfg.Logger}
 	// Every server runs a controller, which acts only while its node is the leader.
 	i.startController(cfg.Store, c.Integrations, meters, c.publicURL())
 	i.served = early.Open(api)

@@ -20,7 +20,6 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/internal/system/credential"
 	"github.com/hoistflags/hoist/internal/system/outbound"
-	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/signon"
 )
 
@@ -145,11 +144,10 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 	if err != nil {
 		return err
 	}
-	memory := limit.NewMemory()
 	running, err := Start(ctx, Config{
 		HTTP: s.HTTP, Registry: registry, Integrations: hooks, PublicPrefix: s.PublicPrefix, PublicURL: s.PublicURL,
 		SignOn: issuer, NoAuth: s.InsecureNoAuth, NoFastPath: s.NoFastPath, NoPreview: s.NoPreview,
-		NoFlagd: s.NoFlagd, NoUnleash: s.NoUnleash, Memory: memory, Export: exportConfig,
+		NoFlagd: s.NoFlagd, NoUnleash: s.NoUnleash, Export: exportConfig,
 		TraceEvery: s.TraceEvery, beforeServing: s.createSecretsKey,
 		setup:       productionSetup{scheduled, hooks, drainTime, retention, issuer.Warning()}.report,
 		Debug:       (&debugInfo{s, recent}).handler(),
@@ -184,7 +182,7 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 		go publisher.run(ctx)
 	}
 	for _, b := range scheduled {
-		b.Start(ctx, running.node, memory)
+		b.Start(ctx, running.node, running.memory)
 	}
 	return running.serveUntilDone(ctx, drainTime)
 }

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"math"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -9,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/backup"
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/limit"
 )
 
 // productionSetup holds the parts of a server's configuration that the production checklist covers.
@@ -20,7 +20,7 @@ type productionSetup struct {
 }
 
 // report returns the setup for "hoist doctor".
-func (s productionSetup) report(state *fsm.State) *hoistv1.ServerSetup {
+func (s productionSetup) report(state *fsm.State, memory *limit.Memory) *hoistv1.ServerSetup {
 	setup := &hoistv1.ServerSetup{
 		DrainTimeMs: s.drainTime.Milliseconds(), ArchiveRetentionMs: s.retention.Milliseconds(),
 		Webhooks: s.integrations.current.Load().receivers.Names(), SignInWarning: s.signInWarning,
@@ -29,8 +29,8 @@ func (s productionSetup) report(state *fsm.State) *hoistv1.ServerSetup {
 	if err := s.integrations.reloadError.Load(); err != nil {
 		setup.ReloadError = strings.ToValidUTF8((*err).Error(), "?")
 	}
-	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 {
-		setup.MemoryLimit = limit
+	if memory.Limited() {
+		setup.MemoryLimit, setup.MemoryBudget = debug.SetMemoryLimit(-1), memory.Budget()
 	}
 	for _, b := range s.backups {
 		setup.Backups = append(setup.Backups, b.Status(time.Now()))
@@ -39,6 +39,6 @@ func (s productionSetup) report(state *fsm.State) *hoistv1.ServerSetup {
 }
 
 // developmentSetup is the report of "hoist dev".
-func developmentSetup(*fsm.State) *hoistv1.ServerSetup {
+func developmentSetup(*fsm.State, *limit.Memory) *hoistv1.ServerSetup {
 	return &hoistv1.ServerSetup{Development: true}
 }

@@ -112,8 +112,7 @@ type ClusterStatusResponse struct {
 	RestoredAtMs int64 `protobuf:"varint,50,opt,name=restored_at_ms,json=restoredAtMs,proto3" json:"restored_at_ms,omitempty"`
 	// This server's part of the production checklist. Earlier releases do not report it.
 	Setup *ServerSetup `protobuf:"bytes,51,opt,name=setup,proto3" json:"setup,omitempty"`
-	// Why this server's last snapshot was rejected: it does not load, or there is too little memory to
-	// verify it. Empty if it was not rejected.
+	// Why this server's last snapshot was rejected. Empty if it was not rejected.
 	SnapshotError string `protobuf:"bytes,70,opt,name=snapshot_error,json=snapshotError,proto3" json:"snapshot_error,omitempty"`
 	// The directory of a snapshot that did not load and was set aside. Empty if there is none.
 	UnloadableSnapshot string `protobuf:"bytes,71,opt,name=unloadable_snapshot,json=unloadableSnapshot,proto3" json:"unloadable_snapshot,omitempty"`
@@ -482,7 +481,9 @@ type ServerSetup struct {
 	Backups []*ScheduledBackups `protobuf:"bytes,2,rep,name=backups,proto3" json:"backups,omitempty"`
 	// The memory limit in bytes; 0 if there is none.
 	MemoryLimit int64 `protobuf:"varint,3,opt,name=memory_limit,json=memoryLimit,proto3" json:"memory_limit,omitempty"`
-	DrainTimeMs int64 `protobuf:"varint,4,opt,name=drain_time_ms,json=drainTimeMs,proto3" json:"drain_time_ms,omitempty"`
+	// The bytes that the state and large requests may use together; 0 if the server reports no budget.
+	MemoryBudget int64 `protobuf:"varint,10,opt,name=memory_budget,json=memoryBudget,proto3" json:"memory_budget,omitempty"`
+	DrainTimeMs  int64 `protobuf:"varint,4,opt,name=drain_time_ms,json=drainTimeMs,proto3" json:"drain_time_ms,omitempty"`
 	// 0 if archived events are kept forever.
 	ArchiveRetentionMs int64 `protobuf:"varint,5,opt,name=archive_retention_ms,json=archiveRetentionMs,proto3" json:"archive_retention_ms,omitempty"`
 	// The sorted names of the receivers in webhooks_file.
@@ -545,6 +546,13 @@ func (x *ServerSetup) GetBackups() []*ScheduledBackups {
 func (x *ServerSetup) GetMemoryLimit() int64 {
 	if x != nil {
 		return x.MemoryLimit
+	}
+	return 0
+}
+
+func (x *ServerSetup) GetMemoryBudget() int64 {
+	if x != nil {
+		return x.MemoryBudget
 	}
 	return 0
 }
@@ -1635,11 +1643,13 @@ const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\x04kind\x18\x03 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
-	"expires_ms\x18\x05 \x01(\x03R\texpiresMs\"\xf8\x02\n" +
+	"expires_ms\x18\x05 \x01(\x03R\texpiresMs\"\x9d\x03\n" +
 	"\vServerSetup\x12 \n" +
 	"\vdevelopment\x18\x01 \x01(\bR\vdevelopment\x124\n" +
 	"\abackups\x18\x02 \x03(\v2\x1a.hoist.v1.ScheduledBackupsR\abackups\x12!\n" +
-	"\fmemory_limit\x18\x03 \x01(\x03R\vmemoryLimit\x12\"\n" +
+	"\fmemory_limit\x18\x03 \x01(\x03R\vmemoryLimit\x12#\n" +
+	"\rmemory_budget\x18\n" +
+	" \x01(\x03R\fmemoryBudget\x12\"\n" +
 	"\rdrain_time_ms\x18\x04 \x01(\x03R\vdrainTimeMs\x120\n" +
 	"\x14archive_retention_ms\x18\x05 \x01(\x03R\x12archiveRetentionMs\x12\x1a\n" +
 	"\bwebhooks\x18\x06 \x03(\tR\bwebhooks\x12&\n" +

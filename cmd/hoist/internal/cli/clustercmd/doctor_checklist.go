@@ -66,9 +66,22 @@ func (d *diagnosis) checkSetup(servers serverStatuses) {
 		func(s *hoistv1.ServerSetup) bool { return s.GetArchiveRetentionMs() == 0 })
 	warn("give all servers the same webhooks_file", "the webhooks_file of %s lacks receivers that other servers have",
 		func(s *hoistv1.ServerSetup) bool { return len(s.GetWebhooks()) < len(webhooks) })
+	d.showMemoryBudgets(servers)
 	d.checkNames(servers)
 	d.checkSignIn(servers)
 	d.checkBackups(servers)
+}
+
+// showMemoryBudgets reports each distinct memory budget once, with the servers that enforce it.
+func (d *diagnosis) showMemoryBudgets(servers serverStatuses) {
+	reported := map[int64]bool{0: true}
+	for _, s := range servers {
+		if budget := s.GetSetup().GetMemoryBudget(); !reported[budget] {
+			reported[budget] = true
+			names := servers.namesWhere(func(other *hoistv1.ServerSetup) bool { return other.GetMemoryBudget() == budget })
+			d.add(cluster.SeverityOK, "", "memory budget of %s: %d MiB for the state and large requests", names, budget>>20)
+		}
+	}
 }
 
 // checkSignIn reports each distinct warning about oidc_file once, with the servers that have it.

@@ -85,7 +85,7 @@ func createTokensOfEveryKind(t *testing.T, n *apitest.Node) map[string]string {
 		}
 		for _, kind := range model.TokenKinds()[1:] {
 			if kind == model.TokenTrigger {
-				continue // see TestTrigger_PermitsNothingElse
+				continue // see TestPublicTokens_PermitOnlyListedOperations
 			}
 			all[tenant+" "+string(kind)] = n.CreateToken(t, tenant[:1]+"x"+string(kind),
 				model.Grant{Tenant: tenant, Kind: kind, Environments: []string{"dev"}})
@@ -114,7 +114,11 @@ func TestPermissions_ProcedureMatrix(t *testing.T) {
 				if len(held.Scope) > 0 && verb == (fsm.Unfreeze{}).Verb() {
 					continue // the empty request names the whole environment, which the state machine denies
 				}
-				a := apitest.Do(t, http.MethodPost, web.URL+procedure, "{}", "Content-Type", "application/json",
+				body := "{}"
+				if procedure == "/hoist.v1.AuditService/List" {
+					body = `{"filter":{"environment":"dev"}}`
+				}
+				a := apitest.Do(t, http.MethodPost, web.URL+procedure, body, "Content-Type", "application/json",
 					"Authorization", "Bearer "+token, "X-Tenant-ID", tenant)
 				allowed := held.Allows(verb, model.Target{Tenant: tenant, Environment: "dev"})
 				denied := a.Status == http.StatusForbidden && strings.Contains(a.Body, "PERM_DENIED")

@@ -38,8 +38,12 @@ func (s auditService) List(ctx context.Context, r *hoistv1.ListAuditRequest) (*h
 	out := &hoistv1.ListAuditResponse{Position: s.position(state)}
 	out.HeadSeq, out.HeadHash = state.AuditHead()
 	want := auditFilter(caller.Tenant, r.GetFilter())
+	hidden, err := operations.HiddenAuditEvents(caller, want)
+	if err != nil {
+		return nil, err
+	}
 	omitted := func(row model.Audit) bool {
-		return r.GetFilter().GetOmitWorkloadSignIns() && row.Verb == fsm.SignInWorkload{}.Verb()
+		return hidden(row) || r.GetFilter().GetOmitWorkloadSignIns() && row.Verb == fsm.SignInWorkload{}.Verb()
 	}
 	if !r.GetNewest() && r.GetBefore() == 0 {
 		rows, scanned, err := s.ops.EventsAfter(ctx, state, want, r.GetAfter(), limit)

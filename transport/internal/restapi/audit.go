@@ -27,7 +27,8 @@ type auditAPI struct{ ops *operations.Operations }
 
 // routes returns the routes of the audit log and of item versions. Most are the same list with a filter taken from the path.
 func (a auditAPI) routes() []rest.Route {
-	read, config := auth.Permission{Verb: fsm.VerbReadAudit}, auth.Permission{Verb: fsm.VerbReadConfig}
+	// listEvents checks the permission for its filter.
+	read, config := auth.Permission{Verb: fsm.VerbReadTenant}, auth.Permission{Verb: fsm.VerbReadConfig}
 	about := func(set func(*model.AuditFilter, *rest.Call)) func(context.Context, *rest.Call) (*rest.Reply, error) {
 		return func(_ context.Context, c *rest.Call) (*rest.Reply, error) { return a.listEvents(c, set) }
 	}
@@ -41,7 +42,7 @@ func (a auditAPI) routes() []rest.Route {
 		rest.On("GET "+auditPath+"/user/{id}", read, about(func(w *model.AuditFilter, c *rest.Call) { w.User = c.HTTP.PathValue("id") })),
 		rest.On("GET "+auditPath+"/versions/{key}", config, a.auditVersions),
 		rest.On("GET "+auditPath+"/versions/{key}/diff", config, a.auditDiff),
-		rest.On("GET "+auditPath+"/verify", read, a.auditVerify),
+		rest.On("GET "+auditPath+"/verify", auth.Permission{Verb: fsm.VerbReadAudit}, a.auditVerify),
 	}
 }
 
@@ -119,7 +120,11 @@ func (a auditAPI) listEvents(r *rest.Call, set func(*model.AuditFilter, *rest.Ca
 	if err != nil {
 		return nil, err
 	}
-	rows, err := a.ops.Audit.NewestEvents(r.HTTP.Context(), r.State, want, before, skip+limit+1)
+	hidden, err := operations.HiddenAuditEvents(r.Caller, want)
+	if err != nil {
+		return nil, err
+	}
+	rows, err := a.ops.Audit.NewestEventsExcept(r.HTTP.Context(), r.State, want, before, skip+limit+1, hidden)
 	if err != nil {
 		return nil, err
 	}

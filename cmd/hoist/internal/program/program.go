@@ -103,8 +103,8 @@ func permissionHint(command *cobra.Command, code string, usesWorkload bool) stri
 	if usesWorkload {
 		hint = "ask an administrator to add the permission to the binding in workloads_file"
 	}
-	if option := command.Flags().Lookup("env"); option != nil && !option.Hidden {
-		hint += "; or another environment with -e"
+	if command.CommandPath() == "hoist flag kill" {
+		hint += "; a break-glass token can kill, and so can editors under the policy --editors-may-kill"
 	}
 	return hint
 }

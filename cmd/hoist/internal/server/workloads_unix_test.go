@@ -142,7 +142,7 @@ func TestWorkloads_HintsFitAWorkload(t *testing.T) {
 	mustRun(t, "flag", "create", "beta", "--change", "add beta")
 	id := strings.TrimSpace(mustRun(t, "change", "list", "-o", "name"))
 	mustFail(t, failure.ExitDenied, "try: have a user do it with their own token", "change", "approve", id)
-	mustFail(t, failure.ExitDenied, "in workloads_file; or another environment with -e\n", "flag", "list", "-e", "staging")
+	mustFail(t, failure.ExitDenied, "in workloads_file\n", "flag", "list", "-e", "staging")
 	mustFail(t, failure.ExitDenied, "in workloads_file\n", "token", "revoke", strings.Split(s.admin, "_")[2])
 	require.NotContains(t, s.runAsAdmin("change", "get", id), "cannot be applied")
 

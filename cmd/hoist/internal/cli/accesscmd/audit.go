@@ -94,6 +94,7 @@ func auditListCommand(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			noteLimitedAudit(ctx, a, n, filter)
 			if len(response.GetRows()) == 0 {
 				if err := cmp.Or(checkAuditVerb(a, filter.GetVerb()), checkAuditEnvironment(ctx, n, filter.GetEnvironment())); err != nil {
 					return err
@@ -175,10 +176,12 @@ func auditTailCommand(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			head, err := n.Audit.List(cmd.Context(), &hoistv1.ListAuditRequest{Newest: true, Limit: 1})
+			head, err := n.Audit.List(cmd.Context(), &hoistv1.ListAuditRequest{Newest: true, Limit: 1,
+				Filter: &hoistv1.AuditFilter{Environment: filter.GetEnvironment()}})
 			if err != nil {
 				return err
 			}
+			noteLimitedAudit(cmd.Context(), a, n, filter)
 			after, outage := head.GetHeadSeq(), command.Outage{App: a, Node: n, Responded: true}
 			for {
 				pause := time.Second
@@ -260,6 +263,7 @@ export them with --tenant '*' and a token created with --everywhere.`,
 			if err != nil {
 				return err
 			}
+			noteLimitedAudit(cmd.Context(), a, n, filter)
 			if !output.IsTerminal(a.Stdout) { // there the events themselves show progress
 				defer a.Progress("exporting the audit log")()
 			}

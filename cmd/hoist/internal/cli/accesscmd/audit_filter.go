@@ -58,3 +58,14 @@ func checkAuditEnvironment(ctx context.Context, n *remote.Node, key string) erro
 	return &failure.Error{Code: failure.ExitNotFound, Try: "one of the environments: " + strings.Join(keys, ", "),
 		Message: "environment " + strconv.Quote(key) + " not found, and the audit log has no event of it"}
 }
+
+// noteLimitedAudit prints a note if the filter selects events that the caller's token cannot read.
+func noteLimitedAudit(ctx context.Context, a *command.App, n *remote.Node, filter *hoistv1.AuditFilter) {
+	if filter.GetEnvironment() == "" || filter.GetTarget() != "" {
+		return
+	}
+	self, err := n.Tokens.Self(ctx, &hoistv1.SelfRequest{})
+	if err == nil && slices.Contains(self.GetToken().GetEnvironments(), filter.GetEnvironment()) {
+		a.Notef("note: the token is limited to some environments, so it reads only the events of flags and segments")
+	}
+}

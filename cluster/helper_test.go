@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cluster"
@@ -49,18 +51,23 @@ func toggleFlagProposal(t testing.TB, key string, i int) *fsm.Proposal {
 	return newProposal(t, fsm.SetEnabled{Scope: dev, Key: key, Enabled: i%2 == 0})
 }
 
-// proposeWithRetry repeats a proposal that a leader change interrupted, as a client would. The request ID makes it apply once.
-func proposeWithRetry(t *testing.T, node *cluster.Node, p *fsm.Proposal) {
+// isTransient reports whether a request failed because of an election or a timeout, as any request can on a busy machine.
+func isTransient(err error) bool {
+	failed, ok := errors.AsType[*model.Error](err)
+	return ok && slices.Contains(
+		[]model.Kind{model.KindUnknownOutcome, model.KindNoQuorum, model.KindNotLeader, model.KindBehind}, failed.Kind)
+}
+
+// proposeWithRetry repeats a proposal after a transient error, as a client would. The request ID makes it apply once.
+func proposeWithRetry(t *testing.T, node *cluster.Node, p *fsm.Proposal) fsm.Receipt {
 	t.Helper()
-	for start := time.Now(); ; {
-		attempt := *p
-		_, err := node.Propose(t.Context(), &attempt)
-		var failed *model.Error
-		interrupted := errors.As(err, &failed) &&
-			slices.Contains([]model.Kind{model.KindUnknownOutcome, model.KindNoQuorum, model.KindNotLeader}, failed.Kind)
-		if !interrupted || time.Since(start) > time.Minute {
+	proposal := *p
+	proposal.RequestID = cmp.Or(p.RequestID, uuid.NewString())
+	for start := time.Now(); ; time.Sleep(10 * time.Millisecond) {
+		receipt, err := node.Propose(t.Context(), &proposal)
+		if !isTransient(err) || time.Since(start) > time.Minute {
 			require.NoError(t, err)
-			return
+			return receipt
 		}
 	}
 }

@@ -3,8 +3,8 @@ package cluster_test
 import (
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -14,8 +14,21 @@ import (
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cluster/peer"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/model"
 )
+
+// runKeyringStep repeats a step until all three servers have responded, as an operator would. A node may not know its peers yet, and the
+// removal of a key closes all connections.
+func runKeyringStep(t *testing.T, node *cluster.Node, verb, key string) error {
+	t.Helper()
+	isSilent := func(s cluster.ServerKeys) bool { return len(s.Keys) == 0 }
+	for start := time.Now(); ; time.Sleep(10 * time.Millisecond) {
+		all, err := node.Keyring(t.Context(), verb, key)
+		if len(all) == 3 && !slices.ContainsFunc(all, isSilent) {
+			return err
+		}
+		require.Less(t, time.Since(start), time.Minute, "%s: %v: %v", verb, all, err)
+	}
+}
 
 // Three servers rotate their key under write load without losing a write. Afterwards the old key is rejected.
 func TestKeyring_RotatesKeyUnderWrites(t *testing.T) {
@@ -26,33 +39,31 @@ func TestKeyring_RotatesKeyUnderWrites(t *testing.T) {
 
 	ctx, stop := context.WithCancel(t.Context())
 	var writing sync.WaitGroup
+	defer writing.Wait()
+	defer stop()
 	written := make([]int, len(nodes))
 	for i, n := range nodes {
 		writing.Go(func() {
 			for ctx.Err() == nil {
 				key := fmt.Sprint("n", i, "-", written[i])
 				_, err := n.Propose(t.Context(), putFlagProposal(t, key))
-				var rejected *model.Error
 				switch {
 				case err == nil:
 					written[i]++
-				case !errors.As(err, &rejected) || rejected.Kind != model.KindUnknownOutcome && rejected.Kind != model.KindNotLeader:
+				case !isTransient(err):
 					t.Errorf("%s: %v", key, err)
 					return
-				} // otherwise the connection was closed, and the write is retried
+				}
 			}
 		})
 	}
 	change := func(verb, key string) {
 		t.Helper()
-		all, err := nodes[1].Keyring(t.Context(), verb, key)
-		require.NoError(t, err)
-		require.Len(t, all, 3)
+		require.NoError(t, runKeyringStep(t, nodes[1], verb, key))
 	}
 	requireRejected := func(words, verb, key string) {
 		t.Helper()
-		_, err := nodes[2].Keyring(t.Context(), verb, key)
-		require.ErrorContains(t, err, words)
+		require.ErrorContains(t, runKeyringStep(t, nodes[2], verb, key), words)
 	}
 	requireRejected("install it first", cluster.KeyUse, cluster.KeyID(fresh))
 	requireRejected("64 hex digits", cluster.KeyInstall, "abc")
@@ -97,13 +108,7 @@ func TestKeyring_RotatesKeyUnderWrites(t *testing.T) {
 	defer func() { require.NoError(t, n.Close()) }()
 	require.True(t, n.HasKey(fresh))
 	require.False(t, n.HasKey(old))
-	require.Eventually(t, func() bool {
-		_, err := n.Propose(t.Context(), putFlagProposal(t, "after"))
-		var rejected *model.Error
-		return err == nil || !errors.As(err, &rejected)
-	}, time.Minute, 50*time.Millisecond)
-	_, err = n.ReadIndex(t.Context())
-	require.NoError(t, err)
+	proposeWithRetry(t, n, putFlagProposal(t, "after")) // it returns when this node has applied all earlier writes
 	env, _ := again.Store.State().Environment(fsm.DefaultTenant, "dev")
 	for i := range written {
 		for w := range written[i] {

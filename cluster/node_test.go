@@ -65,16 +65,14 @@ func TestNode_StandaloneServesStateAfterRestart(t *testing.T) {
 	node, _ := open()
 	_, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir})
 	require.ErrorContains(t, err, "in use by another hoist process")
-	receipt, err := node.Propose(t.Context(), putFlagProposal(t, "a"))
-	require.NoError(t, err)
+	receipt := proposeWithRetry(t, node, putFlagProposal(t, "a")) // Open does not wait for the election
 	id := node.Status().NodeID
 	require.NoError(t, node.Close())
 
 	node, store := open()
 	require.GreaterOrEqual(t, store.State().Index(), receipt.Revision, "served before a leader is elected")
 	require.Equal(t, id, node.Status().NodeID)
-	again, err := node.Propose(t.Context(), putFlagProposal(t, "b"))
-	require.NoError(t, err)
+	again := proposeWithRetry(t, node, putFlagProposal(t, "b"))
 	require.Greater(t, again.Revision, receipt.Revision)
 	require.Equal(t, receipt.Epoch, again.Epoch)
 	require.NoError(t, node.Close())

@@ -68,8 +68,8 @@ func (b *benchmark) measureBusyLoops() (rows []row, err error) {
 			return err
 		}
 		where := fmt.Sprintf(" in %.0f s beside %d busy loops", b.duration.Seconds(), b.loops)
-		elections := row{what: "elections" + where, goal: "0", met: after[0] == before[0]}
-		kills := row{what: "failed kills and unkills" + where, goal: "0", met: results[0].failed == 0}
+		elections := row{what: "elections" + where, limit: "0", met: after[0] == before[0]}
+		kills := row{what: "failed kills and unkills" + where, limit: "0", met: results[0].failed == 0}
 		for i, r := range results {
 			elections.figures[i] = fmt.Sprint(after[i] - before[i])
 			kills.figures[i] = fmt.Sprintf("%d of %d; slowest %.1f s", r.failed, r.sent, r.slowest.Seconds())

@@ -49,7 +49,7 @@ func (b *benchmark) measureFailover(
 		}
 		ratio := harness.Median(samples[0]) / harness.Median(samples[1])
 		r := row{what: what + ", until the next acknowledged write: median, slowest", met: ratio <= maxRatio,
-			goal: fmt.Sprintf("at most %g ×; is %.2f ×", maxRatio, ratio)}
+			limit: fmt.Sprintf("at most %g ×; is %.2f ×", maxRatio, ratio)}
 		for i, s := range samples {
 			r.figures[i] = fmt.Sprintf("%.2f s, %.2f s", harness.Median(s), slices.Max(s))
 		}

@@ -1,5 +1,5 @@
 // Command overload measures whether kills get through when servers are overloaded or lost, and what that costs otherwise. It interleaves
-// the checkout with a release, and prints a Markdown table. It fails if a row misses its goal. It needs Linux.
+// the checkout with a release, and prints a Markdown table. It fails if a row is outside its limit. It needs Linux.
 //
 //	cd bench && go run ./overload -rows killed,silent
 package main
@@ -31,7 +31,7 @@ type benchmark struct {
 type row struct {
 	what    string
 	figures [2]string
-	goal    string
+	limit   string
 	met     bool
 }
 
@@ -92,14 +92,14 @@ func (b *benchmark) run(baseline, rows string, known []string) (err error) {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("| what | checkout | `%s` | goal | met |\n|---|---|---|---|---|\n", baseline)
+	fmt.Printf("| what | checkout | `%s` | limit | met |\n|---|---|---|---|---|\n", baseline)
 	return b.printRows(os.Stdout, slices.DeleteFunc(slices.Clone(measurements), func(m measurement) bool {
 		return !slices.Contains(selected, m.name)
 	}))
 }
 
 // printRows prints rows as they are measured. A measurement that fails does not prevent the others, and its error takes precedence over
-// harness.ErrMissedGoal.
+// harness.ErrOutsideLimit.
 func (b *benchmark) printRows(w io.Writer, selected []measurement) error {
 	var err, missed error
 	for _, m := range selected {
@@ -110,7 +110,7 @@ func (b *benchmark) printRows(w io.Writer, selected []measurement) error {
 		for _, r := range measured {
 			r.print(w)
 			if !r.met {
-				missed = errors.Join(missed, fmt.Errorf("%s: %s: %w: %s", m.name, r.what, harness.ErrMissedGoal, r.goal))
+				missed = errors.Join(missed, fmt.Errorf("%s: %s: %w: %s", m.name, r.what, harness.ErrOutsideLimit, r.limit))
 			}
 		}
 	}
@@ -122,7 +122,7 @@ func (r row) print(w io.Writer) {
 	if r.met {
 		met = "yes"
 	}
-	fmt.Fprintf(w, "| %s | %s | %s | %s | %s |\n", r.what, r.figures[0], r.figures[1], r.goal, met)
+	fmt.Fprintf(w, "| %s | %s | %s | %s | %s |\n", r.what, r.figures[0], r.figures[1], r.limit, met)
 }
 
 // interleave takes samples of both binaries in alternating order, so that background noise affects them equally.

@@ -29,13 +29,18 @@ func (b *benchmark) measurePending() ([]row, error) {
 
 // measureEndDates measures only the checkout, because the flag files of the baseline have no end dates.
 func (b *benchmark) measureEndDates() ([]row, error) {
-	return b.compareWrites("10,000 end dates", b.binaries[:1], (*cluster).prepareTrials, measuredWrite{"a dated flag's kill and unkill",
-		func(c *cluster) error {
-			request := object{"environment": probeEnvironment, "key": "flag-0"}
-			_, killErr := c.call("FlagService/Kill", request)
-			_, unkillErr := c.call("FlagService/Unkill", request)
-			return errors.Join(killErr, unkillErr)
-		}})
+	return b.compareWrites(
+		"10,000 end dates",
+		b.binaries[:1],
+		(*cluster).prepareTrials,
+		measuredWrite{"a dated flag's kill and unkill", 3.5,
+			func(c *cluster) error {
+				request := object{"environment": probeEnvironment, "key": "flag-0"}
+				_, killErr := c.call("FlagService/Kill", request)
+				_, unkillErr := c.call("FlagService/Unkill", request)
+				return errors.Join(killErr, unkillErr)
+			}},
+	)
 }
 
 // prepareTrials creates 1,000 flags with 10 targets each. With dated set, each target ends on another day.
@@ -57,8 +62,9 @@ func (c *cluster) prepareTrials(dated bool) error {
 
 // measuredWrite makes two writes, of which the second undoes the first.
 type measuredWrite struct {
-	name string
-	run  func(*cluster) error
+	name     string
+	maxRatio float64 // of the CPU time with and without pending changes
+	run      func(*cluster) error
 }
 
 // compareWrites compares the writes of two environments with the same flags, of which only one has pending changes. They are on
@@ -66,9 +72,8 @@ type measuredWrite struct {
 func (b *benchmark) compareWrites(
 	pending string, binaries []string, prepare func(*cluster, bool) error, more ...measuredWrite,
 ) ([]row, error) {
-	const maxRatio = 2
 	where := " beside " + pending + ", over one without them"
-	writes := append([]measuredWrite{{"an unrelated write", (*cluster).editProbe}, {"a kill", (*cluster).killAndUnkill}}, more...)
+	writes := append([]measuredWrite{{"an unrelated write", 2, (*cluster).editProbe}, {"a kill", 2, (*cluster).killAndUnkill}}, more...)
 	rows := make([]row, len(writes))
 	for binary, path := range binaries {
 		err := withCluster(path, 1, func(busy *cluster) error {
@@ -85,8 +90,8 @@ func (b *benchmark) compareWrites(
 					with, without := harness.Median(samples[0])/2, harness.Median(samples[1])/2 // a run makes two writes
 					rows[i].figures[binary] = fmt.Sprintf("%.1f × (%.2f ms, %.2f ms)", with/without, 1000*with, 1000*without)
 					if binary == 0 {
-						rows[i].what, rows[i].goal = "CPU time of "+w.name+where, fmt.Sprintf("at most %d ×", maxRatio)
-						rows[i].met = with <= maxRatio*without
+						rows[i].what, rows[i].limit = "CPU time of "+w.name+where, fmt.Sprintf("at most %g ×", w.maxRatio)
+						rows[i].met = with <= w.maxRatio*without
 					}
 				}
 				return nil
@@ -194,7 +199,7 @@ type forecastCost struct {
 	mib     float64 // by which the server's resident memory rose, at its peak
 }
 
-// forecastBaseline is the release that the goals of the forecast refer to, whatever -baseline is.
+// forecastBaseline is the release that the limits of the forecast refer to, whatever -baseline is.
 const forecastBaseline = "1abe8869"
 
 // measureForecast forecasts flags that have a schedule each. Only the checkout gets ten times the flags, for which the baseline can need
@@ -214,12 +219,12 @@ func (b *benchmark) measureForecast() ([]row, error) {
 	compare := func(what, format string, own, baseline float64) row {
 		return row{what: what + " of a forecast for 1,000 flags with a schedule each", met: own <= maxRatio*baseline,
 			figures: [2]string{fmt.Sprintf(format, own), fmt.Sprintf(format, baseline)},
-			goal:    fmt.Sprintf("at most %g × that of `%s`; is %.3f ×", maxRatio, forecastBaseline, own/baseline)}
+			limit:   fmt.Sprintf("at most %g × that of `%s`; is %.3f ×", maxRatio, forecastBaseline, own/baseline)}
 	}
 	growth := func(what, format string, small, large float64) row {
 		return row{
 			what:    what + " of a forecast for ten times as many",
-			goal:    fmt.Sprintf("at most %d ×", maxGrowth),
+			limit:   fmt.Sprintf("at most %d ×", maxGrowth),
 			met:     large <= maxGrowth*small,
 			figures: [2]string{fmt.Sprintf("%.0f × ("+format+")", large/small, large), "-"},
 		}

@@ -45,9 +45,10 @@ func (b *benchmark) measureSegments() (rows []row, err error) {
 	}
 	for _, approval := range []bool{false, true} {
 		write := map[bool]string{false: "an apply", true: "a team approval"}[approval]
-		cpu := row{what: "CPU time of " + write + " with ten times the nested segments and flags", goal: "at most 15 ×"}
-		kill := row{what: "slowest kill during " + write + " at 500 segments and 5,000 flags; during an apply of 100,000 flags",
-			goal: "no slower than the latter"}
+		cpu := row{what: "CPU time of " + write + " with ten times the nested segments and flags", limit: "at most 15 ×"}
+		kill := row{what: "slowest kill in another environment during " + write +
+			" at 500 segments and 5,000 flags; during an apply of 100,000 flags",
+			limit: "no slower than the latter"}
 		for i, binary := range b.binaries {
 			small, smallErr := measureRefresh(binary, smallSegments, approval)
 			large, largeErr := measureRefresh(binary, largeSegments, approval)

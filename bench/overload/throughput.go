@@ -66,7 +66,7 @@ func (b *benchmark) measureThroughput(what, command string, rate func(benchResul
 		ratios[i] = samples[0][i] / samples[1][i]
 	}
 	const minRatio = 0.95
-	return []row{{what: what + ", per second", goal: fmt.Sprintf("at least %g ×; is %.2f ×", minRatio, harness.Median(ratios)),
+	return []row{{what: what + ", per second", limit: fmt.Sprintf("at least %g ×; is %.2f ×", minRatio, harness.Median(ratios)),
 		figures: [2]string{fmt.Sprintf("%.0f", harness.Median(samples[0])), fmt.Sprintf("%.0f", harness.Median(samples[1]))},
 		met:     harness.Median(ratios) >= minRatio}}, nil
 }

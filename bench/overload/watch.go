@@ -26,7 +26,7 @@ const (
 
 // measureWatch measures the peak memory of an edge whose Watch streams receive all flags, and then a kill.
 func (b *benchmark) measureWatch() ([]row, error) {
-	r := row{what: "peak memory of an edge with `Watch` streams of 2,000 flags", goal: "5,000 streams in 512 MiB"}
+	r := row{what: "peak memory of an edge with `Watch` streams of 2,000 flags", limit: "5,000 streams in 512 MiB"}
 	for i, program := range b.binaries {
 		err := withCluster(program, 1, func(c *cluster) error {
 			edge, err := c.startWatchedEdge()

@@ -18,13 +18,13 @@ type program struct {
 	command  []string
 }
 
-// buildPairs builds each language's application with the checkout and with the baseline, whose source it keeps in bin/releases.
+// buildPairs builds each language's application with the checkout and with the baseline, whose source it keeps in bin/sources.
 func buildPairs(hoist, commit string, languages []string) (pairs [][2]program, err error) {
 	root, err := runIn(".", "git", "rev-parse", "--show-toplevel")
 	if err != nil {
 		return nil, err
 	}
-	source := filepath.Join(root, "bin", "releases", commit, "source")
+	source := filepath.Join(root, "bin", "sources", commit)
 	if _, err := os.Stat(source); err != nil {
 		const extract = `mkdir -p "$1.tmp" && git archive -o "$1.tar" "$2" && tar -xf "$1.tar" -C "$1.tmp" && rm "$1.tar" && mv "$1.tmp" "$1"`
 		if _, err := runIn(root, "sh", "-c", extract, "sh", source, commit); err != nil {

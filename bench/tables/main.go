@@ -1,5 +1,5 @@
 // Command tables measures and writes the tables of docs/reference/benchmarks.md and bench/README.md: the text between <!-- begin NAME -->
-// and <!-- end NAME --> is replaced by what this machine gives now. If a figure misses its goal, it is written too, and the
+// and <!-- end NAME --> is replaced by what this machine gives now. If a figure is outside its limit, it is written too, and the
 // command fails at the end.
 //
 //	cd bench && go run ./tables -hoist ../bin/hoist -doc ../docs/reference/benchmarks.md
@@ -85,7 +85,7 @@ func run(hoist, doc, only string) error {
 		}
 		fmt.Fprintln(os.Stderr, s.name, "…")
 		text, err := s.make(hoist)
-		if errors.Is(err, harness.ErrMissedGoal) {
+		if errors.Is(err, harness.ErrOutsideLimit) {
 			missed = errors.Join(missed, err)
 		} else if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
@@ -97,9 +97,9 @@ func run(hoist, doc, only string) error {
 	if only == "" && !bytes.Contains(page, []byte("<!-- begin baselines -->")) { // they belong to another page
 		return missed
 	}
-	allGoals := slices.Contains(names, "baselines")
-	isSelected := func(group string) bool { return allGoals || slices.Contains(names, "baselines/"+group) }
-	return errors.Join(missed, writeGoals(hoist, doc, goalGroups(hoist), isSelected))
+	allGroups := slices.Contains(names, "baselines")
+	isSelected := func(group string) bool { return allGroups || slices.Contains(names, "baselines/"+group) }
+	return errors.Join(missed, writeBaselines(hoist, doc, baselineGroups(hoist), isSelected))
 }
 
 // furtherFigures is the page with the tables that benchmarks.md omits, relative to that file's folder.
@@ -151,7 +151,7 @@ func writeSection(doc, name, text string) error {
 // sectionNames returns the names that -only accepts.
 func sectionNames() []string {
 	known := []string{"baselines"}
-	for _, g := range goalGroups("") {
+	for _, g := range baselineGroups("") {
 		known = append(known, "baselines/"+g.name)
 	}
 	for _, s := range sections() {
@@ -188,6 +188,7 @@ var releaseParts = []struct {
 }{
 	{regexp.MustCompile(`(?m)^\| what \| checkout \|.*\n.*$`), "| what | measured |\n|---|---|"},
 	{regexp.MustCompile(`(?m)^((?:\|[^|\n]*){2}\|)(?:[^|\n]*\|){3}$`), "$1"},
+	{regexp.MustCompile(`(?m)^\| evaluation of a flag that was used before.*\n?`), ""}, // each SDK has its own benchmark
 	{regexp.MustCompile(`checkout / baseline \(ratio\)`), "what"},
 	{regexp.MustCompile(` / [^|\n]*\([^|\n]*\)`), ""},
 }
@@ -209,8 +210,8 @@ func program(folder string) func(string) (string, error) {
 		}
 		command := exec.Command(binary, "-hoist", hoist)
 		out, err := harness.Output(command)
-		if command.ProcessState.ExitCode() == harness.ExitMissedGoal {
-			err = fmt.Errorf("%s %w: %w", folder, harness.ErrMissedGoal, err)
+		if command.ProcessState.ExitCode() == harness.ExitOutsideLimit {
+			err = fmt.Errorf("%s %w: %w", folder, harness.ErrOutsideLimit, err)
 		}
 		return "```sh\nmake bench-" + folder + "\n```\n\n" + withoutRelease(out) + "\n", err
 	}

@@ -71,13 +71,13 @@ func TestWriteSection_DividesVerdictsBetweenPages(t *testing.T) {
 	}
 }
 
-func TestGoals_ReplacesOnlyMeasuredGroup(t *testing.T) {
-	groups := []goalGroup{{name: "a", args: []string{"x"}}, {name: "a-b", args: []string{"y", "--z"}}}
-	page := "| a | outside |\n<!-- begin baselines -->\n" + goalsHeader +
+func TestBaselines_ReplacesOnlyMeasuredGroup(t *testing.T) {
+	groups := []baselineGroup{{name: "a", args: []string{"x"}}, {name: "a-b", args: []string{"y", "--z"}}}
+	page := "| a | outside |\n<!-- begin baselines -->\n" + baselinesHeader +
 		"| a-b | kept |\n| a | old |\n| removed | old |\n- a-b (then): `kept`\n- a (then): `old`\n<!-- end baselines -->\n"
-	got, err := replaceGoals([]byte(page), groups, "a", []goalRow{
+	got, err := replaceBaselines([]byte(page), groups, "a", []baselineRow{
 		{"slow", "3 s", "2 s", 1.5, atMost(1.25, "%.2f ×")}, {"fast", "3", "2", 1.5, atLeast(1.5, "%.1f")}})
-	want := "| a | outside |\n<!-- begin baselines -->\n" + goalsHeader + "| a | slow | 3 s | 2 s | 1.50 × |\n" +
+	want := "| a | outside |\n<!-- begin baselines -->\n" + baselinesHeader + "| a | slow | 3 s | 2 s | 1.50 × |\n" +
 		"| a | fast | 3 | 2 | 1.5 |\n| a-b | kept |\n\n- a (" + measuredOn() +
 		"): `hoist bench x`\n- a-b (then): `kept`\n<!-- end baselines -->\n"
 	if err != nil || string(got) != want {
@@ -85,20 +85,22 @@ func TestGoals_ReplacesOnlyMeasuredGroup(t *testing.T) {
 	}
 }
 
-func TestWriteGoals_WritesMissedFigureAndFails(t *testing.T) {
-	for value, want := range map[float64]error{1.25: nil, 1.251: harness.ErrMissedGoal, 0.999: harness.ErrMissedGoal, math.NaN(): harness.ErrMissedGoal} {
+func TestWriteBaselines_WritesMissedFigureAndFails(t *testing.T) {
+	for value, want := range map[float64]error{1.25: nil, 1.251: harness.ErrOutsideLimit, 0.999: harness.ErrOutsideLimit, math.NaN(): harness.ErrOutsideLimit} {
 		doc := filepath.Join(t.TempDir(), "page.md")
 		if err := os.WriteFile(doc, []byte("<!-- begin baselines -->\n<!-- end baselines -->\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		group := func(name string, g goal) goalGroup {
-			return goalGroup{
+		group := func(name string, g limit) baselineGroup {
+			return baselineGroup{
 				name: name,
-				rows: func([]byte) ([]goalRow, error) { return []goalRow{{work: "measured", value: value, goal: g}}, nil },
+				rows: func([]byte) ([]baselineRow, error) {
+					return []baselineRow{{work: "measured", value: value, limit: g}}, nil
+				},
 			}
 		}
-		groups := []goalGroup{group("a", atMost(1.25, "%.2f")), group("b", atLeast(1, "%.2f"))}
-		if err := writeGoals("", doc, groups, func(string) bool { return true }); !errors.Is(err, want) {
+		groups := []baselineGroup{group("a", atMost(1.25, "%.2f")), group("b", atLeast(1, "%.2f"))}
+		if err := writeBaselines("", doc, groups, func(string) bool { return true }); !errors.Is(err, want) {
 			t.Errorf("%g: got %v, want %v", value, err, want)
 		}
 		if page, err := os.ReadFile(doc); err != nil || strings.Count(string(page), "| measured |") != 2 {
@@ -108,8 +110,8 @@ func TestWriteGoals_WritesMissedFigureAndFails(t *testing.T) {
 }
 
 // A renamed JSON field decodes as zero, which would meet every upper limit.
-func TestGoals_RejectOutputWithoutMeasurements(t *testing.T) {
-	for _, g := range goalGroups("") {
+func TestBaselines_RejectOutputWithoutMeasurements(t *testing.T) {
+	for _, g := range baselineGroups("") {
 		if rows, err := g.rows([]byte(`{"results":[{}]}`)); err == nil && len(rows) > 0 {
 			t.Errorf("%s: got %v", g.name, rows)
 		}
@@ -125,7 +127,7 @@ func TestSectionNames_RejectUnknownName(t *testing.T) {
 
 func TestWithoutRelease_KeepsFiguresOfCheckout(t *testing.T) {
 	for table, want := range map[string]string{
-		"| what | checkout | `6074fd07` | goal | met |\n|---|---|---|---|---|\n| failover | 0.15 s | 0.75 s | at most 0.6 × | yes |\n": "" +
+		"| what | checkout | `6074fd07` | limit | met |\n|---|---|---|---|---|\n| failover | 0.15 s | 0.75 s | at most 0.6 × | yes |\n": "" +
 			"| what | measured |\n|---|---|\n| failover | 0.15 s |\n",
 		"| checkout / baseline (ratio) | go | edge |\n|---|---|---|\n| pause, ms | 22 / 18 (1.24) | 15 / 18 (0.85) |\n": "" +
 			"| what | go | edge |\n|---|---|---|\n| pause, ms | 22 | 15 |\n",

@@ -9,7 +9,7 @@ import (
 )
 
 // simulate returns the tables of the simulations of a package. Each simulation logs a header and its rows, and fails if a row
-// misses its goal.
+// is outside its limit.
 func simulate(pkg string, runs int) (string, error) {
 	simulation := exec.Command("go", "test", "-count=1", "-timeout=1h", pkg,
 		"-run", "^TestSimulation", "-v", "-runs", strconv.Itoa(runs))

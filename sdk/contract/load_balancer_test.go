@@ -154,19 +154,19 @@ func TestLoadBalancer_ServesWithoutQuorum(t *testing.T) {
 	waitForKills(t, subscribers, "payments")
 }
 
-// This benchmark is a test because the harness needs a testing.T. It fails if a median misses its goal.
+// This benchmark is a test because the harness needs a testing.T. It fails if a median is outside its limit.
 func TestLoadBalancer_KillMeetsTimeGoals(t *testing.T) {
 	skipUnlessExhaustive(t)
 	const runs = 5
 	for _, row := range []struct {
 		config, fault string
-		goal          time.Duration
+		limit         time.Duration
 	}{{manualConfig, cutOff, 15 * time.Second}, {manualConfig, frozen, 15 * time.Second}, {plainConfig, cutOff, 20 * time.Second}} {
 		t.Run(row.config+", "+row.fault, func(t *testing.T) {
 			times := measureKills(t, row.config, row.fault, runs)
 			slices.Sort(times)
-			t.Logf("median %.1f s; goal %s", times[runs/2].Seconds(), row.goal)
-			require.LessOrEqual(t, times[runs/2], row.goal)
+			t.Logf("median %.1f s; limit %s", times[runs/2].Seconds(), row.limit)
+			require.LessOrEqual(t, times[runs/2], row.limit)
 		})
 	}
 }

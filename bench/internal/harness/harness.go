@@ -13,17 +13,17 @@ import (
 	"strings"
 )
 
-// ErrMissedGoal reports a valid measurement that is beyond its limit.
-var ErrMissedGoal = errors.New("missed the goal")
+// ErrOutsideLimit reports a valid measurement that is beyond its limit.
+var ErrOutsideLimit = errors.New("is outside the limit")
 
-// ExitMissedGoal is the exit code of a program that has printed all its measurements, of which at least one misses its goal.
-const ExitMissedGoal = 3
+// ExitOutsideLimit is the exit code of a program that has printed all its measurements, of which at least one is outside its limit.
+const ExitOutsideLimit = 3
 
 // Exit prints the error and ends the program.
 func Exit(err error) {
 	fmt.Fprintln(os.Stderr, err)
-	if errors.Is(err, ErrMissedGoal) {
-		os.Exit(ExitMissedGoal)
+	if errors.Is(err, ErrOutsideLimit) {
+		os.Exit(ExitOutsideLimit)
 	}
 	os.Exit(1)
 }

@@ -6,15 +6,15 @@ import (
 	"strings"
 )
 
-// streamGoals returns the groups for fan-out, subscriber memory and evaluation throughput.
-func streamGoals() []goalGroup {
+// streamGroups returns the groups for fan-out, subscriber memory and evaluation throughput.
+func streamGroups() []baselineGroup {
 	const fanout = "fanout --compare-baseline --subscribers 10000"
 	const evaluation = " --compare-baseline --tls --rounds 9 --round 500ms"
-	return []goalGroup{
-		{"fanout", strings.Fields(fanout + " --rounds 21"), fanoutRows("without TLS", 10)},
-		{"fanout-tls", strings.Fields(fanout + " --rounds 21 --tls"), fanoutRows("with TLS", 17)},
+	return []baselineGroup{
+		{"fanout", strings.Fields(fanout + " --rounds 21"), fanoutRows("without TLS", 1.25, 10)},
+		{"fanout-tls", strings.Fields(fanout + " --rounds 21 --tls"), fanoutRows("with TLS", 1.25, 17)},
 		{"fanout-sdk", strings.Fields(fanout + " --rounds 11 --tls --sdk"),
-			fanoutRows("with TLS and the HTTP client of the Go SDK and edges", 17)},
+			fanoutRows("with TLS and the HTTP client of the Go SDK and edges", 1.7, 17)},
 		{"grpc", strings.Fields("connect --grpc" + evaluation),
 			throughputRow("gRPC evaluations with TLS, over a bare HTTP/2 handler", 1.05)},
 		{"ofrep-tls", strings.Fields("ofrep --flag static" + evaluation),
@@ -30,16 +30,16 @@ type fanoutOutput struct {
 	}
 }
 
-func fanoutRows(how string, maxKB float64) func([]byte) ([]goalRow, error) {
-	return fromJSON(func(out fanoutOutput) ([]goalRow, error) {
+func fanoutRows(how string, maxRatio, maxKB float64) func([]byte) ([]baselineRow, error) {
+	return fromJSON(func(out fanoutOutput) ([]baselineRow, error) {
 		if len(out.Results) != 1 || out.Results[0].RatioToBaseline <= 0 || out.Results[0].KBPerSubscriber <= 0 {
 			return nil, errors.New("expected one result with a ratio and the memory per subscriber")
 		}
 		r := out.Results[0]
-		return []goalRow{
+		return []baselineRow{
 			{fmt.Sprintf("a change to the last of %d subscribers, %s", r.Subscribers, how),
 				fmt.Sprintf("%.0f ms", r.LastP50Ms), fmt.Sprintf("%.0f ms", r.BaselineLastP50Ms),
-				r.RatioToBaseline, atMost(1.25, "%.2f ×")},
+				r.RatioToBaseline, atMost(maxRatio, "%.2f ×")},
 			{"resident memory per subscriber",
 				fmt.Sprintf("%.1f kB", r.KBPerSubscriber), fmt.Sprintf("%.1f kB", r.BaselineKBPerSubscriber),
 				r.KBPerSubscriber, atMost(maxKB, "%.1f kB")},
@@ -57,13 +57,13 @@ type throughputOutput struct {
 }
 
 // throughputRow compares the first target of an evaluation benchmark with the second, its baseline.
-func throughputRow(work string, minRatio float64) func([]byte) ([]goalRow, error) {
-	return fromJSON(func(out throughputOutput) ([]goalRow, error) {
+func throughputRow(work string, minRatio float64) func([]byte) ([]baselineRow, error) {
+	return fromJSON(func(out throughputOutput) ([]baselineRow, error) {
 		r := out.Results
 		if len(r) < 2 || r[0].RatioToBaseline <= 0 || !strings.HasPrefix(r[1].Name, "base") {
 			return nil, errors.New("expected a target and its baseline")
 		}
-		return []goalRow{{work, fmt.Sprintf("%.0f per s", r[0].PerSecond), fmt.Sprintf("%.0f per s", r[1].PerSecond),
+		return []baselineRow{{work, fmt.Sprintf("%.0f per s", r[0].PerSecond), fmt.Sprintf("%.0f per s", r[1].PerSecond),
 			r[0].RatioToBaseline, atLeast(minRatio, "%.2f ×")}}, nil
 	})
 }

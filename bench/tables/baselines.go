@@ -12,57 +12,57 @@ import (
 	"github.com/hoistflags/hoist/bench/internal/harness"
 )
 
-// goalGroup is the rows of the table of baselines that one run of a command measures.
-type goalGroup struct {
+// baselineGroup is the rows of the table of baselines that one run of a command measures.
+type baselineGroup struct {
 	name string   // the first cell of its rows; -only baselines/NAME measures this group alone
 	args []string // the arguments after "hoist bench", without "-o json"; nil if rows takes the measurements itself
-	rows func(output []byte) ([]goalRow, error)
+	rows func(output []byte) ([]baselineRow, error)
 }
 
-// goalGroups returns the groups in the order of the table.
-func goalGroups(hoist string) []goalGroup {
-	return slices.Concat(streamGoals(), startGoals(hoist), writeThroughputGoals())
+// baselineGroups returns the groups in the order of the table.
+func baselineGroups(hoist string) []baselineGroup {
+	return slices.Concat(streamGroups(), startGroups(hoist), writeThroughputGroups())
 }
 
-// goalRow compares a measurement with its goal.
-type goalRow struct {
+// baselineRow compares a measurement with its limit.
+type baselineRow struct {
 	work            string
 	hoist, baseline string  // formatted with their units
-	value           float64 // what the goal limits: a ratio, or hoist's own figure
-	goal            goal
+	value           float64 // what the limit applies to: a ratio, or hoist's own figure
+	limit           limit
 }
 
-// goal is a limit on goalRow.value.
-type goal struct {
-	limit   float64
+// limit is a bound on baselineRow.value.
+type limit struct {
+	bound   float64
 	format  string // formats the value and the limit, such as "%.2f ×" or "%.1f kB"
 	atLeast bool
 }
 
-func atMost(limit float64, format string) goal  { return goal{limit, format, false} }
-func atLeast(limit float64, format string) goal { return goal{limit, format, true} }
+func atMost(bound float64, format string) limit  { return limit{bound, format, false} }
+func atLeast(bound float64, format string) limit { return limit{bound, format, true} }
 
-const goalsHeader = "| group | work | hoist | baseline | ratio |\n|---|---|---|---|---|\n"
+const baselinesHeader = "| group | work | hoist | baseline | ratio |\n|---|---|---|---|---|\n"
 
-func (r goalRow) markdown(group string) string {
-	ratio := fmt.Sprintf(r.goal.format, r.value)
-	if ratio == r.hoist { // the goal limits hoist's own figure
+func (r baselineRow) markdown(group string) string {
+	ratio := fmt.Sprintf(r.limit.format, r.value)
+	if ratio == r.hoist { // the limit applies to hoist's own figure
 		ratio = "-"
 	}
 	return fmt.Sprintf("| %s | %s | %s | %s | %s |\n", group, r.work, r.hoist, r.baseline, ratio)
 }
 
-// checkGoal returns harness.ErrMissedGoal unless the value is within its limit.
-func (r goalRow) checkGoal() error {
-	if r.goal.atLeast && r.value >= r.goal.limit || !r.goal.atLeast && r.value <= r.goal.limit {
+// checkLimit returns harness.ErrOutsideLimit unless the value is within its limit.
+func (r baselineRow) checkLimit() error {
+	if r.limit.atLeast && r.value >= r.limit.bound || !r.limit.atLeast && r.value <= r.limit.bound {
 		return nil
 	}
-	return fmt.Errorf("%s: %g %w of %s", r.work, r.value, harness.ErrMissedGoal, fmt.Sprintf(r.goal.format, r.goal.limit))
+	return fmt.Errorf("%s: %g %w of %s", r.work, r.value, harness.ErrOutsideLimit, fmt.Sprintf(r.limit.format, r.limit.bound))
 }
 
-// fromJSON adapts a function of a command's decoded output to goalGroup.rows.
-func fromJSON[T any](rows func(T) ([]goalRow, error)) func([]byte) ([]goalRow, error) {
-	return func(output []byte) ([]goalRow, error) {
+// fromJSON adapts a function of a command's decoded output to baselineGroup.rows.
+func fromJSON[T any](rows func(T) ([]baselineRow, error)) func([]byte) ([]baselineRow, error) {
+	return func(output []byte) ([]baselineRow, error) {
 		var decoded T
 		if err := json.Unmarshal(output, &decoded); err != nil {
 			return nil, err
@@ -71,8 +71,8 @@ func fromJSON[T any](rows func(T) ([]goalRow, error)) func([]byte) ([]goalRow, e
 	}
 }
 
-// writeGoals measures the selected groups and stores the page after each of them. It reports missed goals after the last group.
-func writeGoals(hoist, doc string, groups []goalGroup, selected func(group string) bool) error {
+// writeBaselines measures the selected groups and stores the page after each of them. It reports violated limits after the last group.
+func writeBaselines(hoist, doc string, groups []baselineGroup, selected func(group string) bool) error {
 	var missed error
 	for _, g := range groups {
 		if !selected(g.name) {
@@ -92,13 +92,13 @@ func writeGoals(hoist, doc string, groups []goalGroup, selected func(group strin
 			return fmt.Errorf("baselines/%s: %w", g.name, err)
 		}
 		for _, row := range rows {
-			missed = errors.Join(missed, row.checkGoal())
+			missed = errors.Join(missed, row.checkLimit())
 		}
 		page, err := os.ReadFile(doc)
 		if err != nil {
 			return err
 		}
-		if page, err = replaceGoals(page, groups, g.name, rows); err != nil {
+		if page, err = replaceBaselines(page, groups, g.name, rows); err != nil {
 			return err
 		}
 		if err := os.WriteFile(doc, page, 0o644); err != nil {
@@ -108,8 +108,8 @@ func writeGoals(hoist, doc string, groups []goalGroup, selected func(group strin
 	return missed
 }
 
-// replaceGoals replaces the rows of one group in the table of baselines. The other groups keep their rows, commands and dates.
-func replaceGoals(page []byte, groups []goalGroup, measured string, rows []goalRow) ([]byte, error) {
+// replaceBaselines replaces the rows of one group in the table of baselines. The other groups keep their rows, commands and dates.
+func replaceBaselines(page []byte, groups []baselineGroup, measured string, rows []baselineRow) ([]byte, error) {
 	if len(rows) == 0 {
 		return nil, fmt.Errorf("baselines/%s: the benchmark returned no rows", measured)
 	}
@@ -136,5 +136,5 @@ func replaceGoals(page []byte, groups []goalGroup, measured string, rows []goalR
 			}
 		}
 	}
-	return replace(page, "baselines", goalsHeader+table.String()+"\n"+commands.String())
+	return replace(page, "baselines", baselinesHeader+table.String()+"\n"+commands.String())
 }

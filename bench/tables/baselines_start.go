@@ -20,9 +20,9 @@ const (
 	startRounds = 21
 )
 
-// startGoals returns the group that compares the start of `hoist dev` with the same flags in JSON and in YAML.
-func startGoals(hoist string) []goalGroup {
-	return []goalGroup{{name: "start", rows: func([]byte) ([]goalRow, error) { return measureStart(hoist) }}}
+// startGroups returns the group that compares the start of `hoist dev` with the same flags in JSON and in YAML.
+func startGroups(hoist string) []baselineGroup {
+	return []baselineGroup{{name: "start", rows: func([]byte) ([]baselineRow, error) { return measureStart(hoist) }}}
 }
 
 const (
@@ -54,7 +54,7 @@ const (
   }`
 )
 
-func measureStart(hoist string) (rows []goalRow, err error) {
+func measureStart(hoist string) (rows []baselineRow, err error) {
 	dir, err := os.MkdirTemp("", "hoist-bench-")
 	if err != nil {
 		return nil, err
@@ -81,17 +81,17 @@ func measureStart(hoist string) (rows []goalRow, err error) {
 			ms[i], mb[i] = append(ms[i], took.Seconds()*1000), append(mb[i], peak)
 		}
 	}
-	row := func(work, unit string, samples [2][]float64) goalRow {
+	row := func(work, unit string, samples [2][]float64) baselineRow {
 		ratios := make([]float64, startRounds)
 		for i := range ratios {
 			ratios[i] = samples[0][i] / samples[1][i]
 		}
-		return goalRow{
+		return baselineRow{
 			work, fmt.Sprintf(unit, harness.Median(samples[0])), fmt.Sprintf(unit, harness.Median(samples[1])),
 			harness.Median(ratios), atMost(1.1, "%.2f ×"),
 		}
 	}
-	return []goalRow{
+	return []baselineRow{
 		row(fmt.Sprintf("`hoist dev` until it is ready, with %d flags in JSON, over the same flags in YAML", startFlags), "%.0f ms", ms),
 		row("its peak resident memory", "%.0f MB", mb),
 	}, nil

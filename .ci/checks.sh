@@ -3,11 +3,12 @@
 #
 # TIER   first    runs always, and a failure ends the run
 #        always   runs always
-#        changed  runs for a release, or if one of its paths has changed since the newest release
+#        changed  runs for a release, or if one of its paths has changed since the newest release and since it last passed
 #        release  runs for a release
 #        named    is a part of another check, and runs only if it is named
-# QUEUE  Checks of one queue run in order, beside those of the other queues. A check with "-" runs alone. Checks that build an SDK or
-#        reinstall its dependencies belong in the queue "sdk".
+# QUEUE  Checks of one queue run in order, beside those of the other queues. A check with "-" runs alone, after all checks above it.
+#        Checks that build an SDK or use its build belong in the queue "sdk". Queues that start with "low" get only the CPU time that the
+#        others leave, so their checks must not depend on real time.
 # NEEDS  Programs without which the check is skipped, and what .ci/install.sh provides. "hoist" selects the check "build" too.
 
 check gofmt           first   -    -                                   check_format
@@ -15,37 +16,42 @@ check web             first   -    npm                                 check_web
 check checkgenerate   first   -    npx                                 make_target checkgenerate
 check build           first   -    -                                   make --no-print-directory build
 check docs            first   -    npm,micromamba                      make_target docs
-check lint            first   -    -                                   make_slow_target lint
-check test            first   -    hoist,servers                       make_slow_target test
-check test-long       always  -    hoist,servers                       make_target test-long
+check lint            first   low  -                                   make_slow_target lint
+check test            first   go   hoist,servers                       make_slow_target test
 check manual          named   -    hoist                               go_test -run '^Test(Manual|Glossary|ShellExamples)_' ./docs ./cmd/hoist/internal/program
+
+check test-long       always  go   hoist,servers                       make_target test-long
+check compat-build    always  low  -                                   build_newest_release
+check chaos           always  -    hoist,servers                       make_target chaos DURATION=40s
 
 check tools           always  go   -                                   test_tools
 check rest            always  go   hoist,python3                       make_target rest
 check conformance     always  go   hoist,servers                       make_target conformance
-check sim             always  go   -                                   make_target sim SEEDS=16
 check terraform       changed go   hoist,servers,tofu                  make_target terraform
-check chart           changed go   servers,helm,python3                make_target chart
+check compat          always  go   hoist,npx                           make_target compat-server RELEASES=newest
+check importers       changed go   npm,python3                         make_target importers
+check packages        changed go   debian,root                         check_packages
 
+# The contract tests have the tightest time limits, so they come last, when the queue "go" has usually finished.
 check sdk-java        always  sdk  hoist,mvn                           make_target sdk-java
 check sdk-node        always  sdk  hoist,npm                           make_target sdk-node -o sdk-nextjs
 check sdk-python      always  sdk  hoist,python3                       make_target sdk-python
 check sdk-browser     always  sdk  hoist,debian,npm,chromium           make_target sdk-browser
 check same-answers    always  sdk  npm,python3                         make_target same-answers
-check importers       changed sdk  npm,python3                         make_target importers
 check sdk-nextjs      changed sdk  hoist,npm                           make_target sdk-nextjs
-check compat          always  sdk  hoist,npm,python3                   make_target compat RELEASES=newest
+check sdk-releases    always  sdk  hoist,npm,python3                   make_target sdk-releases RELEASES=newest
 check frameworks      always  sdk  hoist,npm,python3,mvn               make_target frameworks
+check checkweb        always  sdk  hoist,servers,npm,python3,chromium  make_slow_target checkweb -o web
 check contract        always  sdk  hoist,debian,oldest,npm,python3     run_contract_tests
-check checkweb        always  sdk  hoist,servers,npm,python3,chromium  make_target checkweb -o web
 
-check sim-experiments release sim1 -                                   simulate ./rollout/internal/sequential 1000
-check sim-requests    release sim2 -                                   simulate ./internal/leader/requesthealth 500
+check sim             always  low  -                                   make_slow_target sim SEEDS=16
+check chart           changed low  servers,helm,python3                make_slow_target chart
+check race-build      changed low  cc                                  make_slow_target race-build PKG=./cluster/...
+check sim-experiments release low2 -                                   simulate ./rollout/internal/sequential 1000
+check sim-requests    release low3 -                                   simulate ./internal/leader/requesthealth 500
 
-check chaos           always  -    hoist,servers                       make_target chaos DURATION=40s
 check race-cluster    changed -    cc                                  make_target race PKG=./cluster/...
-check packages        changed -    debian,root                         check_packages
-check race-transport  release -    servers,cc                          make_target race PKG=./transport/...
+check race-transport  release -    servers,cc                          make_slow_target race PKG=./transport/...
 check race-rollout    release -    servers,cc                          make_target race PKG=./rollout/...
 check race-server     release -    servers,cc                          make_target race PKG='./chaos ./cmd/hoist/internal/server ./cmd/hoist/internal/backup'
 check compat-all      release -    hoist,npm,python3                   make_slow_target compat
@@ -66,7 +72,7 @@ paths docs          docs tools/docs
 paths manual        '*.md' examples
 paths lint          '*.sh' .ci .golangci.yml tools 'bench/*.py' 'bench/*.mjs' ':!tools/docs'
 paths test          go.mod go.sum Makefile
-paths tools         .ci tools/{check,newest-release,test-packages}.sh
+paths tools         .ci tools/{cached,check,newest-release,test-packages}.sh
 paths rest          conformance/rest
 paths conformance   conformance/{java,node,python} examples/{proxies,react-page} README.md docs/getting-started.md \
 	docs/guides/{api,event-export,sdk-go,triggers}.md docs/operations/install.md
@@ -80,6 +86,7 @@ paths importers     conformance/engines fsm/manifest/importer
 paths sdk-nextjs    examples/nextjs-app sdk/node/test/nextjs.ts
 paths frameworks    sdk/frameworks sdk/node/src/middleware.ts sdk/python/src/hoistflags/_{asgi,middleware,wsgi}.py 'sdk/java/*/HoistFilter.java'
 paths contract      sdk/contract examples/cluster/haproxy.cfg
+paths race-build    'cluster/*.go'
 paths race-cluster  'cluster/*.go'
 paths packages      tools/package cmd/hoist/internal/dist
 
@@ -97,8 +104,14 @@ make_slow_target() { time_limit=90m make_target "$@"; }
 
 go_test() { HOIST_BINARY=$PWD/bin/hoist tools/gotest.sh -count=1 "$@"; }
 
-# simulate PACKAGE RUNS needs one core and no real time, so it uses the CPU time that the other queues leave.
-simulate() { GOGC=400 nice -n 19 go test -vet=off -v -count=1 -timeout 3h "$1" -run '^TestSimulation' -runs "$2"; }
+# simulate PACKAGE RUNS
+simulate() { GOGC=400 go test -vet=off -v -count=1 -timeout 3h "$1" -run '^TestSimulation' -runs "$2"; }
+
+# In a shallow clone there is nothing to build yet; the check "compat" fetches the history.
+build_newest_release() {
+	local commit
+	if commit=$(tools/newest-release.sh); then tools/released.sh "$commit"; fi
+}
 
 check_format() {
 	local files

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Tests .ci/run and tools/check.sh in a small repository that has its own table of checks, and no remote.
+# Tests .ci/run, tools/check.sh and tools/cached.sh in a small repository that has its own table of checks, and no remote.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 repository=$(mktemp -d)
 export GOTEST=$PWD/tools/gotest.sh
 trap 'rm -rf "$repository"' EXIT
-tar -c .ci tools/{check.sh,newest-release.sh,oldest-go.sh,test-packages.sh,versions.env} | tar -x -C "$repository"
+tar -c .ci tools/{cached.sh,check.sh,newest-release.sh,oldest-go.sh,test-packages.sh,versions.env} | tar -x -C "$repository"
 cd "$repository"
 mkdir bin chart inner middle outer skipped
 echo /bin/ >.gitignore
@@ -17,7 +17,7 @@ chmod +x bin/golangci-lint
 mkfifo bin/pipe
 cat >.ci/checks.sh <<'TABLE'
 check build  first   - -               step build
-check lint   first   - -               step lint
+check lint   first   low -            step lint
 check writer always  a -               timeout 60 sh -c 'echo >bin/pipe'
 check reader always  b -               timeout 60 cat bin/pipe
 check sdk    always  b hoist           step sdk
@@ -29,6 +29,7 @@ check plain  named   - -               go test -vet=off -v ./skipped
 paths chart chart
 step() {
 	echo "skip a part of $1"
+	echo "$1 has the niceness $(nice)"
 	[ "${KILLED-}" != "$1" ] || kill -KILL 0
 	[ "${INTERRUPTED-}" != "$1" ] || kill -TERM $$
 	[ "${FAILING-}" != "$1" ]
@@ -71,6 +72,8 @@ expect 0 '^ok   chart' .ci/run # no release to compare with
 record_release
 expect 0 '^not run without --release: chart slow$' .ci/run
 expect 0 '^lint +first +ok +\([0-9]+ s, CPU.*\)$' .ci/run --list
+expect 0 '^lint has the niceness 19$' .ci/run
+expect 0 "^sdk has the niceness $(nice)$" .ci/run
 expect 2 'not found' .ci/run lnt
 expect 2 '^commit "nosuch" of --affected not found$' .ci/run --affected=nosuch
 INTERRUPTED=slow expect 130 'continue with: .ci/run --resume sdk slow$' .ci/run sdk slow
@@ -94,7 +97,10 @@ expect 0 '^nothing was checked' tools/check.sh
 touch chart/values.yaml
 expect 0 '^lint +first +ok .*, files have changed since$' .ci/run --list
 expect 0 '^checks: build lint writer reader sdk absent chart$' .ci/run --resume
+expect 0 '^not run without --release: chart slow$' .ci/run
 FAILING=chart expect 1 '^FAIL chart' tools/check.sh
+expect 0 '^ok   chart' .ci/run
+touch chart/Chart.yaml
 commit && record_release
 expect 0 '^not run without --release: chart slow$' .ci/run
 
@@ -106,4 +112,20 @@ expect 1 'FAIL: TestN' tools/check.sh
 expect 1 'FAIL: outer TestN' "$GOTEST" ./outer
 expect 1 'FAIL: TestN' tools/check.sh HEAD ./inner
 expect 1 '^testing in .: ./outer/...$' tools/check.sh HEAD ./outer/...
-echo "ok   .ci/run and tools/check.sh"
+
+export HOIST_TOOLS_CACHE=$PWD/bin/cache PATH=$PWD/bin:$PATH
+cat >bin/micromamba <<'INSTALLER'
+#!/bin/sh
+mkdir "$5" && cp "$8" "$5/version" && [ "$FAILING" != installer ]
+INSTALLER
+chmod +x bin/micromamba
+install_version() { echo "$1" >versions.txt && tools/cached.sh bin/tool conda versions.txt && cat bin/tool/version; }
+FAILING=installer expect 1 '^installing' install_version 1
+expect 0 '^$' ls bin/cache
+mkdir bin/tool
+expect 0 '^1$' install_version 1
+expect 0 '^2$' install_version 2
+FAILING=installer expect 0 '^1$' install_version 1
+rm -r bin/cache
+expect 0 '^installing' install_version 1
+echo "ok   .ci/run, tools/check.sh and tools/cached.sh"

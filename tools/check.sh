@@ -66,9 +66,7 @@ if [ ${#packages[@]} = 0 ] && [ ${#checks[@]} = 0 ]; then
 	exit
 fi
 
-if [ ${#packages[@]} != 0 ] && [ ! -x "$linter" ]; then
-	go build -C tools -o "$linter" github.com/golangci/golangci-lint/v2/cmd/golangci-lint
-fi
+[ ${#packages[@]} = 0 ] || make -s bin/golangci-lint
 [ ${#go_files[@]} = 0 ] || "$linter" fmt "${go_files[@]}"
 for module in "${!packages[@]}"; do
 	read -ra changed <<<"${packages[$module]}"

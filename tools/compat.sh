@@ -19,11 +19,11 @@ for image in conformance/released/*/api.binpb; do
 	check "protobuf API of $commit" npx --yes @bufbuild/buf@1.75.0 breaking transport/proto --against "$image"
 done
 
-cluster_tests='^TestReleases_' sdk_tests='^TestSDKs_' omitted_tests=
+cluster_tests='^TestReleases_' omitted_tests=
 if [ "$releases" = newest ]; then
 	omitted_tests='^TestGoInstall_|^TestGoGet_ResolvesTaggedRelease$|^TestGoGet_KeepsKubernetes/compiles'
 	if newest=$(tools/newest-release.sh); then
-		cluster_tests=^TestReleases_RollingUpgradeLosesNoWrite/$newest sdk_tests=^TestSDKs_WorkWithEveryRelease/$newest
+		cluster_tests=^TestReleases_RollingUpgradeLosesNoWrite/$newest
 	else
 		cluster_tests= # the loop above has reported the skip
 	fi
@@ -41,6 +41,5 @@ check "data of releases" tools/gotest.sh -count=1 -timeout 30m -run EveryRelease
 if [ "$cluster_tests" ]; then
 	check "clusters of two releases: $releases" \
 		env HOIST_BINARY="$PWD/bin/hoist" HOIST_RELEASES=1 tools/gotest.sh -count=1 -timeout 60m -run "$cluster_tests" ./chaos
-	check "SDKs with released servers and edges: $releases" make --no-print-directory -o build sdk-releases RUN="$sdk_tests"
 fi
 exit $failed

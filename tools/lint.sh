@@ -16,7 +16,7 @@ skip() { echo "skip the linters of $1: $2"; }
 for module in $(git ls-files go.mod '*/go.mod'); do lint go -C "$(dirname "$module")" mod tidy -diff; done
 
 golangci=$PWD/bin/golangci-lint
-if ! go build -C tools -o "$golangci" github.com/golangci/golangci-lint/v2/cmd/golangci-lint; then
+if ! make -s bin/golangci-lint; then
 	skip Go "they could not be built"
 	for module in $(git ls-files go.mod '*/go.mod'); do lint go vet -C "$(dirname "$module")" ./...; done
 else
@@ -31,7 +31,7 @@ fi
 python=$PWD/bin/lint
 if ! command -v python3 >/dev/null; then
 	skip "shell scripts and Python" "there is no Python here"
-elif ! { [ -x "$python/bin/pip" ] || python3 -m venv "$python"; } || ! "$python/bin/pip" install -q --disable-pip-version-check --no-compile -r tools/requirements.txt; then
+elif ! make -s bin/lint; then
 	skip "shell scripts and Python" "they could not be installed with pip"
 else
 	mapfile -t scripts < <(git ls-files .ci/run '*.sh')

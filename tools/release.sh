@@ -8,7 +8,8 @@ trap 'rm -rf "$source"' EXIT
 export CGO_ENABLED=0 GOFLAGS='-trimpath -gcflags=all=-dwarf=false -tags=disable_pgv'
 
 git archive "$commit" | tar -x -C "$source"
-go build -C "$source" -o hoist ./cmd/hoist
+binary=$(tools/released.sh "$commit")
+cp "$binary" "$source/hoist"
 scripts=(cmd/hoist/testdata/*/make.sh) # they are alike: any of them makes the data of a new release
 mkdir -p "conformance/released/$commit" "cmd/hoist/testdata/$commit"
 

@@ -24,7 +24,7 @@ semver=${VERSION#v}
 [[ $semver =~ ^[0-9]+\.[0-9]+\.[0-9]+(-|$) ]] || semver=0.0.0-dev-${VERSION//[^0-9A-Za-z]/-}
 provider=terraform-provider-hoist_$semver
 
-GOBIN=$tools go -C tools/package install tool
+for tool in $(go -C tools/package list tool); do tools/cached.sh "bin/package/${tool##*/}" go_tool tools/package "$tool"; done
 go build -o "$tools/dist" ./cmd/hoist/internal/dist
 rm -rf "$out"
 mkdir -p "$out" "$stage/chart" "$stage/common/man" "$stage/common/completions"

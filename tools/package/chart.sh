@@ -2,10 +2,10 @@
 # Lints the chart, renders it with different values, and checks the results against the schemas of several releases of Kubernetes: make chart.
 set -eu
 cd "$(dirname "$0")/../.."
-helm=$1 python=$PWD/bin/kubernetes-validate-1.37.0 chart=deploy/helm/hoist
+helm=$1 python=$PWD/bin/kubernetes-validate chart=deploy/helm/hoist
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-[ -x "$python/bin/kubernetes-validate" ] || { python3 -m venv "$python" && "$python/bin/pip" install -q --disable-pip-version-check kubernetes-validate==1.37.0; }
+tools/cached.sh bin/kubernetes-validate venv kubernetes-validate==1.37.0
 
 "$helm" lint --strict --quiet "$chart"
 n=0

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { addSegmentKeys, binary, launchBrowser, newContext, startDevServer, signIn, visit } from "./harness.mjs";
+import { addSegmentKeys, binary, launchBrowser, newContext, startDevServer, signIn, signInByForm, visit } from "./harness.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
@@ -140,7 +140,7 @@ test("sign-in: the link of hoist ui works only once", async (t) => {
 });
 
 test("session: survives a reload until sign-out", async (t) => {
-  const { page } = await open(t);
+  const page = await signInByForm(t, browser, url, admin, "?env=dev");
   const [cookie] = await page.context().cookies();
   assert.ok(cookie.httpOnly && cookie.secure && cookie.sameSite === "Strict", JSON.stringify(cookie));
   await page.reload();

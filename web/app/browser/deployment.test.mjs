@@ -4,7 +4,17 @@ import { execFileSync } from "node:child_process";
 import { createServer, request } from "node:http";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { binary, eventually, launchBrowser, listen, makeTempDir, newContext, startDevServer, startServer, visit } from "./harness.mjs";
+import {
+  binary,
+  eventually,
+  launchBrowser,
+  listen,
+  makeTempDir,
+  newContext,
+  signInByForm,
+  startDevServer,
+  startServer,
+} from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
 const variants = [
@@ -37,7 +47,7 @@ test("reverse proxy: the UI works under a path prefix", async (t) => {
   const port = await listen(proxy);
   t.after(() => proxy.closeAllConnections());
   t.after(() => proxy.close());
-  const { page } = await visit(t, browser, `http://127.0.0.1:${port}/flags`, hoist.admin, "?env=dev");
+  const page = await signInByForm(t, browser, `http://127.0.0.1:${port}/flags`, hoist.admin, "?env=dev");
   await page.getByRole("link", { name: "checkout" }).click();
   await page.getByRole("switch", { name: "Targeting" }).click();
   await page.getByRole("button", { name: "Save" }).click();
@@ -116,7 +126,7 @@ test("upgrade: the UI reports an older cluster version and can still kill", asyn
   await server.stop();
   await start();
 
-  const { page } = await visit(t, browser, server.url, token, "?env=dev&flag=new-checkout");
+  const page = await signInByForm(t, browser, server.url, token, "?env=dev&flag=new-checkout");
   await page.getByRole("button", { name: /^Kill/ }).first().click();
   await page.keyboard.press("Enter");
   await page

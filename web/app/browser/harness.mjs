@@ -12,6 +12,8 @@ import { pasteInto, installPollControl, typeInto } from "./typing.mjs";
 
 export const binary = process.env.HOIST_BINARY ?? "../../bin/hoist";
 
+const viewport = { width: 1440, height: 900 };
+
 /** How long a test waits before it fails. HOIST_TEST_TIMEOUT_MS shortens that while tests are being written. */
 const patienceMs = Number(process.env.HOIST_TEST_TIMEOUT_MS ?? 120_000);
 
@@ -75,8 +77,23 @@ export async function startServer(args) {
   return { url, stop: () => (server.stdin.end(), closed) };
 }
 
-/** launchBrowser starts Chromium with background networking off, so that it does not check for updates, and without an emulated GPU. */
-export const launchBrowser = () =>
+/** These arguments save CPU time. They affect neither the layout nor the behaviour of a page. */
+const lowCpuArguments = [
+  // Fewer processes exchange fewer messages.
+  "--in-process-gpu",
+  "--enable-features=NetworkServiceInProcess2",
+  // A page is closed before optimizing its scripts would pay off.
+  "--js-flags=--max-optimized-bytecode-size=0 --no-maglev --min-semi-space-size=16 --single-threaded-gc",
+  "--v8-cache-options=none",
+  // With so little memory for tiles, Chromium rasterizes almost nothing.
+  "--force-gpu-mem-available-mb=1",
+];
+
+/**
+ * launchBrowser starts Chromium with background networking off, so that it does not check for updates, and without an emulated GPU.
+ * Screenshots and measurements need lowCpu: false.
+ */
+export const launchBrowser = ({ lowCpu = true } = {}) =>
   chromium.launch({
     executablePath: findBrowser(),
     env: { ...process.env, LANGUAGE: "en_US" },
@@ -87,6 +104,7 @@ export const launchBrowser = () =>
       "--disable-component-update",
       "--disable-sync",
       "--no-first-run",
+      ...(lowCpu ? lowCpuArguments : []),
     ],
   });
 
@@ -144,7 +162,7 @@ export async function startDevServer(definitions, args = []) {
  * The first-run checklist is hidden unless the option checklist is set.
  */
 export async function newContext(browser, { checklist, ...options } = {}) {
-  const context = await browser.newContext(options);
+  const context = await browser.newContext({ reducedMotion: "reduce", ...options });
   context.setDefaultTimeout(patienceMs);
   if (!checklist) {
     await context.addInitScript('try { localStorage.setItem("hoist-checklist/default", "closed") } catch {}');
@@ -160,15 +178,34 @@ export async function newContext(browser, { checklist, ...options } = {}) {
   return context;
 }
 
-/** signIn opens the UI and signs in with a token. */
+/** signIn creates a session for a token through the API, and opens the UI. */
 export async function signIn(browser, url, token, address = "?env=dev", options = {}) {
-  const context = await newContext(browser, { viewport: { width: 1440, height: 900 }, ...options });
+  const context = await newContext(browser, { viewport, ...options });
+  const response = await context.request.post(`${url}/ui/session`, { headers: { Authorization: `Bearer ${token}` }, data: {} });
+  assert.ok(response.ok(), `sign-in: ${await response.text()}`);
   const page = await context.newPage();
+  await page.goto(`${url}/ui/${address}`);
+  await page.locator("nav.nav").waitFor();
+  return { context, page };
+}
+
+/** signInByForm pastes a token into the sign-in screen, for one test. It fails the test on uncaught page errors. */
+export async function signInByForm(t, browser, url, token, address) {
+  const page = await (await newContext(browser, { viewport })).newPage();
+  closeAfterTest(t, page);
   await page.goto(`${url}/ui/${address}`);
   await pasteInto(page.getByLabel("Token"), token);
   await page.keyboard.press("Enter");
   await page.locator("nav.nav").waitFor();
-  return { context, page };
+  return page;
+}
+
+/** closeAfterTest closes the page's context when the test ends, and then fails the test if the page had uncaught errors. */
+function closeAfterTest(t, page) {
+  const errors = [];
+  page.on("pageerror", (e) => errors.push(e.message));
+  t.after(() => page.context().close());
+  t.after(() => assert.deepEqual(errors, []));
 }
 
 /** chooseAction clicks an action in the menu of a review or a flag. */
@@ -214,11 +251,8 @@ export async function addSegmentKeys(page, keys, list = "Included keys") {
 
 /** visit signs in for one test, and fails the test on uncaught page errors. Its helpers count the steps of a task. */
 export async function visit(t, browser, url, token, address, options) {
-  const { context, page } = await signIn(browser, url, token, address, options);
-  t.after(() => context.close());
-  const broken = [];
-  page.on("pageerror", (e) => broken.push(e.message));
-  t.after(() => assert.deepEqual(broken, []));
+  const { page } = await signIn(browser, url, token, address, options);
+  closeAfterTest(t, page);
   let steps = 0;
   return {
     page,

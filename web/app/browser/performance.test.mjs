@@ -25,7 +25,7 @@ let hoist, browser;
 
 before(async () => {
   hoist = await startDevServer({ flags });
-  browser = await launchBrowser();
+  browser = await launchBrowser({ lowCpu: false });
   for (const environment of ["staging", "production"]) {
     await hoist.call("EnvironmentService/SetPolicy", {
       environment,

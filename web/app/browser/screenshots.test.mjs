@@ -94,7 +94,7 @@ async function runCanary() {
 
 before(async () => {
   hoist = await startDevServer({ flags: flagsOf(0) });
-  browser = await launchBrowser();
+  browser = await launchBrowser({ lowCpu: false });
   const setProtected = (environment, guarded) =>
     hoist.call("EnvironmentService/SetPolicy", { environment, policy: { protected: guarded }, fields: ["protected"] });
   await setProtected("production", false);

@@ -143,8 +143,14 @@ func TestClosedLoop_KeepsSafetyAndProgress_Long(t *testing.T) {
 // These seeds replace the default of a new flag during its guard, and kill a bad write whose metric was already failing.
 func TestClosedLoop_PassesNoInterruptedWrite_Long(t *testing.T) {
 	cli := startCLIBridge(t)
-	for _, seed := range []uint64{606, 1917, 2415, 4989} {
+	for seed, situation := range map[uint64][]string{
+		606:  {"commit: remove checkout", "revert the last commit", "commit: checkout-1"},
+		1917: {"commit: payments-3, bad=true", "payments is killed"},
+		2415: {"commit: remove payments", "commit: payments-3", "commit: payments-4"},
+		4989: {"commit: checkout-1, bad=true", "commit: checkout-2, bad=true", "flag kill checkout"},
+	} {
 		l := runLoop(t, cli, seed, fsm.StateVersion)
+		l.requireSituation(t, situation...)
 		require.Empty(t, l.violations, l.transcript.String())
 	}
 }
@@ -161,6 +167,7 @@ func TestClosedLoop_StopsPartialRepetition_Long(t *testing.T) {
 // In this seed, the job of a bad commit runs again just before the recheck of the older guards ends.
 func TestClosedLoop_SparesOlderWritesFromRepeatedJob_Long(t *testing.T) {
 	l := runScenario(t, startCLIBridge(t), 298, fsm.StateVersion, (*closedLoop).releaseFromSeveralTeams)
+	l.requireSituation(t, "of billing: REVERTED", "flag set billing", "of billing: REVERTED", "of cart: PASSED")
 	require.Empty(t, l.violations, l.transcript.String())
 }
 
@@ -170,6 +177,7 @@ func TestClosedLoop_CompletesRepairedRetry_Long(t *testing.T) {
 	for seed, s := range map[uint64]symptom{32: repairedRolloutFails, 40: repairedOutcomesFail} {
 		l := runLoop(t, cli, seed, fsm.StateVersion)
 		require.False(t, l.violations[s], l.transcript.String())
+		l.requireSituation(t, "the rollout is rolled_back", "rollout retry", "the rollout is completed")
 	}
 }
 
@@ -268,6 +276,17 @@ func (l *closedLoop) awaitCondition(limit time.Duration, condition func() bool) 
 
 func (l *closedLoop) addNote(format string, args ...any) {
 	fmt.Fprintf(&l.transcript, "%7s  %s\n", time.Since(l.began).Truncate(time.Second), fmt.Sprintf(format, args...))
+}
+
+// requireSituation requires these steps in the transcript, in order. A change of the generator can give a seed another scenario.
+func (l *closedLoop) requireSituation(t *testing.T, steps ...string) {
+	t.Helper()
+	rest := l.transcript.String()
+	for _, step := range steps {
+		_, after, found := strings.Cut(rest, step)
+		require.True(t, found, "the seed no longer leads to %q; choose another:\n%s", step, l.transcript.String())
+		rest = after
+	}
 }
 
 func (l *closedLoop) reportViolation(s symptom, format string, args ...any) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -145,6 +146,31 @@ func TestStream_FailsOverToNextAddress(t *testing.T) {
 		s.proxy.closePort()
 		s.killFlag("payments")
 		c.waitForVariant("payments", "off")
+	})
+}
+
+// Without a quorum, a client alternates between a dead address and a server that sends it away, and whose data keeps getting older.
+func TestStream_QuorumLossIsOneOutage(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		c := s.startReadyClient(object{"staleAfterMs": hourMs})
+		c.waitForEvent("READY")
+		for range 2 {
+			lostAt := time.Now().Add(-time.Second)
+			for range 3 {
+				s.proxy.injectFaults(faults{respond: respondUnavailable})
+				s.proxy.closeConnections()
+				waitFor(s, "a failed stream", func() bool { return !c.status().Connected })
+				s.proxy.injectFaults(faults{editFrame: func(f *frame) []*frame {
+					return addProgressAgeMs(time.Since(lostAt).Milliseconds())(f)
+				}})
+				waitFor(s, "a served stream", func() bool { return c.status().Connected })
+			}
+			c.waitForEvent("ERROR")
+			s.proxy.clearFaults()
+			c.waitForEvent("READY")
+		}
+		require.Len(s, c.exitAndGrepLog(""), 2)
+		require.Equal(s, []string{"READY", "ERROR", "READY", "ERROR", "READY"}, c.eventKinds())
 	})
 }
 

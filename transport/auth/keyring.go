@@ -29,6 +29,8 @@ const (
 	keyringIdleTimeout = 15 * time.Second // a stream that misses three heartbeats is considered dead
 	keyringMaxBackoff  = 30 * time.Second // maximum retry delay
 	keyringClose       = 5 * time.Second  // how long Close waits
+	// keyringRecovery is how long after a failure a heartbeat proves a recovery. An upstream sends none if its data is older than 15 s.
+	keyringRecovery = 20 * time.Second
 )
 
 // KeyringConfig configures a Keyring. Addresses and Environments are required.
@@ -56,6 +58,8 @@ type Keyring struct {
 
 	upstream    atomic.Pointer[client.Services] // the current upstream; nil before the first message
 	firstUpdate chan struct{}                   // see FirstUpdate
+
+	outageBegan time.Time // of the first failure since an upstream confirmed the tokens, or zero; owned by the stream goroutine
 }
 
 // keyringState is one version of the token set. epoch and revision are the cluster's position, and are unset if the upstream, or the
@@ -177,7 +181,8 @@ func (k *Keyring) run(ctx context.Context) {
 		pause := rand.N(min(keyringMaxBackoff, 500*time.Millisecond<<min(failures, 6))) // jittered backoff
 		if planned := heard && errors.Is(err, errEnded); !planned {
 			k.status.Store(&err)
-			if failures == 0 {
+			if k.outageBegan.IsZero() {
+				k.outageBegan = time.Now()
 				k.cfg.Logger.Warn("token stream failed; using the last known tokens",
 					slog.String("upstream", k.cfg.Addresses[node]), slog.Any("error", err))
 			}
@@ -215,12 +220,23 @@ func (k *Keyring) follow(ctx context.Context, node *client.Services) (heard bool
 			return heard, err
 		}
 		heard = true
+		if k.endsOutage(stream.Msg()) {
+			k.outageBegan = time.Time{}
+		}
 		if k.upstream.Swap(node) == nil {
 			close(k.firstUpdate)
 		}
 		k.status.Store(nil)
 	}
 	return heard, cmp.Or(idleError(ctx), stream.Err(), errEnded)
+}
+
+// endsOutage reports whether a message shows that its upstream is current. Tokens that the leader has confirmed have revision 0.
+func (k *Keyring) endsOutage(m *hoistv1.FollowTokensResponse) bool {
+	if m.GetComplete() {
+		return m.GetRevision() == 0
+	}
+	return time.Since(k.outageBegan) > keyringRecovery
 }
 
 var (

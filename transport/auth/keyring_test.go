@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"connectrpc.com/connect"
 	"github.com/go-json-experiment/json"
@@ -119,6 +121,48 @@ func TestKeyring_ConfirmsOnlyCurrentTokens(t *testing.T) {
 	}
 	k.replace(keyringState{epoch: "a", revision: 7})
 	require.NoError(t, k.Confirm(t.Context()))
+}
+
+// scriptedUpstream sends one message on each stream, or fails the stream if that message is nil.
+type scriptedUpstream struct {
+	hoistv1connect.UnimplementedTokenServiceHandler
+	messages []*hoistv1.FollowTokensResponse
+}
+
+func (u *scriptedUpstream) Follow(
+	_ context.Context, _ *hoistv1.FollowTokensRequest, stream *connect.ServerStream[hoistv1.FollowTokensResponse],
+) error {
+	var m *hoistv1.FollowTokensResponse
+	if len(u.messages) > 0 {
+		m, u.messages = u.messages[0], u.messages[1:]
+	}
+	if m == nil {
+		return connect.NewError(connect.CodeUnavailable, nil)
+	}
+	return stream.Send(m)
+}
+
+func (u *scriptedUpstream) Do(r *http.Request) (*http.Response, error) {
+	_, handler := hoistv1connect.NewTokenServiceHandler(u)
+	response := httptest.NewRecorder()
+	handler.ServeHTTP(response, r)
+	return response.Result(), nil
+}
+
+func TestKeyring_WarnsOnceUntilTokensAreConfirmed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		type message = hoistv1.FollowTokensResponse
+		stale, confirmed := &message{Epoch: "a", Revision: 7, Complete: true}, &message{Epoch: "a", Complete: true}
+		var log strings.Builder
+		k, err := OpenKeyring(KeyringConfig{
+			Addresses: []string{"http://node"}, Environments: []string{"dev"}, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+			HTTPClient: &scriptedUpstream{messages: []*message{nil, stale, nil, stale, nil, confirmed, nil}},
+		})
+		require.NoError(t, err)
+		time.Sleep(time.Minute)
+		require.NoError(t, k.Close())
+		require.Equal(t, 2, strings.Count(log.String(), "token stream failed"))
+	})
 }
 
 func TestKeyring_RejectsTokensOfLaggingUpstream(t *testing.T) {

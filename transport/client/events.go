@@ -2,12 +2,9 @@ package client
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"slices"
 	"time"
-
-	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/evaluator"
 )
@@ -59,25 +56,22 @@ type eventCursor struct {
 	client   *Client
 	seen     *evaluator.Snapshot // nil until the first snapshot is available
 	reported EventKind           // EventReady or EventStale
-	failed   string              // failureKind of the last reported error
+	outage   outage              // as of the previous poll
 	started  bool                // this consumer has already been woken by the completion of startup
 }
 
 // poll returns the events that have occurred since the previous call.
 func (c *eventCursor) poll() []Event {
 	var out []Event
-	status := c.client.Status()
+	status, current := c.client.Status(), c.client.currentOutage()
 	now := c.client.live.Snapshot()
-	if status.Err == nil && c.failed != "" {
-		c.failed = ""
-		if c.reported == EventReady {
-			c.reported = "" // repeat READY after an ERROR
-		}
+	if current.err == nil && c.outage.err != nil && c.reported == EventReady {
+		c.reported = "" // repeat READY after an ERROR
 	}
-	if kind := failureKind(status.Err); kind != "" && kind != c.failed && (c.failed == "" || kind != outage) {
-		c.failed = kind
-		out = append(out, Event{Kind: EventError, Revision: now.Revision(), Err: status.Err})
+	if current.err != nil && (c.outage.err == nil || current.rejection != c.outage.rejection) {
+		out = append(out, Event{Kind: EventError, Revision: now.Revision(), Err: current.err})
 	}
+	c.outage = current
 	if now.Epoch() == "" || status.KnownAt.IsZero() {
 		return out
 	}
@@ -102,18 +96,12 @@ func (c *eventCursor) poll() []Event {
 	return out
 }
 
-const outage = "outage"
-
-// failureKind classifies a status error, so that an outage is one event however many attempts fail. A rejection needs an operator's
-// attention, and is a kind of its own. The result is empty if no stream has failed.
-func failureKind(err error) string {
-	switch {
-	case err == nil, errors.Is(err, errNotYet), errors.Is(err, errOffline), errors.Is(err, errClosed):
-		return ""
-	case isRetryable(err):
-		return outage
+// currentOutage returns the zero value for a client that is closed or has no stream.
+func (c *Client) currentOutage() outage {
+	if c.replica == nil || c.closed.Load() {
+		return outage{}
 	}
-	return connect.CodeOf(err).String()
+	return c.replica.state.Load().outage
 }
 
 // wait blocks until the status or snapshot changes, the data becomes stale, or ctx ends.

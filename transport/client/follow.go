@@ -10,8 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"github.com/hoistflags/hoist/evaluator"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -45,7 +43,7 @@ func (r *Replica) run(ctx context.Context) {
 			if r.start.awaitingFirstResponse() && failures < len(r.nodes)-1 {
 				pause = 0 // try every address before the cache wait ends
 			}
-			r.recordDisconnect(ctx, r.nodes[node], failures, pause, err)
+			r.recordDisconnect(ctx, r.nodes[node], pause, err)
 			if connectionRefused(err) {
 				rejections++
 			}
@@ -121,12 +119,13 @@ func (r *Replica) setUnreadable(unread []string) {
 	}
 }
 
-// recordDisconnect logs a stream failure and updates the status. Of consecutive failures, it logs as a warning only the first, and
-// a rejection that needs an operator's attention.
-func (r *Replica) recordDisconnect(ctx context.Context, node *Services, failures int, pause time.Duration, err error) {
+// recordDisconnect logs a stream failure and updates the status.
+func (r *Replica) recordDisconnect(ctx context.Context, node *Services, pause time.Duration, err error) {
+	status := r.Status()
+	status.Connected, status.Err = false, fmt.Errorf("following %s: %w", node.address, err)
 	level := slog.LevelDebug
-	if code := connect.CodeOf(err); failures == 0 || !isRetryable(err) && code != r.warnedOf {
-		level, r.warnedOf = slog.LevelWarn, code
+	if r.outage.recordFailure(status.Err) {
+		level = slog.LevelWarn
 	}
 	message := "flag stream failed; serving the last known flags"
 	if r.Position().Epoch == "" {
@@ -134,8 +133,6 @@ func (r *Replica) recordDisconnect(ctx context.Context, node *Services, failures
 	}
 	r.logger.Log(ctx, level, message,
 		slog.String("upstream", node.address), slog.Any("error", err), slog.Duration("pause", pause))
-	status := r.Status()
-	status.Connected, status.Err = false, fmt.Errorf("following %s: %w", node.address, err)
 	r.setStatus(status)
 }
 
@@ -171,7 +168,7 @@ func (r *Replica) follow(ctx context.Context, node *Services, timeout time.Durat
 			return fmt.Errorf("no data received for %s", timeout)
 		}
 		r.polling.active = true
-		return fmt.Errorf("no data received for %s; a proxy may be buffering the stream", timeout)
+		return fmt.Errorf("no data received for %s; the server is unreachable, or a proxy may be buffering the stream", timeout)
 	}
 	stream, err := node.Sync.Follow(ctx, request)
 	if err != nil {
@@ -279,10 +276,15 @@ func (r *Replica) applyFrame(a *assembly, m *hoistv1.FollowResponse, covered uin
 	a.reset, r.needsSnapshot = false, false
 	r.publish(a.snapshot, a.revision, otherHistory)
 	r.setUnreadable(a.unread)
-	if before := r.Status(); !before.Connected {
-		r.logger.Info("following", slog.String("epoch", a.epoch), slog.Uint64("revision", a.revision))
-	}
 	if mark {
+		age, isFirst := time.Duration(m.GetProgress().GetAgeMs())*time.Millisecond, !r.start.synced.isOpen()
+		recovered := r.outage.err != nil && (r.outage.isEndedBy(sentAt, age) || isFirst && age <= idleTimeout)
+		if recovered {
+			r.outage = outage{}
+		}
+		if isFirst || recovered {
+			r.logger.Info("following", slog.String("epoch", a.epoch), slog.Uint64("revision", a.revision))
+		}
 		r.sameToken = true
 		r.confirmed.Store(covered)
 	}

@@ -67,7 +67,7 @@ type Replica struct {
 	needsSnapshot bool // the next stream must start with a snapshot
 	sameToken     bool // a server has confirmed the served flags for this token
 	polling       polling
-	warnedOf      connect.Code // the last rejection that was logged as a warning during this outage
+	outage        outage
 
 	start          startup
 	fallbackLogged sync.Once

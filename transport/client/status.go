@@ -40,11 +40,12 @@ type statusVersion struct {
 	Status
 	snapshot   *evaluator.Snapshot // served when the status was set
 	unreadable []string            // Replica.Unreadable at that time
+	outage     outage
 	replaced   chan struct{}
 }
 
 func (r *Replica) newStatusVersion(s Status) *statusVersion {
-	return &statusVersion{s, r.live.Snapshot(), r.Unreadable(), make(chan struct{})}
+	return &statusVersion{s, r.live.Snapshot(), r.Unreadable(), r.outage, make(chan struct{})}
 }
 
 // setStatus replaces the status and wakes all waiters. It is called only by the stream goroutine, and by OpenReplica before that goroutine

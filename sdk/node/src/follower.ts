@@ -33,8 +33,6 @@ export function backoff(failures: number): number {
 export class Follower {
   #turn: number;
   #failures = 0;
-  /** The error causes that were reported since the last successful stream. */
-  readonly #reported = new Set<string>();
   #econnrefusedCount = 0;
   /** Whether the next request is a poll: a stream that the server ends after a second, which makes a buffering proxy deliver it. */
   #polling = false;
@@ -134,7 +132,8 @@ export class Follower {
           return stream.abort(SUPERSEDED);
         }
         this.#polling ||= firstMarkAt === undefined;
-        stream.abort(new Error(`no data received for ${ms / 1000} s${firstMarkAt ? "" : "; a proxy may be buffering the stream"}`));
+        const causes = firstMarkAt ? "" : "; the server is unreachable, or a proxy may be buffering the stream";
+        stream.abort(new Error(`no data received for ${ms / 1000} s${causes}`));
       });
     let cancelAlarm = giveUpAfter(!poll || this.#failures < this.servers.length - 1 ? FIRST_FRAME_MS : SILENCE_MS);
     closed.addEventListener("abort", stop);
@@ -181,7 +180,6 @@ export class Follower {
     this.status?.observe(frame, served);
     if (!served) return;
     this.#failures = 0;
-    this.#reported.clear();
     if (frame.case === "progress") this.#confirm(() => stream.abort(SUPERSEDED));
   }
 
@@ -196,9 +194,7 @@ export class Follower {
   #lost(cause: unknown): number {
     const error = new Error(`subscription to ${this.server.address} failed: ${describe(cause)}`, { cause });
     const topic = cause instanceof ServerError && cause.permanent ? cause.code : "outage";
-    this.replica.lose(error);
-    if (!this.#reported.has(topic)) this.events.disconnected(error);
-    this.#reported.add(topic);
+    this.replica.lose(error, topic);
     // One throttled address must not delay the failover to the others.
     const throttledMs = cause instanceof ServerError && this.#failures >= this.servers.length - 1 ? cause.retryAfterMs : 0;
     const pauseMs = Math.min(LONGEST_PAUSE_MS, throttledMs) + backoff(this.#failures++);

@@ -9,6 +9,14 @@ import { runInSlices } from "./slices.js";
 
 /** Limits the warnings about the kills that one change of history drops. */
 const MAX_NAMED_KILLS = 1000;
+/** A first progress mark of at most this age ends an outage of the start. */
+const MAX_FIRST_MARK_AGE_MS = 15_000;
+
+/** When a server sent a progress mark, by the monotonic clock, and how old its data was then. */
+interface Mark {
+  sentAt: number;
+  ageMs: number;
+}
 
 /** The part of a replica that the cache file stores. */
 export interface Kept {
@@ -53,6 +61,8 @@ export class Replica implements Kept {
   #knownAt = -Infinity;
   #assembly = new Assembly(this.copy);
   #announced: "READY" | "STALE" | undefined;
+  /** Lasts from a failed stream until a server confirms the flags. `topics` are the kinds of failure that were reported. */
+  #outage: { began: number; topics: Set<string> } | undefined;
   #reportedUnreadable = new Set<string>();
   #staleTimer: NodeJS.Timeout | undefined;
 
@@ -138,7 +148,7 @@ export class Replica implements Kept {
           return changed !== undefined && (yield* this.#publish(changed));
         }
         case "progress":
-          return yield* this.#publish(this.#assembly.progress(frame.value), sentAt - Math.max(0, Number(frame.value.ageMs)));
+          return yield* this.#publish(this.#assembly.progress(frame.value), { sentAt, ageMs: Math.max(0, Number(frame.value.ageMs)) });
         default:
           return false; // ignore frame types of later releases; the known types carry all required data
       }
@@ -155,9 +165,21 @@ export class Replica implements Kept {
     this.error = new Error("the client is closed");
   }
 
-  /** Records a failed stream, so that READY is emitted again after reconnecting. */
-  lose(error: Error): void {
+  /** Records a failed stream, and reports it unless this outage has already had a failure of the same topic. */
+  lose(error: Error, topic: string): void {
     this.error = error;
+    this.#outage ??= { began: performance.now(), topics: new Set() };
+    if (!this.#outage.topics.has(topic)) this.events.disconnected(error);
+    this.#outage.topics.add(topic);
+  }
+
+  /** Ends the outage if a mark confirms the flags, so that READY is emitted again. See "Outages" in sdk/spec/stream.md. */
+  #recover({ sentAt, ageMs }: Mark): void {
+    if (!this.#outage) return;
+    const confirms = sentAt - this.#outage.began >= 2 * ageMs || (!this.synced && ageMs <= MAX_FIRST_MARK_AGE_MS);
+    if (!confirms) return;
+    this.#outage = undefined;
+    this.events.connected();
     if (this.#announced === "READY") this.#announced = undefined;
   }
 
@@ -166,7 +188,8 @@ export class Replica implements Kept {
    * reset, may belong to a cluster that was restored or rolled back, or may have missed that. Its next progress mark decides: the side
    * that was known to be current more recently wins.
    */
-  *#publish(changed: string[], knownAt?: number): Steps<boolean> {
+  *#publish(changed: string[], mark?: Mark): Steps<boolean> {
+    const knownAt = mark && mark.sentAt - mark.ageMs;
     const [before, next] = [this.copy, this.#assembly.copy];
     const sameHistory = next.epoch === before.epoch && !this.#assembly.reset;
     if (sameHistory) {
@@ -188,11 +211,11 @@ export class Replica implements Kept {
       this.#assembly.reset = false;
       this.resetAt = performance.now();
     }
+    if (mark) this.#recover(mark);
     this.synced ||= knownAt !== undefined;
     this.copy = next;
     this.complete = true;
     this.error = undefined;
-    this.events.connected();
     this.#knownAt = Math.max(this.#knownAt, knownAt ?? -Infinity);
     if (next !== before || changed.length > 0) this.version++;
     // Emit CHANGED first, so that a listener has received all missed changes by the time it gets READY.

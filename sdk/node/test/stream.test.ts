@@ -181,7 +181,7 @@ test("events: a late listener first receives the current state", async (t) => {
   const second = await fake.accept();
   second.send(difference(5n, 6n, [config("b", "")]));
   await next("CHANGED");
-  assert.deepEqual(await standing(), ["STALE", "WARNING"]);
+  assert.deepEqual(await standing(), ["STALE", "ERROR", "WARNING"]); // only a mark ends the outage
   second.send(progress(6n));
   await next("READY");
   assert.deepEqual(await standing(), ["READY", "WARNING"]);

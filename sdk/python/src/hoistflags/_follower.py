@@ -54,7 +54,8 @@ class Follower:
         self._polling = False  # the next request is a poll: a stream that the server ends, which makes a buffering proxy deliver it
         self._buffered_polls = 0  # consecutive polls that arrived all at once
         self._first_mark = math.inf  # when the first progress mark of the open stream arrived
-        self._logged: set[str] = set()  # the error kinds that were logged since the last success
+        self._logged: set[str] = set()  # the error kinds that were logged during this outage
+        self._outage_began = -math.inf  # when the first of them was logged
 
     def upstream(self) -> Server:
         """Return the connected server, or the next one to try."""
@@ -162,7 +163,7 @@ class Follower:
         if not isinstance(error, TimeoutError) or self._first_mark < math.inf:
             return error
         self._polling = True
-        return TimeoutError("timed out: no data received; a proxy may be buffering the stream")
+        return TimeoutError("timed out: no data received; the server is unreachable, or a proxy may be buffering the stream")
 
     def _finish_poll(self) -> None:
         """Decide after a completed poll whether to return to streaming. One buffered poll may be due to a pause of this process."""
@@ -202,22 +203,24 @@ class Follower:
             log.warning("the server could not verify that revision %d is from its history; it was replaced by a snapshot", served.revision)
             served, assembly.reset = replace(served, reset_at=time.monotonic()), False
         if mark:
-            served = replace(served, synced=True, confirmed=self._covered)
+            served = self._record_mark(served, sent_at, age=sent_at - known_at)
         state = replace(served, snapshot=assembly.snapshot, revision=assembly.revision, known_at=max(known_at, served.known_at))
-        self._serve(replace(state, resumable=True, connected=True, error="", outage=""))
+        self._publish(replace(state, resumable=True, connected=True, error=""))
+        self._failures = 0
         if mark and not self._superseded:
             with self._publishing:
                 self._confirmed = self._stream
                 self._supersede()
         return True
 
-    def _serve(self, state: State) -> None:
-        before = self._live.received
-        self._publish(state)
-        self._failures = 0
-        self._logged.clear()
-        if not before.connected:
-            log.info("subscribed to %s at revision %d", self.upstream().address, state.revision)
+    def _record_mark(self, served: State, sent_at: float, age: float) -> State:
+        """Return the state after a progress mark, which ends an outage if it confirms the flags. See "Outages" in sdk/spec/stream.md."""
+        confirms = sent_at - self._outage_began >= 2 * age or (not served.synced and age <= SILENCE)
+        if not served.synced or (confirms and served.outage):
+            log.info("subscribed to %s at revision %d", self.upstream().address, self._assembly.revision)
+        if confirms:
+            self._logged.clear()
+        return replace(served, synced=True, confirmed=self._covered, outage="" if confirms else served.outage)
 
     def _lost(self, error: Exception) -> None:
         if self._stopped.is_set():
@@ -228,6 +231,8 @@ class Follower:
         known, state = kind in self._logged, self._live.received
         served = "the last known flags" if state.snapshot.epoch else "your defaults"
         log.log(logging.DEBUG if known else logging.WARNING, "%s; serving %s and retrying", message, served)
+        if not self._logged:
+            self._outage_began = time.monotonic()
         self._logged.add(kind)
         self._failures += 1
         self._refusals += isinstance(error, ConnectionRefusedError | socket.gaierror)

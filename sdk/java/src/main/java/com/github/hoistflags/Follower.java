@@ -5,10 +5,8 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
@@ -58,7 +56,6 @@ final class Follower {
   private volatile int turn;
 
   // Only the stream's thread uses these.
-  private final Set<String> reportedCauses = new HashSet<>();
   private int failures;
   private int refusals;
   private boolean polling;
@@ -197,7 +194,6 @@ final class Follower {
         }
         if (served) {
           failures = 0;
-          reportedCauses.clear();
           if (mark) {
             confirm(stream);
           }
@@ -217,7 +213,9 @@ final class Follower {
           "no data received for "
               + timeoutMs / 1000
               + " s"
-              + (marked ? "" : "; a proxy may be buffering the stream"),
+              + (marked
+                  ? ""
+                  : "; the server is unreachable, or a proxy may be buffering the stream"),
           e);
     }
   }
@@ -256,9 +254,7 @@ final class Follower {
   private double recordFailure(Throwable cause) {
     String message = "subscription to " + server().address + " failed: " + Server.describe(cause);
     replica.lose(new HoistException(message, cause));
-    if (reportedCauses.add(ServerError.permanentCode(cause))) {
-      events.disconnected(message);
-    }
+    replica.reportFailure(ServerError.permanentCode(cause), message);
     double pauseMs =
         Clock.jitter(Math.min(LONGEST_PAUSE_MS, Math.scalb((double) FIRST_PAUSE_MS, failures++)));
     if (replica.synced || failures > servers.size()) {

@@ -6,8 +6,10 @@ import com.github.hoistflags.internal.Flag;
 import com.github.hoistflags.internal.Text;
 import java.io.IOException;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -19,6 +21,9 @@ import java.util.stream.Stream;
 final class Replica {
   /** Limits the warnings about the kills that one change of history drops. */
   private static final int MAX_NAMED_KILLS = 1000;
+
+  /** A first progress mark of at most this age ends an outage of the start. */
+  private static final int MAX_FIRST_MARK_AGE_MS = 15_000;
 
   volatile Copy copy = Copy.NONE;
 
@@ -57,6 +62,10 @@ final class Replica {
   /** READY and STALE are withheld, although evaluations may use the cache file. */
   private boolean starting;
 
+  /** The kinds of failure in this outage, if there is one. Only the stream's thread uses it. */
+  private final Set<String> outageCauses = new HashSet<>();
+
+  private double outageBegan;
   private boolean closed;
   private Kind announced;
 
@@ -114,6 +123,7 @@ final class Replica {
     }
     return publish(
         assembly,
+        sentAt,
         frame instanceof Frame.Progress mark ? sentAt - Math.max(0, mark.ageMs()) : Clock.NEVER);
   }
 
@@ -133,10 +143,31 @@ final class Replica {
     emitChanged(before);
   }
 
-  /** Records a failed stream, so that READY is emitted again after reconnecting. */
+  /** Records why the client is disconnected. */
   synchronized void lose(Throwable cause) {
     error = closed ? error : cause;
-    announced = announced == Kind.READY ? null : announced;
+  }
+
+  /** Reports a failed stream, unless this outage has already had a failure of the same kind. */
+  void reportFailure(String kind, String message) {
+    if (outageCauses.isEmpty()) {
+      outageBegan = Clock.now();
+    }
+    if (outageCauses.add(kind)) {
+      events.disconnected(message);
+    }
+  }
+
+  /**
+   * Ends the outage if a mark confirms the flags, so that READY is emitted again. See "Outages" in
+   * sdk/spec/stream.md.
+   */
+  private void recover(double sentAt, double ageMs) {
+    if (sentAt - outageBegan >= 2 * ageMs || (!synced && ageMs <= MAX_FIRST_MARK_AGE_MS)) {
+      outageCauses.clear();
+      events.connected();
+      announced = announced == Kind.READY ? null : announced;
+    }
   }
 
   synchronized void close() {
@@ -162,7 +193,8 @@ final class Replica {
    * epoch, or one that sent a reset, may belong to a cluster that was restored, or may have missed
    * that. Its next progress mark decides: the side that was confirmed current more recently wins.
    */
-  private synchronized boolean publish(Assembly assembly, double confirmedAt) throws IOException {
+  private synchronized boolean publish(Assembly assembly, double sentAt, double confirmedAt)
+      throws IOException {
     Copy next = assembly.copy;
     boolean sameHistory = next.epoch().equals(copy.epoch()) && !assembly.reset;
     if (closed || (sameHistory ? next.revision() < copy.revision() : confirmedAt == Clock.NEVER)) {
@@ -188,9 +220,11 @@ final class Replica {
       warnOfDroppedKills(next);
     }
     earlyKills.values().removeIf(kill -> !sameHistory || kill.revision <= next.revision());
+    if (confirmedAt != Clock.NEVER && !outageCauses.isEmpty()) {
+      recover(sentAt, sentAt - confirmedAt);
+    }
     synced |= confirmedAt != Clock.NEVER;
     resumable = true;
-    events.connected();
     serve(next, Math.max(knownAt, confirmedAt), null);
     return true;
   }

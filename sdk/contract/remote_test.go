@@ -5,7 +5,9 @@ import (
 	"maps"
 	"net/http"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -103,6 +105,31 @@ func TestRemote_StalenessIncludesAgeOfServer(t *testing.T) {
 		s.proxy.clearFaults()
 		c.waitForEvent("READY")
 		require.Equal(s, serviceMessage{Value: "röd", Variant: "red", Reason: "STATIC"}, c.evaluate("button", "string", userContext("ann")))
+	})
+}
+
+// Without a quorum, a server ends every stream soon after it opens.
+func TestRemote_EndedStreamsCauseOnlyPolls(t *testing.T) {
+	const shortestPollInterval = 7500 * time.Millisecond
+	forEachRemoteSDK(t, func(s *scenario) {
+		var streams atomic.Int32
+		serveFlags := s.frozenFlagsHandler(nil)
+		s.proxy.injectFaults(faults{respond: func(w http.ResponseWriter, r *http.Request) {
+			if r.Method != http.MethodGet {
+				serveFlags(w, r)
+				return
+			}
+			streams.Add(1)
+			w.Header().Set("Content-Type", "text/event-stream")
+			fmt.Fprint(w, "retry: 200\n:\n\n")
+		}})
+		began := time.Now()
+		c := s.startReadyClient(nil)
+		waitFor(s, "ten streams and a poll", func() bool { return streams.Load() >= 10 && len(s.proxy.streamRequests()) > 1 })
+		require.LessOrEqual(s, len(s.proxy.streamRequests()), 1+int(time.Since(began)/shortestPollInterval))
+		s.killFlag("payments")
+		s.proxy.clearFaults()
+		c.waitForVariant("payments", "off")
 	})
 }
 

@@ -8,6 +8,8 @@ import { shareStream } from "./tabs.js";
 
 /** A server that has had no contact with its leader or upstream for this long serves stale flags. */
 const MAX_SERVER_AGE_MS = 15_000;
+/** A server ends the streams of many pages at once, so their first polls are spread over this time. */
+const FIRST_POLL_MS = 15_000;
 const OFREP = "/ofrep/v1/";
 
 interface BulkResponse extends ClientFlags {
@@ -40,6 +42,8 @@ export class Loader {
   #stream?: StreamState;
   /** Set if a request is needed now, or directly after the one in flight. */
   #outdated = false;
+  /** Set if a server has ended the stream since the last request. The next poll reveals whether that server is cut off. */
+  #interrupted = false;
   /** Runs for the minimum time between two polls. */
   #pollTimer?: Timer;
 
@@ -72,7 +76,7 @@ export class Loader {
   async #load(): Promise<void> {
     this.#request?.abort();
     const request = (this.#request = new AbortController());
-    this.#outdated = false;
+    this.#outdated = this.#interrupted = false;
     const result = await this.#fetch(request).catch((error: Failure) => error);
     if (this.#signal.aborted) return;
     if (request !== this.#request) return this.#loading;
@@ -90,16 +94,17 @@ export class Loader {
       this.#failures = 0;
       if (result.streamUri) this.#follow(result.streamUri);
     }
-    clearTimeout(this.#pollTimer);
-    this.#pollTimer = setTimeout(
-      () => {
-        this.#pollTimer = undefined;
-        this.#loadIfNeeded();
-      },
-      backoffMs(this.#failures || Infinity, this.failure),
-    );
+    this.#delayPoll(backoffMs(this.#failures || Infinity, this.failure));
     this.#onLoad(changed);
     this.#loadIfNeeded();
+  }
+
+  #delayPoll(ms: number): void {
+    clearTimeout(this.#pollTimer);
+    this.#pollTimer = setTimeout(() => {
+      this.#pollTimer = undefined;
+      this.#loadIfNeeded();
+    }, ms);
   }
 
   async #fetch(request: AbortController): Promise<{ snapshot: Snapshot; ageMs: number; streamUri?: string }> {
@@ -136,18 +141,22 @@ export class Loader {
 
   #onStreamState(state: StreamState): void {
     const stream = Math.abs(Date.now() - state.heardAt) < SILENCE_MS ? state : undefined;
-    // Comparing versions also catches the events that this tab missed, and a stream that has just broken.
-    if (state.changed || (stream?.version !== this.#stream?.version && !this.#isConfirmedBy(stream))) this.#outdated = true;
+    if (state.ended) {
+      // The next stream announces any change in between, so a poll is soon enough.
+      this.#interrupted = true;
+      if (!this.#pollTimer) this.#delayPoll(Math.random() * FIRST_POLL_MS);
+    } else if (state.changed || (stream?.version !== this.#stream?.version && stream?.version !== this.#source?.version)) {
+      // Comparing versions also catches the events that this tab missed, and a stream that has just broken.
+      this.#outdated = true;
+    }
     this.#stream = stream;
     this.#loadIfNeeded();
   }
 
-  #isConfirmedBy(stream?: StreamState): boolean {
-    return !!stream && stream.version === this.#source?.version && !this.failure && !this.serverIsBehind;
-  }
-
   #loadIfNeeded(): void {
     if (this.#request || this.#signal.aborted) return;
-    if (this.#outdated || (!this.#pollTimer && !this.#isConfirmedBy(this.#stream))) void this.load();
+    const mustPoll =
+      !this.#stream || this.#stream.version !== this.#source?.version || this.#interrupted || this.failure || this.serverIsBehind;
+    if (this.#outdated || (!this.#pollTimer && mustPoll)) void this.load();
   }
 }

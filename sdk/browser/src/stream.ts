@@ -14,6 +14,8 @@ export interface StreamState {
   etag?: string;
   /** Whether this state was caused by a change event. */
   changed?: boolean;
+  /** Whether the server has ended the stream on purpose. Without a quorum, it does so every few seconds. */
+  ended?: boolean;
 }
 
 /** A bulk response's stream URL, and the version of its flags. */
@@ -42,6 +44,7 @@ export function followStream(source: () => StreamSource, onState: (state: Stream
     const { url, version } = source();
     const state: StreamState = { heardAt: 0, version };
     let retryMs = 0;
+    let ended = false;
     try {
       restartTimer(() => request.abort(), SILENCE_MS);
       // Without no-store, Chromium's cache lock delays this request while a frozen tab has the same URL open.
@@ -65,11 +68,12 @@ export function followStream(source: () => StreamSource, onState: (state: Stream
         failures = 0;
         onState({ ...state, heardAt: Date.now() });
       }
+      ended = true;
     } catch {
       // Every tab polls while the stream is closed, and reports the cause if polling fails too.
     } finally {
       request.abort();
-      if (!stopped) onState({ heardAt: 0 });
+      if (!stopped) onState({ heardAt: 0, ended });
       restartTimer(connect, retryMs || backoffMs(++failures));
     }
   }

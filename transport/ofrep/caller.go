@@ -36,7 +36,7 @@ func (hd *Handler) authenticate(w http.ResponseWriter, r *http.Request, key stri
 	if err != nil {
 		hd.Auth.Denied(auth.Caller{}, "OFREP", err)
 		if e := (*model.Error)(nil); errors.As(err, &e) && e.Kind == apierror.KindNotReady {
-			hd.fail(w, model.Scope{}, http.StatusServiceUnavailable, key, evaluator.ErrorGeneral, e.Detail)
+			hd.unavailable(w, model.Scope{}, key, e)
 			return caller{}, false
 		}
 		hd.unauthorized(w, key)

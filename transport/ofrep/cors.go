@@ -56,7 +56,9 @@ func (hd *Handler) knowsOrigin(origin string) bool {
 	if hd.Auth.NoAuth {
 		return auth.IsLoopback(origin)
 	}
-	return listsOrigin(hd.Auth.Current().Origins, origin)
+	// A server that lacks the tokens responds only with errors, which a page must be able to read.
+	tokens := hd.Auth.Current()
+	return listsOrigin(tokens.Origins, origin) || tokens.Unread() || hd.Places.Source.Behind()
 }
 
 // listsOrigin reports whether list contains origin. Only loopback origins may use a wildcard port, as in http://localhost:*.

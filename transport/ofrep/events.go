@@ -43,6 +43,7 @@ func (hd *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
 	v, err := hd.admitListener(r.Context(), query)
 	if err != nil {
 		if known := apierror.From(err); known != nil && isRetryable(known.Kind) {
+			reconnect.After(known.Kind, w.Header())
 			hd.retryLater(paced, r)
 		} else {
 			hd.unauthorized(w, "")

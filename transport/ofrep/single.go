@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/internal/reconnect"
 	"github.com/hoistflags/hoist/transport/metrics"
 	"github.com/hoistflags/hoist/transport/source"
 )
@@ -106,6 +107,7 @@ func (hd *Handler) unavailable(w http.ResponseWriter, scope model.Scope, key str
 	if known == nil { // the client left
 		known = &model.Error{Kind: model.KindBehind, Detail: "the client disconnected, or the request timed out"}
 	}
+	reconnect.After(known.Kind, w.Header())
 	status := apierror.Status(known.Kind)
 	switch known.Kind {
 	case model.KindNotFound:

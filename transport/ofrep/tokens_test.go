@@ -3,6 +3,7 @@ package ofrep_test
 import (
 	"context"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
@@ -159,6 +161,26 @@ func TestOFREP_AllowsListedOrigins(t *testing.T) {
 	}
 	n.RevokeToken(t, "cli")
 	require.Empty(t, apitest.Do(t, "OPTIONS", url, "", "Origin", "https://app.example.com").Header.Get("Access-Control-Allow-Origin"))
+}
+
+func TestOFREP_ServerWithoutDataSendsPagesElsewhere(t *testing.T) {
+	n := apitest.NewGoldenNode(t)
+	cli := n.CreateToken(t, "cli", apitest.ClientGrant())
+	empty, err := transport.NewCore(transport.Config{Store: fsm.NewStore(), Node: n})
+	require.NoError(t, err)
+	defer empty.Close()
+	send := func(method string) *httptest.ResponseRecorder {
+		request := httptest.NewRequest(method, "/ofrep/v1/evaluate/flags", strings.NewReader(apitest.OFREPRequestBody))
+		request.Header = http.Header{"Origin": {"https://app.example.com"}, "Authorization": {"Bearer " + cli}}
+		response := httptest.NewRecorder()
+		empty.ServeHTTP(response, request)
+		require.Equal(t, "https://app.example.com", response.Header().Get("Access-Control-Allow-Origin"), method)
+		return response
+	}
+	send(http.MethodOptions)
+	response := send(http.MethodPost)
+	require.Equal(t, http.StatusServiceUnavailable, response.Code)
+	require.Equal(t, "close", response.Header().Get("Connection"))
 }
 
 // An origin that only another token allows must not be able to read this token's responses.

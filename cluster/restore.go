@@ -54,16 +54,16 @@ type RestoreOptions struct {
 
 // RestoreWith is Restore with options.
 func (n *Node) RestoreWith(ctx context.Context, file []byte, options RestoreOptions) (Restored, error) {
-	m, state, err := ReadBackup(file)
-	if err != nil {
-		return Restored{}, err
-	}
 	if n.leadership.Load() == nil {
 		return Restored{}, &model.Error{
 			Kind:   model.KindNotLeader,
 			Op:     "restore",
 			Detail: "only the leader restores a backup: `hoist cluster status` names it",
 		}
+	}
+	m, state, err := ReadBackup(file)
+	if err != nil {
+		return Restored{}, err
 	}
 	if made, inForce := state.ClusterVersion(), n.cfg.Store.State().ClusterVersion(); made > inForce {
 		return Restored{}, &model.Error{Kind: model.KindIllegal, Op: "restore", Detail: fmt.Sprintf(

@@ -3,11 +3,9 @@ package clustercmd
 import (
 	"bytes"
 	"context"
-	"errors"
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,20 +14,24 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/replay/duration"
-	"github.com/hoistflags/hoist/internal/system/atomicfile"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// clusterBackupCommand validates the backup as a restore would, and only then replaces FILE atomically.
+// clusterBackupCommand validates the backup as a restore would, and only then writes FILE.
 func clusterBackupCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use: "backup FILE", Short: "Back up the state of a cluster to a file",
 		Long: `Write the state and the audit and rollout archives of a server to a file. It prefers a current server, but needs no leader.
 The first line of the file is a JSON manifest: cluster ID, epoch, revision, cluster version, age of the state, and the SHA-256 of the rest.
-A backup contains all data, including token hashes, so protect it like a password file.`,
-		Example: "  hoist cluster backup hoist-backup.bin\n  hoist cluster backup hoist-backup.bin --addr 10.0.0.2:7700",
-		Args:    command.Takes("FILE"),
+A backup contains all data, including token hashes, so protect it like a password file.
+
+If FILE is -, the backup goes to standard output and the messages to standard error. The printed checksum is that of the whole file.`,
+		Example: `  hoist cluster backup hoist-backup.bin
+  hoist cluster backup hoist-backup.bin --addr 10.0.0.2:7700
+  hoist cluster backup - | gzip > hoist-backup.bin.gz`,
+		Args: command.Takes("FILE"),
 	}
 	return backupTransferCommand(a, c, func(ctx context.Context, n *remote.Node, args []string) error {
 		ctx, cancel := context.WithTimeout(ctx, a.Timeout) // streams have no default timeout
@@ -40,15 +42,16 @@ A backup contains all data, including token hashes, so protect it like a passwor
 		}
 		warnOfBypass(a, view)
 		defer a.Progress("downloading the backup")()
-		file, m, err := downloadCurrentBackup(ctx, view)
+		file, m, _, err := downloadCurrentBackup(ctx, view)
 		if err != nil {
 			return err
 		}
-		if err := writeOutputFile(args[0], file); err != nil {
+		digest := sha256.Sum256(file)
+		err = writeOutputFile(a, args[0], file, "revision %d of epoch %s, %s old when %s wrote it\nsha256 %s",
+			m.Revision, m.Epoch, ageText(m.AgeMS), m.Node, hex.EncodeToString(digest[:]))
+		if err != nil {
 			return failure.New("another path for FILE", "cannot write the backup: %v", err)
 		}
-		a.Print("%s holds revision %d of epoch %s, %s old when %s wrote it\nsha256 %s\n",
-			args[0], m.Revision, m.Epoch, ageText(m.AgeMS), m.Node, m.SHA256)
 		warnOfArchives(a, m)
 		view.Node.ReportAge(time.Duration(m.AgeMS) * time.Millisecond)
 		return nil
@@ -83,23 +86,23 @@ func backupTransferCommand(
 
 // downloadCurrentBackup fetches and validates a backup. An HTTP load balancer chooses a server for each request, so a stale backup is
 // fetched again if a current server exists.
-func downloadCurrentBackup(ctx context.Context, view remote.ClusterView) (file []byte, m cluster.Manifest, err error) {
+func downloadCurrentBackup(ctx context.Context, view remote.ClusterView) (file []byte, m cluster.Manifest, state *fsm.State, err error) {
 	const attempts = 8
 	for range attempts {
 		file, err = downloadBackup(ctx, view.Node)
 		if err != nil {
-			return nil, m, err
+			return nil, m, nil, err
 		}
-		m, _, err = cluster.ReadBackup(file)
+		m, state, err = cluster.ReadBackup(file)
 		if err != nil {
-			return nil, m, fmt.Errorf("the downloaded backup is invalid: %w", err)
+			return nil, m, nil, fmt.Errorf("the downloaded backup is invalid: %w", err)
 		}
 		if m.AgeMS <= remote.StaleAfter.Milliseconds() || !view.IsCurrent() {
 			break
 		}
 		view.Node.NextServer()
 	}
-	return file, m, nil
+	return file, m, state, nil
 }
 
 // downloadBackup fetches a backup from the first available server.
@@ -117,16 +120,4 @@ func downloadBackup(ctx context.Context, n *remote.Node) ([]byte, error) {
 		return stream.Err()
 	})
 	return file.Bytes(), err
-}
-
-// writeOutputFile atomically replaces the file that the user named. Only its owner may read it.
-func writeOutputFile(path string, data []byte) error {
-	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		return fmt.Errorf("%s is a folder; specify a file in it", path)
-	}
-	err := atomicfile.Write(path, data, atomicfile.Options{Mode: 0o600, TempName: filepath.Base(path) + ".*"})
-	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("folder %s not found; create it first", filepath.Dir(path))
-	}
-	return err
 }

@@ -32,7 +32,7 @@ func clusterDebugCommand(a *command.App) *cobra.Command {
 		Short: "Collect diagnostic data into an archive",
 		Long: `Collect diagnostic data for a support ticket into a .tar.gz archive: status, recent log lines, metrics, settings, the names and sizes of the
 files in the data directory, and Go profiles. The archive contains no keys, tokens or flags. It does contain addresses and the names of
-servers, environments and users.`,
+servers, environments and users. If FILE is -, the archive goes to standard output.`,
 		Example: "  hoist cluster debug hoist-debug.tar.gz\n  hoist cluster debug hoist-debug.tar.gz --all --seconds 30",
 		Args:    command.Takes("FILE"),
 	}
@@ -69,16 +69,16 @@ servers, environments and users.`,
 		if err := writeBundles(&file, found); err != nil {
 			return err
 		}
-		if err := writeOutputFile(args[0], file.Bytes()); err != nil {
-			return failure.New("another path for FILE", "cannot write the archive: %v", err)
-		}
 		var missing []error
 		for _, f := range found {
 			if f.err != nil {
 				missing = append(missing, fmt.Errorf("%s: %w", f.server, f.err))
 			}
 		}
-		a.Print("%s holds the data of %d of %d servers\n", args[0], len(found)-len(missing), len(found))
+		err = writeOutputFile(a, args[0], file.Bytes(), "the data of %d of %d servers", len(found)-len(missing), len(found))
+		if err != nil {
+			return failure.New("another path for FILE", "cannot write the archive: %v", err)
+		}
 		return errors.Join(missing...)
 	})
 }

@@ -22,7 +22,6 @@ import (
 	"github.com/hoistflags/hoist/internal/admission/restore"
 	"github.com/hoistflags/hoist/internal/replay/stateversion"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/client"
 )
 
 // restoreOptions holds the options of "hoist cluster restore".
@@ -40,10 +39,13 @@ func clusterRestoreCommand(a *command.App) *cobra.Command {
 Clients and edges reload all data. The command returns when every reachable server has the backup.
 
 Before it asks, the command lists the kills, freezes and tokens that would end, and the work that would resume or is overdue.
---keep-kills, --keep-mitigations and --freeze change the backup before any server uses it. The audit log records the restore.`,
+--keep-kills, --keep-mitigations and --freeze change the backup before any server uses it. The audit log records the restore.
+
+If FILE is -, the backup is read from standard input, which requires --yes or --dry-run. --addr may be a load balancer.`,
 		Example: `  hoist cluster restore hoist-backup.bin --dry-run
   hoist cluster restore hoist-backup.bin --keep-mitigations --freeze
-  hoist cluster restore hoist-backup.bin --yes --timeout 2m`,
+  hoist cluster restore hoist-backup.bin --yes --timeout 2m
+  gunzip < hoist-backup.bin.gz | hoist cluster restore - --yes`,
 		Args: command.Takes("FILE"),
 	}
 	c.Flags().BoolVar(&o.yes, "yes", false, "skip the confirmation prompt")
@@ -58,10 +60,14 @@ Before it asks, the command lists the kills, freezes and tokens that would end, 
 	})
 }
 
-// checkSupported rejects options that a server would ignore.
-func (o restoreOptions) checkSupported(status *hoistv1.ClusterStatusResponse) error {
+// checkSupported rejects a backup that the servers cannot read, and options that they would ignore.
+func (o restoreOptions) checkSupported(m cluster.Manifest, status *hoistv1.ClusterStatusResponse) error {
 	version := max(status.GetClusterVersion(), status.GetNextVersion())
 	switch {
+	case version > 0 && m.ClusterVersion > int(version):
+		return failure.New("upgrade all servers and run hoist cluster finalize, or restore an older backup",
+			"the servers are too old for this backup: it has cluster version %d, and they support version %d; nothing was changed",
+			m.ClusterVersion, version)
 	case o.Options == (restore.Options{}), version >= stateversion.KeptMitigations:
 	case version < stateversion.RestoreOptions:
 		return failure.New("finish the upgrade, or restore without these options",
@@ -77,34 +83,53 @@ func stopsRestoredLaunches(status *hoistv1.ClusterStatusResponse) bool {
 	return max(status.GetClusterVersion(), status.GetNextVersion()) >= stateversion.RestoredLaunches
 }
 
+// readFile returns the content of FILE, and its name for messages.
+func (o restoreOptions) readFile(c *cobra.Command, path string) (file []byte, name string, err error) {
+	switch {
+	case path != "-":
+		name = path
+		file, err = os.ReadFile(path)
+	case o.yes || o.dryRun:
+		name = "standard input"
+		file, err = io.ReadAll(c.InOrStdin())
+	default:
+		return nil, "", failure.Usage(c, "standard input cannot hold both the backup and the confirmation: add --dry-run or --yes")
+	}
+	if err != nil {
+		return nil, "", failure.New("another FILE", "%v", err)
+	}
+	return file, name, nil
+}
+
 // restoreCluster shows what would be lost, asks for confirmation, and sends the backup to the leader. It validates the file first, so a
 // damaged backup is never sent.
 func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *remote.Node, path string, o restoreOptions) error {
-	file, err := os.ReadFile(path)
+	file, name, err := o.readFile(c, path)
 	if err != nil {
-		return failure.New("another FILE", "%v", err)
+		return err
 	}
 	m, state, err := cluster.ReadBackup(file)
 	if err != nil {
-		return fmt.Errorf("%s: %w", path, withoutErrorCode(err))
+		return fmt.Errorf("%s: %w", name, withoutErrorCode(err))
 	}
-	status, err := n.Cluster.Status(ctx, &hoistv1.ClusterStatusRequest{})
+	view, err := n.FindCurrentServer(ctx)
 	if err != nil {
 		return err
 	}
-	if err := o.checkSupported(status); err != nil {
+	status := view.Status
+	if err := o.checkSupported(m, status); err != nil {
 		return err
 	}
-	if n, err = n.Pinned(); err != nil { // status describes this server
+	if view.Node, err = view.Node.Pinned(); err != nil { // the preview and the restore must concern the same cluster
 		return err
 	}
-	a.Notef("%s holds revision %d of epoch %s, created %s by %s (%s)", path, m.Revision, m.Epoch,
+	a.Notef("%s holds revision %d of epoch %s, created %s by %s (%s)", name, m.Revision, m.Epoch,
 		m.At.Format(time.RFC3339), m.Node, stateSizeText(state))
 	a.Notef("it replaces revision %d of epoch %s on all %d servers; later writes are lost",
 		status.GetApplied(), status.GetPosition().GetEpoch(), len(status.GetMembers()))
 	warnOfArchives(a, m)
 	warnOfExperiments(a, state)
-	current, err := downloadState(ctx, a, n)
+	current, err := downloadState(ctx, a, view)
 	if err != nil {
 		return err
 	}
@@ -127,38 +152,10 @@ func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *re
 	if err := requireConfirmation(a, c, o.yes, "Replace the state of the cluster?"); err != nil {
 		return err
 	}
-	leader, err := dialLeader(ctx, a, n, status)
+	defer a.Progress("restoring the backup")()
+	response, err := restoreUpload{view: view, file: file, options: o.Options, timeout: a.Timeout}.sendToLeader(ctx)
 	if err != nil {
 		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, a.Timeout) // streams have no default timeout
-	defer cancel()
-	defer a.Progress("restoring the backup")()
-	stream, err := leader.Backups.Restore(ctx)
-	if err != nil {
-		return failure.Unreachable(leader.Addr, err)
-	}
-	const part = 512 << 10
-	for rest := file; len(rest) > 0; rest = rest[min(part, len(rest)):] {
-		request := &hoistv1.RestoreBackupRequest{
-			Part:            rest[:min(part, len(rest))],
-			KeepKills:       o.KeepKills,
-			Freeze:          o.Freeze,
-			KeepMitigations: o.KeepMitigations,
-		}
-		if err := stream.Send(request); err != nil {
-			break // CloseAndReceive returns the cause
-		}
-	}
-	response, err := stream.CloseAndReceive()
-	if err != nil && client.Info(err) == nil && !failure.IsConnectionRefused(err) { // the server did not report an outcome
-		f := failure.From(failure.Unreachable(leader.Addr, err))
-		return &failure.Error{Code: f.Code, Message: "it is unknown whether the backup was restored: " + f.Message,
-			Try: "hoist cluster status, with a token from the backup; it was restored if the epoch is no longer " +
-				status.GetPosition().GetEpoch()}
-	}
-	if err != nil {
-		return failure.Unreachable(leader.Addr, err)
 	}
 	a.Print("restored: epoch %s begins at revision %d\nverified on %s\n", response.GetPosition().GetEpoch(),
 		response.GetPosition().GetRevision(), strings.Join(response.GetVerified(), ", "))
@@ -178,19 +175,12 @@ func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *re
 }
 
 // downloadState returns the state that a restore would replace.
-func downloadState(ctx context.Context, a *command.App, n *remote.Node) (*fsm.State, error) {
+func downloadState(ctx context.Context, a *command.App, view remote.ClusterView) (*fsm.State, error) {
 	defer a.Progress("reading the current state")()
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout) // streams have no default timeout
 	defer cancel()
-	file, err := downloadBackup(ctx, n)
-	if err != nil {
-		return nil, err
-	}
-	_, current, err := cluster.ReadBackup(file)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the current state: %w", err)
-	}
-	return current, nil
+	_, _, current, err := downloadCurrentBackup(ctx, view)
+	return current, err
 }
 
 // withoutErrorCode reduces an model.Error to its message.
@@ -211,30 +201,6 @@ func stateSizeText(s *fsm.State) string {
 		}
 	}
 	return fmt.Sprintf("%d flags and %d segments in all environments", flags, segments)
-}
-
-// dialLeader connects to the leader. Its advertised address may reach a different server from this machine, so its identity is verified
-// before a backup is sent there.
-func dialLeader(ctx context.Context, a *command.App, n *remote.Node, status *hoistv1.ClusterStatusResponse) (*remote.Node, error) {
-	for _, m := range status.GetMembers() {
-		if m.GetId() == status.GetLeader() && status.GetLeader() != "" {
-			if m.GetId() == status.GetNodeId() {
-				return n, nil
-			}
-			if _, err := remote.FetchMemberStatus(ctx, n.Target, m); err != nil {
-				return nil, failure.New("the same command on that machine, or first: hoist cluster transfer "+status.GetNodeName(),
-					"the leader %s cannot be reached from here at %s: %v", m.GetName(), m.GetApiAddr(), err)
-			}
-			w := n.Target
-			w.Addr = m.GetApiAddr()
-			return remote.Dial(w)
-		}
-	}
-	return nil, &failure.Error{
-		Code:    failure.ExitUnavailable,
-		Message: "there is no leader, so the state cannot be replaced",
-		Try:     "hoist cluster status; after quorum loss: hoist help cluster recover",
-	}
 }
 
 // requireConfirmation requires "yes" on standard input unless --yes was given. Any other input, including none, is an error.

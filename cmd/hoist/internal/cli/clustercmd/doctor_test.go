@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cluster"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
@@ -84,10 +83,7 @@ func TestDoctor_DistinguishesServersWithSameLoopbackAddress(t *testing.T) {
 	e.compareServers(t.Context(), n, &hoistv1.ClusterStatusResponse{Members: []*hoistv1.Member{
 		{Id: "2", Name: "node-2", Health: "suspect", ApiAddr: address, Applied: 1, DomainHash: "old", AgeMs: time.Minute.Milliseconds()}}})
 	require.Empty(t, e.findings, "one that is silent is not compared")
-	_, err = dialLeader(t.Context(), &command.App{}, n, &hoistv1.ClusterStatusResponse{
-		NodeId: here.GetNodeId(), NodeName: "node-1", Leader: "2",
-		Members: []*hoistv1.Member{{Id: "2", Name: "node-2", ApiAddr: address}},
-	})
+	_, err = dialLeader(t.Context(), remote.ClusterView{Node: n, Status: here}, &hoistv1.Member{Id: "2", Name: "node-2", ApiAddr: address})
 	require.ErrorContains(t, err, "the leader node-2 cannot be reached from here")
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles/rewrite"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
@@ -141,9 +142,6 @@ func replaceFile(name string, data []byte) error {
 	options := atomicfile.Options{Mode: 0o644, TempName: ".export-*"}
 	if info, err := os.Stat(name); err == nil {
 		options.Mode = info.Mode().Perm()
-		if name, err = filepath.EvalSymlinks(name); err != nil {
-			return err
-		}
 	}
-	return atomicfile.Write(name, data, options)
+	return output.WriteFile(name, data, options)
 }

@@ -100,8 +100,11 @@ func (s *Server) subscribe(ctx context.Context, caller auth.Caller, address stri
 	return sub, nil
 }
 
-// prepareEviction makes the connection close with a stream that a stale server ends, and returns the stream's Cursor.ShouldEvict.
+// prepareEviction makes the connection close with a stream that a stale or draining server ends, and returns its Cursor.ShouldEvict.
 func (s *Server) prepareEviction(ctx context.Context, r *hoistv1.FollowRequest) func() bool {
+	if s.draining.Load() {
+		reconnect.AfterCall(ctx, apierror.KindNotReady)
+	}
 	if s.evictor == nil {
 		return nil
 	}

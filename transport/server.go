@@ -360,9 +360,13 @@ func ignoreClosed(err error) error {
 
 // StartDrain announces that Close will be called after d. Readiness checks fail from now on, and requests are still served.
 //
-// Removing a server from a load balancer does not affect established connections, so responses also ask clients to reconnect. That
+// Subscribers get a go-away at once, because a load balancer may break their connections when it notices the failed check. A subscriber
+// that returns gets the current flags and another go-away, so a kill still reaches those that have no other server.
+//
+// Removing a server from a load balancer need not affect established connections, so responses also ask clients to reconnect. That
 // starts after half of d: earlier, the new connections could still be routed to this server, at one handshake per request.
 func (s *Server) StartDrain(d time.Duration) {
+	s.hub.Drain()
 	s.draining.Store(true)
 	time.AfterFunc(d/2, func() { s.leaving.Store(true) })
 }

@@ -130,7 +130,7 @@ type balancedCluster struct {
 
 // startBalancedCluster returns a cluster whose load balancers reach only node-1 until openGates is called, so that every subscriber starts
 // on the server that will fail.
-func startBalancedCluster(t *testing.T, config string) *balancedCluster {
+func startBalancedCluster(t *testing.T, config string, serverOptions ...string) *balancedCluster {
 	c := &balancedCluster{t: t, gates: freeAddresses(t, 2), balancers: map[string]*haproxy{}}
 	var peers, gossip, via []string
 	relays := freeAddresses(t, 3)
@@ -145,8 +145,10 @@ func startBalancedCluster(t *testing.T, config string) *balancedCluster {
 		if i == 0 {
 			dialVia = strings.Join(via[1:], ",")
 		}
-		s.launch(t, "--bootstrap-expect=3", fmt.Sprint("--node-name=node-", i+1),
-			"--join", strings.Join(gossip, ","), "--dial-via", dialVia)
+		options := []string{
+			"--bootstrap-expect=3", fmt.Sprint("--node-name=node-", i+1), "--join", strings.Join(gossip, ","), "--dial-via", dialVia,
+		}
+		s.launch(t, append(options, serverOptions...)...)
 		t.Cleanup(s.kill)
 	}
 	for _, s := range c.servers {

@@ -130,6 +130,46 @@ func requireCommandsBypassFaultyServer(t *testing.T, cluster *balancedCluster) {
 	}
 }
 
+func TestLoadBalancer_RestoreNeedsNoOtherAddress(t *testing.T) {
+	skipWithoutLoadBalancer(t)
+	cluster := startBalancedCluster(t, manualConfig, "--http-advertise", freeAddresses(t, 1)[0])
+	cluster.openGates("node-2")
+	follower, file := cluster.servers[0], filepath.Join(t.TempDir(), "backup")
+	cluster.servers[1].runCLI(t, "cluster", "backup", file)
+	_, err := follower.tryCLI("cluster", "restore", file, "--yes")
+	require.ErrorContains(t, err, "hoist cluster transfer node-1")
+	for _, balancer := range cluster.balancers {
+		for range cluster.servers {
+			require.Contains(t, follower.runCLI(t, "cluster", "restore", file, "--yes", "--addr", balancer.address), "restored: epoch")
+		}
+	}
+}
+
+func TestLoadBalancer_DrainIsNotAnError(t *testing.T) {
+	skipWithoutLoadBalancer(t)
+	cluster := startBalancedCluster(t, manualConfig, "--drain-time=1h")
+	s := newScenario(t, sdk{remote: true}, cluster.servers[1])
+	subscribers := map[string]*client{}
+	for mode, balancer := range cluster.balancers {
+		for _, kind := range selectedSDKs {
+			subscribers[mode+" "+kind.name] = s.startSubscriber(kind, "http://"+balancer.address)
+		}
+	}
+	cluster.openGates("node-2")
+	for _, balancer := range cluster.balancers {
+		// Otherwise a subscriber could, rarely, be returning to node-1 at the very moment at which its connections are closed.
+		require.Empty(t, balancer.runCommand("set weight hoist/node-1 0"))
+	}
+	require.NoError(t, cluster.servers[0].process.Process.Signal(syscall.SIGTERM))
+	cluster.waitForState("DOWN", "node-1")
+	s.killFlag("payments")
+	waitForKills(t, subscribers, "payments")
+	for name, c := range subscribers {
+		require.Empty(t, c.exitAndGrepLog(""), name)
+		require.NotContains(t, c.eventKinds(), "ERROR", name)
+	}
+}
+
 func TestLoadBalancer_ServesWithoutQuorum(t *testing.T) {
 	skipUnlessExhaustive(t)
 	cluster := startBalancedCluster(t, manualConfig)

@@ -113,7 +113,7 @@ func TestRemote_EndedStreamsCauseOnlyPolls(t *testing.T) {
 	const shortestPollInterval = 7500 * time.Millisecond
 	forEachRemoteSDK(t, func(s *scenario) {
 		var streams atomic.Int32
-		serveFlags := s.frozenFlagsHandler(nil)
+		serveFlags := s.frozenFlagsHandler(http.Header{"Hoist-Age-Ms": {"6000"}})
 		s.proxy.injectFaults(faults{respond: func(w http.ResponseWriter, r *http.Request) {
 			if r.Method != http.MethodGet {
 				serveFlags(w, r)
@@ -126,7 +126,7 @@ func TestRemote_EndedStreamsCauseOnlyPolls(t *testing.T) {
 		began := time.Now()
 		c := s.startReadyClient(nil)
 		waitFor(s, "ten streams and a poll", func() bool { return streams.Load() >= 10 && len(s.proxy.streamRequests()) > 1 })
-		require.LessOrEqual(s, len(s.proxy.streamRequests()), 1+int(time.Since(began)/shortestPollInterval))
+		require.LessOrEqual(s, len(s.proxy.streamRequests()), 2+int(time.Since(began)/shortestPollInterval)) // the first poll is early
 		s.killFlag("payments")
 		s.proxy.clearFaults()
 		c.waitForVariant("payments", "off")

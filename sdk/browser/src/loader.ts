@@ -9,7 +9,9 @@ import { shareStream } from "./tabs.js";
 /** A server that has had no contact with its leader or upstream for this long serves stale flags. */
 const MAX_SERVER_AGE_MS = 15_000;
 /** A server ends the streams of many pages at once, so their first polls are spread over this time. */
-const FIRST_POLL_MS = 15_000;
+const FIRST_POLL_MS = 10_000;
+/** A server whose data is older keeps ending its streams. */
+const EVICTION_AGE_MS = 5000;
 const OFREP = "/ofrep/v1/";
 
 interface BulkResponse extends ClientFlags {
@@ -42,7 +44,7 @@ export class Loader {
   #stream?: StreamState;
   /** Set if a request is needed now, or directly after the one in flight. */
   #outdated = false;
-  /** Set if a server has ended the stream since the last request. The next poll reveals whether that server is cut off. */
+  /** Set from when a server ends the stream until a current server responds. The page polls meanwhile. */
   #interrupted = false;
   /** Runs for the minimum time between two polls. */
   #pollTimer?: Timer;
@@ -76,7 +78,7 @@ export class Loader {
   async #load(): Promise<void> {
     this.#request?.abort();
     const request = (this.#request = new AbortController());
-    this.#outdated = this.#interrupted = false;
+    this.#outdated = false;
     const result = await this.#fetch(request).catch((error: Failure) => error);
     if (this.#signal.aborted) return;
     if (request !== this.#request) return this.#loading;
@@ -90,6 +92,7 @@ export class Loader {
       changed = diffFlags(this.snapshot?.flags, result.snapshot.flags);
       this.snapshot = result.snapshot;
       this.serverIsBehind = result.ageMs > MAX_SERVER_AGE_MS;
+      this.#interrupted &&= result.ageMs > EVICTION_AGE_MS;
       this.failure = undefined;
       this.#failures = 0;
       if (result.streamUri) this.#follow(result.streamUri);
@@ -143,8 +146,10 @@ export class Loader {
     const stream = Math.abs(Date.now() - state.heardAt) < SILENCE_MS ? state : undefined;
     if (state.ended) {
       // The next stream announces any change in between, so a poll is soon enough.
-      this.#interrupted = true;
-      if (!this.#pollTimer) this.#delayPoll(Math.random() * FIRST_POLL_MS);
+      if (this.#stream && !this.#interrupted) {
+        this.#interrupted = true;
+        if (!this.failure) this.#delayPoll(Math.random() * FIRST_POLL_MS);
+      }
     } else if (state.changed || (stream?.version !== this.#stream?.version && stream?.version !== this.#source?.version)) {
       // Comparing versions also catches the events that this tab missed, and a stream that has just broken.
       this.#outdated = true;

@@ -180,11 +180,11 @@ describe("browser SDK", { concurrency: 3 }, () => {
     await flip(tabs.filter((_, i) => i !== closed));
   });
 
-  test("package: is at most 6.3 kB gzipped, loads with require, and types the example", async (t) => {
+  test("package: is at most 6.4 kB gzipped, loads with require, and types the example", async (t) => {
     writeFileSync(join(project, "all.js"), 'export * from "hoistflags-browser";');
     const size = gzipSync(await bundle("all.js", { minify: true, target: "es2022", external: ["@openfeature/web-sdk"] })).length;
     t.diagnostic(`${size} bytes`);
-    assert.ok(size <= 6300, `${size} bytes`);
+    assert.ok(size <= 6400, `${size} bytes`);
     // The process must end by itself: on a server the provider starts no request or timer.
     const script = `const { OpenFeature } = require("@openfeature/web-sdk"), { HoistProvider } = require("hoistflags-browser");
       OpenFeature.setProvider(new HoistProvider({ addr: "/", token: "t", bootstrap: { flags: [{ key: "a", value: 1 }] } }));

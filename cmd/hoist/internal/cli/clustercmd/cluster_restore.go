@@ -120,7 +120,8 @@ func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *re
 	if err := o.checkSupported(m, status); err != nil {
 		return err
 	}
-	if view.Node, err = view.Node.Pinned(); err != nil { // the preview and the restore must concern the same cluster
+	view.Node, err = view.Node.Pinned() // the preview and the restore must concern the same cluster
+	if err != nil {
 		return err
 	}
 	a.Notef("%s holds revision %d of epoch %s, created %s by %s (%s)", name, m.Revision, m.Epoch,

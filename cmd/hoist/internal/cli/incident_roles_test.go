@@ -86,7 +86,8 @@ func TestIncident_NeedsOnlyRolesInItsEnvironment(t *testing.T) {
 
 	approve(openRequest("developer", "flag set checkout --default off"))
 	start := "rollout start -f " + hoisttest.WriteTempFile(t, "plan.yaml",
-		`{kind: RolloutPlan, name: release, flag: checkout, target: {variant: "on"}, steps: [{setWeight: 50}, {hold: 1h}]}`)
+		`{kind: RolloutPlan, name: release, flag: checkout, target: {variant: "on"}, analysis: none,
+  steps: [{setWeight: 50}, {hold: 1h}]}`)
 	failAs("developer", start, failure.ExitConflict, "--change")
 	approve(openRequest("developer", start))
 	runAs("on-call", "rollout abort checkout")

@@ -14,6 +14,7 @@ import (
 
 const (
 	maxExposureAttributes = 32
+	maxUnits              = 32
 	// maxAttributeBytes is above the server's limit, so that the server still reports a value that was cut.
 	maxAttributeBytes = 80
 )

@@ -77,3 +77,10 @@ func TestOpen_RejectsApplicationWithSeveralLines(t *testing.T) {
 	_, err := Open(t.Context(), Config{Application: "shop\nadmin"})
 	require.ErrorContains(t, err, `invalid Application "shop\nadmin": expected one line`)
 }
+
+func TestOpen_RejectsInvalidUnits(t *testing.T) {
+	for _, names := range [][]string{{""}, slices.Repeat([]string{"account"}, maxUnits+1)} {
+		_, err := Open(t.Context(), Config{OfflineFile: "missing", Units: names})
+		require.ErrorContains(t, err, "invalid Config.Units")
+	}
+}

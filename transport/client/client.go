@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -64,6 +65,9 @@ type Config struct {
 	// ExposureAttributes lists the context attributes that exposures may carry, at most 32. Each is sent only for experiments that declare
 	// it as their covariate or breakdown. By default, exposures carry only the user's ID.
 	ExposureAttributes []string
+	// Units lists further context attributes whose values outcomes carry as IDs, at most 32. They are needed for experiments on flags that
+	// the token cannot read.
+	Units []string
 	// Application names this application in usage reports and lists of clients. The default is $HOIST_APPLICATION, then
 	// $OTEL_SERVICE_NAME, then the name of the executable. This field and the next two take one line of at most 128 bytes.
 	Application        string
@@ -117,6 +121,9 @@ func Open(ctx context.Context, cfg Config) (*Client, error) {
 	if err := checkExposureAttributes(cfg.ExposureAttributes); err != nil {
 		return nil, fmt.Errorf("Config.ExposureAttributes: %w", err)
 	}
+	if len(cfg.Units) > maxUnits || slices.Contains(cfg.Units, "") {
+		return nil, fmt.Errorf("invalid Config.Units %q: expected at most %d names of context attributes", cfg.Units, maxUnits)
+	}
 	if cfg.Logger == nil {
 		cfg.Logger = defaultLogger()
 	}
@@ -138,6 +145,7 @@ func Open(ctx context.Context, cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("Config.Addr %q: %w", cfg.Addr, err)
 	}
+	replica.events.configuredUnits = slices.Clone(cfg.Units)
 	c := &Client{clientState: &clientState{
 		live: replica.Live(), evaluated: replica.LiveWithEarlyKills(), replica: replica,
 		use: replica.Use(), counter: replica.Reports().Counter(), reports: replica.Reports(), events: replica.Events(),

@@ -75,6 +75,7 @@ type responseObserver struct {
 	written       int
 	grpc          bool
 	responded     bool // the status is set
+	assumedOK     bool // the handler has returned without a status; Echo then writes the status of the handler's error
 	sent          bool // the headers may have left the server's buffer
 }
 
@@ -86,7 +87,11 @@ func (o *responseObserver) recordStatus(status int) {
 	if o.grpc && status == http.StatusOK {
 		status = cmp.Or(readGRPCStatus(o.Header()), status)
 	}
-	o.running.respond(status)
+	if o.assumedOK {
+		o.running.request.CorrectStatus(status)
+	} else {
+		o.running.respond(status)
+	}
 }
 
 func (o *responseObserver) recordWrite(length int) {
@@ -123,6 +128,7 @@ func (o *responseObserver) recordEnd(panicked bool) {
 		o.running.request.Fail()
 	case !o.responded:
 		o.recordStatus(http.StatusOK)
+		o.responded, o.assumedOK = false, true
 	case o.grpc:
 		if status := readGRPCStatus(o.Header()); status > http.StatusOK {
 			o.running.respond(status)

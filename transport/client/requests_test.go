@@ -143,6 +143,21 @@ func TestMiddleware_CountsResults(t *testing.T) {
 	}
 }
 
+func TestMiddleware_CountsStatusThatIsWrittenAfterItsReturn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCanaryClient(t, countedLabel)
+		for status, want := range map[int]string{200: "[1]", 302: "[1] redirect", 404: "[1] 4xx", 500: "[1] failed"} {
+			var kept http.ResponseWriter
+			ctx, cancel := context.WithCancel(t.Context())
+			serveOnce(ctx, c.evaluatingBefore(func(w http.ResponseWriter, _ *http.Request) { kept = w }))
+			cancel() // as an outer middleware with a timeout does
+			kept.WriteHeader(status)
+			kept.WriteHeader(http.StatusBadGateway)
+			require.Equal(t, want, c.takeCounts())
+		}
+	})
+}
+
 func TestMiddleware_FailsPanicUnlessAbandoned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCanaryClient(t, countedLabel)
@@ -212,6 +227,7 @@ func TestMiddleware_LogsFirstUnhealthyRequests(t *testing.T) {
 
 func TestMiddleware_CountsOtherRequestsForEachClient(t *testing.T) {
 	outer, inner := newCanaryClient(t, countedLabel), newCanaryClient(t, countedLabel)
+	outer.evaluateIn(t.Context())
 	for _, status := range []int{200, 500, 503} {
 		respond := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
 		serveOnce(t.Context(), outer.Middleware(inner.Middleware(inner.Middleware(respond))))
@@ -219,8 +235,9 @@ func TestMiddleware_CountsOtherRequestsForEachClient(t *testing.T) {
 	for _, c := range []*canaryClient{outer, inner} {
 		entry := c.counts.Take("shop")[0]
 		require.Equal(t, []uint32{3, 1}, []uint32{entry.GetOtherRequests(), entry.GetOtherFailed()})
-		require.Len(t, c.takeLog(t), 1)
 	}
+	require.Len(t, outer.takeLog(t), 1)
+	require.Empty(t, inner.takeLog(t), "this client has never evaluated the flag")
 }
 
 func TestMiddleware_WarnsOnceOfEvaluationOutsideRequest(t *testing.T) {

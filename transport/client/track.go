@@ -58,7 +58,8 @@ type Reporter struct {
 	full    chan struct{} // signals a full batch, which is sent without waiting for the next tick
 	sending chan struct{} // a lock that is held while the queue is drained, so that flush also waits for a batch in flight
 
-	allowed []string // context attributes that exposures may carry
+	allowed         []string // context attributes that exposures may carry
+	configuredUnits []string // Config.Units; set before the first call of Track
 
 	mu        sync.Mutex // guards exposures, outcomes and dropped
 	exposures []*hoistv1.ExposureEvent
@@ -180,7 +181,7 @@ func (rep *Reporter) Track(event string, evalContext *evaluator.Context, value f
 	rep.enqueue(nil, &hoistv1.OutcomeEvent{Event: sendable(event), Units: units, Value: value, At: timestamppb.Now(), Id: rand.Text()})
 }
 
-// unitNames caches the attributes by which the experiments of one snapshot identify units. Outcomes carry no other context attributes.
+// unitNames caches the configured units, and those of the experiments of one snapshot. Outcomes carry no other context attributes.
 type unitNames struct {
 	of    *evaluator.Snapshot
 	names []string
@@ -191,7 +192,7 @@ func (rep *Reporter) unitNames() []string {
 	if known := rep.units.Load(); known != nil && known.of == s {
 		return known.names
 	}
-	names := []string{"targetingKey"}
+	names := append([]string{"targetingKey"}, rep.configuredUnits...)
 	for _, flag := range s.Flags() {
 		names = append(names, flag.SplitsBy(experimentLabelPrefix)...)
 	}

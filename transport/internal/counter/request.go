@@ -29,6 +29,7 @@ type Request struct {
 	failed      bool
 	abandoned   bool
 	ended       bool
+	otherFailed bool // the request is in other_failed of the labels that do not compare it
 
 	// These back the slices in the usual case.
 	firstCounter    [1]*RequestCounter
@@ -82,6 +83,7 @@ func (r *Request) Evaluated(c *RequestCounter, flag *evaluator.Compiled, result 
 	if !strings.HasSuffix(result.Label, CountedSuffix) {
 		return
 	}
+	c.recordEvaluation(flag)
 	if label := c.findLabel(flag, result.Label); label != nil {
 		a := label.assign(about, result.Variant)
 		running := r.assign(a)
@@ -124,6 +126,21 @@ func (r *Request) Respond(status int) {
 	r.status = status
 }
 
+// CorrectStatus replaces the status 200 that was assumed for a request that has ended without a response.
+func (r *Request) CorrectStatus(status int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.abandoned {
+		return
+	}
+	assumed := r.classify()
+	r.status, r.failed = status, r.failed || status/100 == 5
+	if kind := r.classify(); kind != assumed {
+		r.countLateResult(kind)
+	}
+	r.countAsOther(0)
+}
+
 // Abandon records that the caller has not received the response.
 func (r *Request) Abandon() {
 	r.mu.Lock()
@@ -136,10 +153,7 @@ func (r *Request) Fail() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.counted && !r.failed {
-		for _, a := range r.assignments {
-			a.counter.addFailure(&a)
-			a.logIfUnhealthy(r, kindFailed)
-		}
+		r.countLateResult(kindFailed)
 	}
 	r.failed = true
 }
@@ -153,8 +167,8 @@ func (r *Request) End(route string) {
 		r.path = route
 	}
 	r.countOnce()
+	r.countAsOther(1)
 	for _, c := range r.counters {
-		r.countAsOther(c)
 		c.observed.Add(-1)
 	}
 }
@@ -200,13 +214,24 @@ func (r *Request) count(a *assignment) {
 	a.logIfUnhealthy(r, kind)
 }
 
-// countAsOther counts the request for each label of c under which it is not compared.
-func (r *Request) countAsOther(c *RequestCounter) {
-	failed := r.failed && r.status != http.StatusServiceUnavailable
-	for _, label := range c.currentLabels() {
-		if a := r.findAssignment(label); a == nil || !a.compared() {
-			c.addOther(label, failed)
-			if failed && label.claimLine(kindOther) {
+func (r *Request) countLateResult(kind requestKind) {
+	for _, a := range r.assignments {
+		a.counter.addLateResult(&a, kind)
+		a.logIfUnhealthy(r, kind)
+	}
+}
+
+// countAsOther adds to the other requests of each label under which the request is not compared. It adds a failure only once.
+func (r *Request) countAsOther(requests uint32) {
+	failed := r.failed && r.status != http.StatusServiceUnavailable && !r.otherFailed
+	r.otherFailed = r.otherFailed || failed
+	for _, c := range r.counters {
+		for _, label := range c.currentLabels() {
+			if a := r.findAssignment(label); a != nil && a.compared() {
+				continue
+			}
+			c.addOther(label, requests, failed)
+			if failed && c.hasEvaluated(label.flag) && label.claimLine(kindOther) {
 				label.logRequest(r, kindOther, "")
 			}
 		}

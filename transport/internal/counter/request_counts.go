@@ -32,6 +32,9 @@ type RequestCounter struct {
 	indexing sync.Mutex // held while index is rebuilt
 	labels   sync.Map   // from labelKey to *countedLabel
 
+	evaluatedFlags sync.Map                           // the keys of flags that were evaluated under a counted label
+	evaluatedFlag  atomic.Pointer[evaluator.Compiled] // saves the lookup in evaluatedFlags for one flag
+
 	warnedFlags sync.Map                           // the keys of flags that were evaluated outside a request
 	warnedFlag  atomic.Pointer[evaluator.Compiled] // saves the lookup in warnedFlags for one flag
 
@@ -103,6 +106,10 @@ func (g *groupCounts) add(r *Request, kind requestKind) {
 	} else {
 		g.durations[r.durationBucket()]++
 	}
+	g.addResult(kind)
+}
+
+func (g *groupCounts) addResult(kind requestKind) {
 	switch kind {
 	case kindFailed:
 		g.failed++
@@ -115,25 +122,25 @@ func (g *groupCounts) add(r *Request, kind requestKind) {
 	}
 }
 
-// addFailure counts the failure of a request that was counted before.
-func (c *RequestCounter) addFailure(a *assignment) {
+// addLateResult counts the result of a request that was counted before.
+func (c *RequestCounter) addLateResult(a *assignment, kind requestKind) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	counts := c.countsOf(a.countedLabel).ofVariant(a.variant)
 	if a.compared() {
-		counts.groups[a.group].failed++
+		counts.groups[a.group].addResult(kind)
 	}
 	if a.keyless {
-		counts.keyless[a.group].failed++
+		counts.keyless[a.group].addResult(kind)
 	}
 }
 
-// addOther counts a request that is in no group of the label.
-func (c *RequestCounter) addOther(label *countedLabel, failed bool) {
+// addOther counts requests that are in no group of the label.
+func (c *RequestCounter) addOther(label *countedLabel, requests uint32, failed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	counts := c.countsOf(label)
-	counts.otherRequests++
+	counts.otherRequests += requests
 	if failed {
 		counts.otherFailed++
 	}

@@ -64,6 +64,7 @@ func (c *RequestCounter) currentIndex() *labelIndex {
 		}
 	}
 	c.index.Store(x)
+	c.evaluatedFlag.Store(nil)
 	c.warnedFlag.Store(nil)
 	return x
 }

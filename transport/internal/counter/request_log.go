@@ -71,9 +71,29 @@ func (l *countedLabel) logRequest(r *Request, kind requestKind, variant string) 
 	l.counter.Logger.Warn(fmt.Sprintf("%s duration=%dms", line, r.took.Milliseconds()))
 }
 
+// recordEvaluation records that a result of the flag had a counted label.
+func (c *RequestCounter) recordEvaluation(flag *evaluator.Compiled) {
+	last := c.evaluatedFlag.Load()
+	if last != flag && !c.hasEvaluated(flag.Key()) {
+		c.evaluatedFlags.Store(flag.Key(), true)
+	}
+	if last == nil {
+		c.evaluatedFlag.Store(flag)
+	}
+}
+
+func (c *RequestCounter) hasEvaluated(flag string) bool {
+	_, found := c.evaluatedFlags.Load(flag)
+	return found
+}
+
 // EvaluatedOutside warns once for each flag that a result with a counted label belongs to no request. c may be nil.
 func (c *RequestCounter) EvaluatedOutside(flag *evaluator.Compiled, result *evaluator.Result) {
-	if c == nil || !c.Announced() || c.warnedFlag.Load() == flag {
+	if c == nil || c.warnedFlag.Load() == flag {
+		return
+	}
+	c.recordEvaluation(flag)
+	if !c.Announced() {
 		return
 	}
 	if _, warned := c.warnedFlags.Load(flag.Key()); warned {

@@ -1,4 +1,4 @@
 import { getClient } from 'hoistflags/next';
 
-export const options = { addr: process.env.HOIST_ADDR!, token: process.env.HOIST_TOKEN };
+export const options = { addr: process.env.HOIST_ADDR!, token: process.env.HOIST_TOKEN, application: 'shop' };
 export const getFlags = () => getClient(options);

@@ -11,6 +11,7 @@ import { HoistProvider } from 'hoistflags/openfeature';
 const provider = new HoistProvider({
   addr: process.env.HOIST_ADDR ?? '127.0.0.1:7700',
   token: process.env.HOIST_TOKEN,
+  application: 'node-service',
   cacheFile: process.env.HOIST_CACHE, // for a start during an outage
 });
 await OpenFeature.setProviderAndWait(provider).catch((error) => console.warn(`starting with default flags: ${error.message}`));
@@ -37,4 +38,10 @@ server.listen(Number(process.env.PORT ?? 8081), '127.0.0.1', () => {
 });
 
 // Closing sends the last events and saves the cache file.
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => server.close(() => OpenFeature.close()));
+const exit = () => OpenFeature.close().finally(() => process.exit());
+for (const signal of ['SIGINT', 'SIGTERM']) {
+  process.once(signal, () => {
+    server.close(exit);
+    setTimeout(exit, 5000); // the limit for open requests
+  });
+}

@@ -170,10 +170,11 @@ export class Client {
   }
 
   /** Reports an outcome and its value for experiments, dated now. The event is sent within a second. Never throws. */
-  track(event: string, context: Context, value = 0): void {
+  track(event: string, context: Context, value: number | string = 0): void {
     try {
       if (typeof event !== "string" || event === "") throw new TypeError("the event name must be a non-empty string");
-      if (!Number.isFinite(value)) throw new TypeError("the value must be a finite number");
+      if (typeof value === "string" && /^-?\d+(\.\d+)?$/.test(value)) value = Number(value); // a decimal from a database driver
+      if (typeof value !== "number" || !Number.isFinite(value)) throw new TypeError("the value must be a finite number");
       const wrong = context ? checkContext(context)?.errorMessage : "the user's context is required";
       if (wrong) throw new TypeError(wrong);
       this.#source.track(event, withStringKey(context), value);

@@ -25,14 +25,30 @@ export function serveRequest<T>(counter: RequestCounter, request: Request, respo
   const stream = request.httpVersionMajor === 2 && (request as unknown as Partial<Http2ServerRequest>).stream;
   if (stream) return serveStream(counter, stream, request.headers, handler);
   // The response of a closed or upgraded connection emits no further event, so its request would seem to hang.
-  if (response.destroyed || request.upgrade || !counter.admitHttp(response)) return handler();
+  if (response.destroyed || request.upgrade || !counter.admitHttp(response, onResponseEnd)) return handler();
   return runHandler(counter, counter.find(response) ?? observeResponse(counter, request, response), handler);
 }
 
 /** Like `serveRequest`, for an HTTP/2 stream. */
 export function serveStream<T>(counter: RequestCounter, stream: ServerHttp2Stream, headers: IncomingHttpHeaders, handler: () => T): T {
-  if (stream.destroyed || !counter.admitHttp(stream)) return handler();
+  if (stream.destroyed || !counter.admitHttp(stream, onClose)) return handler();
   return runHandler(counter, counter.find(stream) ?? observeStream(counter, stream, headers), handler);
+}
+
+function onClose(emitter: EventEmitter, listener: () => void): void {
+  emitter.on("close", listener);
+}
+
+/** Calls a listener once. Only Node's own servers always emit `close`; the response of a serverless adapter may end with `finish`. */
+function onResponseEnd(response: ServerResponse, listener: (complete?: boolean) => void): void {
+  if ((response.req?.socket as { server?: unknown } | undefined)?.server) return onClose(response, listener);
+  let ended = false;
+  const end = (complete: boolean) => {
+    if (!ended) listener(complete);
+    ended = true;
+  };
+  response.on("finish", () => end(true)); // an adapter may emit it before writableEnded is set
+  response.on("close", () => end(response.writableEnded));
 }
 
 function runHandler<T>({ current }: RequestCounter, counted: CountedRequest, handler: () => T): T {
@@ -50,7 +66,7 @@ function bindEvents({ current }: RequestCounter, counted: CountedRequest, body: 
   body.emit = (...event: unknown[]) => current.run(counted, emit, ...event);
 }
 
-/** Begins an HTTP/1 request, stops its clock at the response headers, and ends it when the response closes. */
+/** Begins an HTTP/1 request, stops its clock at the response headers, and ends it with the response. */
 function observeResponse(counter: RequestCounter, request: Request, response: ServerResponse & { _headerSent?: boolean }): CountedRequest {
   const { socket } = request;
   const counted = counter.begin(response, () => ({
@@ -68,13 +84,13 @@ function observeResponse(counter: RequestCounter, request: Request, response: Se
     if (!tooLate) counted.respond(response.statusCode);
     return result;
   };
-  response.on("close", () => {
-    const finished = !tooLate && response.writableEnded;
+  onResponseEnd(response, (complete = response.writableEnded) => {
+    const finished = !tooLate && complete;
     // writeHead only buffers the headers until the first write, and headersSent does not show the difference.
     if (!finished && (tooLate || !response._headerSent)) counted.abandon();
     else if (counted.status === undefined) counted.respond(response.statusCode);
     // After an exception in a response that has begun, Express destroys the socket. A caller that leaves ends or resets it instead.
-    if (!finished && (response.errored || !(socket.readableEnded || socket.errored))) counted.fail();
+    if (!finished && (response.errored || !(socket?.readableEnded || socket?.errored))) counted.fail();
     counted.end();
   });
   return counted;

@@ -33,6 +33,11 @@ export interface Options {
    */
   exposureAttributes?: readonly string[] | undefined;
   /**
+   * Further context attributes whose values outcomes carry as IDs, at most 32. They are needed for experiments on flags that the token
+   * cannot read. Default: none.
+   */
+  units?: readonly string[] | undefined;
+  /**
    * Names this application in usage reports and lists of clients. Default: $HOIST_APPLICATION, then $OTEL_SERVICE_NAME, then the name
    * of the package that npm started, then that of the script.
    */
@@ -130,6 +135,10 @@ const CHECKS: Record<keyof Options | "offlineFile", Check> = {
   exposureAttributes: [
     "a list of at most 32 names of top-level context attributes",
     (value) => Array.isArray(value) && value.length <= 32 && value.every((name) => isText(name) && /^[^/]/.test(name)),
+  ],
+  units: [
+    "a list of at most 32 names of context attributes",
+    (value) => Array.isArray(value) && value.length <= 32 && value.every((name) => isText(name) && name !== ""),
   ],
   application: name,
   applicationVersion: name,

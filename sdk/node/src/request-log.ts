@@ -27,12 +27,15 @@ interface LoggedRequest {
 export class RequestLog {
   /** By label and kind: the number of lines, or for slow requests the bucket of the last line. */
   readonly #levels = new Map<string, Partial<Record<Kind, number>>>();
+  /** The flags that were evaluated under a counted label. Only these appear in the log. */
+  readonly evaluatedFlags = new Set<string>();
   readonly #evaluatedOutside = new Set<string>();
 
   constructor(private readonly events: Events) {}
 
   /** Logs a request, unless its label has enough lines of this kind. */
   logUnhealthy(kind: Kind, { flag, label, variant }: { flag: string; label: string; variant?: string }, request: LoggedRequest): void {
+    if (!this.evaluatedFlags.has(flag)) return;
     const levels = this.#levels.get(label) ?? {};
     const previous = levels[kind] ?? 0;
     const level = kind === "slow" ? bucketOf(request.stopClock()) : Math.min(previous + 1, LINES_PER_KIND);
@@ -51,7 +54,8 @@ export class RequestLog {
     this.#evaluatedOutside.add(flag);
     this.events.log(
       `flag ${flag} was evaluated outside a request, so its rollout cannot check the result; ` +
-        "call countHttpRequests() at the start, wrap jobs in countRequest, and wrap callbacks in AsyncResource.bind",
+        "call countHttpRequests() at the start, or use middleware() behind a serverless adapter; " +
+        "wrap jobs in countRequest, and wrap callbacks in AsyncResource.bind",
     );
   }
 

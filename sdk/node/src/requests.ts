@@ -1,6 +1,5 @@
 // Attributes requests to the variants that their evaluations got; see sdk/spec/requests.md.
 import { AsyncLocalStorage } from "node:async_hooks";
-import type { EventEmitter } from "node:events";
 import type { RequestCounts } from "./api/hoist/v1/sync_pb.js";
 import { COUNTED, type CountedLabel } from "./copy.js";
 import { bucketing } from "./evaluator/bucket.js";
@@ -164,10 +163,10 @@ export class RequestCounter {
     this.status.announceRequests();
   }
 
-  /** Is called at the start of every HTTP request, and returns whether to count it. The response must not have closed. */
-  admitHttp(response: EventEmitter): boolean {
+  /** Is called at the start of every HTTP request, and returns whether to count it. The response must not have ended. */
+  admitHttp<R>(response: R, onEnd: (response: R, listener: () => void) => void): boolean {
     if (this.#admit()) return true;
-    response.on("close", this.#endUntracked);
+    onEnd(response, this.#endUntracked);
     return false;
   }
 
@@ -193,8 +192,9 @@ export class RequestCounter {
 
   /** Attributes an evaluation to the current request, if its label is counted. */
   assign(flag: Flag, { label, variant }: Result, context: Context): void {
-    if (!this.status.countsRequests || !variant || !label?.endsWith(COUNTED)) return;
-    if (this.current.getStore()?.assign(flag, label, variant, context)) return;
+    if (!variant || !label?.endsWith(COUNTED)) return;
+    this.log.evaluatedFlags.add(flag.key);
+    if (!this.status.countsRequests || this.current.getStore()?.assign(flag, label, variant, context)) return;
     const mayBeUntracked = this.#untracked > 0 && performance.now() - this.#untrackedAt < HANGING_MS;
     if (!mayBeUntracked && this.#isActive()) this.log.logOutsideRequest(flag.key);
   }

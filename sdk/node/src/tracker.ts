@@ -3,11 +3,11 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { timestampNow, type Timestamp } from "@bufbuild/protobuf/wkt";
 import type { DeclaredAttributes, RecordEventsRequestSchema, RecordEventsResponse } from "./api/hoist/v1/event_pb.js";
 import { EXPERIMENT } from "./copy.js";
-import { isScalar, selector, type Context, type StringKeyContext } from "./evaluator/context.js";
+import { isScalar, keyText, selector, type Context, type Selector, type StringKeyContext } from "./evaluator/context.js";
 import type { Flag } from "./evaluator/flag.js";
 import type { Result } from "./evaluator/result.js";
-import type { Splitter } from "./evaluator/split.js";
 import type { Events } from "./events.js";
+import type { Options } from "./options.js";
 import type { Replica } from "./replica.js";
 import { ServerError } from "./server.js";
 
@@ -33,15 +33,20 @@ export class Tracker {
   #sending = Promise.resolve(true);
   readonly #shown = new Set<string>();
   #shownSince = performance.now();
-  /** One split for each attribute that experiments split by, cached per replica version. */
-  #units = { version: -1, splits: new Map<string, Splitter>() };
+  /** The attributes that outcomes carry, cached per replica version. */
+  #units = { version: -1, selectors: new Map<string, Selector>() };
+  readonly #configuredUnits: readonly string[];
+  readonly #allowedAttributes: readonly string[];
 
   constructor(
     private readonly record: (batch: MessageInitShape<typeof RecordEventsRequestSchema>) => Promise<RecordEventsResponse>,
     private readonly replica: Pick<Replica, "copy" | "version">,
     private readonly events: Events,
-    private readonly allowedAttributes: readonly string[],
-  ) {}
+    options: Pick<Options, "units" | "exposureAttributes">,
+  ) {
+    this.#configuredUnits = [...(options.units ?? [])];
+    this.#allowedAttributes = [...(options.exposureAttributes ?? [])];
+  }
 
   /** Queues an exposure if an experiment decided the variant. */
   exposed(flag: Flag, { label, variant }: Result, context: Context): void {
@@ -60,12 +65,12 @@ export class Tracker {
   track(event: string, context: StringKeyContext, value: number): void {
     const { copy, version } = this.replica;
     if (this.#units.version !== version) {
-      const splits = copy.experimentSplits();
-      this.#units = { version, splits: new Map(splits.map((split) => [split.by, split])) };
+      const names = [...this.#configuredUnits, ...copy.experimentSplits().map((split) => split.by)];
+      this.#units = { version, selectors: new Map(names.map((name) => [name, selector(name)])) };
     }
     const units: Record<string, string> = context.targetingKey ? { targetingKey: context.targetingKey } : {};
-    for (const [name, split] of this.#units.splits) {
-      const key = split.keyOf(context);
+    for (const [name, find] of this.#units.selectors) {
+      const key = keyText(find(context));
       if (key !== undefined) units[name] = key;
     }
     this.#put({ event, units, value, at: timestampNow(), id: randomUUID() });
@@ -84,7 +89,7 @@ export class Tracker {
 
   /** Returns the allowed attributes as strings. Lists and objects are omitted. */
   #readAttributes(context: Context): Record<string, string> {
-    const values = this.allowedAttributes.map((name) => [name, selector(name)(context)] as const).filter(([, value]) => isScalar(value));
+    const values = this.#allowedAttributes.map((name) => [name, selector(name)(context)] as const).filter(([, value]) => isScalar(value));
     return Object.fromEntries(values.map(([name, value]) => [name, String(value).slice(0, MAX_ATTRIBUTE_LENGTH)]));
   }
 

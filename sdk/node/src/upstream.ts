@@ -75,8 +75,7 @@ export class Upstream implements Source {
     const call: Server["call"] = (method, request, signal) =>
       within(CALL_TIMEOUT_MS, signal, (s) => follower.server.call(method, request, s));
     const closed = this.#closed.signal;
-    const allowed = [...(options.exposureAttributes ?? [])];
-    const tracker = (this.#tracker = new Tracker((batch) => call(EventService.method.record, batch, closed), replica, events, allowed));
+    const tracker = (this.#tracker = new Tracker((batch) => call(EventService.method.record, batch, closed), replica, events, options));
     const usage = (this.#usage =
       status &&
       new Usage(

@@ -159,3 +159,12 @@ test("getters: warn once about a default of the wrong type, as from another SDK'
 test("hoisttest: define names the command that converts flag files", () => {
   assert.throws(() => new Flags().define({ key: "f", type: "boolean", enabled: true, default: "off" as never }), /--format sdk --from/);
 });
+
+test("track: accepts a decimal string, and no other string", () => {
+  const flags = new Flags();
+  for (const value of ["19.99", "", "19,99"]) flags.track("purchase", { targetingKey: "ann" }, value);
+  assert.deepEqual(
+    flags.tracked.map(({ value }) => value),
+    [19.99],
+  );
+});

@@ -2,10 +2,11 @@ import assert from "node:assert/strict";
 import { AsyncResource } from "node:async_hooks";
 import { spawn } from "node:child_process";
 import { EventEmitter, once } from "node:events";
-import { request as post, Server, type IncomingMessage } from "node:http";
+import { IncomingMessage, request as post, Server, ServerResponse } from "node:http";
 import http2 from "node:http2";
 import https from "node:https";
-import type { AddressInfo, Server as NetServer } from "node:net";
+import { Socket, type AddressInfo, type Server as NetServer } from "node:net";
+import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import type { ConnectionOptions } from "node:tls";
@@ -47,11 +48,11 @@ async function listen(t: Scope, app: Express): Promise<string> {
 }
 
 /** Starts a client during a rollout, and an Express application with its middleware. */
-async function startShop(t: Scope) {
+async function startShop(t: Scope, label?: string) {
   const fake = await startFake(t);
   const { client, log } = watch(t, { addr: fake.addr });
   const stream = await fake.accept();
-  stream.send(snapshot(1n, [rollout()]), accepting);
+  stream.send(snapshot(1n, [rollout(label)]), accepting);
   await client.ready();
   const app = express().use(client.middleware());
   const totals = () => client.flush().then(() => takeTotals(fake.reports));
@@ -180,6 +181,22 @@ test("middleware: headers that were never sent are no response", async (t) => {
   request.destroy();
   await once(steps, "closed");
   assert.deepEqual(await totals(), { prompt: 1, abandoned: 1 });
+});
+
+test("middleware: ends a request without a connection once, with and without a rollout", async (t) => {
+  for (const label of ["rollout/f+requests", "rollout/f"]) {
+    const { client, fake, evaluate } = await startShop(t, label);
+    for (const closes of [false, true]) {
+      const response = new ServerResponse(new IncomingMessage(new Socket()));
+      response.assignSocket(new PassThrough() as never);
+      client.middleware()(response.req, response, () => response.writeHead(evaluate() ? 500 : 200).end());
+      await once(response, "finish");
+      if (closes) response.emit("close");
+      await client.flush();
+      assert.ok(fake.reports.some(({ status }) => status?.idle));
+      assert.deepEqual(takeTotals(fake.reports), label === "rollout/f" ? {} : { prompt: 1, failed: 1 });
+    }
+  }
 });
 
 test("middleware: counts other and keyless requests", async (t) => {

@@ -60,4 +60,4 @@ def test_guide_django_closes_the_client_at_sigterm(hoist: Hoist, server: str, bi
             finally:
                 process.terminate()
     assert "payments-v2: 1 evaluation" in hoist.run("flag usage payments-v2")
-    assert f"{server} on" not in hoist.run("clients")
+    assert "shop on" not in hoist.run("clients")

@@ -75,3 +75,8 @@ def test_exposures_carry_only_allowed_and_declared_attributes(
 def test_exposure_attributes_rejects_a_string(connect: Connect) -> None:
     with pytest.raises(ValueError, match="invalid exposure_attributes"):
         connect("127.0.0.1:1", exposure_attributes="spend")
+
+
+def test_units_rejects_a_string(connect: Connect) -> None:
+    with pytest.raises(ValueError, match="invalid units"):
+        connect("127.0.0.1:1", units="account")

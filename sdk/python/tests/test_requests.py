@@ -380,3 +380,19 @@ def test_count_request_status_is_accepted_by_a_server(hoist: Hoist, connect: Con
     hoist.run("flag kill new-checkout --wait-for clients")
     flags.close()
     assert not caplog.messages
+
+
+def test_asgi_middleware_returns_a_known_disconnect_before_an_empty_body(flags: Client) -> None:
+    unread, left = [{"type": "http.request"}], asyncio.Event()
+
+    async def receive() -> object:
+        if unread:
+            return unread.pop()
+        left.set()
+        return {"type": "http.disconnect"}
+
+    async def app(_: Any, receive: Any, __: Any) -> None:
+        await left.wait()
+        assert await receive() == {"type": "http.disconnect"}
+
+    asyncio.run(asyncio.wait_for(flags.asgi_middleware(app)({"type": "http"}, receive, None), PATIENCE))

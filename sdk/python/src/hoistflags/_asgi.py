@@ -121,6 +121,8 @@ class ASGIRequest(HTTPRequest):
         try:
             while self._reads and not self._reads[0].done():
                 await asyncio.wait(self._reads[:1])  # unlike a plain await, it loses no message if the application is cancelled
+            if self._caller_left and len(self._reads) > 1 and not self._reads[0].result().get("body"):
+                self._reads = self._reads[1:]  # a handler that checks only once must get the disconnect
             reads, self._reads = self._reads, self._reads[1:]
             message = reads[0].result() if reads and not reads[0].cancelled() else await self._read()
         finally:

@@ -1,4 +1,4 @@
-"""The context attributes of exposures: those that the application allows and the experiment declares."""
+"""The context attributes of events: those that the application allows and the experiment declares."""
 
 from collections.abc import Iterable
 
@@ -16,6 +16,15 @@ def check_attribute_names(names: object) -> tuple[str, ...]:
         if len(found) <= _MAX_NAMES and all(isinstance(name, str) and name and not name.startswith("/") for name in found):
             return found
     raise ValueError(f"invalid exposure_attributes {names!r}: expected a list of at most {_MAX_NAMES} top-level context attributes")
+
+
+def check_units(names: object) -> tuple[str, ...]:
+    """Return the value of the option units, or raise ValueError."""
+    if isinstance(names, Iterable) and not isinstance(names, str):
+        found = tuple(names)
+        if len(found) <= _MAX_NAMES and all(isinstance(name, str) and name for name in found):
+            return found
+    raise ValueError(f"invalid units {names!r}: expected a list of at most {_MAX_NAMES} names of context attributes")
 
 
 def read_attributes(names: Iterable[str], context: Context) -> dict[str, str]:

@@ -15,7 +15,7 @@ from functools import partial, update_wrapper
 from typing import TYPE_CHECKING, Any
 
 from ._asgi import ASGIApp, ASGIRequest
-from ._attributes import check_attribute_names
+from ._attributes import check_attribute_names, check_units
 from ._background import Stop, spawn
 from ._cache import Cache
 from ._children import ProcessRecord
@@ -27,7 +27,7 @@ from ._getters import ContextLike, Getters, Hook, WhenStale, context_of, context
 from ._identity import identify
 from ._json import Fields
 from ._live import Event, Live, Status, log
-from ._middleware import Job
+from ._middleware import HTTPRequest, Job, connect_exception_signals
 from ._offline import read_offline_file
 from ._pacing import paced
 from ._publisher import Publisher
@@ -60,6 +60,7 @@ class _Source:
     identity: Fields | None  # None if reporting is turned off
     sample_contexts: bool
     exposure_attributes: tuple[str, ...]
+    units: tuple[str, ...]
 
 
 class _Threads:
@@ -69,7 +70,7 @@ class _Threads:
         self._publisher = Publisher(live)
         self.follower = Follower(live, self._publisher, source.servers, session)
         self.reporter = Reporter(
-            live, self.follower, Usage(session, source.sample_contexts) if session else None, source.exposure_attributes
+            live, self.follower, Usage(session, source.sample_contexts) if session else None, source.exposure_attributes, source.units
         )
         self._live, self._session, self._stopped = live, session, Stop()
         spawn("follower", self.follower.run)
@@ -123,6 +124,7 @@ class Client(Getters):
         sample_contexts: bool = False,
         report_use: bool = True,
         exposure_attributes: Iterable[str] = (),
+        units: Iterable[str] = (),
         tls: ssl.SSLContext | None = None,
     ) -> None:
         """Subscribe in the background, without waiting for a server. An invalid option raises ValueError.
@@ -149,6 +151,8 @@ class Client(Getters):
                 the names and types of context attributes, but not their values. False also turns off sample_contexts.
             exposure_attributes: the context attributes that exposures may carry, at most 32. Each is sent only for experiments that
                 declare it as their covariate or breakdown.
+            units: further context attributes whose values outcomes carry as IDs, at most 32. They are needed for experiments on flags
+                that the token cannot read.
             tls: for https:// with a private CA or a client certificate.
         """
         if stale_after is None:
@@ -168,7 +172,7 @@ class Client(Getters):
             if not isinstance(value, bool):  # the string "false" from a setting would be truthy
                 raise ValueError(f"{name} must be True or False, not {value!r}")
         identity = identify(application, application_version, instance)
-        attributes = check_attribute_names(exposure_attributes)
+        attributes, units = check_attribute_names(exposure_attributes), check_units(units)
         token, tenant, environment = _header("token", token), _header("tenant", tenant), _header("environment", environment)
         live = Live(stale_after)
         if offline_file is not None:
@@ -179,7 +183,8 @@ class Client(Getters):
         servers = [Server(address, {name: text for name, text in headers.items() if text}, tls) for address in _addresses(addr)]
         cache = Cache(live, cache_file, tenant, environment, token) if cache_file else None
         start = Start(live, cache, cache_wait) if cache else None
-        self._setup(live, _Source(servers, cache, start, identity if report_use else None, sample_contexts, attributes), when_stale, hooks)
+        source = _Source(servers, cache, start, identity if report_use else None, sample_contexts, attributes, units)
+        self._setup(live, source, when_stale, hooks)
         if (uwsgi := sys.modules.get("uwsgi")) and uwsgi.worker_id() == 0 and uwsgi.masterpid() in (0, os.getpid()):
             live.warn("uwsgi", "uWSGI skips Python's fork hooks, so its workers will receive no changes; start it with --lazy-apps")
         self._start()
@@ -312,6 +317,7 @@ class Client(Getters):
         While no rollout compares requests, it only calls app.
         """
         self._announce_requests()
+        connect_exception_signals(self._record_unhandled_exception)
         live = self._live
 
         def application(environ: Any, start_response: Any) -> Iterable[bytes]:
@@ -327,6 +333,7 @@ class Client(Getters):
     def asgi_middleware(self, app: ASGIApp) -> ASGIApp:
         """Like wsgi_middleware, for ASGI. In FastAPI and Starlette, write app.add_middleware(flags.asgi_middleware)."""
         self._announce_requests()
+        connect_exception_signals(self._record_unhandled_exception)
         live = self._live
 
         async def application(scope: Any, receive: Any, send: Any) -> None:
@@ -351,6 +358,11 @@ class Client(Getters):
     def fail_request(self) -> None:
         """Mark the current request as failed, such as one that reports an error with status 200. Outside a request, it does nothing."""
         if (counter := self._request_counter()) and (request := counter.current.get()):
+            request.fail()
+
+    def _record_unhandled_exception(self, *_: object, **__: object) -> None:
+        request = counter.current.get() if (counter := self._request_counter()) else None
+        if isinstance(request, HTTPRequest) and not request.errors_expected:
             request.fail()
 
     def _request_counter(self) -> RequestCounter | None:

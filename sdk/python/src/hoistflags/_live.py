@@ -12,7 +12,17 @@ from typing import Literal
 from ._connect import describe
 from ._evaluator import Flag, Record, Snapshot
 
-log = logging.getLogger("hoistflags")
+
+class EnabledLogger(logging.LoggerAdapter):  # type: ignore[type-arg]  # Python 3.10 cannot subscript it
+    """A logger that stays enabled. By default, dictConfig and fileConfig disable all loggers that exist when they are called."""
+
+    def isEnabledFor(self, level: int) -> bool:
+        """Enable the logger, and compare the level."""
+        self.logger.disabled = False
+        return super().isEnabledFor(level)
+
+
+log = EnabledLogger(logging.getLogger("hoistflags"))
 
 _MAX_WARNINGS = 1000  # caps warnings about caller input, because flag keys may come from requests
 _WARN_AGAIN = 3600.0  # seconds

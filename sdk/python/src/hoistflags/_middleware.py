@@ -1,7 +1,9 @@
 """The two kinds of requests: HTTP requests, which _wsgi.py and _asgi.py observe, and jobs."""
 
+import sys
 from asyncio import CancelledError
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import suppress
 from types import MappingProxyType
 from typing import Any
 
@@ -11,6 +13,14 @@ CHECK_CALLER_AFTER = 0.05  # seconds; faster requests do not pay for finding out
 
 # The HTTP equivalents of the gRPC status codes.
 _GRPC_STATUSES = dict(enumerate((200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401)))
+
+
+def connect_exception_signals(receiver: Callable[..., None]) -> None:
+    """Subscribe to the unhandled exceptions of Django and Flask, which reach no middleware. Both keep one weak reference per receiver."""
+    for name in ("django.core.signals", "flask.signals"):
+        if signals := sys.modules.get(name):
+            with suppress(RuntimeError):  # Flask before 2.3 has no signals unless blinker is installed
+                signals.got_request_exception.connect(receiver)
 
 
 class HTTPRequest(Request):

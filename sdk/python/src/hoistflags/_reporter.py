@@ -39,11 +39,12 @@ class _Pending(NamedTuple):
 class Reporter:
     """Buffers events and sends them from a background thread. Recording an event never blocks and takes no lock."""
 
-    def __init__(self, live: Live, follower: Follower, usage: Usage | None, attributes: tuple[str, ...]) -> None:
+    def __init__(self, live: Live, follower: Follower, usage: Usage | None, attributes: tuple[str, ...], units: tuple[str, ...]) -> None:
         self.counter = usage.counter if usage else None
         self.requests = RequestCounter(live, follower, usage.session) if usage else None
         self._live, self._follower, self._usage = live, follower, usage
         self._attributes = attributes  # the context attributes that exposures may carry
+        self._configured_units = [Selector(name) for name in (TARGETING_KEY, *units)]
         self._queue: deque[_Pending] = deque()
         self._dropped = 0
         self._shown: set[int] = set()
@@ -68,11 +69,11 @@ class Reporter:
                 self._shown.add(mark)
 
     def track(self, event: str, context: Context, value: float) -> None:
-        """Queue an outcome. Of the context, only the targeting key and the attributes that experiments split by are sent."""
+        """Queue an outcome. Of the context, only the targeting key, the configured units and those of experiments are sent."""
         snapshot, (known, selectors) = self._live.state.snapshot, self._units
         if known is not snapshot:
             splits = (split for flag in snapshot.load(snapshot.experiments) for split in flag.splits())
-            selectors = [Selector(TARGETING_KEY), *{split.by for split in splits if split.label.startswith(EXPERIMENT)}]
+            selectors = [*self._configured_units, *{split.by for split in splits if split.label.startswith(EXPERIMENT)}]
             self._units = snapshot, selectors
         self._put("outcomes", {"event": utf8(event).decode(), "value": value, "id": secrets.token_hex(16)}, _ids(selectors, context))
 

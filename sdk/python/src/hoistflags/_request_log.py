@@ -8,7 +8,7 @@ from collections.abc import Container
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from ._live import log
+from ._live import EnabledLogger, log
 from ._request_counts import ABANDONED, BUCKET_LIMITS, CLIENT_ERROR, FAILED, HANGING, REDIRECT, Rollout
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ KINDS = {HANGING: "hanging", FAILED: "failed", ABANDONED: "abandoned", CLIENT_ER
 _LINES_PER_KIND = 3
 _MAX_LENGTH = 100  # characters of a caller's text
 
-_path_log = logging.getLogger("hoistflags.requests")  # separate, so that an application can silence the lines with paths
+_path_log = EnabledLogger(logging.getLogger("hoistflags.requests"))  # separate, so that an application can silence the lines with paths
 
 
 class RequestLog:
@@ -27,6 +27,7 @@ class RequestLog:
 
     def __init__(self) -> None:
         self.pending: deque[str] = deque()
+        self.evaluated_flags: set[str] = set()  # those that were evaluated under a counted label; only these appear in the log
         self._levels: dict[tuple[Rollout, str], int] = {}  # by kind: the number of lines, or the bucket of the last slow request
         self._evaluated_outside: dict[str, object] = {}
 
@@ -34,7 +35,7 @@ class RequestLog:
         """Queue a line, unless the rollout has enough of this kind. The caller holds the lock."""
         previous, duration = self._levels.get((rollout, kind), 0), request.stop_clock()
         level = bisect_left(BUCKET_LIMITS, duration) if kind == "slow" else min(previous + 1, _LINES_PER_KIND)
-        if level <= previous:
+        if level <= previous or rollout[0] not in self.evaluated_flags:
             return
         self._levels[rollout, kind] = level
         method, path = (json.dumps(str(text)[:_MAX_LENGTH]) if text else "" for text in request.describe())

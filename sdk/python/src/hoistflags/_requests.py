@@ -194,7 +194,10 @@ class RequestCounter:
 
     def assign(self, flag: Flag, result: Result, context: Context) -> None:
         """Attribute an evaluation to the current request, if its label is counted."""
-        if not self.session.counts_requests or not (label := result.label).endswith(COUNTED) or not (split := flag.find_split(label)):
+        if not (label := result.label).endswith(COUNTED):
+            return
+        self.log.evaluated_flags.add(flag.key)
+        if not self.session.counts_requests or not (split := flag.find_split(label)):
             return
         if request := self.current.get():
             position, variant = _group_position(split.by.find(context)), result.variant

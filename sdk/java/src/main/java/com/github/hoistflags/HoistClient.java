@@ -342,10 +342,10 @@ public final class HoistClient implements AutoCloseable {
   }
 
   /**
-   * Returns a task that belongs to this thread's request, on whichever thread it runs. In Spring,
-   * use it as a TaskDecorator. It does not see the task's failure, and ignores the evaluations of a
-   * task that outlives a successful request. For work that the response does not wait for, call
-   * {@link #countRequest(Job)} inside the task.
+   * Returns a task that belongs to this thread's request, on whichever thread it runs. It does not
+   * see the task's failure, and ignores the evaluations of a task that outlives a successful
+   * request. For work that the response does not wait for, call {@link #countRequest(Job)} inside
+   * the task.
    */
   public Runnable bindRequest(Runnable task) {
     RequestScope scope = RequestScope.current();

@@ -13,7 +13,7 @@ import java.io.IOException;
 
 /**
  * A servlet filter that counts requests by variant, status and duration, so that a rollout can
- * compare its candidate with the stable variant. In Spring Boot, declare it as a bean. Elsewhere,
+ * compare its candidate with the stable variant. The Spring Boot starter registers it. Elsewhere,
  * register it first, with support for asynchronous requests.
  *
  * <p>A request has failed if its status is 5xx, if an exception ends it, or after {@link

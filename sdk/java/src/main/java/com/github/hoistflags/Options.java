@@ -33,6 +33,7 @@ public final class Options {
   final WhenStale whenStale;
   final List<Consumer<? super Details<?>>> hooks;
   final List<String> exposureAttributes;
+  final List<String> units;
   final String application;
   final String applicationVersion;
   final String instance;
@@ -60,6 +61,7 @@ public final class Options {
     whenStale = builder.whenStale;
     hooks = List.copyOf(builder.hooks);
     exposureAttributes = builder.exposureAttributes;
+    units = builder.units;
     application = builder.application;
     applicationVersion = builder.applicationVersion;
     instance = builder.instance;
@@ -89,6 +91,7 @@ public final class Options {
     private WhenStale whenStale = WhenStale.SERVE;
     private final List<Consumer<? super Details<?>>> hooks = new ArrayList<>();
     private List<String> exposureAttributes = List.of();
+    private List<String> units = List.of();
     private String application = "";
     private String applicationVersion = "";
     private String instance = "";
@@ -203,6 +206,20 @@ public final class Options {
                   .allMatch(name -> name != null && !name.isEmpty() && !name.startsWith("/"));
       check(valid, "exposureAttributes", "at most 32 names of top-level context attributes");
       exposureAttributes = List.copyOf(names);
+      return this;
+    }
+
+    /**
+     * Sets further context attributes whose values outcomes carry as IDs. They are needed for
+     * experiments on flags that the token cannot read. The default is none.
+     */
+    public Builder units(List<String> names) {
+      boolean valid =
+          names != null
+              && names.size() <= 32
+              && names.stream().allMatch(name -> name != null && !name.isEmpty());
+      check(valid, "units", "at most 32 names of context attributes");
+      units = List.copyOf(names);
       return this;
     }
 

@@ -65,6 +65,9 @@ final class RequestCounter {
 
   private final Replica replica;
 
+  /** The keys of flags that were evaluated during a rollout. Only these appear in the log. */
+  private final Set<String> evaluatedFlags = ConcurrentHashMap.newKeySet();
+
   /** The keys of flags that were evaluated outside a request. */
   private final Set<String> warnedFlags = ConcurrentHashMap.newKeySet();
 
@@ -113,6 +116,9 @@ final class RequestCounter {
 
   /** Assigns this thread's request to the variant of a result, if that has a counted label. */
   void assign(Flag flag, Result result, Value context) {
+    if (!flag.countedSplits.isEmpty() && !evaluatedFlags.contains(flag.key)) {
+      evaluatedFlags.add(flag.key); // Unlike contains, it can take a lock.
+    }
     RequestScope scope = RequestScope.current();
     if (scope == null && !mayWarnOf(flag)) {
       return;
@@ -204,7 +210,7 @@ final class RequestCounter {
       ofLabel.otherRequests++;
       ofLabel.otherFailed += failed ? 1 : 0;
     }
-    if (failed) {
+    if (failed && evaluatedFlags.contains(label.flag)) {
       label.logOtherFailure(result);
     }
   }

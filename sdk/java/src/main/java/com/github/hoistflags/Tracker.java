@@ -11,7 +11,6 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
@@ -49,6 +48,7 @@ final class Tracker {
   private final Events events;
   private final Supplier<Server> server;
   private final List<String> allowedAttributes;
+  private final List<String> configuredUnits;
 
   /**
    * In order, so that an exposure is sent before its outcomes. Guarded by this, as is {@link
@@ -67,20 +67,21 @@ final class Tracker {
 
   private final AtomicInteger seenCount = new AtomicInteger();
   private volatile double seenSince = Clock.now();
-  private volatile Units units = new Units(Environment.EMPTY, List.of());
+  private volatile Units units = new Units(null, Map.of());
 
-  /** One split for each attribute by which the experiments of an environment split. */
-  private record Units(Environment environment, Collection<Splitter> splits) {}
+  /** The attributes that outcomes carry in an environment, by name. */
+  private record Units(Environment environment, Map<String, Selector> selectors) {}
 
   /** An encoded OutcomeEvent, or an ExposureEvent with its label and without its attributes. */
   private record Pending(
       Wire.Writer event, int bytes, String label, Map<String, String> attributes) {}
 
-  Tracker(Replica replica, Events events, Supplier<Server> server, List<String> allowedAttributes) {
+  Tracker(Replica replica, Events events, Supplier<Server> server, Options options) {
     this.replica = replica;
     this.events = events;
     this.server = server;
-    this.allowedAttributes = allowedAttributes;
+    allowedAttributes = options.exposureAttributes;
+    configuredUnits = options.units;
   }
 
   /** Queues an exposure, unless it was queued recently. A repeated one allocates nothing. */
@@ -117,8 +118,8 @@ final class Tracker {
     if (context.targetingKey() != null && !context.targetingKey().isEmpty()) {
       ids.put(Selector.TARGETING_KEY, context.targetingKey());
     }
-    for (Splitter split : experimentSplits()) {
-      ids.computeIfAbsent(split.by, absent -> split.keyOf(context.root));
+    for (Map.Entry<String, Selector> unit : unitSelectors().entrySet()) {
+      ids.computeIfAbsent(unit.getKey(), absent -> unit.getValue().findKey(context.root));
     }
     add(
         new Wire.Writer()
@@ -190,18 +191,22 @@ final class Tracker {
     seenSince = Clock.now();
   }
 
-  private Collection<Splitter> experimentSplits() {
+  private Map<String, Selector> unitSelectors() {
     Environment environment = replica.evaluated.environment();
     Units known = units;
     if (known.environment != environment) {
-      Map<String, Splitter> splits = new HashMap<>();
+      Map<String, Selector> selectors = new HashMap<>();
+      configuredUnits.forEach(name -> selectors.computeIfAbsent(name, Selector::new));
       environment
           .flags()
-          .forEach(flag -> flag.experiments.forEach(split -> splits.put(split.by, split)));
-      known = new Units(environment, splits.values());
+          .forEach(
+              flag ->
+                  flag.experiments.forEach(
+                      split -> selectors.computeIfAbsent(split.by, Selector::new)));
+      known = new Units(environment, selectors);
       units = known;
     }
-    return known.splits;
+    return known.selectors;
   }
 
   /** Returns the allowed attributes as strings. Lists and objects are omitted. */

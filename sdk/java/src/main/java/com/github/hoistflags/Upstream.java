@@ -65,7 +65,7 @@ final class Upstream implements Backend {
     follower = new Follower(Server.all(options, http), replica, events, workers, status);
     usage = counter == null ? null : new UsageReporter(counter, status, follower, events);
     requests = counter == null ? null : new RequestReporter(replica, status, this::server, events);
-    tracker = new Tracker(replica, events, this::server, options.exposureAttributes);
+    tracker = new Tracker(replica, events, this::server, options);
     cache = options.cacheFile == null ? null : new CacheFile(options, replica, events);
     restored = cache != null && cache.restore();
 

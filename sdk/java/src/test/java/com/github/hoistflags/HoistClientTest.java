@@ -45,7 +45,7 @@ class HoistClientTest {
     Environment environment =
         Environment.EMPTY.edit().put("button", EXPERIMENT).put("limit", DEPENDENT).build();
     replica.restore(new Copy(environment, "epoch", 1, 1, 0), 0, true);
-    tracker = new Tracker(replica, events, null, List.of());
+    tracker = new Tracker(replica, events, null, options);
     Backend backend =
         new Backend() {
           @Override

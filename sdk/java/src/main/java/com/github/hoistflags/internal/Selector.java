@@ -10,7 +10,7 @@ public final class Selector {
   private final String first;
   private final String[] rest;
 
-  Selector(String reference) {
+  public Selector(String reference) {
     String[] steps = {reference};
     if (reference.startsWith("/")) {
       steps = reference.substring(1).split("/", -1);
@@ -37,7 +37,7 @@ public final class Selector {
   }
 
   /** Returns the attribute as a key of splits and segments, or null. */
-  String findKey(Value context) {
+  public String findKey(Value context) {
     Value value = find(context);
     return value == null ? null : value.key();
   }

@@ -166,6 +166,7 @@ public final class ContractService {
         case "instance" -> options.instance(given.text(name));
         case "reportUse" -> options.reportUse(given.bool(name));
         case "sampleContexts" -> options.sampleContexts(given.bool(name));
+        case "units" -> options.units(given.texts(name));
         case "exposureAttributes" -> options.exposureAttributes(given.texts(name));
         case "startTimeoutMs" -> options.startTimeout(Duration.ofMillis(given.integer(name)));
         default -> throw new IllegalArgumentException("unknown option " + name);

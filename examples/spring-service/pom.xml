@@ -18,7 +18,7 @@
     </dependency>
     <dependency>
       <groupId>io.github.hoistflags</groupId>
-      <artifactId>hoistflags</artifactId>
+      <artifactId>hoistflags-spring-boot-starter</artifactId>
       <version>${hoist.version}</version>
     </dependency>
   </dependencies>

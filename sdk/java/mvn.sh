@@ -1,14 +1,22 @@
 #!/usr/bin/env bash
 # Runs Maven on the SDK with the version of this checkout, such as: sdk/java/mvn.sh install. It uses a copy of pom.xml, because a published
-# POM needs a literal version.
+# POM needs a literal version. With the goal install, it then runs on the Spring Boot starter, which needs the installed SDK.
 set -euo pipefail
 cd "$(dirname "$0")"
 version=$(../../tools/version.sh maven)
-trap 'rm -f ".pom-$$.xml" ".relocation-$$.xml"' EXIT
-sed "s/0\.0\.0-SNAPSHOT/$version/" pom.xml >".pom-$$.xml"
-if [[ " $* " = *" install "* ]]; then
-	sed "s/0\.0\.0-SNAPSHOT/$version/" relocation.xml >".relocation-$$.xml"
-	set -- "$@" install:install-file -Dpackaging=pom -Dfile="$PWD/.relocation-$$.xml" -DpomFile="$PWD/.relocation-$$.xml"
-fi
+sdk=.pom-$$.xml starter=spring-boot-starter/.pom-$$.xml relocation=$PWD/.relocation-$$.xml
+trap 'rm -f "$sdk" "$starter" "$relocation"' EXIT
+
+copy_with_version() { sed "s/0\.0\.0-SNAPSHOT/$version/" "$1" >"$2"; }
 # C1 and the serial collector start Maven in about half the time.
-MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}" mvn -q -B -f ".pom-$$.xml" "$@"
+run_maven() { MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}" mvn -q -B -f "$@"; }
+
+copy_with_version pom.xml "$sdk"
+if [[ " $* " = *" install "* ]]; then
+	copy_with_version relocation.xml "$relocation"
+	copy_with_version spring-boot-starter/pom.xml "$starter"
+	run_maven "$sdk" "$@" install:install-file -Dpackaging=pom -Dfile="$relocation" -DpomFile="$relocation"
+	run_maven "$starter" "$@"
+else
+	run_maven "$sdk" "$@"
+fi

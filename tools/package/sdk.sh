@@ -29,9 +29,11 @@ python)
 	;;
 java)
 	# A repository of its own, because Maven does not lock the user's against a concurrent build.
-	name=hoistflags-$(tools/version.sh maven)
-	sdk/java/mvn.sh -Dmaven.repo.local="$root/bin/package/maven" -Prelease -Dmaven.test.skip -Dhoist.target="$stage" package
-	for suffix in .jar .pom -sources.jar -javadoc.jar; do cp "$stage/hoistflags$suffix" "$out/$name$suffix"; done
+	repository=$root/bin/package/maven version=$(tools/version.sh maven)
+	sdk/java/mvn.sh -Dmaven.repo.local="$repository" -Prelease -Dmaven.test.skip -Dhoist.target="$stage" install
+	for name in hoistflags hoistflags-spring-boot-starter; do
+		cp "$repository/io/github/hoistflags/$name/$version/$name-$version"{.jar,.pom,-sources.jar,-javadoc.jar} "$out"
+	done
 	;;
 *)
 	echo "invalid SDK \"$1\": expected node, browser, python or java" >&2

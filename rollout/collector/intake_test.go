@@ -68,6 +68,7 @@ func TestRecord_ReportsTheIntakeOfAllServers(t *testing.T) {
 		}}
 	require.Equal(t, want, c.experiment().Intake)
 	require.Contains(t, c.experimentResults().Notes, "users exposed to more than one variant: 1; each counts for the assigned variant only")
+	require.Contains(t, strings.Join(c.experimentResults().Notes, "\n"), "the SDK's option units")
 
 	late := checkoutExposureOfUser(4, "off")
 	late.At = sent

@@ -82,6 +82,10 @@ func countingCaveats(in *model.Intake) (caveats []string) {
 			fmt.Sprintf("only 1 in %.0f users is counted, because of a memory limit; the sample is random, so results stay valid",
 				math.Ldexp(1, in.Halvings)))
 	}
+	if slices.ContainsFunc(in.Rejected, func(r model.Rejection) bool { return r.Reason == "no_unit" }) {
+		caveats = append(caveats, "some events lacked the ID by which users are split: add that attribute to the context, "+
+			"and to the SDK's option units if the sender is a browser or cannot read the flag")
+	}
 	return caveats
 }
 

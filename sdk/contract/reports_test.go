@@ -110,6 +110,17 @@ func sumCounts(counts map[string]uint64) (total uint64) {
 	return total
 }
 
+func TestEvents_OutcomesCarryConfiguredUnits(t *testing.T) {
+	forEachInProcessSDK(t, func(s *scenario) {
+		c := s.startReadyClient(object{"units": []string{"account", "/team/id", "absent"}})
+		c.track("purchase", object{"targetingKey": "ann", "account": 7, "team": object{"id": "red"}, "email": privateValue}, 1)
+		c.flush()
+		_, outcomes := s.sentEvents()
+		require.Len(s, outcomes, 1)
+		require.Equal(s, map[string]string{"targetingKey": "ann", "account": "7", "/team/id": "red"}, outcomes[0].GetUnits())
+	})
+}
+
 func TestEvents_ExposuresAndOutcomesAreCounted(t *testing.T) {
 	forEachInProcessSDK(t, func(s *scenario) {
 		s.startColourExperimentOnButton("--split-by account --breakdown country,plan")

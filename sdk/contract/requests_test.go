@@ -180,7 +180,7 @@ func TestRequests_ReportOtherRequestsOfUnevaluatedFlag(t *testing.T) {
 		require.Empty(s, s.sentRequestCounts())
 		require.Equal(s, map[string]uint32{"other": 1, "other failed": 1}, s.sentCountsOf("canary-by-account"))
 		require.Equal(s, "on", s.sentEntriesOf("canary-by-account")[0].GetVariant())
-		require.Empty(s, c.exitAndGrepLog("rejected"))
+		require.NotRegexp(s, "rejected|unhealthy request", strings.Join(c.exitAndGrepLog(""), "\n"))
 	})
 }
 

@@ -28,7 +28,7 @@ type options struct {
 	CacheWaitMs                                                                   *int64
 	ReportUse                                                                     *bool
 	SampleContexts                                                                bool
-	ExposureAttributes                                                            []string
+	ExposureAttributes, Units                                                     []string
 }
 
 type request struct {
@@ -146,6 +146,7 @@ func (s *service) start(o options) (err error) {
 		Tenant: o.Tenant, StaleAfter: milliseconds(o.StaleAfterMs), Application: o.Application,
 		ApplicationVersion: o.ApplicationVersion, Instance: o.Instance,
 		NoUseReport: o.ReportUse != nil && !*o.ReportUse, SampleContexts: o.SampleContexts, ExposureAttributes: o.ExposureAttributes,
+		Units:     o.Units,
 		WhenStale: map[string]client.Staleness{"default": client.ServeDefault, "error": client.ServeError}[o.WhenStale],
 	}
 	if o.CacheWaitMs != nil {

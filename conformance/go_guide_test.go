@@ -85,9 +85,9 @@ func TestGoGuide_ExamplesRunAsPrinted(t *testing.T) {
 		return string(output)
 	}
 	require.Regexp(t, "the new checkout\n.* 20 results", run(strings.Replace(blocks[0][1], "time.Second", "time.Minute", 1), running.url))
-	require.Contains(t, run(fmt.Sprintf(goProviderProgram, blocks[6][1], blocks[7][1]), running.url), " true\n")
+	require.Contains(t, run(fmt.Sprintf(goProviderProgram, blocks[8][1], blocks[9][1]), running.url), " true\n")
 	require.Regexp(t, "(?s)receipt true.*variant=on.*the new checkout",
-		run(fmt.Sprintf(goRequestsProgram, blocks[1][1]+blocks[3][1]+blocks[4][1]), running.url))
+		run(fmt.Sprintf(goRequestsProgram, blocks[1][1]+blocks[3][1]+blocks[6][1]), running.url))
 
 	down := httptest.NewServer(http.NotFoundHandler())
 	defer down.Close()

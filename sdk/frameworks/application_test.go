@@ -34,7 +34,11 @@ func TestMain(m *testing.M) {
 }
 
 // application is the running process of a framework.
-type application struct{ url, logPath string }
+type application struct {
+	url, logPath string
+	process      *os.Process
+	exited       <-chan struct{}
+}
 
 // startApplication runs a row's command in dir until the test ends, and waits until it listens.
 func startApplication(t *testing.T, dir string, f framework, hoistURL string) *application {
@@ -55,6 +59,7 @@ func startApplication(t *testing.T, dir string, f framework, hoistURL string) *a
 	require.NoError(t, process.Start())
 	processGroups.Store(process.Process.Pid, true)
 	exited := make(chan struct{})
+	app.process, app.exited = process.Process, exited
 	go func() {
 		process.Wait()
 		close(exited)
@@ -80,6 +85,16 @@ func startApplication(t *testing.T, dir string, f framework, hoistURL string) *a
 			t.Fatal("the application does not listen on ", addresses[0])
 		case <-time.After(50 * time.Millisecond):
 		}
+	}
+}
+
+// terminate sends SIGTERM, and waits until the application has exited.
+func (a *application) terminate(t *testing.T) {
+	require.NoError(t, a.process.Signal(syscall.SIGTERM))
+	select {
+	case <-a.exited:
+	case <-time.After(waitTimeout):
+		t.Fatal("the application still runs after SIGTERM")
 	}
 }
 

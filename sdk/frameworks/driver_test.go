@@ -24,6 +24,8 @@ type framework struct {
 	guideLines []string // compared apart from white space
 	call       caller   // nil: callHTTP
 	cases      cases
+	flushes    bool             // each request is reported before its response
+	afterExit  func(*testing.T) // optional further checks
 }
 
 // cases maps the name of a case, which is also its path and its flag, to its expected result.
@@ -59,6 +61,15 @@ var httpCases = cases{
 	"server-timeout": {status: 503, kind: failed},
 	"stream":         {status: 200, kind: healthy},
 	"stream-left":    {status: 200, kind: healthy},
+}
+
+// errorHandlerCases is for an application whose error handler responds with the status 200.
+var errorHandlerCases = cases{"handled-exception": {status: 200, kind: failed}}
+
+// loggingCases is for an application with the guide's recipe for logged errors.
+var loggingCases = cases{
+	"logged-error":   {status: 200, kind: failed},
+	"logged-warning": {status: 200, kind: healthy},
 }
 
 // with returns a copy with added or replaced cases.
@@ -100,13 +111,31 @@ func testFrameworks(t *testing.T, language string, rows []framework) {
 			app := startApplication(t, language, f, hoist.url)
 			for _, name := range names {
 				assert.Equal(t, f.cases[name].status, f.sendRequest(t, app.url, name, hoist.gates[name]), "status of %s", name)
+				if f.flushes {
+					assert.NotEmpty(t, hoist.countsByKind(name), "counts of %s at its response", name)
+				}
 			}
 			require.EventuallyWithT(t, func(t *assert.CollectT) {
 				f.checkCounts(t, hoist)
 				f.checkLog(t, app.readLog(t))
 			}, waitTimeout, 100*time.Millisecond)
+			app.terminate(t)
+			hoist.checkSessions(t)
+			if f.afterExit != nil {
+				f.afterExit(t)
+			}
 		})
 	}
+}
+
+// guideBlock returns the first code block of a language's guide that contains a string.
+func guideBlock(t *testing.T, language, containing string) string {
+	guide, err := os.ReadFile("../../docs/guides/sdk-" + language + ".md")
+	require.NoError(t, err)
+	blocks := regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(string(guide), -1)
+	at := slices.IndexFunc(blocks, func(block []string) bool { return strings.Contains(block[1], containing) })
+	require.NotEqual(t, -1, at, "the guide has no block with %s", containing)
+	return blocks[at][1]
 }
 
 func (f framework) checkGuide(t *testing.T, language string) {
@@ -164,6 +193,7 @@ func (f framework) checkCounts(t *assert.CollectT, hoist *upstream) {
 }
 
 func (f framework) checkLog(t *assert.CollectT, log string) {
+	assert.NotContains(t, log, "flag "+unevaluatedFlag)
 	for name, want := range f.cases {
 		// Any request can be slow on a busy machine, and each failure is an other request for the remaining flags.
 		pattern := "unhealthy request for flag " + name + ": kind=(failed|hanging|abandoned|4xx|redirect) .*"
@@ -172,8 +202,11 @@ func (f framework) checkLog(t *assert.CollectT, log string) {
 			assert.Empty(t, lines, "log lines of %s", name)
 		} else if assert.Len(t, lines, 1, "log lines of %s", name) {
 			assert.Regexp(t, "kind="+want.kind+` variant=on .*duration=\d+ms`, lines[0])
-			assert.Contains(t, lines[0], want.logged)
+			assert.Contains(t, strings.ReplaceAll(lines[0], `\"`, `"`), want.logged) // a structured logger quotes the message
 			assert.NotContains(t, lines[0], secretQuery)
+		}
+		if strings.HasPrefix(name, "logged-") {
+			assert.Contains(t, log, "message of "+name, "the application's own log line")
 		}
 		warned := strings.Contains(log, "flag "+name+" was evaluated outside a request")
 		assert.Equal(t, want.kind == outside, warned, "warning that %s was evaluated outside a request", name)

@@ -40,18 +40,36 @@ const grpcInterceptor = `grpc.NewServer(grpc.ChainUnaryInterceptor(
 func TestGo_CountsRequests(t *testing.T) {
 	testFrameworks(t, "go", []framework{
 		{
-			name: "net-http", command: []string{goApplication, "net-http"}, sources: []string{"http.go"},
-			guideLines: []string{"Handler: flags.Middleware(mux)", "flags.WithContext(r.Context())"},
-			cases: httpCases.with(cases{
+			name: "net-http", command: []string{goApplication, "net-http"}, sources: []string{"http.go", "logging.go", "main.go"},
+			guideLines: []string{
+				"Handler: flags.Middleware(mux)", "flags.WithContext(r.Context())", "slog.SetDefault(slog.New(failOnError{handler}))",
+				guideBlock(t, "go", "type failOnError"), guideBlock(t, "go", "signal.NotifyContext"),
+			},
+			cases: httpCases.with(errorHandlerCases).with(loggingCases).with(cases{
 				"exception":       {status: noResponse, kind: failed},
 				"write-timeout":   {status: noResponse, kind: abandoned},
 				"without-context": {status: 200, kind: outside},
 			}),
 		},
 		{
+			name: "chi", command: []string{goApplication, "chi"}, sources: []string{"chi.go", "http.go"},
+			guideLines: []string{"router.Use(flags.Middleware)", "client.FailRequest(r.Context())"},
+			cases:      httpCases.with(errorHandlerCases),
+		},
+		{
+			name: "echo", command: []string{goApplication, "echo"}, sources: []string{"echo.go"},
+			guideLines: []string{
+				"e.Use(echo.WrapMiddleware(flags.Middleware))", "flags.WithContext(c.Request().Context())",
+				"client.FailRequest(c.Request().Context())",
+			},
+			cases: httpCases.with(errorHandlerCases),
+		},
+		{
 			name: "gin", command: []string{goApplication, "gin"}, sources: []string{"gin.go"},
-			guideLines: []string{"Handler: flags.Middleware(router)", "flags.WithContext(c.Request.Context())"},
-			cases:      httpCases.with(cases{"gin-context": {status: 200, kind: outside}}),
+			guideLines: []string{
+				"Handler: flags.Middleware(router)", "flags.WithContext(c.Request.Context())", "client.FailRequest(c.Request.Context())",
+			},
+			cases: httpCases.with(errorHandlerCases).with(cases{"gin-context": {status: 200, kind: outside}}),
 		},
 		{
 			name: "connect", command: []string{goApplication, "connect"}, sources: []string{"connect.go"},

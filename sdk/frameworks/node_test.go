@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestNode_CountsRequests(t *testing.T) {
@@ -16,13 +18,16 @@ func TestNode_CountsRequests(t *testing.T) {
 		"server-timeout": {status: noResponse, kind: failed}, // Node destroys the socket
 		"stream-broken":  {status: 200, kind: failed},
 	})
+	handlerCases := nodeCases.with(errorHandlerCases)
+	_, shutdown, _ := strings.Cut(guideBlock(t, "node", "SIGTERM"), "app.listen(8080);")
+	require.NotEmpty(t, shutdown)
 	newRow := func(name string, c cases, guideLines ...string) framework {
 		return framework{
 			name: name, command: []string{"node", name + ".js"}, sources: []string{"flags.js", name + ".js"},
-			guideLines: append(guideLines, "flags.countHttpRequests();"), cases: c,
+			guideLines: append(guideLines, "flags.countHttpRequests();", "flags.failRequest()", shutdown), cases: c,
 		}
 	}
-	express := newRow("express", nodeCases.with(cases{
+	express := newRow("express", handlerCases.with(cases{
 		"exception":      {status: 500, kind: failed, logged: `method=GET path="/:name" status=500`},
 		"lost-callback":  {status: 200, kind: outside},
 		"bound-callback": {status: 200, kind: healthy},
@@ -38,6 +43,20 @@ func TestNode_CountsRequests(t *testing.T) {
 	}, "plugins: [{ requestDidStart: async () => ({ didEncounterErrors: async () => flags.failRequest() }) }]")
 	apollo.call = callGraphQL
 
+	logging := newRow("logging", loggingCases.with(cases{
+		"logged-error-pino":   loggingCases["logged-error"],
+		"logged-warning-pino": loggingCases["logged-warning"],
+	}), guideBlock(t, "node", "console.error ="), guideBlock(t, "node", "pino("))
+	lambda := framework{
+		name: "lambda", command: []string{"node", "lambda.js"}, sources: []string{"lambda.js"}, flushes: true,
+		guideLines: []string{"app.use(flags.middleware())", guideBlock(t, "node", "serverlessExpress")},
+		cases:      httpCases.without("caller-timeout", "server-timeout", "stream", "stream-left"),
+	}
+	injected := framework{
+		name: "fastify-inject", command: []string{"node", "fastify-inject.js"}, sources: []string{"fastify-inject.js"}, flushes: true,
+		guideLines: []string{guideBlock(t, "node", "app.addHook")}, cases: lambda.cases,
+	}
+
 	readyFile := filepath.Join(t.TempDir(), "ready")
 	next := framework{
 		name: "nextjs", command: strings.Fields("node node_modules/next/dist/bin/next start nextjs --hostname 127.0.0.1 --port $PORT"),
@@ -50,7 +69,8 @@ func TestNode_CountsRequests(t *testing.T) {
 		}),
 	}
 	testFrameworks(t, "node", []framework{
-		express, monitored, newRow("fastify", nodeCases), newRow("koa", nodeCases), newRow("hono", nodeCases), apollo, next,
+		express, monitored, newRow("fastify", handlerCases), newRow("koa", handlerCases), newRow("hono", handlerCases),
+		apollo, logging, lambda, injected, next,
 	})
 }
 

@@ -25,17 +25,18 @@ func TestPython_CountsRequests(t *testing.T) {
 		}
 	}
 	wsgiCases := httpCases.with(cases{
-		"late":           {status: 200, kind: healthy},
-		"server-timeout": {status: 500, kind: failed},
-		"stream-broken":  {status: 200, kind: failed},
+		"signalled-exception": {status: 200, kind: failed},
+		"late":                {status: 200, kind: healthy},
+		"server-timeout":      {status: 500, kind: failed},
+		"stream-broken":       {status: 200, kind: failed},
 	})
 	withoutTimeout := wsgiCases.without("server-timeout")
-	flaskCases := wsgiCases.with(cases{
+	flaskCases := wsgiCases.with(errorHandlerCases).with(cases{
 		"exception":    {status: 500, kind: failed, logged: `method=GET path="/<name>" status=500`},
 		"lost-thread":  {status: 200, kind: outside},
 		"bound-thread": {status: 200, kind: healthy},
 	})
-	fastAPICases := wsgiCases.with(cases{
+	fastAPICases := wsgiCases.without("signalled-exception").with(errorHandlerCases).with(cases{
 		"exception":      {status: 500, kind: failed, logged: `method=GET path="/{name}"`},
 		"server-timeout": {status: 503, kind: abandoned},
 		"cancelled-task": {status: 500, kind: failed},
@@ -53,7 +54,8 @@ func TestPython_CountsRequests(t *testing.T) {
 		newRow("flask", gunicorn+"flask_app:app", flaskCases, flaskLine, "pool.submit(contextvars.copy_context().run, work"),
 		newRow("flask-gevent", gunicorn+"--worker-class=gevent flask_app:app", withoutTimeout, flaskLine),
 		newRow("flask-waitress", waitress+"flask_app:app", withoutTimeout.with(cases{"invalid-header": wsgiCases["exception"]}), flaskLine),
-		newRow("fastapi", uvicorn+"fastapi_app:application", fastAPICases, fastAPILine),
+		newRow("fastapi", uvicorn+"fastapi_app:application", fastAPICases, fastAPILine, "flags.fail_request()", "await flags.aclose()"),
+		newRow("logging", gunicorn+"logging_app:app", loggingCases, guideBlock(t, "python", "setLogRecordFactory")),
 		monitored,
 		newRow("celery", "celery --app=celery_app worker --concurrency=1", cases{
 			"ok":             {status: 200, kind: healthy},

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"connectrpc.com/connect"
+	"github.com/stretchr/testify/assert"
 
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
@@ -28,8 +29,10 @@ type upstream struct {
 	records []*hoistv1.Record
 	gates   map[string]*gate
 
-	mu      sync.Mutex
-	entries map[string][]*hoistv1.RequestCounts // by flag
+	mu          sync.Mutex
+	entries     map[string][]*hoistv1.RequestCounts // by flag
+	closed      map[string]bool                     // by session
+	application string
 }
 
 // gate holds a handler until its caller has acted.
@@ -39,7 +42,7 @@ type gate struct {
 }
 
 func startUpstream(t *testing.T, flags []string) *upstream {
-	u := &upstream{gates: map[string]*gate{}, entries: map[string][]*hoistv1.RequestCounts{}}
+	u := &upstream{gates: map[string]*gate{}, entries: map[string][]*hoistv1.RequestCounts{}, closed: map[string]bool{}}
 	mux := http.NewServeMux()
 	mux.Handle(hoistv1connect.NewSyncServiceHandler(u))
 	for _, flag := range flags {
@@ -81,10 +84,24 @@ func (u *upstream) Follow(ctx context.Context, _ *hoistv1.FollowRequest, stream 
 func (u *upstream) ReportUse(_ context.Context, report *hoistv1.ReportUseRequest) (*hoistv1.ReportUseResponse, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	if client := report.GetStatus().GetClient(); client != nil {
+		u.closed[client.GetSession()] = u.closed[client.GetSession()] || report.GetStatus().GetClosing()
+		u.application = client.GetApplication()
+	}
 	for _, entry := range report.GetRequests() {
 		u.entries[entry.GetFlag()] = append(u.entries[entry.GetFlag()], entry)
 	}
 	return &hoistv1.ReportUseResponse{Accepted: true}, nil
+}
+
+// checkSessions checks that the application has the name of the guides, and that no rollout would see a crash.
+func (u *upstream) checkSessions(t *testing.T) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	assert.Equal(t, "shop", u.application)
+	for session, closed := range u.closed {
+		assert.True(t, closed, "session %s has not announced its exit", session)
+	}
 }
 
 // countsByKind returns the reported requests of a flag, without the kinds that have none.

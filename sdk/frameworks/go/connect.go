@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"net"
 	"net/http"
 
 	"connectrpc.com/connect"
@@ -15,7 +14,7 @@ import (
 // message holds the name of a case.
 type message = wrapperspb.StringValue
 
-func serveConnect(flags *client.Client, listener net.Listener) error {
+func serveConnect(flags *client.Client) {
 	handle := func(ctx context.Context, m *message, send func() error) error {
 		if code := runRPCCase(ctx, flags, m.GetValue(), send); code != 0 {
 			return connect.NewError(code, errors.New("broken"))
@@ -29,7 +28,7 @@ func serveConnect(flags *client.Client, listener net.Listener) error {
 	mux := http.NewServeMux()
 	mux.Handle("/test.Cases/Unary", connect.NewUnaryHandlerSimple("/test.Cases/Unary", unary))
 	mux.Handle("/test.Cases/Stream", connect.NewServerStreamHandlerSimple("/test.Cases/Stream", stream))
-	return serveHTTP2(&http.Server{Handler: flags.Middleware(mux)}, listener)
+	serveHTTP2(&http.Server{Handler: flags.Middleware(mux)})
 }
 
 // runRPCCase returns the gRPC status code of a case. send sends a message of a stream.
@@ -56,8 +55,8 @@ func runRPCCase(ctx context.Context, flags *client.Client, name string, send fun
 	return 0
 }
 
-func serveHTTP2(server *http.Server, listener net.Listener) error {
+func serveHTTP2(server *http.Server) {
 	server.Protocols = &http.Protocols{}
 	server.Protocols.SetUnencryptedHTTP2(true)
-	return server.Serve(listener)
+	serveUntilSignal(server)
 }

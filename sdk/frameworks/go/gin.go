@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net"
 	"net/http"
 
 	"github.com/gin-gonic/gin"
@@ -9,8 +8,13 @@ import (
 	"github.com/hoistflags/hoist/transport/client"
 )
 
-func serveGin(flags *client.Client, listener net.Listener) error {
+func serveGin(flags *client.Client) {
 	router := gin.Default()
+	router.Use(func(c *gin.Context) {
+		if c.Next(); len(c.Errors) > 0 {
+			client.FailRequest(c.Request.Context())
+		}
+	})
 	router.GET("/gin-context", func(c *gin.Context) { flags.WithContext(c).Bool("gin-context", false, visitor) })
 	router.GET("/:case", func(c *gin.Context) {
 		name := c.Param("case")
@@ -24,6 +28,8 @@ func serveGin(flags *client.Client, listener net.Listener) error {
 			c.JSON(http.StatusInternalServerError, gin.H{"error": "broken"})
 		case "exception":
 			panic("broken")
+		case "handled-exception":
+			c.String(http.StatusOK, "sorry: %v", c.Error(errHandled))
 		case "caller-timeout":
 			waitAtGate(c.Request.Context(), name)
 		case "server-timeout":
@@ -35,5 +41,5 @@ func serveGin(flags *client.Client, listener net.Listener) error {
 		}
 	})
 	server := &http.Server{Handler: flags.Middleware(router)}
-	return server.Serve(listener)
+	serveUntilSignal(server)
 }

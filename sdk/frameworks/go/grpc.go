@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"os/signal"
+	"syscall"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -12,7 +14,7 @@ import (
 	"github.com/hoistflags/hoist/transport/client"
 )
 
-func serveGRPC(flags *client.Client, listener net.Listener) error {
+func serveGRPC(flags *client.Client) {
 	grpcServer := grpc.NewServer(grpc.ChainUnaryInterceptor(
 		func(ctx context.Context, request any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (response any, err error) {
 			flags.CountGRPCCall(ctx, info.FullMethod, func(ctx context.Context) uint32 {
@@ -22,13 +24,18 @@ func serveGRPC(flags *client.Client, listener net.Listener) error {
 			return response, err
 		}))
 	registerCases(flags, grpcServer)
-	return grpcServer.Serve(listener)
+	stopping, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	context.AfterFunc(stopping, grpcServer.GracefulStop)
+	listener, err := net.Listen("tcp", address)
+	exitOnError(err)
+	exitOnError(grpcServer.Serve(listener))
 }
 
-func serveGRPCOverHTTP(flags *client.Client, listener net.Listener) error {
+func serveGRPCOverHTTP(flags *client.Client) {
 	grpcServer := grpc.NewServer()
 	registerCases(flags, grpcServer)
-	return serveHTTP2(&http.Server{Handler: flags.Middleware(grpcServer)}, listener)
+	serveHTTP2(&http.Server{Handler: flags.Middleware(grpcServer)})
 }
 
 // registerCases registers the service as generated code would.

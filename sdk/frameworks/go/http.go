@@ -2,7 +2,7 @@ package main
 
 import (
 	"fmt"
-	"net"
+	"log/slog"
 	"net/http"
 	"time"
 
@@ -12,10 +12,15 @@ import (
 // timingOut is a handler that only its timeout ends.
 var timingOut = http.TimeoutHandler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { select {} }), time.Millisecond, "")
 
-func serveHTTP(flags *client.Client, listener net.Listener) error {
+func serveHTTP(flags *client.Client) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/without-context", func(http.ResponseWriter, *http.Request) { flags.Bool("without-context", false, visitor) })
-	mux.HandleFunc("/{case}", func(w http.ResponseWriter, r *http.Request) {
+	mux.Handle("/{case}", newCaseHandler(flags))
+	serveUntilSignal(&http.Server{Handler: flags.Middleware(mux)})
+}
+
+func newCaseHandler(flags *client.Client) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
 		name := r.PathValue("case")
 		flags.WithContext(r.Context()).Bool(name, false, visitor)
 		switch name {
@@ -27,6 +32,12 @@ func serveHTTP(flags *client.Client, listener net.Listener) error {
 			http.Error(w, "broken", http.StatusInternalServerError)
 		case "exception":
 			panic("broken")
+		case "handled-exception":
+			client.FailRequest(r.Context())
+		case "logged-error":
+			slog.With("user", "ann").WithGroup("order").ErrorContext(r.Context(), "message of logged-error")
+		case "logged-warning":
+			slog.WarnContext(r.Context(), "message of logged-warning")
 		case "caller-timeout":
 			waitAtGate(r.Context(), name)
 			http.Error(w, r.Context().Err().Error(), http.StatusInternalServerError)
@@ -40,7 +51,5 @@ func serveHTTP(flags *client.Client, listener net.Listener) error {
 			exitOnError(http.NewResponseController(w).Flush())
 			waitAtGate(r.Context(), name)
 		}
-	})
-	server := &http.Server{Handler: flags.Middleware(mux)}
-	return server.Serve(listener)
+	}
 }

@@ -3,10 +3,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
-	"net"
+	"log/slog"
 	"net/http"
 	"os"
+	"os/signal"
+	"syscall"
+	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/transport/client"
@@ -14,8 +18,15 @@ import (
 
 var visitor = evaluator.NewContext("ann")
 
-var frameworks = map[string]func(*client.Client, net.Listener) error{
+// errHandled is the error to which an error handler responds with the status 200.
+var errHandled = errors.New("broken")
+
+var address = "127.0.0.1:" + os.Getenv("PORT")
+
+var frameworks = map[string]func(*client.Client){
 	"net-http":     serveHTTP,
+	"chi":          serveChi,
+	"echo":         serveEcho,
 	"gin":          serveGin,
 	"connect":      serveConnect,
 	"grpc-go":      serveGRPC,
@@ -23,15 +34,37 @@ var frameworks = map[string]func(*client.Client, net.Listener) error{
 }
 
 func main() {
-	flags, err := client.Open(context.Background(), client.Config{Addr: os.Getenv("HOIST_ADDR"), Token: os.Getenv("HOIST_TOKEN")})
-	if err != nil {
-		log.Fatal(err)
+	handler := slog.NewTextHandler(os.Stderr, nil)
+	slog.SetDefault(slog.New(failOnError{handler}))
+	go func() {
+		for range time.Tick(time.Minute) {
+			slog.Info("timer")
+		}
+	}()
+	flags, err := client.Open(context.Background(), client.Config{
+		Addr: os.Getenv("HOIST_ADDR"), Token: os.Getenv("HOIST_TOKEN"), Application: "shop",
+	})
+	exitOnError(err)
+
+	frameworks[os.Args[1]](flags)
+	exitOnError(flags.Close())
+}
+
+func serveUntilSignal(server *http.Server) {
+	server.Addr = address
+	stopping, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	go func() {
+		if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
+			log.Fatal(err)
+		}
+	}()
+	<-stopping.Done()
+	draining, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	if err := server.Shutdown(draining); err != nil {
+		log.Print(err)
 	}
-	listener, err := net.Listen("tcp", "127.0.0.1:"+os.Getenv("PORT"))
-	if err != nil {
-		log.Fatal(err)
-	}
-	log.Fatal(frameworks[os.Args[1]](flags, listener))
 }
 
 // waitAtGate returns when the caller has acted. If the case's caller leaves, it also waits for the end of ctx.

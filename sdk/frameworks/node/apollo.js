@@ -14,4 +14,5 @@ const server = new ApolloServer({
   resolvers: { Query: { run } },
   plugins: [{ requestDidStart: async () => ({ didEncounterErrors: async () => flags.failRequest() }) }],
 });
+server.addPlugin({ serverWillStart: async () => ({ serverWillStop: () => flags.close() }) }); // Apollo handles the signals
 await startStandaloneServer(server, { listen: address, context: async ({ res }) => ({ res }) });

@@ -1,8 +1,8 @@
 import { AsyncResource } from 'node:async_hooks';
 import { pipeline } from 'node:stream/promises';
 import express from 'express';
-import { address, STATUSES, streamLines, user, work } from './cases.js';
-import { flags } from './flags.js';
+import { address, HandledError, STATUSES, streamLines, user, work } from './cases.js';
+import { exitOnSignal, flags } from './flags.js';
 
 /** Calls back in the context in which it was created, like a connection pool. */
 const query = AsyncResource.bind((callback) => callback());
@@ -21,4 +21,9 @@ app.get('/:name', async ({ params: { name } }, response) => {
   else if (name.startsWith('stream')) await pipeline(streamLines(name), response);
   else response.sendStatus(STATUSES[name] ?? 200);
 });
-app.listen(address);
+app.use((error, _, response, next) => {
+  if (!(error instanceof HandledError)) return next(error);
+  flags.failRequest();
+  response.send('sorry');
+});
+exitOnSignal(app.listen(address));

@@ -1,9 +1,14 @@
 import { Readable } from 'node:stream';
 import Fastify from 'fastify';
-import { address, STATUSES, streamLines, user, work } from './cases.js';
-import { flags } from './flags.js';
+import { address, HandledError, STATUSES, streamLines, user, work } from './cases.js';
+import { exitOnSignal, flags } from './flags.js';
 
 const app = Fastify();
+app.setErrorHandler((error, _, reply) => {
+  if (!(error instanceof HandledError)) throw error;
+  flags.failRequest();
+  reply.code(200).send('sorry');
+});
 app.get('/:name', async ({ params: { name } }, reply) => {
   flags.boolean(name, false, user);
   await work(name, reply.raw);
@@ -11,3 +16,4 @@ app.get('/:name', async ({ params: { name } }, reply) => {
   return reply.code(STATUSES[name] ?? 200).send(name.startsWith('stream') ? Readable.from(streamLines(name)) : name);
 });
 await app.listen(address);
+exitOnSignal(app.server);

@@ -41,3 +41,8 @@ def submit(environ: dict[str, Any], start_response: Any) -> list[bytes]:
 @signals.worker_ready.connect
 def listen(**_: object) -> None:
     threading.Thread(target=make_server("127.0.0.1", int(os.environ["PORT"]), submit).serve_forever, daemon=True).start()
+
+
+@signals.worker_process_shutdown.connect
+def close_client(**_: object) -> None:
+    flags.close()

@@ -1,3 +1,5 @@
+from typing import Any
+
 from django.conf import settings
 from django.core.asgi import get_asgi_application
 from django.core.wsgi import get_wsgi_application
@@ -16,8 +18,23 @@ def handle(_: HttpRequest, name: str) -> HttpResponseBase:
     return HttpResponse(name, status=STATUSES.get(name, 200))
 
 
+def handler500(request: HttpRequest) -> HttpResponse:
+    return HttpResponse("sorry", status=200 if request.path == "/signalled-exception" else 500)
+
+
 settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["127.0.0.1"], SECRET_KEY="test")
 urlpatterns = [path("<name>", handle)]
 application = get_wsgi_application()
 application = flags.wsgi_middleware(application)
-asgi_application = flags.asgi_middleware(get_asgi_application())
+django_application = flags.asgi_middleware(get_asgi_application())
+
+
+async def asgi_application(scope: Any, receive: Any, send: Any) -> None:
+    if scope["type"] != "lifespan":
+        await django_application(scope, receive, send)
+        return
+    await receive()
+    await send({"type": "lifespan.startup.complete"})
+    await receive()  # returns after the last request
+    await flags.aclose()
+    await send({"type": "lifespan.shutdown.complete"})

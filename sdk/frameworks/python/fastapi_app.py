@@ -1,19 +1,28 @@
 import asyncio
 import os
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 
 from fastapi import FastAPI, Request
 from fastapi.responses import RedirectResponse, Response, StreamingResponse
 from starlette.middleware.base import RequestResponseEndpoint
 from starlette.types import Receive, Scope, Send
 
-from cases import STATUSES, evaluate, flags, stream_lines, work
+from cases import STATUSES, HandledError, evaluate, flags, stream_lines, work
 
 if monitored := "MONITORED" in os.environ:
     import sentry_sdk
 
     sentry_sdk.init(dsn="", spotlight=False, traces_sample_rate=1)  # without a DSN, it sends nothing
 
-app = FastAPI()
+
+@asynccontextmanager
+async def lifespan(_: FastAPI) -> AsyncIterator[None]:
+    yield
+    await flags.aclose()
+
+
+app = FastAPI(lifespan=lifespan)
 app.add_middleware(flags.asgi_middleware)
 evaluated = asyncio.Event()
 
@@ -26,6 +35,12 @@ if monitored:
     @app.middleware("http")
     async def pass_through(request: Request, call_next: RequestResponseEndpoint) -> Response:
         return await call_next(request)
+
+
+@app.exception_handler(HandledError)
+def show_handled_error(_: Request, __: Exception) -> Response:
+    flags.fail_request()
+    return Response("sorry")
 
 
 @app.get("/server-timeout")

@@ -1,14 +1,25 @@
 import contextvars
 from concurrent.futures import ThreadPoolExecutor
 
-from flask import Flask, redirect
+from flask import Flask, redirect, request
 from flask.typing import ResponseReturnValue
 
-from cases import STATUSES, evaluate, flags, stream_lines, work
+from cases import STATUSES, HandledError, evaluate, flags, stream_lines, work
 
 app = Flask(__name__)
 app.wsgi_app = flags.wsgi_middleware(app.wsgi_app)
 pool = ThreadPoolExecutor()
+
+
+@app.errorhandler(HandledError)
+def show_handled_error(_: Exception) -> ResponseReturnValue:
+    flags.fail_request()
+    return "sorry"
+
+
+@app.errorhandler(500)
+def show_unhandled_error(_: Exception) -> ResponseReturnValue:
+    return "sorry", 200 if request.path == "/signalled-exception" else 500
 
 
 @app.get("/<name>")

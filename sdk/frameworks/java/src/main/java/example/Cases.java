@@ -6,8 +6,14 @@ import java.io.IOException;
 import java.net.URI;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.slf4j.MDC;
+import org.springframework.context.event.ContextClosedEvent;
+import org.springframework.context.event.EventListener;
 import org.springframework.http.HttpStatus;
 import org.springframework.http.ResponseEntity;
+import org.springframework.web.bind.annotation.ExceptionHandler;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.RestController;
@@ -17,6 +23,9 @@ import org.springframework.web.servlet.mvc.method.annotation.SseEmitter;
 
 @RestController
 class Cases {
+  private static final Logger LOG = LoggerFactory.getLogger(Cases.class);
+
+  private final CompletableFuture<Void> stopping = new CompletableFuture<>();
   private final HoistClient flags;
   private final Background background;
 
@@ -28,16 +37,44 @@ class Cases {
   @GetMapping("/{name}")
   ResponseEntity<String> respond(@PathVariable String name) throws IOException {
     evaluate(name);
-    if (name.equals("caller-timeout")) {
-      waitAtGate(name);
+    switch (name) {
+      case "caller-timeout" -> waitAtGate(name);
+      case "logged-error" -> LOG.error("message of {}", name);
+      case "logged-warning" -> LOG.warn("message of {}", name);
+      default -> {}
     }
     return switch (name) {
       case "redirect" -> ResponseEntity.status(302).location(URI.create("/ok")).build();
       case "not-found" -> throw new ResponseStatusException(HttpStatus.NOT_FOUND);
       case "error" -> ResponseEntity.internalServerError().body("broken");
       case "exception" -> throw new IllegalStateException("broken");
+      case "handled-exception" -> throw new ArithmeticException("broken");
       default -> ResponseEntity.ok().build();
     };
+  }
+
+  @ExceptionHandler(ArithmeticException.class)
+  String showErrorPage() {
+    flags.failRequest();
+    return "sorry";
+  }
+
+  @EventListener(ContextClosedEvent.class)
+  void stopTasks() {
+    stopping.complete(null);
+  }
+
+  @GetMapping("/async-decorated")
+  CompletableFuture<String> failIfTaskHasTenant() {
+    try (var scope = MDC.putCloseable("tenant", "a")) {
+      return background.compute(
+          () -> {
+            evaluate("async-decorated");
+            throw "a".equals(MDC.get("tenant"))
+                ? new ArithmeticException("broken")
+                : new IllegalStateException("the application's decorator did not run");
+          });
+    }
   }
 
   @GetMapping("/server-timeout")
@@ -72,21 +109,22 @@ class Cases {
     background.start(
         () -> {
           evaluated.complete(evaluate("async-outliving"));
-          new CompletableFuture<Void>().join();
+          stopping.join();
         });
     return evaluated.join();
   }
 
   @GetMapping("/async-job")
   void startFailingJob() {
-    background.start(() -> flags.countRequest(() -> evaluateAndThrow("async-job")));
+    background.compute(() -> flags.countRequest(() -> evaluateAndThrow("async-job")));
   }
 
   private SseEmitter startStream(String name, boolean endless) throws IOException {
     evaluate(name);
     SseEmitter emitter = new SseEmitter(0L);
     emitter.send("first");
-    background.start(
+    // Tomcat can reject completeWithError, and Spring would log that for a void method.
+    background.compute(
         () -> {
           try {
             waitAtGate(name);
@@ -97,6 +135,7 @@ class Cases {
           } catch (IOException e) {
             emitter.completeWithError(e);
           }
+          return name;
         });
     return emitter;
   }

@@ -1,0 +1,118 @@
+package example;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.github.hoistflags.Context;
+import com.github.hoistflags.HoistClient;
+import com.github.hoistflags.HoistFilter;
+import com.github.hoistflags.TestFlags;
+import com.github.hoistflags.spring.HoistAutoConfiguration;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Future;
+import org.junit.jupiter.api.Test;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.boot.test.context.runner.WebApplicationContextRunner;
+import org.springframework.boot.web.servlet.FilterRegistrationBean;
+import org.springframework.core.task.AsyncTaskExecutor;
+import org.springframework.core.task.SimpleAsyncTaskExecutor;
+import org.springframework.core.task.TaskDecorator;
+import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
+
+class StarterTest {
+  private static final AutoConfigurations STARTER =
+      AutoConfigurations.of(HoistAutoConfiguration.class);
+
+  private final WebApplicationContextRunner runner =
+      new WebApplicationContextRunner().withConfiguration(STARTER);
+
+  @Test
+  void start_needsExactlyOneSource() {
+    runner
+        .withPropertyValues("hoist.addr=")
+        .run(app -> assertThat(app).getFailure().hasMessageContaining("hoist.test-mode=true"));
+    runner
+        .withPropertyValues("hoist.addr=127.0.0.1:0", "hoist.offline-file=flags.json")
+        .run(app -> assertThat(app).getFailure().hasMessageContaining("are both set"));
+  }
+
+  @Test
+  void start_servesDefaultsWhileServerIsSilent() throws IOException {
+    try (ServerSocket silent = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+      runner
+          .withPropertyValues("hoist.addr=127.0.0.1:" + silent.getLocalPort())
+          .withPropertyValues("hoist.start-timeout=0s", "hoist.cache-file=")
+          .run(app -> assertThat(evaluate(app.getBean(HoistClient.class))).isFalse());
+    }
+  }
+
+  @Test
+  void offlineFile_isServedWithAndWithoutTestMode() {
+    for (boolean testMode : List.of(false, true)) {
+      new ApplicationContextRunner()
+          .withConfiguration(STARTER)
+          .withPropertyValues("hoist.offline-file=src/test/resources/flags.json")
+          .withPropertyValues("hoist.test-mode=" + testMode)
+          .run(app -> assertThat(evaluate(app.getBean(HoistClient.class))).isTrue());
+    }
+  }
+
+  @Test
+  void beansOfApplication_replaceThoseOfStarter() {
+    HoistClient client = new TestFlags().client();
+    runner
+        .withBean("flags", HoistClient.class, () -> client)
+        .run(app -> assertThat(app).hasSingleBean(HoistClient.class))
+        .run(app -> assertThat(app).hasSingleBean(FilterRegistrationBean.class))
+        .withBean(HoistFilter.class, () -> new HoistFilter(client))
+        .run(app -> assertThat(app).doesNotHaveBean(FilterRegistrationBean.class));
+  }
+
+  @Test
+  void executorsOfApplication_keepDecoratorAndBindRequest() {
+    List<Runnable> decorated = new ArrayList<>();
+    TaskDecorator decorator =
+        task -> {
+          decorated.add(task);
+          return task;
+        };
+    ThreadPoolTaskExecutor pool = new ThreadPoolTaskExecutor();
+    pool.setTaskDecorator(decorator);
+    SimpleAsyncTaskExecutor simple = new SimpleAsyncTaskExecutor();
+    simple.setTaskDecorator(decorator);
+    assertBindsRequest(pool, true);
+    assertBindsRequest(simple, true);
+    assertThat(decorated).hasSize(2);
+  }
+
+  @Test
+  void executorsThatSeeTheirTasks_areLeftUnchanged() {
+    ThreadPoolTaskExecutor rejecting = new ThreadPoolTaskExecutor();
+    rejecting.setRejectedExecutionHandler((task, pool) -> ((Future<?>) task).cancel(false));
+    assertBindsRequest(rejecting, false);
+    assertBindsRequest(new ThreadPoolTaskExecutor() {}, false);
+  }
+
+  private void assertBindsRequest(AsyncTaskExecutor executor, boolean expected) {
+    Runnable probe = () -> {}; // Outside a request, bindRequest returns its argument.
+    runner
+        .withPropertyValues("hoist.test-mode=true")
+        .withBean(AsyncTaskExecutor.class, () -> executor)
+        .run(
+            app -> {
+              HoistClient flags = app.getBean(HoistClient.class);
+              Callable<Boolean> hasRequest = () -> flags.bindRequest(probe) != probe;
+              Future<Boolean> result = flags.countRequest(() -> executor.submit(hasRequest));
+              assertThat(result.get()).isEqualTo(expected);
+            });
+  }
+
+  private static boolean evaluate(HoistClient flags) {
+    return flags.getBoolean("new-checkout", false, Context.of("ann"));
+  }
+}

@@ -317,7 +317,7 @@ FRAMEWORK_SDKS = go node python $(if $(shell command -v mvn),java)
 framework_sdks = $(subst $(comma), ,$(or $(SDK),$(FRAMEWORK_SDKS)))
 .PHONY: frameworks frameworks-go frameworks-java frameworks-node frameworks-python
 frameworks-java: package-java
-	cd sdk/frameworks/java && rm -rf target && $(MVN) -Dhoist.version=$$($(CURDIR)/tools/version.sh maven) compile dependency:copy-dependencies
+	cd sdk/frameworks/java && rm -rf target && $(MVN) -Dhoist.version=$$($(CURDIR)/tools/version.sh maven) test dependency:copy-dependencies
 
 frameworks-go:
 	$(GO) build -C sdk/frameworks -buildvcs=false -o $(CURDIR)/bin/frameworks/go ./go

@@ -59,6 +59,8 @@ check demo            release -    hoist                               timeout 1
 check test-newest-go  release -    servers,newest-go                   make_slow_target test-newest-go modules-newest-go
 check compat-go       release -    newest-go                           make_target compat-go
 check contract-newest release -    hoist,debian,newest,newest-go,npm   make_target contract-newest
+check spring-boot-3.3 release -    mvn                                 make_target frameworks SDK=java SPRING_BOOT_3=3.3.13
+check spring-boot-3.5 release -    mvn                                 make_target frameworks SDK=java SPRING_BOOT_3=3.5.16
 check bench-kills     release -    hoist,debian,haproxy,npm,python3    make_slow_target bench-kills
 check bench-reports   release -    hoist                               make_target bench-reports
 check sim-bugs        release -    -                                   make_target sim-bugs
@@ -84,7 +86,8 @@ paths sdk-python    sdk/python sdk/spec examples/python-service
 paths sdk-browser   sdk/browser
 paths importers     conformance/engines fsm/manifest/importer
 paths sdk-nextjs    examples/nextjs-app sdk/node/test/nextjs.ts
-paths frameworks    sdk/frameworks sdk/node/src/middleware.ts sdk/python/src/hoistflags/_{asgi,middleware,wsgi}.py 'sdk/java/*/HoistFilter.java'
+paths frameworks    sdk/frameworks sdk/node/src/middleware.ts sdk/python/src/hoistflags/_{asgi,middleware,wsgi}.py 'sdk/java/*/HoistFilter.java' \
+	sdk/java/spring-boot-starter docs/guides/sdk-{go,java,node,python}.md
 paths contract      sdk/contract examples/cluster/haproxy.cfg
 paths race-build    'cluster/*.go'
 paths race-cluster  'cluster/*.go'

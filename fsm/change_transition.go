@@ -454,6 +454,7 @@ func (ct *changeTransition) apply() error {
 	}
 	if err == nil && ct.action == ChangeActionDue {
 		ct.draft.stopOvertakenByChange(ct.previous.NotBefore)
+		ct.draft.schedules().unmarkRaisesAfterChange()
 	}
 	ct.change.Executed, ct.change.ExecutedAt = ct.draft.state.index, ct.draft.state.now
 	return err

@@ -182,7 +182,8 @@ func TestExperiment_ControlsItsRuleExclusively(t *testing.T) {
 			n.mustApply(fsm.PutExperiment{Scope: dev, Plan: again})
 			e := n.requireRejected(model.KindConflict, c)
 			require.Equal(t,
-				`experiment "colours" controls the default of flag "button"; ship one of its variants or keep the control first`, e.Detail)
+				`experiment "colours" controls the default of flag "button"; ship one of its variants or keep the control first, `+
+					`which moves all its users to that variant`, e.Detail)
 		})
 	}
 }

@@ -68,7 +68,7 @@ func (e *Environment) shortened(c Command) Command {
 }
 
 // mergeCommands merges each command of a request with the later writes to its item. A request that only reduces exposure has no conflicts,
-// and neither have the paths in resolved, which have the format of Change.Named.
+// unless it was planned as a raise. Neither have the paths in resolved, which have the format of Change.Named.
 func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []string) *mergeResult {
 	m := &mergeResult{commands: slices.Clone(c.Commands()), nodes: map[string]bool{}}
 	m.conflicts = slices.DeleteFunc(e.conflictsWithoutMerge(stateVersion, c), func(x conflict) bool {
@@ -97,7 +97,11 @@ func (e *Environment) mergeCommands(stateVersion int, c *Change, resolved []stri
 		}
 	}
 	m.conflicts = append(m.conflicts, e.missedEnds(c, m.commands)...)
-	if len(m.conflicts) > 0 && e.OnlyReducesExposure(m.commands) {
+	if overtaken := e.overtakenRaises(stateVersion, c, m.commands, resolved); len(overtaken) > 0 {
+		m.conflicts = append(overtaken, slices.DeleteFunc(m.conflicts, func(x conflict) bool {
+			return x.isOneValue && slices.ContainsFunc(overtaken, func(raise conflict) bool { return raise.command == x.command })
+		})...)
+	} else if len(m.conflicts) > 0 && e.OnlyReducesExposure(m.commands) {
 		m.conflicts = nil
 	}
 	return m

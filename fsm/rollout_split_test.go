@@ -78,6 +78,9 @@ func TestContinuedSplit_TakesTheCandidateFromNoUser(t *testing.T) {
 		original := n.variantsOfF()
 		id, before, ranges := n.startRollout(plan), original, split.Ranges
 		for i, percent := range weights {
+			if i > 0 && model.Percent(percent*1000) <= n.rollout(id).InitialWeight() {
+				continue // it runs together with the first step
+			}
 			if i > 0 {
 				n.transitionAsController(id, model.RolloutActionAdvance)
 				n.transitionRollout(id, model.RolloutActionPromote)
@@ -159,8 +162,9 @@ func TestContinuedSplit_CountsTheLargestStepFromItsWeight(t *testing.T) {
 	require.InDelta(t, 60, n.percentServedOn("f"), 2)
 }
 
-func TestContinuedSplit_NeedsEvidenceForEachStepWithinIt(t *testing.T) {
-	n := newNode(t)
+func TestContinuedSplit_NeedsEvidenceForEachStepWithinItInVersion10(t *testing.T) {
+	n := nodeAtOldestVersion(t)
+	n.raiseStateVersion(10)
 	n.putFlags(flagFWithSplit(twentyPercentOn))
 	id := n.startRollout(planForFWithMetricFromStep(t, 0, `[{"setWeight":5},{"hold":{}},{"setWeight":10},{"hold":{}}]`))
 	n.transitionAsController(id, model.RolloutActionAdvance)

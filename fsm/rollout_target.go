@@ -101,8 +101,8 @@ func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string)
 			if err := experimentControls(x); err != nil {
 				return forCommand(c, err)
 			}
-			detail := textf("%[3]s controls the %[1]s of flag %[2]q; %[4]s that first, or replace a rollout with supersede",
-				rolloutTargetMessage(rolloutTarget), flag, x.Owner, d.env.removalAction(x.Owner))
+			detail := d.env.withHandoverAdvice(x, textf("%[3]s controls the %[1]s of flag %[2]q",
+				rolloutTargetMessage(rolloutTarget), flag, x.Owner, d.env.removalAction(x.Owner)))
 			if _, ok := c.(TransitionExperiment); ok { // an experiment cannot supersede; other commands keep their released message
 				end := string(d.env.removalAction(x.Owner))
 				if strings.HasPrefix(x.Owner, model.OwnerSchedule) {
@@ -118,6 +118,31 @@ func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string)
 		}
 	}
 	return d.checkRuleEnabled(d.editOf(model.ObjectFlag, flag), rolloutTarget)
+}
+
+// withHandoverAdvice adds handoverAdvice to today's wording of a rejection.
+func (l *rolloutList) withHandoverAdvice(x model.Override, detail messageText) messageText {
+	return messageText{Current: textf("%s; %s", detail, l.handoverAdvice(x)).Current, Stored: detail.Stored}
+}
+
+// handoverAdvice returns how to raise a percentage that an override controls, or else who loses a variant when the override ends.
+func (l *rolloutList) handoverAdvice(x model.Override) messageText {
+	id, isRollout := rolloutOf(x)
+	switch s := x.Schedule; {
+	case isRollout && l.removalAction(x.Owner) == model.RolloutActionDismiss:
+		return textf("dismiss that first, which takes the candidate from its preview audience")
+	case isRollout:
+		return textf("to add users, run hoist rollout promote %s, or start it again with --supersede and other --steps; "+
+			"an abort takes the candidate from the users that the rollout has added", id)
+	case s == nil:
+		return textf("end that first, which moves all its users to one variant")
+	case s.Declared():
+		return textf("to keep its users, edit its levels in the flag files, or replace it there by a split with its current percentage")
+	case x.Effect.Serve.Split != nil:
+		return textf("to keep its users, first store its split %s=%s,%s=%s in the flag, and then run hoist flag schedule delete %s",
+			s.Variant, model.Percent(s.Weight), s.Base, model.All-model.Percent(s.Weight), s.ID)
+	}
+	return textf("to keep its users, first store what it serves in the flag, and then run hoist flag schedule delete %s", x.Schedule.ID)
 }
 
 // removalAction returns the action that removes an owner's override: dismiss for the preview of an ended rollout, and otherwise abort.
@@ -191,13 +216,13 @@ func (d rolloutDraft) checkFlagEdit(t *itemEdit) error {
 			if controls != nil {
 				return d.targetOf(t).Annotate(controls)
 			}
-			return withDetail(d.newControlledError(t, x),
+			return withDetail(d.newControlledError(t, x), d.env.withHandoverAdvice(x,
 				textf(
 					"%s controls its %s, so you cannot change what that serves, remove the variants in use, or archive the flag; %s that first or wait",
 					x.Owner,
 					rolloutTargetMessage(x.Seat),
 					d.env.removalAction(x.Owner),
-				))
+				)))
 		}
 	}
 	return nil

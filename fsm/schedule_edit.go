@@ -48,7 +48,7 @@ func (d scheduleDraft) put(c PutSchedule) error {
 		return err
 	}
 	t.setOverrides(c, "", append(slices.DeleteFunc(slices.Clone(t.overrides), ownedBy(s.Owner())),
-		d.override(s, model.Progress{On: true, Reached: s.Reached(d.state.now)}, d.proposal.Actor)))
+		d.override(s, model.Progress{On: true, Reached: s.Reached(d.state.now), Split: d.continuedSplit(t, s)}, d.proposal.Actor)))
 	return nil
 }
 
@@ -65,8 +65,10 @@ func (d scheduleDraft) add(c PutSchedule, t *itemEdit) error {
 	}
 	if x, taken := blockingOverride(t.overrides, &s); taken {
 		return withDetail(forCommand(c, &model.Error{Kind: model.KindConflict, Revision: x.Revision}),
-			textf("%[3]s controls the %[1]s of flag %[2]q; end that first", rolloutTargetMessage(s.RolloutTarget()), s.Flag, x.Owner))
+			d.env.withHandoverAdvice(x,
+				textf("%[3]s controls the %[1]s of flag %[2]q already", rolloutTargetMessage(s.RolloutTarget()), s.Flag, x.Owner)))
 	}
+	progress.IsRaise = !continues && d.plansRaise(t, &s)
 	// A target has one end date, so a new one replaces it.
 	list := slices.DeleteFunc(slices.Clone(t.overrides),
 		func(x model.Override) bool { return flagrule.EndsTarget(&s) && x.Seat == s.RolloutTarget() })
@@ -144,6 +146,9 @@ func (d scheduleDraft) checkNew(s *model.Schedule, t *itemEdit) evaluator.Proble
 		return ifElse(len(f.Until) > 0, withField(dated.Flag.Check(), "/schedule/targetValue"), nil) // for the limit of dates
 	case s.RolloutTarget() == model.TargetEnabled:
 		return nil
+	}
+	if problems := d.inferBase(t, s); len(problems) > 0 {
+		return problems
 	}
 	return fillDefaults(s, f)
 }
@@ -353,7 +358,7 @@ func (d scheduleDraft) checkFlagEdit(t *itemEdit) error {
 		}
 		if detail != (messageText{}) {
 			return withDetail(d.targetOf(t).Annotate(&model.Error{Kind: model.KindConflict}),
-				textf("%s; change the schedule in the same write, or drop it first", detail))
+				textf("%s; change or drop the schedule in the same write as the flag, so that a percentage keeps its users", detail))
 		}
 	}
 	return nil

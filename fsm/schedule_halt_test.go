@@ -318,7 +318,8 @@ func TestKill_InBatchThatRemovesRuleOfActiveSchedule(t *testing.T) {
 		model.Schedule{Flag: "f", Rule: "staff", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(10)})
 	n.advanceScheduleAtMinute(10, "f", id)
 	removeRule, kill := putFlagCommand(t, flagServingOff("f")), fsm.Kill{Scope: dev, Key: "f"}
-	require.Equal(t, `the flag has no rule "staff" for its schedule; change the schedule in the same write, or drop it first`,
+	require.Equal(t, `the flag has no rule "staff" for its schedule; `+
+		`change or drop the schedule in the same write as the flag, so that a percentage keeps its users`,
 		n.requireRejected(model.KindConflict, devBatch(removeRule, kill)).Detail)
 
 	n.mustApply(devBatch(removeRule, kill, fsm.DropSchedule{Scope: dev, Flag: "f", ID: id}))

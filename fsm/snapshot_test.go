@@ -161,6 +161,7 @@ func buildSampleLog(t *testing.T) *node {
 	addSampleExperiments(n)
 	addSampleOutcomeRollout(n)
 	addSampleContinuedSplit(n)
+	addSampleRaises(n)
 	addSampleDecision(n)
 	addSampleGates(n)
 	addSampleCounters(n)
@@ -236,7 +237,7 @@ func TestSamples_ReplayEveryStateVersion(t *testing.T) {
 }
 
 // newestReleasedStateVersion is the newest state version whose samples are final.
-const newestReleasedStateVersion = 9
+const newestReleasedStateVersion = 10
 
 func writeSample(t *testing.T, dir string) {
 	require.Greater(t, fsm.StateVersion, newestReleasedStateVersion,

@@ -64,7 +64,7 @@ func changeOption(env *Environment) string { return ifElse(env.protected(), " --
 
 // withRolloutCommand returns e with the command that ends a rollout or its preview.
 func withRolloutCommand(action model.RolloutAction, id string, e *model.Error) *model.Error {
-	e.Command, e.Purpose = "hoist rollout "+string(action)+" "+id, "to serve the flag's definition again"
+	e.Command, e.Purpose = "hoist rollout "+string(action)+" "+id, "to return its users to the flag's definition"
 	return e
 }
 

@@ -20,7 +20,7 @@ import (
 func TestReword_ShowsStoredTextInCurrentWording(t *testing.T) {
 	t.Parallel()
 	for stored, shown := range map[string]string{
-		`CONFLICT: the seat rule:beta of flag "f" belongs to rollout/r-1; end that first`:                  `CONFLICT: rollout/r-1 controls the rule:beta of flag "f"; end that first`,
+		`CONFLICT: the seat rule:beta of flag "f" belongs to rollout/r-1; end that first`:                  `CONFLICT: rollout/r-1 controls the rule:beta of flag "f" already`,
 		"FROZEN: the tenant is frozen until somebody unfreezes it by ann: down; aborts and kills are free": "FROZEN: the tenant is frozen by ann until somebody unfreezes it: down; aborts and kills still work",
 		"the seat default belonged to rollout/r-1":                                                         "rollout/r-1 controlled the default",
 		"the seat enabled belonged to schedule/s2":                                                         "schedule/s2 controlled the on/off switch",

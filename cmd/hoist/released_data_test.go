@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -17,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -166,4 +168,32 @@ func testOpeningReleasedData(t *testing.T, released string) {
 		mustRun(t, "health", "--addr", edge) // the edge has loaded flags and tokens
 		require.NotRegexp(t, "cannot (be )?read|requires a newer release", log.String())
 	})
+}
+
+func TestStoredData_FinalizingTheUpgradeMovesNoUser(t *testing.T) {
+	want, err := os.ReadFile("testdata/percentages/served.txt")
+	require.NoError(t, err)
+	url, _ := hoisttest.StartServer(t, "--data-dir", unpackReleasedDir(t, "testdata/percentages", "data"), "--insecure-no-auth")
+	mustRun(t, "health", "--current", "--wait")
+	requireSameUsers := func(version int) {
+		backup := filepath.Join(t.TempDir(), "backup")
+		mustRun(t, "cluster", "backup", backup)
+		require.Equal(t, version, readBackupManifest(t, backup).ClusterVersion)
+
+		flags, err := client.Open(t.Context(), client.Config{Addr: url, Environment: "dev"})
+		require.NoError(t, err)
+		var served []byte
+		for _, key := range []string{"scheduled", "rolling", "levels"} {
+			for user := range 1000 {
+				variant := flags.Snapshot().Evaluate(key, evaluator.NewContext(fmt.Sprint("user-", user))).Variant
+				served = append(served, map[string]byte{"off": '0', "on": '1'}[variant])
+			}
+			served = append(served, '\n')
+		}
+		require.NoError(t, flags.Close())
+		require.Equal(t, string(want), string(served))
+	}
+	requireSameUsers(10)
+	mustRun(t, "cluster", "finalize")
+	requireSameUsers(fsm.StateVersion)
 }

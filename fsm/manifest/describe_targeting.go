@@ -71,9 +71,6 @@ func (d *diffDescriber) describeRules(old, now []evaluator.Rule) {
 
 func formatRule(r *evaluator.Rule) string {
 	result := formatServe(&r.Then)
-	if split := r.Then.Split; split != nil && split.By != "" && split.By != "targetingKey" {
-		result += " by " + split.By
-	}
 	if result += " " + formatConditions(r.If); r.Disabled {
 		result += " (disabled)"
 	}
@@ -157,6 +154,9 @@ func formatServe(s *evaluator.Serve) string {
 	var out []string
 	for _, w := range s.Split.Weights {
 		out = append(out, weightTarget(w)+" "+formatPercent(w.Weight))
+	}
+	if by := s.Split.By; by != "" && by != "targetingKey" {
+		return strings.Join(out, ", ") + " by " + by
 	}
 	return strings.Join(out, ", ")
 }

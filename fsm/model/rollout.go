@@ -58,7 +58,10 @@ type Rollout struct {
 
 	// The split of the flag's definition that the current attempt continues, or nil. It is shared. Since state version 10.
 	Split *evaluator.Split `json:"split,omitzero"`
-	Salt  string           `json:"salt,omitempty"` // that of the rollout of the same target which this one superseded; since state version 10
+	Salt  string           `json:"salt,omitempty"` // that of an earlier rollout of the same target; since state version 10
+
+	// The weight that the first attempt took over from the rollout that it superseded, or 0. Since state version 11.
+	Floor Percent `json:"floor,omitzero"`
 
 	Comparison // has only StartVersion unless the plan has an outcomes metric
 

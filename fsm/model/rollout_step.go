@@ -9,6 +9,9 @@ import (
 // duration.
 func (t *Transition) enterStep(step int) {
 	r, now := t.Rollout, t.context.Now
+	for r.OmitsStep(step) {
+		step++
+	}
 	r.Step, r.Since, r.ClockFrom, r.HoldEnd, r.Approvals, r.Stalled = step, now, now, 0, nil, false
 	r.Phase, r.Gates, t.Event.Kind = PhaseProgressing, nil, EventStep
 	raised := false
@@ -16,8 +19,8 @@ func (t *Transition) enterStep(step int) {
 		switch {
 		case s.SetWeight != nil:
 			// A step within the continued split adds no users, but needs its own evidence like any other.
-			raised = *s.SetWeight > r.Weight || r.Weight > 0 && r.Weight == r.InitialWeight()
-			r.Weight = max(*s.SetWeight, r.InitialWeight())
+			raised = *s.SetWeight > r.Weight || r.Weight > 0 && r.Weight == r.MinWeight()
+			r.Weight = max(*s.SetWeight, r.MinWeight())
 			r.beginRound(r.Weight, now)
 		case s.SetRing != "":
 			raised = !slices.Contains(r.Rings, s.SetRing)

@@ -15,6 +15,7 @@ type TransitionContext struct {
 	Frozen      *Frozen // the freeze that covers the flag, or nil
 	FrozenSince int64   // when a freeze stopped the timers of the flag's rollouts; 0 if they run
 	Burn        *Burn   // status of the environment's error budget, if it is burning
+	IsForecast  bool    // a promote stands for the regular end of one step
 
 	Facts        GateFacts // used only at a gate step
 	RolloutRules           // used only by the actions that need it
@@ -225,13 +226,16 @@ func (t *Transition) promote(c ActionRequest) error {
 			t.overrideRunsWithErrors()
 		}
 	}
-	if h := t.Rollout.Current().Hold; h != nil && !h.Forever() || len(t.Rollout.Gates) > 0 || c.Move == RolloutActionSkip {
+	if t.Rollout.PromoteShortensHold() || len(t.Rollout.Gates) > 0 || c.Move == RolloutActionSkip {
 		t.Event.Override = true
 	}
 	if c.Move == RolloutActionSkip { // omit the next step
 		return t.goToStep(t.Rollout.Step + 2)
 	}
-	return t.goToStep(t.Rollout.Step + 1)
+	if t.context.IsForecast {
+		return t.goToStep(t.Rollout.Step + 1)
+	}
+	return t.goToStep(t.Rollout.StepAfterPromote())
 }
 
 // overrideFailedRuns marks the runs that paused the rollout as overridden, so that new runs start.
@@ -348,7 +352,7 @@ func (t *Transition) retry() error {
 	// The stable variant may have changed since the rollout started.
 	t.Rollout.Stable = stable
 	t.Rollout.Attempt++
-	t.Rollout.Series, t.Rollout.References = nil, nil
+	t.Rollout.Series, t.Rollout.References, t.Rollout.Floor = nil, nil, 0
 	if t.context.Version >= stateversion.RetriedBy {
 		t.Rollout.RetriedBy = t.context.Actor
 	}
@@ -374,7 +378,7 @@ func (t *Transition) PendingEvent() Event {
 func (t *Transition) restart() {
 	t.Rollout.Cause, t.Rollout.Reason, t.Rollout.Stalled, t.Rollout.Previewed, t.Rollout.EndedAt, t.Rollout.PausedAt =
 		"", "", false, false, 0, 0
-	t.Rollout.Weight = t.Rollout.InitialWeight()
+	t.Rollout.Weight = t.Rollout.MinWeight()
 	t.Rollout.Rings, t.Rollout.Phase, t.Rollout.RaisedAt, t.Rollout.Waits = nil, PhaseProgressing, 0, nil
 	t.Rollout.resetCounts()
 	t.enterStep(0)

@@ -3,6 +3,7 @@ package model
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -174,13 +175,13 @@ func (s *Schedule) EffectAt(p *Progress) *Effect {
 		}
 		return &Effect{Serve: evaluator.Serve{Variant: s.Variant, Label: OwnerSchedule}}
 	case ActionPercentage:
-		return &Effect{Serve: s.Share(s.Weight)}
+		return &Effect{Serve: s.continueSplit(p.Split, s.Weight)}
 	}
 	// A schedule from a file serves Base to all users before its first level.
 	if p.Reached == 0 {
 		return &Effect{Serve: s.Share(0)}
 	}
-	return &Effect{Serve: s.Share(s.Levels[p.Reached-1].Weight)}
+	return &Effect{Serve: s.continueSplit(p.Split, s.Levels[p.Reached-1].Weight)}
 }
 
 // Share serves the schedule's variant to weight of the users, and Base to the rest. 0% and 100% use no split, so they need no bucketing
@@ -195,4 +196,23 @@ func (s *Schedule) Share(weight int) evaluator.Serve {
 	weights := []evaluator.Weight{{Variant: s.Variant, Weight: weight}, {Variant: s.Base, Weight: int(All) - weight}}
 	return evaluator.Serve{Label: OwnerSchedule, Split: &evaluator.Split{By: s.By, Salt: s.Salt, Hash: s.Hash, Missing: s.Base,
 		Weights: weights, Ranges: evaluator.Reallocate(nil, weights)}}
+}
+
+// continueSplit is Share with the bucketing of an earlier split, of whose users as few as possible move. earlier may be nil.
+func (s *Schedule) continueSplit(earlier *evaluator.Split, weight int) evaluator.Serve {
+	serve := s.Share(weight)
+	if earlier == nil || serve.Split == nil {
+		return serve
+	}
+	split := *earlier
+	split.Weights = serve.Split.Weights
+	// Imported ranges can exceed their weight by a unit, which Reallocate would take away.
+	if !slices.Contains(earlier.Weights, split.Weights[0]) || !slices.Contains(earlier.Weights, split.Weights[1]) {
+		split.Ranges = evaluator.Reallocate(earlier.Ranges, split.Weights)
+	}
+	if split.Missing != "" && split.Missing != s.Variant {
+		split.Missing = s.Base
+	}
+	serve.Split = &split
+	return serve
 }

@@ -3,6 +3,8 @@ package model
 import (
 	"fmt"
 	"slices"
+
+	"github.com/hoistflags/hoist/evaluator"
 )
 
 // ScheduleState is the reason why a schedule is stopped, or empty if it runs.
@@ -24,6 +26,10 @@ type Progress struct {
 	Next string       `json:"next,omitempty"`
 	Over bool         `json:"over,omitzero"`  // a recurring schedule has no further runs
 	Runs []Occurrence `json:"runs,omitempty"` // the last 20, oldest first
+
+	// Since state version 11.
+	Split   *evaluator.Split `json:"split,omitzero"`   // the split whose users its percentages keep, or nil; shared
+	IsRaise bool             `json:"isRaise,omitzero"` // it was created as a raise, and is skipped if it no longer is one
 }
 
 // Occurrence records one run of a schedule.

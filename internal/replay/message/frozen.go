@@ -4,6 +4,14 @@ package message
 // changes with it. stored must never change: state versions 1 to 3 hash it, and every version hashes the text of Record.
 var edits = []edit{
 	{
+		current: "experiment %q controls the %s of flag %q; ship one of its variants or keep the control first, which moves all its users to that variant",
+		stored:  "experiment %q controls the %s of flag %q; ship one of its variants or keep the control first",
+	},
+	{
+		current: "%s; change or drop the schedule in the same write as the flag, so that a percentage keeps its users",
+		stored:  "%s; change the schedule in the same write, or drop it first",
+	},
+	{
 		current: "a gate is exactly one of window, approval, policy, rollout, delivery, web and prometheus; one without fields is written `policy: {}`",
 		stored:  "a gate is exactly one of window, approval, policy, rollout, web and prometheus; one without fields is written `policy: {}`",
 	},
@@ -27,7 +35,7 @@ var edits = []edit{
 		stored: "the flag has no seat %q"},
 	{current: "the default or rule that the plan controls serves a split; let it serve one variant first, which is the stable one",
 		stored: "the seat declares a split; give it one variant first, which is the stable one"},
-	{current: "%[3]s controls the %[1]s of flag %[2]q; %[4]s that first, or replace a rollout with supersede",
+	{current: "%[3]s controls the %[1]s of flag %[2]q",
 		stored: "the seat %s of flag %q belongs to %s; %s that first, or replace a rollout with supersede"},
 	{
 		current: "%s controls its %s, so you cannot change what that serves, remove the variants in use, or archive the flag; %s that first or wait",
@@ -35,7 +43,7 @@ var edits = []edit{
 	},
 	{current: "the flag or the rule that it controls is gone, so it cannot complete; abort the rollout",
 		stored: "the flag or its seat is gone, so there is nothing to land on; abort the rollout"},
-	{current: "%[3]s controls the %[1]s of flag %[2]q; end that first",
+	{current: "%[3]s controls the %[1]s of flag %[2]q already",
 		stored: "the seat %s of flag %q belongs to %s; end that first"},
 	{current: "%[2]s controls the %[1]s now; end that first",
 		stored: "its seat %s belongs to %s now; end that first"},
@@ -61,7 +69,7 @@ var edits = []edit{
 		current: "the plan has no metrics: give it an analysis, or write `analysis: none` to advance on time alone",
 		stored:  "the plan has no gates: give it an analysis, or write `analysis: none` if it shall go on by time alone",
 	},
-	{current: "%s: a rollout or an experiment controls it in %s; finish, abort or dismiss that first",
+	{current: "%s: a rollout or an experiment controls it in %s; finish that first, since an abort takes the feature from its users",
 		stored: "%s: a rollout or an experiment drives it in %s; finish, abort or dismiss that first"},
 	{current: "a rollout or an experiment controls %s in %s; finish, abort or dismiss it first",
 		stored: "a rollout or an experiment drives %s in %s; finish, abort or dismiss it first"},
@@ -193,8 +201,10 @@ var edits = []edit{
 		stored: "the policy of %s refuses it: %q would rise from %s to %s at once, by %s at most"},
 	{current: "the experiment is invalid; correct the named fields",
 		stored: "the experiment does not fit; correct the named fields"},
-	{current: "it serves a split; make it serve one variant first, which becomes the control",
-		stored: "it declares a split; give it one variant first, which is the control"},
+	{
+		current: "the default or rule serves a split, whose earlier exposure would bias an experiment; make it serve one variant first, which becomes the control and replaces the other variants for their users",
+		stored:  "it declares a split; give it one variant first, which is the control",
+	},
 	{current: "users currently get %q, so that is the control: list it first",
 		stored: "people get %q today, so that is the control: name it first"},
 	{current: "metric %q not found; create it first",

@@ -174,3 +174,14 @@ const (
 	TimedRollouts   = 10 // a protected environment accepts a rollout without analysis in a change request
 	MetricProgress  = 10 // a metric stores when it last waited only for traffic that keeps arriving
 )
+
+// State version 11.
+const (
+	ScheduledSplits = 11 // a schedule continues the served split, and an edit continues the split of a schedule
+	PlannedRaises   = 11 // a one-time schedule that was created as a raise is skipped once it is overtaken
+	PromotedSplits  = 11 // a promotion keeps the target's salt, unless a user has chosen that of the source
+
+	SupersededWeights = 11 // a rollout starts at the weight of the rollout that it supersedes
+	RestartedSalts    = 11 // a start after an abort or a rollback adds users in the same order
+	MergedSteps       = 11 // the steps at or below the weight at which a rollout starts run as one
+)

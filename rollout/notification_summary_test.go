@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/effect"
@@ -262,5 +263,18 @@ func TestNotification_RevertedUnkillIsOneOutcome(t *testing.T) {
 		w.holdRatio(0.5)
 		assert.Contains(t, c.newestNotification(t, "guard.reverted").Summary, "Flag f is killed again.")
 		assert.True(t, c.newestNotification(t, "flag.killed").FollowUp)
+	})
+}
+
+func TestNotification_RollbackToASplitBeginsWithItsUsers(t *testing.T) {
+	withSubscriber(t, func(w *world, c *subscriber) {
+		w.createFlagServingOff("f")
+		record, _ := w.devEnvironment().Flag("f")
+		split := &evaluator.Split{Weights: []evaluator.Weight{{Variant: "on", Weight: 20_000}, {Variant: "off", Weight: 80_000}}}
+		w.mustApply(fsm.PutFlag{Scope: dev, Flag: model.WithServe(record.Flag(), model.TargetDefault, evaluator.Serve{Split: split})})
+		w.setMetricProvider(constantProvider(0.4))
+		w.startRollout(canaryPlan)
+		w.advanceTime(time.Hour)
+		require.Regexp(t, `^20 % of all users still get “on”\..*errors was 0\.4`, c.newestNotification(t, "rollout.rolled_back").Summary)
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/rollout"
@@ -57,6 +58,14 @@ func TestNotifier_EventTypesOfWrites(t *testing.T) {
 			w.mustApply(fsm.DeleteFlag{Scope: dev, Key: "f"})
 			w.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "f", Revision: record.Revision})
 		}, []string{"flag.deleted", "flag.restored"}},
+		"an overtaken raise": {"schedule.skipped", func(w *world) {
+			w.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{
+				Flag: "f", Action: model.ActionPercentage, Variant: "on", Weight: 25_000,
+				Start: model.Instant(time.Now().UnixMilli() + 1000),
+			}})
+			record, _ := w.devEnvironment().Flag("f")
+			w.mustApply(fsm.PutFlag{Scope: dev, Flag: model.WithServe(record.Flag(), model.TargetDefault, evaluator.Serve{Variant: "on"})})
+		}, []string{"schedule.skipped"}},
 		"a schedule that overrides its flag": {"schedule.moved", schedule(false), []string{"schedule.moved"}},
 		"a schedule that edits its flag":     {"schedule.moved", schedule(true), []string{"schedule.moved"}},
 	} {

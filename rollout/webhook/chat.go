@@ -131,7 +131,9 @@ func (data *chatData) lines() []string {
 	if data.MoreDiff {
 		lines = append(lines, "The diff has more lines.")
 	}
-	if data.Flag != "" {
+	if data.Flag != "" && data.Weight == "0" { // the flag itself may still serve the candidate of a stopped rollout
+		lines = append(lines, "Flag "+data.Flag)
+	} else if data.Flag != "" {
 		lines = append(lines, fmt.Sprintf("Flag %s, now at %s %%", data.Flag, data.Weight))
 	}
 	if len(data.Objects) > 0 {

@@ -219,8 +219,10 @@ func TestChat_ShowsSeveralRowsAsTable(t *testing.T) {
 		"changes":[{"type":"segment.changed","subject":"segment/beta"}],"rows":[
 		{"flag":"checkout","who":"\u0060<!here>\u0060","before":"on","after":"off"},{"flag":"search","who":"everyone","after":"on"}]}`)
 	slack := deliveredBody(t, "slack", n)
-	require.Contains(t, slack, `{"elements":[{"text":"Flag      Who       Before  After\ncheckout  \u003c!here\u003e   on      off\n`+
-		`search    everyone  varies  on","type":"text"}],"type":"rich_text_preformatted"},{"elements":[{"text":"The effect is partial."`)
+	require.Contains(t, slack, `{"elements":[{"text":"Flag      Who       Before               After\n`+
+		`checkout  \u003c!here\u003e   on                   off\n`+
+		`search    everyone  depends on the user  on","type":"text"}],"type":"rich_text_preformatted"},`+
+		`{"elements":[{"text":"The effect is partial."`)
 	require.NotContains(t, slack, "as sentences")
 	require.Equal(t, 3, strings.Count(deliveredBody(t, "teams", n), `"fontType":"Monospace"`))
 }

@@ -32,11 +32,11 @@ func EncodeRollout(env *fsm.Environment, r *model.Rollout, detail bool) (*hoistv
 		Outcome: sentence.Outcome(r, ""),
 	}
 	if r.Phase.Live() {
-		m.EvidenceMissing, m.Proxies = r.EvidenceMissing(), env.RoutesLack(r.Flag)
+		m.EvidenceMissing, m.Proxies, m.StepAfterPromote = r.EvidenceMissing(), env.RoutesLack(r.Flag), int32(r.StepAfterPromote())
 	}
 	m.Summary = sentence.Rollout(r, sentence.Hindrances{Frozen: m.Freeze != nil, Proxies: m.Proxies != ""})
-	for _, step := range m.GetSteps() {
-		step.Weight = max(step.GetWeight(), m.GetInitialWeight())
+	for i, step := range m.GetSteps() {
+		step.Weight, step.Omitted = max(step.GetWeight(), percent(r.MinWeight())), r.OmitsStep(i)
 	}
 	for _, a := range r.Approvals {
 		m.Approvals = append(m.Approvals, EncodeActor(a))

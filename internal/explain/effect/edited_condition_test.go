@@ -334,7 +334,7 @@ func TestDescribe_EditedPrerequisite(t *testing.T) {
 		newCase("a prerequisite is added", "Users who fail prerequisite `api` get `off` instead of `on`.",
 			putAPI("off", proOn), putF("on"), follower("on")),
 		newCase("a prerequisite is removed",
-			"Users who failed prerequisite `api` get `on` instead of `off`, unless `age` is at least `18` (then `blue`).",
+			"Users who failed prerequisite `api` get `on` instead of `off`, unless `age` is at least `18` (those users get `blue`).",
 			putAPI("off", proOn), putEnabled("f", requiresField("api", "on"), "on", adultsBlue), putF("on", adultsBlue)),
 		newCase(
 			"ifMissing takes no user out of a rule",

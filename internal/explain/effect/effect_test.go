@@ -94,9 +94,9 @@ func TestDescribe_Sentences(t *testing.T) {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff)},
 		"10 % of all users get `on` (before: 95 %).": {
 			putBooleanCommand("f", enabledWithSplit(95)), putBooleanCommand("f", enabledWithSplit(10))},
-		"90 % of all users get `on` by `account` (before: 100 %).": {
+		"90 % of all users get `on`, assigned by `account` (before: 100 %).": {
 			putBooleanCommand("f", enabledServingOn), putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(90, `"by":"account",`))},
-		"90 % of all users get `on` by `account` (before: 90 %); users are assigned anew.": {
+		"90 % of all users get `on`, assigned by `account` (before: 90 %); users are assigned anew.": {
 			putBooleanCommand("f", enabledWithSplit(90)),
 			putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(90, `"by":"account",`))},
 		"Users who have no `targetingKey` get `on` instead of the caller's default.": {
@@ -106,7 +106,7 @@ func TestDescribe_Sentences(t *testing.T) {
 			putBooleanCommand("f", enabledServingOn),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: "2030-02-01T00:00:00.000Z"}),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "off", Start: marchInstant, Land: true})},
-		"90 % of users whose `plan` is `pro` get `on` by `org` (before: 100 %).": {
+		"90 % of users whose `plan` is `pro` get `on`, assigned by `org` (before: 100 %).": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff),
 			putBooleanCommand("f",
 				rulesField(strings.Replace(proPlanRule, `{"variant":"on"}`, splitJSON(90, `"by":"org",`), 1))+enabledServingOff)},
@@ -138,7 +138,7 @@ func TestDescribe_Sentences(t *testing.T) {
 		"Users whose `age is at least 18 (or is missing)` get `off` instead of `on`.": {
 			putBooleanCommand("f", enabledServingOn),
 			putBooleanCommand("f", rulesField(strings.Replace(adultsRule, `[18]`, `[18],"ifMissing":true`, 1))+enabledServingOn)},
-		"10 % of users whose `age` is at least `18` get `on` (before: 0 %), unless `plan` is `pro` (then `on`).": {
+		"10 % of users whose `age` is at least `18` get `on` (before: 0 %), unless `plan` is `pro` (those users get `on`).": {
 			putBooleanCommand("f", rulesField(adultsRule, proPlanRule)+enabledWithSplit(10)),
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(10))},
 		"Users whose `age` is at least `18` but less than `21` get `on` instead of `off`.": {
@@ -164,10 +164,10 @@ func TestDescribe_Sentences(t *testing.T) {
 		},
 		"New flag: everyone gets `on`; users without `account` get `off`.": {
 			putBooleanCommand("f", `"enabled":true,"default":{"split":{"by":"account","missing":"off","weights":[{"variant":"on","weight":100000}]}}`)},
-		"New flag: 10 % of all users get `on` by `account`; users without `account` get `on`.": {
+		"New flag: 10 % of all users get `on`, assigned by `account`; users without `account` get `on`.": {
 			putBooleanCommand("f", `"enabled":true,"default":{"split":{"by":"account","missing":"on",`+
 				`"weights":[{"variant":"on","weight":10000},{"variant":"off","weight":90000}]}}`)},
-		"New flag: 10 % of all users get `on` by `account`.": {
+		"New flag: 10 % of all users get `on`, assigned by `account`.": {
 			putBooleanCommand("f", `"enabled":true,"default":{"split":{"by":"account","missing":"off",`+
 				`"weights":[{"variant":"on","weight":10000},{"variant":"off","weight":90000}]}}`)},
 		"New flag: 10 % of all users get `on`.": {

@@ -8,8 +8,11 @@ import (
 
 // TakesFeatureAway reports whether some user gets the off variant because a scheduled request or promotion runs, and would otherwise get
 // another result. A request that disables or kills a flag always counts, because the feature may yet be launched before it. So does a
-// request whose effect is partial.
+// request whose effect is partial. A raise that was overtaken never runs, so it does not count.
 func TakesFeatureAway(state *fsm.State, env *fsm.Environment, c *fsm.Change) bool {
+	if c.OnlyReducesExposure(env) && c.PlansRaise(env) {
+		return false
+	}
 	reduces := func(command fsm.Command) bool { return env.OnlyReducesExposure([]fsm.Command{command}) }
 	if c.Oversized() || c.OnlyReducesExposure(env) || slices.ContainsFunc(c.Commands(), reduces) {
 		return true
@@ -21,6 +24,18 @@ func TakesFeatureAway(state *fsm.State, env *fsm.Environment, c *fsm.Change) boo
 			off = record.Flag().Off
 		}
 		return r.claim != nil && r.claim.endsOff(off)
+	})
+}
+
+// GivesFeature reports whether a write at once moves some user of a flag to a variant other than the off variant.
+func GivesFeature(write *fsm.WriteEffect, key string) bool {
+	d := (&describer{write: write}).comparison().compareFlag(key, false)
+	isFeature := func(r result) bool { return r.variant != "" && r != d.off }
+	return slices.ContainsFunc(d.claims(), func(c *claim) bool {
+		if c.before == nil || assignsAnew(*c.before, c.after) {
+			return slices.ContainsFunc(c.after.ranges, func(r bucketRange) bool { return isFeature(r.result) })
+		}
+		return overlap(*c.before, c.after, func(was, is result) bool { return was.variant != is.variant && isFeature(is) }) > 0
 	})
 }
 

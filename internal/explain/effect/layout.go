@@ -62,7 +62,7 @@ func (f Format) Arrange(rows []Row, notes []string) (l Layout) {
 	addColumn("When", "now", f.when)
 	addColumn("Flag", "", func(r Row) string { return ifTrue(namesFlag, quote(r.Flag)) })
 	addColumn("Who", "", func(r Row) string { return r.Who })
-	addColumn("Before", "varies", func(r Row) string { return r.Before })
+	addColumn("Before", "depends on the user", func(r Row) string { return r.Before })
 	addColumn("After", "", func(r Row) string { return r.After })
 	addColumn("Details", "-", func(r Row) string { return ifTrue(f.Wide, strings.Join(r.Details, " ")) })
 	return l

@@ -97,7 +97,8 @@ func TestDescribe_ShadowedRule(t *testing.T) {
 		newCase("a narrower condition after a split", None, putF("off", half), putF("off", half, narrower)),
 		newCase("a narrower condition after a constant", None,
 			putF("off", ruleJSON("pro", "on", isPro)), putF("off", ruleJSON("pro", "on", isPro), narrower)),
-		newCase("the first rule is removed", "5 % of users whose `plan` is `pro` get `on` (before: 50 %); users are assigned anew.",
+		newCase("the first rule is removed", "Users whose `plan` is `pro` get the split 5 % `on`, 95 % `off` "+
+			"(before: 50 % `on`); users are assigned anew.",
 			putF("off", half, same), putF("off", same)),
 		newCase("a constant serves the users whom the split passes on",
 			"Users whose `plan` is `pro` and who have no `targetingKey` get `blue` instead of `off`.",

@@ -3,6 +3,7 @@ package effect
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -98,8 +99,9 @@ func (n *narrative) addStage(m *moment, rows []Row) {
 
 // period is when a row begins.
 type period struct {
-	start time.Time
-	event string
+	start       time.Time
+	event       string
+	isCancelled bool // the row compares with what was planned, which no user has had
 }
 
 // begin adds the rows that do not continue an open row.
@@ -108,6 +110,9 @@ func (n *narrative) begin(rows []Row, p period) {
 	for _, r := range rows {
 		if !slices.ContainsFunc(earlier, func(i int) bool { return n.rows[i].sameOutcome(r) }) {
 			r.Start, r.Event = p.start, cmp.Or(r.Event, p.event)
+			if p.isCancelled {
+				r.Sentence = strings.Replace(r.Sentence, " (before: ", " (planned: ", 1)
+			}
 			n.rows, n.open = append(n.rows, r), append(n.open, len(n.rows))
 		}
 	}
@@ -285,7 +290,10 @@ func (n *narrative) periodOf(t *timeline, m *moment, c cause) period {
 	of, start, isCancelled := ofFlag(c.flag, n.key), timeIn(m.at, c.zone), !c.ran[afterSide]
 	switch {
 	case c.kind == rolloutStep && (n.isCompletion(c) || c.completes && !isCancelled):
-		return period{event: "when the rollout" + of + choose(isCancelled, " would have completed", " completes")}
+		if isCancelled {
+			return period{event: "later, because the rollout" + of + " does not complete", isCancelled: true}
+		}
+		return period{event: "when the rollout" + of + " completes"}
 	case c.kind == rolloutStep && !c.completes && c.rollout.Steps()[c.rollout.Step+1].SetRing != "":
 		return period{event: "once the rollout" + of + " has added ring " + quote(c.rollout.Steps()[c.rollout.Step+1].SetRing)}
 	case c.kind == rolloutStep:
@@ -299,7 +307,7 @@ func (n *narrative) periodOf(t *timeline, m *moment, c cause) period {
 	}
 	for _, other := range t.moments {
 		if slices.ContainsFunc(other.causes, func(x cause) bool { return !x.recurs() || x.target() != c.target() }) {
-			return period{start, "after a run at " + cron} // other runs can have other results
+			return period{start: start, event: "after a run at " + cron} // other runs can have other results
 		}
 	}
 	return period{event: "after each run at " + cron}

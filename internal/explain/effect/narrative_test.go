@@ -212,7 +212,7 @@ func TestDescribe_TransitionsOfRollout(t *testing.T) {
 		"a promotion": {timedSteps, model.RolloutActionPromote,
 			"50 % of all users get `on` (before: 10 %). When the rollout completes: everyone gets `on` (before: 50 % `on`)."},
 		"an abort before any user gets the variant": {`"steps":[{"hold":"1h"},{"setWeight":10},{"hold":"1h"}]`, model.RolloutActionAbort,
-			"When the rollout would have completed: everyone gets `off` instead of `on`."},
+			"Later, because the rollout does not complete: everyone gets `off` instead of `on`."},
 	} {
 		n := newNode(t)
 		n.mustApply(putF("off"), startRolloutOfFCommand(c.steps))

@@ -24,18 +24,26 @@ func shares(s serve) (list []share) {
 	return list
 }
 
-// namedShares returns the shares that a row states. The users whom it does not mention get the off variant.
-func (d *difference) namedShares(s serve) []share {
-	return slices.DeleteFunc(shares(s), func(x share) bool { return x.result == d.off && !s.skipsBuckets() })
+// namedShares returns the shares that a row states. It omits the off variant beside a single other variant, unless it gains users and is
+// not simply false. before may be nil.
+func (d *difference) namedShares(s serve, before *serve) []share {
+	list := shares(s)
+	if len(list) > 2 || s.skipsBuckets() || before != nil && s.sizeOf(d.off) > before.sizeOf(d.off) && d.off.value != "false" {
+		return list
+	}
+	return slices.DeleteFunc(list, func(x share) bool { return x.result == d.off })
 }
 
 // serveText returns words such as "`on`" or "10 % `on`".
-func (d *difference) serveText(s serve) string {
+func (d *difference) serveText(s serve) string { return d.changedServeText(s, nil) }
+
+// changedServeText is serveText for a serve that replaces another, which may be nil.
+func (d *difference) changedServeText(s serve, before *serve) string {
 	if len(s.ranges) == 1 {
 		return d.resultText(s.ranges[0].result)
 	}
 	var parts []string
-	for _, x := range d.namedShares(s) {
+	for _, x := range d.namedShares(s, before) {
 		parts = append(parts, percentText(x.size)+" "+d.resultText(x.result))
 	}
 	return choose(len(parts) > maxNamed, joinFirst(parts, "and"), strings.Join(parts, ", ")) + bucketingText(s)
@@ -43,7 +51,8 @@ func (d *difference) serveText(s serve) string {
 
 // bucketingText states how a split assigns users, if that is not the usual way.
 func bucketingText(s serve) string {
-	return ifTrue(s.bucketing.by != targetingKey, " by "+quote(s.bucketing.by)) + ifTrue(s.skipsBuckets(), " (later rules serve the rest)")
+	return ifTrue(s.bucketing.by != targetingKey, ", assigned by "+quote(s.bucketing.by)) +
+		ifTrue(s.skipsBuckets(), " (later rules serve the rest)")
 }
 
 // reassigns reports whether more users change their result than the percentages of two serves suggest.

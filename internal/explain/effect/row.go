@@ -67,7 +67,7 @@ func (d *difference) renamesRow() Row {
 
 func (d *difference) rowOf(c *claim) Row {
 	users := d.usersOf(c)
-	r := Row{claim: c, fields: c.editedFields(), Who: users.cell(), After: d.serveText(c.after), Details: d.details(c)}
+	r := Row{claim: c, fields: c.editedFields(), Who: users.cell(), After: d.changedServeText(c.after, c.before), Details: d.details(c)}
 	isReassigned := c.before != nil && reassigns(*c.before, c.after)
 	if c.before != nil {
 		r.Before = d.serveText(*c.before)
@@ -85,7 +85,7 @@ func (d *difference) rowOf(c *claim) Row {
 // predicateText returns a row as a sentence without its exceptions. A percentage comes first.
 func (d *difference) predicateText(c *claim, users userGroup, r Row) string {
 	before := ifTrue(r.Before != "", " (before: "+r.Before+")")
-	list, isSplit := d.namedShares(c.after), len(c.after.ranges) > 1
+	list, isSplit := d.namedShares(c.after, c.before), len(c.after.ranges) > 1
 	switch {
 	case len(r.fields) > 0:
 		variant := c.after.ranges[0].result.variant
@@ -119,7 +119,7 @@ func (d *difference) switchedExceptionsText(c *claim) string {
 	for _, e := range c.unless {
 		results = appendOnce(results, d.serveText(e.serve))
 	}
-	return " (then " + joinFirst(results, "or") + ")"
+	return " (those users get " + joinFirst(results, "or") + ")"
 }
 
 // keylessText states the result of users without a split's bucketing attribute, if the row would otherwise mislead about them: it

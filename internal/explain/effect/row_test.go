@@ -20,7 +20,7 @@ func TestDescribe_EditedDefaultSplit(t *testing.T) {
 			"Everyone gets the split 40 % `blue`, 60 % `red` (before: 50 % `blue`, 50 % `red`).", "blue=50 red=50", "blue=40 red=60"),
 		edit("the first variant grows", "Everyone gets the split 60 % `blue`, 40 % `red` (before: 50 % `blue`, 50 % `red`).",
 			"blue=50 red=50", "blue=60 red=40"),
-		edit("three weights", "Everyone gets the split 20 % `on`, 20 % `blue` (before: 10 % `on`, 10 % `blue`).",
+		edit("three weights", "Everyone gets the split 20 % `on`, 20 % `blue`, 60 % `off` (before: 10 % `on`, 10 % `blue`, 80 % `off`).",
 			"on=10 blue=10 off=80", "on=20 blue=20 off=60"),
 		edit("a weight and the salt", "20 % of all users get `on` (before: 10 %); users are assigned anew.",
 			"on=10 off=90", "on=20 off=80 salt=x"),
@@ -36,12 +36,14 @@ func TestDescribe_EditedDefaultSplit(t *testing.T) {
 			"on", "on=70 blue=10 red=20 missing=on"),
 		edit("a split becomes a constant", "Everyone gets `blue` (before: 10 % `on`).", "on=10 off=90", "blue"),
 		newCase("a split becomes one of its three variants",
-			"Users who match no rule get `on` (before: 10 % `on`, 20 % `red`).", putF("on=10 red=20 off=70", pro), putF("on", pro)),
+			"Users who match no rule get `on` (before: 10 % `on`, 20 % `red`, 70 % `off`).",
+			putF("on=10 red=20 off=70", pro), putF("on", pro)),
 		newCase("a split becomes another variant",
 			"Users who match no rule get `red` (before: 10 % `on`).", putF("on=10 off=90", pro), putF("red", pro)),
 		newCase("the same weights on other buckets", "50 % of all users get `on` (before: 50 %); users are assigned anew.",
 			putWithRanges("on", "off"), putWithRanges("off", "on")),
-		edit("the off variant is left out although it grows", "10 % of all users get `on` (before: 20 %).", "off=80 on=20", "off=90 on=10"),
+		edit("the off variant is named if it grows", "Everyone gets the split 90 % `off`, 10 % `on` (before: 20 % `on`).",
+			"off=80 on=20", "off=90 on=10"),
 		newCase("a variant that only users without a key got",
 			"Everyone gets `red`.", putF("on=10 off=90 missing=bare", pro), putF("red")),
 	)
@@ -90,10 +92,10 @@ func TestDescribe_SplitInRule(t *testing.T) {
 		newCase("six listed users", "`u0`, `u1`, `u2`, `u3` and 2 more get the split 99.999 % `on` (before: `off`).",
 			putF("off"), putF("off", ruleJSON("r", "on=99.999 off=0.001", keysJSON("u0 u1 u2 u3 v0 v1")))),
 		newCase("a listed user whom the split can pass on",
-			"`u0` gets the split 50 % `on` by `plan` (before: `off`), unless `age` is at least `18`.",
+			"`u0` gets the split 50 % `on`, assigned by `plan` (before: `off`), unless `age` is at least `18`.",
 			putF("off", adults), putF("off", ruleJSON("r", "on=50 =50 by=plan", keysJSON("u0")), adults)),
 		newCase("a listed user whose variant depends on another attribute",
-			"`u0` gets the split 50 % `on`, 50 % `red` by `plan` (before: `off`); users without `plan` get `on`.",
+			"`u0` gets the split 50 % `on`, 50 % `red`, assigned by `plan` (before: `off`); users without `plan` get `on`.",
 			putF("off"), putF("off", ruleJSON("r", "on=50 red=50 by=plan missing=on", keysJSON("u0")))),
 		newCase(
 			"a rule begins to pass all users on",
@@ -121,7 +123,8 @@ func TestDescribe_SplitInRule(t *testing.T) {
 			"Users whose `age` is at least `18` get `blue`, unless `targetingKey` is `u0`. "+
 			"Users who reach the default get `off`.",
 			putF("off", ruleJSON("r", "on=0.001 =99.999", keysJSON("u0")), adults)),
-		newCase("a split by the attribute that the rule lists", "50 % of users whose `plan` is `pro` get `on` by `plan` (before: 0 %).",
+		newCase("a split by the attribute that the rule lists",
+			"50 % of users whose `plan` is `pro` get `on`, assigned by `plan` (before: 0 %).",
 			putF("off"), putF("off", pro("on=50 off=50 by=plan missing=on"))),
 		newCase("a split that passes users without its attribute on", "Users whose `plan` is `pro` get `on`.",
 			putF("off", adults), putF("off", pro("on=100 off=0 by=org"), adults)),
@@ -162,7 +165,7 @@ func TestDescribe_NamesEarlierDecisions(t *testing.T) {
 		newCase(
 			"an earlier rule is removed too",
 			"Users whose `country` is `de` get `off` instead of `blue`, unless `age` is at least `18`. "+
-				"Users whose `plan` is `pro` get `off`, unless `age` is at least `18` (then `red`).",
+				"Users whose `plan` is `pro` get `off`, unless `age` is at least `18` (those users get `red`).",
 			putF("off", ruleJSON("adults", "red", isAdult), german, pro),
 			putF("off", ruleJSON("adults", "red", isAdult)),
 		),
@@ -342,12 +345,13 @@ func TestDescribe_UsersWhoLeaveRule(t *testing.T) {
 	api := putAPI("off", ruleJSON("r", "on", isAdult))
 	checkSentences(
 		t,
-		removed("a rule without wording", "25 % of users whose `plan exists` get `on` (before: `red`), unless `country` is `de`.",
+		removed("a rule without wording", "Users whose `plan exists` "+
+			"get the split 25 % `on`, 75 % `off` (before: `red`), unless `country` is `de`.",
 			ruleJSON("r", "red", hasPlan)),
 		removed(
 			"two rules",
-			"25 % of users whose `plan` is `pro` get `on` (before: `red`), unless `country` is `de`. "+
-				"25 % of users whose `age` is at least `18` get `on` (before: `red`), unless `country` is `de`.",
+			"Users whose `plan` is `pro` get the split 25 % `on`, 75 % `off` (before: `red`), unless `country` is `de`. "+
+				"Users whose `age` is at least `18` get the split 25 % `on`, 75 % `off` (before: `red`), unless `country` is `de`.",
 			ruleJSON("r", "red", isPro),
 			ruleJSON("s", "red", isAdult),
 		),
@@ -355,31 +359,35 @@ func TestDescribe_UsersWhoLeaveRule(t *testing.T) {
 			ruleJSON("r", "red", keysJSON("u0"), isPro)),
 		removed(
 			"a rule with a split",
-			"25 % of users whose `plan` is `pro` get `on` (before: 50 % `red`, 50 % `navy`), unless `country` is `de`; users "+
+			"Users whose `plan` is `pro` "+
+				"get the split 25 % `on`, 75 % `off` (before: 50 % `red`, 50 % `navy`), unless `country` is `de`; users "+
 				"are assigned anew.",
 			ruleJSON("r", "red=50 navy=50", isPro),
 		),
 		edited(
 			"an edit without wording",
-			"25 % of users who no longer match the rule (`plan exists and age is at least 18 (not in a list)`) get `on` "+
+			"Users who no longer match the rule (`plan exists and age is at least 18 (not in a list)`) "+
+				"get the split 25 % `on`, 75 % `off` "+
 				"(before: `red`), unless `country` is `de`.",
 			[]string{hasPlan},
 			[]string{hasPlan, withField(isAdult, `"scalar":true`)},
 		),
 		edited("a listed user", "`u1` gets `on` instead of `red`, unless `country` is `de`.",
 			[]string{keysJSON("u0 u1")}, []string{keysJSON("u0")}),
-		edited("a prefix", "25 % of users whose `plan` starts with `t` and who no longer match the rule (`plan starts with p`) get `on` "+
+		edited("a prefix", "Users whose `plan` starts with `t` and who no longer match the rule (`plan starts with p`) "+
+			"get the split 25 % `on`, 75 % `off` "+
 			"(before: `red`), unless `country` is `de`.",
 			[]string{clauseJSON("plan", "starts-with", `"p","t"`)}, []string{clauseJSON("plan", "starts-with", `"p"`)}),
 		remaining(
 			"four remaining rules",
-			"25 % of users whose `plan` is `pro` get `on` (before: `red`), "+
+			"Users whose `plan` is `pro` get the split 25 % `on`, 75 % `off` (before: `red`), "+
 				"unless `age` is `10` or `age` is `20` or `age` is `30` or `age` is `40`.",
 			split,
 			"blue blue navy on",
 		),
 		remaining("five remaining rules",
-			"25 % of users whose `plan` is `pro` get `on` (before: `red`), unless an earlier rule gives them another result.",
+			"Users whose `plan` is `pro` "+
+				"get the split 25 % `on`, 75 % `off` (before: `red`), unless an earlier rule gives them another result.",
 			split, "blue blue navy on blue"),
 		remaining("a constant default", "Users whose `plan` is `pro` get `off` instead of `red`, unless `age` is `10`.",
 			"off", "blue off"),
@@ -391,7 +399,7 @@ func TestDescribe_UsersWhoLeaveRule(t *testing.T) {
 			"Users whose `plan` is `pro` and `age` is `10` get `blue` instead of `red`.", "red", "blue red"),
 		newCase(
 			"a remaining rule that passes users on",
-			"25 % of users whose `plan` is `pro` get `on` (before: `red`), unless `age` is at least `18`.",
+			"Users whose `plan` is `pro` get the split 25 % `on`, 75 % `off` (before: `red`), unless `age` is at least `18`.",
 			putF(split, ruleJSON("r", "red", isPro), ruleJSON("s", "blue=50 =50", isAdult)),
 			putF(split, ruleJSON("s", "blue=50 =50", isAdult)),
 		),
@@ -412,19 +420,21 @@ func TestDescribe_UsersWhoLeaveRule(t *testing.T) {
 			"Users whose `plan` is `pro` get `off` (before: 50 % `red`, 50 % `navy`), unless `country` is `de`.",
 			putF("off", ruleJSON("r", "red=50 navy=50", isPro), german), putF("off", german)),
 		remaining("a remaining split that includes the default",
-			"Users whose `plan` is `pro` get `off` instead of `red`, unless `age` is `10` (then 50 % `blue`).", "off", "blue=50,off=50"),
+			"Users whose `plan` is `pro` get `off` instead of `red`, unless `age` is `10` (those users get 50 % `blue`).",
+			"off", "blue=50,off=50"),
 		newCase(
 			"a remaining rule that cannot match",
-			"25 % of users whose `plan` is `pro` get `on` (before: `red`), unless `country` is `de`.",
+			"Users whose `plan` is `pro` get the split 25 % `on`, 75 % `off` (before: `red`), unless `country` is `de`.",
 			putF(split, ruleJSON("r", "red", isPro), ruleJSON("empty", "navy", keysJSON("")), german),
 			putF(split, ruleJSON("empty", "navy", keysJSON("")), german),
 		),
-		edited("users who may not have matched", "25 % of users whose `plan` is `team` get `on` (before: `red`), unless `country` is `de`.",
+		edited("users who may not have matched", "Users whose `plan` is `team` "+
+			"get the split 25 % `on`, 75 % `off` (before: `red`), unless `country` is `de`.",
 			[]string{negatedJSON(isPro)}, []string{negatedJSON(clauseJSON("plan", "in", `"pro","team"`))}),
 		newCase(
 			"an earlier rule with another result is removed too",
 			"Users whose `age` is at least `18` get `off` instead of `on`, unless `country` is `de`. "+
-				"Users whose `plan` is `pro` get `off`, unless `country` is `de` (then `blue`).",
+				"Users whose `plan` is `pro` get `off`, unless `country` is `de` (those users get `blue`).",
 			putF("off", ruleJSON("adults", "on", isAdult), ruleJSON("r", "red", isPro), german),
 			putF("off", german),
 		),
@@ -436,7 +446,7 @@ func TestDescribe_UsersWhoLeaveRule(t *testing.T) {
 			putF("off", german, ruleJSON("adults", "on", isAdult), ruleJSON("r", "red", isPro)),
 		),
 		remaining("a default with the same result after four rules",
-			"Users whose `plan` is `pro` get `red`, unless `age` is `10` or `age` is `20` or `age` is `30` or `age` is `40` (then `blue`).",
+			"Users whose `plan` is `pro` get `red`, unless `age` is `10` or `age` is `20` or `age` is `30` or `age` is `40` (those users get `blue`).",
 			"red", "blue blue blue blue"),
 	)
 }
@@ -526,7 +536,7 @@ func TestDescribe_ListedUsers(t *testing.T) {
 			"`u1` gets `on` instead of `off`. `u0` gets `on` instead of `off`, unless `targetingKey` is `u0` and `plan` is `pro`.",
 			putF("off", ruleJSON("blue", "blue", keysJSON("u0"), isPro)),
 			putF("off", ruleJSON("blue", "blue", keysJSON("u0"), isPro), listed("u0 u1"))),
-		newCase("a split passes the user on to a split", "`u0` gets the split 50 % `on` by `org` (before: `on`).",
+		newCase("a split passes the user on to a split", "`u0` gets the split 50 % `on`, 50 % `off`, assigned by `org` (before: `on`).",
 			putF("on=50 off=50 by=org", listed("u0")), putF("on=50 off=50 by=org", ruleJSON("r", "on=0.001 =99.999", keysJSON("u0")))),
 	)
 }

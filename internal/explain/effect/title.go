@@ -17,9 +17,9 @@ type action struct {
 func (d *difference) actionOf(c *claim, users userGroup, unless string) action {
 	who := users.subject() + users.proviso + unless
 	if len(c.after.ranges) > 1 {
-		list := d.namedShares(c.after)
+		list := d.namedShares(c.after, c.before)
 		if len(list) != 1 || list[0].result.value != "true" || users.keys != nil {
-			return action{"set", " to " + d.serveText(c.after) + " for " + who}
+			return action{"set", " to " + d.changedServeText(c.after, c.before) + " for " + who}
 		}
 		shrinks := c.before != nil && c.before.sizeOf(list[0].result) > list[0].size
 		who = choose(users.subject() == everyone, "users"+unless, who)

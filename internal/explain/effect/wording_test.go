@@ -95,7 +95,7 @@ func TestDescribe_NamesRuleThatUsersLeave(t *testing.T) {
 		"Users whose `plan` is `team` and `country` is `de` get `on` instead of `off`.": {
 			put(enabledServingOff, proOrTeam), put(enabledServingOff, pro)},
 		"25 % of users whose `plan` is `pro` and `age` is missing or less than `18` get `on` (before: 0 %), unless " +
-			"`country` is `de` (then `on`).": {
+			"`country` is `de` (those users get `on`).": {
 			put(enabledWithSplit(25), pro), put(enabledWithSplit(25), pro, adult)},
 		"Users whose `plan` is `team` get `off` instead of `on`.": {
 			putWithRule("f", proOrTeam), putWithRule("f", pro)},

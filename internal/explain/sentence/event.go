@@ -123,6 +123,9 @@ func Notification(r *model.Rollout, e *model.Event, remaining string) string {
 		if r.Phase == model.PhaseCompleted {
 			return join(text, describeCompletion(r))
 		}
+		if r.InitialWeight() > 0 {
+			return join(remaining, text, Outcome(r, ""))
+		}
 		return join(text, Outcome(r, remaining))
 	}
 	at, _ := stageAt(r, e.Step)

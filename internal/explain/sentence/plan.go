@@ -17,7 +17,7 @@ func Steps(r *model.Rollout) string {
 			end = stages[i+1].first
 		}
 		if s.first < end { // the last stage can be the completion
-			audiences, waits = append(audiences, s.audience()), append(waits, describeWaitingSteps(steps[s.first:end]))
+			audiences, waits = append(audiences, s.audience()), append(waits, describeWaitingSteps(stepsBetween(r, s.first, end)))
 			parts = append(parts, strings.TrimSpace(s.audience()+" "+waits[i]))
 		}
 	}
@@ -25,8 +25,8 @@ func Steps(r *model.Rollout) string {
 		parts = slices.Concat(audiences, []string{"each " + waits[0]})
 	}
 	text := strings.Join(parts, ", ")
-	if r.InitialWeight() > 0 {
-		text += ", keeping the users of the current " + stage{weight: r.InitialWeight()}.audience()
+	if r.MinWeight() > 0 {
+		text += ", keeping the users of the current " + stage{weight: r.MinWeight()}.audience()
 	}
 	return text
 }

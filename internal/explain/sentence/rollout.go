@@ -77,6 +77,9 @@ func Outcome(r *model.Rollout, remaining string) string {
 	if len(r.Rings) > 0 {
 		text += ". The preview audience keeps " + candidateName(r)
 	}
+	if r.InitialWeight() > 0 && remaining != "" {
+		return join(remaining, "The rollout"+strings.TrimPrefix(text, "It")+".")
+	}
 	return join(text+".", remaining)
 }
 
@@ -198,8 +201,9 @@ func describeProgress(r *model.Rollout, h Hindrances, list metrics) string {
 	}
 	if step.Hold != nil && !step.Hold.Forever() {
 		text += " after a hold of " + FormatDuration(step.Hold.For.Of())
-		if r.Step+1 < end {
-			text += " and " + message.Counted(end-r.Step-1, "further step")
+		waits := slices.DeleteFunc(stepsBetween(r, r.Step+1, end), func(s model.Step) bool { return s.SetWeight != nil })
+		if len(waits) > 0 {
+			text += " and " + message.Counted(len(waits), "further step")
 		}
 	}
 	switch {
@@ -208,9 +212,9 @@ func describeProgress(r *model.Rollout, h Hindrances, list metrics) string {
 	case step.Gates != nil:
 		text += ", when all gates are open"
 	case len(awaited) == 1:
-		text += ", when " + awaited[0] + " passes"
+		text += ", when the metric " + awaited[0] + " passes"
 	case len(awaited) > 1:
-		text += ", when " + strings.Join(awaited, ", ") + " pass"
+		text += ", when the metrics " + strings.Join(awaited, ", ") + " pass"
 	case len(list) > 0:
 		text += ", if the metrics pass"
 	}

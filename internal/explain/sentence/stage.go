@@ -19,11 +19,11 @@ func (s stage) audience() string {
 
 // stagesOf ends with a stage for all users even if no step sets that weight, because every rollout completes at 100 %.
 func stagesOf(r *model.Rollout) (stages []stage) {
-	weight := r.InitialWeight()
+	weight := r.MinWeight()
 	for i, step := range r.Steps() {
 		previous := weight
 		if step.SetWeight != nil {
-			weight = max(*step.SetWeight, r.InitialWeight())
+			weight = max(*step.SetWeight, r.MinWeight())
 		}
 		if i == 0 || weight != previous || step.SetRing != "" {
 			stages = append(stages, stage{first: i, weight: weight, ring: step.SetRing})
@@ -44,4 +44,14 @@ func stageAt(r *model.Rollout, step int) (current stage, next *stage) {
 		current = s
 	}
 	return current, nil
+}
+
+// stepsBetween returns the steps from the index first up to end that run.
+func stepsBetween(r *model.Rollout, first, end int) (steps []model.Step) {
+	for i := first; i < end; i++ {
+		if !r.OmitsStep(i) {
+			steps = append(steps, r.Steps()[i])
+		}
+	}
+	return steps
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -14,6 +15,7 @@ import (
 const (
 	allUsers       = int(model.All) // as a weight
 	maxNamedGroups = 3
+	maxPhraseRunes = 32 // two lines of a column in the flag list
 )
 
 // audience is the users who get a feature from a flag: true from a boolean flag, and otherwise any variant but the off variant.
@@ -155,7 +157,7 @@ func (a *audience) isSimple() bool {
 	return len(names) <= 1 && !slices.Contains(names, "")
 }
 
-// users words a simple audience that is not empty, such as "staff and 10 %".
+// users words a simple audience that is not empty, such as "staff, plus 10 %".
 func (a *audience) users() string {
 	parts := slices.Clone(a.groups)
 	if a.others == allUsers {
@@ -163,7 +165,7 @@ func (a *audience) users() string {
 	} else if a.others > 0 {
 		parts = append(parts, percentText(a.others))
 	}
-	text := join(parts, "and") + a.prerequisitesText()
+	text := strings.Join(parts, ", plus ") + a.prerequisitesText()
 	if len(a.exceptions) > 0 {
 		text += " except " + a.exceptions[0]
 	}
@@ -223,10 +225,25 @@ func (a *audience) phrase(f *evaluator.Flag) string {
 		}
 		text = features[0] + " for " + a.users()
 	}
+	if a.rules > 0 && !a.isEmpty() && len(a.served) > 1 {
+		text = a.fitPhrase(f, text)
+	}
 	if a.unmet != "" {
 		text += " (needs " + a.unmet + ")"
 	}
 	return text
+}
+
+// fitPhrase returns the most specific wording of a phrase that fits into a list.
+func (a *audience) fitPhrase(f *evaluator.Flag, text string) string {
+	wordings := []string{text, strings.TrimPrefix(text, "Users whose ")}
+	if users, _, ok := strings.Cut(text, " except "); ok {
+		wordings = append(wordings, users+" except some")
+	}
+	if at := slices.IndexFunc(wordings, func(w string) bool { return utf8.RuneCountInString(w) <= maxPhraseRunes }); at >= 0 {
+		return wordings[at]
+	}
+	return a.outline(f)
 }
 
 // servesValue reports whether any user gets a variant that has a value.
@@ -234,7 +251,7 @@ func (a *audience) servesValue(f *evaluator.Flag) bool {
 	return slices.ContainsFunc(f.Variants, func(v evaluator.Variant) bool { return v.Value != nil && slices.Contains(a.served, v.Key) })
 }
 
-// splitText returns a text such as "25 % light and 75 % dark".
+// splitText returns a text such as "25 % light and 75 % dark", or else "3-way split".
 func splitText(split *evaluator.Split) string {
 	var parts []string
 	for _, w := range split.Weights {
@@ -242,7 +259,10 @@ func splitText(split *evaluator.Split) string {
 			parts = append(parts, percentText(w.Weight)+" "+w.Variant)
 		}
 	}
-	return join(limitGroups(parts), "and")
+	if text := join(parts, "and"); len(parts) == 1 || len(parts) == 2 && utf8.RuneCountInString(text) <= maxPhraseRunes {
+		return text
+	}
+	return strconv.Itoa(len(parts)) + "-way split"
 }
 
 // configPhrase words a config that a rollout has turned into a flag, such as "60 for 10 %, otherwise 30".

@@ -11,6 +11,7 @@ const (
 	CodeRemoved       = "removed"
 	CodeNoDifference  = "no-difference"
 	CodeServesNobody  = "serves-nobody"
+	CodeSplitInRule   = "split-in-rule"
 	CodeUndoesWrite   = "undoes-write"
 	CodeUnusedSegment = "segment.unused"
 

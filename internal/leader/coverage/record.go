@@ -20,7 +20,7 @@ type record struct {
 
 	// Servers write these only once the cluster has state version 8, because older servers could not read the record.
 	ByField  bool       `json:"byField,omitzero"`
-	Removals []flagRows `json:"removals,omitempty"` // the users who lose a feature when the request starts
+	Removals []flagRows `json:"removals,omitempty"` // the users who lose a feature when the request starts; fsm reads it too
 }
 
 const recordFormat = 1

@@ -197,7 +197,7 @@ func (j *judge) onceStepIsDue(reason Reason) Reason {
 func (j *judge) findTooLittleTime() *finding {
 	if j.TimeAtWeight < MinTimeAtWeight {
 		return &finding{
-			text: fmt.Sprintf("Waiting until this weight is %g s old, so that hanging requests show", MinTimeAtWeight.Seconds()),
+			text: fmt.Sprintf("Waiting %g s at this percentage, to detect hanging requests", MinTimeAtWeight.Seconds()),
 		}
 	}
 	if j.LostServer != "" {

@@ -41,6 +41,7 @@ func (s Severity) String() string { return Severities[s] }
 const (
 	eventGuardrailFailed = "experiment.guardrail_failed"
 	eventKilled          = "flag.killed"
+	eventSkipped         = "schedule.skipped"
 )
 
 var severities = map[string]Severity{
@@ -55,7 +56,7 @@ var severities = map[string]Severity{
 	"rollout.stalled": Warning, "rollout.frozen": Warning, "rollout.warning": Warning,
 	"rollout.overridden": Warning, "environment.reverted": Warning, "change.failed": Warning, "promotion.failed": Warning,
 	"change.approvals_reset": Warning, "promotion.approvals_reset": Warning, "change.blocked": Warning, "promotion.blocked": Warning,
-	"change.weakened": Warning, "promotion.weakened": Warning,
+	"change.weakened": Warning, "promotion.weakened": Warning, eventSkipped: Warning,
 	"environment.frozen": Warning, "flag.frozen": Warning, "tenant.frozen": Warning, "cluster.frozen": Warning,
 	"cluster.restored": Warning, "cluster.recovered": Warning,
 }
@@ -107,7 +108,7 @@ var rolloutEventTypes = []string{
 
 // eventTypes returns all event types. Most are derived from audit verbs.
 func eventTypes() []string {
-	types := slices.Concat(rolloutEventTypes, fsm.GuardNotificationKinds(), []string{"cluster.restored", "cluster.recovered"})
+	types := slices.Concat(rolloutEventTypes, fsm.GuardNotificationKinds(), []string{"cluster.restored", "cluster.recovered", eventSkipped})
 	for _, verb := range append(fsm.Verbs(), "change.fail", "change.execute", "change.rollback-requested", "experiment.guardrail-failed",
 		"change.reset-approvals", "change.block", "change.weaken", "change."+partialApproval) {
 		noun, does, _ := strings.Cut(verb, ".")
@@ -197,7 +198,33 @@ func eventsOfVerb(state *fsm.State, row *model.Audit) []*Event {
 	}
 	own := *e
 	own.Type = "schedule." + eventActions[action]
+	if reason := skipReason(state, row); reason != "" {
+		own.Reason, e.Reason = reason, reason
+		skipped := own
+		skipped.Type = eventSkipped
+		return []*Event{&skipped, &own, e}
+	}
 	return []*Event{&own, e}
+}
+
+// skipReason returns why the write of an audit event has skipped a planned raise, or "" if it has not.
+func skipReason(state *fsm.State, row *model.Audit) string {
+	env, ok := state.Environment(row.Tenant, row.Environment)
+	key, isFlag := itemnode.CutFlag(row.Target)
+	if !ok || !isFlag {
+		return ""
+	}
+	for _, x := range env.Overrides(key) {
+		if x.Schedule == nil || !x.Progress.IsRaise {
+			continue
+		}
+		for _, run := range x.Progress.Runs {
+			if run.Revision == row.Index && run.Skipped > 0 {
+				return safetext.Clip("schedule " + x.Schedule.ID + " was skipped: " + fsm.Reword(run.Why))
+			}
+		}
+	}
+	return ""
 }
 
 // changeOf returns the change request or promotion that is the target of an audit event, if it is still stored.

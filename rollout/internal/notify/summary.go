@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/url"
@@ -117,10 +118,11 @@ func (o *outbox) summaryOf(state *fsm.State, n *fsm.Notification) string {
 // describeRemaining returns who still gets the candidate of a stopped rollout, and how to end that. It returns "" if no user does.
 func describeRemaining(env *fsm.Environment, r *model.Rollout) string {
 	remaining := effect.RemainingUsers(env, r)
-	if remaining.KillCommand == "" {
+	command := cmp.Or(remaining.KillCommand, remaining.EditCommand)
+	if command == "" {
 		return remaining.Text
 	}
-	return remaining.Text + " To take it from them too, run `" + remaining.KillCommand + "`."
+	return remaining.Text + " To take it from them too, run `" + command + "`."
 }
 
 // describeAlarm returns the summary of an event that leaves a guard running, and asks an operator to decide.

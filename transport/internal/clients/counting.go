@@ -27,6 +27,18 @@ func (d *Directory) CountingApplications(ctx context.Context, scope model.Scope)
 	return slices.Sorted(maps.Keys(names))
 }
 
+// StartingApplications returns the sorted names of the applications with a process that counts requests, and has connected within the last
+// minute. It waits at most 2 s.
+func (d *Directory) StartingApplications(ctx context.Context, scope model.Scope) []string {
+	names := map[string]bool{}
+	for _, s := range d.gather(ctx, query{Scope: scope, OnlyCounting: true}).clients {
+		if s.GetCountsRequests() && s.GetKnownMs() < time.Minute.Milliseconds() {
+			names[applicationOf(s)] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(names))
+}
+
 // recordCounting remembers the application of a client that counts requests. The caller holds e.mu.
 func (e *Environment) recordCounting(s *hoistv1.ClientStatus, heard time.Time) {
 	if !s.GetCountsRequests() || s.GetClientToken() {

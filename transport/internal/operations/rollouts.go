@@ -38,7 +38,11 @@ func (rollouts Rollouts) Get(scope model.Scope, id string) (*hoistv1.Rollout, er
 	}
 	m.Receivers = wire.EncodeReceivers(state, r.Plan())
 	remaining := effect.RemainingUsers(env, r)
-	m.Outcome, m.KillCommand = sentence.Outcome(r, remaining.Text), remaining.KillCommand
+	m.Outcome, m.KillCommand, m.EditCommand = sentence.Outcome(r, remaining.Text), remaining.KillCommand, remaining.EditCommand
+	m.RemainingWeight = sentence.PercentOfWeight(effect.RemainingWeight(env, r))
+	if record, ok := env.Flag(r.Flag); ok && r.Phase == model.PhaseCompleted && !r.Plan().Target.ServedBy(record.Flag(), r.Seat) {
+		m.Summary = "The rollout completed, but a later write has changed what " + r.Flag + " serves."
+	}
 	return m, nil
 }
 
@@ -73,6 +77,7 @@ func (rollouts Rollouts) List(caller auth.Caller, r *hoistv1.ListRolloutsRequest
 		if err != nil {
 			return nil, err
 		}
+		m.RemainingWeight = sentence.PercentOfWeight(effect.RemainingWeight(env, one))
 		out.Rollouts = append(out.Rollouts, m)
 	}
 	return out, nil

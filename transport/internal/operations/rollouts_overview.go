@@ -23,6 +23,7 @@ const maxNamedApplications = 5
 type flagTraffic struct {
 	counting, other []string // the applications that evaluate the flag, by whether they count requests
 	possible        []string // those that get all flags, and do not report which of them they evaluate
+	starting        []string // those that count requests, and may not have reported their first evaluations yet
 	countsRequests  bool     // any application of the environment does
 	perSecond       float64  // the evaluations of the counting applications
 }
@@ -67,6 +68,9 @@ func (rollouts Rollouts) readTraffic(ctx context.Context, env *fsm.Environment, 
 			t.possible = append(t.possible, reader.GetApplication())
 		}
 	}
+	if len(t.counting) == 0 && t.countsRequests {
+		t.starting = rollouts.directory.StartingApplications(ctx, model.Scope{Tenant: env.Tenant(), Environment: env.Key()})
+	}
 	return t
 }
 
@@ -87,12 +91,12 @@ func (rollouts Rollouts) addOverview(
 	_, last := weightRange(r)
 	warnIf(last < model.All, "the last weight is %s, and the completion then jumps to 100 %% without a hold or a check; "+
 		"to check that too, end the steps with 100", sentence.Percent(sentence.PercentOfWeight(int(last))))
-	warnIf(len(t.counting)+len(t.other)+len(t.possible) == 0,
+	warnIf(len(t.counting)+len(t.other)+len(t.possible)+len(t.starting) == 0,
 		"no application has evaluated %s in %s in the last day; check the key and the environment, "+
 			"unless it was deployed in the last minute", r.Flag, env.Key())
 	warnIf(check == nil && c.Template != "" && t.countsRequests, "template %s drops the request check of the built-in plan; "+
 		"to keep it, add `{name: requests, requests: {}}` to the template's background metrics", c.Template)
-	warnIf(check != nil && t.countsRequests && len(t.counting) == 0 && len(t.other) > 0,
+	warnIf(check != nil && t.countsRequests && len(t.counting)+len(t.starting) == 0 && len(t.other) > 0,
 		"no application of %s counts requests, so the rollout will wait; add the SDK's middleware, or use other metrics or --no-analysis%s",
 		r.Flag, warnings.ChangeOptionIn(env))
 	if earlier := lastCompletion(env, r); earlier != nil && earlier.Plan().Target.Equal(c.Plan.Target) {
@@ -127,10 +131,10 @@ func requestCheckOf(p *model.Plan) *model.Requests {
 
 // weightRange returns the first weight above 0 and the last weight that the steps of a rollout serve.
 func weightRange(r *model.Rollout) (first, last model.Percent) {
-	last = r.InitialWeight()
+	last = r.MinWeight()
 	for _, step := range r.Steps() {
 		if step.SetWeight != nil {
-			last = max(*step.SetWeight, r.InitialWeight())
+			last = max(*step.SetWeight, r.MinWeight())
 			first = cmp.Or(first, last)
 		}
 	}
@@ -170,6 +174,7 @@ func (t flagTraffic) describe(check *model.Requests) string {
 		add(t.counting, "checked")
 		add(t.other, "unchecked: no requests are counted")
 	}
+	add(t.starting, "just connected, counts requests")
 	add(t.possible, "unchecked: may evaluate the flag")
 	return cmp.Or(strings.Join(parts, "; "), "none in the last day")
 }

@@ -72,6 +72,9 @@ const (
 	Emergency     Code = "emergency"             // the write skipped approval, and is reviewed afterwards
 	NeedsKey      Code = "needs-key"             // a split of 100 % leaves out the users without a targeting key
 
+	AbortedBefore    Code = "aborted-before"          // the last rollout of the same candidate was aborted
+	SplitInRule      Code = phrase.CodeSplitInRule    // a rollout controls the default, although the percentage is in a rule
+	DuringFreeze     Code = "during-freeze"           // the write can give a frozen flag to more users
 	RejectedBefore   Code = "rejected-before"         // a request repeats an edit that a reviewer has rejected
 	DiffersFromFiles Code = "differs-from-files"      // the next apply of flag files will overwrite the write
 	OverwritesDrift  Code = drift.CodeOverwritesDrift // a request from flag files undoes a write

@@ -3,6 +3,7 @@ package warnings
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -22,7 +23,8 @@ func (*Checker) blockedWarnings(_ context.Context, w *Write) (warnings problem.L
 	for _, env := range after.Environments(caller.Tenant) {
 		scheduled, launched := env.ScheduledChanges(), launch != nil && fsm.TargetOf(launch).Environment == env.Key()
 		old, existed := before.Environment(caller.Tenant, env.Key())
-		if !existed || len(scheduled)+len(old.Freezes()) == 0 && !launched ||
+		mayBlockSchedules := launched || env.Key() == w.Target.Environment && (len(w.schedules.keys) > 0 || w.IsFromFiles)
+		if !existed || len(scheduled)+len(old.Freezes()) == 0 && !mayBlockSchedules ||
 			caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {
 			continue
 		}
@@ -46,14 +48,35 @@ func (*Checker) blockedWarnings(_ context.Context, w *Write) (warnings problem.L
 				}
 				warning := problem.New(problem.Blocked, "%s %s (%q) in %s %s, %s: ", noun, c.ID, c.Title, env.Key(), outcome,
 					problem.TimeText(c.NotBefore))
-				warnings = append(warnings, withBlocker(warning, now[0]).About(model.ObjectChange, c.ID).WithTime(c.NotBefore))
+				warning = withBlocker(warning, now[0])
+				if id, ok := blockingRollout(now[0]); ok && c.Kind == fsm.ChangeEdit {
+					warning = problem.New(problem.Blocked, "%s %s (%q) in %s %s, %s, if rollout %s is still running; %s",
+						noun, c.ID, c.Title, env.Key(), outcome, problem.TimeText(c.NotBefore), id, describeOutcomeAfterRollout(env, c))
+				}
+				warnings = append(warnings, warning.About(model.ObjectChange, c.ID).WithTime(c.NotBefore))
 			}
 		}
-		if launched {
+		if mayBlockSchedules {
 			warnings = append(warnings, newlyBlockedSchedules(old, env)...)
 		}
 	}
 	return warnings
+}
+
+// blockingRollout returns the ID of the live rollout whose abort would resolve an error.
+func blockingRollout(e *model.Error) (id string, ok bool) {
+	return strings.CutPrefix(e.Command, "hoist rollout abort ")
+}
+
+// describeOutcomeAfterRollout returns what happens to a request that a rollout blocks, if the rollout completes first.
+func describeOutcomeAfterRollout(env *fsm.Environment, c *fsm.Change) string {
+	switch {
+	case c.PlansRaise(env):
+		return "if that has completed, the request is overtaken, and does not lower the percentage"
+	case c.OnlyReducesExposure(env):
+		return "if that has completed, the request runs, and takes the feature from users"
+	}
+	return "if that has completed, the request runs only if it was planned to take the feature away, or agrees with the result"
 }
 
 // conflictWarnings names the open requests that are not scheduled, and that conflict with a write or a dry run.

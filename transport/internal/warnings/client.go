@@ -26,10 +26,11 @@ const (
 	moreUniformFlags = "%d more flags serve one variant to all users"
 )
 
-// withFlagWarnings returns a check that first reports how the write interacts with kills, and targeting that has no effect.
+// withFlagWarnings returns a check that first reports how the write interacts with freezes, earlier rollouts and kills, and targeting
+// that has no effect.
 func withFlagWarnings(check writeCheck) writeCheck {
 	return func(ctx context.Context, state *fsm.State, w impact.Write) problem.List {
-		var kills, targeting, reassigned, tags problem.List
+		var starts, kills, targeting, reassigned, tags problem.List
 		write := w.ItemEffect
 		if write == nil {
 			write = fsm.EffectBetween(w.Before, w.After)
@@ -46,10 +47,12 @@ func withFlagWarnings(check writeCheck) writeCheck {
 				targeting = slices.Concat(targeting, targetingWarning(edit), fullSplitWarning(edit), flagClauseWarnings(edit),
 					lostLaunchWarning(edit, w.StartTime))
 				reassigned = append(reassigned, reassignedWarnings(edit)...)
+				starts = append(starts, startWarnings(edit)...)
 				tags = append(tags, replacedTagsWarning(edit)...)
 			}
 		}
-		return slices.Concat(kills.Limit(maxFlagWarnings, "%d more warnings about killed flags"),
+		return slices.Concat(freezeWarning(w, write), starts.Limit(maxFlagWarnings, "%d more warnings about rollouts"),
+			kills.Limit(maxFlagWarnings, "%d more warnings about killed flags"),
 			targeting.Limit(maxFlagWarnings, moreUniformFlags), reassigned.Limit(maxFlagWarnings, "%d more splits select other users"),
 			tags.Limit(maxFlagWarnings, "%d more flags lose tags"), check(ctx, state, w))
 	}

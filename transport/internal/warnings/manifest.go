@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/definitions/merge"
 	"github.com/hoistflags/hoist/internal/definitions/revival"
 	"github.com/hoistflags/hoist/internal/replay/drift"
 	"github.com/hoistflags/hoist/internal/replay/message"
@@ -133,13 +134,17 @@ func (r *DriftReport) InvolvedDrift(err error) string {
 	if rejection == nil || !slices.Contains([]model.Kind{model.KindInvalid, model.KindConflict, model.KindNotFound}, rejection.Kind) {
 		return ""
 	}
+	_, isRollingOut := blockingRollout(rejection)
+	isNoTarget := func(v drift.Value) bool { return !strings.HasPrefix(v.Path, merge.AllTargets) }
 	var writes []string
 	text := rejection.Error()
 	for _, it := range r.items {
 		_, key := it.Object()
 		if strings.Contains(text, strconv.Quote(cmp.Or(drift.FlagOfSchedule(it.Node), key))) || strings.Contains(text, it.Node) {
 			for _, w := range slices.Concat(it.Reverts, it.Kept, it.Overwritten) {
-				writes = append(writes, r.describeWrite(it, w))
+				if !isRollingOut || len(w.Values) == 0 || slices.ContainsFunc(w.Values, isNoTarget) { // no rollout controls a target
+					writes = append(writes, r.describeWrite(it, w))
+				}
 			}
 		}
 	}

@@ -240,7 +240,7 @@ func TestRuleRemove_ShowsTheReleaseThroughALaterRule(t *testing.T) {
 	mustRun(t, "flag", "rule", "add", "beta", "--if", "country in DE", "--then", "off", "--id", "germany")
 	mustRun(t, "flag", "rule", "add", "beta", "--if", "plan in pro", "--then", "on")
 	id := openRequest(t, "flag", "rule", "remove", "beta", "germany")
-	require.Contains(t, mustRun(t, "change", "get", id), "unless plan is pro (then on)")
+	require.Contains(t, mustRun(t, "change", "get", id), "unless plan is pro (those users get on)")
 }
 
 func TestConflict_CallsOnlyARemovedPartRemoved(t *testing.T) {

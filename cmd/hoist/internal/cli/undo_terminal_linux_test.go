@@ -74,3 +74,14 @@ func TestFlagTarget_AsksAtTerminalBeforePastEndDate(t *testing.T) {
 		require.Contains(t, mustRun(t, "eval", "reports", "--user", "acme"), step[1])
 	}
 }
+
+func TestRolloutStart_AsksAtTerminalIfTheSplitIsInARule(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	createFlagWithSplitInRule(t)
+	for _, reply := range []string{"n", "y"} {
+		require.Empty(t, mustRun(t, "rollout", "list", "-o", "name"))
+		require.Contains(t, replyOnTerminal(t, reply, "rollout", "start", "search", "--no-analysis"), "rule:pro")
+	}
+	require.NotEmpty(t, mustRun(t, "rollout", "list", "-o", "name"))
+}

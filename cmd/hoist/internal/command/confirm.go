@@ -62,6 +62,29 @@ func (a *App) Ask(ctx context.Context, terminal io.Reader, question string) bool
 	return complete && (reply == "" || strings.EqualFold(reply, "y") || strings.EqualFold(reply, "yes"))
 }
 
+// ConfirmStart asks the operator at a terminal if the dry run of a rollout's start warns that the flag's percentage is in a rule.
+func (a *App) ConfirmStart(
+	cmd *cobra.Command, w *Writing, start func(context.Context, *hoistv1.WriteOptions) (*hoistv1.StartRolloutResponse, error),
+) error {
+	terminal := a.Terminal(cmd)
+	if terminal == nil || w.DryRun {
+		return nil
+	}
+	dryRun := *w
+	dryRun.DryRun = true
+	ctx, cancel := context.WithTimeout(cmd.Context(), a.Timeout)
+	defer cancel()
+	tried, _ := start(ctx, dryRun.options()) // the start reports the same error, or else has the warning
+	for _, warning := range output.Warnings(tried.GetReceipt(), a.ScopedOptions()) {
+		if warning.Code == phrase.CodeSplitInRule {
+			a.Notef("warning: %s", warning.Text)
+			w.ShownWarnings = append(w.ShownWarnings, warning.Text)
+			return a.AskToContinue(cmd.Context(), terminal, "the same command with --controls")
+		}
+	}
+	return nil
+}
+
 // confirmRemoval makes a dry run, and asks the operator if it warns that a flag may be in use. It reports whether it printed those
 // warnings.
 func confirmRemoval[T writeResponse](

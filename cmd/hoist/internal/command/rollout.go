@@ -134,12 +134,12 @@ func RolloutResult(r *hoistv1.Rollout, status, options string, throughPause bool
 			Message: "the rollout was superseded: " + r.GetCause(),
 			Try:     "hoist rollout list" + scope,
 		}
-	case r.GetKillCommand() != "":
+	case RemovalCommand(r) != "":
 		return &failure.Error{
 			Code:    failure.ExitRolledBack,
-			Message: describeStop(r) + "\n  " + output.Escaped(r.GetOutcome(), ""),
+			Message: strings.Join(OrderOutcome(r, describeStop(r), output.Escaped(r.GetOutcome(), "")), "\n  "),
 			Try: "hoist rollout explain " + id + scope + "\n   or: " + failure.Step(
-				r.GetKillCommand()+options,
+				RemovalCommand(r)+options,
 				"to take it from those users too",
 			),
 		}
@@ -215,4 +215,15 @@ func ContinueCommand(r *hoistv1.Rollout) string {
 		return "hoist rollout promote " + r.GetId()
 	}
 	return "hoist rollout resume " + r.GetId()
+}
+
+// RemovalCommand returns the command that takes the candidate of a stopped rollout from its remaining users, or "".
+func RemovalCommand(r *hoistv1.Rollout) string { return cmp.Or(r.GetKillCommand(), r.GetEditCommand()) }
+
+// OrderOutcome returns the cause and the outcome of a rollout's end. The outcome comes first if a split still serves the candidate.
+func OrderOutcome(r *hoistv1.Rollout, cause, outcome string) []string {
+	if r.GetRemainingWeight() > 0 {
+		return []string{outcome, cause}
+	}
+	return []string{cause, outcome}
 }

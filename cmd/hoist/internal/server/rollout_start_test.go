@@ -49,6 +49,10 @@ func TestRolloutStart_ChecksAContinuedSplit(t *testing.T) {
 func TestRolloutStart_NamesApplicationsAndWhatIsUnchecked(t *testing.T) {
 	withCanary(t, func(c *canary) {
 		worker, _ := c.startProcess("worker", false)
+		first := c.mustRun("rollout start checkout --dry-run")
+		require.Contains(c.t, first, "worker (just connected")
+		require.NotContains(c.t, first, "warning")
+		time.Sleep(2 * time.Minute)
 		require.Contains(c.t, c.mustRun("rollout start checkout --dry-run"), "no application has evaluated checkout")
 		c.sdk.Bool("checkout", false, evaluator.NewContext("user-1"))
 		time.Sleep(2 * time.Minute)

@@ -102,11 +102,17 @@ type Rollout struct {
 	UnrecordedSince *timestamppb.Timestamp `protobuf:"bytes,44,opt,name=unrecorded_since,json=unrecordedSince,proto3" json:"unrecorded_since,omitempty"`
 	// The candidate's weight in the split that the rollout continues, in percent. No step serves less, and a rollback returns to it.
 	InitialWeight float64 `protobuf:"fixed64,45,opt,name=initial_weight,json=initialWeight,proto3" json:"initial_weight,omitempty"`
-	// The command that kills the flag, if users still get the candidate of a stopped rollout and a kill would take it away. Like the
-	// part of `outcome` that names those users, it is omitted from lists.
-	KillCommand   string `protobuf:"bytes,46,opt,name=kill_command,json=killCommand,proto3" json:"kill_command,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// The command that kills the flag, if users still get the candidate of a stopped rollout and a kill would move only those users. Like
+	// the part of `outcome` that names those users, it is omitted from lists.
+	KillCommand string `protobuf:"bytes,46,opt,name=kill_command,json=killCommand,proto3" json:"kill_command,omitempty"`
+	// The command that moves those users to the stable variant, if a kill would move other users too. Omitted from lists.
+	EditCommand string `protobuf:"bytes,47,opt,name=edit_command,json=editCommand,proto3" json:"edit_command,omitempty"`
+	// After an abort or a rollback to a split: the percentage to which the default or rule still serves the candidate.
+	RemainingWeight float64 `protobuf:"fixed64,48,opt,name=remaining_weight,json=remainingWeight,proto3" json:"remaining_weight,omitempty"`
+	// For a live rollout: the index of the step that a promote enters, or the number of steps if it completes the rollout.
+	StepAfterPromote int32 `protobuf:"varint,49,opt,name=step_after_promote,json=stepAfterPromote,proto3" json:"step_after_promote,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Rollout) Reset() {
@@ -461,6 +467,27 @@ func (x *Rollout) GetKillCommand() string {
 	return ""
 }
 
+func (x *Rollout) GetEditCommand() string {
+	if x != nil {
+		return x.EditCommand
+	}
+	return ""
+}
+
+func (x *Rollout) GetRemainingWeight() float64 {
+	if x != nil {
+		return x.RemainingWeight
+	}
+	return 0
+}
+
+func (x *Rollout) GetStepAfterPromote() int32 {
+	if x != nil {
+		return x.StepAfterPromote
+	}
+	return 0
+}
+
 // RolloutGate is the status of one gate.
 type RolloutGate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -731,7 +758,9 @@ type RolloutStep struct {
 	// For an approval: the required number of approvers.
 	Approvals int32 `protobuf:"varint,5,opt,name=approvals,proto3" json:"approvals,omitempty"`
 	// The name of the ring, or the names of the metrics or gates.
-	Names         []string `protobuf:"bytes,6,rep,name=names,proto3" json:"names,omitempty"`
+	Names []string `protobuf:"bytes,6,rep,name=names,proto3" json:"names,omitempty"`
+	// The step never runs, because the rollout has started at the weight of a later step.
+	Omitted       bool `protobuf:"varint,7,opt,name=omitted,proto3" json:"omitted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -806,6 +835,13 @@ func (x *RolloutStep) GetNames() []string {
 		return x.Names
 	}
 	return nil
+}
+
+func (x *RolloutStep) GetOmitted() bool {
+	if x != nil {
+		return x.Omitted
+	}
+	return false
 }
 
 // RolloutRun is one analysis run.
@@ -3965,7 +4001,7 @@ var File_hoist_v1_rollout_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\n" +
-	"\x16hoist/v1/rollout.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14hoist/v1/audit.proto\x1a\x15hoist/v1/common.proto\"\xe5\f\n" +
+	"\x16hoist/v1/rollout.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14hoist/v1/audit.proto\x1a\x15hoist/v1/common.proto\"\xe1\r\n" +
 	"\aRollout\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -4016,7 +4052,10 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\aoutcome\x18+ \x01(\tR\aoutcome\x12E\n" +
 	"\x10unrecorded_since\x18, \x01(\v2\x1a.google.protobuf.TimestampR\x0funrecordedSince\x12%\n" +
 	"\x0einitial_weight\x18- \x01(\x01R\rinitialWeight\x12!\n" +
-	"\fkill_command\x18. \x01(\tR\vkillCommand\"\x84\x01\n" +
+	"\fkill_command\x18. \x01(\tR\vkillCommand\x12!\n" +
+	"\fedit_command\x18/ \x01(\tR\veditCommand\x12)\n" +
+	"\x10remaining_weight\x180 \x01(\x01R\x0fremainingWeight\x12,\n" +
+	"\x12step_after_promote\x181 \x01(\x05R\x10stepAfterPromote\"\x84\x01\n" +
 	"\vRolloutGate\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
@@ -4038,14 +4077,15 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\vdropped_why\x18\x06 \x01(\tR\n" +
 	"droppedWhy\x12\x18\n" +
 	"\afailing\x18\a \x01(\tR\afailing\x12?\n" +
-	"\rfailing_since\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\ffailingSince\"\xa4\x01\n" +
+	"\rfailing_since\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\ffailingSince\"\xbe\x01\n" +
 	"\vRolloutStep\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x16\n" +
 	"\x06weight\x18\x02 \x01(\x01R\x06weight\x12\x12\n" +
 	"\x04kind\x18\x03 \x01(\tR\x04kind\x12!\n" +
 	"\fhold_seconds\x18\x04 \x01(\x01R\vholdSeconds\x12\x1c\n" +
 	"\tapprovals\x18\x05 \x01(\x05R\tapprovals\x12\x14\n" +
-	"\x05names\x18\x06 \x03(\tR\x05names\"\xab\x02\n" +
+	"\x05names\x18\x06 \x03(\tR\x05names\x12\x18\n" +
+	"\aomitted\x18\a \x01(\bR\aomitted\"\xab\x02\n" +
 	"\n" +
 	"RolloutRun\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x05R\x02id\x12\x12\n" +

@@ -52,7 +52,7 @@ func writeHint(ctx context.Context, a *command.App, n *remote.Node, response *ho
 func noEffectHint(a *command.App, s *hoistv1.FlagState, timeline *hoistv1.FlagTimeline) string {
 	f := s.GetFlag()
 	key, off := f.GetKey(), f.GetOff()
-	selectsUsers := len(f.GetRules()) > 0 || len(s.GetExposures()) > 0
+	selectsUsers := len(f.GetRules()) > 0 && f.GetDefault().GetSplit() == nil || len(s.GetExposures()) > 0
 	var hint string
 	switch {
 	case s.GetStatus() == statusKilled:

@@ -207,6 +207,9 @@ func scheduleListCommand(a *command.App) *cobra.Command {
 					s.GetName(), output.ActorDescription(s.GetCreatedBy()),
 				})
 			}
+			if a.ShowsTable() {
+				addPlannedWrites(ctx, a, n, request, &v)
+			}
 			if a.ShowsTable() && request.GetFlag()+request.GetStatus() == "" {
 				defer noteSegmentEndDates(ctx, a, n)
 			}

@@ -4,6 +4,7 @@ package flagcmd
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -12,7 +13,9 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/explain/sentence"
+	"github.com/hoistflags/hoist/internal/replay/flagrule"
 )
 
 // encodeShortForm returns a flag file with one flag. It omits the ranges of splits, which follow from the weights; see restoreLayout.
@@ -112,18 +115,26 @@ func deleteYAMLField(mapping *yaml.Node, name string) {
 // edit therefore changes only what the user changed, and reassigns as few users as possible.
 func restoreLayout(edited, stored *evaluator.Flag) *evaluator.Flag {
 	restoreOrder(edited.Variants, stored.Variants, func(v evaluator.Variant) string { return v.Key })
-	restoreWeights := func(edited, stored *evaluator.Serve) {
+	reweighted := map[string]evaluator.Serve{}
+	restoreWeights := func(part string, edited, stored *evaluator.Serve) {
 		if edited != nil && stored != nil && edited.Split != nil && stored.Split != nil {
 			restoreOrder(edited.Split.Weights, stored.Split.Weights, func(w evaluator.Weight) string { return w.Variant })
 		}
-	}
-	restoreWeights(edited.Default, stored.Default)
-	for i, rule := range edited.Rules {
-		if j := ruleIndex(stored, rule.ID); j >= 0 {
-			restoreWeights(&edited.Rules[i].Then, &stored.Rules[j].Then)
+		if edited != nil && stored != nil && !maps.Equal(flagrule.WeightsOf(*edited), flagrule.WeightsOf(*stored)) {
+			reweighted[part] = *edited
 		}
 	}
-	return edited.WithRanges(stored)
+	restoreWeights(model.TargetDefault, edited.Default, stored.Default)
+	for i, rule := range edited.Rules {
+		if j := ruleIndex(stored, rule.ID); j >= 0 {
+			restoreWeights(model.TargetRule+rule.ID, &edited.Rules[i].Then, &stored.Rules[j].Then)
+		}
+	}
+	edited = edited.WithRanges(stored)
+	for part, serve := range reweighted { // only the server knows whether they continue the split of a schedule
+		edited = model.WithServe(edited, part, serve)
+	}
+	return edited
 }
 
 // restoreOrder orders items as in stored, with new ones last, if they are sorted by key, as those of a mapping are.

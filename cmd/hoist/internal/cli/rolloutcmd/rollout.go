@@ -93,7 +93,7 @@ func rolloutListCommand(a *command.App) *cobra.Command {
 			for _, r := range all.GetRollouts() {
 				v.Names = append(v.Names, r.GetId())
 				v.Rows = append(v.Rows, []string{r.GetId(), r.GetFlag(), phaseText(r), fmt.Sprintf("%d/%d", r.GetStep(), len(r.GetSteps())),
-					sentence.PercentCell(r.GetWeight()), candidateText(r), r.GetCause()})
+					sentence.PercentCell(servedWeight(r)), candidateText(r), r.GetCause()})
 			}
 			if err := a.ShowList(v, "No rollouts found in %s.", n.Environment); err != nil || !a.ShowsPages() {
 				return err
@@ -117,6 +117,9 @@ func showWaits(a *command.App, rollouts []*hoistv1.Rollout) {
 		if r.GetEndedAt() == nil && isHeld && r.GetSummary() != "" {
 			fmt.Fprintln(a.Stdout)
 			a.ShowPage(func(p *output.Page) { p.Item(output.Bold.Of(r.GetId()+"  "), output.Plain.Of(r.GetSummary())) })
+		} else if r.GetRemainingWeight() > 0 {
+			fmt.Fprintln(a.Stdout)
+			a.ShowPage(func(p *output.Page) { p.Item(output.Bold.Of(r.GetId()+"  "), output.Plain.Of(remainingText(r))) })
 		}
 	}
 }
@@ -150,4 +153,12 @@ func candidateText(r *hoistv1.Rollout) string {
 		return r.GetCandidate() + " (" + output.Value(r.GetValue()) + ")"
 	}
 	return r.GetCandidate()
+}
+
+// servedWeight returns the percentage of users who get the candidate, from the rollout or from the split to which it has returned.
+func servedWeight(r *hoistv1.Rollout) float64 { return max(r.GetWeight(), r.GetRemainingWeight()) }
+
+// remainingText returns the status of a rollout that has returned to a split.
+func remainingText(r *hoistv1.Rollout) string {
+	return fmt.Sprintf("stopped: %s still get %s", sentence.Percent(r.GetRemainingWeight()), r.GetCandidate())
 }

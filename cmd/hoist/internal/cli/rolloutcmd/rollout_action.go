@@ -82,7 +82,10 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 			if f := failure.From(err); action() == "abort" && f.Code == failure.ExitConflict {
 				if r, err := getRollout(ctx, n, args[0]); err == nil && model.Phase(r.GetPhase()) == model.PhaseCompleted {
 					f.Message = "rollout " + r.GetId() + " has completed; undo reverts it, unless the flag has been edited since"
-					f.Try = fmt.Sprintf("hoist flag undo %s -e %s%s", r.GetFlag(), n.Environment, a.Target.Options) + changeOption(ctx, n)
+					f.Try = fmt.Sprintf("hoist flag undo %s -e %s%s", r.GetFlag(), n.Environment, a.Target.Options)
+					if option := changeOption(ctx, n); option != "" {
+						f.Try += option + "\n   or: " + failure.Step(f.Try+" --comment REASON", "to turn a feature off at once")
+					}
 					return f
 				}
 			}
@@ -110,9 +113,9 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 			a.Notef("note: the rollout continues and can still fail; --wait has only waited for the servers to apply this write")
 			a.Notef("to wait for its result: hoist rollout status %s --wait -e %s%s", r.GetId(), n.Environment, a.Target.Options)
 		}
-		if r := response.GetRollout(); isApplied && r.GetKillCommand() != "" {
+		if r := response.GetRollout(); isApplied && command.RemovalCommand(r) != "" {
 			a.Notef("note: %s", r.GetOutcome())
-			a.Notef("to take it from those users too: %s%s", r.GetKillCommand(), a.Target.Options)
+			a.Notef("to take it from those users too: %s%s", command.RemovalCommand(r), a.Target.Options)
 		}
 		for _, x := range response.GetRollout().GetWaits() {
 			if m := action(); m == "resume" || m == "approve" { // the rollout is still blocked

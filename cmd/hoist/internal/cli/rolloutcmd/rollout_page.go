@@ -32,7 +32,7 @@ func addRollout(p *output.Page, r *hoistv1.Rollout, options string, now time.Tim
 	p.Rows(stepRows(r, now))
 	addMetrics(p, currentMetrics(r), summary)
 	if r.GetUnrecordedSince() == nil {
-		p.Text(output.Plain.Of(strings.TrimSpace(summary + " " + r.GetOutcome())))
+		p.Text(output.Plain.Of(strings.TrimSpace(strings.Join(command.OrderOutcome(r, summary, r.GetOutcome()), " "))))
 	}
 	p.Gap()
 	if f := r.GetFreeze(); f != nil {
@@ -50,6 +50,8 @@ func addRollout(p *output.Page, r *hoistv1.Rollout, options string, now time.Tim
 	p.Field("Template", r.GetTemplate())
 	if kill := r.GetKillCommand(); kill != "" {
 		p.Commands("Kill", kill+options)
+	} else if edit := r.GetEditCommand(); edit != "" {
+		p.Commands("Remove", edit+options)
 	}
 	options = " -e " + r.GetEnvironment() + options
 	if r.GetPhase() == string(model.PhaseRolledBack) {
@@ -71,6 +73,8 @@ func addRolloutTitle(p *output.Page, r *hoistv1.Rollout) {
 	status := output.StatusWords(r.GetPhase())
 	if r.GetEndedAt() == nil {
 		status += " at " + sentence.Percent(r.GetWeight())
+	} else if r.GetRemainingWeight() > 0 {
+		status = remainingText(r)
 	}
 	p.Title(r.GetFlag()+" in "+r.GetEnvironment()+": rollout of "+candidate, output.StatusStyle(r.GetPhase()).Of(status))
 	p.Gap()
@@ -81,6 +85,9 @@ func stepRows(r *hoistv1.Rollout, now time.Time) (rows [][]output.Cell) {
 	steps, current := r.GetSteps(), int(r.GetStep())
 	first, audience := 0, "" // of the row
 	for i, s := range steps {
+		if s.GetOmitted() {
+			continue
+		}
 		if changesAudience(s) {
 			audience = sentence.Percent(s.GetWeight())
 			if s.GetKind() == "setRing" {

@@ -26,15 +26,15 @@ import (
 //	     2  setWeight 50%               50%
 func rolloutStatusLines(r *hoistv1.Rollout, now time.Time) []string {
 	lines := []string{fmt.Sprintf("%s  flag %s, %s: %s → %s  attempt %d  %s at %s", r.GetId(), r.GetFlag(), r.GetSeat(), r.GetStable(),
-		candidateText(r), r.GetAttempt(), phaseText(r), sentence.PercentCell(r.GetWeight()))}
+		candidateText(r), r.GetAttempt(), phaseText(r), sentence.PercentCell(servedWeight(r)))}
 	if r.GetTemplate() != "" {
 		lines[0] += "  template " + r.GetTemplate()
 	}
 	if r.GetSummary() != "" { // empty from an older server
-		lines = append(lines, strings.TrimRight("  "+r.GetSummary()+" "+r.GetOutcome(), " "))
+		lines = append(lines, strings.TrimRight("  "+strings.Join(command.OrderOutcome(r, r.GetSummary(), r.GetOutcome()), " "), " "))
 	}
-	if r.GetKillCommand() != "" {
-		lines = append(lines, "  to take it from those users too: "+r.GetKillCommand())
+	if command.RemovalCommand(r) != "" {
+		lines = append(lines, "  to take it from those users too: "+command.RemovalCommand(r))
 	}
 	if r.GetCause() != "" {
 		lines = append(lines, "  cause: "+r.GetCause())
@@ -58,6 +58,8 @@ func rolloutStatusLines(r *hoistv1.Rollout, now time.Time) []string {
 	for i, s := range r.GetSteps() {
 		marker := " "
 		switch {
+		case s.GetOmitted():
+			continue
 		case int32(i) < r.GetStep():
 			marker = "✓"
 		case int32(i) == r.GetStep() && r.GetEndedAt() == nil:

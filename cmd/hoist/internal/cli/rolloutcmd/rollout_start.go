@@ -121,11 +121,16 @@ If the flag already serves a percentage, the rollout continues from it and keeps
 					return err
 				}
 			}
-			started, err := command.Send(cmd.Context(), a, write,
-				func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.StartRolloutResponse, error) {
-					request.Write = o
-					return n.Rollouts.Start(ctx, request)
-				})
+			start := func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.StartRolloutResponse, error) {
+				request.Write = o
+				return n.Rollouts.Start(ctx, request)
+			}
+			if from.controls == "" {
+				if err := a.ConfirmStart(cmd, write, start); err != nil {
+					return err
+				}
+			}
+			started, err := command.Send(cmd.Context(), a, write, start)
 			if err != nil {
 				return err
 			}

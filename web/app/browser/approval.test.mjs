@@ -99,14 +99,14 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
       "the author cannot approve",
     );
     const title = await page.getByRole("heading", { level: 1 }).textContent();
-    await approve(/^Metric errors must stay below/, /^30\smin$/);
+    await approve(/^Metric errors must stay below/, /^5\smin$/);
     assert.equal(await isRolloutRunning(), true);
     await navigateTo(page, "at=activity&view=events");
     await page.getByRole("listitem").filter({ hasText: "Change request applied" }).getByRole("link", { name: title }).waitFor();
     await page.getByText(/^Rollout holding at 5\s%/).waitFor();
     await page
       .getByRole("listitem")
-      .filter({ hasText: /Rollout started at 1\s%/ })
+      .filter({ hasText: /Rollout started at 10\s%/ })
       .getByRole("link", { name: /^rolled/ })
       .click();
     await page.getByText(/Requested by .*, started at/).waitFor();

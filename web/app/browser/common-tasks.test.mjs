@@ -293,7 +293,7 @@ testInEachMode(
     for (const [button, state] of [
       ["Pause", "Paused at 10 %"],
       ["Resume", "Running at 10 %"],
-      ["Next step", "Running at 50 %"],
+      ["Next step", "Running at 25 %"],
       ["Abort", "Aborted"],
       ["Retry", "Running at 10 %"],
     ]) {

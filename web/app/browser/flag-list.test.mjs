@@ -39,7 +39,7 @@ test("flag list: Last change follows kills, unkills and rollout steps without a 
 
 test("flag list: no status is cut off, and all rows have one height", async (t) => {
   const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev");
-  await page.getByText("grid for users").nth(1).waitFor();
+  await page.getByText("3-way split").nth(1).waitFor();
   await page.evaluate("document.fonts.ready");
   for (const width of [1280, 375]) {
     await page.setViewportSize({ width, height: 800 });

@@ -130,7 +130,7 @@ test("text fields: every field of every screen keeps its text and focus across r
     [
       "start-steps start-metrics start-metric-fields start-submit",
       "start=check",
-      [() => page.getByLabel("Quick").check(), "Change the steps", () => addMetric(page, "Prometheus"), openOptions],
+      [() => page.getByLabel("Gradual").check(), "Change the steps", () => addMetric(page, "Prometheus"), openOptions],
       15,
     ],
     ["start", "start=footer", [openOptions], 4],

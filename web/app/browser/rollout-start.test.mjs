@@ -32,7 +32,7 @@ const audience = (page) => page.getByRole("combobox", { name: "Audience" });
 
 async function abort(page) {
   await button(page.getByRole("dialog"), "Abort").click();
-  await page.getByRole("heading", { name: "Aborted" }).waitFor();
+  await page.getByRole("heading", { name: /^(Aborted|Stopped: 10\s% still get on)$/ }).waitFor();
 }
 
 test("start form: continues a split, whose users keep the candidate until a kill", async (t) => {
@@ -129,4 +129,24 @@ test("protected environment: a missing flag is created for no user, and its time
   await page.getByRole("heading", { name: "Targeting is off" }).waitFor();
   const variantsIn = async (environment) => (await hoist.call("FlagService/Get", { environment, key: "colour" })).state.flag.variants;
   assert.deepEqual(await variantsIn("staging"), await variantsIn("dev"));
+});
+
+test("rollout screen: one Next step leaves the weight of the split", async (t) => {
+  const { state } = await hoist.call("FlagService/Get", { environment: "dev", key: "exports" });
+  await hoist.call("FlagService/Put", { environment: "dev", flag: { ...state.flag, key: "merged" } });
+  const page = await open(t, "env=dev&start=merged");
+  await page.getByLabel("Gradual").check();
+  await page.getByText(/10\s% for 20\smin/).waitFor();
+  assert.match(await page.getByRole("list", { name: "Planned steps" }).getByRole("listitem").first().innerText(), /20\smin/);
+  await button(page, "Start now").click();
+  await page.getByText(/^Next: 25\s% after a hold of 20\smin\./).waitFor();
+  await button(page, "Next step").click();
+  await page.getByText("The rollout moves to 25 % now").waitFor();
+  await button(page.getByRole("dialog"), "Next step").click();
+  await page.getByRole("heading", { name: "Running at 25 %" }).waitFor();
+
+  await button(page, "Abort").click();
+  await abort(page);
+  await page.goto(`${hoist.url}/ui/?env=dev&start=merged`);
+  await page.getByText(/which was aborted at .* by admin/).waitFor();
 });

@@ -105,7 +105,7 @@ test("rollout: from the form to a rollback that is explained in a sentence", asy
   ]);
 
   await page.getByRole("img", { name: "ok: new 99 %, stable 99.5 %, limit 98.7 %" }).waitFor();
-  assert.equal(await page.getByRole("list", { name: "Steps" }).locator("time").count(), 6);
+  assert.equal(await page.getByRole("list", { name: "Steps" }).locator("time").count(), 4);
   await page.getByText("Query and measurements").click();
   await page.getByText('ok{v="on"}').waitFor();
   await assertAccessible(page);

@@ -21,6 +21,9 @@ export function defaultCandidate(flag: FlagJson, serve: ServeJson = {}): string 
   return served.length === 2 && preferred.length === 2 ? undefined : (preferred[0] ?? candidates[0]);
 }
 
+/** defaultControls returns the audience to preselect: the first one that gets a split, or else the default. */
+export const defaultControls = (flag: FlagJson = {}): string => rolloutAudiences(flag).find((a) => a.serve?.split)?.controls ?? "default";
+
 /** needsEnabling reports whether a rollout also turns targeting on. It then moves the default from the off variant. */
 export const needsEnabling = (flag: FlagJson = {}): boolean => flag.kind !== "config" && !flag.enabled;
 
@@ -52,9 +55,9 @@ const parseSteps = (text: string): StepForm[] =>
   });
 
 export const presets = [
-  { name: "Gradual", about: "For most changes", steps: parseSteps("1 10m, 5 20m, 10 20m, 25 30m, 50 1h, 100 10m") },
+  { name: "Quick", about: "The built-in plan", steps: parseSteps("10 5m, 25 5m, 50 5m, 100 5m") },
+  { name: "Gradual", about: "Starts at 1\u00a0%", steps: parseSteps("1 10m, 5 20m, 10 20m, 25 30m, 50 1h, 100 10m") },
   { name: "Careful", about: "Needs approval before 50\u00a0%", steps: parseSteps("1 4h, 2 4h, 5 8h, 10 8h, 25, 50 1d, 75 1d, 100 1h") },
-  { name: "Quick", about: "For low-risk changes", steps: parseSteps("10 10m, 50 10m, 100 5m") },
   { name: "Rings", about: "Segments first, then all users", steps: parseSteps("ring 1d, 50 1d, 100 1h") },
 ] as const;
 

@@ -42,6 +42,9 @@ export interface Stage {
 export function stagesOf(steps: RolloutStepJson[] = []): Stage[] {
   const stages: Stage[] = [];
   for (const [first, step] of steps.entries()) {
+    if (step.omitted) {
+      continue;
+    }
     const [last, weight] = [stages.at(-1), Number(step.weight ?? 0)];
     if (last?.weight === weight && step.kind !== "setRing") {
       last.steps.push(step);
@@ -65,8 +68,23 @@ export const isSkipped = (r: RolloutJson, { first, weight }: Stage): boolean =>
   );
 
 /** withMinWeight returns the steps of a plan as they are served if the rollout continues a split at that weight. */
-export const withMinWeight = (steps: RolloutStepJson[], weight = 0): RolloutStepJson[] =>
-  steps.map((step) => ({ ...step, weight: Math.max(Number(step.weight ?? 0), weight) }));
+export function withMinWeight(steps: RolloutStepJson[], weight = 0): RolloutStepJson[] {
+  const isMerged = (i: number) => weight > 0 && steps.slice(0, i + 1).every((step) => Number(step.weight ?? 0) <= weight);
+  const isHeldWeight = (i: number) => steps[i]?.kind === "setWeight" && Boolean(steps[i + 1]?.holdSeconds) && isMerged(i);
+  return steps
+    .filter((_, i) => ![i, i - 1].some((first) => isHeldWeight(first) && isHeldWeight(first + 2)))
+    .map((step) => ({ ...step, weight: Math.max(Number(step.weight ?? 0), weight) }));
+}
+
+/** supersededWeight returns the weight that a new rollout takes over. The dry run warns if another bucketing prevents that. */
+export function supersededWeight(running: RolloutJson, target: { variant?: string; value?: unknown }, steps: RolloutStepJson[]): number {
+  const isSameTarget = target.variant
+    ? target.variant === running.candidate
+    : JSON.stringify(target.value) === JSON.stringify(running.value);
+  const isHealthy = ["", "unseen", "gate", "hold", "approval", "manual"].includes(running.reason ?? "");
+  const hasRings = Boolean(running.rings?.length) || steps.some((step) => step.kind === "setRing");
+  return isSameTarget && isHealthy && !hasRings ? Number(running.weight ?? 0) : 0;
+}
 
 /** nextStage returns undefined if only the completion is left. */
 export const nextStage = (r: RolloutJson) => stagesOf(r.steps).find((s) => s.first > (r.step ?? 0));
@@ -74,7 +92,7 @@ export const nextStage = (r: RolloutJson) => stagesOf(r.steps).find((s) => s.fir
 /** audience names the users of a stage, for use in a sentence. */
 export const audience = (stage: Stage | undefined) => (stage?.ring ? `ring ${stage.ring}` : percent(stage?.weight ?? 0));
 
-const holdSeconds = (steps: RolloutStepJson[]) => steps.reduce((sum, s) => sum + Number(s.holdSeconds ?? 0), 0);
+const holdSeconds = (steps: RolloutStepJson[]) => steps.reduce((sum, s) => sum + (s.omitted ? 0 : Number(s.holdSeconds ?? 0)), 0);
 
 /** isTimed reports whether the duration of a step is known in advance. */
 const isTimed = (s: RolloutStepJson) => s.kind === "setWeight" || s.kind === "setRing" || Boolean(s.holdSeconds);
@@ -113,7 +131,7 @@ export function plannedTimes(steps: RolloutStepJson[], start: number | undefined
   for (let i = first, at = start; i <= steps.length; i++) {
     const step = steps[i];
     times[i] = at;
-    at = at !== undefined && step && isTimed(step) ? at + 1000 * Number(step.holdSeconds ?? 0) : undefined;
+    at = at !== undefined && step && isTimed(step) ? at + 1000 * holdSeconds([step]) : undefined;
   }
   return times;
 }

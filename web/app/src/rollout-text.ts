@@ -2,7 +2,7 @@
 import type { RolloutJson, RolloutMetricJson } from "./api/hoist/v1/rollout_pb";
 import { counted } from "./format";
 import { audience, awaitsApproval, isResumable, stageAt } from "./rollout-steps";
-import { valueText } from "./served";
+import { percent, valueText } from "./served";
 
 /** candidateLabel returns the new variant of a flag, or the beginning of the new value of a config. */
 export function candidateLabel(r: RolloutJson): string {
@@ -89,6 +89,9 @@ export function describeCounts(m: RolloutMetricJson): string {
 
 /** rolloutStatus returns the headline for a rollout's phase and audience. */
 export function rolloutStatus(r: RolloutJson): string {
+  if (r.remainingWeight) {
+    return `Stopped: ${percent(Number(r.remainingWeight))} still get ${candidateLabel(r)}`;
+  }
   const stage = stageAt(r);
   const where = stage?.ring ? `in ${audience(stage)}` : stage?.weight ? `at ${audience(stage)}` : "before the first users";
   const ended: Record<string, string> = {

@@ -92,8 +92,8 @@ test("stepsError: names the step", () => {
 
 test("planDuration: is the sum of the holds", () => {
   assert.deepEqual(
-    presets.slice(0, 2).map((p) => planDuration(expandSteps(p.steps)).replace(/\s/g, " ")),
-    ["2 h 30 min", "At least 3 d 1 h"],
+    presets.slice(0, 3).map((p) => planDuration(expandSteps(p.steps)).replace(/\s/g, " ")),
+    ["20 min", "2 h 30 min", "At least 3 d 1 h"],
   );
 });
 

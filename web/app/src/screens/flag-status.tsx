@@ -79,8 +79,8 @@ function RecentRollback({ env, flag }: { env: string; flag: string }) {
     <p class="note harm">
       <Icon name="back" />
       <span>
-        <b>Rolled back:</b> <RolloutSummary text={latest.summary} /> (<When at={latest.endedAt} />){" "}
-        <a href={screen({ rollout: latest.id })}>View rollout</a>
+        <b>{latest.remainingWeight ? `${rolloutStatus(latest)}.` : "Rolled back:"}</b> <RolloutSummary text={latest.summary} /> (
+        <When at={latest.endedAt} />) <a href={screen({ rollout: latest.id })}>View rollout</a>
       </span>
     </p>
   ) : null;

@@ -67,7 +67,7 @@ export function Guard() {
           <ResolveGuard guard={g} onOwnScreen />
         </section>
         <section class="stack" aria-labelledby="metrics">
-          <h2 id="metrics">Guardrail metrics</h2>
+          <h2 id="metrics">Metrics</h2>
           <div class="plots">
             {g.metrics?.map((m) => (
               <Metric

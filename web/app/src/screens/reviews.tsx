@@ -27,6 +27,7 @@ import {
   withTitle,
 } from "../review-status";
 import { awaitsApproval } from "../rollout-steps";
+import { rolloutStatus } from "../rollout-text";
 import { latestRevision, reviews, self } from "../store";
 import { guardOutcome, guardSubject, isCritical } from "./guards";
 
@@ -77,7 +78,7 @@ const rolloutRow = (r: RolloutJson): Row => ({
   at: r.endedAt ?? r.since,
   status:
     r.phase === "rolled_back" ? (
-      <span class="badge harm">Rolled back</span>
+      <span class="badge harm">{rolloutStatus(r)}</span>
     ) : (
       <span class="badge wait">{awaitsApproval(r) ? "Awaiting approval" : "Paused"}</span>
     ),

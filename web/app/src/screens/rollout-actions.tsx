@@ -16,9 +16,8 @@ import { MoveEffect } from "./move-effect";
 type Move = "pause" | "resume" | "promote" | "approve" | "abort" | "retry" | "skip" | "promote-full" | "dismiss";
 
 /** afterStep says what follows the current step. */
-function afterStep(r: RolloutJson): string {
+function afterStep(r: RolloutJson, step = (r.step ?? 0) + 1): string {
   const next = nextStage(r);
-  const step = (r.step ?? 0) + 1;
   return next?.first === step
     ? `moves to ${audience(next)}`
     : step >= (r.steps?.length ?? 0)
@@ -41,7 +40,7 @@ export const moves: Record<Move, { action: string; icon: IconName; text: (r: Rol
       const manner = r.gates?.length
         ? "regardless of its gates. This is recorded as an override"
         : "without waiting for the hold, approvals or metrics";
-      return `The rollout ${afterStep(r)} now, ${manner}.`;
+      return `The rollout ${afterStep(r, r.stepAfterPromote)} now, ${manner}.`;
     },
   },
   approve: {
@@ -185,7 +184,7 @@ export function DismissRollback({ rollout }: { rollout: RolloutJson }) {
   };
   return openRollbacks.value.some((r) => rollbackId(r) === id) ? (
     <button class="btn" type="button" onClick={dismiss}>
-      Leave it rolled back
+      {rollout.remainingWeight ? `Leave it at ${percent(Number(rollout.remainingWeight))}` : "Leave it rolled back"}
     </button>
   ) : null;
 }

@@ -21,6 +21,9 @@ export function RolloutAdvice({ rollout: r }: { rollout: RolloutJson }) {
   const { search, accept } = adviceOf(findings?.map((detail) => `${detail}.`).find((finding) => r.summary?.includes(finding)));
   return (
     <>
+      {r.editCommand && (
+        <Copyable advice={{ text: "To take it from those users too, run", code: r.editCommand }} label="the edit command" />
+      )}
       {search && <Copyable advice={search} label="the search text" />}
       {accept?.code && <Copyable advice={accept} label="the command" />}
       {accept && !accept.code && (

@@ -85,6 +85,7 @@ function Status({ rollout: r }: { rollout: RolloutJson }) {
   const [, summary = r.summary, diagnosis] = (r.reason === "no-data" && /^(.*?\.) “(.*)”$/.exec(r.summary ?? "")) || [];
   const variants = [r.candidate, r.stable];
   const outcome = <InlineCode text={r.outcome} variants={variants} />;
+  const isStillServed = Boolean(r.killCommand || r.editCommand);
   const goal = times[last > (r.step ?? 0) ? last : (r.steps?.length ?? 0)];
   return (
     <section aria-labelledby="where">
@@ -94,7 +95,7 @@ function Status({ rollout: r }: { rollout: RolloutJson }) {
             {rolloutStatus(r)}
           </h2>
           <p>
-            <RolloutSummary text={summary} variants={variants} /> {!r.killCommand && outcome} {awaitsApproval(r) && cannotApprove(r)}
+            <RolloutSummary text={summary} variants={variants} /> {!isStillServed && outcome} {awaitsApproval(r) && cannotApprove(r)}
           </p>
           {diagnosis && (
             <details class="small">
@@ -114,7 +115,7 @@ function Status({ rollout: r }: { rollout: RolloutJson }) {
           </ul>
         )}
       </div>
-      {r.killCommand && (
+      {isStillServed && (
         <p class="note loud">
           <Icon name="warn" />
           <span>{outcome}</span>
@@ -169,12 +170,18 @@ function Details({ rollout: r, series, error, put }: DetailsProps) {
         </div>
         {(mainMoves(r).length > 0 || r.killCommand) && (
           <div class="btns thumb">
+            {r.killCommand && <KillSwitch env={env} flag={r.flag ?? ""} />}
+            {r.editCommand && (
+              <a class="btn" href={screen({ flag: r.flag })}>
+                Edit the flag
+              </a>
+            )}
             <DismissRollback rollout={r} />
             {mainMoves(r).map((move, i, all) => (
               // Pause and Resume share a key, so that the focus returns to the button after its dialog.
               <MoveButton key={all.length - i} rollout={r} move={move} then={then} />
             ))}
-            {(live || r.killCommand) && <KillSwitch env={env} flag={r.flag ?? ""} />}
+            {live && <KillSwitch env={env} flag={r.flag ?? ""} />}
             {live && (
               <ActionMenu>
                 <MoveButton rollout={r} move="skip" then={then} quiet />
@@ -217,7 +224,7 @@ function Details({ rollout: r, series, error, put }: DetailsProps) {
         {metrics.length > 0 && (
           <section class="stack" aria-labelledby="metrics">
             <div class="head">
-              <h2 id="metrics">Guardrail metrics</h2>
+              <h2 id="metrics">Metrics</h2>
               <span class="muted small">
                 {compared && (
                   <>

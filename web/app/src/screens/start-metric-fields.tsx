@@ -1,4 +1,4 @@
-// The fields of one guardrail metric. There is no confirm button: a metric is part of the plan as soon as it is added.
+// The fields of one metric. There is no confirm button: a metric is part of the plan as soon as it is added.
 import type { ComponentChildren } from "preact";
 import { capitalized, duration } from "../format";
 import { unitSymbol } from "../measurements";

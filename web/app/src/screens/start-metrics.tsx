@@ -1,4 +1,4 @@
-// The guardrail metrics of a plan: a table of the existing ones, and a panel for each that is being edited.
+// The metrics of a plan: a table of the existing ones, and a panel for each that is being edited.
 import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { RolloutProbeJson } from "../api/hoist/v1/rollout_pb";
 import { formatResult, isBeyond, metricLimit, numberOf, unitSymbol } from "../measurements";

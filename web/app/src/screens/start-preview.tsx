@@ -5,7 +5,7 @@ import type { RolloutOverviewJson, StartRolloutRequestJson, StartRolloutResponse
 import { listNames } from "../format";
 import { Fact } from "../parts/basics";
 import type { Target } from "../plan";
-import { asSentence } from "../problems";
+import { asSentence, describeFailure, warningsOf } from "../problems";
 import { dryRun, type Written } from "../write";
 import { type Preview, usePreview } from "./effect";
 import { InlineCode } from "./rollout-summary";
@@ -53,6 +53,14 @@ export const expectsRequests = ({ countingApplications, otherApplications, count
 /** describeCounting names the applications that count their requests, or returns undefined if there are none. */
 export const describeCounting = ({ countingApplications: names = [] }: RolloutOverviewJson = {}): string | undefined =>
   names.length > 0 ? `Counted by ${listNames(names)}.` : undefined;
+
+/** startWarningsOf returns the warnings about where the release stands, without their commands, and then those about the plan. */
+export const startWarningsOf = ({ receipt, warnings = [] }: StartRolloutResponseJson = {}): string[] => [
+  ...warningsOf(receipt)
+    .filter((w) => ["aborted-before", "split-in-rule", "reassigned", "blocked"].includes(w.code ?? ""))
+    .map(describeFailure),
+  ...warnings,
+];
 
 /** OverviewFacts shows the server's three lines and its warnings. */
 export function OverviewFacts({

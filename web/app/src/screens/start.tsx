@@ -1,4 +1,4 @@
-// The form that starts a rollout: audience, steps and guardrail metrics, or a template.
+// The form that starts a rollout: audience, steps and metrics, or a template.
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { api } from "../api";
@@ -24,6 +24,7 @@ import { LoadState } from "../parts/load-state";
 import {
   analysisOf,
   defaultCandidate,
+  defaultControls,
   expandSteps,
   needsEnabling,
   newPlanForm,
@@ -38,7 +39,7 @@ import {
   type Target,
 } from "../plan";
 import { isQuery, metricFormOf, metricsOf } from "../plan-metric";
-import { plannedTimes, stagesOf, withMinWeight } from "../rollout-steps";
+import { plannedTimes, stagesOf, supersededWeight, withMinWeight } from "../rollout-steps";
 import { percent, shares, valueText } from "../served";
 import { currentEnv, environment, flags, rolloutsOf } from "../store";
 import { parseValue } from "../values";
@@ -50,7 +51,7 @@ import { moveEffectOf } from "./move-effect";
 import { type Catalog, createOutcomeMetrics, loadCatalog, queryRunner } from "./start-data";
 import { ChooseFlag, flagBlocker, StartFromFile } from "./start-flag";
 import { EditMetrics, MetricTable } from "./start-metrics";
-import { describeCounting, expectsRequests, OverviewFacts, useApplications, useStartPreview } from "./start-preview";
+import { describeCounting, expectsRequests, OverviewFacts, startWarningsOf, useApplications, useStartPreview } from "./start-preview";
 import { PlanCard, PlanOptions, Timeline } from "./start-steps";
 import { StartPanel } from "./start-submit";
 import { saveAsTemplate } from "./template-actions";
@@ -229,7 +230,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
     change
       ? inputOf(change)
       : {
-          controls: "default",
+          controls: defaultControls(state.flag),
           custom: newPlanForm(catalog.known.filter((k) => k.isPreselected).map((k) => k.metric)),
           chosen: templates
             .filter((t) => t.default)
@@ -255,7 +256,9 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
   const freezes = useFreezes(env).filter((f) => !f.flag || f.flag === target.flag);
   const policy = environment.value?.policy;
   const form = chosen?.form ?? custom;
-  const steps = withMinWeight(stepsOf(form), splitWeight);
+  const running = rolloutsOf(env, target.flag).find((r) => (r.seat || "default") === target.controls);
+  const minWeight = Math.max(splitWeight ?? 0, supersede && running ? supersededWeight(running, target, stepsOf(form)) : 0);
+  const steps = withMinWeight(stepsOf(form), minWeight);
   const start = later ? Date.parse(later) || undefined : Date.now();
   const allAt = planError(form) ? undefined : plannedTimes(steps, start)[stagesOf(steps).at(-1)?.first ?? 0];
   const watched = chosen?.template.metrics ?? [
@@ -264,7 +267,6 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
       ...metricsOf(form.metrics.filter((m) => m.name || m.outcome || m.event)).map((m) => m.name),
     ]),
   ];
-  const running = rolloutsOf(env, target.flag).find((r) => (r.seat || "default") === target.controls);
   const fromTemplate = chosen && { ...target, template: chosen.template.key, by: form.by.trim(), args: chosen.args };
   const unchanged =
     chosen &&
@@ -329,7 +331,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
               <label class="plan-check">
                 <input type="checkbox" checked={supersede} onChange={(e) => setSupersede(e.currentTarget.checked)} />
                 <span>
-                  Supersede the <a href={screen({ rollout: running.id })}>running rollout</a>. The new one begins at its first step.
+                  Supersede the <a href={screen({ rollout: running.id })}>running rollout</a>.
                 </span>
               </label>
             )}
@@ -376,14 +378,10 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
                 <Ladder steps={steps} times={plannedTimes(steps, start)} labelsOnly />
               </div>
             ) : (
-              <Timeline env={env} form={custom} change={setCustom} start={start} minWeight={splitWeight} />
+              <Timeline env={env} form={custom} change={setCustom} start={start} minWeight={minWeight} />
             )}
           </Section>
-          <Section
-            n={3}
-            title="Guardrail metrics"
-            note={`If a metric fails more often than tolerated, the rollout ${failureAction} automatically.`}
-          >
+          <Section n={3} title="Metrics" note={`If a metric fails more often than tolerated, the rollout ${failureAction} automatically.`}>
             {chosen ? (
               <MetricTable known={known.filter((k) => k.metric.outcomes || k.metric.requests)} forms={form.metrics} runner={runner} />
             ) : (
@@ -467,7 +465,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
                 overview={
                   response?.overview && omitted.length === 0 ? response.overview : { ...response?.overview, metrics: watched.join(", ") }
                 }
-                warnings={response?.warnings}
+                warnings={startWarningsOf(response)}
                 isTimed={isTimed}
               />
               {allAt !== undefined && (
@@ -481,9 +479,7 @@ function StartForm({ state, catalog, change }: { state: FlagStateJson; catalog: 
                   {rules > 0 && `Its ${counted(rules, "rule")} ${rules === 1 ? "applies" : "apply"} at once, even after a rollback. `}
                 </Fact>
               )}
-              {isTimed && !response?.overview && (
-                <Fact icon="warn">There are no guardrail metrics, so nothing rolls back automatically.</Fact>
-              )}
+              {isTimed && !response?.overview && <Fact icon="warn">There are no metrics, so nothing rolls back automatically.</Fact>}
               {steps.some((s) => s.kind === "approval") && <Fact icon="person">A step waits for an approver other than you.</Fact>}
             </ul>
           </StartPanel>

@@ -114,7 +114,7 @@ function Form({ catalog, stored, proposed, request }: Loaded) {
           </section>
           <section class="stack" aria-labelledby="metrics">
             <div class="head">
-              <h2 id="metrics">Guardrail metrics</h2>
+              <h2 id="metrics">Metrics</h2>
               <span class="muted small">Metrics that measure all users together can also guard a single change.</span>
             </div>
             <EditMetrics

@@ -84,7 +84,7 @@ function View({ env, template: t, rollouts }: { env: string; template: TemplateJ
           </section>
           <section class="stack" aria-labelledby="metrics">
             <div class="head">
-              <h2 id="metrics">Guardrail metrics</h2>
+              <h2 id="metrics">Metrics</h2>
               <span class="muted small">
                 {t.metrics
                   ? `If a metric fails more often than tolerated, the rollout ${form.onFailure === "pause" ? "pauses" : "rolls back"}.`

@@ -61,7 +61,7 @@ export function Templates() {
           <tr>
             <th scope="col">Template</th>
             <th scope="col">Steps</th>
-            <th scope="col">Guardrail metrics</th>
+            <th scope="col">Metrics</th>
             <th scope="col">Used by</th>
             <th scope="col" class="who">
               Changed
@@ -97,7 +97,7 @@ export function Templates() {
       <div class="title">
         <div>
           <h1>Templates</h1>
-          <p>A template is a rollout plan that any flag in {env} can use: its steps and its guardrail metrics.</p>
+          <p>A template is a rollout plan that any flag in {env} can use: its steps and its metrics.</p>
         </div>
         <ActionButton verb="template.put" env={env} href={screen({ template: "" })}>
           <Icon name="plus" />

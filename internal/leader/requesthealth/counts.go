@@ -2,7 +2,10 @@
 // processes. It has no clock or I/O. "Request health" in rollout/DESIGN.md explains the rule.
 package requesthealth
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // The layout of the counts, which sdk/spec/requests.md defines.
 const (
@@ -125,6 +128,14 @@ func (c *Counts) AddGroup(isCandidate bool, group int, t *Tally) {
 // IsEmpty reports whether no request has evaluated the flag.
 func (c *Counts) IsEmpty() bool { return *c == Counts{} }
 
+// hasResponse reports whether any request has ended without hanging.
+func (c *Counts) hasResponse() bool {
+	all := c.Candidate.sum()
+	all.Add(&c.Stable)
+	all.Add(&c.StableKeyless)
+	return all.Requests() > all.Hanging
+}
+
 // Others counts the requests of an application outside the comparison.
 type Others struct {
 	Requests uint64 `json:"requests"`
@@ -147,6 +158,11 @@ type Periods struct {
 	AgeMs int64 `json:"ageMs,omitzero"` // of the first report at this weight
 
 	IsRising bool `json:"isRising,omitzero"` // a request with the candidate was reported within maxPause
+
+	// The ages of the newest reports of a hanging request with the candidate, and of any response. They are 0 without such a report, or
+	// if an older server has received it.
+	HangingAgeMs  int64 `json:"hangingAgeMs,omitzero"`
+	ResponseAgeMs int64 `json:"responseAgeMs,omitzero"`
 }
 
 // Add adds the requests of other.
@@ -157,4 +173,13 @@ func (p *Periods) Add(other *Periods) {
 	p.OthersLastMinute.add(other.OthersLastMinute)
 	p.AgeMs = max(p.AgeMs, other.AgeMs)
 	p.IsRising = p.IsRising || other.IsRising
+	newest := func(a, b int64) int64 { return cmp.Or(min(a, b), a, b) }
+	p.HangingAgeMs, p.ResponseAgeMs = newest(p.HangingAgeMs, other.HangingAgeMs), newest(p.ResponseAgeMs, other.ResponseAgeMs)
+}
+
+// endsWithHanging reports whether a request has hung with the candidate, and no response is known to have followed. A response in the same
+// round of reports has followed, because the hanging request began 30 s earlier.
+func (p *Periods) endsWithHanging() bool {
+	hasResponded := p.ResponseAgeMs > 0 && p.ResponseAgeMs <= p.HangingAgeMs+reportInterval.Milliseconds()
+	return p.AtWeight.Candidate.sum().Hanging > 0 && !hasResponded
 }

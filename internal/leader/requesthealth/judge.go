@@ -1,6 +1,7 @@
 package requesthealth
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -72,6 +73,7 @@ type judge struct {
 	judged      uint64        // the candidate's requests that count towards minRequests
 	compared    []string      // the applications whose requests have evaluated the flag at this weight, sorted
 	comparisons []*comparison // in the order in which they are reported
+	worst       *comparison   // the first with the most serious grade
 }
 
 // finding is a cause for which the metric fails or cannot pass yet.
@@ -97,7 +99,7 @@ func Judge(settings *model.Requests, r Rollout, e Evidence) Result {
 	out.Verdict, f = j.decide()
 	out.Detail, out.Reason, out.Allow, out.Table = f.text, f.reason, f.allow, j.table(f)
 	out.Progresses = f.progresses
-	if out.Verdict == model.VerdictSuccessful {
+	if out.Verdict == pass {
 		out.Frozen = listApplications(
 			slices.DeleteFunc(j.uncheckedApplications(), func(name string) bool { return !j.Presence[name].IsFrozen }),
 		)
@@ -127,17 +129,18 @@ func newJudge(settings *model.Requests, r Rollout, e Evidence) *judge {
 			j.addComparisons(name)
 		}
 	}
+	j.worst = slices.MinFunc(j.comparisons, func(a, b *comparison) int { return cmp.Compare(a.grade, b.grade) })
 	return j
 }
 
 func (j *judge) decide() (model.Verdict, *finding) {
-	if c := j.find((*comparison).rollsBack); c != nil {
-		return model.VerdictFailed, &finding{text: c.String() + c.describeLog(), allow: c.measure.allowedBy(), comparison: c}
+	if c := j.worst; grades[c.grade].verdict == rollBack {
+		return rollBack, &finding{text: c.String() + c.describeLog(), allow: c.measure.allowedBy(), comparison: c}
 	}
 	if f := j.findWait(); f != nil {
-		return model.VerdictUndecided, f
+		return wait, f
 	}
-	return model.VerdictSuccessful, &finding{text: strings.TrimSuffix(j.failures(false).String()+". "+j.describeUnchecked(), ". ")}
+	return pass, &finding{text: strings.TrimSuffix(j.failures(false).String()+". "+j.describeUnchecked(), ". ")}
 }
 
 // sampleOf returns the requests of an application, or of allApplications, in one period.
@@ -154,9 +157,9 @@ func (j *judge) sampleOf(application string, lastMinute bool) *sample {
 	case j.atFullWeight():
 		s.baseline = j.Reference[application]
 	case s.counts.Stable.Requests() == 0:
-		s.baseline = baselineOf(&p.AtWeight)
+		s.baseline, s.stableGroups = baselineOf(&p.AtWeight), &p.AtWeight.StableGroups
 	default:
-		s.baseline = baselineOf(s.counts)
+		s.baseline, s.stableGroups = baselineOf(s.counts), &s.counts.StableGroups
 	}
 	return s
 }
@@ -165,9 +168,11 @@ func (j *judge) sampleOf(application string, lastMinute bool) *sample {
 func (j *judge) addComparisons(application string) {
 	atWeight, recent := j.sampleOf(application, false), j.sampleOf(application, true)
 	for _, s := range j.symptoms(&atWeight.baseline.Tally) {
-		j.comparisons = append(j.comparisons, j.compare(atWeight, s))
-		if c := j.compare(recent, s); s.measure.isFailure() || c.stable.all > 0 {
-			j.comparisons = append(j.comparisons, c)
+		for _, in := range []*sample{atWeight, recent} {
+			if c := j.compare(in, s); s.measure.isFailure() || c.stable.all > 0 {
+				c.grade = gradeOf(c)
+				j.comparisons = append(j.comparisons, c)
+			}
 		}
 	}
 }

@@ -32,15 +32,25 @@ func lastMinuteOf(eachGroup, stable Tally) *Periods {
 	return &Periods{AtWeight: c, LastMinute: c}
 }
 
+// withStablePoller returns periods with 20 requests in each group of both variants, and 160 more of one client of the stable variant.
+func withStablePoller(candidateSymptoms, pollerSymptoms Tally) *Periods {
+	var c Counts
+	for group := range Groups {
+		c.AddGroup(true, group, new(classified(20, candidateSymptoms)))
+		c.AddGroup(false, group, new(classified(20, Tally{})))
+	}
+	c.AddGroup(false, 0, new(classified(160, pollerSymptoms)))
+	return &Periods{AtWeight: c, LastMinute: c}
+}
+
 func TestJudge_GivesVerdictAndReason(t *testing.T) {
-	const pass, fail, wait = model.VerdictSuccessful, model.VerdictFailed, model.VerdictUndecided
 	stable := fast(2000, 10)
 	healthy, oneUser := lastMinuteOf(fast(20, 0), stable), lastMinuteOf(fast(20, 0), stable)
 	oneUser.AtWeight.Candidate[3] = fast(200, 200)
 	lateFailure := lastMinuteOf(fast(20, 4), stable)
 	lateFailure.AtWeight = lastMinuteOf(fast(2000, 4), fast(200_000, 1000)).AtWeight
 	atFull := func(r *Rollout, _ *Evidence) {
-		r.Weight, r.Reference = model.All, Reference{allApplications: {Tally: stable}}
+		r.Weight, r.Reference = model.All, Reference{allApplications: {Tally: classified(2000, Tally{Failed: 10})}}
 	}
 	refused := lastMinuteOf(classified(20, Tally{ClientErrors: 4}), classified(2000, Tally{ClientErrors: 20}))
 	fewRefused := lastMinuteOf(classified(20, Tally{}), classified(2000, Tally{}))
@@ -54,6 +64,10 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 	brokenForm := lastMinuteOf(fast(20, 0), stable)
 	brokenForm.OthersAtWeight, brokenForm.OthersLastMinute = Others{2320, 320}, Others{2320, 320}
 	longJobs, rareRoute := lastMinuteOf(Tally{Hanging: 20}, Tally{Hanging: 2000}), lastMinuteOf(fast(900, 7), fast(16_000, 32))
+	isDue := func(r *Rollout, _ *Evidence) { r.IsStepDue = true }
+	wide := Tally{Durations: [Buckets]uint64{1: 210, 3: 70, 4: 10, 5: 10}}
+	tripled := lastMinuteOf(Tally{Durations: [Buckets]uint64{2: 21, 4: 7, 5: 1, 6: 1}}, wide)
+	rejectingForm := lastMinuteOf(classified(20, Tally{}), classified(2000, Tally{Redirects: 640}))
 	allow := func(difference string) model.Requests { return model.Requests{Allow: &[]string{difference}} }
 	withMailer := func(state State) func(*Rollout, *Evidence) {
 		return func(_ *Rollout, e *Evidence) { e.Presence = map[string]Presence{"mailer": {State: state}} }
@@ -68,10 +82,10 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 		attention bool
 	}{
 		"healthy": {shop: healthy, verdict: pass, detail: "0 % of requests with on failed (0 of 320), against 0.5 % with off (10 of 2000)"},
-		"failing": {shop: lastMinuteOf(fast(20, 4), stable), verdict: fail, detail: "20 % of requests with on failed (64 of 320)"},
-		"slow":    {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{3: 5}}, stable), verdict: fail, detail: "took over 50 ms (80 of 80)"},
-		"hanging": {shop: lastMinuteOf(Tally{Hanging: 1}, stable), verdict: fail, detail: "had no response after 30 s"},
-		"late":    {shop: lateFailure, verdict: fail, detail: "failed in the last minute"},
+		"failing": {shop: lastMinuteOf(fast(20, 4), stable), verdict: rollBack, detail: "20 % of requests with on failed (64 of 320)"},
+		"slow":    {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{3: 5}}, stable), verdict: rollBack, detail: "took over 50 ms (80 of 80)"},
+		"hanging": {shop: lastMinuteOf(Tally{Hanging: 1}, stable), verdict: rollBack, detail: "had no response after 30 s"},
+		"late":    {shop: lateFailure, verdict: rollBack, detail: "failed in the last minute"},
 		"few":     {shop: lastMinuteOf(fast(2, 0), stable), verdict: wait, detail: "32 of 100 requests"},
 		"no keys": {
 			shop: &Periods{AtWeight: Counts{WithoutKey: 7}, LastMinute: Counts{WithoutKey: 7}}, verdict: wait, detail: "7 without targetingKey",
@@ -92,30 +106,58 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 			edit: func(r *Rollout, e *Evidence) { withMailer(Silent)(r, e); e.MissingServer = "n2" },
 		},
 
-		"4xx":                       {shop: refused, verdict: fail, detail: "log of shop for `unhealthy request for flag checkout`"},
+		"4xx":                       {shop: refused, verdict: rollBack, detail: "log of shop for `unhealthy request for flag checkout`"},
 		"allowed 4xx":               {shop: refused, settings: allow("4xx"), verdict: pass},
-		"4xx of few users":          {shop: fewRefused, verdict: wait, detail: "Only a few users", attention: true},
+		"4xx of few users":          {shop: fewRefused, verdict: wait, detail: "Only a few users"},
+		"few users delay a step":    {shop: fewRefused, edit: isDue, verdict: wait, detail: "Only a few users", attention: true},
 		"4xx of a ring":             {shop: refused, edit: func(r *Rollout, _ *Evidence) { r.Weight = 0 }, verdict: wait, attention: true},
 		"4xx without stable counts": {shop: lastMinuteOf(classified(20, Tally{ClientErrors: 4}), stable), verdict: pass},
-		"redirects":                 {shop: lastMinuteOf(classified(20, Tally{Redirects: 20}), classified(2000, Tally{Redirects: 1400})), verdict: fail},
-		"abandoned":                 {shop: lastMinuteOf(classified(25, Tally{Abandoned: 1}), classified(2000, Tally{})), verdict: fail},
+		"redirects":                 {shop: lastMinuteOf(classified(20, Tally{Redirects: 20}), classified(2000, Tally{Redirects: 1400})), verdict: rollBack},
+		"abandoned":                 {shop: lastMinuteOf(classified(25, Tally{Abandoned: 1}), classified(2000, Tally{})), verdict: rollBack},
+
+		"4xx beside a stable poller": {
+			shop:    withStablePoller(Tally{ClientErrors: 4}, Tally{ClientErrors: 160}),
+			verdict: wait, detail: "33 % with off (160 of 480), or 0 % without its most affected users",
+		},
+		"redirects beside a stable poller": {shop: withStablePoller(Tally{Redirects: 4}, Tally{Redirects: 160}), verdict: wait},
+		"healthy beside a stable poller":   {shop: withStablePoller(Tally{}, Tally{Redirects: 160}), verdict: pass},
+		"redirects at 100 %":               {shop: lastMinuteOf(classified(20, Tally{Redirects: 5}), Tally{}), edit: atFull, verdict: pass},
+		"4xx at 100 %":                     {shop: lastMinuteOf(classified(20, Tally{ClientErrors: 5}), Tally{}), edit: atFull, verdict: rollBack},
+
+		"fewer redirects":         {shop: rejectingForm, edit: isDue, verdict: wait, detail: "far fewer", attention: true},
+		"allowed fewer redirects": {shop: rejectingForm, settings: allow("redirects"), verdict: pass},
+		"tripled durations":       {shop: tripled, edit: isDue, verdict: wait, detail: "50–100 ms, against 25–50 ms", attention: true},
+		"allowed tripling":        {shop: tripled, settings: allow("slow"), verdict: pass},
+		"only a higher median":    {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{2: 21, 3: 7, 4: 1, 5: 1}}, wide), verdict: pass},
+
+		"slightly slower near two bounds": {
+			shop:    lastMinuteOf(Tally{Durations: [Buckets]uint64{1: 42, 2: 52, 3: 6}}, Tally{Durations: [Buckets]uint64{1: 510, 2: 442, 3: 48}}),
+			verdict: pass,
+		},
+
+		"quiet minute": {shop: &Periods{AtWeight: lastMinuteOf(fast(2, 0), stable).AtWeight}, verdict: wait, detail: "32 of 100"},
+		"silence":      {shop: &Periods{AtWeight: healthy.AtWeight}, verdict: wait, detail: "last minute. Check", attention: true},
+		"silence after a doubt": {
+			shop:    &Periods{AtWeight: lastMinuteOf(fast(40, 1), fast(200, 1)).AtWeight},
+			verdict: wait, detail: "above the allowance", attention: true,
+		},
 
 		"slower median": {
 			shop:    lastMinuteOf(Tally{Durations: [Buckets]uint64{5: 17, 6: 3}}, Tally{Durations: [Buckets]uint64{1: 1700, 6: 300}}),
-			verdict: fail, detail: "took over 400 ms",
+			verdict: rollBack, detail: "took over 400 ms",
 		},
-		"slow tail":            {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{1: 49, 9: 1}}, stable), verdict: fail, detail: "over 6.4 s"},
+		"slow tail":            {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{1: 49, 9: 1}}, stable), verdict: rollBack, detail: "over 6.4 s"},
 		"allowed slowness":     {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{9: 20}}, stable), settings: allow("slow"), verdict: pass},
 		"slower at 100 %":      {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{3: 20}}, Tally{}), edit: atFull, verdict: pass},
-		"much slower at 100 %": {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{4: 20}}, Tally{}), edit: atFull, verdict: fail},
+		"much slower at 100 %": {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{4: 20}}, Tally{}), edit: atFull, verdict: rollBack},
 		"warm-up":              {shop: lastMinuteOf(Tally{Untimed: 20, WarmUp: 20}, stable), verdict: wait, detail: "initialDelay"},
 
 		"doubt delays a step": {
-			shop: lastMinuteOf(fast(40, 1), fast(200, 1)), edit: func(r *Rollout, _ *Evidence) { r.IsStepDue = true },
+			shop: lastMinuteOf(fast(40, 1), fast(200, 1)), edit: isDue,
 			verdict: wait, attention: true,
 		},
 		"slow tail of few requests": {shop: smallSample, verdict: wait, detail: "needs more requests"},
-		"too fast for the log":      {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{3: 5}}, stable), verdict: fail, detail: "those of shop"},
+		"too fast for the log":      {shop: lastMinuteOf(Tally{Durations: [Buckets]uint64{3: 5}}, stable), verdict: rollBack, detail: "those of shop"},
 		"guests":                    {shop: lastMinuteOf(Tally{Untimed: 20}, Tally{}), edit: atFull, verdict: pass, detail: "requests without targetingKey"},
 
 		"rare route":          {shop: rareRoute, verdict: wait, detail: "more than twice as frequent", attention: true},
@@ -123,7 +165,7 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 		"long jobs":           {shop: longJobs, verdict: wait, detail: "cannot be compared", attention: true},
 		"allowed long jobs":   {shop: longJobs, settings: model.Requests{SlowMargin: new(1.0)}, verdict: pass},
 		"broken form":         {shop: brokenForm, verdict: wait, detail: "failed outside the comparison"},
-		"form delays a step":  {shop: brokenForm, edit: func(r *Rollout, _ *Evidence) { r.IsStepDue = true }, verdict: wait, attention: true},
+		"form delays a step":  {shop: brokenForm, edit: isDue, verdict: wait, attention: true},
 		"allowed broken form": {shop: brokenForm, settings: allow("other"), verdict: pass},
 		"failing traffic has stopped": {
 			shop:    &Periods{AtWeight: lastMinuteOf(fast(20, 3), fast(2000, 300)).AtWeight, LastMinute: Counts{Candidate: ByGroup{fast(2, 0)}}},
@@ -149,12 +191,12 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 		"new weight":  {shop: healthy, edit: func(r *Rollout, _ *Evidence) { r.TimeAtWeight = hangingAfter }, verdict: wait, detail: "40 s"},
 		"lost server": {shop: healthy, edit: func(_ *Rollout, e *Evidence) { e.LostServer = "n2" }, verdict: wait, detail: "server n2"},
 		"small application": {
-			shop: lastMinuteOf(fast(2000, 10), fast(200_000, 1000)), verdict: fail, detail: "failed in mailer (16 of 16)",
+			shop: lastMinuteOf(fast(2000, 10), fast(200_000, 1000)), verdict: rollBack, detail: "failed in mailer (16 of 16)",
 			edit: func(_ *Rollout, e *Evidence) { e.Applications["mailer"] = lastMinuteOf(fast(1, 1), fast(100, 0)) },
 		},
 
 		"healthy at 100 %": {shop: lastMinuteOf(fast(200, 1), Tally{}), edit: atFull, verdict: pass, detail: "at the previous weight"},
-		"failing at 100 %": {shop: lastMinuteOf(fast(20, 4), Tally{}), edit: atFull, verdict: fail},
+		"failing at 100 %": {shop: lastMinuteOf(fast(20, 4), Tally{}), edit: atFull, verdict: rollBack},
 		"worse at 100 %":   {shop: lastMinuteOf(fast(200, 8), Tally{}), edit: atFull, verdict: wait, detail: "above 5 %", attention: true},
 		"failing at 100 % after an outage": {
 			shop: lastMinuteOf(fast(20, 4), Tally{}), verdict: wait, detail: "above the maxFailureRate", attention: true,
@@ -163,7 +205,7 @@ func TestJudge_GivesVerdictAndReason(t *testing.T) {
 			},
 		},
 		"healthy alone": {shop: lastMinuteOf(fast(200, 8), Tally{}), verdict: pass, detail: "against a limit of 5 %"},
-		"failing alone": {shop: lastMinuteOf(fast(20, 4), Tally{}), verdict: fail},
+		"failing alone": {shop: lastMinuteOf(fast(20, 4), Tally{}), verdict: rollBack},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := Rollout{

@@ -71,7 +71,7 @@ func (p Presence) Next(o Observation) Presence {
 	case !counts.LastMinute.IsEmpty() || counts.OthersLastMinute.Requests > 0:
 	case len(reporting) == 0:
 		return o.absence(Silent, o.silenceEnd(active))
-	case counts.AtWeight.Candidate.sum().Hanging > 0:
+	case counts.endsWithHanging():
 		return o.absence(Stuck, time.Time{})
 	case !slices.ContainsFunc(reporting, func(p Process) bool { return p.HasWeight }):
 		return o.absence(Lagging, o.WeightBegan.Add(maxAbsence))

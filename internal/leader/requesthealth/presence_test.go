@@ -42,3 +42,24 @@ func TestPresence_StartsAgainAfterAnAbsence(t *testing.T) {
 	assert.Equal(t, Starting, p.State)
 	assert.Equal(t, Serving, p.Next(observeAfter(4*time.Minute+MinTimeAtWeight, counts, Process{HasWeight: true})).State)
 }
+
+func TestPresence_IsStuckOnlyWithoutAResponseSinceTheHangingRequest(t *testing.T) {
+	const hungAt, now = time.Minute, 4 * time.Minute
+	for name, c := range map[string]struct {
+		at     time.Duration
+		report Counts
+		want   State
+	}{
+		"earlier response":           {hungAt - 25*time.Second, Counts{Stable: fast(1, 0)}, Stuck},
+		"response in the same round": {hungAt - time.Second, Counts{Stable: fast(1, 0)}, Serving},
+		"later response":             {hungAt + time.Minute, Counts{Candidate: ByGroup{fast(1, 0)}}, Serving},
+		"later hanging request":      {hungAt + time.Minute, Counts{Stable: Tally{Hanging: 1}}, Stuck},
+	} {
+		server, otherServer := NewRecorder(0), NewRecorder(0)
+		server.Add(hungAt, &Counts{Candidate: ByGroup{{Hanging: 1}}}, Others{})
+		otherServer.Add(c.at, &c.report, Others{})
+		counts := server.Read(now)
+		counts.Add(otherServer.Read(now))
+		assert.Equal(t, c.want, Presence{}.Next(observeAfter(now, counts, Process{HasWeight: true})).State, name)
+	}
+}

@@ -7,11 +7,11 @@ import (
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 )
 
-// significantG is the value of the G statistic from which a difference counts. It corresponds to four standard deviations, because a
-// rollout repeats the test hundreds of times.
+// significantG is the value of the G statistic from which a difference counts. For independent requests, it would be four standard
+// deviations. It is so high because a rollout repeats the test hundreds of times, and 16 groups give only a rough estimate of the spread.
 const significantG = 16
 
-// suspiciousG corresponds to two standard deviations. It is enough for a wait, which more requests end.
+// suspiciousG would be two standard deviations. It is enough for a wait, which more requests end.
 const suspiciousG = 4
 
 // rate is a number of bad requests among all requests.
@@ -28,6 +28,17 @@ func (r rate) fraction() float64 {
 
 func (r rate) plus(other rate) rate  { return rate{r.bad + other.bad, r.all + other.all} }
 func (r rate) minus(other rate) rate { return rate{r.bad - other.bad, r.all - other.all} }
+
+// withoutWorst returns the lowest rate that leaving out one of its groups gives.
+func (r rate) withoutWorst(groups *groupRates) rate {
+	lowest := r
+	for _, group := range groups {
+		if rest := r.minus(group); rest.fraction() < lowest.fraction() {
+			lowest = rest
+		}
+	}
+	return lowest
+}
 
 // independent returns the rate in independent observations, each of which takes spread requests.
 func (r rate) independent(spread float64) rate { return rate{r.bad / spread, r.all / spread} }
@@ -62,6 +73,16 @@ func (g *groupRates) sum() (sum rate) {
 		sum = sum.plus(r)
 	}
 	return sum
+}
+
+// countActive returns the number of groups with requests.
+func (g *groupRates) countActive() (active int) {
+	for _, r := range g {
+		if r.all > 0 {
+			active++
+		}
+	}
+	return active
 }
 
 // spread returns how many requests make one independent observation: the jackknife variance of the rate over the groups, divided by the

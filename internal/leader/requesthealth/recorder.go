@@ -16,6 +16,8 @@ type Recorder struct {
 	risingUntil time.Duration  // maxPause after the last request with the candidate
 	numbers     [slotCount]int // of the time that each slot covers
 
+	lastHanging, lastResponse time.Duration // see Periods.HangingAgeMs; 0 without such a report
+
 	// Each report is added to one slot. The last slot holds the expired ones.
 	counts *[slotCount + 1]Counts // nil until there are any, because most applications do not evaluate the flag
 	others [slotCount + 1]Others
@@ -42,6 +44,12 @@ func (r *Recorder) Add(now time.Duration, c *Counts, others Others) {
 	if c.Candidate != (ByGroup{}) {
 		r.risingUntil = now + maxPause
 	}
+	if c.Candidate.sum().Hanging > 0 {
+		r.lastHanging = now
+	}
+	if c.hasResponse() || others.Requests > others.Failed {
+		r.lastResponse = now
+	}
 }
 
 func (r *Recorder) expire(slot int) {
@@ -59,6 +67,7 @@ func (r *Recorder) HasCounts() bool { return r != nil && r.counts != nil }
 // Read returns the counts so far. The last minute covers between 50 and 60 s.
 func (r *Recorder) Read(now time.Duration) *Periods {
 	p := &Periods{AgeMs: (now - r.created).Milliseconds(), IsRising: now < r.risingUntil}
+	p.HangingAgeMs, p.ResponseAgeMs = ageMs(r.lastHanging, now), ageMs(r.lastResponse, now)
 	for slot := range slotCount + 1 {
 		r.addSlot(slot, &p.AtWeight, &p.OthersAtWeight)
 		if slot < slotCount && int(now/slotLength)-r.numbers[slot] < slotCount {
@@ -66,6 +75,14 @@ func (r *Recorder) Read(now time.Duration) *Periods {
 		}
 	}
 	return p
+}
+
+// ageMs returns the age of a report, which is at least 1, or 0 if there was no report.
+func ageMs(reported, now time.Duration) int64 {
+	if reported == 0 {
+		return 0
+	}
+	return max((now - reported).Milliseconds(), 1)
 }
 
 func (r *Recorder) addSlot(slot int, c *Counts, others *Others) {

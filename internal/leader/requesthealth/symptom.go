@@ -57,6 +57,9 @@ func (m measure) bound() string {
 // isFailure reports whether such a request is bad for any user. In the other measures, healthy users differ.
 func (m measure) isFailure() bool { return m <= hanging }
 
+// isStatus reports whether the measure counts a status that some healthy clients always get, such as monitors and crawlers.
+func (m measure) isStatus() bool { return m == clientErrors || m == redirects }
+
 func (m measure) rateOf(t *Tally) rate {
 	switch m {
 	case failed:
@@ -95,12 +98,21 @@ type symptom struct {
 	margin        float64
 }
 
+// allowanceOver returns the highest rate that is acceptable beside a rate of the other variant.
+func (s symptom) allowanceOver(other rate) float64 {
+	fraction := other.fraction()
+	return fraction + min(fraction, 1-fraction)/2 + s.margin
+}
+
 // symptoms returns the symptoms that are checked against the given stable requests, in the order in which they are reported.
 func (j *judge) symptoms(stable *Tally) []symptom {
 	failureMargin := valueOr(j.settings.FailureMargin, defaultFailureMargin)
 	list := []symptom{
 		{failed, failed, failureMargin}, {hanging, hanging, failureMargin}, {abandoned, abandoned, failureMargin},
-		{clientErrors, clientErrors, statusMargin}, {redirects, redirects, statusMargin},
+		{clientErrors, clientErrors, statusMargin},
+	}
+	if !j.atFullWeight() { // load causes no redirects, but a crawler that has arrived since the previous weight does
+		list = append(list, symptom{redirects, redirects, statusMargin})
 	}
 	for m := measures - 1; m >= firstMuchSlower && !j.BeforeVersion10; m-- {
 		list = append(list, symptom{m, m - 1, valueOr(j.settings.SlowMargin, defaultMuchSlowerMargin)})

@@ -14,17 +14,19 @@ type Reason string
 
 // The reasons.
 const (
-	SharedFailure Reason = "shared failure"
-	Unattributed  Reason = "unclear cause"
-	HighRate      Reason = "high rate"
-	FewUsers      Reason = "few users"
-	RareFailures  Reason = "rare failures"
-	LongRequests  Reason = "long requests"
-	OtherFailures Reason = "other failures"
-	Absence       Reason = "absent application"
-	MissingServer Reason = "missing server"
-	NoRequests    Reason = "no requests"
-	NoKeys        Reason = "no keys"
+	SharedFailure  Reason = "shared failure"
+	Unattributed   Reason = "unclear cause"
+	HighRate       Reason = "high rate"
+	FewUsers       Reason = "few users"
+	RareFailures   Reason = "rare failures"
+	SlowerRequests Reason = "slower requests"
+	FewerRedirects Reason = "fewer redirects"
+	LongRequests   Reason = "long requests"
+	OtherFailures  Reason = "other failures"
+	Absence        Reason = "absent application"
+	MissingServer  Reason = "missing server"
+	NoRequests     Reason = "no requests"
+	NoKeys         Reason = "no keys"
 )
 
 // IsCritical reports whether users are harmed while the rollout waits.
@@ -33,8 +35,8 @@ func (r Reason) IsCritical() bool { return r == SharedFailure }
 // findWait returns the most serious cause for which a candidate that has not failed cannot pass, or nil.
 func (j *judge) findWait() *finding {
 	for _, find := range []func() *finding{
-		j.findSharedFailure, j.findAbsence, j.findUnclearDifference, j.findLongRequests, j.findOtherFailures,
-		j.findMissingKeys, j.findTooFewRequests, j.findDoubt, j.findTooLittleTime,
+		j.findSharedFailure, j.findAbsence, j.findSignificantRise, j.findLongRequests, j.findOtherFailures,
+		j.findMissingKeys, j.findTooFewRequests, j.findDifference, j.findHighFailureRate, j.findTooLittleTime,
 	} {
 		if f := find(); f != nil {
 			return f
@@ -64,18 +66,24 @@ func (j *judge) findSharedFailure() *finding {
 	return nil
 }
 
-// findUnclearDifference finds a significant difference that does not justify a rollback.
-func (j *judge) findUnclearDifference() *finding {
-	if c := j.find((*comparison).isConclusive); c != nil {
-		return c.waitFor(Unattributed, c.describeOtherCause())
+// findDifference finds the most serious difference between the variants, if its grade waits.
+func (j *judge) findDifference() *finding {
+	row := grades[j.worst.grade]
+	if row.verdict != wait {
+		return nil
 	}
-	if c := j.find((*comparison).isWorseForFewUsers); c != nil {
-		return c.waitFor(FewUsers, "Only a few users are affected so far, so the cause may be theirs or the release's")
+	if row.notifies == whenDelayed {
+		row.reason = j.onceStepIsDue(row.reason)
 	}
-	if c := j.find((*comparison).hasDoubledWithinMargin); c != nil {
-		return c.waitFor(RareFailures, "That is within the failureMargin, but more than twice as frequent, as if a rare route were broken")
+	return j.worst.waitFor(row.reason, j.worst.explainWait())
+}
+
+// findSignificantRise finds a difference that is reported even before the candidate has enough requests.
+func (j *judge) findSignificantRise() *finding {
+	if j.worst.grade >= doubtful {
+		return nil
 	}
-	return nil
+	return j.findDifference()
 }
 
 // findLongRequests finds an application in which a request that never ends looks like any other.
@@ -147,8 +155,15 @@ func (j *judge) expectsRequests() bool {
 
 func (j *judge) findTooFewRequests() *finding {
 	f := &finding{row: requestsRow, progresses: j.judged < j.minRequests && j.expectsRequests()}
+	isSilent := j.total.LastMinute.IsEmpty() && j.TimeAtWeight >= time.Minute && j.LostServer == ""
 	switch {
-	case j.total.LastMinute.IsEmpty() && j.TimeAtWeight >= time.Minute && j.LostServer == "":
+	case isSilent && j.judged >= j.minRequests:
+		f.reason = NoRequests
+		f.text = "No request was reported in the last minute. Check that the application responds and has traffic"
+		if j.worst.grade != harmless {
+			f.text += ". Before that, " + j.worst.String() + ". " + j.worst.explainWait()
+		}
+	case isSilent && !f.progresses:
 		f.reason = NoRequests
 		f.text = fmt.Sprintf("No request was reported in the last minute, and the variant %s has %d of %d requests. "+
 			"Check that the application has the middleware, responds and has traffic, "+
@@ -168,13 +183,11 @@ func (j *judge) findTooFewRequests() *finding {
 	return f
 }
 
-// findDoubt finds a rate that is too high for a pass, although it may be chance.
-func (j *judge) findDoubt() *finding {
+// findHighFailureRate finds a candidate that has not shown that it stays within maxFailureRate.
+func (j *judge) findHighFailureRate() *finding {
 	atWeight, recent, limit := j.failures(false), j.failures(true), formatPercent(j.maxFailureRate)
 	reason := j.onceStepIsDue(HighRate)
-	switch c := j.find((*comparison).isDoubtful); {
-	case c != nil:
-		return c.waitFor(reason, "That is above the allowance of "+formatPercent(c.allowance)+", and a verdict needs more requests")
+	switch {
 	case recent.candidate.all == 0:
 		return &finding{text: fmt.Sprintf("Waiting for requests with %s: there were none in the last minute", j.Candidate)}
 	case recent.candidate.fraction() > j.maxFailureRate:

@@ -4,15 +4,11 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
-	"math/bits"
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
-
-	"github.com/hoistflags/hoist/fsm/model"
 )
 
 var runs = flag.Int("runs", 0, "rollouts for each cell of the simulation; 0 runs a few, in the columns that have most goals")
@@ -53,69 +49,6 @@ var (
 	alwaysFailing = scenario{"healthy, 1 % of users always fail", false, onlyIf(isBroken, failing(1))}
 )
 
-// simulateRollout runs the built-in plan, and returns its last verdict and the time at its last weight.
-func simulateRollout(random *rand.Rand, s scenario, load traffic) (model.Verdict, time.Duration) {
-	var r Rollout
-	var counts Counts
-	var request simulatedRequest
-	serve := func(next simulatedRequest) {
-		request = next
-		request.weight, request.atWeight = float64(r.Weight)/float64(model.All), r.TimeAtWeight
-		request.isCandidate = request.position < request.weight
-		s.change(&request)
-		t := &counts.StableGroups[request.group]
-		if request.isCandidate {
-			t = &counts.Candidate[request.group]
-		}
-		t.Classified++
-		t.Durations[min(bits.Len(uint(max(request.ms-1e-6, 0)/25)), Buckets-1)]++
-		if luck := random.Float64(); luck < request.failures {
-			t.Failed++
-		} else if luck < request.failures+request.refusals {
-			t.ClientErrors++
-		}
-	}
-	serveSlot := load(random)
-	for _, r.Weight = range []model.Percent{model.All / 10, model.All / 4, model.All / 2, model.All} {
-		recorder, result := NewRecorder(0), Result{}
-		for r.TimeAtWeight = 0; r.TimeAtWeight < 5*time.Minute || result.Verdict != model.VerdictSuccessful; {
-			r.TimeAtWeight, counts = r.TimeAtWeight+slotLength, Counts{}
-			r.IsStepDue = r.TimeAtWeight >= 5*time.Minute
-			serveSlot(serve)
-			counts.Stable = *counts.StableGroups.sum()
-			recorder.Add(r.TimeAtWeight, &counts, Others{})
-			result = Judge(&model.Requests{}, r, Evidence{Applications: map[string]*Periods{"shop": recorder.Read(r.TimeAtWeight)}})
-			if result.Reference != nil {
-				r.Reference = result.Reference
-			}
-			if result.Verdict == model.VerdictFailed || result.Verdict == model.VerdictUndecided && r.TimeAtWeight >= time.Hour {
-				return result.Verdict, r.TimeAtWeight
-			}
-		}
-	}
-	return model.VerdictSuccessful, r.TimeAtWeight
-}
-
-// outcome has the percentages of rollouts by their end, and the median time at the last weight until a rollback.
-type outcome struct {
-	completed, undecided, rolledBack float64
-	median                           time.Duration
-}
-
-func simulateRollouts(s scenario, load traffic, count int) outcome {
-	ended := map[model.Verdict][]time.Duration{}
-	for run := range count {
-		verdict, after := simulateRollout(rand.New(rand.NewPCG(1, uint64(run))), s, load)
-		ended[verdict] = append(ended[verdict], after)
-	}
-	percent := func(v model.Verdict) float64 { return 100 * float64(len(ended[v])) / float64(count) }
-	o := outcome{percent(model.VerdictSuccessful), percent(model.VerdictUndecided), percent(model.VerdictFailed), time.Hour}
-	if times := slices.Sorted(slices.Values(ended[model.VerdictFailed])); len(times) > 0 {
-		o.median = times[len(times)/2]
-	}
-	return o
-}
-
 // column is a kind of traffic. assertGoals is nil if it has no goals, and it then runs only with -runs.
 type column struct {
 	name        string
@@ -134,8 +67,8 @@ func simulateTable(t *testing.T, defaultRuns int, scenarios []scenario, columns 
 	for _, s := range scenarios {
 		row := "| " + s.name + " |"
 		for _, c := range columns {
-			o := simulateRollouts(s, c.load, cmp.Or(*runs, defaultRuns))
-			row += fmt.Sprintf(" %.4g/%.4g/%.4g", o.completed, o.undecided, o.rolledBack)
+			o := simulation{scenario: s, load: c.load}.runRollouts(cmp.Or(*runs, defaultRuns))
+			row += " " + o.String()
 			if s.isBad && o.rolledBack > 0 {
 				row += fmt.Sprintf(", %.0f s", o.median.Seconds())
 			}
@@ -153,13 +86,14 @@ func TestSimulation_MeetsGoalsOnARealLog_Long(t *testing.T) {
 	if *runs > 0 {
 		scenarios = append(scenarios, moreErrors, failingUsers)
 	}
+	images := readLog(t, "images", 10) // of the Alibaba Cluster Trace Program, with durations divided by 100
 	simulateTable(t, 100, scenarios,
-		column{"the real log, 100 times as fast", loggedTraffic(t, 100), func(s scenario, o outcome) {
+		column{"the real log, 100 times as fast", images.replay(100), func(s scenario, o outcome) {
 			if !s.isBad {
 				assert.LessOrEqual(t, o.rolledBack, 5.0)
 			}
 		}},
-		column{"the real log, 1,000 times as fast", loggedTraffic(t, 1000), func(s scenario, o outcome) {
+		column{"the real log, 1,000 times as fast", images.replay(1000), func(s scenario, o outcome) {
 			switch s.name {
 			case healthy.name:
 				assert.LessOrEqual(t, o.rolledBack, 5.0)

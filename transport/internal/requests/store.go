@@ -108,15 +108,26 @@ func (s *Store) weight(key labelKey) *weightRecord {
 	return s.weights[key]
 }
 
+// hasCapacityFor reports whether a report can be kept under the name of its application. Counts take far more memory than requests
+// outside the comparison, so each has its own limit.
+func (w *weightRecord) hasCapacityFor(application string, hasCounts bool) bool {
+	if hasCounts {
+		return w.recorders[application].HasCounts() || w.withCounts < maxApplications
+	}
+	return w.recorders[application] != nil || len(w.recorders) < maxReporters
+}
+
+// add records a report under its application, or beyond the limits under otherApplications. It ignores an empty report.
 func (w *weightRecord) add(application string, now time.Duration, counts *requesthealth.Counts, others requesthealth.Others) {
-	switch recorder := w.recorders[application]; {
-	case recorder.HasCounts():
-	case !counts.IsEmpty() && w.withCounts < maxApplications:
-		w.withCounts++
-	case counts.IsEmpty() && others == requesthealth.Others{}:
+	hasCounts := !counts.IsEmpty()
+	if !hasCounts && others == (requesthealth.Others{}) {
 		return
-	case !counts.IsEmpty(), recorder == nil && len(w.recorders) >= maxReporters:
+	}
+	if !w.hasCapacityFor(application, hasCounts) {
 		application = otherApplications
+	}
+	if hasCounts && !w.recorders[application].HasCounts() {
+		w.withCounts++
 	}
 	if w.recorders[application] == nil {
 		w.recorders[application] = requesthealth.NewRecorder(now)

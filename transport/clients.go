@@ -33,7 +33,7 @@ func (s *Server) openClients() error {
 		func(tenant string) []*fsm.Token { return s.cfg.Store.State().Tokens(tenant) },
 		func(scope model.Scope, revision uint64) {
 			s.hub.RequestConfirmation(scope.Tenant, scope.Environment, revision)
-		})
+		}, s.isOutOfScope)
 	return errors.Join(s.cfg.Registry.Register(s.clients.Collector()), s.cfg.Registry.Register(metrics.FlagChanges(s.cfg.Store)),
 		s.cfg.Registry.Register(tokenexpiry.Collector(s.cfg.Store)))
 }

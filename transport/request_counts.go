@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/leader/requesthealth"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -16,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/requests"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 	"github.com/hoistflags/hoist/transport/rest"
+	"github.com/hoistflags/hoist/transport/source"
 )
 
 // receiveRequests implements the part of SyncService.ReportUse that counts requests. An edge passes the counts on at once.
@@ -32,7 +34,7 @@ func (s *Server) receiveRequests(ctx context.Context, caller auth.Caller, r *hoi
 		return err
 	}
 	for i, entry := range report {
-		if _, _, readable := p.Live.Snapshot().Flag(entry.GetFlag()); !readable && p.Filtered() {
+		if hidesFlag(p, entry.GetFlag()) {
 			return rest.Malformed(fmt.Sprintf("requests[%d].flag", i), "the token cannot read this flag; use a token whose scope has it")
 		}
 		entry.Application = usage.StoredName(cmp.Or(entry.GetApplication(), usage.ApplicationOf(caller.Record(), nil).Name))
@@ -52,6 +54,18 @@ func (s *Server) receiveRequests(ctx context.Context, caller auth.Caller, r *hoi
 	return nil
 }
 
+// hidesFlag reports whether an environment is limited to a scope that has a flag neither directly nor as a dependency.
+func hidesFlag(served *source.ServedEnvironment, flag string) bool {
+	_, _, readable := served.Live.Snapshot().Flag(flag)
+	return served.Filtered() && !readable
+}
+
+// isOutOfScope reports whether the scope of a token is known to exclude a flag.
+func (s *Server) isOutOfScope(scope model.Scope, t *fsm.Token, flag string) bool {
+	served, err := s.environments.For(scope, source.NewFilter(&t.Grant))
+	return err == nil && hidesFlag(served, flag)
+}
+
 // ReadRequestHealth returns the request counts of a live rollout, and the presence and the crashes of its applications during an attempt
 // of the given age. The rollout controller uses it. It waits a few seconds at most, and returns nothing on an edge.
 func (s *Server) ReadRequestHealth(
@@ -68,7 +82,7 @@ func (s *Server) ReadRequestHealth(
 		}
 	}
 	maps.DeleteFunc(e.Applications, func(name string, _ *requesthealth.Periods) bool { return !slices.Contains(users, name) })
-	for _, c := range s.clients.Crashes(ctx, scope, attemptAge) {
+	for _, c := range s.clients.Crashes(ctx, scope, r.Flag, attemptAge) {
 		c.Application = usage.StoredName(c.Application)
 		// A process can crash before its first report. While no application has reported the flag, any of them may be evaluating it.
 		if len(users) == 0 || slices.Contains(users, c.Application) {

@@ -4,27 +4,58 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// An application counts requests even while none of its processes does: a worker may fork for each job, or run only now and then.
+// An application is remembered while it has no process, because a worker may fork for each job, or run only now and then.
 const (
-	countingRetention       = 24 * time.Hour
-	maxCountingApplications = 1000 // in one environment
+	tokenUseRetention = 24 * time.Hour
+	maxTokenUses      = 1000 // in one tokenUses
 )
 
-// CountingApplications returns the sorted names of the applications that have counted requests within a day. It waits at most 2 s.
-func (d *Directory) CountingApplications(ctx context.Context, scope model.Scope) []string {
-	names := map[string]bool{}
+// tokenUse is an application with the name of one of its tokens. Unrelated services can share a default name, such as "gunicorn".
+type tokenUse struct{ application, token string }
+
+func tokenUseOf(s *hoistv1.ClientStatus) tokenUse {
+	return tokenUse{applicationOf(s), s.GetTokenName()}
+}
+
+// tokenUses holds when each use was last seen.
+type tokenUses map[tokenUse]time.Time
+
+// Coverage has the sorted names of an application's tokens that can read a flag, by whether any of their processes counts requests.
+type Coverage struct{ Counted, Uncounted []string }
+
+// CountingApplications returns the applications that have counted requests within a day, with their coverage of a flag. It waits at most
+// 2 s.
+func (d *Directory) CountingApplications(ctx context.Context, scope model.Scope, flag string) map[string]Coverage {
+	applications, counts := map[string]Coverage{}, map[tokenUse]bool{}
 	for _, s := range d.gather(ctx, query{Scope: scope, OnlyCounting: true, ByApplication: true}).clients {
+		counts[tokenUseOf(s)] = counts[tokenUseOf(s)] || s.GetCountsRequests()
 		if s.GetCountsRequests() {
-			names[applicationOf(s)] = true
+			applications[applicationOf(s)] = Coverage{}
 		}
 	}
-	return slices.Sorted(maps.Keys(names))
+	access := d.accessTo(scope, flag)
+	for use, isCounted := range counts {
+		c, ok := applications[use.application]
+		switch {
+		case !ok:
+			continue
+		case isCounted && access(use.token) != outOfScope:
+			c.Counted = append(c.Counted, use.token)
+			slices.Sort(c.Counted)
+		case access(use.token) == readable:
+			c.Uncounted = append(c.Uncounted, use.token)
+			slices.Sort(c.Uncounted)
+		}
+		applications[use.application] = c
+	}
+	return applications
 }
 
 // StartingApplications returns the sorted names of the applications with a process that counts requests, and has connected within the last
@@ -39,24 +70,32 @@ func (d *Directory) StartingApplications(ctx context.Context, scope model.Scope)
 	return slices.Sorted(maps.Keys(names))
 }
 
-// recordCounting remembers the application of a client that counts requests. The caller holds e.mu.
-func (e *Environment) recordCounting(s *hoistv1.ClientStatus, heard time.Time) {
-	if !s.GetCountsRequests() || s.GetClientToken() {
+// recordTokenUse remembers the application and the token of a client. The caller holds e.mu.
+func (e *Environment) recordTokenUse(s *hoistv1.ClientStatus, heard time.Time) {
+	if s.GetClientToken() || s.GetEdgeToken() {
 		return
 	}
-	last, isKnown := e.countedAt[applicationOf(s)]
-	if heard.After(last) && (isKnown || len(e.countedAt) < maxCountingApplications) {
-		e.countedAt[applicationOf(s)] = heard
+	uses := e.uncounted
+	if s.GetCountsRequests() {
+		uses = e.counted
+	}
+	if last, isKnown := uses[tokenUseOf(s)]; heard.After(last) && (isKnown || len(uses) < maxTokenUses) {
+		uses[tokenUseOf(s)] = heard
 	}
 }
 
-// countingApplications returns one status for each application that has recently counted requests.
-func (e *Environment) countingApplications() (list []*hoistv1.ClientStatus) {
+// recentTokenUses returns a status for each recent use of a token with counting, and for each without.
+func (e *Environment) recentTokenUses() (list []*hoistv1.ClientStatus) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	maps.DeleteFunc(e.countedAt, func(_ string, at time.Time) bool { return time.Since(at) > countingRetention })
-	for name := range e.countedAt {
-		list = append(list, &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: name, Application: name}, CountsRequests: true})
+	for counts, uses := range map[bool]tokenUses{true: e.counted, false: e.uncounted} {
+		maps.DeleteFunc(uses, func(_ tokenUse, at time.Time) bool { return time.Since(at) > tokenUseRetention })
+		for use := range uses {
+			session := deriveSession(use.application, use.token, strconv.FormatBool(counts))
+			list = append(list, &hoistv1.ClientStatus{
+				Client: &hoistv1.ClientInfo{Session: session, Application: use.application}, TokenName: use.token, CountsRequests: counts,
+			})
+		}
 	}
 	return list
 }

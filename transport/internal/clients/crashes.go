@@ -11,29 +11,30 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// Crashes returns the SDK processes that may have crashed during a rollout's attempt of the given age.
-func (d *Directory) Crashes(ctx context.Context, scope model.Scope, attemptAge time.Duration) (crashes []requesthealth.Crash) {
+// Crashes returns the SDK processes that may read a flag, and may have crashed during a rollout's attempt of the given age.
+func (d *Directory) Crashes(ctx context.Context, scope model.Scope, flag string, attemptAge time.Duration) (crashes []requesthealth.Crash) {
 	// Usually no server suspects a client. Otherwise only the whole list shows whether the client has moved to another server.
 	if len(d.gather(ctx, query{Scope: scope, LostWithin: max(attemptAge, 1)}).clients) == 0 {
 		return nil
 	}
+	access := d.accessTo(scope, flag)
 	for _, s := range d.gather(ctx, query{Scope: scope}).clients {
-		if c, ok := crashOf(s, attemptAge); ok {
+		if c, ok := crashOf(s, attemptAge); ok && !access.excludes(s) {
 			crashes = append(crashes, c)
 		}
 	}
 	return crashes
 }
 
-// CountingProcesses returns the processes that count requests and have not closed their clients, by application. revision is that at
-// which the rollout of a flag set its current weight.
+// CountingProcesses returns the processes that may read a flag, count requests and have not closed their clients, by application.
+// revision is that at which the flag's rollout set its current weight.
 func (d *Directory) CountingProcesses(
 	ctx context.Context, scope model.Scope, flag string, revision uint64,
 ) map[string][]requesthealth.Process {
 	epoch, _ := d.state.At(scope)
-	processes := map[string][]requesthealth.Process{}
+	processes, access := map[string][]requesthealth.Process{}, d.accessTo(scope, flag)
 	for _, s := range d.gather(ctx, query{Scope: scope, OnlyCounting: true}).clients {
-		if s.GetCountsRequests() {
+		if s.GetCountsRequests() && !access.excludes(s) {
 			processes[applicationOf(s)] = append(processes[applicationOf(s)], requesthealth.Process{
 				HeardAgo: ageOf(s.GetAgeMs()), IsConnected: s.GetConnections() > 0, IsIdle: s.GetIdle(),
 				HasWeight: s.GetEpoch() == epoch && s.GetRevision() >= revision && !slices.Contains(s.GetUnreadable(), flag),

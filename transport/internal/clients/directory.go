@@ -37,16 +37,21 @@ type Directory struct {
 	tokens   func(tenant string) []*fsm.Token
 	confirm  func(scope model.Scope, revision uint64)
 
+	isOutOfScope func(scope model.Scope, t *fsm.Token, flag string) bool
+
 	lostEdges      atomic.Pointer[map[model.Scope][]Client] // see WatchEdges
 	serverFailedAt atomic.Pointer[time.Time]                // likewise
 }
 
 // NewDirectory returns a Directory and serves registry to the other servers. tokens lists a tenant's tokens, including revoked
-// ones. confirm puts a confirmation request on an environment's streams.
+// ones. confirm puts a confirmation request on an environment's streams. isOutOfScope reports whether a token's scope excludes a flag.
 func NewDirectory(registry *Registry, cluster peers.Cluster, roster *peers.Roster, state State,
 	tokens func(tenant string) []*fsm.Token, confirm func(scope model.Scope, revision uint64),
+	isOutOfScope func(scope model.Scope, t *fsm.Token, flag string) bool,
 ) *Directory {
-	d := &Directory{registry: registry, cluster: cluster, roster: roster, state: state, tokens: tokens, confirm: confirm}
+	d := &Directory{
+		registry: registry, cluster: cluster, roster: roster, state: state, tokens: tokens, confirm: confirm, isOutOfScope: isOutOfScope,
+	}
 	cluster.HandleQuery(queryTopic, d.serveQuery)
 	cluster.HandleQuery(exitsTopic, d.serveExits)
 	cluster.HandleQuery(copiesTopic, d.serveCopies)
@@ -75,7 +80,7 @@ type query struct {
 	OnlyEdges    bool `json:"onlyEdges,omitempty"`    // servers of earlier releases ignore it
 	OnlyCounting bool `json:"onlyCounting,omitempty"` // likewise
 
-	ByApplication bool `json:"byApplication,omitempty"` // with OnlyCounting: the applications instead of their processes
+	ByApplication bool `json:"byApplication,omitempty"` // with OnlyCounting: the uses of tokens instead of processes
 
 	LostWithin time.Duration `json:"lostWithin,omitempty"` // if not 0, only the clients that may have been lost in this period
 }
@@ -99,7 +104,7 @@ func (d *Directory) serveQuery(_ context.Context, request []byte) ([]byte, error
 		case q.OnlyEdges:
 			report.Downstream = e.edges()
 		case q.ByApplication:
-			report.Downstream = e.countingApplications()
+			report.Downstream = e.recentTokenUses()
 		case q.OnlyCounting:
 			report.Downstream = e.countingClients()
 		case q.LostWithin > 0:

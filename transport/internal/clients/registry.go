@@ -51,7 +51,9 @@ func (r *Registry) Environment(scope model.Scope) *Environment {
 		if r.environments == nil {
 			r.environments = map[model.Scope]*Environment{}
 		}
-		r.environments[scope] = &Environment{entries: map[identity]*entry{}, countedAt: map[string]time.Time{}, copiesDue: r.copiesDue()}
+		r.environments[scope] = &Environment{
+			entries: map[identity]*entry{}, counted: tokenUses{}, uncounted: tokenUses{}, copiesDue: r.copiesDue(),
+		}
 	}
 	return r.environments[scope]
 }
@@ -77,8 +79,9 @@ type Environment struct {
 
 	mu        sync.Mutex // guards the fields below, and the entries
 	entries   map[identity]*entry
-	counts    [2]int               // number of entries, by budgetOf
-	countedAt map[string]time.Time // when each application was last known to count requests
+	counts    [2]int    // number of entries, by budgetOf
+	counted   tokenUses // by processes that count requests
+	uncounted tokenUses // by the others, and by any process before it counts
 	evictedAt time.Time
 	droppedAt time.Time // when a client that reports revisions was last dropped at a limit, here or on an edge
 	relay     relayState
@@ -153,7 +156,7 @@ func (e *Environment) record(s *hoistv1.ClientStatus, heard time.Time) *entry {
 		found.lastSeen = heard
 	}
 	found.lifetime.extend(heard)
-	e.recordCounting(s, heard)
+	e.recordTokenUse(s, heard)
 	if old == nil && isReportingEdge(s) || found.copied && s.GetClosing() {
 		select {
 		case e.copiesDue <- struct{}{}:

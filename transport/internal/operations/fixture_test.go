@@ -85,7 +85,8 @@ func newFixtureAtVersion(t *testing.T, version int, edits ...func(*operations.Co
 	f.served.Remember()
 	impact.ServeContexts(cluster, f.served)
 	cfg.Clients = clients.NewDirectory(&f.served.Clients, cluster, roster, cfg.Source,
-		func(tenant string) []*fsm.Token { return store.State().Tokens(tenant) }, func(model.Scope, uint64) {})
+		func(tenant string) []*fsm.Token { return store.State().Tokens(tenant) }, func(model.Scope, uint64) {},
+		func(model.Scope, *fsm.Token, string) bool { return false })
 	cfg.Usage = usage.Open(usage.Config{State: store.State, Peers: cluster, Roster: roster, Logger: cfg.Logger})
 	f.served.Usage, cfg.Events.Places = cfg.Usage, f.served
 	cfg.Previews = operations.NewPreviewer(f.served, cluster, make(operations.Semaphore, 1))

@@ -13,15 +13,20 @@ import (
 	"github.com/hoistflags/hoist/internal/explain/sentence"
 	"github.com/hoistflags/hoist/internal/leader/requesthealth"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 	"github.com/hoistflags/hoist/transport/internal/warnings"
 )
 
 const maxNamedApplications = 5
 
+const requestCheckScope = "; the request check sees errors and slowness, " +
+	"but wrong content needs an outcome metric or code that marks the request as failed"
+
 // flagTraffic is what the last day has shown about the applications of a flag.
 type flagTraffic struct {
 	counting, other []string // the applications that evaluate the flag, by whether they count requests
+	checked         []string // counting, with the tokens that count if some do not
 	possible        []string // those that get all flags, and do not report which of them they evaluate
 	starting        []string // those that count requests, and may not have reported their first evaluations yet
 	countsRequests  bool     // any application of the environment does
@@ -29,18 +34,28 @@ type flagTraffic struct {
 }
 
 // countingApplications returns the applications that have recently counted requests, with the names that usage counts have.
-func (rollouts Rollouts) countingApplications(ctx context.Context, scope model.Scope) (names []string) {
+func (rollouts Rollouts) countingApplications(ctx context.Context, scope model.Scope, flag string) map[string]clients.Coverage {
 	if rollouts.directory == nil {
 		return nil
 	}
-	for _, name := range rollouts.directory.CountingApplications(ctx, scope) {
-		names = append(names, usage.StoredName(name))
+	applications := map[string]clients.Coverage{}
+	for name, coverage := range rollouts.directory.CountingApplications(ctx, scope, flag) {
+		applications[usage.StoredName(name)] = coverage
 	}
-	return names
+	return applications
+}
+
+// withTokens names the part of an application that uses some tokens, as in "server with token billing".
+func withTokens(application string, tokens []string) string {
+	tokens = slices.DeleteFunc(slices.Clone(tokens), func(name string) bool { return name == "" }) // older servers send no names
+	if len(tokens) == 0 {
+		return application
+	}
+	return application + " with token " + strings.Join(tokens, " or ")
 }
 
 func (rollouts Rollouts) readTraffic(ctx context.Context, env *fsm.Environment, key string) flagTraffic {
-	counting := rollouts.countingApplications(ctx, model.Scope{Tenant: env.Tenant(), Environment: env.Key()})
+	counting := rollouts.countingApplications(ctx, model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, key)
 	t := flagTraffic{countsRequests: len(counting) > 0}
 	flag, ok := env.Flag(key)
 	if !ok || rollouts.usage == nil { // a change request can create the flag
@@ -51,11 +66,21 @@ func (rollouts Rollouts) readTraffic(ctx context.Context, env *fsm.Environment, 
 		period = max(time.Since(intervals[0].GetStart().AsTime()), time.Minute)
 	}
 	for _, a := range counts.GetFlag().GetApplications() {
-		if a.GetClientToken() || !slices.Contains(counting, a.GetApplication()) {
-			t.other = append(t.other, a.GetApplication())
+		name, coverage := a.GetApplication(), counting[a.GetApplication()]
+		switch {
+		case a.GetClientToken():
+			t.other = append(t.other, name)
 			continue
+		case len(coverage.Counted) == 0:
+			t.other = append(t.other, withTokens(name, coverage.Uncounted))
+			continue
+		case len(coverage.Uncounted) > 0:
+			t.checked = append(t.checked, withTokens(name, coverage.Counted))
+			t.other = append(t.other, withTokens(name, coverage.Uncounted))
+		default:
+			t.checked = append(t.checked, name)
 		}
-		t.counting = append(t.counting, a.GetApplication())
+		t.counting = append(t.counting, name)
 		t.perSecond += float64(max(a.GetEvaluations(), a.GetIndirectEvaluations())) / period.Seconds()
 	}
 	for _, route := range env.Routes() {
@@ -82,6 +107,9 @@ func (rollouts Rollouts) addOverview(
 	out.Overview = &hoistv1.RolloutOverview{
 		Steps: sentence.Steps(r) + t.estimateFirstWeight(r, check), Metrics: sentence.Metrics(c.Plan), Applications: t.describe(check),
 		CountingApplications: t.counting, OtherApplications: t.other, CountsRequests: t.countsRequests,
+	}
+	if check != nil {
+		out.Overview.Metrics += requestCheckScope
 	}
 	warnIf := func(applies bool, format string, args ...any) {
 		if applies {
@@ -169,9 +197,9 @@ func (t flagTraffic) describe(check *model.Requests) string {
 		}
 	}
 	if check == nil {
-		add(slices.Concat(t.counting, t.other), "requests unchecked")
+		add(slices.Concat(t.checked, t.other), "requests unchecked")
 	} else {
-		add(t.counting, "checked")
+		add(t.checked, "checked")
 		add(t.other, "unchecked: no requests are counted")
 	}
 	add(t.starting, "just connected, counts requests")

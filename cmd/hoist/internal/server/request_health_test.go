@@ -74,8 +74,8 @@ func (c *canary) countEvents(action model.RolloutAction) (count int) {
 	return count
 }
 
-// startProcess connects a client that counts requests. crash ends it without a closing report.
-func (c *canary) startProcess(name string, behindEdge bool) (sdk *client.Client, crash func()) {
+// connect opens a client with c.serverToken. crash ends it without a closing report.
+func (c *canary) connect(name string, behindEdge bool) (sdk *client.Client, crash func()) {
 	server := c.api
 	if behindEdge {
 		server = c.edge
@@ -87,9 +87,20 @@ func (c *canary) startProcess(name string, behindEdge bool) (sdk *client.Client,
 	})
 	require.NoError(c.t, err)
 	c.t.Cleanup(func() { sdk.Close() })
+	return sdk, func() { link.setCut(true); sdk.Close() }
+}
+
+// useNewToken creates the token with which further processes connect.
+func (c *canary) useNewToken(name string, scope ...string) {
+	c.serverToken = c.createToken(name, model.Grant{Kind: model.TokenServer, Name: name, Environments: []string{"dev"}, Scope: scope})
+}
+
+// startProcess connects a client that counts requests.
+func (c *canary) startProcess(name string, behindEdge bool) (sdk *client.Client, crash func()) {
+	sdk, crash = c.connect(name, behindEdge)
 	require.NoError(c.t, sdk.CountRequest(c.t.Context(), func(context.Context) error { return nil }))
 	time.Sleep(6 * time.Second) // an edge relays the status within 5 s
-	return sdk, func() { link.setCut(true); sdk.Close() }
+	return sdk, crash
 }
 
 // behaviour is how the requests of a variant end.
@@ -229,6 +240,24 @@ func TestRequestHealth_IgnoresRecycledWorkersAndOtherApplications(t *testing.T) 
 		}
 		c.requireEnded(model.PhaseCompleted)
 	})
+}
+
+func TestRequestHealth_IgnoresCrashesOnlyIfTheScopeExcludesTheFlag(t *testing.T) {
+	for scope, want := range map[string]model.Phase{"key:search-*": model.PhaseCompleted, "key:check*": model.PhaseHolding} {
+		t.Run(scope, func(t *testing.T) {
+			withCanary(t, func(c *canary) {
+				shop, _ := c.startProcess("server", false)
+				c.useNewToken("search", scope)
+				c.mustRun("rollout start checkout --steps 50 --hold 90s")
+				for range 6 {
+					_, crash := c.startProcess("server", false)
+					crash()
+					c.serve(shop, 15*time.Second, healthyRequests, healthyRequests)
+				}
+				require.Equal(c.t, want, c.rollout().Phase, c.status())
+			})
+		})
+	}
 }
 
 func TestRolloutStart_BuiltInPlanNeedsCountsOrNoAnalysis(t *testing.T) {

@@ -63,12 +63,33 @@ func TestRolloutStart_NamesApplicationsAndWhatIsUnchecked(t *testing.T) {
 
 		output := c.mustRun("rollout start checkout --dry-run")
 		require.Regexp(c.t, `100 %, each for 5 min; the first weight needs about 1[12] h for 100 requests\n`+
-			`metrics: +requests\napplications: worker \(checked\); \S+ \(unchecked`, output)
+			`metrics: +requests; .* errors and slowness, .*\napplications: worker \(checked\); \S+ \(unchecked`, output)
 		require.NotContains(c.t, output, "warning")
 		require.Contains(c.t, c.mustRun("rollout start checkout --steps 10 --dry-run"), "jumps to 100 %")
 
 		c.mustRun("template put timed --default -f " + writeTempFile(c.t, "t.yaml", "{generate: {list: [100], hold: 1m}, analysis: none}"))
 		require.Contains(c.t, c.mustRun("rollout start checkout"), "template timed drops the request check")
+	})
+}
+
+func TestRolloutStart_NamesATokenWhoseProcessesDoNotCount(t *testing.T) {
+	withCanary(t, func(c *canary) {
+		c.useNewToken("shop")
+		shop, _ := c.startProcess("server", false)
+		requireApplications := func(want string) {
+			c.runCheckouts(shop, 7, 10*time.Second)
+			require.Contains(c.t, c.mustRun("rollout start checkout --dry-run"), "applications: "+want)
+		}
+		c.useNewToken("search", "key:search-*")
+		c.connect("server", false)
+		requireApplications("server (checked)")
+
+		c.useNewToken("billing")
+		c.connect("server", false)
+		requireApplications("server with token shop (checked); server with token billing (unchecked")
+
+		c.startProcess("server", false)
+		requireApplications("server (checked)")
 	})
 }
 

@@ -31,7 +31,7 @@ func New(cron, name string) (*Calendar, error) {
 		return nil, fmt.Errorf("cron %q has %d fields; expected five: minute, hour, day of month, month, day of week", cron, n)
 	}
 	if !gronx.IsValid(cron) {
-		return nil, fmt.Errorf("invalid cron %q: expected five fields such as 0 9 * * 1-5", cron)
+		return nil, fmt.Errorf("invalid cron %q: expected valid values and rising ranges, such as 0 9 * * 1-5; a weekend is 6-7", cron)
 	}
 	c := &Calendar{cron: cron, zone: location}
 	if _, err := gronx.NextTickAfter(cron, time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC), true); err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/hoistflags/hoist/transport/client"
 )
 
-// application is a simulated service of the shop. It evaluates flags with the Go SDK, which reports the usage.
+// application is a simulated service of the shop. It evaluates flags with the Go SDK, which reports the usage and counts requests.
 type application struct {
 	Name            string   `yaml:"name"`
 	Version         string   `yaml:"version"`
@@ -73,9 +73,7 @@ func (app application) serveVisits(
 			for _, flag := range flags {
 				switch key := flag.GetKey(); flag.GetType() {
 				case "boolean":
-					if variant := sdk.BoolDetails(key, false, customer).Variant; app.Environment == production {
-						metrics.serveRequest(key, variant)
-					}
+					app.serveRequest(ctx, sdk, key, customer, metrics)
 				case "string":
 					sdk.String(key, "", customer)
 				case "number":
@@ -86,6 +84,17 @@ func (app application) serveVisits(
 			}
 		}
 	}
+}
+
+// serveRequest simulates a request that depends on one flag. Requests fail only in production.
+func (app application) serveRequest(ctx context.Context, sdk *client.Client, flag string, user *evaluator.Context, metrics *shopMetrics) {
+	_ = sdk.CountRequest(ctx, func(ctx context.Context) error { // it returns only the error of the job
+		variant := sdk.WithContext(ctx).BoolDetails(flag, false, user).Variant
+		if app.Environment == production && metrics.serveRequest(flag, variant) {
+			client.FailRequest(ctx)
+		}
+		return nil
+	})
 }
 
 // newCustomers returns the evaluation contexts of the shop's customers, which are the same in every run.

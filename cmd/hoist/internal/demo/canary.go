@@ -23,12 +23,13 @@ import (
 
 // canary runs one rollout with simulated users. They evaluate the flag, and their requests fail at a rate that depends on the variant.
 type canary struct {
-	flag    string
-	hold    time.Duration // duration of each step
-	shop    *installation
-	servers []*remote.Node // one for each server, with an SDK key of production
-	metrics *shopMetrics
-	logf    func(string, ...any)
+	flag     string
+	template string
+	hold     time.Duration // duration of each step
+	shop     *installation
+	servers  []*remote.Node // one for each server, with an SDK key of production
+	metrics  *shopMetrics
+	logf     func(string, ...any)
 
 	mu       sync.Mutex   // guards exposed and lastSeen
 	exposed  map[int]bool // users who have received the candidate
@@ -67,7 +68,7 @@ func (c *canary) run(ctx context.Context) {
 	defer users.Wait()
 	defer stop()
 	var err error
-	c.id, err = c.shop.startRollout(ctx, c.flag, "fast")
+	c.id, err = c.shop.startRollout(ctx, c.flag, c.template)
 	if err != nil {
 		c.logf("%v", err)
 		return

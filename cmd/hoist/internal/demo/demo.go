@@ -71,10 +71,10 @@ func Command(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use: "demo", Short: "Run a cluster of 3 servers with a sample shop and traffic, and check that nothing is lost",
 		Long: `Start three server processes on loopback with the installation of a web shop: flags in three environments, simulated
-applications, a change request to approve, a schedule and a rollout that takes a day. Two canaries advance from 10 to 50 to 100 percent
-based on the shop's error rate: one is healthy and completes, and the other is broken and rolls back automatically. Of two experiments, one
-finds a better variant in a minute or two, and the other has no difference to find. You can change any flag in the web UI. A
-simulated approver approves your change requests and promotions after a few seconds.
+applications, a change request to approve, a schedule and a rollout that takes a day. Two canaries start at 10 percent. The healthy one
+advances by the shop's error rate, and completes. The broken one is rolled back by request health: the SDK's counts of failed requests. Of
+two experiments, one finds a better variant in a minute or two, and the other has no difference to find. You can change any flag in the
+web UI. A simulated approver approves your change requests and promotions after a few seconds.
 
 The checks run in the tenant demo-checks: they evaluate flags at a fixed rate on all servers, write continuously, and toggle a flag from
 another process. --chaos also kills and restarts the leader every few seconds. Without it, writes slow down after three minutes. The demo
@@ -244,8 +244,8 @@ func (d *demonstration) openShop(ctx context.Context) (err error) {
 	if err := cmp.Or(errStorefront, errCheckout); err != nil {
 		return err
 	}
-	d.healthy = &canary{flag: healthyFlag, hold: hold, shop: d.shop, servers: storefront, metrics: d.metrics}
-	d.poisoned = &canary{flag: brokenFlag, hold: hold, shop: d.shop, servers: checkout, metrics: d.metrics}
+	d.healthy = &canary{flag: healthyFlag, template: "fast", hold: hold, shop: d.shop, servers: storefront, metrics: d.metrics}
+	d.poisoned = &canary{flag: brokenFlag, template: "request-health", hold: hold, shop: d.shop, servers: checkout, metrics: d.metrics}
 	d.effect, d.none = newExperiments()
 	for _, e := range []*demoExperiment{d.none, d.effect} {
 		e.shop, e.servers = d.shop, storefront
@@ -278,7 +278,7 @@ func (d *demonstration) endMessage() string {
 }
 
 // runLoad runs the load and the leader kills until the duration has passed or Ctrl-C. The canaries may run longer, because their rollouts
-// must finish. The subscribers and the board stop last.
+// must finish. The applications, the subscribers and the board stop last.
 func runLoad(ctx context.Context, a *command.App, r *demonstration) error {
 	r.traffic, r.writes = newTraffic(r.children, r.rate), newWriteVerifier(r.children)
 	r.subscribers, r.flipper = newSubscribers(r.children), &flipper{children: r.children}
@@ -287,14 +287,14 @@ func runLoad(ctx context.Context, a *command.App, r *demonstration) error {
 	r.killer = &killer{children: r.children, writes: r.writes, counter: r.writes.addCounter(), every: r.killEvery, logf: board.logf}
 	untilInterrupt := ctx
 	r.startedAt = time.Now()
-	// The broken canary fails in the second step of a long demo, and immediately in a short one.
+	// The broken canary fails after half a minute in a long demo, and immediately in a short one.
 	r.metrics.breaksAt = r.startedAt.Add((r.poisoned.hold - shortestHold) * 3 / 2)
 	if r.duration > 0 {
 		var stop context.CancelFunc
 		ctx, stop = context.WithTimeout(ctx, r.duration)
 		defer stop()
 	}
-	// The subscribers and the board outlive the writers, so that they see the last writes.
+	// The subscribers and the board outlive the writers, so that they see the last writes. The applications outlive the canaries.
 	watching, stopWatching := context.WithCancel(context.WithoutCancel(ctx))
 	var watchers, workers sync.WaitGroup
 	for _, flag := range []string{longRolloutFlag, healthyFlag, brokenFlag} {
@@ -316,7 +316,7 @@ func runLoad(ctx context.Context, a *command.App, r *demonstration) error {
 	workers.Go(func() { r.writes.run(ctx, 4, func() time.Duration { return r.pace(200 * time.Millisecond) }) })
 	workers.Go(func() { r.flipper.run(ctx, func() time.Duration { return r.pace(2 * time.Second) }) })
 	var loadErr, applicationsErr error
-	workers.Go(func() { applicationsErr = r.shop.runApplications(ctx, r.metrics) })
+	watchers.Go(func() { applicationsErr = r.shop.runApplications(watching, r.metrics) })
 	if r.chaos {
 		workers.Go(func() { loadErr = r.killer.run(ctx) })
 	}

@@ -41,7 +41,7 @@ func TestDemo_SurvivesLeaderKills_Long(t *testing.T) {
 	require.NotEmpty(t, r.ExperimentWithoutEffect)
 	require.Equal(t, "completed", r.HealthyCanary.Phase)
 	require.Equal(t, "rolled_back", r.PoisonedCanary.Phase)
-	require.Contains(t, r.PoisonedCanary.Cause, "error-ratio")
+	require.Contains(t, r.PoisonedCanary.Cause, "of requests with on failed")
 	require.LessOrEqual(t, r.PoisonedCanary.SharePercent, r.PoisonedCanary.StepPercent+0.5)
 }
 

@@ -82,7 +82,7 @@ func newQuietApp() *command.App {
 	return &command.App{Stdout: io.Discard, Stderr: io.Discard, Timeout: 30 * time.Second}
 }
 
-// installShop creates the shop in a new cluster. Its rollout templates query metricsAddress, and the steps of the fast one last hold.
+// installShop creates the shop in a new cluster. Its templates query metricsAddress, and the steps of its canaries last hold.
 func installShop(ctx context.Context, admin remote.Target, metricsAddress string, hold time.Duration) (*installation, error) {
 	in := &installation{nodes: map[string]*remote.Node{}, keys: map[sdkKey]string{}}
 	data, err := shopFiles.ReadFile("shop/team.yaml")

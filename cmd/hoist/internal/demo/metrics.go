@@ -62,15 +62,17 @@ const (
 	brokenErrorRate = 0.3
 )
 
-// serveRequest simulates the request of a user who received a variant.
-func (m *shopMetrics) serveRequest(flag, variant string) {
+// serveRequest simulates the request of a user who received a variant, and reports whether it failed.
+func (m *shopMetrics) serveRequest(flag, variant string) (failed bool) {
 	rate := normalErrorRate
 	if flag == brokenFlag && variant == "on" {
 		if rate = brokenErrorRate; time.Now().Before(m.breaksAt) {
 			rate = 0 // the first failure marks the start of the incident
 		}
 	}
-	m.recordRequest(flag, variant, rand.Float64() < rate)
+	failed = rand.Float64() < rate
+	m.recordRequest(flag, variant, failed)
+	return failed
 }
 
 // recordRequest records one simulated request.

@@ -82,3 +82,12 @@ templates:
               initialDelay: 1s
               failureCondition: result[0] > 0.05
               prometheus: *errors
+
+  - key: request-health
+    description: Compares the requests that the SDK counts, and needs no metrics system.
+    plan:
+      generate: {list: [10, 50, 100], hold: $HOLD}
+      analysis:
+        background:
+          metrics:
+            - {name: requests, interval: 2s, requests: {}}

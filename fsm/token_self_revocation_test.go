@@ -31,3 +31,16 @@ func TestAdmit_RejectsRevocationByClientToken(t *testing.T) {
 	backend, revoke := createApplicationToken(n, model.TokenServer)
 	require.NoError(t, n.store.State().Admit(n.proposalFrom(backend, revoke)))
 }
+
+func TestRevokeToken_ByApplicationNamesNoUser(t *testing.T) {
+	for _, kind := range []model.TokenKind{model.TokenServer, model.TokenEdge} {
+		n := newNode(t)
+		n.mustApplyAs(createApplicationToken(n, kind))
+		state := n.store.State()
+		token, _ := state.Token(tokenID("shop"))
+		head, _ := state.AuditHead()
+		want := model.Actor{Kind: model.ActorApplication, ID: token.ID, Token: token.ID}
+		require.Equal(t, want, state.Audit(head-1, 1)[0].Actor)
+		require.Equal(t, want, token.RevokedBy)
+	}
+}

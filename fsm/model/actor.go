@@ -10,7 +10,7 @@ import (
 // Actor identifies the caller of a command: a user and the token that authenticated the request. If authentication is turned off, there is
 // no token and the identity is self-declared.
 type Actor struct {
-	Kind  string `json:"kind"` // user, break-glass, trigger, workload, system, anonymous
+	Kind  string `json:"kind"` // user, break-glass, trigger, workload, application, system, anonymous
 	ID    string `json:"id,omitempty"`
 	Email string `json:"email,omitempty"`
 	Token string `json:"token,omitempty"` // id of the token; empty for the system and at an API without tokens
@@ -25,6 +25,8 @@ const (
 	ActorTrigger    = "trigger"     // an alerting system with a trigger token
 	ActorWorkload   = "workload"    // a pipeline or pod that has signed in with the ID token of its platform
 	ActorAnonymous  = "anonymous"   // an unidentified caller
+
+	ActorApplication = "application" // any holder of a server or edge token; it is recorded, but never proposes
 )
 
 // SameApprover reports whether two actors count as the same approver. They do if they have the same user ID, or if one owns the token that

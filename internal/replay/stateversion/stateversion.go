@@ -184,4 +184,6 @@ const (
 	SupersededWeights = 11 // a rollout starts at the weight of the rollout that it supersedes
 	RestartedSalts    = 11 // a start after an abort or a rollback adds users in the same order
 	MergedSteps       = 11 // the steps at or below the weight at which a rollout starts run as one
+
+	ApplicationActors = 11 // an application's token that revokes itself is recorded without its owner
 )

@@ -9,7 +9,7 @@ import (
 )
 
 // recordMemoryFactor estimates the memory that decoding and compiling a record takes, as a multiple of its size.
-const recordMemoryFactor = 4
+const recordMemoryFactor = 8
 
 // VerifySnapshot returns the error that Store.Load would return for a snapshot, without building the state. It runs the loader on one
 // record at a time and drops the result, so it needs little more memory than the largest record.

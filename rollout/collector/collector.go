@@ -1,4 +1,4 @@
-// Package collector receives and counts the events of experiments and guarded rollouts: exposures and outcomes.
+// Package collector receives and counts the events of experiments and rollouts: exposures and outcomes.
 //
 // Every server accepts events and receives those of the other servers through the Journal. It keeps one outcomes.Account per experiment or
 // rollout. The leader commits the resulting totals per arm to the replicated log. Accepted events therefore survive the loss of a server,

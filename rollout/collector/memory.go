@@ -55,7 +55,7 @@ func (c *Collector) enforceBudget() {
 		}
 		largest.sample(largest.halvings() + 1)
 		c.cfg.Logger.Warn(
-			"experiments and guarded rollouts have reached their memory budget, so the largest now counts a sample of its users; "+
+			"experiments and rollouts have reached their memory budget, so the largest now counts a sample of its users; "+
 				"end some of them, or give the servers more memory", "name", largest.name,
 			"tenant", largest.scope.Tenant, "environment", largest.scope.Environment,
 			"sample_rate", largest.account.SampleRate(), "budget_bytes", c.budget)

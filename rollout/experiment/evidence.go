@@ -1,4 +1,4 @@
-// Package experiment turns the totals of an experiment or a guarded rollout into verdicts, intervals and summaries, and plans sample sizes.
+// Package experiment turns the totals of an experiment or a rollout into verdicts, intervals and summaries, and plans sample sizes.
 //
 // All of them come from one sequential test, so results stay valid however often they are read.
 package experiment

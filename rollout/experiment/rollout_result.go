@@ -12,7 +12,7 @@ import (
 	"github.com/hoistflags/hoist/rollout/internal/sequential"
 )
 
-// RolloutResult is the result of one outcome metric of a guarded rollout.
+// RolloutResult is the result of one outcome metric of a rollout.
 type RolloutResult struct {
 	Verdict Verdict // Worse, Untrusted, Undecided, or Harmless
 	Words   string  // such as "checkout errors: 2.1 % more, 0.9 to 3.3 at 98 % confidence"

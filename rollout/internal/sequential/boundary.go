@@ -1,4 +1,4 @@
-// Package sequential implements the sequential test of experiments and guarded rollouts.
+// Package sequential implements the sequential test of experiments and rollouts.
 //
 // The test is a function of the totals, so its result does not depend on how arrivals fall into blocks. It is the normal-mixture
 // confidence sequence (Waudby-Smith et al., arXiv 2103.06476) with the likelihood ratio in place of the Wald statistic. G(θ) is twice the

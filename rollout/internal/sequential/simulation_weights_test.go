@@ -131,7 +131,7 @@ func identicalSteps(a trafficPattern, users int, rates [2]float64, weights ...fl
 }
 
 func TestSimulation_Rollouts_Long(t *testing.T) {
-	t.Log("| guarded rollouts and margins | arrivals | measured | goal |")
+	t.Log("| rollouts and margins | arrivals | measured | goal |")
 	for _, a := range []trafficPattern{steadyUsersPerDay(30), cyclingUsersPerDay(20_000)} {
 		users := sortedTrialResults(func(random *rand.Rand) float64 {
 			verdict, users := rolloutOf(errorRateMetric, identicalSteps(a, 3000, [2]float64{0.016, 0.29}, 0.1, 0.25, 0.5, 0.75)...).

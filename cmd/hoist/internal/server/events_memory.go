@@ -10,7 +10,7 @@ import (
 
 // Percentages of Go's memory limit.
 const (
-	maxEventsPercent = 40 // for the users of all experiments and guarded rollouts
+	maxEventsPercent = 40 // for the users of all experiments and rollouts
 	minEventsPercent = 5  // guaranteed to them even if the rest of the server leaves less
 	maxHeapPercent   = 80 // for the whole live heap, as in the admission of large requests
 )

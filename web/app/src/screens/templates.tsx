@@ -51,7 +51,7 @@ export function Templates() {
       return (
         <div class="empty">
           <h2>No templates in {env}</h2>
-          <p class="muted">With a default template, starting a guarded rollout takes one click.</p>
+          <p class="muted">With a default template, starting a rollout takes one click.</p>
         </div>
       );
     }

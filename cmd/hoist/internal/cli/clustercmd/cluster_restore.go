@@ -220,7 +220,7 @@ func requireConfirmation(a *command.App, c *cobra.Command, yes bool, question st
 	return nil
 }
 
-// warnOfExperiments lists the live experiments and guarded rollouts of a backup, which holds their totals but not their users.
+// warnOfExperiments lists the live experiments and rollouts of a backup, which holds their totals but not their users.
 func warnOfExperiments(a *command.App, backup *fsm.State) {
 	var names []string
 	for env, x := range backup.Experiments() {
@@ -237,7 +237,7 @@ func warnOfExperiments(a *command.App, backup *fsm.State) {
 	}
 	showList(
 		a,
-		"warning: a backup lacks the users of experiments and guarded rollouts. Unless these servers still have their events, returning users count twice in",
+		"warning: a backup lacks the users of experiments and rollouts. Unless these servers still have their events, returning users count twice in",
 		names,
 	)
 }

@@ -149,7 +149,7 @@ func diagnose(ctx context.Context, n *remote.Node) ([]cluster.Finding, error) {
 	if sampled := s.GetSampledExperiments(); sampled > 0 {
 		e.add(cluster.SeverityWarning,
 			"their results stay valid and state the sample rate; before starting more, end some or give the servers more memory",
-			"experiments and guarded rollouts that count only a sample of their users, because of a memory limit: %d", sampled)
+			"experiments and rollouts that count only a sample of their users, because of a memory limit: %d", sampled)
 	}
 	e.checkNotifications(ctx, n, production)
 	e.checkEnvironments(ctx, n, e.listSources(ctx, n, s))

@@ -245,7 +245,7 @@ export const sdks: [Sdk, ...Sdk[]] = [
     code: java,
     middleware: {
       code: "@Bean HoistFilter flagsFilter(HoistClient flags) { return new HoistFilter(flags); }",
-      hint: "Add this bean. Without Spring, register `HoistFilter` as the first servlet filter.",
+      hint: "Add this bean, or use `hoistflags-spring-boot-starter`. Without Spring, register `HoistFilter` as the first servlet filter.",
     },
   },
   {

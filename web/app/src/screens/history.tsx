@@ -55,10 +55,10 @@ async function loadPage(ref: ObjectRef, size: number, upTo: string | undefined):
   const filter = { environment: ref.env, target: `${ref.kind}/${ref.key}` };
   const [versions, audit, listed] = await Promise.all([
     loadVersions(ref, size + 1, upTo),
-    missingRole("audit.read") ? undefined : api.read("AuditService/List", { newest: true, limit: 200, filter }),
+    api.read("AuditService/List", { newest: true, limit: 200, filter }),
     ref.kind === "flag" ? api.read("RolloutService/List", { environment: ref.env, flag: ref.key }) : undefined,
   ]);
-  const rows = audit?.rows ?? [];
+  const rows = audit.rows ?? [];
   const definitions = versions.map((v) => decodeRecord(v.record));
   const entries = versions.slice(0, size).map((version, i): Entry => {
     const row = rows.find((r) => r.revision === version.revision);
@@ -70,9 +70,8 @@ async function loadPage(ref: ObjectRef, size: number, upTo: string | undefined):
     return { event, version, sides, summary: summarizeDiff(ref.kind, sides.before, sides.after).join("; ") || describeVerb(version.verb) };
   });
   const [oldest, newest] = [Number(versions[size]?.revision ?? 0), Number(upTo ?? Infinity)];
-  const others = rows.filter(
-    (r) => Number(r.revision) > oldest && Number(r.revision) <= newest && !versions.some((v) => v.revision === r.revision),
-  );
+  const isVersion = (r: AuditRowJson) => !/^flag\.(un)?kill$/.test(r.verb ?? "") && versions.some((v) => v.revision === r.revision);
+  const others = rows.filter((r) => Number(r.revision) > oldest && Number(r.revision) <= newest && !isVersion(r));
   const [from, until] = [versions[size] ? timeOf(versions[size].at) : 0, upTo ? timeOf(versions[0]?.at) : Infinity];
   const rollouts = (listed?.rollouts ?? []).flatMap(rolloutEntries).filter((e) => timeOf(e.event.at) > from && timeOf(e.event.at) <= until);
   return {

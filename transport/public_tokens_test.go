@@ -24,11 +24,19 @@ import (
 // The operations that are open to the tokens that outsiders hold. Every other operation must deny them.
 var (
 	clientTokenOperations = []string{
-		"/hoist.v1.EvaluationService/Evaluate", "/hoist.v1.EvaluationService/EvaluateAll", "/hoist.v1.EvaluationService/Watch",
-		"POST /ofrep/v1/evaluate/flags", "POST /ofrep/v1/evaluate/flags/checkout", "GET /decision/checkout",
-		"/flagd.evaluation.v1.Service/ResolveAll", "/flagd.evaluation.v2.Service/ResolveBoolean", "/flagd.evaluation.v1.Service/EventStream",
-		"/hoist.v1.EventService/Record", "POST /api/v1/events",
-		"/hoist.v1.TokenService/Self", "/hoist.v1.SessionService/List",
+		"/hoist.v1.EvaluationService/Evaluate",
+		"/hoist.v1.EvaluationService/EvaluateAll",
+		"/hoist.v1.EvaluationService/Watch",
+		"POST /ofrep/v1/evaluate/flags",
+		"POST /ofrep/v1/evaluate/flags/checkout",
+		"GET /decision/checkout",
+		"/flagd.evaluation.v1.Service/ResolveAll",
+		"/flagd.evaluation.v2.Service/ResolveBoolean",
+		"/flagd.evaluation.v1.Service/EventStream",
+		"/hoist.v1.EventService/Record",
+		"POST /api/v1/events",
+		"/hoist.v1.TokenService/Self",
+		"/hoist.v1.SessionService/List",
 	}
 	triggerTokenOperations = []string{"/hoist.v1.TokenService/Fire", "POST /api/v1/trigger"}
 )
@@ -105,7 +113,16 @@ func TestPublicTokens_PermitOnlyListedOperations(t *testing.T) {
 					index := n.Store.State().Index()
 					response := network.callOperation(t, host, pattern, isStream, token, user)
 					denied := regexp.MustCompile(`^40[13] |"permission_denied"|"unauthenticated"`).MatchString(response)
-					assert.Equal(t, !slices.Contains(allowed, pattern), denied, "%s of the %s with %.7s: %s", pattern, host, token, response)
+					assert.Equal(
+						t,
+						!slices.Contains(allowed, pattern),
+						denied,
+						"%s of the %s with %.7s: %s",
+						pattern,
+						host,
+						token,
+						response,
+					)
 					assert.NotRegexp(t, "platform-lead|createdBy", response, pattern)
 					if denied {
 						assert.Equal(t, index, n.Store.State().Index(), pattern)

@@ -445,9 +445,12 @@ func TestDescribe_UsersWhoLeaveRule(t *testing.T) {
 			putF("off", ruleJSON("r", "red", isPro), german, ruleJSON("adults", "on", isAdult)),
 			putF("off", german, ruleJSON("adults", "on", isAdult), ruleJSON("r", "red", isPro)),
 		),
-		remaining("a default with the same result after four rules",
+		remaining(
+			"a default with the same result after four rules",
 			"Users whose `plan` is `pro` get `red`, unless `age` is `10` or `age` is `20` or `age` is `30` or `age` is `40` (those users get `blue`).",
-			"red", "blue blue blue blue"),
+			"red",
+			"blue blue blue blue",
+		),
 	)
 }
 

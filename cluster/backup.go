@@ -101,7 +101,7 @@ func ReadBackup(file []byte) (Manifest, *fsm.State, error) {
 	line, content, ok := bytes.Cut(file, []byte("\n"))
 	var m Manifest
 	if !ok || json.Unmarshal(line, &m) != nil || m.Format == 0 {
-		return bad("invalid backup file: create one with `hoist cluster backup FILE`")
+		return bad("invalid backup file: decompress or decrypt it first, or create one with `hoist cluster backup FILE`")
 	}
 	if m.Format != backupFormat {
 		return bad("unsupported backup format %d: this release reads format %d; use the release that created the backup",

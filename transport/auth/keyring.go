@@ -181,7 +181,7 @@ func (k *Keyring) run(ctx context.Context) {
 		pause := rand.N(min(keyringMaxBackoff, 500*time.Millisecond<<min(failures, 6))) // jittered backoff
 		if planned := heard && errors.Is(err, errEnded); !planned {
 			k.status.Store(&err)
-			if k.outageBegan.IsZero() {
+			if !heard && k.outageBegan.IsZero() { // a broken stream is harmless if the next one delivers the tokens
 				k.outageBegan = time.Now()
 				k.cfg.Logger.Warn("token stream failed; using the last known tokens",
 					slog.String("upstream", k.cfg.Addresses[node]), slog.Any("error", err))

@@ -112,8 +112,8 @@ func (e *MemoryError) Error() string {
 	}
 	return fmt.Sprintf(
 		"it needs %d %s or more, and this server has %d MiB to spare; read or send less at once, "+
-			"or give the servers more memory: raise their limit by at least %d MiB",
-		e.Needs>>20+1, phrase.MemoryNeeded, max(e.Free, 0)>>20, (e.Needs-e.Free)*100/heapPercent>>20+1)
+			"or give the servers more memory; the whole request can need several times this estimate",
+		e.Needs>>20+1, phrase.MemoryNeeded, max(e.Free, 0)>>20)
 }
 
 // Need raises the reservation to the given size. The error is a *MemoryError.

@@ -71,6 +71,7 @@ func TestDeliveryCommands_NeedStateVersionOfTheirFields(t *testing.T) {
 			metric(`"requests":{"allow":["4xx"]}`),
 			fsm.Measured{Rollouts: []fsm.RolloutMeasured{{Metrics: []model.MetricMeasured{{Table: "{}"}}}}},
 		},
+		11: {metric(`"requests":{"failureMargin":0}`)},
 	} {
 		before, since := nodeOfVersion(t, version-1).store.State(), nodeOfVersion(t, version).store.State()
 		for i, c := range commands {

@@ -36,8 +36,13 @@ func (r *Requests) describe() MetricProvider {
 	if r.Allow != nil {
 		p.Since = stateversion.RequestSymptoms
 	}
+	if r.hasZeroMargin() {
+		p.Since = stateversion.ZeroFailureMargin
+	}
 	return p
 }
+
+func (r *Requests) hasZeroMargin() bool { return r.FailureMargin != nil && *r.FailureMargin == 0 }
 
 // defaultRequestsInterval applies in the background analysis, where a single measurement would leave most of a hold unchecked.
 const defaultRequestsInterval Duration = 10_000
@@ -69,7 +74,9 @@ func (c *planChecker) checkRequests(at string, m *Metric) {
 			c.add(at+"/requests/"+field, "plan.requests", "expected a fraction above 0 and at most 1, such as 0.05 for 5 percent")
 		}
 	}
-	checkFraction("failureMargin", m.Requests.FailureMargin)
+	if !m.Requests.hasZeroMargin() {
+		checkFraction("failureMargin", m.Requests.FailureMargin)
+	}
 	checkFraction("slowMargin", m.Requests.SlowMargin)
 	checkFraction("maxFailureRate", m.Requests.MaxFailureRate)
 	for _, name := range m.Requests.Allowed() {

@@ -186,4 +186,5 @@ const (
 	MergedSteps       = 11 // the steps at or below the weight at which a rollout starts run as one
 
 	ApplicationActors = 11 // an application's token that revokes itself is recorded without its owner
+	ZeroFailureMargin = 11 // the failureMargin of a requests metric can be 0
 )
